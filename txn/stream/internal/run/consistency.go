@@ -9,11 +9,7 @@ import (
 
 // checkConsistency compares a restored task with what its last commit depended on. It recovers lost offsets, and fails
 // if rows or repartitioned records are lost.
-func (w *worker) checkConsistency(ctx context.Context, t *task) error {
-	m, err := machine.ParseMetadata(t.committed[w.layout.Partitions(t.number)[0]].Metadata)
-	if err != nil {
-		return err
-	}
+func (w *worker) checkConsistency(ctx context.Context, t *task, m machine.Metadata) error {
 	for _, short := range t.state.Shortfalls(m) {
 		var topics map[string]admin.Topic
 		var starts []admin.Offset

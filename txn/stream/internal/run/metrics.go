@@ -15,7 +15,7 @@ func (i *instance) metrics() (list []seam.StreamTask) {
 	defer i.statuses.mu.Unlock()
 	for _, e := range i.statuses.tasks {
 		if s := i.statuses.status(e); e.instance == i {
-			list = append(list, seam.StreamTask{Application: i.layout.Plan.App, Task: s.Task, Restoring: s.Restoring,
+			list = append(list, seam.StreamTask{Application: i.app, Task: s.Task, Restoring: s.Restoring,
 				Lag: s.Lag, Dropped: s.Dropped, Rows: s.Rows, Bytes: s.Bytes, OutOfOrder: s.OutOfOrder})
 		}
 	}

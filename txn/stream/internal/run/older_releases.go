@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
-	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
 // A topic is sorted only while all tasks do so. A task of another version may write no marks, and an earlier
@@ -23,7 +21,7 @@ func (i *instance) findSorters(ctx context.Context) error {
 	if len(i.layout.Sorted()) == 0 {
 		return nil
 	}
-	groups, err := i.adm.DescribeGroups(ctx, i.layout.Plan.App)
+	groups, err := i.adm.DescribeGroups(ctx, i.app)
 	if err == nil && len(groups[0].Members) == 0 {
 		return nil
 	}
@@ -52,12 +50,21 @@ func (i *instance) watchSorters(ctx context.Context) {
 	}
 }
 
+// checkSorters finds the topics that this program sorts, and the last owner of some task has not.
 func (i *instance) checkSorters(ctx context.Context) error {
-	offsets, err := i.adm.ListGroupOffsetsNow(ctx, i.layout.Plan.App)
+	commits, err := i.lastCommits(ctx)
 	if err != nil {
 		return err
 	}
-	unsorted := unsortedTopics(i.layout, offsets)
+	unsorted := map[string]bool{}
+	for _, m := range commits {
+		for _, topic := range i.layout.Sorted() {
+			if !m.Sorts(topic) {
+				unsorted[topic] = true
+			}
+		}
+	}
+
 	switch before := i.unsorted.Swap(&unsorted); {
 	case maps.Equal(*before, unsorted):
 	case len(unsorted) == 0:
@@ -67,21 +74,4 @@ func (i *instance) checkSorters(ctx context.Context) error {
 			"version of the program", "topics", slices.Sorted(maps.Keys(unsorted)))
 	}
 	return nil
-}
-
-// unsortedTopics returns the topics that this program sorts, and the last owner of some task has not.
-func unsortedTopics(l *machine.Layout, offsets []admin.GroupOffset) map[string]bool {
-	unsorted := map[string]bool{}
-	for _, o := range offsets {
-		if o.Topic != l.Plan.TasksTopic() {
-			continue
-		}
-		m, _ := machine.ParseMetadata(o.Metadata)
-		for _, topic := range l.Sorted() {
-			if !m.Sorts(topic) {
-				unsorted[topic] = true
-			}
-		}
-	}
-	return unsorted
 }

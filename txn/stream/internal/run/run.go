@@ -42,6 +42,8 @@ type instance struct {
 	restorer *restorer
 	joined   atomic.Bool                     // a worker has got an assignment, which may be empty
 	unsorted atomic.Pointer[map[string]bool] // see machine.Task.Unsorted
+
+	differSince time.Time // see checkPeers; zero while all tasks have our description
 }
 
 // errGrown restarts the workers with a new layout.
@@ -138,7 +140,6 @@ const watchEvery = 30 * time.Second
 // watch returns when the topics no longer fit the layout. sampled says whether the partitioners are known to agree.
 func (i *instance) watch(ctx context.Context, sampled bool) error {
 	deleted := map[client.TopicPartition]int64{}
-	var peers peers
 	for sampledAt := clock(); wait.Sleep(ctx, watchEvery) == nil; {
 		err := i.checkTopics(ctx)
 		if err == nil && !sampled && i.statuses.hasProcessedSince(sampledAt) { // only new records can have new keys
@@ -149,7 +150,7 @@ func (i *instance) watch(ctx context.Context, sampled bool) error {
 			return err
 		}
 		i.trim(ctx, deleted)
-		i.checkPeers(ctx, &peers)
+		i.checkPeers(ctx)
 	}
 	return context.Cause(ctx)
 }

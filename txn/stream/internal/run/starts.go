@@ -11,13 +11,9 @@ import (
 
 // findStarts gives a restored task the offsets of StartAt, as if they were committed. So an abort goes back to them,
 // and not to a later end. The task's first transaction commits all offsets.
-func (w *worker) findStarts(ctx context.Context, t *task) error {
+func (w *worker) findStarts(ctx context.Context, t *task, m machine.Metadata) error {
 	if rows, _ := t.state.Size(); rows > 0 && len(t.committed) == 0 {
 		return nil // NewTask refuses that
-	}
-	m, err := machine.ParseMetadata(t.committed[w.layout.Partitions(t.number)[0]].Metadata)
-	if err != nil {
-		return err
 	}
 
 	for topic, where := range w.layout.Plan.Starts {

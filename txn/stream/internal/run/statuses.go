@@ -239,7 +239,7 @@ func (w *worker) count(t *task) {
 	if c.DeadLetters > 0 {
 		meter := seam.MeterOf(w.cl)
 		meter.DeadLetters.Add(c.DeadLetters)
-		meter.Topic("", w.layout.Plan.App).DeadLetters.Add(c.DeadLetters)
+		meter.Topic("", w.app).DeadLetters.Add(c.DeadLetters)
 	}
 	if c.Late > 0 {
 		w.warn(c.Late, "dropped late records; a longer Windows.Grace would keep them, or a longer duration of Versioned",

@@ -136,15 +136,20 @@ func (w *worker) restore(ctx context.Context, t *task) (err error) {
 	if err != nil {
 		return err
 	}
+	m, err := machine.ParseMetadata(t.committed[w.layout.Partitions(t.number)[0]].Metadata)
+	if err != nil {
+		return err
+	}
+
 	ends, err := w.endsOf(ctx, w.layout.Changelogs(t.number))
 	if err == nil {
 		t.state, err = w.restorer.acquire(ctx, t.number, ends, func(left int64) { w.statuses.restoring(t, left) })
 	}
 	if err == nil {
-		err = w.checkConsistency(ctx, t)
+		err = w.checkConsistency(ctx, t, m)
 	}
 	if err == nil {
-		err = w.findStarts(ctx, t)
+		err = w.findStarts(ctx, t, m)
 	}
 	return err
 }

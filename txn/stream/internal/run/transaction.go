@@ -273,7 +273,7 @@ func (w *worker) commit(tasks []*task) error {
 		if g.ID < 0 {              // the broker would take the commit as that of no member, and check nothing
 			return "", g, nil, groupmember.ErrLost
 		}
-		return w.layout.Plan.App, g, offsets, w.abortableError()
+		return w.app, g, offsets, w.abortableError()
 	})
 	if err == nil {
 		err = w.abortableError() // the member may have joined again meanwhile, and fetched the older offsets

@@ -97,7 +97,7 @@ func (w *warmUp) isNeeded(ctx context.Context) bool {
 		return false
 	}
 	w.asked = time.Now()
-	groups, err := w.adm.DescribeGroups(ctx, w.layout.Plan.App)
+	groups, err := w.adm.DescribeGroups(ctx, w.app)
 	if len(groups) == 0 || (err != nil && client.Retriable(err)) { // the workers could not join either
 		return false
 	}
@@ -108,7 +108,7 @@ func (w *warmUp) isNeeded(ctx context.Context) bool {
 // standsStill reports whether records have long been waiting, and no input's offset has moved. After an outage the first
 // instance has all tasks, and would otherwise restore them alone.
 func (w *warmUp) standsStill(ctx context.Context) bool {
-	offsets, err := w.adm.ListGroupOffsetsNow(ctx, w.layout.Plan.App)
+	offsets, err := w.adm.ListGroupOffsetsNow(ctx, w.app)
 	if err != nil {
 		return false
 	}

@@ -72,7 +72,7 @@ func work(ctx context.Context, i *instance, n int) error {
 		return w.unlessStopped(err)
 	}
 	defer func() { _ = w.session.Shutdown(life) }() // the broker aborts what is open
-	if err := hooks.CheckCoordinator(ctx, w.session, i.layout.Plan.App); err != nil {
+	if err := hooks.CheckCoordinator(ctx, w.session, i.app); err != nil {
 		return w.unlessStopped(err)
 	}
 
@@ -124,7 +124,7 @@ func (w *worker) fail(err error) {
 
 // groupOptions returns the options of the member, and chooses the transactional id.
 func (w *worker) groupOptions(n int) []groupmember.Option {
-	app, cfg := w.layout.Plan.App, w.groupConfig()
+	app, cfg := w.app, w.groupConfig()
 	options := slices.DeleteFunc(slices.Clone(w.Group), func(o groupmember.Option) bool { return o == nil })
 	// A static member has the same id after a restart, which aborts its open transaction at once.
 	w.id = fmt.Sprintf("%s-%016x", app, rand.Uint64())
