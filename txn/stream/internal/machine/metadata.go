@@ -121,7 +121,7 @@ func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool
 
 	for name := range last {
 		topic := ChangelogOf(p.App, name)
-		if exists(topic) && !slices.ContainsFunc(p.Stores, func(s *Store) bool { return s.Name == name }) {
+		if exists(topic) && p.store(name) == nil {
 			unused = append(unused, topic)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// pollRecords is how many records a worker takes from its consumer at once.
+// pollRecords is how many records are taken from a consumer at once. They keep their fetch responses in memory.
 const pollRecords = 2000
 
 // input is a partition that a worker's consumer reads.
@@ -39,7 +39,7 @@ func byPartition(records []consumer.Record) iter.Seq2[client.TopicPartition, []c
 }
 
 // readError returns an error of Poll if no retry can help. The consumer reports any other as a wait.
-func (i *instance) readError(c *consumer.Consumer, err error) error {
+func readError(c *consumer.Consumer, err error) error {
 	op, ok := errors.AsType[*client.OpError](err)
 	retriable := ok && (op.Topic != "" || client.Retriable(err))
 	if !retriable || hooks.IsPermanent(err) {
@@ -65,12 +65,8 @@ func (w *worker) poll(until int64) {
 		}
 	}
 
-	polling, cancel := pollContext(w.ctx, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
-	defer cancel()
-	records, err := w.consumer.Poll(polling, pollRecords)
-	if err != nil && polling.Err() == nil {
-		w.fail(w.readError(w.consumer, err))
-	}
+	records, err := pollFor(w.ctx, w.consumer, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
+	w.fail(readError(w.consumer, err))
 	now := clock()
 	for tp, run := range byPartition(records) {
 		w.inputs[tp].Add(run, now)
@@ -122,12 +118,17 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 	return now + idleWait
 }
 
-// pollContext returns the context for a Poll. It ends after limit, or when a call is posted to the inbox.
-func pollContext(ctx context.Context, inbox *wait.Inbox, limit time.Duration) (context.Context, context.CancelFunc) {
+// pollFor polls until a limit, or until a call is posted to the inbox. Neither is an error.
+func pollFor(ctx context.Context, c *consumer.Consumer, inbox *wait.Inbox,
+	limit time.Duration) ([]consumer.Record, error) {
 	ctx, endWait := inbox.Waiting(ctx)
+	defer endWait()
 	ctx, stopTimer := context.WithTimeout(ctx, limit)
-	return ctx, func() {
-		stopTimer()
-		endWait()
+	defer stopTimer()
+
+	records, err := c.Poll(ctx, pollRecords)
+	if ctx.Err() != nil {
+		return records, nil
 	}
+	return records, err
 }

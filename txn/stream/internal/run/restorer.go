@@ -118,8 +118,6 @@ const (
 	progressEvery = 10 * time.Second
 	// positionEvery is how often a restore looks whether it has passed the last transaction marker, which ends no Poll.
 	positionEvery = 10 * time.Millisecond
-	// restoreBatch is how many records a restore takes at once. They keep their fetch responses in memory.
-	restoreBatch = 2000
 )
 
 // run ends with ctx, or with an error that no retry can fix.
@@ -135,12 +133,10 @@ func (r *restorer) run(ctx context.Context) error {
 			}
 		}
 		r.putClaimsFirst()
-		polling, cancel := pollContext(ctx, &r.inbox, limit)
-		records, err := r.consumer.Poll(polling, restoreBatch)
-		if err != nil && polling.Err() == nil && !r.startsOver(err) {
-			r.fail(r.readError(r.consumer, err))
+		records, err := pollFor(ctx, r.consumer, &r.inbox, limit)
+		if !r.startsOver(err) {
+			r.fail(readError(r.consumer, err))
 		}
-		cancel()
 		r.apply(records)
 	}
 	if r.err != nil {
