@@ -206,20 +206,34 @@ func foldAfterEach(repartitions int, opts ...stream.Option) *stream.App {
 	}, opts...)
 }
 
-func TestAHostThatIsAheadDelaysTheOthersLittle(t *testing.T) {
-	for _, ahead := range []time.Duration{2 * time.Second, 30 * time.Second} {
-		inCluster(t, 3, func(t *testing.T, c *cluster) {
-			c.run(foldAfterEach(3))
-			time.Sleep(5 * time.Second)
-			var host sync.WaitGroup
-			defer host.Wait()
-			host.Go(func() {
-				for i := range 15 {
-					c.sendAt("in", fmt.Sprint("other", i), fmt.Sprint("other", i), time.Now().Add(ahead))
-					time.Sleep(time.Second)
-				}
+func TestAHostWithAWrongClockDelaysTheOthersLittle(t *testing.T) {
+	for name, s := range map[string]struct {
+		repartitions      int
+		off, every, grace time.Duration
+		limit             time.Duration // of the median
+	}{
+		"2s ahead":          {3, 2 * time.Second, time.Second, 0, 2 * time.Second},
+		"30s ahead":         {3, 30 * time.Second, time.Second, 0, 2 * time.Second},
+		"1h behind":         {3, -time.Hour, 25 * ms, 0, 3 * time.Second},
+		"behind with Grace": {1, -time.Hour, 100 * ms, 2 * time.Second, 5 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 3, func(t *testing.T, c *cluster) {
+				c.run(foldAfterEach(s.repartitions, stream.Grace(s.grace)))
+				time.Sleep(5 * time.Second)
+				var host sync.WaitGroup
+				defer host.Wait()
+				host.Go(func() {
+					for i := range 15 * time.Second / s.every {
+						other := fmt.Sprint("other", int(i))
+						c.sendAt("in", other, other, time.Now().Add(s.off))
+						time.Sleep(s.every)
+					}
+				})
+				median := c.delaysOf(100)[50]
+				t.Log("the median delay:", median)
+				require.Less(t, median, s.limit)
 			})
-			require.Less(t, c.delaysOf(150)[75], 2*time.Second)
 		})
 	}
 }

@@ -1,69 +1,91 @@
 package order
 
+import "cmp"
+
 // Merge takes the records of some partitions in the order of their places.
 type Merge struct {
 	Partitions []*Partition // of equal places, the record of the first goes first; then that of the lowest writer
-	movedAt    int64        // the clock when the record that had waited longest last went in its turn
+	movedAt    int64        // how far the writers were caught up when the oldest record last went in its turn
 }
 
-// OverdueAfter is how long a record lets earlier ones go first that have entered the application after its wait. Under
-// steady traffic there is always an earlier record than one whose clock is ahead, so that needs a limit. It is well
-// above the delay of a healthy producer, and the difference between the clocks of workers.
+// OverdueAfter is how far the times of records can differ and still be sorted, if the earlier ones come steadily. It is
+// well above the delay of a healthy producer. No record lets others go first for longer than that after its wait.
 const OverdueAfter = 2000
 
 // Next returns the record to take, or nil. Some Partition then Blocks, and says what is Awaited. inTurn means that no
 // earlier record waits.
 func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
+	oldest := m.survey()
+	first := m.first(anyEntry)
+	next = m.admit(first, now)
+	switch {
+	case first == nil:
+	case next == nil:
+		return m.admit(m.firstBefore(oldest), now), false
+	case first.due() <= oldest.due():
+		m.movedAt = first.queue.partition.caughtUp + 1
+	}
+	return next, next == first
+}
+
+// firstBefore returns the earliest record that the oldest one must let go first, or that one. Under steady traffic with
+// old times there is always an earlier record that is not due. So those count that are close to it in time, or have
+// come within its wait. Each of them waits for those that have come within its own.
+func (m *Merge) firstBefore(oldest *Entry) *Entry {
+	waitEnds := max(oldest.due(), m.movedAt) // in a backlog all records are long due, and have waited for the stage
+	overdueAt := waitEnds + OverdueAfter
+	counts := func(e *Entry) bool {
+		isClose := oldest.Time-e.Time <= OverdueAfter && e.after < overdueAt-oldest.Lead
+		return isClose || e.after < waitEnds
+	}
+	for {
+		e := cmp.Or(m.first(counts), oldest)
+		if e.due() <= waitEnds || waitEnds >= overdueAt {
+			return e
+		}
+		waitEnds = e.due()
+	}
+}
+
+// survey resets what Next sets. It returns the head of a queue that is due first, or nil.
+func (m *Merge) survey() (oldest *Entry) {
+	caughtUp := int64(Never)
 	for _, p := range m.Partitions {
 		p.awaited = nil
 		p.Awaited = Never
-	}
-
-	first, oldestDue, overdueAt := m.first(Never)
-	next = m.admit(first, now)
-	if next != nil {
-		if first.due() <= oldestDue {
-			m.movedAt = now
-		}
-		return next, next == first
-	}
-
-	if overdue, _, _ := m.first(overdueAt); overdue != nil {
-		next = m.admit(overdue, now)
-	}
-	return next, false
-}
-
-// first returns the earliest record among those that may have entered the application before a time, or nil. It also
-// returns when the first head of a queue is due, and overdue.
-func (m *Merge) first(enteredBefore int64) (first *Entry, oldestDue, overdueAt int64) {
-	oldestDue, overdueAt = Never, Never
-	for _, p := range m.Partitions {
 		p.Floor = Never
 		for i := range p.queues {
 			q := &p.queues[i]
+			caughtUp = min(caughtUp, q.mark.CaughtUp)
 			if q.waiting == 0 {
 				continue
 			}
 			head := q.entries[q.head]
-			oldestDue = min(oldestDue, head.due())
-			overdueAt = min(overdueAt, m.overdueAt(head))
 			p.Floor = min(p.Floor, head.Floor)
-			if e := q.first(enteredBefore); e != nil && (first == nil || e.isBefore(first.Place)) {
+			if oldest == nil || head.due() < oldest.due() {
+				oldest = head
+			}
+		}
+	}
+
+	for _, p := range m.Partitions {
+		p.caughtUp = caughtUp
+	}
+	return oldest
+}
+
+func anyEntry(*Entry) bool { return true }
+
+// first returns the earliest record among those that count, or nil.
+func (m *Merge) first(counts func(*Entry) bool) (first *Entry) {
+	for _, p := range m.Partitions {
+		for i := range p.queues {
+			if e := p.queues[i].first(counts); e != nil && (first == nil || e.isBefore(first.Place)) {
 				first = e
 			}
 		}
 	}
-	return first, oldestDue, overdueAt
-}
-
-// overdueAt returns from when on a record goes before all that enter the application.
-func (m *Merge) overdueAt(e *Entry) int64 {
-	if e.Lead >= OverdueAfter { // it has let others go first for that long, and must not do so again in each stage
-		return e.due()
-	}
-	// In a backlog all records are long due. They have only waited for the stage, and so are not overdue.
-	return max(e.due(), m.movedAt) + OverdueAfter
+	return first
 }
 
 // admit returns e, a row that must go before it, or nil if a queue may still get an earlier record. e may be nil.
@@ -83,8 +105,7 @@ func (m *Merge) admit(e *Entry, now int64) *Entry {
 				if p.HasRows && !e.queue.partition.HasRows {
 					// Earlier rows of a slower task may lie after those that wait, and a lookup must not miss them.
 					rows := Merge{Partitions: []*Partition{p}}
-					next, _, _ = rows.first(Never)
-					return next
+					return rows.first(anyEntry)
 				}
 			case q.isFull():
 				p.crowdOut(e)

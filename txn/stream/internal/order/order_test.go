@@ -149,16 +149,41 @@ func TestAPromiseEndsTheWaitOfEarlierTimesOnly(t *testing.T) {
 	require.Equal(t, []int64{9}, r.after(record(0, 1, 9, 1), record(0, 2, 10, 1), logged{mark: &Mark{Time: 10}}))
 }
 
-func TestSteadyEarlierRecordsHoldOneUpOnlyForPatience(t *testing.T) {
-	r := newReader(t, 1, 100, record(0, 0, 1_000_000, 0))
-	for now := int64(100); ; now += 100 {
-		require.Less(t, now, int64(OverdueAfter+500))
-		r.merge.movedAt = 0 // the reader's clock is far ahead
-		if slices.Contains(r.after(caughtUp(0, now), record(0, uint64(now), now, now)), 1_000_000) {
-			require.GreaterOrEqual(t, now, int64(OverdueAfter))
-			return
+func TestSteadyEarlierRecordsHoldOneUpOnlyForAWhile(t *testing.T) {
+	const time = 1_000_000
+	for name, s := range map[string]struct{ first, step, wait int64 }{
+		"old times":       {10_000, 1, 0},
+		"falling times":   {10_000, -1, OverdueAfter},
+		"a slow producer": {time - 500, 1, 500},
+		"a stopped clock": {time - 500, 0, OverdueAfter},
+	} {
+		r := newReader(t, 1, 1_000_000, record(0, 0, time, 0))
+		now := int64(1)
+		for !slices.Contains(r.after(caughtUp(0, now), record(0, uint64(now), s.first+s.step*now, now)), time) {
+			now++
+			require.Less(t, now, s.wait+20, name)
 		}
+		require.GreaterOrEqual(t, now, s.wait, name)
 	}
+}
+
+func TestARecordThatIsAheadHurriesNoOtherPastAnEarlierOne(t *testing.T) {
+	ahead := record(0, 0, 1_000_000, 0)
+	ahead.entry.Lead = OverdueAfter
+	const due = OverdueAfter + 3
+	r := newReader(t, 1, 100, ahead)
+	require.Empty(t, r.after(record(0, 1, due, due), caughtUp(0, due)))
+	require.Empty(t, r.after(record(0, 2, due-1, due+1), caughtUp(0, due+3)))
+	require.Equal(t, []int64{due - 1, due, 1_000_000}, r.after(caughtUp(0, due+4)))
+}
+
+func TestAWriterWhoseClockIsAheadKeepsItsTurn(t *testing.T) {
+	const ahead, right = 0, 1
+	r := newReader(t, 2, 100)
+	require.Empty(t, r.after(caughtUp(ahead, 1010), caughtUp(right, 10)))
+	require.Empty(t, r.after(record(ahead, 1, 11, 1011), record(right, 1, 12, 12), caughtUp(ahead, 1020),
+		caughtUp(right, 20)))
+	require.Equal(t, []int64{11, 12}, r.after(caughtUp(right, 1020)))
 }
 
 // The first text is as an earlier release writes it.

@@ -27,6 +27,8 @@ type Partition struct {
 	rangeBytes     int // that each queue may use of the metadata
 	waiting, bytes int
 	behind         int // queues
+	// caughtUp is how far all writers of the Merge were. One writer's mark would not do, because its clock may be ahead.
+	caughtUp int64
 
 	taken      []*Entry // by the open transaction, unless they were too many to keep
 	takenBytes int
@@ -59,6 +61,7 @@ func (p *Partition) Add(writer int32, e *Entry) {
 	e.queue = q
 	e.own = e.Place
 	e.mark = q.mark
+	e.after = min(p.caughtUp, e.Entered)
 	e.from = q.end
 	q.end = e.Offset + 1
 	q.upTo = q.end

@@ -43,6 +43,7 @@ type Entry struct {
 	queue    *queue
 	own      Place  // see OwnPlace
 	mark     Mark   // the writer's last one before it
+	after    int64  // Partition.caughtUp when it was added
 	from     int64  // the offset after the writer's previous record
 	follower *Entry // the next record of its key, if that waits for this one
 	follows  bool   // it is a follower, and so not in queue.sorted
@@ -192,13 +193,13 @@ func (q *queue) take(e *Entry) {
 // crash would read them all again. It is about what a queue of small records holds.
 const maxOvertaking = 10_000
 
-// first returns the entry that goes first among those that may have entered the application before a time, or nil.
-func (q *queue) first(enteredBefore int64) *Entry {
-	head := q.entries[q.head]
-	if head.mark.CaughtUp >= enteredBefore {
+// first implements Merge.first.
+func (q *queue) first(counts func(*Entry) bool) *Entry {
+	i := slices.IndexFunc(q.sorted, counts)
+	if i < 0 {
 		return nil
 	}
-	e := q.sorted[slices.IndexFunc(q.sorted, func(e *Entry) bool { return e.mark.CaughtUp < enteredBefore })]
+	e, head := q.sorted[i], q.entries[q.head]
 	isLeftBehind := len(q.entries)-q.head-q.waiting >= maxOvertaking
 	if e == head || (!isLeftBehind && q.processed.sizeWith(e.Offset) <= q.partition.rangeBytes) {
 		return e
