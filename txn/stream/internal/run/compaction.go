@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
@@ -26,12 +27,15 @@ func (w *worker) checkGaps(t *task) (topic string) {
 	return topic
 }
 
+// lookUpLimit is how long a worker stops for a question that only decides about a warning.
+const lookUpLimit = time.Second
+
 // isCompacted looks up an input's cleanup.policy, once. Without a response or the right for that, it may be compacted.
 func (w *worker) isCompacted(topic string) bool {
 	if compacted, known := w.compacted[topic]; known {
 		return compacted
 	}
-	ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)
+	ctx, cancel := context.WithTimeout(w.ctx, lookUpLimit)
 	defer cancel()
 	rows, err := w.adm.DescribeConfigs(ctx, admin.TopicConfigs(topic))
 	w.compacted[topic] = true
@@ -45,7 +49,7 @@ func (w *worker) isCompacted(topic string) bool {
 // isWhole reports whether the log has a record or a marker at each offset of an input's Gaps. A consumer does not show
 // markers, so it reads the batches. Without a response in time, the log may not be whole.
 func (w *worker) isWhole(in *machine.Input) bool {
-	ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)
+	ctx, cancel := context.WithTimeout(w.ctx, lookUpLimit)
 	defer cancel()
 
 	var fetched []byte

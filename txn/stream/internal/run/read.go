@@ -81,15 +81,12 @@ func (w *worker) poll(until int64) {
 	}
 }
 
-const (
-	// confirmEvery is the least time between two requests for high watermarks, in milliseconds.
-	confirmEvery = 10
-	// confirmLimit keeps a partition without a leader from delaying the others.
-	confirmLimit = time.Second
-)
+// confirmEvery is the least time between two requests for high watermarks, in milliseconds.
+const confirmEvery = 10
 
 // confirm requests high watermarks, which is quicker than waiting for a fetch that finds nothing. It returns when to
-// call it again.
+// call it again. The request has no deadline of its own: one that passes closes a connection that the whole client
+// shares. While it hangs, fetches confirm the other partitions.
 func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again int64) {
 	switch {
 	case len(partitions) == 0 || w.confirming:
@@ -99,10 +96,8 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 	}
 
 	w.confirming = true
-	w.helpers.Go(func() { // ends after confirmLimit
-		ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)
-		defer cancel()
-		ends, err := w.consumer.HighWatermarks(ctx, partitions...)
+	w.helpers.Go(func() { // ends with life at the latest
+		ends, err := w.consumer.HighWatermarks(w.life, partitions...)
 		w.inbox.Post(func() {
 			w.confirming, w.confirmAfter = false, now+confirmEvery
 			if err != nil { // fetches report what is wrong

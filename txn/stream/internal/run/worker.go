@@ -58,9 +58,10 @@ const (
 // work runs worker n. It returns nil if ctx has ended, and all work is committed.
 func work(ctx context.Context, i *instance, n int) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
-	defer end()
 	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{},
 		compacted: map[string]bool{}}
+	defer w.helpers.Wait()
+	defer end()
 	defer context.AfterFunc(ctx, func() { // ends with the worker
 		w.due.Store(true)
 		_ = wait.Sleep(life, stopGrace)
@@ -308,5 +309,4 @@ func (w *worker) leave() {
 	for len(w.tasks) > 0 {
 		w.drop(w.tasks[0].number)
 	}
-	w.helpers.Wait()
 }
