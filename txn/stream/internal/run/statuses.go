@@ -255,8 +255,8 @@ func (w *worker) count(t *task) {
 	}
 	if c.Crowded.Records > 0 {
 		w.warn(c.Crowded.Records, "more records are out of order than a task can sort, so a join may have missed its "+
-			"row, and a replay may differ. A longer Grace does not help: give slow producers a topic of their own",
-			"task", t.number, "first", c.Crowded.First)
+			"row, and a replay may differ. A longer Grace does not help: correct the clocks of the producers, or give "+
+			"slow ones a topic of their own", "task", t.number, "first", c.Crowded.First)
 	}
 	if c.Compacted > 0 {
 		w.warn(c.Compacted, "a Join reads the past of a compacted topic, so records may find an older row or none. "+
