@@ -9,7 +9,7 @@ type Merge struct {
 }
 
 // OverdueAfter is how far the times of records can differ and still be sorted, if the earlier ones come steadily. It is
-// well above the delay of a healthy producer. No record lets others go first for longer than that after its wait.
+// well above the delay of a healthy producer. It also ends a series of records that wait for each other.
 const OverdueAfter = 2000
 
 // Next returns the record to take, or nil. Some Partition then Blocks, and says what is Awaited. inTurn means that no

@@ -158,12 +158,15 @@ func TestSteadyEarlierRecordsHoldOneUpOnlyForAWhile(t *testing.T) {
 		"a stopped clock": {time - 500, 0, OverdueAfter},
 	} {
 		r := newReader(t, 1, 1_000_000, record(0, 0, time, 0))
-		now := int64(1)
-		for !slices.Contains(r.after(caughtUp(0, now), record(0, uint64(now), s.first+s.step*now, now)), time) {
-			now++
-			require.Less(t, now, s.wait+20, name)
+		for now := int64(1); ; now += 100 {
+			require.Less(t, now, s.wait+700, name) // the last two that go first have their own waits
+			next := record(0, uint64(now), s.first+s.step*now, now)
+			next.entry.Wait = 200
+			if slices.Contains(r.after(next, caughtUp(0, now)), time) {
+				require.GreaterOrEqual(t, now, s.wait, name)
+				break
+			}
 		}
-		require.GreaterOrEqual(t, now, s.wait, name)
 	}
 }
 
