@@ -79,16 +79,26 @@ func (p program) transacts() bool {
 	return false
 }
 
-// checkIdle bounds the requests and goroutines of clients that have nothing to do.
-func (w *world) checkIdle() {
-	const seconds = 3
+// mostRequestsIn sleeps, and returns how many requests the busiest process has sent meanwhile.
+func (w *world) mostRequestsIn(d time.Duration) (most int64) {
 	var before [len(w.processes)]int64
 	for who, p := range w.processes {
 		if p != nil {
 			before[who] = p.requests.Load()
 		}
 	}
-	w.sleep(seconds * sec)
+	w.sleep(d)
+	for who, p := range w.processes {
+		if p != nil {
+			most = max(most, p.requests.Load()-before[who])
+		}
+	}
+	return most
+}
+
+// checkIdle bounds the requests and goroutines of clients that have nothing to do.
+func (w *world) checkIdle() {
+	const seconds = 3
 	// Each second has one fetch for each broker and at most one heartbeat. The rest is for a last commit, and for
 	// UntilEnd.
 	limit := int64(seconds*(4*w.brokers()+2) + 10)
@@ -98,11 +108,12 @@ func (w *world) checkIdle() {
 			limit += 10 // each call of Run joins the group of the retry topics
 		}
 	}
-	for who, p := range w.processes {
-		if p != nil && p.requests.Load()-before[who] > limit {
-			w.fail("bounds: requests of an idle client", "", "%d in %d s, where %d would do",
-				p.requests.Load()-before[who], seconds, limit)
-		}
+	sent := w.mostRequestsIn(seconds * sec)
+	if sent > limit && w.retries() { // the last retries may have been due just then
+		sent = w.mostRequestsIn(seconds * sec)
+	}
+	if sent > limit {
+		w.fail("bounds: requests of an idle client", "", "%d in %d s, where %d would do", sent, seconds, limit)
 	}
 	// The brokers' goroutines for the connections count too.
 	if more, limit := runtime.NumGoroutine()-w.goroutines, 150+100*w.brokers()+4*w.input.partitions; more > limit {
