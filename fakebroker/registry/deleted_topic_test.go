@@ -188,6 +188,23 @@ func (s *site) deleteAndRestart(partitions int, then string) {
 	require.Greater(s, s.register(n, 7), 4)
 }
 
+func TestCloseWritesBackToATopicThatAnotherHasJustCreated(t *testing.T) {
+	withSite(t, func(s *site) {
+		n := s.start(client.ClientID("late"))
+		s.register(n, 1)
+		s.k.Inject(fault.CreateTopics().Client("late").Delay(time.Second))
+		s.deleteTopic()
+
+		closed := make(chan error)
+		go func() { closed <- n.Close() }()
+		time.Sleep(500 * time.Millisecond)
+		s.createTopic(1)
+
+		require.NoError(s, <-closed)
+		s.knowsAll(s.start())
+	})
+}
+
 func TestRegistriesThatWriteAtOnceSurviveDeletions(t *testing.T) {
 	for seed := range wiretest.Amount(t, wiretest.Effort(t, 5, 40)) {
 		withSite(t, func(s *site) { s.writeBesideDeletions(uint64(seed), 1+seed/2%2) }, fakebroker.Brokers(1+2*(seed%2)))

@@ -80,23 +80,28 @@ func (l *Log) awaitSignal(c <-chan struct{}) bool {
 func nothing() ([]catalog.Record, error) { return nil, nil }
 
 // look ends the current reading if its topic was deleted. One broker may lag, so only the controller's response to
-// CreateTopics proves that the topic is missing.
+// CreateTopics proves that the topic is missing. If the two disagree, the topic may also be a new one, so look asks again.
 func (l *Log) look(ctx context.Context) {
 	r := l.current.Load()
-	if r.ctx.Err() != nil {
-		return
-	}
 	adm := admin.New(r.client)
-	topics, err := adm.DescribeTopics(ctx, l.name)
-	if errors.Is(err, errcode.UnknownTopicOrPartition) {
+	for attempt := 1; r.ctx.Err() == nil; attempt++ {
+		topics, err := adm.DescribeTopics(ctx, l.name)
+		if err == nil && topics[0].ID != r.id {
+			r.end(errGone)
+		}
+		if !errors.Is(err, errcode.UnknownTopicOrPartition) {
+			return
+		}
+
 		made, err := create(ctx, adm, l.name)
 		refused := err != nil && ctx.Err() == nil && !client.Retriable(err)
 		if made || refused {
 			r.end(errGone)
+			return
 		}
-	}
-	if err == nil && topics[0].ID != r.id {
-		r.end(errGone)
+		if wait.Sleep(ctx, retryBackoff.Exact(attempt)) != nil {
+			return
+		}
 	}
 }
 
