@@ -192,12 +192,12 @@ func TestCloseWritesBackToATopicThatAnotherHasJustCreated(t *testing.T) {
 	withSite(t, func(s *site) {
 		n := s.start(client.ClientID("late"))
 		s.register(n, 1)
-		s.k.Inject(fault.CreateTopics().Client("late").Delay(time.Second))
+		s.k.Inject(fault.CreateTopics().Client("late").Delay(100 * time.Millisecond))
 		s.deleteTopic()
 
 		closed := make(chan error)
 		go func() { closed <- n.Close() }()
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond)
 		s.createTopic(1)
 
 		require.NoError(s, <-closed)
