@@ -6,6 +6,9 @@ import "cmp"
 type Merge struct {
 	Partitions []*Partition // of equal places, the record of the first goes first; then that of the lowest writer
 	movedAt    int64        // how far the writers were caught up when the oldest record last went in its turn
+	// overtookAt is what movedAt was when a record last overtook an earlier one. All records that were there by then
+	// have had their wait. If each got a new one, they would go more slowly than they come.
+	overtookAt int64
 }
 
 // OverdueAfter is how far the times of records can differ and still be sorted, if the earlier ones come steadily. It is
@@ -15,14 +18,18 @@ const OverdueAfter = 2000
 // Next returns the record to take, or nil. Some Partition then Blocks, and says what is Awaited. inTurn means that no
 // earlier record waits.
 func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
-	oldest := m.survey()
+	oldest := m.survey(now)
 	first := m.first(anyEntry)
 	next = m.admit(first, now)
 	switch {
 	case first == nil:
 	case next == nil:
-		return m.admit(m.firstBefore(oldest), now), false
-	case first.due() <= oldest.due():
+		next = m.admit(m.firstBefore(oldest), now)
+		if next != nil {
+			m.overtookAt = m.movedAt
+		}
+		return next, false
+	case first.due() <= oldest.due() && first.after >= m.overtookAt:
 		m.movedAt = first.queue.partition.caughtUp + 1
 	}
 	return next, next == first
@@ -48,15 +55,17 @@ func (m *Merge) firstBefore(oldest *Entry) *Entry {
 }
 
 // survey resets what Next sets. It returns the head of a queue that is due first, or nil.
-func (m *Merge) survey() (oldest *Entry) {
-	caughtUp := int64(Never)
+func (m *Merge) survey(now int64) (oldest *Entry) {
+	caughtUp := now
 	for _, p := range m.Partitions {
 		p.awaited = nil
 		p.Awaited = Never
 		p.Floor = Never
 		for i := range p.queues {
 			q := &p.queues[i]
-			caughtUp = min(caughtUp, q.mark.CaughtUp)
+			if !q.behind { // otherwise it gets no marks, and the wait of its own records would never end
+				caughtUp = min(caughtUp, q.mark.CaughtUp)
+			}
 			if q.waiting == 0 {
 				continue
 			}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -167,6 +168,38 @@ func TestSteadyEarlierRecordsHoldOneUpOnlyForAWhile(t *testing.T) {
 				break
 			}
 		}
+	}
+}
+
+// The other writer always has an old record that is not due.
+func TestSteadyEarlierRecordsSlowNoWriterDown(t *testing.T) {
+	const present, steady, held = 1_000_000, 0, 1
+	for name, s := range map[string]struct {
+		times  []int64 // of the records that the held writer has every 10 ms, all with one key
+		budget int
+	}{
+		"old and new times in turns": {[]int64{present, 0, 0}, 1_000_000},
+		"more than its queue holds":  {[]int64{present}, 40},
+	} {
+		r := newReader(t, 2, s.budget)
+		var last int64 // of the times of the present that have gone
+		for now := int64(10); now <= 10_000; now += 10 {
+			var more []logged
+			if now%100 == 0 {
+				more = append(more, record(steady, uint64(now), now, now))
+			}
+			for _, time := range s.times {
+				more = append(more, record(held, 0, time+now, now))
+			}
+			for i := range more {
+				more[i].entry.Wait = 200
+				more[i].entry.Size = 1 + 3*int(more[i].writer)
+			}
+			for _, time := range r.after(append(more, caughtUp(steady, now), caughtUp(held, now))...) {
+				last = max(last, time-present)
+			}
+		}
+		assert.Greater(t, last, int64(9000), name)
 	}
 }
 
