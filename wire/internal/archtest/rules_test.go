@@ -122,7 +122,7 @@ var treeTokens = map[string]int{
 	"fakebroker/cmd":      123700,
 	"fakebroker/console":  31430,
 	"fakebroker/harness":  20020,
-	"fakebroker/registry": 59140,
+	"fakebroker/registry": 59150,
 	"groupmember":         36400,
 	"producer":            49070,
 	"txn":                 44410,

@@ -37,7 +37,7 @@ func (l *Log) watch() {
 	defer restorer.Wait()
 	restorer.Go(func() { l.restoreAfter(lost) })
 	for l.awaitSignal(l.doubts) {
-		l.look(l.open)
+		l.look()
 		if l.needsRestore() {
 			signal(lost)
 		}
@@ -80,12 +80,12 @@ func (l *Log) awaitSignal(c <-chan struct{}) bool {
 func nothing() ([]catalog.Record, error) { return nil, nil }
 
 // look ends the current reading if its topic was deleted. One broker may lag, so only the controller's response to
-// CreateTopics proves that the topic is missing. If the two disagree, the topic may also be a new one, so look asks again.
-func (l *Log) look(ctx context.Context) {
+// CreateTopics proves that the topic is missing. If the two disagree, the topic may be a new one, so look asks again.
+func (l *Log) look() {
 	r := l.current.Load()
 	adm := admin.New(r.client)
 	for attempt := 1; r.ctx.Err() == nil; attempt++ {
-		topics, err := adm.DescribeTopics(ctx, l.name)
+		topics, err := adm.DescribeTopics(r.ctx, l.name)
 		if err == nil && topics[0].ID != r.id {
 			r.end(errGone)
 		}
@@ -93,15 +93,12 @@ func (l *Log) look(ctx context.Context) {
 			return
 		}
 
-		made, err := create(ctx, adm, l.name)
-		refused := err != nil && ctx.Err() == nil && !client.Retriable(err)
+		made, err := create(r.ctx, adm, l.name)
+		refused := err != nil && !client.Retriable(err)
 		if made || refused {
 			r.end(errGone)
-			return
 		}
-		if wait.Sleep(ctx, retryBackoff.Exact(attempt)) != nil {
-			return
-		}
+		_ = wait.Sleep(r.ctx, retryBackoff.Exact(attempt)) // its error also ends the loop
 	}
 }
 
@@ -185,7 +182,7 @@ func (l *Log) restoreBeforeClose() error {
 		}
 	}
 	defer time.AfterFunc(closeTimeout, l.stop).Stop()
-	l.look(l.open)
+	l.look()
 	if !l.needsRestore() {
 		return nil
 	}
