@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -36,6 +37,15 @@ func TestEachPageIsHTMLAndJSONAndAStream(t *testing.T) {
 			s.commit(name, 1)
 			s.shows(link("groups", name), name+" Empty")
 		}
+	})
+}
+
+func TestTheFirstPageMarksAPartialLag(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.write(orders(30)...)
+		s.commit("billing", 4)
+		s.k.Inject(fault.Metadata().Delay(20 * time.Millisecond)) // the groups are known before the topics
+		s.shows("/groups", "billing Classic Empty 0 idle at least 6")
 	})
 }
 

@@ -35,7 +35,7 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	pause := pace(len(groups), 200)
 	lagCtx, cancel := context.WithTimeout(ctx, 3*pause)
 	defer cancel()
-	rows := lags(lagCtx, adm, groups, old)
+	rows := lags(lagCtx, adm, groups, w.awaitTopics(lagCtx))
 	cluster, now := w.known(), time.Now()
 	next := make([]*Group, len(groups))
 	for i, g := range groups {

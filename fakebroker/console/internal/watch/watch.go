@@ -119,6 +119,18 @@ func (w *Watcher) known() *State {
 	return w.state
 }
 
+// awaitTopics is known, but waits for the first poll of the topics. Without them a partial lag would seem whole.
+func (w *Watcher) awaitTopics(ctx context.Context) *State {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.state.At.IsZero() && w.state.Problem == "" {
+		if w.changed.Wait(ctx, &w.mu) != nil {
+			break
+		}
+	}
+	return w.state
+}
+
 // Look returns the current state, and keeps the loops running.
 func (w *Watcher) Look() *State {
 	w.mu.Lock()
