@@ -126,7 +126,7 @@ var treeTokens = map[string]int{
 	"groupmember":         36400,
 	"producer":            49070,
 	"txn":                 44410,
-	"txn/stream":          91400,
+	"txn/stream":          91410,
 	"wire":                61340,
 }
 

@@ -63,7 +63,7 @@ func (m *Merge) survey(now int64) (oldest *Entry) {
 		p.Floor = Never
 		for i := range p.queues {
 			q := &p.queues[i]
-			if !q.behind { // otherwise it gets no marks, and the wait of its own records would never end
+			if !q.behind || !q.isFull() { // otherwise it gets no marks until its own records have gone
 				caughtUp = min(caughtUp, q.mark.CaughtUp)
 			}
 			if q.waiting == 0 {
