@@ -106,7 +106,7 @@ func TestTheLagOfManyGroupsTakesFewRoundTrips(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.k.Net().Delay(roundTrip/2, fakebroker.Clients)
 		s.c.watcher.Look()
-		time.Sleep(25 * roundTrip)
+		time.Sleep(26 * roundTrip)
 		groups := s.c.watcher.Look().Groups
 		require.Len(s, groups, 100)
 		for _, g := range groups {

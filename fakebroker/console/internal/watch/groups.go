@@ -35,7 +35,7 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	pause := pace(len(groups), 200)
 	lagCtx, cancel := context.WithTimeout(ctx, 3*pause)
 	defer cancel()
-	rows := lags(lagCtx, adm, groups, w.awaitTopics(lagCtx))
+	rows := w.lags(lagCtx, adm, groups)
 	cluster, now := w.known(), time.Now()
 	next := make([]*Group, len(groups))
 	for i, g := range groups {
@@ -66,13 +66,14 @@ func mergeListed(old *State, listed []admin.ListedGroup, partial bool) (groups [
 }
 
 // lags returns a row for each group, by its id.
-func lags(ctx context.Context, adm *admin.Admin, groups []*Group, known *State) map[string]admin.GroupLag {
+func (w *Watcher) lags(ctx context.Context, adm *admin.Admin, groups []*Group) map[string]admin.GroupLag {
 	var ids []string
 	for _, g := range groups {
 		ids = append(ids, g.ID)
 	}
 	all := map[string]admin.GroupLag{}
 	rows, _ := adm.Lag(ctx, ids...) // errors are in the rows
+	known := w.awaitTopics(ctx)
 	facts.AddUncommitted(ctx, adm, rows, func(topic string) int {
 		return len(cmp.Or(known.Topic(topic), &Topic{}).Partitions)
 	})
