@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 
@@ -86,25 +87,35 @@ func (d dialect) requireOpensWhole(t *testing.T, sample string) {
 		var rows int
 		return db.QueryRowContext(ctx, `SELECT count(*) FROM ottla_journal`).Scan(&rows) == nil && rows == 0
 	}, time.Minute, 20*time.Millisecond, "rows are left")
-	got := map[string]string{}
-	c, err := consumer.New(cl, consumer.Topics("orders", "invoices"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted), consumer.UntilEnd())
-	require.NoError(t, err)
-	for r, err := range c.Records(ctx) {
-		require.NoError(t, err)
-		line := lineOf(r.Forward(r.Topic).To(r.Partition))
-		got[strings.Fields(line)[0]] += line
-	}
 	want := map[string]string{}
 	for line := range strings.Lines(readFile(t, sample+".txt") + lineOf(newer)) {
 		want[strings.Fields(line)[0]] += line
 	}
-	require.Equal(t, want, got, "each record once and in order, by partition: "+restoreIt)
+	// The broker writes the commit markers after it has acknowledged the commit.
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		require.Equal(t, want, committedLines(ctx, t, cl), "each record once and in order, by partition: "+restoreIt)
+	}, 20*time.Second, 20*time.Millisecond)
 
 	// The group has no offsets, and starts at 0. Only the stored positions tell that those records are done.
 	sendInput(t, cl, 1, "new")
 	require.Equal(t, []string{"new"}, pipeInput(ctx, t, cl, j, sampleGroup), restoreIt)
 	require.NoError(t, j.Close())
+}
+
+// committedLines describes the committed records of a sample's topics, by partition.
+func committedLines(ctx context.Context, t require.TestingT, cl *client.Client) map[string]string {
+	c, err := consumer.New(cl, consumer.Topics("orders", "invoices"), consumer.From(consumer.Earliest),
+		consumer.Isolation(consumer.ReadCommitted), consumer.UntilEnd())
+	require.NoError(t, err)
+	defer c.Close()
+
+	lines := map[string]string{}
+	for r, err := range c.Records(ctx) {
+		require.NoError(t, err)
+		line := lineOf(r.Forward(r.Topic).To(r.Partition))
+		lines[strings.Fields(line)[0]] += line
+	}
+	return lines
 }
 
 var moment = time.UnixMilli(946684800123)
