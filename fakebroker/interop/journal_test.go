@@ -190,19 +190,29 @@ func compareAccounts(t *testing.T, db *sql.DB, cl *client.Client, topic string) 
 		total += version
 	}
 	require.NoError(t, rows.Err())
-	c, err := consumer.New(cl, consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd(), consumer.Isolation(consumer.ReadCommitted))
-	require.NoError(t, err)
-	defer c.Close()
-	got, sent, differences := map[string]int{}, 0, 0
-	for r, err := range c.Records(t.Context()) {
+
+	var records []consumer.Record
+	eventually(t, "the topic has all changes", func() bool { // the commit markers follow the acknowledgement
+		c, err := consumer.New(cl, consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd(),
+			consumer.Isolation(consumer.ReadCommitted))
 		require.NoError(t, err)
-		sent++
+		defer c.Close()
+		records = nil
+		for r, err := range c.Records(t.Context()) {
+			require.NoError(t, err)
+			records = append(records, r)
+		}
+		return len(records) >= total
+	})
+
+	got, differences := map[string]int{}, 0
+	for _, r := range records {
 		if got[string(r.Key)]++; string(r.Value) != fmt.Sprint(got[string(r.Key)]) {
 			if differences++; differences < 10 {
 				t.Errorf("%s: change %d is %s in the topic (partition %d, offset %d)", r.Key, got[string(r.Key)], r.Value, r.Partition, r.Offset)
 			}
 		}
 	}
-	t.Logf("database %d · topic %d · differences %d", total, sent, differences)
+	t.Logf("database %d · topic %d · differences %d", total, len(records), differences)
 	require.Equal(t, want, got)
 }
