@@ -39,6 +39,7 @@ type rows struct {
 
 	byKey  map[string]*row // nil if the rows are scanned
 	sorted tree
+	found  spot // of the key that find has last looked for
 	// eager means that a deleted row leaves the tree at once, while its path is in the CPU's cache. Otherwise it stays
 	// until the commit, so that a key that returns has only one change. Rows with a disk or with byKey are never eager.
 	eager bool
@@ -47,22 +48,24 @@ type rows struct {
 	undo    []byte
 }
 
-func (s *rows) find(key []byte) *row {
+func (s *rows) find(key []byte) (r *row) {
 	if s.byKey != nil {
 		return s.byKey[string(key)]
 	}
-	return findIn(&s.sorted, key)
+	r, s.found = s.sorted.find(key)
+	return r
 }
 
 // rowOverhead is about what a row costs in memory beside its key and value.
 const rowOverhead = 128
 
+// insert adds the row that find has just missed.
 func (s *rows) insert(r *row) *row {
 	s.state.pendingBytes += int64(rowOverhead + len(r.key) + len(r.value))
 	if s.byKey != nil {
 		s.byKey[r.key] = r
 	} else {
-		s.sorted.insert(r)
+		s.sorted.insertAt(s.found, r)
 	}
 	return r
 }
@@ -97,7 +100,7 @@ func (s *rows) fromDisk(key string, stored []byte) *row {
 	return &row{key: key}
 }
 
-// set changes a row. It copies value.
+// set changes the row that find or insert has just returned. It copies value.
 func (s *rows) set(r *row, value []byte, time int64) {
 	if !r.changed {
 		from := len(s.undo)
@@ -112,7 +115,7 @@ func (s *rows) set(r *row, value []byte, time int64) {
 	case value == nil:
 		r.value = nil
 		if s.eager {
-			s.remove(r)
+			s.sorted.removeAt(s.found, r)
 		}
 	case len(value) <= len(r.small):
 		r.value = append(r.small[:0], value...)

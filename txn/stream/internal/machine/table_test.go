@@ -33,16 +33,23 @@ func TestTreeIsASortedSet(t *testing.T) {
 				key = model[random.IntN(min(len(model), 1+step%2*10_000))]
 			}
 			i, found := slices.BinarySearch(model, key)
-			if r := findIn(&tr, []byte(key)); (r != nil) != found || found && r.key != key {
+			r, at := tr.find([]byte(key))
+			if (r != nil) != found || found && r.key != key {
 				t.Fatalf("find(%q) is %v", key, r)
 			}
-			if adds && !found {
-				tr.insert(&row{key: key})
+			switch {
+			case adds && !found:
+				tr.insertAt(at, &row{key: key})
 				model = slices.Insert(model, i, key)
-			} else if !adds {
-				if tr.remove(key); found {
-					model = slices.Delete(model, i, i+1)
-				}
+			case adds:
+			case !found:
+				tr.remove(key)
+			case step%3 == 0:
+				tr.remove(key)
+				model = slices.Delete(model, i, i+1)
+			default:
+				tr.removeAt(at, r)
+				model = slices.Delete(model, i, i+1)
 			}
 			if step%50 == 0 {
 				var got []string

@@ -54,15 +54,41 @@ func child[K anyKey](t *tree, prefix uint64, key K) int {
 	return i
 }
 
-func findIn[K anyKey](t *tree, key K) *row {
+// spot is the place in a leaf that a key has, or would have. It is valid until the tree changes.
+type spot struct {
+	leaf  *tree
+	index int
+}
+
+// find returns the row of a key or nil, and its spot.
+func (t *tree) find(key []byte) (*row, spot) {
 	prefix := prefixOf(key)
 	for t.children != nil {
 		t = t.children[child(t, prefix, key)]
 	}
-	if i, found := search(t.entries, prefix, key); found {
-		return t.entries[i].row
+	i, found := search(t.entries, prefix, key)
+	if !found {
+		return nil, spot{t, i}
 	}
-	return nil
+	return t.entries[i].row, spot{t, i}
+}
+
+// insertAt is insert without a second search, unless the leaf is full.
+func (t *tree) insertAt(at spot, r *row) {
+	if len(at.leaf.entries) == maxEntries {
+		t.insert(r)
+		return
+	}
+	at.leaf.entries = slices.Insert(at.leaf.entries, at.index, entry{prefixOf(r.key), r})
+}
+
+// removeAt is remove without a second search, unless the leaf becomes empty.
+func (t *tree) removeAt(at spot, r *row) {
+	if len(at.leaf.entries) == 1 {
+		t.remove(r.key)
+		return
+	}
+	at.leaf.entries = slices.Delete(at.leaf.entries, at.index, at.index+1)
 }
 
 // insert adds a row whose key is not in the tree.
