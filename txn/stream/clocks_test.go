@@ -167,7 +167,7 @@ func TestEachOrderThatASlowProducerSpoilsIsCounted(t *testing.T) {
 
 // The orders come within Grace, but behind more payments than a commit can tell of, or than a queue can hold.
 func TestRecordsBeyondTheLimitsOfSortingAreCountedWithTheirCause(t *testing.T) {
-	for orders, padding := range map[int]string{2000: "", 300: strings.Repeat("x", 40_000)} {
+	for orders, padding := range map[int]string{4000: "", 300: strings.Repeat("x", 40_000)} {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {
 			app := till{options: []stream.Option{stream.Grace(time.Minute)}}.app()
 			c.run(app)

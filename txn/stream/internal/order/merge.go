@@ -61,8 +61,10 @@ func (m *Merge) survey(now int64) (oldest *Entry) {
 		p.awaited = nil
 		p.Awaited = Never
 		p.Floor = Never
+		p.spareBytes = maxMetadata
 		for i := range p.queues {
 			q := &p.queues[i]
+			p.spareBytes -= q.rangeBytes()
 			if !q.behind || !q.isFull() { // otherwise it gets no marks until its own records have gone
 				caughtUp = min(caughtUp, q.mark.CaughtUp)
 			}

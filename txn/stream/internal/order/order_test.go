@@ -314,11 +314,43 @@ func TestWrongClocksMoveNoOtherRecord(t *testing.T) {
 	for _, off := range []int64{-1_000_000, -3000, 3000, 1_000_000} {
 		t.Run(fmt.Sprint(off), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
-			log := backlog(random, 6, 2500, func() int64 { return off * int64(random.IntN(10)/9) })
-			all := newReader(t, 6, 20_000, log...).takeAllWithFaults(random)
+			log := backlog(random, 6, 3000, func() int64 { return off * int64(random.IntN(10)/9) })
+			all := newReader(t, 6, 24_000, log...).takeAllWithFaults(random)
 			right := slices.DeleteFunc(all, func(e Entry) bool { return e.Time != e.Timestamp })
 			require.True(t, slices.IsSortedFunc(right, func(a, b Entry) int { return cmp.Compare(a.Time, b.Time) }))
 		})
+	}
+}
+
+// The keys of a host may all go from one task to one partition. There its records are the majority, and pass for right.
+func TestABusyHostWithAWrongClockMovesNoOtherRecord(t *testing.T) {
+	const writers = 6
+	for _, off := range []int64{-2000 * writers, 2000 * writers} {
+		random := rand.New(rand.NewPCG(1, 2))
+		log := backlog(random, writers, 4000, func() int64 { return 0 })
+		for i := range log {
+			if log[i].writer == 0 && random.IntN(10) < 6 {
+				log[i].entry.Time += off
+			}
+		}
+		all := newReader(t, writers, 100_000, log...).takeAllWithFaults(random)
+		right := slices.DeleteFunc(all, func(e Entry) bool { return e.Time != e.Timestamp })
+		require.True(t, slices.IsSortedFunc(right, func(a, b Entry) int { return cmp.Compare(a.Time, b.Time) }), off)
+	}
+}
+
+func TestTheMetadataIsWithinItsBound(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 4))
+	for range 200 {
+		p, _ := NewPartition(1, 100, 0, "")
+		r, longest := &p.queues[0].processed, int64(1)<<random.IntN(30)
+		for range random.IntN(200) {
+			offset := (*r)[len(*r)-1] + 1 + random.Int64N(longest)
+			bound := r.sizeWith(offset)
+			r.add(offset-random.Int64N(longest), offset)
+			text, _ := p.Metadata(0)
+			require.LessOrEqual(t, int64(len(text)-len(metadataPrefix))*3/4, bound)
+		}
 	}
 }
 

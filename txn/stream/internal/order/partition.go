@@ -23,8 +23,8 @@ type Partition struct {
 	CrowdedTo int64
 
 	queues         []queue
-	budget         int // see Add
-	rangeBytes     int // that each queue may use of the metadata
+	budget         int   // see Add
+	spareBytes     int64 // of the metadata, beyond the rangeBytes of all queues
 	waiting, bytes int
 	behind         int // queues
 	// caughtUp is how far all writers of the Merge were. One writer's mark would not do, because its clock may be ahead.

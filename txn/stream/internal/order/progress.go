@@ -56,10 +56,19 @@ func (r ranges) areMajority() bool {
 }
 
 // sizeWith returns an upper bound of the bytes in the metadata, after the record at an offset was added.
-func (r ranges) sizeWith(offset int64) int {
+func (r ranges) sizeWith(offset int64) int64 {
 	const firstAndCount = 8
 	span := max(r[len(r)-1], offset+1) - r[0]
-	return firstAndCount + (len(r)+1)*(bits.Len64(uint64(span))/7+1)
+	distances := int64(len(r) + 1)
+	longest := int64(bits.Len64(uint64(span))/7 + 1)
+	// A varint has one byte, and at most one more for each 128 of its value.
+	return firstAndCount + min(distances*longest, distances+span/128)
+}
+
+// rangeBytes returns how much of the metadata is the queue's: what it has used, or its share of a half. So a writer with
+// many wrong times gets most of the room, and the others can still sort.
+func (q *queue) rangeBytes() int64 {
+	return max(q.processed.sizeWith(0), maxMetadata/2/int64(len(q.partition.queues)))
 }
 
 // metadataPrefix begins the metadata of an offset above which records are processed. Unsigned varints follow, in
@@ -97,7 +106,7 @@ func NewPartition(writers, budget int, offset int64, metadata string) (p *Partit
 		return int64(n)
 	}
 
-	p = &Partition{Awaited: Never, queues: make([]queue, writers), budget: budget, rangeBytes: maxMetadata / writers}
+	p = &Partition{Awaited: Never, queues: make([]queue, writers), budget: budget}
 	for i := range p.queues {
 		first := offset + next()
 		p.queues[i] = queue{partition: p, newest: map[uint64]*Entry{}, mark: Mark{Time: -1}, processed: ranges{first},

@@ -200,8 +200,11 @@ func (q *queue) first(counts func(*Entry) bool) *Entry {
 		return nil
 	}
 	e, head := q.sorted[i], q.entries[q.head]
+	if e == head {
+		return e
+	}
 	isLeftBehind := len(q.entries)-q.head-q.waiting >= maxOvertaking
-	if e == head || (!isLeftBehind && q.processed.sizeWith(e.Offset) <= q.partition.rangeBytes) {
+	if !isLeftBehind && q.processed.sizeWith(e.Offset) <= q.rangeBytes()+q.partition.spareBytes {
 		return e
 	}
 
