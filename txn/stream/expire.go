@@ -35,7 +35,6 @@ func (a *App) expire(n *machine.Node, s *machine.Store, after time.Duration) {
 // expire deletes a row that is too old, and passes the change on.
 func (w *tableWriter[K, V]) expire(key []byte, at int64) {
 	if k, ok := w.rows.decodeKey(key); ok {
-		old, _ := w.rows.table.Get(key)
-		w.set(key, old, event[K, V]{key: k, stamp: stamp{time: at, null: true}})
+		w.put(key, event[K, V]{key: k, stamp: stamp{time: at, null: true}})
 	}
 }

@@ -62,8 +62,7 @@ func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], 
 					e.value, e.null = result, false
 				}
 			}
-			old, _ := w.rows.table.Get(key)
-			w.set(key, old, e)
+			w.put(key, e)
 		}
 	})
 }

@@ -40,12 +40,14 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 	asked, requests := foreignTopic[F](app, after(label, a.node), name+"-requests", rowsOfA.value.Name)
 	paired := app.add(after(label, requests, b.node))
 	paired.Lookup = b.node
-	pairs := sideStore(app, paired, name+"-pairs", foreign.PairStore(), b.store.Store)
+	pairs := app.addStore(paired, name+"-pairs", foreign.PairStore())
+	pairs.Keys = b.store.Keys
 	pairs.Formats = rowsOfB.key.Name + ", " + rowsOfA.value.Name
 	answered, responses := foreignTopic[K](app, after(label, paired), name+"-responses",
 		rowsOfA.value.Name+" and "+rowsOfB.value.Name)
 	out := newTable[K, R](app, after(label, responses), name)
-	versions := sideStore(app, out.node, name+"-versions", foreign.VersionStore(), out.store.Store)
+	versions := app.addStore(out.node, name+"-versions", foreign.VersionStore())
+	versions.Keys = out.store.Keys
 	versions.Formats = out.store.formats.key.Name + ", int64"
 	out.store.From = []*machine.Store{a.store.Store}
 	pairs.From, pairs.Watches = out.store.From, []*machine.Store{b.store.Store}
@@ -102,8 +104,7 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 			var found bool
 			e.value, found = joinResponse(st, r.key, r.message, &rowsOfA.value, &rowsOfB.value, f)
 			e.null = !found
-			old, _ := w.rows.table.Get(k)
-			w.set(k, old, e)
+			w.put(k, e)
 		}
 		return r
 	}

@@ -20,8 +20,7 @@ func MapTable[K comparable, V, R any](t *Table[K, V], name string, f func(K, V) 
 				}
 			}
 			if key := w.rows.keyOf(c.key, false); key != nil {
-				old, _ := w.rows.table.Get(key)
-				w.set(key, old, e)
+				w.put(key, e)
 			}
 		}
 	})

@@ -31,10 +31,8 @@ func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r R
 	a.check(f != nil, "Process %s: the function is nil", name)
 	out := newStream[K, R](a, after("Process "+name, s.node))
 	values := newStore[K, S](a, out.node, name, machine.Store{Kind: "process"})
-	timers := &machine.Store{Name: name + "-timers", Topic: machine.ChangelogOf(a.name, name+"-timers"), Kind: "timers",
-		Formats: values.formats.key.Name + ", int64", Keys: values.Keys, Due: dueAtValue}
-	out.node.Stores = append(out.node.Stores, timers)
-	out.node.Timed = true
+	timers := a.addStore(out.node, name+"-timers",
+		machine.Store{Kind: "timers", Formats: values.formats.key.Name + ", int64", Keys: values.Keys, Due: dueAtValue})
 	out.node.HasTimers = true
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		o := &process[K, V, S, R]{rows: values.open(st), timers: st.Table(timers), clock: st.Clock(out.node), f: f}

@@ -14,20 +14,26 @@ type store[K comparable, V any] struct {
 	formats formats[K, V]
 }
 
-// newStore gives a node a store. spec has all but the names.
+// newStore is addStore with the formats of K and V.
 func newStore[K comparable, V any](a *App, n *machine.Node, name string, spec machine.Store) store[K, V] {
 	a.check(name != "", "%s: the name is empty", n.Label)
-	spec.Name, spec.Topic = name, machine.ChangelogOf(a.name, name)
-	f := formatsOf[K, V](a, spec.Topic)
-	spec.Formats = f.String()
-	spec.Keys.Decode, spec.Keys.Encode = f.key.Untyped()
+	s := a.addStore(n, name, spec)
+	f := formatsOf[K, V](a, s.Topic)
+	s.Formats = f.String()
+	s.Keys.Decode, s.Keys.Encode = f.key.Untyped()
 	err := f.check(true)
 	a.check(err == nil, "%s: %w", n.Label, err)
+	a.stores[name] = namedStore{s, n.Label, reflect.TypeFor[K](), reflect.TypeFor[V]()}
+	return store[K, V]{s, f}
+}
+
+// addStore gives a node a store. spec has all but the names.
+func (a *App) addStore(n *machine.Node, name string, spec machine.Store) *machine.Store {
+	spec.Name, spec.Topic = name, machine.ChangelogOf(a.name, name)
 	n.Stores = append(n.Stores, &spec)
-	a.stores[name] = namedStore{&spec, n.Label, reflect.TypeFor[K](), reflect.TypeFor[V]()}
 	n.Keyed = true
 	n.Timed = n.Timed || spec.Due != nil
-	return store[K, V]{&spec, f}
+	return &spec
 }
 
 // rows is an operator's access to the partition of a store. After an error, the stage task has failed.
@@ -104,14 +110,4 @@ func (r *rows[K, V]) lookUp(key K, null bool) (*V, int64) {
 		}
 	}
 	return nil, 0
-}
-
-// sideStore gives a node a store whose keys have the format of another one. spec has all but the names and formats.
-func sideStore(a *App, n *machine.Node, name string, spec machine.Store, keysOf *machine.Store) *machine.Store {
-	spec.Name, spec.Topic = name, machine.ChangelogOf(a.name, name)
-	spec.Keys = keysOf.Keys
-	n.Stores = append(n.Stores, &spec)
-	n.Keyed = true
-	n.Timed = n.Timed || spec.Due != nil
-	return &spec
 }

@@ -43,7 +43,13 @@ func (t *Table[K, V]) writer(st *machine.StageTask) *tableWriter[K, V] {
 	return w
 }
 
-// set replaces the row of key, whose value was old, and passes the change on.
+// put replaces the row of key, and passes the change on.
+func (w *tableWriter[K, V]) put(key []byte, e event[K, V]) {
+	old, _ := w.rows.table.Get(key)
+	w.set(key, old, e)
+}
+
+// set is put for a caller that has the old value.
 func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 	var value []byte
 	if !e.null {
@@ -92,8 +98,7 @@ func (s *Stream[K, V]) Table(name string) *Table[K, V] {
 				if !e.null { // with EventTime, the time of a tombstone may be of another clock
 					w.expiry.Before(key, e.time)
 				}
-				old, _ := w.rows.table.Get(key)
-				w.set(key, old, e)
+				w.put(key, e)
 			}
 		}
 	})

@@ -20,7 +20,8 @@ func (s *Stream[K, V]) Versioned(name string, keep time.Duration) *Table[K, V] {
 	s.app.check(keep >= time.Millisecond, "Versioned %s: keep is %s, and must be at least 1ms", name, keep)
 	t := newTable[K, V](s.app, after("Versioned "+name, s.node), name)
 	t.node.Versioned = true
-	older := sideStore(s.app, t.node, name+"-history", history.Store(), t.store.Store)
+	older := s.app.addStore(t.node, name+"-history", history.Store())
+	older.Keys = t.store.Keys
 	older.Formats = t.store.Formats
 	t.history = func(st *machine.StageTask) *history.History {
 		return history.Open(st, t.node, t.store.Store, older, keep.Milliseconds())
@@ -37,8 +38,7 @@ func (s *Stream[K, V]) Versioned(name string, keep time.Duration) *Table[K, V] {
 				value = w.rows.encodeValue(e.value)
 			}
 			if !st.Failed() && versions.Put(key, value, e.time) {
-				old, _ := w.rows.table.Get(key)
-				w.set(key, old, e)
+				w.put(key, e)
 			}
 		}
 	})
