@@ -76,7 +76,7 @@ func (a *App) plan() (*machine.Plan, error) {
 			errs = append(errs, fmt.Errorf("Codec names the topic %q, which the application does not use; App.String lists its topics", topic))
 		}
 	}
-	errs = append(errs, a.checkStarts()...)
+	errs = append(errs, checkStarts(plan)...)
 	for _, t := range a.times {
 		if !t.used {
 			errs = append(errs, fmt.Errorf("EventTime is for values of type %v, but no From has that type", t.of))

@@ -32,10 +32,9 @@ func StartAt(where consumer.Where, topics ...string) Option {
 }
 
 // checkStarts returns an error for each topic of StartAt that is no input.
-func (a *App) checkStarts() (errs []error) {
-	for _, topic := range slices.Sorted(maps.Keys(a.options.Starts)) {
-		reads := func(n *machine.Node) bool { return n.Role == machine.Source && n.Topic == topic }
-		if !slices.ContainsFunc(a.nodes, reads) {
+func checkStarts(plan *machine.Plan) (errs []error) {
+	for _, topic := range slices.Sorted(maps.Keys(plan.Starts)) {
+		if !slices.Contains(plan.Sources, topic) {
 			errs = append(errs, fmt.Errorf("StartAt names the topic %q, which no From reads", topic))
 		}
 	}

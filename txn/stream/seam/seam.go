@@ -18,11 +18,7 @@ import (
 // in its description.
 func Topics(a *stream.App) (topics []string, err error) {
 	plan, err := hooks.Of(a).Plan()
-	for _, f := range plan.Inputs {
-		if f.Writer == nil {
-			topics = append(topics, f.Topic)
-		}
-	}
+	topics = plan.Sources
 	for _, g := range plan.Globals {
 		topics = append(topics, g.Topic)
 	}

@@ -190,11 +190,10 @@ func (l *Layout) Recover(task int32, committed Offsets, m Metadata) (recovered [
 		if _, has := committed[tp]; has || len(note) < 2 {
 			continue
 		}
-		internal := func(f *Feed) bool { return f.Topic == tp.Topic && f.Writer != nil }
 		switch isSame := note[0] != 0 && note[0] == shortID(l.Topics[tp.Topic].ID); {
 		case isSame && len(note) == 2:
 			committed[tp], recovered = groupmember.Offset{At: note[1]}, append(recovered, tp)
-		case slices.ContainsFunc(l.Plan.Inputs, internal):
+		case !slices.Contains(l.Plan.Sources, tp.Topic):
 			return nil, fmt.Errorf("the repartition topic %q or its offset was deleted, so records that were on their "+
 				"way may be lost. Reset the application with %s. To go on without them, set the group's offsets of "+
 				"that topic to its start", tp.Topic, l.Plan.ResetCommand())

@@ -63,6 +63,7 @@ type Plan struct {
 	Stages     []*Stage
 	Stores     []*Store
 	Inputs     []*Feed  // of all stages
+	Sources    []string // topics of the Inputs that are no repartition topics
 	Outputs    []string // topics of sinks, and DeadLetter
 
 	nodes    []*Node
@@ -183,7 +184,9 @@ func (p *Plan) findFeeds() {
 		if i < 0 || n.Role != Source {
 			f := &Feed{Topic: n.Topic}
 			f.joined = []*Feed{f}
-			if n.Role != Source {
+			if n.Role == Source {
+				p.Sources = append(p.Sources, n.Topic)
+			} else {
 				f.Writer = n
 			}
 			i, p.Inputs = len(p.Inputs), append(p.Inputs, f)
@@ -324,17 +327,13 @@ func (p *Plan) check() error {
 		}
 	}
 
-	used := slices.Clone(p.Outputs)
 	for _, f := range p.Inputs {
-		if f.Writer == nil {
-			used = appendNew(used, f.Topic)
-		}
 		if f.Topic == p.DeadLetter {
 			fail("the dead-letter topic %q is also an input, so a failed record would come back for ever", f.Topic)
 		}
 	}
 
-	for _, topic := range used {
+	for _, topic := range appendNew(slices.Clone(p.Outputs), p.Sources...) {
 		claim(topic, "From, To or DeadLetter")
 	}
 	for _, set := range p.Joined() {

@@ -46,12 +46,7 @@ func laidOut(plan *machine.Plan) (names []string) {
 	for _, t := range internalTopics(plan) {
 		names = append(names, t.Name)
 	}
-	for _, f := range plan.Inputs {
-		if f.Writer == nil {
-			names = append(names, f.Topic)
-		}
-	}
-	return names
+	return append(names, plan.Sources...)
 }
 
 // describe returns those of some topics that exist.

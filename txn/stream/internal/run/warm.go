@@ -10,7 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember"
-	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
 // The group gives a new member tasks at once, and their records would wait for the restore. So an instance with Warm
@@ -114,8 +113,7 @@ func (w *warmUp) standsStill(ctx context.Context) bool {
 	}
 	committed := map[client.TopicPartition]int64{}
 	for _, o := range offsets {
-		isInput := func(f *machine.Feed) bool { return f.Topic == o.Topic && f.Writer == nil }
-		if slices.ContainsFunc(w.layout.Plan.Inputs, isInput) {
+		if slices.Contains(w.layout.Plan.Sources, o.Topic) {
 			committed[o.TopicPartition] = o.Offset
 		}
 	}
