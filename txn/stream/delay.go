@@ -72,6 +72,6 @@ func (d *delay[K, V]) release(key []byte, due int64) {
 		d.next(e)
 	}
 	if !d.rows.stageTask.Failed() {
-		d.rows.table.Put(key, nil, time)
+		d.rows.table.Delete(key, time)
 	}
 }

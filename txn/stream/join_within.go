@@ -109,8 +109,7 @@ func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
 		Letter: func(r *consumer.Record) { r.Value = r.Value[1:] }})
 	for side, clock := range j.sides {
 		st.Schedule(machine.Schedule{Node: n, Table: j.table, Section: 1 + side, Clock: clock, Delay: j.keepFor(),
-			Idle: j.idle, Silent: true,
-			Fire: func(key []byte, time int64) { j.table.Put(key, nil, time) }})
+			Idle: j.idle, Silent: true, Fire: j.table.Delete})
 	}
 }
 

@@ -126,7 +126,7 @@ func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke
 	}
 	switch next := indexTime(o.state.Wake); {
 	case o.state.Wake.IsZero():
-		o.timers.Put(key, nil, e.time)
+		o.timers.Delete(key, e.time)
 	case woke:
 		o.setTimer(key, max(next, timer+1), e.time)
 	case next != timer:

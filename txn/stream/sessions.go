@@ -88,7 +88,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 		if r.stageTask.Failed() || start == end { // a single instant is simply replaced
 			break
 		}
-		r.table.Put(r.withSuffix(key, last, first), nil, last)
+		r.table.Delete(r.withSuffix(key, last, first), last)
 		if r.updates {
 			r.next(event[K, Windowed[A]]{k, windowed(first, last, *new(A)), stamp{time: last, headers: s.headers, null: true}})
 		}

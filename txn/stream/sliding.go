@@ -99,10 +99,9 @@ func newSlider(st *machine.StageTask, closing *machine.Schedule, w span) *slider
 		}
 	}
 	value = []byte{} // an empty aggregate is not null
-	remove := func(key []byte, start int64) { table.Put(key, nil, start) }
-	closing.Fire, closing.Skip = keeping(send), keeping(remove)
+	closing.Fire, closing.Skip = keeping(send), keeping(table.Delete)
 	st.Schedule(machine.Schedule{Node: closing.Node, Table: table, Section: closedWindow, Clock: closing.Clock,
-		Delay: closing.Delay + w.size + 1, Idle: w.idle, Silent: true, Fire: remove})
+		Delay: closing.Delay + w.size + 1, Idle: w.idle, Silent: true, Fire: table.Delete})
 	return &slider{span: w, stageTask: st, closing: closing, table: table}
 }
 

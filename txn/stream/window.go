@@ -108,7 +108,7 @@ func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Wind
 				}
 			}
 			if !st.Failed() {
-				r.table.Put(key, nil, time)
+				r.table.Delete(key, time)
 			}
 		}})
 	return r

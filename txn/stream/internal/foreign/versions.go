@@ -36,7 +36,7 @@ func OpenVersions(st *machine.StageTask, n *machine.Node, s *machine.Store) *Ver
 	v := &Versions{stageTask: st, table: st.Table(s)}
 	// Its clock observes no record, so event time makes no row due.
 	st.Schedule(machine.Schedule{Node: n, Table: v.table, Clock: st.Clock(n), Delay: clockSkew, Timers: true,
-		Silent: true, Fire: func(key []byte, time int64) { v.table.Put(key, nil, time) }})
+		Silent: true, Fire: v.table.Delete})
 	return v
 }
 

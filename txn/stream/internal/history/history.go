@@ -137,5 +137,5 @@ func (h *History) forget(key []byte, end int64) {
 		h.forgotten = max(h.forgotten, end)
 	}
 	h.ended = max(h.ended, end)
-	h.older.Put(key, nil, end)
+	h.older.Delete(key, end)
 }

@@ -193,7 +193,7 @@ func (st *StageTask) divert() bool {
 	if s := st.current.schedule; s != nil && s.Skip != nil {
 		s.Skip(st.current.key, st.current.time)
 	} else if s != nil {
-		s.Table.Put(st.current.key, nil, st.current.time)
+		s.Table.Delete(st.current.key, st.current.time)
 	}
 	return true
 }

@@ -111,6 +111,9 @@ func (t *Table) Put(key, value []byte, time int64) {
 	t.rows.state.puts++
 }
 
+// Delete deletes a row. It can be the Fire of a Schedule.
+func (t *Table) Delete(key []byte, time int64) { t.Put(key, nil, time) }
+
 // Unused appends the next sequence number (8) that makes a key without a row. The sequence begins again if a version of
 // the program has dropped it.
 func (t *Table) Unused(prefix []byte, sequence *int64) []byte {
