@@ -158,8 +158,9 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 	}
 	j.sides[side].Observe(s.time)
 	other := 1 - side
-	j.from = appendNumbers(append(j.from[:0], other), max(s.time-j.size, j.sides[other].Now-j.keepFor()+1, 0))
-	j.to = appendNumbers(append(j.to[:0], other), s.time+j.size+1)
+	earliest := max(s.time-j.size, j.sides[other].Now-j.keepFor()+1, 0)
+	j.from = machine.AppendNumbers(append(j.from[:0], other), earliest)
+	j.to = machine.AppendNumbers(append(j.to[:0], other), s.time+j.size+1)
 	j.partners = j.partners[:0]
 	if string(j.from) < string(j.to) {
 		j.partners = j.table.Scan(j.partners, key, j.from, j.to)
@@ -172,7 +173,7 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 			j.put(j.rowKey, false, row.Value[1:], time)
 		}
 	}
-	j.rowKey = j.table.Unused(appendNumbers(append(j.withSuffix(key), side), s.time), &j.sequence)
+	j.rowKey = j.table.Unused(machine.AppendNumbers(append(j.withSuffix(key), side), s.time), &j.sequence)
 	j.put(j.rowKey, len(j.partners) == 0, value, s.time)
 }
 

@@ -135,7 +135,7 @@ func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke
 }
 
 func (o *process[K, V, S, R]) setTimer(key []byte, timer, time int64) {
-	o.timer = appendNumbers(o.timer[:0], timer)
+	o.timer = machine.AppendNumbers(o.timer[:0], timer)
 	o.timers.Put(key, o.timer, time)
 }
 

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"encoding/binary"
 	"reflect"
 
 	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
@@ -67,15 +66,8 @@ func (r *rows[K, V]) keyOf(key K, null bool) []byte {
 
 // withSuffix returns the key of a row: that of the record, and numbers of 8 bytes. It is valid until the next call.
 func (r *rows[K, V]) withSuffix(key []byte, numbers ...int64) []byte {
-	r.rowKey = appendNumbers(append(r.rowKey[:0], key...), numbers...)
+	r.rowKey = machine.AppendNumbers(append(r.rowKey[:0], key...), numbers...)
 	return r.rowKey
-}
-
-func appendNumbers(b []byte, numbers ...int64) []byte {
-	for _, n := range numbers {
-		b = binary.BigEndian.AppendUint64(b, uint64(n))
-	}
-	return b
 }
 
 // number reads the first 8 bytes.

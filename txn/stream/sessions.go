@@ -57,7 +57,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 	}
 	r.clock.Observe(s.time)
 	oldestOpen := r.schedule.DueUpTo() + 1 // of the ends
-	r.from = appendNumbers(r.from[:0], max(s.time-r.size, oldestOpen, 0))
+	r.from = machine.AppendNumbers(r.from[:0], max(s.time-r.size, oldestOpen, 0))
 	r.near = slices.DeleteFunc(r.table.Scan(r.near[:0], key, r.from, anySuffix), func(row machine.Row) bool {
 		start, _ := sessionBounds(row.Suffix)
 		return start > s.time+r.size

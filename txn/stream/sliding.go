@@ -143,7 +143,7 @@ func (s *slider) receive(key []byte, at int64) {
 
 // update adds a record to the open windows that include it, the latest first.
 func (s *slider) update(at int64) neighbours {
-	s.from, s.to = appendNumbers(s.from[:0], max(at-2*s.size, 0)), appendNumbers(s.to[:0], at+2)
+	s.from, s.to = machine.AppendNumbers(s.from[:0], max(at-2*s.size, 0)), machine.AppendNumbers(s.to[:0], at+2)
 	s.near = s.table.Scan(s.near[:0], s.key, s.from, s.to)
 	n, latest := neighbours{previous: -1}, true
 	for _, row := range slices.Backward(s.near) {
@@ -211,7 +211,7 @@ func (s *slider) put(start int64, value []byte, time int64) {
 	if s.stageTask.Failed() {
 		return
 	}
-	s.rowKey = append(appendNumbers(append(s.rowKey[:0], s.key...), start), 0, 0, 0, openWindow)
+	s.rowKey = append(machine.AppendNumbers(append(s.rowKey[:0], s.key...), start), 0, 0, 0, openWindow)
 	s.table.Put(s.rowKey, value, time)
 	if s.updates {
 		s.send(start, value, time)

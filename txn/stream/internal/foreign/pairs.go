@@ -3,7 +3,6 @@ package foreign
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/binary"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -190,7 +189,7 @@ func (p *Pairs) respondToFirst(c cursor, n int) {
 func (p *Pairs) pass(c cursor, n int) {
 	var value []byte
 	if len(p.found) > n {
-		value = append(binary.BigEndian.AppendUint64(p.buf[:0], uint64(c.step)), p.found[n].Suffix...)
+		value = append(machine.AppendNumbers(p.buf[:0], c.step), p.found[n].Suffix...)
 		value = format.AppendHeaders(value, c.headers)
 	}
 	p.put(p.keyOf(c.foreign, cursorSuffix), value, c.time)

@@ -1,10 +1,6 @@
 package foreign
 
-import (
-	"encoding/binary"
-
-	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
-)
+import "github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 
 // Versions has the highest version of each row of a:
 //
@@ -45,9 +41,9 @@ func (v *Versions) Accept(key []byte, m Message, time int64) bool {
 	if old, _ := v.table.Get(key); old != nil && m.Version <= number(old) {
 		return m.Version == number(old)
 	}
-	v.buf = binary.BigEndian.AppendUint64(v.buf[:0], uint64(m.Version))
+	v.buf = machine.AppendNumbers(v.buf[:0], m.Version)
 	if m.Kind == Deleted {
-		v.buf = binary.BigEndian.AppendUint64(v.buf, uint64(v.stageTask.Now()))
+		v.buf = machine.AppendNumbers(v.buf, v.stageTask.Now())
 	}
 	v.table.Put(key, v.buf, time)
 	return true

@@ -26,8 +26,7 @@ func dueAtEnd(suffix, value []byte) (section int, time int64, ok bool) {
 	return 0, number(suffix), len(value) == 0 || len(value) >= timeSize
 }
 
-func number(b []byte) int64                { return int64(binary.BigEndian.Uint64(b)) }
-func appendTime(b []byte, at int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(at)) }
+func number(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
 
 // History is the versions of a table in one task.
 type History struct {
@@ -57,7 +56,7 @@ func Open(st *machine.StageTask, n *machine.Node, table, history *machine.Store,
 // open is the end of the newest version.
 const open = machine.MaxTime + 1
 
-var endOfScan = appendTime(nil, open)
+var endOfScan = machine.AppendNumbers(nil, open)
 
 // span is what a key has at some time. If it has no row, value is nil and start is not known.
 type span struct {
@@ -69,7 +68,7 @@ func (h *History) at(key []byte, time int64) span {
 	value, start := h.newest.Get(key)
 	s := span{value, start, open}
 	if value == nil || start > time {
-		h.value = appendTime(h.value[:0], time+1)
+		h.value = machine.AppendNumbers(h.value[:0], time+1)
 		h.found = h.older.ScanFirst(h.found[:0], key, h.value, endOfScan, 1)
 		for _, row := range h.found {
 			s = span{end: number([]byte(row.Suffix))}
@@ -119,14 +118,14 @@ func (h *History) Put(key, value []byte, time int64) (newest bool) {
 }
 
 func (h *History) keyOf(key []byte, end int64) []byte {
-	h.key = appendTime(append(h.key[:0], key...), end)
+	h.key = machine.AppendNumbers(append(h.key[:0], key...), end)
 	return h.key
 }
 
 func (h *History) set(key []byte, s span) {
 	value := []byte{}
 	if s.value != nil {
-		h.value = append(appendTime(h.value[:0], s.start), s.value...)
+		h.value = append(machine.AppendNumbers(h.value[:0], s.start), s.value...)
 		value = h.value
 	}
 	h.older.Put(h.keyOf(key, s.end), value, s.end)

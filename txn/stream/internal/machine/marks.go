@@ -53,9 +53,7 @@ func IsMark(r *consumer.Record) bool {
 
 func (m mark) record(topic string) producer.Record {
 	b := binary.BigEndian.AppendUint32([]byte{markVersion}, uint32(m.task))
-	for _, n := range [...]int64{m.Time, m.CaughtUp, m.wanted, m.Time} {
-		b = binary.BigEndian.AppendUint64(b, uint64(n))
-	}
+	b = AppendNumbers(b, m.Time, m.CaughtUp, m.wanted, m.Time)
 	return producer.Record{Topic: topic, Value: b, Headers: producer.Headers{{Key: markHeader, Value: []byte{}}}}
 }
 

@@ -40,10 +40,7 @@ const extentVersion = 1
 
 func (c extent) encode() []byte {
 	b := append([]byte{extentVersion}, c.topicID[:]...)
-	for _, n := range [...]int64{c.position, c.syncedAt, c.newest, c.count, c.bytes} {
-		b = binary.BigEndian.AppendUint64(b, uint64(n))
-	}
-	return b
+	return AppendNumbers(b, c.position, c.syncedAt, c.newest, c.count, c.bytes)
 }
 
 func decodeExtent(b []byte) (c extent, ok bool) {

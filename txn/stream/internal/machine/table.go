@@ -70,6 +70,14 @@ func appendScanPrefix(dst, key []byte) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(hash.CRC32C(key))<<32|uint64(len(key)))
 }
 
+// AppendNumbers appends numbers as rows and marks have them: 8 bytes each, big endian.
+func AppendNumbers(b []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, uint64(n))
+	}
+	return b
+}
+
 // Get returns the value and time of a row. The value is nil if there is none, and valid until the row changes.
 func (t *Table) Get(key []byte) (value []byte, time int64) {
 	if r := t.rows.get(t.localKey(key)); r != nil && r.value != nil {
