@@ -2,7 +2,6 @@ package machine
 
 import (
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"maps"
 
@@ -30,12 +29,11 @@ type Layout struct {
 func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 	l := &Layout{Plan: p, Tasks: existing[p.TasksTopic()].Partitions, Topics: maps.Clone(existing)}
 	l.Description = int64(crc32.ChecksumIEEE([]byte(p.String())))
-	var errs []error
-	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	var errs mistakes
 	most := int32(0)
 	for _, f := range p.Inputs {
 		if _, ok := existing[f.Topic]; !ok && f.Writer == nil {
-			fail("the input topic %q does not exist: create it", f.Topic)
+			errs.addf("the input topic %q does not exist: create it", f.Topic)
 		}
 		most = max(most, existing[f.Topic].Partitions)
 	}
@@ -58,7 +56,7 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 	for _, set := range p.Joined() {
 		for _, f := range set[1:] {
 			if a, b := l.Topics[set[0].Topic].Partitions, l.Topics[f.Topic].Partitions; a != b {
-				fail("the topics %q and %q are not co-partitioned: they have %d and %d partitions, and meet at an operator "+
+				errs.addf("the topics %q and %q are not co-partitioned: they have %d and %d partitions, and meet at an operator "+
 					"with state. Call Repartition, with a new name, on one of the two streams", set[0].Topic, f.Topic, a, b)
 			}
 		}
@@ -73,12 +71,12 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 			want := l.Topics[input].Partitions
 			switch have, ok := existing[s.Topic]; {
 			case ok && have.Partitions != want:
-				fail("the topic %q has %d partitions, but the state of %s was built from %d (topic %q), so keys have moved "+
+				errs.addf("the topic %q has %d partitions, but the state of %s was built from %d (topic %q), so keys have moved "+
 					"away from their state. Reset the application with %[6]s. Or call Repartition before %[3]s, which "+
 					"Run accepts if all rows are where Java's partitioner (murmur2) puts them",
 					input, want, n.Label, have.Partitions, s.Topic, p.ResetCommand())
 			case want > l.Tasks:
-				fail("the topic %q has %d partitions, but the first start has fixed the number of tasks at %d (topic %q). "+
+				errs.addf("the topic %q has %d partitions, but the first start has fixed the number of tasks at %d (topic %q). "+
 					"Call Repartition before %s, or reset the application with %s",
 					input, want, l.Tasks, p.TasksTopic(), n.Label, p.ResetCommand())
 			case !ok:

@@ -1,9 +1,6 @@
 package machine
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // firstLoad holds the other inputs of a stage task back until its tables that load first have been caught up once.
 type firstLoad struct {
@@ -63,7 +60,7 @@ func (l *firstLoad) holds(in *Input) bool { return l.inputs != nil && !slices.Co
 func (l *firstLoad) want() { l.inputs.want(l.since + 1) }
 
 // checkFirstLoads reports the tables that cannot be loaded before the records that look them up.
-func (p *Plan) checkFirstLoads() (errs []error) {
+func (p *Plan) checkFirstLoads() (errs mistakes) {
 	var loading []*Feed
 	for _, n := range p.nodes {
 		if !n.LoadsFirst {
@@ -71,12 +68,12 @@ func (p *Plan) checkFirstLoads() (errs []error) {
 		}
 		loading = append(loading, p.feeds[n.ID]...)
 		if slices.ContainsFunc(p.feeds[n.ID], func(f *Feed) bool { return f.loop }) {
-			errs = append(errs, fmt.Errorf("%s cannot load first, because its rows come from the stage that would wait "+
-				"for them: remove LoadFirst", n.Label))
+			errs.addf("%s cannot load first, because its rows come from the stage that would wait "+
+				"for them: remove LoadFirst", n.Label)
 		}
 		if own := p.feeds[n.ID]; len(own) == len(own[0].stage.Inputs) {
-			errs = append(errs, fmt.Errorf("nothing would wait for %s to load first, because its stage has no other "+
-				"input: call LoadFirst on the table that the join looks up", n.Label))
+			errs.addf("nothing would wait for %s to load first, because its stage has no other "+
+				"input: call LoadFirst on the table that the join looks up", n.Label)
 		}
 	}
 
@@ -86,8 +83,8 @@ func (p *Plan) checkFirstLoads() (errs []error) {
 		}
 		for _, f := range p.feeds[n.Parents[0].ID] {
 			if slices.Contains(loading, f) {
-				errs = append(errs, fmt.Errorf("%s cannot wait for its table, because its topic %q also fills a table "+
-					"that loads first: remove LoadFirst", n.Label, f.Topic))
+				errs.addf("%s cannot wait for its table, because its topic %q also fills a table "+
+					"that loads first: remove LoadFirst", n.Label, f.Topic)
 			}
 		}
 	}

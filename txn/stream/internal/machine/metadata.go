@@ -102,8 +102,8 @@ func ChangelogOf(app, store string) string { return app + "-" + store + "-change
 
 // CheckStores compares the stores of a plan with those of the last commit. exists reports whether a topic does. unused
 // are the changelogs of stores that were removed.
-func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool) (unused []string, errs []error) {
-	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool) (unused []string, _ []error) {
+	var errs mistakes
 	var added []string
 	for _, s := range p.Stores {
 		switch saved, known := last[s.Name]; {
@@ -111,10 +111,10 @@ func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool
 			added = append(added, s.Name)
 		case !known:
 		case saved.Kind != s.Kind && exists(s.Topic):
-			fail("the store %q has rows of kind %s, and this program needs %s. To begin with empty state, stop all "+
-				"instances and delete the topic %q", s.Name, saved.Kind, s.Kind, s.Topic)
+			errs.addf("the store %q has rows of kind %s, and this program needs %s. To begin with empty state, "+
+				"stop all instances and delete the topic %q", s.Name, saved.Kind, s.Kind, s.Topic)
 		case saved.Kind == s.Kind && !exists(s.Topic):
-			fail("the topic %q was deleted, and the state of %q with it. Reset the application with %s to build "+
+			errs.addf("the topic %q was deleted, and the state of %q with it. Reset the application with %s to build "+
 				"the state again. To go on with empty state, give the store another name", s.Topic, s.Name, p.ResetCommand())
 		}
 	}
@@ -127,7 +127,7 @@ func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool
 	}
 	slices.Sort(unused)
 	if len(unused) > 0 && len(added) > 0 {
-		fail("no store uses the topics %q any more, and the stores %q are new. If a store was renamed, it would lose its "+
+		errs.addf("no store uses the topics %q any more, and the stores %q are new. If a store was renamed, it would lose its "+
 			"state: use the old name. Otherwise stop all instances and delete those topics", unused, added)
 	}
 	return unused, errs

@@ -300,15 +300,19 @@ func (p *Plan) Joined() (sets [][]*Feed) {
 	return sets
 }
 
+// mistakes collects errors, so that the user sees all of them at once.
+type mistakes []error
+
+func (m *mistakes) addf(format string, args ...any) { *m = append(*m, fmt.Errorf(format, args...)) }
+
 func (p *Plan) check() error {
 	errs := p.checkFirstLoads()
-	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	owners := map[string]string{}
 	claim := func(topic, owner string) {
 		if first, taken := owners[topic]; taken {
-			fail("%s and %s both use the topic %q: give one of them another name", first, owner, topic)
+			errs.addf("%s and %s both use the topic %q: give one of them another name", first, owner, topic)
 		} else if !wire.ValidTopicName(topic) {
-			fail("%s needs the topic %q, which is no valid name: use at most %d letters, digits, '.', '_' and '-'",
+			errs.addf("%s needs the topic %q, which is no valid name: use at most %d letters, digits, '.', '_' and '-'",
 				owner, topic, wire.MaxTopicName)
 		}
 		owners[topic] = owner
@@ -323,13 +327,13 @@ func (p *Plan) check() error {
 			claim(n.Topic, n.Label)
 		}
 		if n.Problem != nil && (n.Role != Rekey || p.reads[n.ID] != nil) {
-			fail("%s: %w", n.Label, n.Problem)
+			errs.addf("%s: %w", n.Label, n.Problem)
 		}
 	}
 
 	for _, f := range p.Inputs {
 		if f.Topic == p.DeadLetter {
-			fail("the dead-letter topic %q is also an input, so a failed record would come back for ever", f.Topic)
+			errs.addf("the dead-letter topic %q is also an input, so a failed record would come back for ever", f.Topic)
 		}
 	}
 
@@ -339,18 +343,18 @@ func (p *Plan) check() error {
 	for _, set := range p.Joined() {
 		for _, f := range set[1:] {
 			if f.readers[0].KeyFormat != set[0].readers[0].KeyFormat {
-				fail("the topics %q and %q meet at an operator with state, but their keys have different formats, and so "+
+				errs.addf("the topics %q and %q meet at an operator with state, but their keys have different formats, and so "+
 					"different partitions: call Repartition on the stream whose keys have a Codec of their own", set[0].Topic, f.Topic)
 			}
 		}
 	}
 
 	if len(p.Inputs) == 0 {
-		fail("the application reads no topic: call From")
+		errs.addf("the application reads no topic: call From")
 	}
 	if size := p.metadataSize(); size > maxMetadata {
-		fail("the names of the %d stores need up to %d bytes beside an offset, and brokers allow %d: use shorter names, "+
-			"or split the application", len(p.Stores), size, maxMetadata)
+		errs.addf("the names of the %d stores need up to %d bytes beside an offset, and brokers allow %d: "+
+			"use shorter names, or split the application", len(p.Stores), size, maxMetadata)
 	}
 	return errors.Join(errs...)
 }
