@@ -42,10 +42,11 @@ func (t *Table[K, V]) Get(ctx context.Context, key K) (value V, found bool, err 
 func ViewOf[K comparable, S any](ctx context.Context, cl *client.Client, a *App,
 	name string) (*consumer.Table[K, S], error) {
 	viewable := func(s *machine.Store) bool { return s.Kind == "process" || s.Kind == "table" }
-	f, s, err := viewed[K, S](ctx, cl, a, name, viewable, "a Process or a table")
+	s, err := a.viewed(ctx, cl, name, reflect.TypeFor[K](), reflect.TypeFor[S](), viewable, "a Process or a table")
 	if err != nil {
 		return nil, err
 	}
+	f := formatsOf[K, S](a, s.Topic)
 	return consumer.NewTable(ctx, cl, s.Topic, f.key.Decoder(), f.value.Decoder())
 }
 
@@ -56,29 +57,21 @@ type namedStore struct {
 	key, value reflect.Type
 }
 
-// viewed returns a store for a view, and its formats. Its changelog exists then.
-func viewed[K comparable, V any](ctx context.Context, cl *client.Client, a *App, name string,
-	fits func(*machine.Store) bool, what string) (formats[K, V], *machine.Store, error) {
-	s, ok := a.stores[name]
-	key, value := reflect.TypeFor[K](), reflect.TypeFor[V]()
-	err := s.check(key, value, fits, what)
-	if !ok {
+// viewed returns a store for a view with some types. Its changelog exists then.
+func (a *App) viewed(ctx context.Context, cl *client.Client, name string, key, value reflect.Type,
+	fits func(*machine.Store) bool, what string) (*machine.Store, error) {
+	var err error
+	switch s, ok := a.stores[name]; {
+	case !ok:
 		err = fmt.Errorf("no operator has that name; those with state are %q", slices.Sorted(maps.Keys(a.stores)))
-	}
-	if err != nil {
-		return formats[K, V]{}, nil, a.queryError("view", name, err)
-	}
-	return formatsOf[K, V](a, s.Topic), s.Store, a.prepareView(ctx, cl, s.Store)
-}
-
-func (s namedStore) check(key, value reflect.Type, fits func(*machine.Store) bool, what string) error {
-	switch {
-	case s.Store == nil || !fits(s.Store):
-		return errors.New("that is the state of " + s.label + ", and this function is for that of " + what)
+	case !fits(s.Store):
+		err = errors.New("that is the state of " + s.label + ", and this function is for that of " + what)
 	case s.key != key || s.value != value:
-		return fmt.Errorf("its types are %v and %v, not %v and %v", s.key, s.value, key, value)
+		err = fmt.Errorf("its types are %v and %v, not %v and %v", s.key, s.value, key, value)
+	default:
+		return s.Store, a.prepareView(ctx, cl, s.Store)
 	}
-	return nil
+	return nil, a.queryError("view", name, err)
 }
 
 // prepareView creates the internal topics if a changelog does not exist.

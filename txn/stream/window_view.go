@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -21,10 +22,12 @@ import (
 func WindowsOf[K comparable, A any](ctx context.Context, cl *client.Client, a *App,
 	name string) (*consumer.Table[K, []Windowed[A]], error) {
 	hasWindows := func(s *machine.Store) bool { return boundsOf(s) != nil }
-	f, s, err := viewed[K, A](ctx, cl, a, name, hasWindows, "Window, Sliding and Sessions")
+	s, err := a.viewed(ctx, cl, name, reflect.TypeFor[K](), reflect.TypeFor[A](), hasWindows,
+		"Window, Sliding and Sessions")
 	if err != nil {
 		return nil, err
 	}
+	f := formatsOf[K, A](a, s.Topic)
 	decode := f.value.Decoder()
 	open := func() (consumer.Interceptor, consumer.Decoder[[]Windowed[A]]) {
 		all := &windowsByKey{suffix: s.Suffix, bounds: boundsOf(s), byKey: map[string][]viewedWindow{}}
