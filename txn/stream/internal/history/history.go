@@ -34,7 +34,6 @@ type History struct {
 	node          *machine.Node
 	newest, older *machine.Table
 	clock         *machine.Clock
-	keep          int64
 	// forgotten is the time of the last delete that is no longer kept, and ended the end of the last such version.
 	forgotten, ended int64
 
@@ -46,7 +45,7 @@ type History struct {
 func Open(st *machine.StageTask, n *machine.Node, table, history *machine.Store, keep int64) *History {
 	return machine.Once(st, history, func() *History {
 		h := &History{stageTask: st, node: n, newest: st.Table(table), older: st.Table(history), clock: st.Clock(n),
-			keep: keep, forgotten: -1, ended: -1}
+			forgotten: -1, ended: -1}
 		st.Keep(history, &h.clock.Seen, &h.clock.Now, &h.forgotten, &h.ended)
 		st.Schedule(machine.Schedule{Node: n, Table: h.older, Clock: h.clock, Delay: keep, Silent: true, Fire: h.forget})
 		return h

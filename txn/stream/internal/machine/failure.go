@@ -145,12 +145,6 @@ func panicError(v any) error {
 	return consumer.Permanent(fmt.Errorf("panic: %v", v))
 }
 
-// panicked fails the item whose stack has unwound.
-func (st *StageTask) panicked(v any) {
-	st.Fail(panicError(v))
-	st.current = item{}
-}
-
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // divert writes the dead letter of the current item, if that has failed before. A row is deleted.
@@ -165,7 +159,7 @@ func (st *StageTask) divert() bool {
 	}
 
 	if f.Postponed && st.isFiring() { // it was an item of its own, and must become one again
-		st.postponeAfterAbort(st.firing.detached())
+		st.postponeAfterAbort()
 		return true
 	}
 	if f.Postponed {

@@ -46,16 +46,16 @@ func (p *Plan) Routes() (list []Route) {
 }
 
 // KeysAt returns the format in which the keys of joined feeds meet: that of a repartition topic among them, or else
-// that of a store. ok is false if no operator needs their keys.
-func (p *Plan) KeysAt(set []*Feed) (keys Keys, ok bool) {
+// that of a store. Its functions are nil if no operator needs their keys.
+func (p *Plan) KeysAt(set []*Feed) Keys {
 	for _, r := range p.Routes() {
 		switch {
 		case r.Feed.joined[0] != set[0]:
 		case r.Feed.Writer != nil:
-			return r.Feed.Keys(), true
+			return r.Feed.Keys()
 		default:
-			return r.Store.Keys, true
+			return r.Store.Keys
 		}
 	}
-	return keys, false
+	return Keys{}
 }

@@ -121,7 +121,7 @@ func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool
 
 	for name := range last {
 		topic := ChangelogOf(p.App, name)
-		if exists(topic) && p.store(name) == nil {
+		if exists(topic) && !p.hasStore(name) {
 			unused = append(unused, topic)
 		}
 	}

@@ -110,23 +110,20 @@ func (m Metadata) goneStores(p *Plan) map[string][]int64 {
 		if ok && len(numbers) > goneRound {
 			round = max(round, numbers[goneRound]+1)
 		}
-		if ok && p.store(name) == nil {
+		if ok && !p.hasStore(name) {
 			gone[note] = numbers
 		}
 	}
 	for name, saved := range m.Stores {
-		if rows := m.notes[rowsNote+name]; len(rows) >= 2 && p.store(name) == nil {
+		if rows := m.notes[rowsNote+name]; len(rows) >= 2 && !p.hasStore(name) {
 			gone[goneNote+name+"/"+saved.Kind] = slices.Concat(rows[:2], []int64{round}, saved.Numbers)
 		}
 	}
 	return gone
 }
 
-func (p *Plan) store(name string) *Store {
-	if i := slices.IndexFunc(p.Stores, func(s *Store) bool { return s.Name == name }); i >= 0 {
-		return p.Stores[i]
-	}
-	return nil
+func (p *Plan) hasStore(name string) bool {
+	return slices.ContainsFunc(p.Stores, func(s *Store) bool { return s.Name == name })
 }
 
 // numbersOf returns the last numbers of a store, also from before a version of the program that lacked it.

@@ -32,7 +32,7 @@ func (s *Schedule) FireBefore(key []byte, time int64) {
 	switch {
 	case st.isFiring(): // the earlier operator's timers become items first, or these would overtake their results
 		if !s.fireUpTo(key, time, st.task.env.Overdue) {
-			st.postponeAfterAbort(st.firing.detached())
+			st.postponeAfterAbort()
 		}
 	case again: // the item may have set these timers itself, and they must not fire before its earlier results
 		s.fireUpTo(key, time, func() bool { return false })
@@ -45,7 +45,7 @@ func (s *Schedule) FireBefore(key []byte, time int64) {
 		case clean:
 			st.postpone(st.firing.detached())
 		default:
-			st.postponeAfterAbort(st.firing.detached())
+			st.postponeAfterAbort()
 		}
 		st.firing = postponement{}
 	}
@@ -60,13 +60,13 @@ func (p postponement) detached() *postponement {
 
 // postponeAfterAbort ends the outermost item, which has had effects, unless it has failed. The abort also takes back the
 // items before it, and those must not come after the timers.
-func (st *StageTask) postponeAfterAbort(p *postponement) {
+func (st *StageTask) postponeAfterAbort() {
 	if st.Failed() {
 		return
 	}
 	id := st.task.last.id
 	id.key = string(st.task.last.key)
-	st.failure = &Failure{Err: errPostponed, Postponed: true, timers: p}
+	st.failure = &Failure{Err: errPostponed, Postponed: true, timers: st.firing.detached()}
 	st.task.poison[id] = st.failure
 }
 

@@ -79,9 +79,7 @@ func (s *Schedule) DueUpTo() int64 {
 	return *s.Closed
 }
 
-// FireDue fires the rows that are due. It returns false if it has stopped early, for a commit or a failure.
-func (s *Schedule) FireDue() bool { return s.fireDue(s.Clock.stageTask.task.yield) }
-
+// fireDue fires the rows that are due. It returns false if it has stopped early, for stop or a failure.
 func (s *Schedule) fireDue(stop func() bool) bool {
 	c, st := s.Clock, s.Clock.stageTask
 	for c.refresh(); ; {

@@ -153,7 +153,8 @@ func (st *StageTask) guarded(now int64) (more bool) {
 	if st.task.layout.Plan.RecoverPanics {
 		defer func() {
 			if v := recover(); v != nil {
-				st.panicked(v)
+				st.Fail(panicError(v))
+				st.current = item{} // its stack has unwound
 				more = true
 			}
 		}()
@@ -180,7 +181,7 @@ func (st *StageTask) work(now int64) (more bool) {
 func (st *StageTask) fireDue() bool {
 	st.hold = never
 	for _, s := range st.schedules {
-		if st.Failed() || !s.FireDue() {
+		if st.Failed() || !s.fireDue(st.task.yield) {
 			return false
 		}
 	}

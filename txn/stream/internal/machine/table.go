@@ -108,7 +108,7 @@ func (t *Table) Put(key, value []byte, time int64) {
 	}
 	if value != nil {
 		t.count++
-		t.bytes = t.bytes + int64(len(key)+len(value))
+		t.bytes += int64(len(key) + len(value))
 		t.newest = max(t.newest, time)
 	}
 

@@ -75,7 +75,7 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 		if partitions == 1 {
 			continue
 		}
-		format, _ := i.layout.Plan.KeysAt(set)
+		format := i.layout.Plan.KeysAt(set)
 		raw, respelled := map[string]sample{}, map[string]sample{}
 		for _, f := range set {
 			if f.Writer == nil && err == nil {
