@@ -43,8 +43,8 @@ func (c *Copies) update(f func(open []Copy) []Copy) {
 	}
 }
 
-// withGlobals loads the global tables, and follows them while f runs.
-func (i *instance) withGlobals(ctx context.Context, f func(context.Context) error) error {
+// runWithGlobals loads the global tables, and follows them during run.
+func (i *instance) runWithGlobals(ctx context.Context) error {
 	for _, copies := range i.Globals {
 		loaded, err := i.loadGlobal(ctx, copies)
 		if ctx.Err() != nil && err != nil {
@@ -59,7 +59,7 @@ func (i *instance) withGlobals(ctx context.Context, f func(context.Context) erro
 			return slices.DeleteFunc(open, func(c Copy) bool { return c == loaded })
 		})
 	}
-	return f(ctx)
+	return i.run(ctx)
 }
 
 func (i *instance) loadGlobal(ctx context.Context, copies *Copies) (loaded Copy, err error) {

@@ -172,8 +172,8 @@ func (r *restorer) serve(task int32) *claim {
 		r.discardStale(s.state)
 	}
 
-	if s.claim != nil && r.grant(task, s) {
-		return s.claim
+	if s.claim != nil {
+		r.grant(task, s)
 	}
 	if s.state != nil {
 		r.follow(s.state)
@@ -181,7 +181,8 @@ func (r *restorer) serve(task int32) *claim {
 	return s.claim
 }
 
-func (r *restorer) grant(task int32, s *standby) bool {
+// grant lends the state to the claim, if it is complete.
+func (r *restorer) grant(task int32, s *standby) {
 	c := s.claim
 	left, complete := int64(0), s.state != nil
 	for i := 0; s.state != nil && i < len(s.state.Tables); i++ {
@@ -199,7 +200,7 @@ func (r *restorer) grant(task int32, s *standby) bool {
 			c.logged = time.Now()
 			r.logProgress(task, s, left)
 		}
-		return false
+		return
 	}
 
 	rows, _ := s.state.Size()
@@ -211,7 +212,6 @@ func (r *restorer) grant(task int32, s *standby) bool {
 	c.granted <- s.state
 	*s = standby{lent: s.state, earlier: s.earlier}
 	s.nextClaim()
-	return true
 }
 
 func (r *restorer) logProgress(task int32, s *standby, left int64) {

@@ -73,7 +73,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 			return err
 		})
 		if err == nil {
-			err = i.withGlobals(ctx, i.run)
+			err = i.runWithGlobals(ctx)
 		}
 		stopProblems()
 		stopWaits()

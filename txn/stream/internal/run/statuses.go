@@ -3,6 +3,7 @@ package run
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -135,10 +136,8 @@ func (ss *Statuses) repartitionOffsets(i *instance) map[client.TopicPartition]in
 	defer ss.mu.Unlock()
 	offsets := map[client.TopicPartition]int64{}
 	for _, e := range ss.tasks {
-		for tp, offset := range e.committed {
-			if e.instance == i {
-				offsets[tp] = offset
-			}
+		if e.instance == i {
+			maps.Copy(offsets, e.committed)
 		}
 	}
 	return offsets

@@ -126,7 +126,7 @@ func (w *worker) fail(err error) {
 // groupOptions returns the options of the member, and chooses the transactional id.
 func (w *worker) groupOptions(n int) []groupmember.Option {
 	app, cfg := w.app, w.groupConfig()
-	options := slices.DeleteFunc(slices.Clone(w.Group), func(o groupmember.Option) bool { return o == nil })
+	options := slices.Clone(w.Group)
 	// A static member has the same id after a restart, which aborts its open transaction at once.
 	w.id = fmt.Sprintf("%s-%016x", app, rand.Uint64())
 	if cfg.InstanceID != "" {
