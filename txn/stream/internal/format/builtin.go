@@ -66,9 +66,10 @@ func plainName(t reflect.Type) string {
 }
 
 // marshals reports whether a type has its own JSON.
-func marshals(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+func marshals(t reflect.Type) bool { return isMarshaler(reflect.PointerTo(t)) }
+
+func isMarshaler(t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 // sizeOf returns the bytes of a number. int has eight on every machine.

@@ -106,7 +106,7 @@ func isStored(f reflect.StructField) bool { return f.Tag.Get("json") != "-" && f
 func needsPointer(t reflect.Type) bool {
 	switch {
 	case marshals(t):
-		return !t.Implements(reflect.TypeFor[json.Marshaler]()) && !t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+		return !isMarshaler(t)
 	case t.Kind() == reflect.Array:
 		return needsPointer(t.Elem())
 	case t.Kind() == reflect.Struct:
