@@ -125,9 +125,6 @@ func (c *classicGroup) validate(id string, instance *string) errcode.Code {
 }
 
 func (c *classicGroup) add(m *classicMember) {
-	if len(c.members) == 0 && c.protocolType == "" {
-		c.protocolType = consumerProtocol
-	}
 	c.members = append(c.members, m)
 	c.byID[m.id] = m
 	if m.instance != nil {
@@ -139,10 +136,10 @@ func (c *classicGroup) add(m *classicMember) {
 	delete(c.pending, m.id)
 }
 
-func (c *classicGroup) remove(id string) *classicMember {
+func (c *classicGroup) remove(id string) {
 	m := c.byID[id]
 	if m == nil {
-		return nil
+		return
 	}
 	delete(c.byID, id)
 	delete(c.unsynced, id)
@@ -157,7 +154,6 @@ func (c *classicGroup) remove(id string) *classicMember {
 			c.leader = c.members[0].id
 		}
 	}
-	return m
 }
 
 // joinedCount returns the number of members with a waiting JoinGroup.
@@ -172,7 +168,7 @@ func (c *classicGroup) joinedCount() int {
 }
 
 func (c *classicGroup) allJoined() bool {
-	return len(c.pending) == 0 && !slices.ContainsFunc(c.members, func(m *classicMember) bool { return m.joining == coordinator.NoTicket })
+	return len(c.pending) == 0 && c.joinedCount() == len(c.members)
 }
 
 // rebalanceMs is the longest of the members' rebalance timeouts.

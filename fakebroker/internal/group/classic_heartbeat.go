@@ -27,13 +27,13 @@ func (c *classicGroup) heartbeatClassic(now time.Time, req *message.HeartbeatReq
 	if req.GenerationId != c.generation {
 		return errcode.IllegalGeneration
 	}
-	switch c.state {
-	case PreparingRebalance:
-		c.restartSession(now, c.member(req.MemberId))
-		return errcode.RebalanceInProgress
-	case CompletingRebalance, Stable:
-		c.restartSession(now, c.member(req.MemberId))
-		return errcode.None
+	if c.state == Empty {
+		return errcode.UnknownMemberId
 	}
-	return errcode.UnknownMemberId
+
+	c.restartSession(now, c.member(req.MemberId))
+	if c.state == PreparingRebalance {
+		return errcode.RebalanceInProgress
+	}
+	return errcode.None
 }

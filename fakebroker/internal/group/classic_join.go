@@ -171,25 +171,14 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 		return
 	}
 	member := c.member(j.req.MemberId)
-	switch c.state {
-	case PreparingRebalance:
-		j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
-	case CompletingRebalance:
-		if member.sameProtocols(j.protocols) { // it missed the last JoinGroup response
-			c.restartSession(now, member)
-			out.Reply(j.r.Ticket, c.joinResponse(member))
-			return
-		}
-		j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
-	case Stable:
-		if c.leader == member.id || !member.sameProtocols(j.protocols) {
-			j.updateMember(now, member, c.rejoinCause(member, j.protocols, j.req), out)
-			return
-		}
+	switch {
+	case c.state == Empty:
+		refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownMemberId, out)
+	case c.state == PreparingRebalance, c.state == Stable && c.leader == member.id, !member.sameProtocols(j.protocols):
+		j.updateMember(now, member, out)
+	default: // it missed the last JoinGroup response
 		c.restartSession(now, member)
 		out.Reply(j.r.Ticket, c.joinResponse(member))
-	default:
-		refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownMemberId, out)
 	}
 }
 
@@ -211,13 +200,12 @@ func (j *classicJoin) addMember(now time.Time, id string, out *coordinator.Resul
 }
 
 // updateMember stores the protocols and timeouts of a rejoining member and starts a rebalance.
-func (j *classicJoin) updateMember(now time.Time, member *classicMember, why Event, out *coordinator.Result) {
+func (j *classicJoin) updateMember(now time.Time, member *classicMember, out *coordinator.Result) {
 	c := j.c
+	why := c.rejoinCause(member, j.protocols, j.req)
 	member.protocols = j.protocols
 	member.rebalanceMs, member.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
-	if member.joining != coordinator.NoTicket { // a newer request supersedes the waiting one
-		refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out)
-	}
+	refuseJoin(member.joining, member.id, errcode.RebalanceInProgress, out) // this request supersedes a waiting one
 	member.joining = j.r.Ticket
 	c.restartSession(now, member)
 	c.rebalance(now, why, out)
@@ -262,7 +250,7 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 		return
 	}
 	c.g.history.add(why.at(now, c.generation))
-	c.record(c.g.id, out)
+	c.record(out)
 	resp := c.joinResponse(old)
 	switch {
 	case j.r.Version >= 9:
@@ -295,11 +283,10 @@ func replace(out *coordinator.Result, t coordinator.Ticket, resp any) {
 // joinResponse builds the JoinGroup response for the current generation. The leader's includes the members.
 func (c *classicGroup) joinResponse(member *classicMember) *message.JoinGroupResponse {
 	resp := message.NewJoinGroupResponse()
-	name, kind := c.protocol, c.protocolType
 	resp.GenerationId = c.generation
 	resp.Leader = c.leader
 	resp.MemberId = member.id
-	resp.ProtocolName, resp.ProtocolType = &name, &kind
+	resp.ProtocolName, resp.ProtocolType = new(c.protocol), new(c.protocolType)
 	if c.leader == member.id {
 		resp.Members = make([]message.JoinGroupResponseMember, len(c.members))
 		for i, x := range c.members {
@@ -327,8 +314,7 @@ func copyOf(s *string) *string {
 	if s == nil {
 		return nil
 	}
-	t := *s
-	return &t
+	return new(*s)
 }
 
 func deref(s *string) string {
@@ -343,8 +329,8 @@ func sameText(a, b *string) bool {
 }
 
 // record proposes a GroupMetadata record with the group's current state.
-func (c *classicGroup) record(id string, out *coordinator.Result) {
-	out.Record(&logrecord.GroupMetadataKey{Group: id}, c.value(nil), 3)
+func (c *classicGroup) record(out *coordinator.Result) {
+	out.Record(&logrecord.GroupMetadataKey{Group: c.g.id}, c.value(nil), 3)
 }
 
 // value builds the GroupMetadata value. If assignments is not nil, it overrides the members' assignments.
@@ -355,12 +341,10 @@ func (c *classicGroup) value(assignments map[string][]byte) *logrecord.GroupMeta
 	v.CurrentStateTimestamp = c.since
 	v.Protocol, v.Leader = nil, nil
 	if c.hasProtocol {
-		name := c.protocol
-		v.Protocol = &name
+		v.Protocol = new(c.protocol)
 	}
 	if c.leader != "" {
-		leader := c.leader
-		v.Leader = &leader
+		v.Leader = new(c.leader)
 	}
 	for _, x := range c.members {
 		assignment := x.assignment

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -67,7 +68,7 @@ func (c *classicGroup) joinTimeout(now time.Time, out *coordinator.Result) {
 // endJoin ends the join phase. It removes the dynamic members that have not rejoined, and starts a new generation.
 func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 	c.m.timers.stop(timerKey{kind: joinTimer, group: c.g.id})
-	for _, x := range append([]*classicMember(nil), c.members...) {
+	for _, x := range slices.Clone(c.members) {
 		if x.joining == coordinator.NoTicket && x.instance == nil {
 			c.remove(x.id)
 			c.m.timers.stop(timerKey{sessionTimer, c.g.id, x.id})
@@ -89,7 +90,7 @@ func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 		c.protocol = ""
 		c.hasProtocol = false
 		c.leader = ""
-		c.record(c.g.id, out)
+		c.record(out)
 		return
 	}
 	c.protocol, c.hasProtocol = c.selectProtocol(), true
@@ -125,7 +126,7 @@ func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
 		return
 	}
 	why := Event{Cause: SyncTimeout}
-	for _, x := range append([]*classicMember(nil), c.members...) {
+	for _, x := range slices.Clone(c.members) {
 		if c.unsynced[x.id] {
 			c.detachMember(x, errcode.UnknownMemberId, out)
 			why.Member, why.Instance = x.id, deref(x.instance)
@@ -150,12 +151,8 @@ func (c *classicGroup) detachMember(x *classicMember, code errcode.Code, out *co
 }
 
 func (c *classicGroup) rebalanceAfterLeave(now time.Time, why Event, out *coordinator.Result) {
-	switch c.state {
-	case Stable, CompletingRebalance:
+	if c.state != Empty {
 		c.rebalance(now, why, out)
-	case PreparingRebalance:
-		c.g.history.add(why.at(now, c.generation))
-		c.maybeEndJoin(now, out)
 	}
 }
 

@@ -2,6 +2,9 @@ package group
 
 import (
 	"bytes"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -34,7 +37,7 @@ func (c *classicGroup) replay(_, value logrecord.Record) {
 	for i := range v.Members {
 		next.add(c.replayMember(&v.Members[i], next.protocol))
 	}
-	next.protocolType, next.leader = v.ProtocolType, deref(v.Leader)
+	next.leader = deref(v.Leader)
 	if len(next.members) > 0 {
 		next.state = Stable
 	}
@@ -74,12 +77,9 @@ func (c *classicGroup) onLoaded(now time.Time, out *coordinator.Result) {
 }
 
 func memberIDs(c *classicGroup) []string {
-	ids := make([]string, 0, len(c.members)+len(c.pending))
+	ids := slices.Collect(maps.Keys(c.pending))
 	for _, x := range c.members {
 		ids = append(ids, x.id)
-	}
-	for id := range c.pending {
-		ids = append(ids, id)
 	}
 	return ids
 }
@@ -127,27 +127,12 @@ func (c *classicGroup) rejoinCause(x *classicMember, protocols []protocol, req *
 	}
 	switch {
 	case c.protocolType != consumerProtocol || before == nil || after == nil:
-	case !sameSet(before.Topics, after.Topics):
+	case !slices.Equal(sortedStrings(before.Topics), sortedStrings(after.Topics)):
 		e.Cause = SubscriptionChanged
 	case c.state == Stable && !sameCounts(c.counts, c.partitionCounts(c.subscription())):
 		e.Cause = PartitionsChanged
 	}
 	return e
-}
-
-func sameSet(a, b []string) bool {
-	in := make(map[string]bool, len(a))
-	for _, s := range a {
-		in[s] = true
-	}
-	other := make(map[string]bool, len(b))
-	for _, s := range b {
-		if !in[s] {
-			return false
-		}
-		other[s] = true
-	}
-	return len(in) == len(other)
 }
 
 func sameCounts(a, b map[string]int) bool {
@@ -164,14 +149,5 @@ func sameCounts(a, b map[string]int) bool {
 
 // javaUUID formats a UUID as Java does. Classic member ids end with it.
 func javaUUID(u wire.UUID) string {
-	const digits = "0123456789abcdef"
-	b := make([]byte, 0, 36)
-	for i, x := range u {
-		startsGroup := i == 4 || i == 6 || i == 8 || i == 10
-		if startsGroup {
-			b = append(b, '-')
-		}
-		b = append(b, digits[x>>4], digits[x&15])
-	}
-	return string(b)
+	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }

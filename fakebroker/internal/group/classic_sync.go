@@ -116,6 +116,6 @@ func (c *classicGroup) refuseSyncs(code errcode.Code, out *coordinator.Result) {
 }
 
 func (c *classicGroup) syncResponse(x *classicMember) *message.SyncGroupResponse {
-	name, kind := c.protocol, c.protocolType
-	return &message.SyncGroupResponse{ProtocolName: &name, ProtocolType: &kind, Assignment: bytes.Clone(x.assignment)}
+	return &message.SyncGroupResponse{ProtocolName: new(c.protocol), ProtocolType: new(c.protocolType),
+		Assignment: bytes.Clone(x.assignment)}
 }

@@ -87,6 +87,12 @@ func (x *consumerMember) patterns() []string {
 	return []string{x.regex}
 }
 
+// supports reports whether a classic member has the protocol with this name.
+func (x *consumerMember) supports(name string) bool {
+	named := func(p logrecord.ClassicProtocol) bool { return p.Name == name }
+	return slices.ContainsFunc(x.classic.SupportedProtocols, named)
+}
+
 // firstEpoch is the epoch of a group that has no record yet.
 const firstEpoch = 1
 
@@ -143,7 +149,7 @@ func (c *consumerGroup) supports(protocols []message.JoinGroupRequestProtocol, e
 	for i := range protocols {
 		all := true
 		for id, x := range c.members {
-			if x.classic != nil && id != except && !slices.ContainsFunc(x.classic.SupportedProtocols, func(p logrecord.ClassicProtocol) bool { return p.Name == protocols[i].Name }) {
+			if x.classic != nil && id != except && !x.supports(protocols[i].Name) {
 				all = false
 				break
 			}
@@ -251,24 +257,13 @@ func (c *consumerGroup) session(x *consumerMember) time.Duration {
 
 // sortedTopics returns the topics of an assignment in a fixed order.
 func sortedTopics[V any](p map[wire.UUID]V) []wire.UUID {
-	ids := slices.Collect(maps.Keys(p))
-	slices.SortFunc(ids, func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) })
-	return ids
+	return slices.SortedFunc(maps.Keys(p), func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) })
 }
 
 // sameParts reports whether two assignments have the same partitions, ignoring epochs.
 func sameParts(a, b parts) bool {
-	return maps.EqualFunc(a, b, func(x, y map[int32]int32) bool {
-		if len(x) != len(y) {
-			return false
-		}
-		for p := range x {
-			if _, ok := y[p]; !ok {
-				return false
-			}
-		}
-		return true
-	})
+	anyEpochs := func(_, _ int32) bool { return true }
+	return maps.EqualFunc(a, b, func(x, y map[int32]int32) bool { return maps.EqualFunc(x, y, anyEpochs) })
 }
 
 func (c *consumerGroup) types() (groupType, protocolType string) {

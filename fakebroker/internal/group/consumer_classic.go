@@ -1,7 +1,9 @@
 package group
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -56,7 +58,7 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 		return
 	}
 	updated := &consumerMember{id: id}
-	if before := first(old, replaced); before != nil {
+	if before := cmp.Or(old, replaced); before != nil {
 		*updated = *before
 		updated.id = id
 	}
@@ -65,18 +67,17 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 	}
 	applyJoin(updated, r, req, s)
 	a := memberUpdate{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
-		owned: ownedByName(c.m.env.Image, s), known: true, reason: deref(req.Reason)}
+		owned: ownedByName(c.m.env.Image, s), reason: deref(req.Reason)}
 	after := a.run(now, out)
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		c.m.timers.stop(timerKey{rejoinTimer, c.g.id, id})
 		c.m.timers.set(timerKey{conversionSync, c.g.id, id}, now.Add(time.Duration(after.rebalanceMs)*time.Millisecond))
 	})
 	resp := message.NewJoinGroupResponse()
-	name, kind := req.Protocols[0].Name, consumerProtocol
 	resp.MemberId = id
 	resp.GenerationId = after.epoch
-	resp.ProtocolName = &name
-	resp.ProtocolType = &kind
+	resp.ProtocolName = new(req.Protocols[0].Name)
+	resp.ProtocolType = new(consumerProtocol)
 	out.Reply(r.Ticket, resp)
 }
 
@@ -176,7 +177,9 @@ func (c *consumerGroup) classicAssignment(x *consumerMember) []byte {
 			a.AssignedPartitions = append(a.AssignedPartitions, message.ConsumerProtocolAssignmentTopicPartition{Topic: name, Partitions: t.Partitions})
 		}
 	}
-	slices.SortFunc(a.AssignedPartitions, func(a, b message.ConsumerProtocolAssignmentTopicPartition) int { return compare(a.Topic, b.Topic) })
+	slices.SortFunc(a.AssignedPartitions, func(a, b message.ConsumerProtocolAssignmentTopicPartition) int {
+		return strings.Compare(a.Topic, b.Topic)
+	})
 	b, err := a.AppendTo(wire.AppendInt16(nil, version), version)
 	if err != nil {
 		panic("group: an assignment is not encoded: " + err.Error())
@@ -222,7 +225,7 @@ func (c *consumerGroup) awaitRejoin(now time.Time, x *consumerMember) {
 
 // leaveClassic handles LeaveGroup. It also removes members of the consumer protocol, because admin clients use this API
 // for them.
-func (c *consumerGroup) leaveClassic(now time.Time, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
+func (c *consumerGroup) leaveClassic(_ time.Time, members []message.MemberIdentity, resp *message.LeaveGroupResponse, out *coordinator.Result) {
 	var gone []*consumerMember
 	var why Event
 	for i := range members {
@@ -245,6 +248,6 @@ func (c *consumerGroup) leaveClassic(now time.Time, members []message.MemberIden
 		why = leaving(x.id, x.instance, members[i].Reason)
 	}
 	if len(gone) > 0 {
-		c.removeMembers(now, gone, why, out)
+		c.removeMembers(gone, why, out)
 	}
 }

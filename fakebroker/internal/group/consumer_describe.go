@@ -3,6 +3,7 @@ package group
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire"
@@ -27,16 +28,13 @@ func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, 
 	members := c.sorted()
 	d.AssignorName = c.preferredAssignor(members)
 	for _, x := range members {
-		regex := x.regex
 		member := message.ConsumerGroupDescribeResponseMember{MemberId: x.id, InstanceId: x.instance, RackId: x.rack, MemberEpoch: x.epoch,
-			ClientId: x.clientID, ClientHost: x.clientHost, SubscribedTopicNames: x.topics, SubscribedTopicRegex: &regex, MemberType: 1}
+			ClientId: x.clientID, ClientHost: x.clientHost, SubscribedTopicNames: x.topics, SubscribedTopicRegex: new(x.regex), MemberType: 1}
 		if x.classic != nil {
 			member.MemberType = 0
 		}
 		member.Assignment.TopicPartitions = c.describeParts(x.owns())
-		target := make(map[wire.UUID][]int32, len(c.target[x.id]))
-		maps.Copy(target, c.target[x.id])
-		member.TargetAssignment.TopicPartitions = c.describeParts(target)
+		member.TargetAssignment.TopicPartitions = c.describeParts(c.target[x.id])
 		d.Members = append(d.Members, member)
 	}
 	out.Reply(r.Ticket, d)
@@ -65,15 +63,13 @@ func (c *consumerGroup) describeParts(p map[wire.UUID][]int32) []message.Consume
 		}
 	}
 	slices.SortFunc(list, func(a, b message.ConsumerGroupDescribeResponseTopicPartitions) int {
-		return compare(a.TopicName, b.TopicName)
+		return strings.Compare(a.TopicName, b.TopicName)
 	})
 	return list
 }
 
 func (c *consumerGroup) inspect(v *View) {
 	members := c.sorted()
-	v.Type = consumerType
-	v.ProtocolType = consumerProtocol
 	v.Generation = c.epoch
 	v.AssignmentEpoch = c.targetEpoch
 	v.Protocol = c.preferredAssignor(members)

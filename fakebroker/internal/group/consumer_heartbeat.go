@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,11 +33,11 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 	case req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch:
 		c, bad = findGroup[*consumerGroup](m, req.GroupId, consumerType)
 		if bad == nil {
-			bad = c.leave(now, r, req, out)
+			bad = c.leave(r, req, out)
 		}
 	default:
 		var records coordinator.Result // dropped if the heartbeat fails
-		c, bad = m.consumerOf(now, req.GroupId, req.MemberEpoch == joinEpoch, &records)
+		c, bad = m.consumerOf(req.GroupId, req.MemberEpoch == joinEpoch, &records)
 		if bad == nil {
 			bad = c.heartbeat(now, r, req, &records)
 		}
@@ -83,7 +84,7 @@ func (s *settings) validateConsumerHeartbeat(version int16, req *message.Consume
 
 // consumerOf returns the consumer group with this id. With create, it returns a detached new group if there is none, or
 // upgrades a classic group and proposes the records for that in out.
-func (m *Machine) consumerOf(now time.Time, id string, create bool, out *coordinator.Result) (*consumerGroup, *refusal) {
+func (m *Machine) consumerOf(id string, create bool, out *coordinator.Result) (*consumerGroup, *refusal) {
 	switch p := m.protocolOf(id).(type) {
 	case *consumerGroup:
 		return p, nil
@@ -94,7 +95,7 @@ func (m *Machine) consumerOf(now time.Time, id string, create bool, out *coordin
 		return newConsumerGroup(m.detached(id)), nil
 	case *classicGroup:
 		if create {
-			return p.upgrade(now, out)
+			return p.upgrade(out)
 		}
 	}
 	return nil, refuse(errcode.GroupIdNotFound, "Group %s is not a consumer group.", id)
@@ -111,7 +112,7 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 		return bad
 	}
 	updated := &consumerMember{id: id}
-	if before := first(old, replaced); before != nil {
+	if before := cmp.Or(old, replaced); before != nil {
 		*updated = *before
 		updated.id = id
 	}
@@ -121,8 +122,10 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 	if bad := applyHeartbeat(updated, r, req); bad != nil {
 		return bad
 	}
-	a := memberUpdate{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
-		owned: ownedOf(req.TopicPartitions), known: req.TopicPartitions != nil, sees: r.Sees}
+	a := memberUpdate{ch: c.newChange(), old: old, replaced: replaced, updated: updated, sees: r.Sees}
+	if req.TopicPartitions != nil {
+		a.owned = ownedOf(req.TopicPartitions)
+	}
 	after := a.run(now, out)
 
 	full := req.RebalanceTimeoutMs != -1 && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil) && req.TopicPartitions != nil
@@ -238,7 +241,6 @@ type memberUpdate struct {
 	old, replaced *consumerMember // the member before the request; the static member that it replaces
 	updated       *consumerMember
 	owned         ownedParts
-	known         bool
 	reason        string
 	sees          func(topic string) bool // the topics that its regex may match; nil means all
 }
@@ -251,7 +253,7 @@ func (a *memberUpdate) run(now time.Time, out *coordinator.Result) *consumerMemb
 		ch.gone[a.replaced.id], ch.moved = true, a.replaced.id
 		tombstoneMember(ch.id, a.replaced, c, out)
 	}
-	before := first(a.old, a.replaced)
+	before := cmp.Or(a.old, a.replaced)
 	if before == nil || a.replaced != nil || !sameMember(before, a.updated) {
 		recordMember(ch.id, a.updated, out)
 	}
@@ -267,7 +269,7 @@ func (a *memberUpdate) run(now time.Time, out *coordinator.Result) *consumerMemb
 		}
 	}
 	ch.assign(now, out)
-	r := reconciliation{c: c, member: a.updated, target: ch.target[a.updated.id], targetEpoch: ch.targetEpoch, owned: a.owned, known: a.known}
+	r := reconciliation{c: c, member: a.updated, target: ch.target[a.updated.id], targetEpoch: ch.targetEpoch, owned: a.owned}
 	if a.replaced != nil {
 		r.gone = []string{a.replaced.id}
 	}
@@ -353,7 +355,7 @@ func (a *memberUpdate) finish(now time.Time, after *consumerMember, resubscribed
 		}
 		c.noteBalance(now)
 		if a.replaced != nil && after.classic != nil {
-			c.downgrade(now, nil, Event{Cause: Converted, Member: after.id}, next)
+			c.downgrade(nil, Event{Cause: Converted, Member: after.id}, next)
 		}
 	})
 }
@@ -380,13 +382,6 @@ func (c *consumerGroup) watchRevocation(now time.Time, x *consumerMember) {
 func sameMember(a, b *consumerMember) bool {
 	return sameText(a.instance, b.instance) && sameText(a.rack, b.rack) && a.clientID == b.clientID && a.clientHost == b.clientHost &&
 		slices.Equal(a.topics, b.topics) && a.regex == b.regex && a.rebalanceMs == b.rebalanceMs && sameText(a.assignor, b.assignor) && sameClassic(a, b)
-}
-
-func first(a, b *consumerMember) *consumerMember {
-	if a != nil {
-		return a
-	}
-	return b
 }
 
 // merge appends the records, responses and callbacks of from to out.

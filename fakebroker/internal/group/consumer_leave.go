@@ -14,7 +14,7 @@ import (
 
 // leave handles a heartbeat with epoch -1, which removes the member, or -2, with which a static member leaves
 // temporarily. The static member keeps its partitions until its session expires.
-func (c *consumerGroup) leave(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
+func (c *consumerGroup) leave(r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	x := c.members[req.MemberId]
 	if req.InstanceId != nil {
 		current, ok := c.static[*req.InstanceId]
@@ -39,7 +39,7 @@ func (c *consumerGroup) leave(now time.Time, r coordinator.Request, req *message
 		recordCurrent(c.g.id, &away, out)
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { c.m.timers.stop(timerKey{revokeTimer, c.g.id, x.id}) })
 	} else {
-		c.removeMembers(now, []*consumerMember{x}, leaving(x.id, x.instance, nil), out)
+		c.removeMembers([]*consumerMember{x}, leaving(x.id, x.instance, nil), out)
 	}
 	out.Reply(r.Ticket, resp)
 	return nil
@@ -59,17 +59,17 @@ func tombstoneRegex(id, regex string, out *coordinator.Result) {
 
 // removeMembers removes members and bumps the group epoch. If only classic members remain, it downgrades the group
 // instead.
-func (c *consumerGroup) removeMembers(now time.Time, gone []*consumerMember, why Event, out *coordinator.Result) {
+func (c *consumerGroup) removeMembers(gone []*consumerMember, why Event, out *coordinator.Result) {
 	ids := make(map[string]bool, len(gone))
 	for _, x := range gone {
 		ids[x.id] = true
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
-			for kind := timerKind(0); kind < timerKindCount; kind++ {
+			for kind := range timerKindCount {
 				c.m.timers.stop(timerKey{kind, c.g.id, x.id})
 			}
 		})
 	}
-	if c.downgrade(now, ids, why, out) {
+	if c.downgrade(ids, why, out) {
 		return
 	}
 	ch := c.newChange()
@@ -115,22 +115,22 @@ func (c *consumerGroup) onTimer(now time.Time, key timerKey, out *coordinator.Re
 	default:
 		return
 	}
-	c.removeMembers(now, []*consumerMember{x}, why, out)
+	c.removeMembers([]*consumerMember{x}, why, out)
 }
 
-func (c *consumerGroup) evict(now time.Time, member string, cause Cause, out *coordinator.Result) bool {
+func (c *consumerGroup) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
 	x := cmp.Or(c.members[member], c.members[c.static[member]])
 	if x == nil {
 		return false
 	}
-	c.removeMembers(now, []*consumerMember{x}, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	c.removeMembers([]*consumerMember{x}, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
 	return true
 }
 
-func (c *consumerGroup) evictAll(now time.Time, why Event, out *coordinator.Result) bool {
+func (c *consumerGroup) evictAll(_ time.Time, why Event, out *coordinator.Result) bool {
 	if len(c.members) == 0 {
 		return false
 	}
-	c.removeMembers(now, c.sorted(), why, out)
+	c.removeMembers(c.sorted(), why, out)
 	return true
 }

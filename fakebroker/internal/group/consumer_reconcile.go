@@ -12,9 +12,8 @@ type reconciliation struct {
 	// target is the member's target assignment at targetEpoch.
 	target      map[wire.UUID][]int32
 	targetEpoch int32
-	// owned holds the partitions that the member reports. known is false if the request has no such list.
+	// owned holds the partitions that the member reports. It is nil if the request has no such list.
 	owned ownedParts
-	known bool
 	// reads reports whether the member subscribes to a topic. It is set while the target is older than the
 	// subscription, and filters the target. If it is nil, the target applies as it is.
 	reads func(wire.UUID) bool
@@ -67,7 +66,7 @@ func (r *reconciliation) run() *consumerMember {
 
 // owns reports whether the member may still own a partition of p. That is true if it reported nothing.
 func (r *reconciliation) owns(p parts) bool {
-	if !r.known {
+	if r.owned == nil {
 		return true
 	}
 	for topic, partitions := range p {

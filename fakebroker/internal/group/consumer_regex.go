@@ -52,8 +52,7 @@ func compileRegex(pattern string) (*regexp.Regexp, *refusal) {
 		return regexp.MustCompile(`\A(?:` + pattern + `)\z`), nil
 	}
 	text := err.Error()
-	var se *syntax.Error
-	if errors.As(err, &se) {
+	if se, ok := errors.AsType[*syntax.Error](err); ok {
 		text = string(se.Code)
 	}
 	return nil, refuse(errcode.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", pattern, text)

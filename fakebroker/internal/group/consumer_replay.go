@@ -201,10 +201,9 @@ func replayParts(list []logrecord.ConsumerGroupCurrentMemberAssignmentValueTopic
 
 // recordMember proposes a MemberMetadata record.
 func recordMember(id string, x *consumerMember, out *coordinator.Result) {
-	regex := x.regex
 	out.Record(&logrecord.ConsumerGroupMemberMetadataKey{GroupId: id, MemberId: x.id}, &logrecord.ConsumerGroupMemberMetadataValue{
 		InstanceId: x.instance, RackId: x.rack, ClientId: x.clientID, ClientHost: x.clientHost, SubscribedTopicNames: x.topics,
-		SubscribedTopicRegex: &regex, RebalanceTimeoutMs: x.rebalanceMs, ServerAssignor: x.assignor, ClassicMemberMetadata: x.classic}, 0)
+		SubscribedTopicRegex: new(x.regex), RebalanceTimeoutMs: x.rebalanceMs, ServerAssignor: x.assignor, ClassicMemberMetadata: x.classic}, 0)
 }
 
 // recordEpoch proposes the record with the group epoch and the metadata hash.

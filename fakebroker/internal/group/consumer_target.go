@@ -3,6 +3,7 @@ package group
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -42,7 +43,7 @@ func (ch *change) members() []*consumerMember {
 	if ch.updated != nil {
 		all = append(all, ch.updated)
 	}
-	slices.SortFunc(all, func(a, b *consumerMember) int { return compare(a.id, b.id) })
+	slices.SortFunc(all, func(a, b *consumerMember) int { return strings.Compare(a.id, b.id) })
 	return all
 }
 
@@ -124,7 +125,8 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 		if ch.moved != "" {
 			if t := ch.c.target[ch.moved]; t != nil {
 				recordTarget(ch.id, ch.updated.id, t, out)
-				ch.target = with(ch.target, ch.updated.id, t)
+				ch.target = maps.Clone(ch.target)
+				ch.target[ch.updated.id] = t
 			}
 		}
 		return
@@ -146,7 +148,7 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 		})
 		spec.Members = append(spec.Members, a)
 	}
-	assign, _ := assignor.Named(ch.assignor(members))
+	assign, _ := assignor.Named(ch.c.preferredAssignor(members))
 	result := assign(spec)
 	ch.target = make(map[string]map[wire.UUID][]int32, len(result))
 	for _, x := range members {
@@ -168,11 +170,7 @@ func (ch *change) targetOf(member string) map[wire.UUID][]int32 {
 	return ch.c.target[member]
 }
 
-// assignor returns the assignor that most members request, or else the first of group.consumer.assignors.
-func (ch *change) assignor(members []*consumerMember) string {
-	return ch.c.preferredAssignor(members)
-}
-
+// preferredAssignor returns the assignor that most members request, or else the first of group.consumer.assignors.
 func (c *consumerGroup) preferredAssignor(members []*consumerMember) string {
 	votes := make(map[string]int)
 	for _, x := range members {
@@ -190,15 +188,6 @@ func (c *consumerGroup) preferredAssignor(members []*consumerMember) string {
 		return c.m.set.assignors[0]
 	}
 	return best
-}
-
-func with(t map[string]map[wire.UUID][]int32, member string, v map[wire.UUID][]int32) map[string]map[wire.UUID][]int32 {
-	n := make(map[string]map[wire.UUID][]int32, len(t)+1)
-	for k, x := range t {
-		n[k] = x
-	}
-	n[member] = v
-	return n
 }
 
 func sameTarget(a, b map[wire.UUID][]int32) bool {

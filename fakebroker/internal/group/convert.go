@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -14,9 +15,9 @@ import (
 // simply replaced. Otherwise the generation becomes the epoch and the assignments become the target. That requires
 // protocol type consumer and a group.consumer.migration.policy that allows it. The returned group is detached: its
 // records are in out.
-func (c *classicGroup) upgrade(_ time.Time, out *coordinator.Result) (*consumerGroup, *refusal) {
+func (c *classicGroup) upgrade(out *coordinator.Result) (*consumerGroup, *refusal) {
 	if len(c.members) == 0 && c.state == Empty {
-		out.Tombstone(&logrecord.GroupMetadataKey{Group: c.g.id})
+		c.tombstones(out)
 		return newConsumerGroup(c.groupContext), nil
 	}
 	switch {
@@ -28,7 +29,7 @@ func (c *classicGroup) upgrade(_ time.Time, out *coordinator.Result) (*consumerG
 		return nil, cannotUpgrade(c.g.id, "the group size exceeds the consumer group maximum size")
 	}
 	var records coordinator.Result
-	records.Tombstone(&logrecord.GroupMetadataKey{Group: c.g.id})
+	c.tombstones(&records)
 	members := make([]*consumerMember, len(c.members))
 	for i, x := range c.members {
 		member, ok := c.convertMember(x)
@@ -86,7 +87,7 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 	for _, p := range x.protocols {
 		converted := logrecord.ClassicProtocol{Name: p.name, Metadata: p.metadata}
 		if p.name == name {
-			member.classic.SupportedProtocols = append([]logrecord.ClassicProtocol{converted}, member.classic.SupportedProtocols...)
+			member.classic.SupportedProtocols = slices.Insert(member.classic.SupportedProtocols, 0, converted)
 			continue
 		}
 		member.classic.SupportedProtocols = append(member.classic.SupportedProtocols, converted)
@@ -152,7 +153,7 @@ func parseAssignment(b []byte) (*message.ConsumerProtocolAssignment, bool) {
 
 // downgrade converts the group to a classic group if only classic members remain without gone, and starts a rebalance.
 // The group epoch becomes the generation, so that commits stay valid. It reports whether it converted the group.
-func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, out *coordinator.Result) bool {
+func (c *consumerGroup) downgrade(gone map[string]bool, why Event, out *coordinator.Result) bool {
 	if !c.m.set.migrationDown || len(c.members)-c.classics > len(gone) {
 		return false
 	}
@@ -170,7 +171,7 @@ func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, 
 		return false
 	}
 	c.tombstones(out)
-	name := c.commonProtocol(left)
+	name := commonProtocol(left)
 	v := logrecord.NewGroupMetadataValue()
 	v.ProtocolType = consumerProtocol
 	v.Generation = c.epoch
@@ -208,17 +209,9 @@ func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, 
 }
 
 // commonProtocol returns the first member's first protocol that all members support.
-func (c *consumerGroup) commonProtocol(members []*consumerMember) string {
+func commonProtocol(members []*consumerMember) string {
 	for _, p := range members[0].classic.SupportedProtocols {
-		all := true
-		for _, x := range members {
-			has := false
-			for _, q := range x.classic.SupportedProtocols {
-				has = has || q.Name == p.Name
-			}
-			all = all && has
-		}
-		if all {
+		if !slices.ContainsFunc(members, func(x *consumerMember) bool { return !x.supports(p.Name) }) {
 			return p.Name
 		}
 	}

@@ -1,8 +1,6 @@
 package group
 
 import (
-	"time"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -11,7 +9,7 @@ import (
 type Delete struct{ Groups []string }
 
 // delete removes groups without members, with their offsets.
-func (m *Machine) delete(_ time.Time, r coordinator.Request, req Delete, out *coordinator.Result) {
+func (m *Machine) delete(r coordinator.Request, req Delete, out *coordinator.Result) {
 	out.Divisible = true // safe to write in parts: the client's retry deletes the rest
 	codes := make([]errcode.Code, len(req.Groups))
 	seen := make(map[string]bool)

@@ -39,8 +39,6 @@ func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator
 }
 
 func (c *classicGroup) inspect(v *View) {
-	v.Type = classicType
-	v.ProtocolType = c.protocolType
 	v.Protocol = c.protocol
 	v.Generation = c.generation
 	v.Leader = c.leader

@@ -21,7 +21,7 @@ type Environment struct {
 
 // settings holds the parsed broker configs.
 type settings struct {
-	classic, consumer bool // group.coordinator.rebalance.protocols
+	consumer bool // group.coordinator.rebalance.protocols
 
 	minSessionMs, maxSessionMs int32
 	initialDelay               time.Duration
@@ -52,7 +52,6 @@ func readSettings(c *config.Layers) settings {
 	protocols := c.List("group.coordinator.rebalance.protocols")
 	policy := strings.ToLower(c.String("group.consumer.migration.policy"))
 	s := settings{
-		classic:         slices.Contains(protocols, "classic"),
 		consumer:        slices.Contains(protocols, "consumer"),
 		minSessionMs:    int32(c.Int("group.min.session.timeout.ms")),
 		maxSessionMs:    int32(c.Int("group.max.session.timeout.ms")),

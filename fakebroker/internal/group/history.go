@@ -47,8 +47,7 @@ const historyLimit = 1000
 
 // history is what happened to a group, oldest first, in memory only.
 type history struct {
-	events  []Event
-	dropped int
+	events []Event
 	// These fields are not worth a record: the last epoch that became Stable, and the last resolution of regular
 	// expressions.
 	balanced        int32
@@ -73,7 +72,6 @@ func (h *history) setAuthorized(pattern string, sees func(topic string) bool) {
 func (h *history) add(e Event) {
 	if len(h.events) == historyLimit {
 		h.events = append(h.events[:0], h.events[historyLimit/2:]...)
-		h.dropped += historyLimit / 2
 	}
 	h.events = append(h.events, e)
 }

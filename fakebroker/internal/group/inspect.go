@@ -1,7 +1,9 @@
 package group
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -77,6 +79,7 @@ func (m *Machine) inspect(r coordinator.Request, req Inspect, out *coordinator.R
 			v.Offsets = append(v.Offsets, Offset{TopicPartition{topic, p}, c.offset, c.leaderEpoch, c.metadata, time.UnixMilli(c.at)})
 		}
 	}
+	v.Type, v.ProtocolType = g.protocol.types()
 	g.protocol.inspect(v)
 	out.Reply(r.Ticket, v)
 }
@@ -89,14 +92,11 @@ func nameOf(img *image.Image, id wire.UUID) string {
 	return id.String()
 }
 
-func sortPartitions(list []TopicPartition) {
-	slices.SortFunc(list, func(a, b TopicPartition) int {
-		if a.Topic != b.Topic {
-			return compare(a.Topic, b.Topic)
-		}
-		return int(a.Partition - b.Partition)
-	})
+func (p TopicPartition) compare(q TopicPartition) int {
+	return cmp.Or(strings.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 }
+
+func sortPartitions(list []TopicPartition) { slices.SortFunc(list, TopicPartition.compare) }
 
 // ForceRebalance starts a rebalance, for tests. The response is an errcode.Code.
 type ForceRebalance struct{ Group string }

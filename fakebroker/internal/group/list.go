@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -31,13 +32,5 @@ func (m *Machine) list(r coordinator.Request, req *message.ListGroupsRequest, ou
 }
 
 func passes(filter []string, value string) bool {
-	if len(filter) == 0 {
-		return true
-	}
-	for _, f := range filter {
-		if strings.EqualFold(f, value) {
-			return true
-		}
-	}
-	return false
+	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(f, value) })
 }

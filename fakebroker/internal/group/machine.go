@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -128,7 +129,7 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	case DescribeStreams:
 		m.describeStreams(r, b, out)
 	case Delete:
-		m.delete(now, r, b, out)
+		m.delete(r, b, out)
 	case Environment:
 		m.setEnvironment(now, b, out)
 		out.Reply(r.Ticket, nil)
@@ -253,7 +254,7 @@ func (m *Machine) sorted() []*group {
 	for _, g := range m.groups {
 		all = append(all, g)
 	}
-	slices.SortFunc(all, func(a, b *group) int { return compare(a.id, b.id) })
+	slices.SortFunc(all, func(a, b *group) int { return strings.Compare(a.id, b.id) })
 	return all
 }
 
@@ -274,22 +275,12 @@ func (m *Machine) forget(g *group) { m.empty = append(m.empty, g) }
 // sweep removes the marked groups that are dead and have no offsets. It runs before every request and timer.
 func (m *Machine) sweep() {
 	for _, g := range m.empty {
-		hasOffsets := g.offsets.count != 0 || !g.pending.empty()
+		hasOffsets := !g.offsets.empty() || !g.pending.empty()
 		if g.dead() && !hasOffsets && m.groups[g.id] == g {
 			delete(m.groups, g.id)
 		}
 	}
 	m.empty = m.empty[:0]
-}
-
-func compare(a, b string) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // topic looks up a topic by name, or by id if the name is empty.

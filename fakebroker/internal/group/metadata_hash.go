@@ -3,6 +3,7 @@ package group
 import (
 	"encoding/binary"
 	"slices"
+	"unicode/utf16"
 
 	"github.com/zeebo/xxh3"
 
@@ -29,18 +30,7 @@ func (h *hasher) string(s string) {
 	h.int(int32(len(units)))
 }
 
-func utf16Units(s string) []uint16 {
-	units := make([]uint16, 0, len(s))
-	for _, r := range s {
-		if r >= 0x10000 {
-			r -= 0x10000
-			units = append(units, uint16(0xd800+r>>10), uint16(0xdc00+r&0x3ff))
-			continue
-		}
-		units = append(units, uint16(r))
-	}
-	return units
-}
+func utf16Units(s string) []uint16 { return utf16.Encode([]rune(s)) }
 
 // hashTopic returns the metadata hash of a topic. racks holds the replicas' racks for each partition.
 func hashTopic(id wire.UUID, name string, racks [][]string) int64 {
@@ -51,9 +41,7 @@ func hashTopic(id wire.UUID, name string, racks [][]string) int64 {
 	h.int(int32(len(racks)))
 	for p, of := range racks {
 		h.int(int32(p))
-		sorted := slices.Clone(of)
-		slices.Sort(sorted)
-		for _, rack := range sorted {
+		for _, rack := range slices.Sorted(slices.Values(of)) {
 			h.int(int32(len(utf16Units(rack))))
 			h.string(rack)
 		}

@@ -80,10 +80,7 @@ func (m *Machine) commitKnown(now time.Time, req *offsetCommit, commits []commit
 	out.Txn = req.txn
 	for _, c := range commits {
 		p := c.partition
-		metadata := ""
-		if p.CommittedMetadata != nil {
-			metadata = *p.CommittedMetadata
-		}
+		metadata := deref(p.CommittedMetadata)
 		result := code
 		if result == errcode.None && len(metadata) > m.set.maxMetadata {
 			result = errcode.OffsetMetadataTooLarge

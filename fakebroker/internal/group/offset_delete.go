@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -39,7 +41,7 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 			}
 			result := message.OffsetDeleteResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(code)}
 			if code == errcode.UnknownTopicOrPartition { // these come first in Apache Kafka's response
-				topicResp.Partitions = append([]message.OffsetDeleteResponsePartition{result}, topicResp.Partitions...)
+				topicResp.Partitions = slices.Insert(topicResp.Partitions, 0, result)
 				continue
 			}
 			topicResp.Partitions = append(topicResp.Partitions, result)

@@ -53,8 +53,7 @@ func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coo
 // fetched returns the result for one partition. The offset is -1 if none is committed, or if it belongs to a deleted
 // topic of the same name. With stable, a pending transactional commit gives UNSTABLE_OFFSET_COMMIT. g may be nil.
 func (g *group) fetched(topic string, id wire.UUID, partition int32, stable bool, code errcode.Code) message.OffsetFetchResponsePartitions {
-	none := ""
-	p := message.OffsetFetchResponsePartitions{PartitionIndex: partition, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: &none, ErrorCode: int16(code)}
+	p := message.OffsetFetchResponsePartitions{PartitionIndex: partition, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(""), ErrorCode: int16(code)}
 	if g == nil || code != errcode.None {
 		return p
 	}

@@ -29,7 +29,6 @@ func newCommitted(record int64, v *logrecord.OffsetCommitValue) committed {
 // offsets holds the committed offsets of a group, or the pending ones of one transaction. The zero value is empty.
 type offsets struct {
 	byTopic map[string]map[int32]committed
-	count   int
 }
 
 func (o *offsets) get(topic string, partition int32) (committed, bool) {
@@ -46,23 +45,18 @@ func (o *offsets) put(topic string, partition int32, c committed) {
 		t = make(map[int32]committed)
 		o.byTopic[topic] = t
 	}
-	if _, ok := t[partition]; !ok {
-		o.count++
-	}
 	t[partition] = c
 }
 
 func (o *offsets) remove(topic string, partition int32) {
 	t := o.byTopic[topic]
-	if _, ok := t[partition]; !ok {
-		return
-	}
 	delete(t, partition)
-	o.count--
 	if len(t) == 0 {
 		delete(o.byTopic, topic)
 	}
 }
+
+func (o *offsets) empty() bool { return len(o.byTopic) == 0 }
 
 // topics returns the topics that have offsets, sorted.
 func (o *offsets) topics() []string { return slices.Sorted(maps.Keys(o.byTopic)) }

@@ -68,12 +68,7 @@ func (p *pending) end(producer int64) *offsets {
 
 // partitions returns the partitions with pending offsets, sorted.
 func (p *pending) partitions() []TopicPartition {
-	return slices.SortedFunc(maps.Keys(p.open), func(a, b TopicPartition) int {
-		if n := compare(a.Topic, b.Topic); n != 0 {
-			return n
-		}
-		return int(a.Partition) - int(b.Partition)
-	})
+	return slices.SortedFunc(maps.Keys(p.open), TopicPartition.compare)
 }
 
 // ReplayTxn implements coordinator.TxnShard. Only offsets are transactional. Any other record, including a tombstone,

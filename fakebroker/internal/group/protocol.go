@@ -77,7 +77,7 @@ func (m *Machine) detached(id string) groupContext {
 func (c groupContext) dissolve(members []string) {
 	c.m.timers.stopGroup(c.g.id, members)
 	c.g.protocol = deadGroup{}
-	if c.g.offsets.count > 0 {
+	if !c.g.offsets.empty() {
 		c.g.protocol = newClassicGroup(c)
 	}
 	c.m.forget(c.g)

@@ -2,6 +2,7 @@ package group
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire"
@@ -35,7 +36,7 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 			}
 		}
 		slices.SortFunc(member.Assignment.TopicPartitions, func(a, b message.ShareGroupDescribeResponseTopicPartitions) int {
-			return compare(a.TopicName, b.TopicName)
+			return strings.Compare(a.TopicName, b.TopicName)
 		})
 		d.Members = append(d.Members, member)
 	}
@@ -43,8 +44,6 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 }
 
 func (s *shareGroup) inspect(v *View) {
-	v.Type = shareType
-	v.ProtocolType = shareType
 	v.Protocol = "simple"
 	v.Generation = s.epoch
 	v.AssignmentEpoch = s.targetEpoch

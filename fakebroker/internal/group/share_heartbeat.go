@@ -163,7 +163,7 @@ func (c *shareChange) members() []*shareMember {
 	}
 	if c.updated != nil {
 		all = append(all, c.updated)
-		slices.SortFunc(all, func(a, b *shareMember) int { return compare(a.id, b.id) })
+		slices.SortFunc(all, func(a, b *shareMember) int { return strings.Compare(a.id, b.id) })
 	}
 	return all
 }

@@ -69,7 +69,7 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 		t := make(map[wire.UUID][]int32, len(v.TopicPartitions))
 		for i := range v.TopicPartitions {
 			if p := v.TopicPartitions[i].Partitions; len(p) > 0 { // Apache Kafka also writes topics without partitions
-				t[v.TopicPartitions[i].TopicId] = sorted32(p)
+				t[v.TopicPartitions[i].TopicId] = slices.Sorted(slices.Values(p))
 			}
 		}
 		s.target[k.MemberId] = t
@@ -83,12 +83,6 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 			s.stateMetadata = shareStateMetadata{}
 		}
 	}
-}
-
-func sorted32(list []int32) []int32 {
-	list = slices.Clone(list)
-	slices.Sort(list)
-	return list
 }
 
 // replayCurrent applies a CurrentMemberAssignment record. In a compacted log it can precede the member's metadata
@@ -111,7 +105,7 @@ func (s *shareGroup) replayCurrent(id string, v *logrecord.ShareGroupCurrentMemb
 		x.assigned = make(map[wire.UUID][]int32, len(v.AssignedPartitions))
 		for i := range v.AssignedPartitions {
 			if p := v.AssignedPartitions[i].Partitions; len(p) > 0 {
-				x.assigned[v.AssignedPartitions[i].TopicId] = sorted32(p)
+				x.assigned[v.AssignedPartitions[i].TopicId] = slices.Sorted(slices.Values(p))
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -155,15 +156,9 @@ func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinat
 
 func (s *shareStateMetadata) clone() *shareStateMetadata {
 	c := &shareStateMetadata{initializing: make(map[wire.UUID][]int32), initialized: make(map[wire.UUID][]int32), deleting: make(map[wire.UUID]bool)}
-	for t, p := range s.initializing {
-		c.initializing[t] = p
-	}
-	for t, p := range s.initialized {
-		c.initialized[t] = p
-	}
-	for t := range s.deleting {
-		c.deleting[t] = true
-	}
+	maps.Copy(c.initializing, s.initializing)
+	maps.Copy(c.initialized, s.initialized)
+	maps.Copy(c.deleting, s.deleting)
 	return c
 }
 
@@ -189,14 +184,14 @@ func (s *shareStateMetadata) replay(v *logrecord.ShareGroupStatePartitionMetadat
 	}
 	*s = *new(shareStateMetadata).clone()
 	s.requestedAt = requestedAt
-	for i := range v.InitializingTopics {
-		s.initializing[v.InitializingTopics[i].TopicId] = v.InitializingTopics[i].Partitions
+	for _, t := range v.InitializingTopics {
+		s.initializing[t.TopicId] = t.Partitions
 	}
-	for i := range v.InitializedTopics {
-		s.initialized[v.InitializedTopics[i].TopicId] = v.InitializedTopics[i].Partitions
+	for _, t := range v.InitializedTopics {
+		s.initialized[t.TopicId] = t.Partitions
 	}
-	for i := range v.DeletingTopics {
-		s.deleting[v.DeletingTopics[i].TopicId] = true
+	for _, t := range v.DeletingTopics {
+		s.deleting[t.TopicId] = true
 	}
 }
 

@@ -3,6 +3,7 @@ package group
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -26,9 +27,7 @@ const (
 )
 
 func (m *Machine) describeStreams(r coordinator.Request, req DescribeStreams, out *coordinator.Result) {
-	d := message.StreamsGroupDescribeResponseDescribedGroup{}
-	d.SetDefaults()
-	d.GroupId = req.Group
+	d := message.StreamsGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: operationsOmitted}
 	s, bad := findGroup[*streamsGroup](m, req.Group, streamsType)
 	if bad != nil {
 		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
@@ -83,7 +82,7 @@ func describeInternal(list []logrecord.StreamsGroupTopologyValueTopicInfo, plann
 		}
 		all[i] = t
 	}
-	slices.SortFunc(all, func(a, b message.StreamsGroupDescribeResponseTopicInfo) int { return compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b message.StreamsGroupDescribeResponseTopicInfo) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
@@ -124,8 +123,6 @@ func describeOffsets(offsets map[string]map[int32]int64) (all []message.StreamsG
 
 // inspect reports the partitions of a member's active tasks as its assignment.
 func (s *streamsGroup) inspect(v *View) {
-	v.Type = streamsType
-	v.ProtocolType = streamsType
 	v.Protocol = stickyAssignor
 	v.Generation = s.epoch
 	v.AssignmentEpoch = s.targetEpoch

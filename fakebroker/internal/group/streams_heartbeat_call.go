@@ -155,13 +155,13 @@ func (b *streamsHeartbeatCall) checkTopology(time.Time) *refusal {
 func (b *streamsHeartbeatCall) checkTopics(time.Time) *refusal {
 	s := b.s
 	ch := b.ch
-	img := b.m.env.Image
 	bump := (b.old == nil && b.replaced == nil) || (b.updated != b.before && (b.req.InstanceId == nil || !sameAssignmentInputs(b.before, b.updated)))
 	hash := s.hash
 	if s.soft.stale || s.soft.plan == nil {
-		names := existing(b.topology.topics(), img)
-		hash = hashTopics(names, func(name string) int64 { t := img.Topic(name); return hashTopic(t.ID, name, racksOf(img, t)) })
-		p, bad := planOf(b.topology, img)
+		var topics tally
+		topics.add(1, b.topology.topics()...)
+		hash = b.m.hashOf(topics)
+		p, bad := planOf(b.topology, b.m.env.Image)
 		if bad != nil {
 			return bad
 		}

@@ -31,7 +31,7 @@ func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coo
 	resp.MemberId = req.MemberId
 	resp.MemberEpoch = req.MemberEpoch
 	resp.Status = []message.Status{}
-	if req.MemberEpoch == staticLeaveEpoch && req.InstanceId != nil {
+	if req.MemberEpoch == staticLeaveEpoch {
 		s.leaveTemporarily(x, out)
 	} else {
 		s.removeMembers([]*streamsMember{x}, leaving(x.id, x.instance, nil), out)

@@ -129,11 +129,6 @@ func summary(topics []string) string {
 	return strings.Join(topics, ", ")
 }
 
-// existing removes the names of topics that do not exist.
-func existing(names []string, img *image.Image) []string {
-	return slices.DeleteFunc(names, func(name string) bool { return img.Topic(name) == nil })
-}
-
 func (p *planner) missingSources() []string {
 	var missing []string
 	for _, part := range p.parts {

@@ -2,6 +2,7 @@ package group
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -41,7 +42,7 @@ func (ch *streamsChange) members() []*streamsMember {
 	if ch.updated != nil {
 		all = append(all, ch.updated)
 	}
-	slices.SortFunc(all, func(a, b *streamsMember) int { return compare(a.id, b.id) })
+	slices.SortFunc(all, func(a, b *streamsMember) int { return strings.Compare(a.id, b.id) })
 	return all
 }
 

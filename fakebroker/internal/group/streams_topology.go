@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -24,7 +25,7 @@ func newTopology(v *logrecord.StreamsGroupTopologyValue) *topology {
 		t.parts = append(t.parts, &v.Subtopologies[i])
 	}
 	slices.SortStableFunc(t.parts, func(a, b *logrecord.StreamsGroupTopologyValueSubtopology) int {
-		return compare(a.SubtopologyId, b.SubtopologyId)
+		return strings.Compare(a.SubtopologyId, b.SubtopologyId)
 	})
 	for _, p := range t.parts {
 		for _, topic := range sources(p) {

@@ -86,7 +86,7 @@ func (t *timers) pop(now time.Time) (timerKey, bool) {
 
 // stopGroup stops every timer of a group.
 func (t *timers) stopGroup(id string, members []string) {
-	for kind := timerKind(0); kind < timerKindCount; kind++ {
+	for kind := range timerKindCount {
 		t.stop(timerKey{kind: kind, group: id})
 		for _, m := range members {
 			t.stop(timerKey{kind: kind, group: id, member: m})

@@ -29,8 +29,7 @@ func (m *Machine) commitInTransaction(now time.Time, r coordinator.Request, c Co
 	for i := range q.Topics {
 		t := message.OffsetCommitRequestTopic{Name: q.Topics[i].Name, TopicId: q.Topics[i].TopicId}
 		for _, p := range q.Topics[i].Partitions {
-			t.Partitions = append(t.Partitions, message.OffsetCommitRequestPartition{PartitionIndex: p.PartitionIndex,
-				CommittedOffset: p.CommittedOffset, CommittedLeaderEpoch: p.CommittedLeaderEpoch, CommittedMetadata: p.CommittedMetadata})
+			t.Partitions = append(t.Partitions, message.OffsetCommitRequestPartition(p))
 		}
 		req.Topics = append(req.Topics, t)
 	}
@@ -39,7 +38,7 @@ func (m *Machine) commitInTransaction(now time.Time, r coordinator.Request, c Co
 	for i := range committed.Topics {
 		t := message.TxnOffsetCommitResponseTopic{Name: committed.Topics[i].Name, TopicId: committed.Topics[i].TopicId}
 		for _, p := range committed.Topics[i].Partitions {
-			t.Partitions = append(t.Partitions, message.TxnOffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: p.ErrorCode})
+			t.Partitions = append(t.Partitions, message.TxnOffsetCommitResponsePartition(p))
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
