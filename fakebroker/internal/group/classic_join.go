@@ -59,7 +59,7 @@ func (m *Machine) makeClassic(now time.Time, g *group, out *coordinator.Result) 
 	out.Record(&logrecord.GroupMetadataKey{Group: g.id}, v, 3)
 	if s, ok := before.(*streamsGroup); ok {
 		s.tombstones(out)
-		m.timers.stop(timerKey{kind: targetTimer, group: g.id})
+		s.stopTimer(targetTimer, wholeGroup)
 	}
 	made := newClassicGroup(groupContext{m, g})
 	g.protocol = made
@@ -140,7 +140,7 @@ func (j *classicJoin) joinDynamic(now time.Time, out *coordinator.Result) {
 		return
 	}
 	c.pending[id] = true
-	c.m.timers.set(timerKey{pendingTimer, c.g.id, id}, now.Add(time.Duration(j.req.SessionTimeoutMs)*time.Millisecond))
+	c.startTimer(now, pendingTimer, id, millis(j.req.SessionTimeoutMs))
 	refuseJoin(j.r.Ticket, id, errcode.MemberIdRequired, out)
 }
 
@@ -195,7 +195,7 @@ func (j *classicJoin) addMember(now time.Time, id string, out *coordinator.Resul
 	if c.state == PreparingRebalance && c.initial {
 		c.newcomer = true
 	}
-	c.m.timers.set(timerKey{sessionTimer, c.g.id, id}, now.Add(newMemberJoinMs*time.Millisecond))
+	c.startTimer(now, sessionTimer, id, newMemberJoinMs*time.Millisecond)
 	c.rebalance(now, Event{Cause: MemberJoined, Member: id, Instance: deref(member.instance), Reason: deref(j.req.Reason)}, out)
 }
 
@@ -240,7 +240,7 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 	old.clientID = j.r.ClientID
 	old.clientHost = j.r.ClientHost
 	old.rebalanceMs, old.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
-	c.m.timers.stop(timerKey{sessionTimer, c.g.id, oldID})
+	c.stopTimer(sessionTimer, oldID)
 	c.restartSession(now, old)
 
 	why := Event{Cause: StaticMemberReplaced, Member: id, Instance: *j.req.GroupInstanceId, Reason: deref(j.req.Reason)}
@@ -249,7 +249,7 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 		c.rebalance(now, why, out)
 		return
 	}
-	c.g.history.add(why.at(now, c.generation))
+	c.note(now, c.generation, why)
 	c.record(out)
 	resp := c.joinResponse(old)
 	switch {
@@ -307,7 +307,7 @@ func rebalanceMs(version int16, req *message.JoinGroupRequest) int32 {
 // forgetPending removes a pending member id and stops its timer.
 func (c *classicGroup) forgetPending(id string) {
 	delete(c.pending, id)
-	c.m.timers.stop(timerKey{pendingTimer, c.g.id, id})
+	c.stopTimer(pendingTimer, id)
 }
 
 func copyOf(s *string) *string {

@@ -56,7 +56,7 @@ func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdent
 		c.detachMember(x, errcode.UnknownMemberId, out)
 		e := leaving(x.id, x.instance, members[i].Reason)
 		if why != nil {
-			c.g.history.add(why.at(now, c.generation))
+			c.note(now, c.generation, *why)
 		}
 		why = &e
 	}

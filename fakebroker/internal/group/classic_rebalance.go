@@ -14,13 +14,13 @@ func (c *classicGroup) enter(s State, now time.Time) { c.state, c.since = s, now
 // rebalance records the cause and starts a rebalance. If one is in its join phase already, it checks whether that phase
 // can end.
 func (c *classicGroup) rebalance(now time.Time, why Event, out *coordinator.Result) {
-	c.g.history.add(why.at(now, c.generation))
+	c.note(now, c.generation, why)
 	if c.state == PreparingRebalance {
 		c.maybeEndJoin(now, out)
 		return
 	}
 	c.refuseSyncs(errcode.RebalanceInProgress, out)
-	c.m.timers.stop(timerKey{kind: syncTimer, group: c.g.id})
+	c.stopTimer(syncTimer, wholeGroup)
 	c.initial = c.state == Empty
 	c.enter(PreparingRebalance, now)
 	if c.initial {
@@ -31,14 +31,14 @@ func (c *classicGroup) rebalance(now time.Time, why Event, out *coordinator.Resu
 			c.endJoin(now, out)
 			return
 		}
-		c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(c.m.set.initialDelay))
+		c.startTimer(now, joinTimer, wholeGroup, c.m.set.initialDelay)
 		return
 	}
 	if c.allJoined() || len(c.members) == 0 { // pending member ids do not delay the transition to Empty
 		c.endJoin(now, out)
 		return
 	}
-	c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(time.Duration(c.rebalanceMs())*time.Millisecond))
+	c.startTimer(now, joinTimer, wholeGroup, millis(c.rebalanceMs()))
 }
 
 // maybeEndJoin ends the join phase if all members have joined. The first rebalance of a group always waits for its
@@ -59,7 +59,7 @@ func (c *classicGroup) joinTimeout(now time.Time, out *coordinator.Result) {
 		c.newcomer = false
 		delay := min(c.m.set.initialDelay.Milliseconds(), c.delayMs)
 		c.delayMs -= delay
-		c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(time.Duration(delay)*time.Millisecond))
+		c.startTimer(now, joinTimer, wholeGroup, millis(delay))
 		return
 	}
 	c.endJoin(now, out)
@@ -67,19 +67,19 @@ func (c *classicGroup) joinTimeout(now time.Time, out *coordinator.Result) {
 
 // endJoin ends the join phase. It removes the dynamic members that have not rejoined, and starts a new generation.
 func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
-	c.m.timers.stop(timerKey{kind: joinTimer, group: c.g.id})
+	c.stopTimer(joinTimer, wholeGroup)
 	for _, x := range slices.Clone(c.members) {
 		if x.joining == coordinator.NoTicket && x.instance == nil {
 			c.remove(x.id)
-			c.m.timers.stop(timerKey{sessionTimer, c.g.id, x.id})
-			c.g.history.add(Event{Cause: RebalanceTimeout, Member: x.id}.at(now, c.generation))
+			c.stopTimer(sessionTimer, x.id)
+			c.note(now, c.generation, Event{Cause: RebalanceTimeout, Member: x.id})
 		}
 	}
 	if len(c.members) > 0 && !c.electJoined() {
 		// Only absent static members are left. Wait until one rejoins or their sessions expire. The minimum guards
 		// against a rebalance timeout of 0.
-		wait := max(time.Duration(c.rebalanceMs())*time.Millisecond, time.Second)
-		c.m.timers.set(timerKey{kind: joinTimer, group: c.g.id}, now.Add(wait))
+		wait := max(millis(c.rebalanceMs()), time.Second)
+		c.startTimer(now, joinTimer, wholeGroup, wait)
 		return
 	}
 	c.generation++
@@ -102,7 +102,7 @@ func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 		c.unsynced[x.id] = true
 		c.restartSession(now, x)
 	}
-	c.m.timers.set(timerKey{kind: syncTimer, group: c.g.id}, now.Add(time.Duration(c.rebalanceMs())*time.Millisecond))
+	c.startTimer(now, syncTimer, wholeGroup, millis(c.rebalanceMs()))
 }
 
 // electJoined makes a member that has rejoined the leader, if the leader has not. It returns false if no member has
@@ -147,7 +147,7 @@ func (c *classicGroup) detachMember(x *classicMember, code errcode.Code, out *co
 	refuseSync(x.syncing, code, out)
 	x.joining, x.syncing = coordinator.NoTicket, coordinator.NoTicket
 	c.remove(x.id)
-	c.m.timers.stop(timerKey{sessionTimer, c.g.id, x.id})
+	c.stopTimer(sessionTimer, x.id)
 }
 
 func (c *classicGroup) rebalanceAfterLeave(now time.Time, why Event, out *coordinator.Result) {
@@ -158,7 +158,7 @@ func (c *classicGroup) rebalanceAfterLeave(now time.Time, why Event, out *coordi
 
 // restartSession restarts a member's session timer.
 func (c *classicGroup) restartSession(now time.Time, x *classicMember) {
-	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(time.Duration(x.sessionMs)*time.Millisecond))
+	c.startTimer(now, sessionTimer, x.id, millis(x.sessionMs))
 }
 
 // onTimer ends the join or sync phase, forgets an unused member id, or removes a member whose session has expired.

@@ -68,7 +68,7 @@ func (c *classicGroup) maySync(req *message.SyncGroupRequest) errcode.Code {
 func (c *classicGroup) markSynced(id string) {
 	delete(c.unsynced, id)
 	if len(c.unsynced) == 0 {
-		c.m.timers.stop(timerKey{kind: syncTimer, group: c.g.id})
+		c.stopTimer(syncTimer, wholeGroup)
 	}
 }
 
@@ -95,7 +95,7 @@ func (c *classicGroup) assign(now time.Time, req *message.SyncGroupRequest, out 
 				c.restartSession(now, x)
 			}
 		}
-		c.g.history.add(Event{Cause: Balanced}.at(now, c.generation))
+		c.note(now, c.generation, Event{Cause: Balanced})
 	})
 	out.Failed = append(out.Failed, func(now time.Time, code errcode.Code, next *coordinator.Result) {
 		c.refuseSyncs(code, next)

@@ -247,12 +247,13 @@ func (c *consumerGroup) tombstones(out *coordinator.Result) {
 	out.Tombstone(&logrecord.ConsumerGroupMetadataKey{GroupId: id})
 }
 
-// session returns a member's session timeout.
-func (c *consumerGroup) session(x *consumerMember) time.Duration {
+// restartSession restarts a member's session timer.
+func (c *consumerGroup) restartSession(now time.Time, x *consumerMember) {
 	if x.classic != nil {
-		return time.Duration(x.classic.SessionTimeoutMs) * time.Millisecond
+		c.startTimer(now, sessionTimer, x.id, millis(x.classic.SessionTimeoutMs))
+	} else {
+		c.startTimer(now, sessionTimer, x.id, c.settings().session)
 	}
-	return c.settings().session
 }
 
 // sortedTopics returns the topics of an assignment in a fixed order.

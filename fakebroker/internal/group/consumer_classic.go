@@ -70,8 +70,8 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 		owned: ownedByName(c.m.env.Image, s), reason: deref(req.Reason)}
 	after := a.run(now, out)
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
-		c.m.timers.stop(timerKey{rejoinTimer, c.g.id, id})
-		c.m.timers.set(timerKey{conversionSync, c.g.id, id}, now.Add(time.Duration(after.rebalanceMs)*time.Millisecond))
+		c.stopTimer(rejoinTimer, id)
+		c.startTimer(now, conversionSync, id, millis(after.rebalanceMs))
 	})
 	resp := message.NewJoinGroupResponse()
 	resp.MemberId = id
@@ -159,8 +159,8 @@ func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *m
 		refuseSync(r.Ticket, errcode.RebalanceInProgress, out)
 		return
 	}
-	c.m.timers.stop(timerKey{conversionSync, c.g.id, x.id})
-	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
+	c.stopTimer(conversionSync, x.id)
+	c.restartSession(now, x)
 	kind := consumerProtocol
 	out.Reply(r.Ticket, &message.SyncGroupResponse{ProtocolType: &kind, ProtocolName: &p.Name, Assignment: c.classicAssignment(x)})
 }
@@ -194,7 +194,7 @@ func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRe
 	if code != errcode.None {
 		return code
 	}
-	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
+	c.restartSession(now, x)
 	released := x.state == memberUnreleased && !c.awaitsRelease(x)
 	if x.epoch < c.epoch || x.state == memberUnrevoked || released {
 		c.awaitRejoin(now, x)
@@ -217,10 +217,7 @@ func (c *consumerGroup) awaitsRelease(x *consumerMember) bool {
 
 // awaitRejoin starts the timer within which a classic member must rejoin, unless it is running.
 func (c *consumerGroup) awaitRejoin(now time.Time, x *consumerMember) {
-	key := timerKey{rejoinTimer, c.g.id, x.id}
-	if !c.m.timers.running(key) {
-		c.m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
-	}
+	c.keepTimer(now, rejoinTimer, x.id, millis(x.rebalanceMs))
 }
 
 // leaveClassic handles LeaveGroup. It also removes members of the consumer protocol, because admin clients use this API

@@ -316,32 +316,28 @@ func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 // finish starts the member's timers and updates the history. If records were proposed, it does so once they are
 // written.
 func (a *memberUpdate) finish(now time.Time, after *consumerMember, resubscribed, moved bool, out *coordinator.Result) {
-	m := a.ch.m
-	id := a.ch.id
-	old := a.old
-	epoch := a.ch.c.epoch
-	session := timerKey{sessionTimer, id, after.id}
+	c := a.ch.c
+	epoch := c.epoch
 	if len(out.Records) == 0 {
-		m.timers.set(session, now.Add(a.ch.c.session(after)))
-		a.ch.c.stale = false
-		a.ch.c.g.history.setAuthorized(after.regex, a.sees)
+		c.restartSession(now, after)
+		c.stale = false
+		c.g.history.setAuthorized(after.regex, a.sees)
 		return
 	}
 	out.Written = append(out.Written, func(now time.Time, next *coordinator.Result) {
-		g := m.groups[id]
-		c := g.protocol.(*consumerGroup)
+		c := c.m.protocolOf(c.g.id).(*consumerGroup) // c may be detached
 		c.stale = false
-		m.timers.set(session, now.Add(c.session(after)))
+		c.restartSession(now, after)
 		c.watchRevocation(now, after)
-		g.history.setAuthorized(after.regex, a.sees)
+		c.g.history.setAuthorized(after.regex, a.sees)
 		c.watchRegexes(now)
 		why := Event{Member: after.id, Instance: deref(after.instance), Reason: a.reason}
 		switch {
 		case a.replaced != nil:
-			m.timers.stop(timerKey{sessionTimer, id, a.replaced.id})
-			m.timers.stop(timerKey{revokeTimer, id, a.replaced.id})
+			c.stopTimer(sessionTimer, a.replaced.id)
+			c.stopTimer(revokeTimer, a.replaced.id)
 			why.Cause = StaticMemberReplaced
-		case old == nil:
+		case a.old == nil:
 			why.Cause = MemberJoined
 		case resubscribed:
 			why.Cause = SubscriptionChanged
@@ -351,31 +347,21 @@ func (a *memberUpdate) finish(now time.Time, after *consumerMember, resubscribed
 			why.Instance = ""
 		}
 		if why.Cause != "" {
-			g.history.add(why.at(now, epoch))
+			c.note(now, epoch, why)
 		}
-		c.noteBalance(now)
+		c.noteBalance(now, c.epoch)
 		if a.replaced != nil && after.classic != nil {
 			c.downgrade(nil, Event{Cause: Converted, Member: after.id}, next)
 		}
 	})
 }
 
-// noteBalance adds a Balanced event to the history, once per epoch, when the group is Stable.
-func (c *consumerGroup) noteBalance(now time.Time) {
-	if c.g.history.balanced != c.epoch && c.currentState() == Stable {
-		c.g.history.balanced = c.epoch
-		c.g.history.add(Event{Cause: Balanced}.at(now, c.epoch))
-	}
-}
-
 // watchRevocation runs the rebalance timeout while a member is revoking partitions, and stops it otherwise.
 func (c *consumerGroup) watchRevocation(now time.Time, x *consumerMember) {
-	key := timerKey{revokeTimer, c.g.id, x.id}
-	switch {
-	case x.state != memberUnrevoked:
-		c.m.timers.stop(key)
-	case !c.m.timers.running(key):
-		c.m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
+	if x.state == memberUnrevoked {
+		c.keepTimer(now, revokeTimer, x.id, millis(x.rebalanceMs))
+	} else {
+		c.stopTimer(revokeTimer, x.id)
 	}
 }
 

@@ -37,7 +37,7 @@ func (c *consumerGroup) leave(r coordinator.Request, req *message.ConsumerGroupH
 			away.state = memberStable
 		}
 		recordCurrent(c.g.id, &away, out)
-		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { c.m.timers.stop(timerKey{revokeTimer, c.g.id, x.id}) })
+		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { c.stopTimer(revokeTimer, x.id) })
 	} else {
 		c.removeMembers([]*consumerMember{x}, leaving(x.id, x.instance, nil), out)
 	}
@@ -65,7 +65,7 @@ func (c *consumerGroup) removeMembers(gone []*consumerMember, why Event, out *co
 		ids[x.id] = true
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
 			for kind := range timerKindCount {
-				c.m.timers.stop(timerKey{kind, c.g.id, x.id})
+				c.stopTimer(kind, x.id)
 			}
 		})
 	}
@@ -88,8 +88,7 @@ func (c *consumerGroup) removeMembers(gone []*consumerMember, why Event, out *co
 	if len(ids) == len(c.members) {
 		recordTargetEpoch(c.g.id, ch.epoch, 0, out)
 	}
-	epoch := c.epoch
-	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { c.g.history.add(why.at(now, epoch)) })
+	c.noteWritten(c.epoch, why, out)
 }
 
 // onTimer resolves regular expressions, or removes a member that missed its session, revocation, rejoin or sync

@@ -120,11 +120,11 @@ func (c *consumerGroup) resolveRegexes(now time.Time, out *coordinator.Result) {
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		c.g.history.resolvedAt, c.g.history.resolvedVersion = now.UnixMilli(), offset
 		if bump {
-			c.g.history.add(Event{Cause: PartitionsChanged, Reason: "topics of a regular expression"}.at(now, c.epoch-1))
+			c.note(now, c.epoch-1, Event{Cause: PartitionsChanged, Reason: "topics of a regular expression"})
 		}
 		c.watchRegexes(now)
 	})
 	out.Failed = append(out.Failed, func(now time.Time, _ errcode.Code, _ *coordinator.Result) {
-		c.m.timers.set(timerKey{kind: regexTimer, group: c.g.id}, now.Add(regexMinInterval))
+		c.startTimer(now, regexTimer, wholeGroup, regexMinInterval)
 	})
 }

@@ -249,7 +249,7 @@ func recordParts(p parts) []logrecord.ConsumerGroupCurrentMemberAssignmentValueT
 func (c *consumerGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	c.stale = true
 	for _, x := range c.sorted() {
-		c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
+		c.restartSession(now, x)
 		c.watchRevocation(now, x)
 	}
 	c.watchRegexes(now)

@@ -210,8 +210,8 @@ func (c *consumerGroup) onTopicsChanged(now time.Time, changes []image.TopicChan
 }
 
 func (c *consumerGroup) forceRebalance(_ time.Time, why Event, out *coordinator.Result) {
-	ch, epoch := c.newChange(), c.epoch
+	ch := c.newChange()
 	ch.rehash()
 	ch.bump(out)
-	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { c.g.history.add(why.at(now, epoch)) })
+	c.noteWritten(c.epoch, why, out)
 }

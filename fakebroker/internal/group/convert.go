@@ -58,10 +58,10 @@ func (c *classicGroup) upgrade(out *coordinator.Result) (*consumerGroup, *refusa
 	}
 	records.Written = append(records.Written, func(now time.Time, _ *coordinator.Result) {
 		for _, x := range members {
-			c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(converted.session(x)))
+			converted.restartSession(now, x)
 			converted.watchRevocation(now, x)
 		}
-		c.g.history.add(Event{Cause: Converted, Reason: "to a consumer group"}.at(now, c.generation))
+		c.note(now, c.generation, Event{Cause: Converted, Reason: "to a consumer group"})
 	})
 	merge(out, &records)
 	return converted, nil
@@ -198,11 +198,11 @@ func (c *consumerGroup) downgrade(gone map[string]bool, why Event, out *coordina
 				member.protocols = append(member.protocols, protocol{p.Name, p.Metadata})
 			}
 			for _, kind := range []timerKind{revokeTimer, rejoinTimer, conversionSync} {
-				c.m.timers.stop(timerKey{kind, c.g.id, x.id}) // or they would fire after a quick upgrade
+				c.stopTimer(kind, x.id) // or they would fire after a quick upgrade
 			}
 			classic.restartSession(now, member)
 		}
-		c.g.history.add(Event{Cause: Converted, Reason: "to a classic group"}.at(now, epoch))
+		c.note(now, epoch, Event{Cause: Converted, Reason: "to a classic group"})
 		classic.rebalance(now, why, next)
 	})
 	return true

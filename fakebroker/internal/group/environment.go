@@ -37,10 +37,11 @@ type settings struct {
 	migrationDown    bool     // consumer groups may be downgraded online
 	regexRefresh     time.Duration
 	consumerDefaults consumerSettings
+	shareDefaults    consumerSettings
 	config           *config.Layers
 }
 
-// consumerSettings are the configs that a group may override.
+// consumerSettings are the configs that a consumer or share group may override.
 type consumerSettings struct {
 	session            time.Duration
 	heartbeatMs        int32
@@ -48,7 +49,14 @@ type consumerSettings struct {
 }
 
 func readSettings(c *config.Layers) settings {
-	ms := func(name string) time.Duration { return time.Duration(c.Int(name)) * time.Millisecond }
+	ms := func(name string) time.Duration { return millis(c.Int(name)) }
+	defaults := func(groupType string) consumerSettings {
+		return consumerSettings{
+			session:            ms("group." + groupType + ".session.timeout.ms"),
+			heartbeatMs:        int32(c.Int("group." + groupType + ".heartbeat.interval.ms")),
+			assignmentInterval: ms("group." + groupType + ".assignment.interval.ms"),
+		}
+	}
 	protocols := c.List("group.coordinator.rebalance.protocols")
 	policy := strings.ToLower(c.String("group.consumer.migration.policy"))
 	s := settings{
@@ -65,11 +73,9 @@ func readSettings(c *config.Layers) settings {
 		migrationDown:   policy == "bidirectional" || policy == "downgrade",
 		regexRefresh:    ms("group.consumer.regex.refresh.interval.ms"),
 		config:          c,
-		consumerDefaults: consumerSettings{
-			session:            ms("group.consumer.session.timeout.ms"),
-			heartbeatMs:        int32(c.Int("group.consumer.heartbeat.interval.ms")),
-			assignmentInterval: ms("group.consumer.assignment.interval.ms"),
-		},
+
+		consumerDefaults: defaults(consumerType),
+		shareDefaults:    defaults(shareType),
 	}
 	for _, name := range c.List("group.consumer.assignors") {
 		s.assignors = append(s.assignors, assignorName(name))
@@ -88,25 +94,30 @@ func assignorName(name string) string {
 	return name
 }
 
-// settings returns the group's effective configs. Its dynamic configs override the broker's, clamped to the broker's
-// limits.
 func (c *consumerGroup) settings() consumerSettings {
-	s := c.m.set.consumerDefaults
+	return c.override(consumerType, c.m.set.consumerDefaults)
+}
+
+func (s *shareGroup) settings() consumerSettings { return s.override(shareType, s.m.set.shareDefaults) }
+
+// override returns the group's effective configs. Its dynamic configs override the broker's in s, clamped to the
+// broker's limits.
+func (c groupContext) override(groupType string, s consumerSettings) consumerSettings {
 	overrides := c.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: c.g.id})
 	if len(overrides) == 0 {
 		return s
 	}
 	number := func(name string, into func(ms int64)) {
-		v, err := strconv.ParseInt(overrides["consumer."+name+".ms"], 10, 64)
+		v, err := strconv.ParseInt(overrides[groupType+"."+name+".ms"], 10, 64)
 		if err == nil {
-			low := c.m.set.config.Int("group.consumer.min." + name + ".ms")
-			high := c.m.set.config.Int("group.consumer.max." + name + ".ms")
+			low := c.m.set.config.Int("group." + groupType + ".min." + name + ".ms")
+			high := c.m.set.config.Int("group." + groupType + ".max." + name + ".ms")
 			into(min(max(v, low), high))
 		}
 	}
-	number("session.timeout", func(v int64) { s.session = time.Duration(v) * time.Millisecond })
+	number("session.timeout", func(v int64) { s.session = millis(v) })
 	number("heartbeat.interval", func(v int64) { s.heartbeatMs = int32(v) })
-	number("assignment.interval", func(v int64) { s.assignmentInterval = time.Duration(v) * time.Millisecond })
+	number("assignment.interval", func(v int64) { s.assignmentInterval = millis(v) })
 	return s
 }
 

@@ -1,6 +1,10 @@
 package group
 
-import "time"
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+)
 
 // Cause is the kind of an Event, usually the reason for a rebalance.
 type Cause string
@@ -37,11 +41,6 @@ type Event struct {
 	Generation int32
 }
 
-func (e Event) at(now time.Time, generation int32) Event {
-	e.At, e.Generation = now, generation
-	return e
-}
-
 // historyLimit bounds the history of one group.
 const historyLimit = 1000
 
@@ -74,4 +73,23 @@ func (h *history) add(e Event) {
 		h.events = append(h.events[:0], h.events[historyLimit/2:]...)
 	}
 	h.events = append(h.events, e)
+}
+
+// note adds an event to the group's history.
+func (c groupContext) note(now time.Time, generation int32, e Event) {
+	e.At, e.Generation = now, generation
+	c.g.history.add(e)
+}
+
+// noteWritten adds the event once the records in out are written.
+func (c groupContext) noteWritten(generation int32, e Event, out *coordinator.Result) {
+	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { c.note(now, generation, e) })
+}
+
+// noteBalance adds a Balanced event, once per epoch, when the group is Stable.
+func (c groupContext) noteBalance(now time.Time, epoch int32) {
+	if c.g.history.balanced != epoch && c.g.protocol.currentState() == Stable {
+		c.g.history.balanced = epoch
+		c.note(now, epoch, Event{Cause: Balanced})
+	}
 }

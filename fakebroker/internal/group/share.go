@@ -3,10 +3,8 @@ package group
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
@@ -73,21 +71,6 @@ func (s *shareGroup) tombstones(out *coordinator.Result) {
 	out.Tombstone(&logrecord.ShareGroupTargetAssignmentMetadataKey{GroupId: id})
 	out.Tombstone(&logrecord.ShareGroupStatePartitionMetadataKey{GroupId: id})
 	out.Tombstone(&logrecord.ShareGroupMetadataKey{GroupId: id})
-}
-
-// settings returns the group's effective configs. Its dynamic configs override the broker's, clamped to the broker's
-// limits.
-func (s *shareGroup) settings() consumerSettings {
-	overrides := s.m.env.Image.Configs(config.Resource{Type: config.GroupResource, Name: s.g.id})
-	of := func(name string) int64 {
-		v := s.m.env.Config.Int("group.share." + name + ".ms")
-		if own, err := strconv.ParseInt(overrides["share."+name+".ms"], 10, 64); err == nil {
-			v = min(max(own, s.m.env.Config.Int("group.share.min."+name+".ms")), s.m.env.Config.Int("group.share.max."+name+".ms"))
-		}
-		return v
-	}
-	return consumerSettings{session: time.Duration(of("session.timeout")) * time.Millisecond, heartbeatMs: int32(of("heartbeat.interval")),
-		assignmentInterval: time.Duration(of("assignment.interval")) * time.Millisecond}
 }
 
 // refuseOthers rejects classic membership requests, offset commits and OffsetDelete for share groups. It reports

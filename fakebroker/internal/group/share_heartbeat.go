@@ -121,21 +121,20 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 // finish restarts the member's session timer and updates the history. If records were proposed, it does so once they
 // are written.
 func (s *shareGroup) finish(now time.Time, before, after *shareMember, out *coordinator.Result) {
-	session := timerKey{sessionTimer, s.g.id, after.id}
 	if len(out.Records) == 0 {
-		s.m.timers.set(session, now.Add(s.settings().session))
+		s.startTimer(now, sessionTimer, after.id, s.settings().session)
 		s.stale = false
 		return
 	}
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		s := s.m.protocolOf(s.g.id).(*shareGroup) // s may be detached
-		s.m.timers.set(session, now.Add(s.settings().session))
+		s.startTimer(now, sessionTimer, after.id, s.settings().session)
 		s.stale = false
 		switch {
 		case before == nil:
-			s.g.history.add(Event{Cause: MemberJoined, Member: after.id}.at(now, s.epoch))
+			s.note(now, s.epoch, Event{Cause: MemberJoined, Member: after.id})
 		case !slices.Equal(before.topics, after.topics):
-			s.g.history.add(Event{Cause: SubscriptionChanged, Member: after.id}.at(now, s.epoch))
+			s.note(now, s.epoch, Event{Cause: SubscriptionChanged, Member: after.id})
 		}
 	})
 }

@@ -38,8 +38,8 @@ func (s *shareGroup) removeMembers(gone []string, why Cause, out *coordinator.Re
 	}
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		for _, member := range gone {
-			s.m.timers.stop(timerKey{sessionTimer, s.g.id, member})
-			s.g.history.add(Event{Cause: why, Member: member}.at(now, c.epoch))
+			s.stopTimer(sessionTimer, member)
+			s.note(now, c.epoch, Event{Cause: why, Member: member})
 		}
 	})
 }
@@ -56,7 +56,7 @@ func (s *shareGroup) onTimer(_ time.Time, key timerKey, out *coordinator.Result)
 func (s *shareGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	s.stale = true
 	for id := range s.members {
-		s.m.timers.set(timerKey{sessionTimer, s.g.id, id}, now.Add(s.settings().session))
+		s.startTimer(now, sessionTimer, id, s.settings().session)
 	}
 }
 

@@ -80,7 +80,7 @@ type ShareDone struct {
 
 // initialize records new partitions as initializing, and returns the order to initialize them, or nil.
 func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareOrder {
-	retry := time.Duration(c.m.env.Config.Int("group.share.initialize.retry.interval.ms")) * time.Millisecond
+	retry := millis(c.m.env.Config.Int("group.share.initialize.retry.interval.ms"))
 	order := &ShareOrder{Group: c.id, Epoch: c.epoch}
 	for _, t := range c.topics() {
 		known := c.s.stateMetadata.initialized[t.ID]

@@ -208,9 +208,7 @@ func (b *streamsHeartbeatCall) storeOffsets(time.Time) *refusal {
 // reconcile computes a new target assignment if one is due, and moves the member one step towards it.
 func (b *streamsHeartbeatCall) reconcile(now time.Time) *refusal {
 	if delay := b.ch.settings.initialDelay; len(b.s.members) == 0 && delay > 0 {
-		if key := (timerKey{kind: targetTimer, group: b.req.GroupId}); !b.m.timers.running(key) {
-			b.m.timers.set(key, now.Add(delay))
-		}
+		b.s.keepTimer(now, targetTimer, wholeGroup, delay)
 	}
 	b.ch.assign(now, &b.records)
 	target, _ := b.ch.targetOf(b.updated.id)
@@ -230,25 +228,22 @@ func (b *streamsHeartbeatCall) reconcile(now time.Time) *refusal {
 // finish starts the member's timers and updates the history. If records were proposed, it does so once they are
 // written.
 func (b *streamsHeartbeatCall) finish(now time.Time) {
-	m := b.m
-	id := b.req.GroupId
 	x := b.updated
 	bumped := b.ch.epoch > b.s.epoch
 	epoch, session := b.s.epoch, b.ch.settings.session
 	if len(b.records.Records) == 0 {
 		b.s.soft.stale = false
-		m.timers.set(timerKey{sessionTimer, id, x.id}, now.Add(session))
+		b.s.startTimer(now, sessionTimer, x.id, session)
 		return
 	}
 	b.records.Written = append(b.records.Written, func(now time.Time, _ *coordinator.Result) {
-		g := m.groups[id]
-		s := g.protocol.(*streamsGroup)
+		s := b.m.protocolOf(b.req.GroupId).(*streamsGroup)
 		if b.s == s {
 			b.s.soft.stale = false
 		} else { // b.s was detached: keep only its description request
 			s.soft.requested = b.s.soft.requested
 		}
-		m.timers.set(timerKey{sessionTimer, id, x.id}, now.Add(session))
+		s.startTimer(now, sessionTimer, x.id, session)
 		if b.moved {
 			s.watchTasks(now, x)
 		}
@@ -257,8 +252,8 @@ func (b *streamsHeartbeatCall) finish(now time.Time) {
 		case b.replaced != nil:
 			why.Cause = StaticMemberReplaced
 			if b.replaced.id != x.id {
-				m.timers.stop(timerKey{sessionTimer, id, b.replaced.id})
-				m.timers.stop(timerKey{revokeTimer, id, b.replaced.id})
+				s.stopTimer(sessionTimer, b.replaced.id)
+				s.stopTimer(revokeTimer, b.replaced.id)
 			}
 		case b.old == nil:
 			why.Cause = MemberJoined
@@ -268,11 +263,8 @@ func (b *streamsHeartbeatCall) finish(now time.Time) {
 			why = Event{Cause: PartitionsChanged}
 		}
 		if why.Cause != "" {
-			g.history.add(why.at(now, epoch))
+			s.note(now, epoch, why)
 		}
-		if g.history.balanced != s.epoch && s.currentState() == Stable {
-			g.history.balanced = s.epoch
-			g.history.add(Event{Cause: Balanced}.at(now, s.epoch))
-		}
+		s.noteBalance(now, s.epoch)
 	})
 }

@@ -61,10 +61,10 @@ func (s *streamsGroup) removeMembers(gone []*streamsMember, why Event, out *coor
 	}
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		for _, x := range gone {
-			s.m.timers.stop(timerKey{sessionTimer, s.g.id, x.id})
-			s.m.timers.stop(timerKey{revokeTimer, s.g.id, x.id})
+			s.stopTimer(sessionTimer, x.id)
+			s.stopTimer(revokeTimer, x.id)
 		}
-		s.g.history.add(why.at(now, epoch))
+		s.note(now, epoch, why)
 	})
 }
 

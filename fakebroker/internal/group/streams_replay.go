@@ -188,18 +188,17 @@ func replayTarget(v *logrecord.StreamsGroupTargetAssignmentMemberValue) (t tasks
 // onLoaded starts the group's timers. Each member gets a full session timeout.
 func (s *streamsGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	for _, x := range s.sorted() {
-		s.m.timers.set(timerKey{sessionTimer, s.g.id, x.id}, now.Add(s.settings().session))
+		s.startTimer(now, sessionTimer, x.id, s.settings().session)
 		s.watchTasks(now, x)
 	}
 }
 
 // watchTasks starts the rebalance timeout if a member must revoke tasks, and stops it otherwise.
 func (s *streamsGroup) watchTasks(now time.Time, x *streamsMember) {
-	key := timerKey{revokeTimer, s.g.id, x.id}
 	if x.state == memberUnrevoked {
-		s.m.timers.set(key, now.Add(time.Duration(x.rebalanceMs)*time.Millisecond))
+		s.startTimer(now, revokeTimer, x.id, millis(x.rebalanceMs))
 	} else {
-		s.m.timers.stop(key)
+		s.stopTimer(revokeTimer, x.id)
 	}
 }
 

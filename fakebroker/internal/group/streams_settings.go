@@ -44,7 +44,7 @@ func (s *streamsGroup) settings() streamsSettings {
 		if limited {
 			low, high = "min."+name, "max."+name
 		}
-		return time.Duration(number(name, low, high)) * time.Millisecond
+		return millis(number(name, low, high))
 	}
 	set := streamsSettings{
 		session:            ms("session.timeout.ms", true),

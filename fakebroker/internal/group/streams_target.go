@@ -170,7 +170,6 @@ func offsetsOf(list []message.StreamsGroupHeartbeatRequestTaskOffset, before map
 }
 
 func (s *streamsGroup) forceRebalance(_ time.Time, why Event, out *coordinator.Result) {
-	epoch := s.epoch
-	recordStreams(s.g.id, epoch+1, s.hash, s.validated, s.configs, s.described, out)
-	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) { s.g.history.add(why.at(now, epoch)) })
+	recordStreams(s.g.id, s.epoch+1, s.hash, s.validated, s.configs, s.described, out)
+	s.noteWritten(s.epoch, why, out)
 }

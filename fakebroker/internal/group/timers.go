@@ -118,3 +118,24 @@ func (q *timerQueue) Pop() any {
 	*q = old[:len(old)-1]
 	return t
 }
+
+// wholeGroup is the member id of a timer that belongs to no member.
+const wholeGroup = ""
+
+// startTimer starts or restarts one of the group's timers.
+func (c groupContext) startTimer(now time.Time, kind timerKind, member string, after time.Duration) {
+	c.m.timers.set(timerKey{kind, c.g.id, member}, now.Add(after))
+}
+
+// keepTimer is startTimer, unless the timer is running.
+func (c groupContext) keepTimer(now time.Time, kind timerKind, member string, after time.Duration) {
+	if !c.m.timers.running(timerKey{kind, c.g.id, member}) {
+		c.startTimer(now, kind, member, after)
+	}
+}
+
+func (c groupContext) stopTimer(kind timerKind, member string) {
+	c.m.timers.stop(timerKey{kind, c.g.id, member})
+}
+
+func millis[N int32 | int64](n N) time.Duration { return time.Duration(n) * time.Millisecond }
