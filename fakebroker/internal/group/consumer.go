@@ -2,11 +2,13 @@ package group
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -45,38 +47,40 @@ type parts map[wire.UUID]map[int32]int32
 // A consumerGroup is a group of the consumer protocol (KIP-848). The coordinator computes a target assignment from the
 // members' subscriptions, and reconciles each member with it independently. All state except stale comes from the log.
 type consumerGroup struct {
-	groupContext
+	roster[*consumerMember]
 
-	epoch       int32 // incremented when subscriptions or topics change
-	hash        int64 // metadata hash of the subscribed topics; see hasher
-	members     map[string]*consumerMember
-	static      map[string]string // instance id -> member id
-	targetEpoch int32             // the group epoch that target was computed for
-	targetAt    int64             // when target was computed, in ms; 0 allows a new one at once
-	target      map[string]map[wire.UUID][]int32
-	regexes     map[string]*resolvedRegex
-	owners      map[wire.UUID]map[int32]string // the member that owns a partition or is still revoking it
-	stale       bool                           // topics have changed: the next heartbeat compares hashes
-	topics      tally                          // subscriptions by name
-	patterns    tally                          // subscriptions by regular expression
-	classics    int                            // number of members that use the classic protocol
+	target   map[string]assignor.Partitions
+	regexes  map[string]*resolvedRegex
+	owners   map[wire.UUID]map[int32]string // the member that owns a partition or is still revoking it
+	stale    bool                           // topics have changed: the next heartbeat compares hashes
+	topics   tally                          // subscriptions by name
+	patterns tally                          // subscriptions by regular expression
+	classics int                            // number of members that use the classic protocol
 }
 
 // A consumerMember is a member of a consumer group. It is immutable: an update replaces it.
 type consumerMember struct {
-	id                   string
-	instance, rack       *string
-	clientID, clientHost string
-	topics               []string // sorted
-	regex                string   // "" for none
-	rebalanceMs          int32
-	assignor             *string
-	classic              *logrecord.ClassicMemberMetadata // nil unless it uses the classic protocol
+	memberCore
+	topics   []string // sorted
+	regex    string   // "" for none
+	assignor *string
+	classic  *logrecord.ClassicMemberMetadata // nil unless it uses the classic protocol
 
-	epoch, previous int32
-	state           memberState
-	assigned        parts
-	revoking        parts
+	assigned, revoking parts
+}
+
+func newConsumerMember(id string) *consumerMember {
+	return &consumerMember{memberCore: memberCore{id: id}}
+}
+
+// successor returns the member that a join or heartbeat may change: a copy of old or of replaced, or a new one.
+func successor(id string, old, replaced *consumerMember) *consumerMember {
+	x := *cmp.Or(old, replaced, &consumerMember{})
+	x.id = id
+	if x.epoch < 0 || replaced != nil {
+		x.epoch, x.previous = 0, 0
+	}
+	return &x
 }
 
 // patterns returns the member's regular expression, if it has one.
@@ -98,40 +102,11 @@ const firstEpoch = 1
 
 func newConsumerGroup(ctx groupContext) *consumerGroup {
 	return &consumerGroup{
-		groupContext: ctx,
-		epoch:        firstEpoch,
-		targetEpoch:  firstEpoch,
-		members:      make(map[string]*consumerMember),
-		static:       make(map[string]string),
-		target:       make(map[string]map[wire.UUID][]int32),
-		regexes:      make(map[string]*resolvedRegex),
-		owners:       make(map[wire.UUID]map[int32]string),
+		roster:  newRoster[*consumerMember](ctx),
+		target:  make(map[string]assignor.Partitions),
+		regexes: make(map[string]*resolvedRegex),
+		owners:  make(map[wire.UUID]map[int32]string),
 	}
-}
-
-// sorted returns the members by id.
-func (c *consumerGroup) sorted() []*consumerMember {
-	ids := slices.Sorted(maps.Keys(c.members))
-	all := make([]*consumerMember, len(ids))
-	for i, id := range ids {
-		all[i] = c.members[id]
-	}
-	return all
-}
-
-func (c *consumerGroup) currentState() State {
-	switch {
-	case len(c.members) == 0:
-		return Empty
-	case c.epoch > c.targetEpoch:
-		return Assigning
-	}
-	for _, x := range c.members {
-		if x.state != memberStable || x.epoch != c.targetEpoch {
-			return Reconciling
-		}
-	}
-	return Stable
 }
 
 // subscribed reports whether a member reads a topic, by name or by its resolved regular expression.
@@ -167,59 +142,34 @@ func (c *consumerGroup) ownedByOther(topic wire.UUID, partition int32, self ...s
 	return ok && !slices.Contains(self, owner)
 }
 
-// validateFetch checks the member id and epoch of an OffsetFetch, if the request has them.
+// validateFetch gives a classic member the error code of its protocol.
 func (c *consumerGroup) validateFetch(member *string, epoch int32) errcode.Code {
-	if member == nil && epoch < 0 {
-		return errcode.None
-	}
-	x := c.members[deref(member)]
-	switch {
-	case x == nil:
-		return errcode.UnknownMemberId
-	case x.classic != nil && epoch != x.epoch:
+	code := c.roster.validateFetch(member, epoch)
+	if code == errcode.StaleMemberEpoch && c.members[deref(member)].classic != nil {
 		return errcode.IllegalGeneration
-	case epoch != x.epoch:
-		return errcode.StaleMemberEpoch
+	}
+	return code
+}
+
+// validateCommit accepts only the current epoch from a classic member.
+func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
+	x := c.members[req.MemberId]
+	if x == nil || x.classic == nil || commitsWithoutMember(req) {
+		return c.checkCommit(req, commits, (*consumerMember).ownedSince)
+	}
+	if req.GenerationIdOrMemberEpoch != x.epoch {
+		return errcode.IllegalGeneration
 	}
 	return errcode.None
 }
 
-// validateCommit accepts the member's current epoch. It accepts an older one for partitions that the member has owned
-// since that epoch (KIP-1251).
-func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
-	epoch := req.GenerationIdOrMemberEpoch
-	if epoch < 0 && len(c.members) == 0 {
-		return errcode.None
+// ownedSince returns the epoch at which the member got a partition that it has, or is still revoking.
+func (x *consumerMember) ownedSince(c commit) (epoch int32, ok bool) {
+	epoch, ok = x.assigned[c.topic.ID][c.partition.PartitionIndex]
+	if !ok {
+		epoch, ok = x.revoking[c.topic.ID][c.partition.PartitionIndex]
 	}
-	if commitsWithoutMember(req) {
-		return errcode.None
-	}
-	x := c.members[req.MemberId]
-	switch {
-	case x == nil:
-		return errcode.UnknownMemberId
-	case x.classic != nil:
-		if epoch != x.epoch {
-			return errcode.IllegalGeneration
-		}
-		return errcode.None
-	case req.version < 9 && req.txn == nil:
-		return errcode.UnsupportedVersion
-	case epoch == x.epoch:
-		return errcode.None
-	case epoch > x.epoch:
-		return errcode.StaleMemberEpoch
-	}
-	for _, p := range commits {
-		since, ok := x.assigned[p.topic.ID][p.partition.PartitionIndex]
-		if !ok {
-			since, ok = x.revoking[p.topic.ID][p.partition.PartitionIndex]
-		}
-		if !ok || since > epoch {
-			return errcode.StaleMemberEpoch
-		}
-	}
-	return errcode.None
+	return epoch, ok
 }
 
 // commitsWithoutMember reports whether a transactional commit names no member, as before KIP-447.
@@ -270,5 +220,3 @@ func sameParts(a, b parts) bool {
 func (c *consumerGroup) types() (groupType, protocolType string) {
 	return consumerType, consumerProtocol
 }
-
-func (c *consumerGroup) expirable() bool { return len(c.members) == 0 }

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -38,17 +37,15 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 		}
 	}
 	old, replaced := c.members[id], (*consumerMember)(nil)
-	if req.GroupInstanceId != nil {
-		current, ok := c.static[*req.GroupInstanceId]
-		switch {
-		case req.MemberId == "" && ok:
+	switch {
+	case req.GroupInstanceId == nil:
+	case req.MemberId == "":
+		if current, ok := c.static[*req.GroupInstanceId]; ok {
 			replaced = c.members[current]
-		case req.MemberId == "":
-		case !ok:
-			deny(errcode.UnknownMemberId)
-			return
-		case current != id:
-			deny(errcode.FencedInstanceId)
+		}
+	default:
+		if _, bad := c.find(id, req.GroupInstanceId); bad != nil {
+			deny(bad.code)
 			return
 		}
 	}
@@ -57,14 +54,7 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 		deny(errcode.InconsistentGroupProtocol)
 		return
 	}
-	updated := &consumerMember{id: id}
-	if before := cmp.Or(old, replaced); before != nil {
-		*updated = *before
-		updated.id = id
-	}
-	if updated.epoch < 0 || replaced != nil {
-		updated.epoch, updated.previous = 0, 0
-	}
+	updated := successor(id, old, replaced)
 	applyJoin(updated, r, req, s)
 	a := memberUpdate{ch: c.newChange(), old: old, replaced: replaced, updated: updated,
 		owned: ownedByName(c.m.env.Image, s), reason: deref(req.Reason)}
@@ -121,18 +111,11 @@ func sameClassic(a, b *consumerMember) bool {
 
 // classicMember looks up a member that uses the classic protocol, and checks its instance id and generation.
 func (c *consumerGroup) classicMember(id string, instance *string, generation int32) (*consumerMember, errcode.Code) {
-	if instance != nil {
-		current, ok := c.static[*instance]
-		switch {
-		case !ok:
-			return nil, errcode.UnknownMemberId
-		case current != id:
-			return nil, errcode.FencedInstanceId
-		}
-	}
-	x := c.members[id]
+	x, bad := c.find(id, instance)
 	switch {
-	case x == nil || x.classic == nil:
+	case bad != nil:
+		return nil, bad.code
+	case x.classic == nil:
 		return nil, errcode.UnknownMemberId
 	case x.epoch != generation:
 		return nil, errcode.IllegalGeneration
@@ -230,12 +213,11 @@ func (c *consumerGroup) leaveClassic(_ time.Time, members []message.MemberIdenti
 		if id == "" && instance != nil {
 			id, instance = c.static[*instance], nil
 		}
-		x := c.members[id]
-		switch {
-		case instance != nil && c.static[*instance] == "", x == nil:
-			continue
-		case instance != nil && c.static[*instance] != id:
-			resp.Members[i].ErrorCode = int16(errcode.FencedInstanceId)
+		x, bad := c.find(id, instance)
+		if bad != nil {
+			if c.members[id] != nil { // an unknown member is never reported as fenced
+				resp.Members[i].ErrorCode = int16(bad.code)
+			}
 			continue
 		}
 		resp.Members[i].ErrorCode = 0

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -41,21 +41,22 @@ func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, 
 }
 
 // owns returns the member's assigned partitions together with those that it is still revoking.
-func (x *consumerMember) owns() map[wire.UUID][]int32 {
-	all := make(map[wire.UUID][]int32)
-	for _, p := range []parts{x.assigned, x.revoking} {
+func (x *consumerMember) owns() assignor.Partitions { return listsOf(x.assigned, x.revoking) }
+
+// listsOf returns all partitions of the assignments, without their epochs.
+func listsOf(assignments ...parts) assignor.Partitions {
+	all := make(assignor.Partitions)
+	for _, p := range assignments {
 		for topic, partitions := range p {
-			all[topic] = append(all[topic], slices.Collect(maps.Keys(partitions))...)
+			all[topic] = slices.AppendSeq(all[topic], maps.Keys(partitions))
+			slices.Sort(all[topic])
 		}
-	}
-	for _, p := range all {
-		slices.Sort(p)
 	}
 	return all
 }
 
 // describeParts converts an assignment for the response. It omits deleted topics.
-func (c *consumerGroup) describeParts(p map[wire.UUID][]int32) []message.ConsumerGroupDescribeResponseTopicPartitions {
+func (c groupContext) describeParts(p assignor.Partitions) []message.ConsumerGroupDescribeResponseTopicPartitions {
 	list := []message.ConsumerGroupDescribeResponseTopicPartitions{}
 	for topic, partitions := range p {
 		if name := topicName(c.m.env.Image, topic); name != "" {
@@ -73,25 +74,20 @@ func (c *consumerGroup) inspect(v *View) {
 	v.Generation = c.epoch
 	v.AssignmentEpoch = c.targetEpoch
 	v.Protocol = c.preferredAssignor(members)
-	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased"}
 	for _, x := range members {
-		member := Member{ID: x.id, InstanceID: deref(x.instance), ClientID: x.clientID, Host: x.clientHost, Epoch: x.epoch, State: states[x.state],
-			Classic: x.classic != nil, Topics: append([]string(nil), x.topics...), Regex: x.regex}
-		member.Assigned, member.Revoking = c.viewParts(x.assigned), c.viewParts(x.revoking)
-		for topic, partitions := range c.target[x.id] {
-			for _, p := range partitions {
-				member.Target = append(member.Target, TopicPartition{nameOf(c.m.env.Image, topic), p})
-			}
-		}
-		sortPartitions(member.Target)
+		member := x.view()
+		member.Classic = x.classic != nil
+		member.Topics, member.Regex = append([]string(nil), x.topics...), x.regex
+		member.Assigned = c.viewPartitions(listsOf(x.assigned))
+		member.Revoking = c.viewPartitions(listsOf(x.revoking))
+		member.Target = c.viewPartitions(c.target[x.id])
 		v.Members = append(v.Members, member)
 	}
 }
 
-func (c *consumerGroup) viewParts(p parts) []TopicPartition {
-	var list []TopicPartition
+func (c groupContext) viewPartitions(p assignor.Partitions) (list []TopicPartition) {
 	for topic, partitions := range p {
-		for partition := range partitions {
+		for _, partition := range partitions {
 			list = append(list, TopicPartition{nameOf(c.m.env.Image, topic), partition})
 		}
 	}

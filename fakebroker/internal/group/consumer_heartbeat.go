@@ -111,14 +111,7 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 	if bad != nil {
 		return bad
 	}
-	updated := &consumerMember{id: id}
-	if before := cmp.Or(old, replaced); before != nil {
-		*updated = *before
-		updated.id = id
-	}
-	if updated.epoch < 0 || replaced != nil {
-		updated.epoch, updated.previous = 0, 0
-	}
+	updated := successor(id, old, replaced)
 	if bad := applyHeartbeat(updated, r, req); bad != nil {
 		return bad
 	}
@@ -149,71 +142,24 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 // findMember returns the member that sent a heartbeat, or the static member that it replaces. Both are nil for a new
 // member.
 func (c *consumerGroup) findMember(req *message.ConsumerGroupHeartbeatRequest, id string) (old, replaced *consumerMember, bad *refusal) {
-	old = c.members[id]
-	if req.InstanceId != nil {
-		current, ok := c.static[*req.InstanceId]
-		switch {
-		case ok && current == id:
-			old = c.members[current]
-		case req.MemberEpoch == joinEpoch && ok:
-			replaced = c.members[current]
-			if replaced.epoch != staticLeaveEpoch {
-				return nil, nil, refuse(errcode.UnreleasedInstanceId, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *req.InstanceId, current)
-			}
-			return nil, replaced, nil
-		case req.MemberEpoch == joinEpoch:
-		case !ok:
-			return nil, nil, refuse(errcode.UnknownMemberId, "Instance id %s is unknown.", *req.InstanceId)
-		default:
-			return nil, nil, refuse(errcode.FencedInstanceId, "Static member %s with instance id %s was fenced by member %s.", id, *req.InstanceId, current)
-		}
+	ownsInstance := req.InstanceId != nil && c.static[*req.InstanceId] == id // it rejoins, and replaces no one
+	old, replaced, bad = c.sender(id, req.InstanceId, req.MemberEpoch == joinEpoch && !ownsInstance)
+	switch limit := c.m.set.consumerMaxSize; {
+	case old != nil:
+		wasPrevious := req.MemberEpoch == old.previous && req.TopicPartitions != nil
+		lostResponse := wasPrevious && ownedOf(req.TopicPartitions).within(old.assigned)
+		bad = old.checkEpoch(consumerType, req.MemberEpoch, lostResponse)
+	case bad == nil && replaced == nil && len(c.members) >= limit:
+		bad = refuse(errcode.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", limit)
 	}
-	if old == nil {
-		if req.MemberEpoch != joinEpoch {
-			return nil, nil, refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", id, req.GroupId)
-		}
-		if len(c.members) >= c.m.set.consumerMaxSize {
-			return nil, nil, refuse(errcode.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", c.m.set.consumerMaxSize)
-		}
-		return nil, nil, nil
-	}
-	return old, nil, checkEpoch(old, req)
-}
-
-// checkEpoch fences a member with a wrong epoch. The previous epoch is accepted if the member owns only partitions that
-// are still assigned to it: the response with the new epoch was lost. Epoch 0 is always accepted, because the member is
-// rejoining.
-func checkEpoch(x *consumerMember, req *message.ConsumerGroupHeartbeatRequest) *refusal {
-	const text = "The consumer group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin."
-	switch e := req.MemberEpoch; {
-	case e == joinEpoch || e == x.epoch:
-		return nil
-	case e > x.epoch:
-		return refuse(errcode.FencedMemberEpoch, text, "greater", e, x.epoch)
-	case e == x.previous && req.TopicPartitions != nil && ownedOf(req.TopicPartitions).within(x.assigned):
-		return nil
-	default:
-		return refuse(errcode.FencedMemberEpoch, text, "smaller", e, x.epoch)
-	}
+	return old, replaced, bad
 }
 
 // applyHeartbeat copies the fields of a heartbeat into x. Null fields mean no change.
 func applyHeartbeat(x *consumerMember, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest) *refusal {
-	x.clientID = r.ClientID
-	x.clientHost = r.ClientHost
+	x.update(r, req.InstanceId, req.RackId, req.RebalanceTimeoutMs)
 	x.classic = nil
-	if req.InstanceId != nil {
-		x.instance = req.InstanceId
-	}
-	if req.RackId != nil {
-		x.rack = req.RackId
-	}
-	if req.RebalanceTimeoutMs != -1 {
-		x.rebalanceMs = req.RebalanceTimeoutMs
-	}
-	if req.ServerAssignor != nil {
-		x.assignor = req.ServerAssignor
-	}
+	x.assignor = cmp.Or(req.ServerAssignor, x.assignor)
 	if req.SubscribedTopicNames != nil && !slices.Equal(x.topics, req.SubscribedTopicNames) {
 		x.topics = sortedStrings(req.SubscribedTopicNames)
 	}
@@ -250,7 +196,7 @@ func (a *memberUpdate) run(now time.Time, out *coordinator.Result) *consumerMemb
 	ch, c := a.ch, a.ch.c
 	ch.updated = a.updated
 	if a.replaced != nil {
-		ch.gone[a.replaced.id], ch.moved = true, a.replaced.id
+		ch.gone, ch.moved = []string{a.replaced.id}, a.replaced.id
 		tombstoneMember(ch.id, a.replaced, c, out)
 	}
 	before := cmp.Or(a.old, a.replaced)
@@ -269,10 +215,8 @@ func (a *memberUpdate) run(now time.Time, out *coordinator.Result) *consumerMemb
 		}
 	}
 	ch.assign(now, out)
-	r := reconciliation{c: c, member: a.updated, target: ch.target[a.updated.id], targetEpoch: ch.targetEpoch, owned: a.owned}
-	if a.replaced != nil {
-		r.gone = []string{a.replaced.id}
-	}
+	r := reconciliation{c: c, member: a.updated, target: ch.target[a.updated.id], targetEpoch: ch.targetEpoch,
+		owned: a.owned, gone: ch.gone}
 	if ch.epoch > ch.targetEpoch {
 		r.reads = ch.reader(a.updated)
 	}
@@ -366,8 +310,8 @@ func (c *consumerGroup) watchRevocation(now time.Time, x *consumerMember) {
 }
 
 func sameMember(a, b *consumerMember) bool {
-	return sameText(a.instance, b.instance) && sameText(a.rack, b.rack) && a.clientID == b.clientID && a.clientHost == b.clientHost &&
-		slices.Equal(a.topics, b.topics) && a.regex == b.regex && a.rebalanceMs == b.rebalanceMs && sameText(a.assignor, b.assignor) && sameClassic(a, b)
+	return a.sameClient(b.core()) && slices.Equal(a.topics, b.topics) && a.regex == b.regex &&
+		sameText(a.assignor, b.assignor) && sameClassic(a, b)
 }
 
 // merge appends the records, responses and callbacks of from to out.

@@ -8,26 +8,17 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // leave handles a heartbeat with epoch -1, which removes the member, or -2, with which a static member leaves
 // temporarily. The static member keeps its partitions until its session expires.
 func (c *consumerGroup) leave(r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) *refusal {
-	x := c.members[req.MemberId]
-	if req.InstanceId != nil {
-		current, ok := c.static[*req.InstanceId]
-		switch {
-		case !ok:
-			return refuse(errcode.UnknownMemberId, "Instance id %s is unknown.", *req.InstanceId)
-		case current != req.MemberId:
-			return refuse(errcode.FencedInstanceId, "Static member %s with instance id %s was fenced by member %s.", req.MemberId, *req.InstanceId, current)
-		}
+	x, bad := c.find(req.MemberId, req.InstanceId)
+	if bad != nil {
+		return bad
 	}
-	if x == nil {
-		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
-	}
+
 	resp := message.NewConsumerGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch = &req.MemberId, req.MemberEpoch
 	if req.MemberEpoch == staticLeaveEpoch {
@@ -60,9 +51,9 @@ func tombstoneRegex(id, regex string, out *coordinator.Result) {
 // removeMembers removes members and bumps the group epoch. If only classic members remain, it downgrades the group
 // instead.
 func (c *consumerGroup) removeMembers(gone []*consumerMember, why Event, out *coordinator.Result) {
-	ids := make(map[string]bool, len(gone))
+	var ids []string
 	for _, x := range gone {
-		ids[x.id] = true
+		ids = append(ids, x.id)
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) {
 			for kind := range timerKindCount {
 				c.stopTimer(kind, x.id)
@@ -95,26 +86,17 @@ func (c *consumerGroup) removeMembers(gone []*consumerMember, why Event, out *co
 // timeout.
 func (c *consumerGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
 	defer c.m.retryOnFailure(key, out)
-	x := c.members[key.member]
-	if key.kind == regexTimer {
+	switch {
+	case key.kind == regexTimer:
 		c.resolveRegexes(now, out)
-		return
+	case c.members[key.member] == nil:
+	case key.kind == sessionTimer:
+		c.evict(now, key.member, SessionTimeout, out)
+	case key.kind == revokeTimer, key.kind == rejoinTimer:
+		c.evict(now, key.member, RebalanceTimeout, out)
+	case key.kind == conversionSync:
+		c.evict(now, key.member, SyncTimeout, out)
 	}
-	if x == nil {
-		return
-	}
-	why := Event{Member: x.id, Instance: deref(x.instance)}
-	switch key.kind {
-	case sessionTimer:
-		why.Cause = SessionTimeout
-	case revokeTimer, rejoinTimer:
-		why.Cause = RebalanceTimeout
-	case conversionSync:
-		why.Cause = SyncTimeout
-	default:
-		return
-	}
-	c.removeMembers([]*consumerMember{x}, why, out)
 }
 
 func (c *consumerGroup) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
@@ -122,7 +104,7 @@ func (c *consumerGroup) evict(_ time.Time, member string, cause Cause, out *coor
 	if x == nil {
 		return false
 	}
-	c.removeMembers([]*consumerMember{x}, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	c.removeMembers([]*consumerMember{x}, x.event(cause), out)
 	return true
 }
 

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -10,7 +11,7 @@ type reconciliation struct {
 	c      *consumerGroup
 	member *consumerMember
 	// target is the member's target assignment at targetEpoch.
-	target      map[wire.UUID][]int32
+	target      assignor.Partitions
 	targetEpoch int32
 	// owned holds the partitions that the member reports. It is nil if the request has no such list.
 	owned ownedParts

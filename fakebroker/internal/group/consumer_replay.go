@@ -1,13 +1,14 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 func consumerGroupOf(key logrecord.Record) (string, bool) {
@@ -57,7 +58,7 @@ func (c *consumerGroup) replay(key, value logrecord.Record) {
 			delete(c.target, k.MemberId)
 			return
 		}
-		t := make(map[wire.UUID][]int32, len(v.TopicPartitions))
+		t := make(assignor.Partitions, len(v.TopicPartitions))
 		for i := range v.TopicPartitions {
 			t[v.TopicPartitions[i].TopicId] = v.TopicPartitions[i].Partitions
 		}
@@ -76,7 +77,7 @@ func (c *consumerGroup) replay(key, value logrecord.Record) {
 }
 
 func (c *consumerGroup) replayMember(id string, v *logrecord.ConsumerGroupMemberMetadataValue) {
-	x := &consumerMember{id: id}
+	x := newConsumerMember(id)
 	if old := c.members[id]; old != nil {
 		*x = *old
 		c.forgetMember(old)
@@ -88,10 +89,7 @@ func (c *consumerGroup) replayMember(id string, v *logrecord.ConsumerGroupMember
 	x.rebalanceMs = v.RebalanceTimeoutMs
 	x.assignor = v.ServerAssignor
 	x.classic = copyClassic(v.ClassicMemberMetadata)
-	c.members[id] = x
-	if x.instance != nil {
-		c.static[*x.instance] = id
-	}
+	c.put(x)
 	if x.classic != nil {
 		c.classics++
 	}
@@ -113,9 +111,7 @@ func copyClassic(v *logrecord.ClassicMemberMetadata) *logrecord.ClassicMemberMet
 }
 
 func (c *consumerGroup) forgetMember(x *consumerMember) {
-	if x.instance != nil && c.static[*x.instance] == x.id {
-		delete(c.static, *x.instance)
-	}
+	c.forgetInstance(x.core())
 	if x.classic != nil {
 		c.classics--
 	}
@@ -141,20 +137,15 @@ func (c *consumerGroup) replayCurrent(id string, v *logrecord.ConsumerGroupCurre
 	case v == nil:
 		return
 	default:
-		old = &consumerMember{id: id}
+		old = newConsumerMember(id)
 	}
+	v = cmp.Or(v, &logrecord.ConsumerGroupCurrentMemberAssignmentValue{})
 	x := *old
-	x.epoch = 0
-	x.previous = 0
-	x.state = memberStable
-	x.assigned = nil
-	x.revoking = nil
-	if v != nil {
-		x.epoch = v.MemberEpoch
-		x.previous = v.PreviousMemberEpoch
-		x.state = memberState(v.State)
-		x.assigned, x.revoking = replayParts(v.AssignedPartitions, v.MemberEpoch), replayParts(v.PartitionsPendingRevocation, v.MemberEpoch)
-	}
+	x.epoch = v.MemberEpoch
+	x.previous = v.PreviousMemberEpoch
+	x.state = memberState(v.State)
+	x.assigned = replayParts(v.AssignedPartitions, v.MemberEpoch)
+	x.revoking = replayParts(v.PartitionsPendingRevocation, v.MemberEpoch)
 	c.members[id] = &x
 	for _, p := range []parts{x.assigned, x.revoking} {
 		for topic, partitions := range p {
@@ -212,7 +203,7 @@ func recordEpoch(id string, epoch int32, hash int64, out *coordinator.Result) {
 }
 
 // recordTarget proposes one member's target assignment.
-func recordTarget(id, member string, t map[wire.UUID][]int32, out *coordinator.Result) {
+func recordTarget(id, member string, t assignor.Partitions, out *coordinator.Result) {
 	v := &logrecord.ConsumerGroupTargetAssignmentMemberValue{}
 	for _, topic := range sortedTopics(t) {
 		v.TopicPartitions = append(v.TopicPartitions, logrecord.ConsumerGroupTargetAssignmentMemberValueTopicPartition{TopicId: topic, Partitions: t[topic]})

@@ -3,7 +3,6 @@ package group
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -18,33 +17,18 @@ type change struct {
 	m           *Machine
 	id          string
 	c           *consumerGroup
-	updated     *consumerMember                  // a new member, or the new version of an existing one
-	gone        map[string]bool                  // members that leave, or that updated replaces
-	moved       string                           // the static member whose target updated inherits
-	regexes     map[string]*resolvedRegex        // after the change; nil if unchanged
-	epoch       int32                            // of the group, after the change
-	hash        int64                            // after the change
-	target      map[string]map[wire.UUID][]int32 // after the change
-	targetEpoch int32                            // after the change
+	updated     *consumerMember                // a new member, or the new version of an existing one
+	gone        []string                       // members that leave, or that updated replaces
+	moved       string                         // the static member whose target updated inherits
+	regexes     map[string]*resolvedRegex      // after the change; nil if unchanged
+	epoch       int32                          // of the group, after the change
+	hash        int64                          // after the change
+	target      map[string]assignor.Partitions // after the change
+	targetEpoch int32                          // after the change
 }
 
 func (c *consumerGroup) newChange() *change {
-	return &change{m: c.m, id: c.g.id, c: c, gone: make(map[string]bool), epoch: c.epoch, hash: c.hash, target: c.target, targetEpoch: c.targetEpoch}
-}
-
-// members returns the members after the change, sorted by id.
-func (ch *change) members() []*consumerMember {
-	all := make([]*consumerMember, 0, len(ch.c.members)+1)
-	for _, x := range ch.c.members {
-		if !ch.gone[x.id] && (ch.updated == nil || x.id != ch.updated.id) {
-			all = append(all, x)
-		}
-	}
-	if ch.updated != nil {
-		all = append(all, ch.updated)
-	}
-	slices.SortFunc(all, func(a, b *consumerMember) int { return strings.Compare(a.id, b.id) })
-	return all
+	return &change{m: c.m, id: c.g.id, c: c, epoch: c.epoch, hash: c.hash, target: c.target, targetEpoch: c.targetEpoch}
 }
 
 // reads calls f with each topic that a member reads after the change.
@@ -90,10 +74,10 @@ func (ch *change) subscriptions() (topics, patterns tally) {
 			patterns.add(n, x.patterns()...)
 		}
 	}
-	for id := range ch.gone {
+	for _, id := range ch.gone {
 		count(-1, ch.c.members[id])
 	}
-	if x := ch.updated; x != nil && !ch.gone[x.id] {
+	if x := ch.updated; x != nil && !slices.Contains(ch.gone, x.id) {
 		count(-1, ch.c.members[x.id])
 	}
 	count(1, ch.updated)
@@ -120,8 +104,7 @@ func (ch *change) bump(out *coordinator.Result) {
 
 // assign computes a new target assignment if the group epoch is ahead of it and the assignment interval has passed.
 func (ch *change) assign(now time.Time, out *coordinator.Result) {
-	interval := ch.c.settings().assignmentInterval
-	if ch.epoch <= ch.targetEpoch || (ch.c.targetAt > 0 && now.UnixMilli()-ch.c.targetAt < interval.Milliseconds()) {
+	if ch.epoch <= ch.targetEpoch || ch.c.targetIsRecent(now, ch.c.settings().assignmentInterval) {
 		if ch.moved != "" {
 			if t := ch.c.target[ch.moved]; t != nil {
 				recordTarget(ch.id, ch.updated.id, t, out)
@@ -131,14 +114,14 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 		}
 		return
 	}
-	members := ch.members()
+	members := ch.c.after(ch.updated, ch.gone)
 	topics := ch.topics(members)
 	spec := &assignor.Spec{Topics: make(map[wire.UUID]int32, len(topics))}
 	for _, t := range topics {
 		spec.Topics[t.ID] = int32(len(t.Partitions))
 	}
 	for _, x := range members {
-		a := assignor.Member{ID: x.id, Instance: x.instance, Current: assignor.Partitions(ch.targetOf(x.id))}
+		a := assignor.Member{ID: x.id, Instance: x.instance, Current: ch.targetOf(x.id)}
 		seen := make(map[string]bool)
 		ch.reads(x, func(name string) {
 			if t := topics[name]; t != nil && !seen[name] {
@@ -149,11 +132,9 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 		spec.Members = append(spec.Members, a)
 	}
 	assign, _ := assignor.Named(ch.c.preferredAssignor(members))
-	result := assign(spec)
-	ch.target = make(map[string]map[wire.UUID][]int32, len(result))
+	ch.target = assign(spec)
 	for _, x := range members {
-		t := map[wire.UUID][]int32(result[x.id])
-		ch.target[x.id] = t
+		t := ch.target[x.id]
 		if before, ok := ch.c.target[x.id]; !ok || !sameTarget(before, t) {
 			recordTarget(ch.id, x.id, t, out)
 		}
@@ -163,7 +144,7 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 }
 
 // targetOf returns a member's previous target assignment, which the assignor starts from.
-func (ch *change) targetOf(member string) map[wire.UUID][]int32 {
+func (ch *change) targetOf(member string) assignor.Partitions {
 	if ch.moved != "" && member == ch.updated.id {
 		return ch.c.target[ch.moved]
 	}
@@ -190,7 +171,7 @@ func (c *consumerGroup) preferredAssignor(members []*consumerMember) string {
 	return best
 }
 
-func sameTarget(a, b map[wire.UUID][]int32) bool {
+func sameTarget(a, b assignor.Partitions) bool {
 	if len(a) != len(b) {
 		return false
 	}

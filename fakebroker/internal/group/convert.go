@@ -80,8 +80,9 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 	if !ok {
 		return nil, false
 	}
-	member := &consumerMember{id: x.id, instance: x.instance, rack: copyOf(s.RackId), clientID: x.clientID, clientHost: x.clientHost,
-		topics: sortedStrings(s.Topics), rebalanceMs: x.rebalanceMs, epoch: c.generation, previous: c.generation,
+	core := memberCore{id: x.id, instance: x.instance, rack: copyOf(s.RackId), clientID: x.clientID,
+		clientHost: x.clientHost, rebalanceMs: x.rebalanceMs, epoch: c.generation, previous: c.generation}
+	member := &consumerMember{memberCore: core, topics: sortedStrings(s.Topics),
 		assigned: make(parts), classic: &logrecord.ClassicMemberMetadata{SessionTimeoutMs: x.sessionMs}}
 	// The selected protocol goes first, because the member continues with it.
 	for _, p := range x.protocols {
@@ -153,21 +154,13 @@ func parseAssignment(b []byte) (*message.ConsumerProtocolAssignment, bool) {
 
 // downgrade converts the group to a classic group if only classic members remain without gone, and starts a rebalance.
 // The group epoch becomes the generation, so that commits stay valid. It reports whether it converted the group.
-func (c *consumerGroup) downgrade(gone map[string]bool, why Event, out *coordinator.Result) bool {
+func (c *consumerGroup) downgrade(gone []string, why Event, out *coordinator.Result) bool {
 	if !c.m.set.migrationDown || len(c.members)-c.classics > len(gone) {
 		return false
 	}
-	var left []*consumerMember
-	for _, x := range c.sorted() {
-		if gone[x.id] {
-			continue
-		}
-		if x.classic == nil {
-			return false
-		}
-		left = append(left, x)
-	}
-	if len(left) == 0 || len(left) > c.m.set.maxSize {
+	left := c.after(nil, gone)
+	allClassic := !slices.ContainsFunc(left, func(x *consumerMember) bool { return x.classic == nil })
+	if !allClassic || len(left) == 0 || len(left) > c.m.set.maxSize {
 		return false
 	}
 	c.tombstones(out)

@@ -12,6 +12,8 @@
 // Their files start with the type's name. A group can change its type and keep its offsets: when it is empty, or online
 // between classic and consumer. Package assignor has the server-side assignors.
 //
+// Consumer, share and streams groups embed a roster, which has their members, their epochs and their common rules.
+//
 // Classic groups differ in one way. Their rebalances happen in memory, and only the result is written.
 //
 // # Records, in the order in which a request writes them

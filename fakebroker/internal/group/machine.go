@@ -2,8 +2,6 @@ package group
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -249,14 +247,7 @@ func (m *Machine) setEnvironment(now time.Time, e Environment, out *coordinator.
 }
 
 // sorted returns the groups by id.
-func (m *Machine) sorted() []*group {
-	all := make([]*group, 0, len(m.groups))
-	for _, g := range m.groups {
-		all = append(all, g)
-	}
-	slices.SortFunc(all, func(a, b *group) int { return strings.Compare(a.id, b.id) })
-	return all
-}
+func (m *Machine) sorted() []*group { return sortedValues(m.groups) }
 
 // group returns the group with this id, and creates a dead one if there is none.
 func (m *Machine) group(id string) *group {

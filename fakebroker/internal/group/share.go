@@ -1,14 +1,13 @@
 package group
 
 import (
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -19,41 +18,25 @@ const shareType = "share"
 // A shareGroup is a group whose members share partitions (KIP-932). Assignments only balance load, so a member gets new
 // partitions at once, without revocation. All state except stale and the retry times comes from the log.
 type shareGroup struct {
-	groupContext
+	roster[*shareMember]
 
-	epoch         int32 // incremented when subscriptions or topics change
-	hash          int64 // metadata hash of the subscribed topics; see hasher
-	members       map[string]*shareMember
 	topics        tally // the members' subscriptions
-	targetEpoch   int32 // the group epoch that target was computed for
-	targetAt      int64 // when target was computed, in ms; 0 allows a new one at once
-	target        map[string]map[wire.UUID][]int32
+	target        map[string]assignor.Partitions
 	stateMetadata shareStateMetadata
 	stale         bool // topics have changed: the next heartbeat compares hashes
 }
 
 // A shareMember is a member of a share group. It is immutable: an update replaces it.
 type shareMember struct {
-	id                   string
-	rack                 *string
-	clientID, clientHost string
-	topics               []string // sorted
-	epoch, previous      int32
-	assigned             map[wire.UUID][]int32
+	memberCore
+	topics   []string // sorted
+	assigned assignor.Partitions
 }
+
+func newShareMember(id string) *shareMember { return &shareMember{memberCore: memberCore{id: id}} }
 
 func newShareGroup(ctx groupContext) *shareGroup {
-	return &shareGroup{groupContext: ctx, epoch: firstEpoch, targetEpoch: firstEpoch, members: make(map[string]*shareMember),
-		target: make(map[string]map[wire.UUID][]int32)}
-}
-
-// sorted returns the members by id.
-func (s *shareGroup) sorted() []*shareMember {
-	all := make([]*shareMember, 0, len(s.members))
-	for _, id := range slices.Sorted(maps.Keys(s.members)) {
-		all = append(all, s.members[id])
-	}
-	return all
+	return &shareGroup{roster: newRoster[*shareMember](ctx), target: make(map[string]assignor.Partitions)}
 }
 
 func (s *shareGroup) currentState() State {

@@ -2,10 +2,8 @@ package group
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -29,15 +27,10 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 		member := message.ShareGroupDescribeResponseMember{MemberId: x.id, RackId: x.rack, MemberEpoch: x.epoch, ClientId: x.clientID, ClientHost: x.clientHost,
 			SubscribedTopicNames: x.topics}
 		member.Assignment.TopicPartitions = []message.ShareGroupDescribeResponseTopicPartitions{}
-		for topic, partitions := range x.assigned {
-			if name := topicName(m.env.Image, topic); name != "" {
-				member.Assignment.TopicPartitions = append(member.Assignment.TopicPartitions,
-					message.ShareGroupDescribeResponseTopicPartitions{TopicId: topic, TopicName: name, Partitions: partitions})
-			}
+		for _, t := range s.describeParts(x.assigned) {
+			member.Assignment.TopicPartitions = append(member.Assignment.TopicPartitions,
+				message.ShareGroupDescribeResponseTopicPartitions(t))
 		}
-		slices.SortFunc(member.Assignment.TopicPartitions, func(a, b message.ShareGroupDescribeResponseTopicPartitions) int {
-			return strings.Compare(a.TopicName, b.TopicName)
-		})
 		d.Members = append(d.Members, member)
 	}
 	out.Reply(r.Ticket, d)
@@ -47,17 +40,10 @@ func (s *shareGroup) inspect(v *View) {
 	v.Protocol = "simple"
 	v.Generation = s.epoch
 	v.AssignmentEpoch = s.targetEpoch
-	view := func(p map[wire.UUID][]int32) (list []TopicPartition) {
-		for topic, partitions := range p {
-			for _, partition := range partitions {
-				list = append(list, TopicPartition{nameOf(s.m.env.Image, topic), partition})
-			}
-		}
-		sortPartitions(list)
-		return list
-	}
 	for _, x := range s.sorted() {
-		v.Members = append(v.Members, Member{ID: x.id, ClientID: x.clientID, Host: x.clientHost, Epoch: x.epoch, State: "stable", Topics: slices.Clone(x.topics),
-			Assigned: view(x.assigned), Target: view(s.target[x.id])})
+		member := x.view()
+		member.Topics = slices.Clone(x.topics)
+		member.Assigned, member.Target = s.viewPartitions(x.assigned), s.viewPartitions(s.target[x.id])
+		v.Members = append(v.Members, member)
 	}
 }

@@ -87,14 +87,11 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 	case before != nil && req.MemberEpoch != joinEpoch && !knownEpoch:
 		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d; its epoch is %d, and was %d. It has to join again.", req.MemberId, req.MemberEpoch, before.epoch, before.previous)
 	}
-	updated := &shareMember{id: req.MemberId}
+	updated := newShareMember(req.MemberId)
 	if before != nil {
 		*updated = *before
 	}
-	updated.clientID, updated.clientHost = r.ClientID, r.ClientHost
-	if req.RackId != nil {
-		updated.rack = req.RackId
-	}
+	updated.update(r, nil, req.RackId, -1)
 	if req.SubscribedTopicNames != nil {
 		updated.topics = sortedStrings(req.SubscribedTopicNames)
 	}
@@ -148,23 +145,8 @@ type shareChange struct {
 	gone        []string     // members that leave
 	epoch       int32        // of the group, after the change
 	hash        int64        // after the change
-	target      map[string]map[wire.UUID][]int32
+	target      map[string]assignor.Partitions
 	targetEpoch int32
-}
-
-// members returns the members after the change, sorted by id.
-func (c *shareChange) members() []*shareMember {
-	var all []*shareMember
-	for _, x := range c.s.sorted() {
-		if !slices.Contains(c.gone, x.id) && (c.updated == nil || x.id != c.updated.id) {
-			all = append(all, x)
-		}
-	}
-	if c.updated != nil {
-		all = append(all, c.updated)
-		slices.SortFunc(all, func(a, b *shareMember) int { return strings.Compare(a.id, b.id) })
-	}
-	return all
 }
 
 // subscriptions returns the subscribed topics after the change. It visits only the members that change.
@@ -204,8 +186,7 @@ func (c *shareChange) rehash() bool {
 // run proposes the records for a heartbeat, and returns the member as it will be once they are written.
 func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.Result) *shareMember {
 	x := c.updated
-	sameClient := before != nil && before.clientID == x.clientID && before.clientHost == x.clientHost
-	if !sameClient || !sameText(before.rack, x.rack) || !slices.Equal(before.topics, x.topics) {
+	if before == nil || !before.sameClient(x.core()) || !slices.Equal(before.topics, x.topics) {
 		recordShareMember(c.id, x, out)
 	}
 	bump := before == nil || !slices.Equal(before.topics, x.topics) || (c.targetEpoch >= c.epoch && c.unassigned())
@@ -225,7 +206,7 @@ func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.R
 	if x.epoch != c.targetEpoch {
 		after.previous, after.epoch = x.epoch, c.targetEpoch
 	}
-	after.assigned = make(map[wire.UUID][]int32)
+	after.assigned = make(assignor.Partitions)
 	for _, name := range x.topics {
 		if t := c.m.env.Image.Topic(name); t != nil && len(c.target[x.id][t.ID]) > 0 {
 			after.assigned[t.ID] = c.target[x.id][t.ID]
@@ -240,17 +221,16 @@ func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.R
 // assign computes a new target assignment if the group epoch is ahead of it and the assignment interval has passed. It
 // assigns only initialized partitions.
 func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
-	interval := c.s.settings().assignmentInterval
-	if c.epoch <= c.targetEpoch || (c.s.targetAt > 0 && now.UnixMilli()-c.s.targetAt < interval.Milliseconds()) {
+	if c.epoch <= c.targetEpoch || c.s.targetIsRecent(now, c.s.settings().assignmentInterval) {
 		return
 	}
 	spec := &assignor.Spec{Topics: make(map[wire.UUID]int32)}
 	for _, t := range c.topics() {
 		spec.Topics[t.ID] = int32(len(t.Partitions))
 	}
-	members := c.members()
+	members := c.s.after(c.updated, c.gone)
 	for _, x := range members {
-		a := assignor.Member{ID: x.id, Current: assignor.Partitions(c.s.target[x.id])}
+		a := assignor.Member{ID: x.id, Current: c.s.target[x.id]}
 		for _, name := range x.topics {
 			if t := c.m.env.Image.Topic(name); t != nil {
 				a.Topics = append(a.Topics, t.ID)
@@ -258,11 +238,9 @@ func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
 		}
 		spec.Members = append(spec.Members, a)
 	}
-	result := assignor.Simple(spec, c.s.stateMetadata.ready())
-	c.target = make(map[string]map[wire.UUID][]int32, len(result))
+	c.target = assignor.Simple(spec, c.s.stateMetadata.ready())
 	for _, x := range members {
-		t := map[wire.UUID][]int32(result[x.id])
-		c.target[x.id] = t
+		t := c.target[x.id]
 		if old, ok := c.s.target[x.id]; !ok || !sameTarget(old, t) {
 			recordShareTarget(c.id, x.id, t, out)
 		}

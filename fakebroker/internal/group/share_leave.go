@@ -7,14 +7,13 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // leave removes a member. Its acquired records are released elsewhere, when its share session ends.
 func (s *shareGroup) leave(r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
-	if s.members[req.MemberId] == nil {
-		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
+	if _, bad := s.find(req.MemberId, nil); bad != nil {
+		return bad
 	}
 	s.removeMembers([]string{req.MemberId}, MemberLeft, out)
 	resp := message.NewShareGroupHeartbeatResponse()

@@ -1,12 +1,13 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 func shareGroupOf(key logrecord.Record) (string, bool) {
@@ -37,23 +38,18 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 		}
 		s.epoch, s.hash = v.Epoch, v.MetadataHash
 	case *logrecord.ShareGroupMemberMetadataKey:
-		if old := s.members[k.MemberId]; old != nil {
-			s.topics.add(-1, old.topics...)
-		}
+		x := *cmp.Or(s.members[k.MemberId], newShareMember(k.MemberId))
+		s.topics.add(-1, x.topics...)
 		v, ok := value.(*logrecord.ShareGroupMemberMetadataValue)
 		if !ok {
 			delete(s.members, k.MemberId)
 			return
 		}
-		x := &shareMember{id: k.MemberId}
-		if old := s.members[k.MemberId]; old != nil {
-			*x = *old
-		}
 		x.rack = v.RackId
 		x.clientID = v.ClientId
 		x.clientHost = v.ClientHost
 		x.topics = sortedStrings(v.SubscribedTopicNames)
-		s.members[k.MemberId] = x
+		s.put(&x)
 		s.topics.add(1, x.topics...)
 	case *logrecord.ShareGroupTargetAssignmentMetadataKey:
 		s.targetEpoch, s.targetAt = 0, 0
@@ -66,7 +62,7 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 			delete(s.target, k.MemberId)
 			return
 		}
-		t := make(map[wire.UUID][]int32, len(v.TopicPartitions))
+		t := make(assignor.Partitions, len(v.TopicPartitions))
 		for i := range v.TopicPartitions {
 			if p := v.TopicPartitions[i].Partitions; len(p) > 0 { // Apache Kafka also writes topics without partitions
 				t[v.TopicPartitions[i].TopicId] = slices.Sorted(slices.Values(p))
@@ -92,21 +88,15 @@ func (s *shareGroup) replayCurrent(id string, v *logrecord.ShareGroupCurrentMemb
 	if old == nil && v == nil {
 		return
 	}
-	if old == nil {
-		old = &shareMember{id: id}
-	}
-	x := *old
-	x.epoch = 0
-	x.previous = 0
-	x.assigned = nil
-	if v != nil {
-		x.epoch = v.MemberEpoch
-		x.previous = v.PreviousMemberEpoch
-		x.assigned = make(map[wire.UUID][]int32, len(v.AssignedPartitions))
-		for i := range v.AssignedPartitions {
-			if p := v.AssignedPartitions[i].Partitions; len(p) > 0 {
-				x.assigned[v.AssignedPartitions[i].TopicId] = slices.Sorted(slices.Values(p))
-			}
+
+	x := *cmp.Or(old, newShareMember(id))
+	v = cmp.Or(v, &logrecord.ShareGroupCurrentMemberAssignmentValue{})
+	x.epoch = v.MemberEpoch
+	x.previous = v.PreviousMemberEpoch
+	x.assigned = make(assignor.Partitions, len(v.AssignedPartitions))
+	for _, t := range v.AssignedPartitions {
+		if len(t.Partitions) > 0 {
+			x.assigned[t.TopicId] = slices.Sorted(slices.Values(t.Partitions))
 		}
 	}
 	s.members[id] = &x
@@ -121,7 +111,7 @@ func recordShareEpoch(id string, epoch int32, hash int64, out *coordinator.Resul
 	out.Record(&logrecord.ShareGroupMetadataKey{GroupId: id}, &logrecord.ShareGroupMetadataValue{Epoch: epoch, MetadataHash: hash}, 0)
 }
 
-func recordShareTarget(id, member string, t map[wire.UUID][]int32, out *coordinator.Result) {
+func recordShareTarget(id, member string, t assignor.Partitions, out *coordinator.Result) {
 	v := &logrecord.ShareGroupTargetAssignmentMemberValue{}
 	for _, topic := range sortedTopics(t) {
 		v.TopicPartitions = append(v.TopicPartitions, logrecord.ShareGroupTargetAssignmentMemberValueTopicPartition{TopicId: topic, Partitions: t[topic]})

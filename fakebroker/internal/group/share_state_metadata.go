@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
@@ -16,14 +17,14 @@ import (
 //
 //	(none) ─heartbeat, alter─► initializing ─ShareDone─► initialized ─delete─► deleting ─ShareDone─► (none)
 type shareStateMetadata struct {
-	initializing, initialized map[wire.UUID][]int32
+	initializing, initialized assignor.Partitions
 	deleting                  map[wire.UUID]bool
 	requestedAt               map[wire.UUID]time.Time // when a topic's initialization was requested; not in the log
 }
 
-func (s *shareStateMetadata) ready() map[wire.UUID][]int32 {
+func (s *shareStateMetadata) ready() assignor.Partitions {
 	if s.initialized == nil {
-		return map[wire.UUID][]int32{}
+		return assignor.Partitions{}
 	}
 	return s.initialized
 }
@@ -155,7 +156,7 @@ func (m *Machine) shareDone(r coordinator.Request, req ShareDone, out *coordinat
 }
 
 func (s *shareStateMetadata) clone() *shareStateMetadata {
-	c := &shareStateMetadata{initializing: make(map[wire.UUID][]int32), initialized: make(map[wire.UUID][]int32), deleting: make(map[wire.UUID]bool)}
+	c := &shareStateMetadata{initializing: make(assignor.Partitions), initialized: make(assignor.Partitions), deleting: make(map[wire.UUID]bool)}
 	maps.Copy(c.initializing, s.initializing)
 	maps.Copy(c.initialized, s.initialized)
 	maps.Copy(c.deleting, s.deleting)
@@ -164,7 +165,7 @@ func (s *shareStateMetadata) clone() *shareStateMetadata {
 
 func (s *shareGroup) recordStateMetadata(next *shareStateMetadata, out *coordinator.Result) {
 	v := &logrecord.ShareGroupStatePartitionMetadataValue{}
-	list := func(of map[wire.UUID][]int32) (all []logrecord.TopicPartitionsInfo) {
+	list := func(of assignor.Partitions) (all []logrecord.TopicPartitionsInfo) {
 		for _, t := range sortedTopics(of) {
 			all = append(all, logrecord.TopicPartitionsInfo{TopicId: t, TopicName: nameOf(s.m.env.Image, t), Partitions: of[t]})
 		}

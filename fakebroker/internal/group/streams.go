@@ -1,8 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -22,21 +20,15 @@ import (
 //	Reconciling  a member does not have its target assignment yet
 //	Stable       otherwise
 type streamsGroup struct {
-	groupContext
+	roster[*streamsMember]
 
-	epoch     int32 // incremented when members, topics or configs change
-	hash      int64 // metadata hash of the topology's topics; see hasher
 	topology  *topology
 	validated int32             // the topology epoch whose topics are all valid; -1 for none
 	configs   map[string]string // assignment configs of the current epoch
 	described descriptions
 
-	members     map[string]*streamsMember
-	static      map[string]string // instance id -> member id
-	targetEpoch int32             // the group epoch that target was computed for
-	targetAt    int64             // when target was computed, in ms; 0 allows a new one at once
-	target      map[string]tasks
-	holders     holders
+	target  map[string]tasks
+	holders holders
 
 	soft streamsSoft
 }
@@ -55,19 +47,13 @@ type streamsSoft struct {
 
 // A streamsMember is a member of a streams group. It is immutable: an update replaces it.
 type streamsMember struct {
-	id                   string
-	instance, rack       *string
-	clientID, clientHost string
-	rebalanceMs          int32
-	topologyEpoch        int32
-	process              string // members of one process share its state directory
-	endpoint             *endpoint
-	tags                 map[string]string // client.tag.*
+	memberCore
+	topologyEpoch int32
+	process       string // members of one process share its state directory
+	endpoint      *endpoint
+	tags          map[string]string // client.tag.*
 
-	epoch, previous int32
-	state           memberState
-	assigned        tasks
-	revoking        tasks
+	assigned, revoking tasks
 }
 
 // An endpoint is the address at which a process serves Interactive Queries.
@@ -78,109 +64,45 @@ type endpoint struct {
 
 func newStreamsGroup(ctx groupContext) *streamsGroup {
 	return &streamsGroup{
-		groupContext: ctx,
-		epoch:        firstEpoch,
-		targetEpoch:  firstEpoch,
-		validated:    -1,
-		described:    descriptions{stored: -1, failed: -1},
-		members:      make(map[string]*streamsMember),
-		static:       make(map[string]string),
-		target:       make(map[string]tasks),
-		soft:         streamsSoft{stale: true, offsets: make(map[string]*taskOffsets)},
+		roster:    newRoster[*streamsMember](ctx),
+		validated: -1,
+		described: descriptions{stored: -1, failed: -1},
+		target:    make(map[string]tasks),
+		soft:      streamsSoft{stale: true, offsets: make(map[string]*taskOffsets)},
 	}
 }
 
 func newStreamsMember(id string) *streamsMember {
-	return &streamsMember{id: id, rebalanceMs: -1, topologyEpoch: -1}
-}
-
-// sorted returns the members by id.
-func (s *streamsGroup) sorted() []*streamsMember {
-	ids := slices.Sorted(maps.Keys(s.members))
-	all := make([]*streamsMember, len(ids))
-	for i, id := range ids {
-		all[i] = s.members[id]
-	}
-	return all
+	return &streamsMember{memberCore: memberCore{id: id, rebalanceMs: -1}, topologyEpoch: -1}
 }
 
 func (s *streamsGroup) currentState() State {
-	switch {
-	case len(s.members) == 0:
-		return Empty
-	case s.topology == nil || s.topology.epoch != s.validated:
+	if len(s.members) > 0 && (s.topology == nil || s.topology.epoch != s.validated) {
 		return NotReady
-	case s.epoch > s.targetEpoch:
-		return Assigning
 	}
-	for _, x := range s.members {
-		if !x.reconciled(s.targetEpoch) {
-			return Reconciling
-		}
-	}
-	return Stable
-}
-
-// reconciled reports whether a member has the target assignment of an epoch.
-func (x *streamsMember) reconciled(target int32) bool {
-	return x.state == memberStable && x.epoch == target
+	return s.roster.currentState()
 }
 
 // subscribed reports whether the group has members and its topology reads a topic.
 func (s *streamsGroup) subscribed(topic string) bool {
-	return len(s.members) > 0 && s.topology != nil && s.topology.reader(topic) != nil
+	return len(s.members) > 0 && s.topology != nil && s.topology.reads[topic] != nil
 }
 
-// validateFetch checks the member id and epoch of an OffsetFetch, if the request has them.
-func (s *streamsGroup) validateFetch(member *string, epoch int32) errcode.Code {
-	if member == nil && epoch < 0 {
-		return errcode.None
-	}
-	switch x := s.members[deref(member)]; {
-	case x == nil:
-		return errcode.UnknownMemberId
-	case epoch != x.epoch:
-		return errcode.StaleMemberEpoch
-	}
-	return errcode.None
-}
-
-// validateCommit accepts the member's current epoch. It accepts an older one for tasks that the member has owned since
-// that epoch.
 func (s *streamsGroup) validateCommit(_ time.Time, req *offsetCommit, commits []commit) errcode.Code {
-	epoch := req.GenerationIdOrMemberEpoch
-	if epoch < 0 && len(s.members) == 0 {
-		return errcode.None
+	return s.checkCommit(req, commits, s.ownedSince)
+}
+
+// ownedSince returns the epoch at which a member got the active task that reads a partition.
+func (s *streamsGroup) ownedSince(x *streamsMember, c commit) (epoch int32, ok bool) {
+	if !s.subscribed(c.topic.Name) {
+		return 0, false
 	}
-	if commitsWithoutMember(req) {
-		return errcode.None
+	t := taskID{s.topology.reads[c.topic.Name].SubtopologyId, c.partition.PartitionIndex}
+	epoch, ok = x.assigned[activeTask].since(t)
+	if !ok {
+		epoch, ok = x.revoking[activeTask].since(t)
 	}
-	x := s.members[req.MemberId]
-	switch {
-	case x == nil:
-		return errcode.UnknownMemberId
-	case req.version < 9 && req.txn == nil:
-		return errcode.UnsupportedVersion
-	case epoch == x.epoch:
-		return errcode.None
-	case epoch > x.epoch || s.topology == nil:
-		return errcode.StaleMemberEpoch
-	}
-	for _, c := range commits {
-		sub := s.topology.reader(c.topic.Name)
-		if sub == nil {
-			return errcode.StaleMemberEpoch
-		}
-		t := taskID{sub.SubtopologyId, c.partition.PartitionIndex}
-		since, ok := x.assigned[activeTask].since(t)
-		if !ok {
-			since, ok = x.revoking[activeTask].since(t)
-		}
-		if !ok || epoch < since {
-			return errcode.StaleMemberEpoch
-		}
-	}
-	return errcode.None
+	return epoch, ok
 }
 
 // tombstones proposes the records that delete the group.
@@ -202,5 +124,3 @@ func (s *streamsGroup) tombstones(out *coordinator.Result) {
 }
 
 func (s *streamsGroup) types() (groupType, protocolType string) { return streamsType, streamsType }
-
-func (s *streamsGroup) expirable() bool { return len(s.members) == 0 }

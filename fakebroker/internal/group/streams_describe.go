@@ -126,7 +126,6 @@ func (s *streamsGroup) inspect(v *View) {
 	v.Protocol = stickyAssignor
 	v.Generation = s.epoch
 	v.AssignmentEpoch = s.targetEpoch
-	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased", memberUnknown: "unknown"}
 	read := func(t tasks) (list []TopicPartition) {
 		if s.soft.plan == nil {
 			return nil
@@ -144,7 +143,10 @@ func (s *streamsGroup) inspect(v *View) {
 		topics = slices.Sorted(maps.Keys(s.topology.reads))
 	}
 	for _, x := range s.sorted() {
-		v.Members = append(v.Members, Member{ID: x.id, InstanceID: deref(x.instance), ClientID: x.clientID, Host: x.clientHost, Epoch: x.epoch, State: states[x.state],
-			Topics: topics, Assigned: read(x.assigned), Revoking: read(x.revoking), Target: read(s.target[x.id])})
+		member := x.view()
+		member.Topics = topics
+		member.Assigned, member.Revoking = read(x.assigned), read(x.revoking)
+		member.Target = read(s.target[x.id])
+		v.Members = append(v.Members, member)
 	}
 }

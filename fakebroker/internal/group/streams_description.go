@@ -89,8 +89,8 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 	if bad != nil {
 		return bad
 	}
-	if s.members[req.MemberId] == nil {
-		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
+	if _, bad := s.find(req.MemberId, nil); bad != nil {
+		return bad
 	}
 	if s.topology == nil || req.TopologyEpoch != s.topology.epoch {
 		return refuse(errcode.InvalidRequest, "Topology epoch %d does not match the group's current topology epoch.", req.TopologyEpoch)

@@ -131,49 +131,13 @@ func (m *Machine) streamsOf(id string, joins bool, out *coordinator.Result) (*st
 // findMember returns the member that sent a heartbeat, or the static member that it replaces. Both are nil for a new
 // member.
 func (s *streamsGroup) findMember(req *message.StreamsGroupHeartbeatRequest, owned *tasks) (old, replaced *streamsMember, bad *refusal) {
-	joins, id := req.MemberEpoch == joinEpoch, req.MemberId
-	if req.InstanceId == nil {
-		old = s.members[id]
-	} else {
-		current, known := s.static[*req.InstanceId]
-		switch {
-		case joins && known:
-			replaced = s.members[current]
-			if replaced.epoch != staticLeaveEpoch {
-				return nil, nil, refuse(errcode.UnreleasedInstanceId, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *req.InstanceId, current)
-			}
-			return nil, replaced, nil
-		case joins:
-			old = s.members[id]
-		case !known:
-			return nil, nil, refuse(errcode.UnknownMemberId, "Instance id %s is unknown.", *req.InstanceId)
-		case current != id:
-			return nil, nil, refuse(errcode.FencedInstanceId, "Static member %s with instance id %s was fenced by member %s.", id, *req.InstanceId, current)
-		default:
-			old = s.members[current]
-		}
-	}
+	old, replaced, bad = s.sender(req.MemberId, req.InstanceId, req.MemberEpoch == joinEpoch)
 	switch {
-	case old == nil && !joins:
-		return nil, nil, refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", id, req.GroupId)
-	case old == nil && len(s.members) >= int(s.m.set.config.Int("group.streams.max.size")):
-		return nil, nil, refuse(errcode.GroupMaxSizeReached, "The streams group has reached its maximum capacity of %d members.", len(s.members))
-	case old == nil:
-		return nil, nil, nil
+	case old != nil:
+		lostResponse := req.MemberEpoch == old.previous && owned != nil && owned.within(&old.assigned)
+		bad = old.checkEpoch(streamsType, req.MemberEpoch, lostResponse)
+	case bad == nil && replaced == nil && len(s.members) >= int(s.m.set.config.Int("group.streams.max.size")):
+		bad = refuse(errcode.GroupMaxSizeReached, "The streams group has reached its maximum capacity of %d members.", len(s.members))
 	}
-	return old, nil, checkStreamsEpoch(old, req.MemberEpoch, owned)
-}
-
-// checkStreamsEpoch fences a member with a wrong epoch, by the rules of checkEpoch.
-func checkStreamsEpoch(x *streamsMember, e int32, owned *tasks) *refusal {
-	const text = "The streams group member has a %s member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin."
-	switch {
-	case e == joinEpoch || e == x.epoch:
-		return nil
-	case e > x.epoch:
-		return refuse(errcode.FencedMemberEpoch, text, "greater", e, x.epoch)
-	case e == x.previous && owned != nil && owned.within(&x.assigned):
-		return nil
-	}
-	return refuse(errcode.FencedMemberEpoch, text, "smaller", e, x.epoch)
+	return old, replaced, bad
 }

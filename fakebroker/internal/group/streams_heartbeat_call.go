@@ -75,16 +75,7 @@ func (b *streamsHeartbeatCall) find(time.Time) (bad *refusal) {
 // updateMember copies the fields of the heartbeat into the member. Null fields mean no change.
 func (b *streamsHeartbeatCall) updateMember(time.Time) *refusal {
 	x, req := *b.before, b.req
-	x.clientID, x.clientHost = b.r.ClientID, b.r.ClientHost
-	if req.InstanceId != nil {
-		x.instance = req.InstanceId
-	}
-	if req.RackId != nil {
-		x.rack = req.RackId
-	}
-	if req.RebalanceTimeoutMs != -1 {
-		x.rebalanceMs = req.RebalanceTimeoutMs
-	}
+	x.update(b.r, req.InstanceId, req.RackId, req.RebalanceTimeoutMs)
 	if req.Topology != nil {
 		x.topologyEpoch = req.Topology.Epoch
 	}
@@ -113,8 +104,7 @@ func (b *streamsHeartbeatCall) updateMember(time.Time) *refusal {
 }
 
 func sameStreamsMember(a, b *streamsMember) bool {
-	return sameText(a.instance, b.instance) && a.clientID == b.clientID && a.clientHost == b.clientHost && a.rebalanceMs == b.rebalanceMs &&
-		sameEndpoint(a.endpoint, b.endpoint) && sameAssignmentInputs(a, b)
+	return a.sameClient(b.core()) && sameEndpoint(a.endpoint, b.endpoint) && sameAssignmentInputs(a, b)
 }
 
 // sameAssignmentInputs reports whether two members are equal in the fields that affect task assignment.
@@ -247,7 +237,7 @@ func (b *streamsHeartbeatCall) finish(now time.Time) {
 		if b.moved {
 			s.watchTasks(now, x)
 		}
-		why := Event{Member: x.id, Instance: deref(x.instance)}
+		why := x.event("")
 		switch {
 		case b.replaced != nil:
 			why.Cause = StaticMemberReplaced

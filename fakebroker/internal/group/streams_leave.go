@@ -5,24 +5,15 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // leave handles a heartbeat with epoch -1, which removes the member, or -2, with which a static member leaves
 // temporarily. The static member keeps its tasks until its session expires.
 func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coordinator.Result) (*StreamsHeartbeatResult, *refusal) {
-	x := s.members[req.MemberId]
-	if req.InstanceId != nil {
-		switch current, known := s.static[*req.InstanceId]; {
-		case !known:
-			return nil, refuse(errcode.UnknownMemberId, "Instance id %s is unknown.", *req.InstanceId)
-		case current != req.MemberId:
-			return nil, refuse(errcode.FencedInstanceId, "Static member %s with instance id %s was fenced by member %s.", req.MemberId, *req.InstanceId, current)
-		}
-	}
-	if x == nil {
-		return nil, refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
+	x, bad := s.find(req.MemberId, req.InstanceId)
+	if bad != nil {
+		return nil, bad
 	}
 	if req.ShutdownApplication && s.soft.shutdown == "" {
 		s.soft.shutdown = x.id
@@ -73,7 +64,7 @@ func (s *streamsGroup) evict(_ time.Time, member string, cause Cause, out *coord
 	if x == nil {
 		return false
 	}
-	s.removeMembers([]*streamsMember{x}, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	s.removeMembers([]*streamsMember{x}, x.event(cause), out)
 	return true
 }
 

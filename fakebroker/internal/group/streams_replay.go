@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -78,7 +79,7 @@ func (s *streamsGroup) replayMember(id string, v *logrecord.StreamsGroupMemberMe
 	if old := s.members[id]; old != nil {
 		*x = *old
 		s.holders.add(old, -1)
-		s.forgetInstance(old)
+		s.forgetInstance(old.core())
 	}
 	x.instance = v.InstanceId
 	x.rack = v.RackId
@@ -98,23 +99,14 @@ func (s *streamsGroup) replayMember(id string, v *logrecord.StreamsGroupMemberMe
 		}
 		x.tags[tag.Key] = tag.Value
 	}
-	s.members[id] = x
+	s.put(x)
 	s.holders.add(x, 1)
-	if x.instance != nil {
-		s.static[*x.instance] = id
-	}
-}
-
-func (s *streamsGroup) forgetInstance(x *streamsMember) {
-	if x.instance != nil && s.static[*x.instance] == x.id {
-		delete(s.static, *x.instance)
-	}
 }
 
 func (s *streamsGroup) dropMember(id string) {
 	if x := s.members[id]; x != nil {
 		s.holders.add(x, -1)
-		s.forgetInstance(x)
+		s.forgetInstance(x.core())
 		delete(s.members, id)
 		delete(s.soft.offsets, id)
 	}
@@ -135,22 +127,16 @@ func (s *streamsGroup) replayCurrent(id string, v *logrecord.StreamsGroupCurrent
 	default:
 		old = newStreamsMember(id)
 	}
+	v = cmp.Or(v, &logrecord.StreamsGroupCurrentMemberAssignmentValue{State: int8(memberStable) + 1})
 	x := *old
-	x.epoch = 0
-	x.previous = 0
-	x.state = memberStable
-	x.assigned = tasks{}
-	x.revoking = tasks{}
-	if v != nil {
-		x.epoch = v.MemberEpoch
-		x.previous = v.PreviousMemberEpoch
-		x.state = memberState(v.State - 1)
-		if x.state < memberStable || x.state > memberUnreleased {
-			x.state = memberUnknown
-		}
-		x.assigned = replayTasks(v.MemberEpoch, v.ActiveTasks, v.StandbyTasks, v.WarmupTasks)
-		x.revoking = replayTasks(v.MemberEpoch, v.ActiveTasksPendingRevocation, v.StandbyTasksPendingRevocation, v.WarmupTasksPendingRevocation)
+	x.epoch = v.MemberEpoch
+	x.previous = v.PreviousMemberEpoch
+	x.state = memberState(v.State - 1)
+	if x.state < memberStable || x.state > memberUnreleased {
+		x.state = memberUnknown
 	}
+	x.assigned = replayTasks(v.MemberEpoch, v.ActiveTasks, v.StandbyTasks, v.WarmupTasks)
+	x.revoking = replayTasks(v.MemberEpoch, v.ActiveTasksPendingRevocation, v.StandbyTasksPendingRevocation, v.WarmupTasksPendingRevocation)
 	s.members[id] = &x
 	s.holders.add(&x, 1)
 }

@@ -1,8 +1,6 @@
 package group
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -33,17 +31,10 @@ func (s *streamsGroup) newChange() *streamsChange {
 
 // members returns the members after the change, sorted by id.
 func (ch *streamsChange) members() []*streamsMember {
-	all := make([]*streamsMember, 0, len(ch.s.members)+1)
-	for _, x := range ch.s.members {
-		if x != ch.replaced && (ch.updated == nil || x.id != ch.updated.id) {
-			all = append(all, x)
-		}
+	if ch.replaced != nil {
+		return ch.s.after(ch.updated, []string{ch.replaced.id})
 	}
-	if ch.updated != nil {
-		all = append(all, ch.updated)
-	}
-	slices.SortFunc(all, func(a, b *streamsMember) int { return strings.Compare(a.id, b.id) })
-	return all
+	return ch.s.after(ch.updated, nil)
 }
 
 // targetOf returns a member's target assignment. A static member inherits that of the member that it replaces.
@@ -65,7 +56,7 @@ func (ch *streamsChange) assign(now time.Time, out *coordinator.Result) {
 	if ch.s.targetEpoch >= ch.epoch {
 		return
 	}
-	if at := ch.s.targetAt; at > 0 && now.UnixMilli() < at+ch.settings.assignmentInterval.Milliseconds() {
+	if ch.s.targetIsRecent(now, ch.settings.assignmentInterval) {
 		ch.delayed = "Assignment delayed due to the configured assignment interval."
 		return
 	}
@@ -123,27 +114,17 @@ func plainTasks(s taskSet) assignor.Tasks {
 // revocation timeout.
 func (s *streamsGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
 	defer s.m.retryOnFailure(key, out)
-	if key.kind == targetTimer { // the initial delay is over
+	switch {
+	case key.kind == targetTimer: // the initial delay is over
 		if len(s.members) > 0 && s.soft.plan != nil {
-			ch := s.newChange()
-			ch.assign(now, out)
+			s.newChange().assign(now, out)
 		}
-		return
+	case s.members[key.member] == nil:
+	case key.kind == sessionTimer:
+		s.evict(now, key.member, SessionTimeout, out)
+	case key.kind == revokeTimer:
+		s.evict(now, key.member, RebalanceTimeout, out)
 	}
-	x := s.members[key.member]
-	if x == nil {
-		return
-	}
-	why := Event{Member: x.id, Instance: deref(x.instance)}
-	switch key.kind {
-	case sessionTimer:
-		why.Cause = SessionTimeout
-	case revokeTimer:
-		why.Cause = RebalanceTimeout
-	default:
-		return
-	}
-	s.removeMembers([]*streamsMember{x}, why, out)
 }
 
 // taskOffsets holds the changelog offsets that a member's local task state has reached, and the changelogs' end

@@ -35,11 +35,6 @@ func newTopology(v *logrecord.StreamsGroupTopologyValue) *topology {
 	return t
 }
 
-// reader returns the subtopology that reads a topic, or nil.
-func (t *topology) reader(topic string) *logrecord.StreamsGroupTopologyValueSubtopology {
-	return t.reads[topic]
-}
-
 // sources returns all topics that a subtopology reads.
 func sources(p *logrecord.StreamsGroupTopologyValueSubtopology) []string {
 	all := slices.Clone(p.SourceTopics)
