@@ -24,6 +24,13 @@ func refuse(code errcode.Code, format string, args ...any) *refusal {
 	return &refusal{code, fmt.Sprintf(format, args...)}
 }
 
+func invalid(format string, args ...any) *refusal {
+	return refuse(errcode.InvalidRequest, format, args...)
+}
+
+// blank reports whether a field of a request has only white space. A null field is not blank.
+func blank(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
+
 // consumerHeartbeat handles ConsumerGroupHeartbeat, with which members join, receive assignments and leave.
 func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest, out *coordinator.Result) {
 	var c *consumerGroup
@@ -54,28 +61,27 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 
 // validateConsumerHeartbeat does the checks that need no group, with Apache Kafka's order and messages.
 func (s *settings) validateConsumerHeartbeat(version int16, req *message.ConsumerGroupHeartbeatRequest) *refusal {
-	empty := func(p *string) bool { return p != nil && strings.TrimSpace(*p) == "" }
 	switch {
 	case !s.consumer:
 		return refuse(errcode.UnsupportedVersion, "group.coordinator.rebalance.protocols does not have consumer")
-	case strings.TrimSpace(req.GroupId) == "":
-		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
-	case (version >= 1 || req.MemberEpoch != joinEpoch) && strings.TrimSpace(req.MemberId) == "":
-		return refuse(errcode.InvalidRequest, "MemberId can't be empty.")
-	case empty(req.InstanceId):
-		return refuse(errcode.InvalidRequest, "InstanceId can't be empty.")
-	case empty(req.RackId):
-		return refuse(errcode.InvalidRequest, "RackId can't be empty.")
+	case blank(&req.GroupId):
+		return invalid("GroupId can't be empty.")
+	case (version >= 1 || req.MemberEpoch != joinEpoch) && blank(&req.MemberId):
+		return invalid("MemberId can't be empty.")
+	case blank(req.InstanceId):
+		return invalid("InstanceId can't be empty.")
+	case blank(req.RackId):
+		return invalid("RackId can't be empty.")
 	case req.MemberEpoch < staticLeaveEpoch:
-		return refuse(errcode.InvalidRequest, "MemberEpoch is invalid.")
+		return invalid("MemberEpoch is invalid.")
 	case req.MemberEpoch == staticLeaveEpoch && req.InstanceId == nil:
-		return refuse(errcode.InvalidRequest, "InstanceId can't be null.")
+		return invalid("InstanceId can't be null.")
 	case req.MemberEpoch == joinEpoch && req.RebalanceTimeoutMs == -1:
-		return refuse(errcode.InvalidRequest, "RebalanceTimeoutMs must be provided in first request.")
+		return invalid("RebalanceTimeoutMs must be provided in first request.")
 	case req.MemberEpoch == joinEpoch && (req.TopicPartitions == nil || len(req.TopicPartitions) > 0):
-		return refuse(errcode.InvalidRequest, "TopicPartitions must be empty when (re-)joining.")
+		return invalid("TopicPartitions must be empty when (re-)joining.")
 	case req.MemberEpoch == joinEpoch && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
-		return refuse(errcode.InvalidRequest, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	case req.ServerAssignor != nil && !slices.Contains(s.assignors, *req.ServerAssignor):
 		return refuse(errcode.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(s.assignors, ", "))
 	}

@@ -3,7 +3,6 @@ package group
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -48,16 +47,16 @@ func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *mess
 // validateShareHeartbeat does the checks that need no group, in Apache Kafka's order.
 func validateShareHeartbeat(req *message.ShareGroupHeartbeatRequest) *refusal {
 	switch {
-	case strings.TrimSpace(req.GroupId) == "":
-		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
-	case strings.TrimSpace(req.MemberId) == "":
-		return refuse(errcode.InvalidRequest, "MemberId can't be empty.")
-	case req.RackId != nil && strings.TrimSpace(*req.RackId) == "":
-		return refuse(errcode.InvalidRequest, "RackId can't be empty.")
+	case blank(&req.GroupId):
+		return invalid("GroupId can't be empty.")
+	case blank(&req.MemberId):
+		return invalid("MemberId can't be empty.")
+	case blank(req.RackId):
+		return invalid("RackId can't be empty.")
 	case req.MemberEpoch < leaveEpoch:
-		return refuse(errcode.InvalidRequest, "MemberEpoch is invalid.")
+		return invalid("MemberEpoch is invalid.")
 	case req.MemberEpoch == joinEpoch && len(req.SubscribedTopicNames) == 0:
-		return refuse(errcode.InvalidRequest, "SubscribedTopicNames must be set in first request.")
+		return invalid("SubscribedTopicNames must be set in first request.")
 	}
 	return nil
 }

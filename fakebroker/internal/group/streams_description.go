@@ -2,7 +2,6 @@ package group
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -80,10 +79,10 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 	switch {
 	case !m.set.keepsDescriptions():
 		return refuse(errcode.UnsupportedVersion, "The broker has no streams group topology description plugin configured.")
-	case strings.TrimSpace(req.MemberId) == "":
-		return refuse(errcode.InvalidRequest, "MemberId can't be empty.")
-	case strings.TrimSpace(req.GroupId) == "":
-		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
+	case blank(&req.MemberId):
+		return invalid("MemberId can't be empty.")
+	case blank(&req.GroupId):
+		return invalid("GroupId can't be empty.")
 	}
 	s, bad := findGroup[*streamsGroup](m, req.GroupId, streamsType)
 	if bad != nil {
@@ -93,7 +92,7 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 		return bad
 	}
 	if s.topology == nil || req.TopologyEpoch != s.topology.epoch {
-		return refuse(errcode.InvalidRequest, "Topology epoch %d does not match the group's current topology epoch.", req.TopologyEpoch)
+		return invalid("Topology epoch %d does not match the group's current topology epoch.", req.TopologyEpoch)
 	}
 	graph, bad := copyGraph(&req.TopologyDescription)
 	if bad != nil {
@@ -137,7 +136,7 @@ func copyGraph(t *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDe
 			return nil, bad
 		}
 		if source.NodeType != sourceNode || processor.NodeType != processorNode {
-			return nil, refuse(errcode.InvalidRequest, "Global store must be composed of a source and a processor node.")
+			return nil, invalid("Global store must be composed of a source and a processor node.")
 		}
 		graph.GlobalStores = append(graph.GlobalStores, message.StreamsGroupDescribeResponseTopologyDescriptionGlobalStore{Source: source, Processor: processor})
 	}
@@ -164,7 +163,7 @@ func copyNode(n *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDes
 	case sinkNode:
 		c.SinkTopic = copyOf(n.SinkTopic)
 	default:
-		return c, refuse(errcode.InvalidRequest, "Unknown topology node type: %d", n.NodeType)
+		return c, invalid("Unknown topology node type: %d", n.NodeType)
 	}
 	return c, nil
 }

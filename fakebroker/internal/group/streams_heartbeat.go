@@ -1,7 +1,6 @@
 package group
 
 import (
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -42,7 +41,6 @@ func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *me
 
 // validateStreamsHeartbeat does the checks that need no group, with Apache Kafka's order and messages.
 func validateStreamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) *refusal {
-	empty := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	some := func(list []message.StreamsGroupHeartbeatRequestTaskIds) bool { return list == nil || len(list) > 0 }
 	joins, lists := req.MemberEpoch == joinEpoch, 0
 	for _, list := range [][]message.StreamsGroupHeartbeatRequestTaskIds{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
@@ -53,37 +51,37 @@ func validateStreamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) *refusa
 	if req.Topology != nil {
 		for i := range req.Topology.Subtopologies {
 			if len(req.Topology.Subtopologies[i].SourceTopicRegex) > 0 {
-				return refuse(errcode.InvalidRequest, "Regular expressions for source topics are not supported yet.")
+				return invalid("Regular expressions for source topics are not supported yet.")
 			}
 		}
 	}
 	switch {
-	case strings.TrimSpace(req.MemberId) == "":
-		return refuse(errcode.InvalidRequest, "MemberId can't be empty.")
-	case strings.TrimSpace(req.GroupId) == "":
-		return refuse(errcode.InvalidRequest, "GroupId can't be empty.")
-	case empty(req.InstanceId):
-		return refuse(errcode.InvalidRequest, "InstanceId can't be empty.")
-	case empty(req.RackId):
-		return refuse(errcode.InvalidRequest, "RackId can't be empty.")
+	case blank(&req.MemberId):
+		return invalid("MemberId can't be empty.")
+	case blank(&req.GroupId):
+		return invalid("GroupId can't be empty.")
+	case blank(req.InstanceId):
+		return invalid("InstanceId can't be empty.")
+	case blank(req.RackId):
+		return invalid("RackId can't be empty.")
 	case joins && req.RebalanceTimeoutMs == -1:
-		return refuse(errcode.InvalidRequest, "RebalanceTimeoutMs must be provided in first request.")
+		return invalid("RebalanceTimeoutMs must be provided in first request.")
 	case joins && some(req.ActiveTasks):
-		return refuse(errcode.InvalidRequest, "ActiveTasks must be empty when (re-)joining.")
+		return invalid("ActiveTasks must be empty when (re-)joining.")
 	case joins && some(req.StandbyTasks):
-		return refuse(errcode.InvalidRequest, "StandbyTasks must be empty when (re-)joining.")
+		return invalid("StandbyTasks must be empty when (re-)joining.")
 	case joins && some(req.WarmupTasks):
-		return refuse(errcode.InvalidRequest, "WarmupTasks must be empty when (re-)joining.")
+		return invalid("WarmupTasks must be empty when (re-)joining.")
 	case joins && req.Topology == nil:
-		return refuse(errcode.InvalidRequest, "Topology must be non-null when (re-)joining.")
+		return invalid("Topology must be non-null when (re-)joining.")
 	case req.MemberEpoch == staticLeaveEpoch && req.InstanceId == nil:
-		return refuse(errcode.InvalidRequest, "InstanceId can't be null.")
+		return invalid("InstanceId can't be null.")
 	case req.MemberEpoch < staticLeaveEpoch:
-		return refuse(errcode.InvalidRequest, "MemberEpoch is %d, but must be greater than or equal to -2.", req.MemberEpoch)
+		return invalid("MemberEpoch is %d, but must be greater than or equal to -2.", req.MemberEpoch)
 	case lists != 0 && lists != int(roles):
-		return refuse(errcode.InvalidRequest, "If one task-type is non-null, all must be non-null.")
+		return invalid("If one task-type is non-null, all must be non-null.")
 	case !joins && req.Topology != nil:
-		return refuse(errcode.InvalidRequest, "Topology can only be provided when (re-)joining.")
+		return invalid("Topology can only be provided when (re-)joining.")
 	}
 	if req.Topology != nil {
 		for i := range req.Topology.Subtopologies {
@@ -101,7 +99,7 @@ func clientTags(req *message.StreamsGroupHeartbeatRequest) *refusal {
 	seen := make(map[string]bool)
 	for _, tag := range req.ClientTags {
 		if seen[tag.Key] {
-			return refuse(errcode.InvalidRequest, "Client tag %s is there twice.", tag.Key)
+			return invalid("Client tag %s is there twice.", tag.Key)
 		}
 		seen[tag.Key] = true
 	}

@@ -135,7 +135,7 @@ func (b *streamsHeartbeatCall) checkTopology(time.Time) *refusal {
 		b.topology = newTopology(v)
 		recordTopology(b.req.GroupId, v, &b.records)
 	case b.topology.epoch <= v.Epoch && !b.topology.same(newTopology(v)):
-		return refuse(errcode.InvalidRequest, "Topology updates are not supported yet.")
+		return invalid("Topology updates are not supported yet.")
 	}
 	return nil
 }

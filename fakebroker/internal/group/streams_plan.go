@@ -54,11 +54,11 @@ func (p *plan) check(req *message.StreamsGroupHeartbeatRequest) *refusal {
 		for i := range list {
 			part := p.part(list[i].SubtopologyId)
 			if part == nil {
-				return refuse(errcode.InvalidRequest, "Subtopology %s does not exist in the topology.", list[i].SubtopologyId)
+				return invalid("Subtopology %s does not exist in the topology.", list[i].SubtopologyId)
 			}
 			for _, t := range list[i].Partitions {
 				if t < 0 || t >= part.tasks {
-					return refuse(errcode.InvalidRequest, "Task %d for subtopology %s is invalid. Number of tasks for this subtopology: %d", t, part.SubtopologyId, part.tasks)
+					return invalid("Task %d for subtopology %s is invalid. Number of tasks for this subtopology: %d", t, part.SubtopologyId, part.tasks)
 				}
 			}
 		}

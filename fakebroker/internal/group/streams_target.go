@@ -5,7 +5,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -143,7 +142,7 @@ func offsetsOf(list []message.StreamsGroupHeartbeatRequestTaskOffset, before map
 			all[o.SubtopologyId] = make(map[int32]int64)
 		}
 		if _, twice := all[o.SubtopologyId][o.Partition]; twice {
-			return nil, refuse(errcode.InvalidRequest, "Task offsets contain a duplicate entry for subtopology %s and partition %d.", o.SubtopologyId, o.Partition)
+			return nil, invalid("Task offsets contain a duplicate entry for subtopology %s and partition %d.", o.SubtopologyId, o.Partition)
 		}
 		all[o.SubtopologyId][o.Partition] = o.Offset
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -87,14 +86,14 @@ func (t *topology) encode() []byte {
 // the connection.
 func topologyRecord(t *message.StreamsGroupHeartbeatRequestTopology) (*logrecord.StreamsGroupTopologyValue, *refusal) {
 	if t.Epoch < 0 {
-		return nil, refuse(errcode.InvalidRequest, "Topology epoch is %d, but must not be negative.", t.Epoch)
+		return nil, invalid("Topology epoch is %d, but must not be negative.", t.Epoch)
 	}
 	v := &logrecord.StreamsGroupTopologyValue{Epoch: t.Epoch}
 	seen := make(map[string]bool)
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		if seen[s.SubtopologyId] {
-			return nil, refuse(errcode.InvalidRequest, "Subtopology %s is in the topology twice.", s.SubtopologyId)
+			return nil, invalid("Subtopology %s is in the topology twice.", s.SubtopologyId)
 		}
 		seen[s.SubtopologyId] = true
 		p := logrecord.StreamsGroupTopologyValueSubtopology{SubtopologyId: s.SubtopologyId, SourceTopics: slices.Clone(s.SourceTopics),
@@ -102,14 +101,14 @@ func topologyRecord(t *message.StreamsGroupHeartbeatRequestTopology) (*logrecord
 			StateChangelogTopics: topicInfos(s.StateChangelogTopics), RepartitionSourceTopics: topicInfos(s.RepartitionSourceTopics)}
 		for _, g := range s.CopartitionGroups {
 			if !within(g.SourceTopics, len(s.SourceTopics)) || !within(g.RepartitionSourceTopics, len(s.RepartitionSourceTopics)) {
-				return nil, refuse(errcode.InvalidRequest, "A copartition group of subtopology %s has the number of a topic that it does not read.", s.SubtopologyId)
+				return nil, invalid("A copartition group of subtopology %s has the number of a topic that it does not read.", s.SubtopologyId)
 			}
 			p.CopartitionGroups = append(p.CopartitionGroups, logrecord.StreamsGroupTopologyValueCopartitionGroup{SourceTopics: slices.Clone(g.SourceTopics),
 				SourceTopicRegex: slices.Clone(g.SourceTopicRegex), RepartitionSourceTopics: slices.Clone(g.RepartitionSourceTopics)})
 		}
 		for _, topic := range internal(&p) {
 			if topic.Partitions < 0 {
-				return nil, refuse(errcode.InvalidRequest, "Topic %s cannot have %d partitions.", topic.Name, topic.Partitions)
+				return nil, invalid("Topic %s cannot have %d partitions.", topic.Name, topic.Partitions)
 			}
 		}
 		v.Subtopologies = append(v.Subtopologies, p)
