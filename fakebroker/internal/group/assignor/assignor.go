@@ -6,7 +6,9 @@ package assignor
 
 import (
 	"bytes"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -46,32 +48,26 @@ func Named(name string) (Func, bool) {
 
 // topics returns the ids of the topics in a fixed order.
 func (s *Spec) topics() []wire.UUID {
-	ids := make([]wire.UUID, 0, len(s.Topics))
-	for id := range s.Topics {
-		ids = append(ids, id)
+	return slices.SortedFunc(maps.Keys(s.Topics), func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) })
+}
+
+// subscribers returns the indexes of each topic's subscribers, in the order of ordered.
+func (s *Spec) subscribers() map[wire.UUID][]int {
+	all := make(map[wire.UUID][]int)
+	for _, i := range s.ordered() {
+		for _, t := range s.Members[i].Topics {
+			if list := all[t]; len(list) == 0 || list[len(list)-1] != i { // a member may list a topic twice
+				all[t] = append(list, i)
+			}
+		}
 	}
-	slices.SortFunc(ids, func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) })
-	return ids
+	return all
 }
 
 // homogeneous reports whether all members are subscribed to the same topics.
 func (s *Spec) homogeneous() bool {
-	if len(s.Members) == 0 {
-		return true
-	}
-	first := make(map[wire.UUID]bool)
-	for _, t := range s.Members[0].Topics {
-		first[t] = true
-	}
-	for i := 1; i < len(s.Members); i++ {
-		seen := make(map[wire.UUID]bool, len(first))
-		for _, t := range s.Members[i].Topics {
-			if !first[t] {
-				return false
-			}
-			seen[t] = true
-		}
-		if len(seen) != len(first) {
+	for _, members := range s.subscribers() {
+		if len(members) < len(s.Members) {
 			return false
 		}
 	}
@@ -88,23 +84,13 @@ func (s *Spec) ordered() []int {
 		a, b := &s.Members[i], &s.Members[j]
 		switch {
 		case a.Instance != nil && b.Instance != nil && *a.Instance != *b.Instance:
-			return compare(*a.Instance, *b.Instance)
+			return strings.Compare(*a.Instance, *b.Instance)
 		case a.Instance != nil && b.Instance == nil:
 			return -1
 		case a.Instance == nil && b.Instance != nil:
 			return 1
 		}
-		return compare(a.ID, b.ID)
+		return strings.Compare(a.ID, b.ID)
 	})
 	return order
-}
-
-func compare(a, b string) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }

@@ -1,6 +1,9 @@
 package assignor
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // balance implements Uniform for members with different subscriptions. Each free partition goes to its least loaded
 // subscriber. Then it looks for paths from a member to one with at least two partitions fewer, along which each member
@@ -8,37 +11,22 @@ import "slices"
 // partitions.
 func balance(s *Spec) map[string]Partitions {
 	w := newWork(s)
-	b := &balancing{work: w, subscribers: make([][]int, len(w.topics))}
-	for _, i := range w.order {
-		seen := make(map[int]bool)
-		for _, t := range s.Members[i].Topics {
-			if n, ok := w.index[t]; ok && !seen[n] {
-				seen[n] = true
-				b.subscribers[n] = append(b.subscribers[n], i)
-			}
-		}
-	}
 	// Topics with few subscribers have the fewest options, so they go first.
-	slices.SortStableFunc(w.free, func(x, y topicPartition) int { return len(b.subscribers[x.topic]) - len(b.subscribers[y.topic]) })
+	slices.SortStableFunc(w.free, func(x, y topicPartition) int { return len(w.subscribers[x.topic]) - len(w.subscribers[y.topic]) })
 	for _, tp := range w.free {
-		if to := b.least(tp.topic); to >= 0 {
+		if to := w.least(tp.topic); to >= 0 {
 			w.held[to] = append(w.held[to], tp)
 		}
 	}
-	for b.improve() {
+	for w.improve() {
 	}
 	return w.result()
 }
 
-type balancing struct {
-	*work
-	subscribers [][]int // by topic, in the members' order
-}
-
-func (b *balancing) least(topic int) int {
+func (w *work) least(topic int) int {
 	best := -1
-	for _, i := range b.subscribers[topic] {
-		if best < 0 || len(b.held[i]) < len(b.held[best]) {
+	for _, i := range w.subscribers[topic] {
+		if best < 0 || len(w.held[i]) < len(w.held[best]) {
 			best = i
 		}
 	}
@@ -47,11 +35,11 @@ func (b *balancing) least(topic int) int {
 
 // improve finds one path that evens out the load, and applies it. Each success lowers the sum of the squared loads, so
 // the loop ends.
-func (b *balancing) improve() bool {
+func (w *work) improve() bool {
 	byLoad := make(map[int][]int)
 	var loads []int
-	for _, i := range b.order {
-		n := len(b.held[i])
+	for _, i := range w.order {
+		n := len(w.held[i])
 		if byLoad[n] == nil {
 			loads = append(loads, n)
 		}
@@ -59,8 +47,8 @@ func (b *balancing) improve() bool {
 	}
 	slices.Sort(loads)
 	for _, n := range slices.Backward(loads) {
-		if path := b.findPath(byLoad[n], n); path != nil {
-			b.applyPath(path)
+		if path := w.findPath(byLoad[n], n); path != nil {
+			w.applyPath(path)
 			return true
 		}
 	}
@@ -75,13 +63,10 @@ type step struct {
 
 // findPath returns a path from one of starts, which have load partitions, to a member with at least two fewer. It
 // prefers the path that takes the fewest partitions from their previous owners, then the least loaded end.
-func (b *balancing) findPath(starts []int, load int) []step {
-	const unseen = int(^uint(0) >> 1)
-	cost := make([]int, len(b.s.Members))
-	into := make([]step, len(b.s.Members))
-	for i := range cost {
-		cost[i] = unseen
-	}
+func (w *work) findPath(starts []int, load int) []step {
+	const unseen = math.MaxInt
+	cost := slices.Repeat([]int{unseen}, len(w.s.Members))
+	into := make([]step, len(w.s.Members))
 	for _, i := range starts {
 		cost[i], into[i].from = 0, -1
 	}
@@ -89,12 +74,12 @@ func (b *balancing) findPath(starts []int, load int) []step {
 	for len(queue) > 0 {
 		i := queue[0]
 		queue = queue[1:]
-		for _, offer := range b.offers(i) {
+		for _, offer := range w.offers(i) {
 			c := cost[i]
-			if b.owner[offer.topic][offer.partition] == i {
+			if w.owner[offer.topic][offer.partition] == i {
 				c++ // it would leave its previous owner
 			}
-			for _, j := range b.subscribers[offer.topic] {
+			for _, j := range w.subscribers[offer.topic] {
 				if cost[j] <= c {
 					continue
 				}
@@ -108,11 +93,11 @@ func (b *balancing) findPath(starts []int, load int) []step {
 		}
 	}
 	best := -1
-	for _, j := range b.order {
-		if cost[j] == unseen || len(b.held[j]) > load-2 {
+	for _, j := range w.order {
+		if cost[j] == unseen || len(w.held[j]) > load-2 {
 			continue
 		}
-		better := best < 0 || cost[j] < cost[best] || (cost[j] == cost[best] && len(b.held[j]) < len(b.held[best]))
+		better := best < 0 || cost[j] < cost[best] || (cost[j] == cost[best] && len(w.held[j]) < len(w.held[best]))
 		if better {
 			best = j
 		}
@@ -129,27 +114,27 @@ func (b *balancing) findPath(starts []int, load int) []step {
 
 // offers returns one partition for each topic that member i has. It prefers newly assigned ones, which cost nothing to
 // move.
-func (b *balancing) offers(i int) []topicPartition {
+func (w *work) offers(i int) []topicPartition {
 	best := make(map[int]int)
 	var all []topicPartition
-	for _, tp := range b.held[i] {
-		moved := b.owner[tp.topic][tp.partition] != i
+	for _, tp := range w.held[i] {
+		moved := w.owner[tp.topic][tp.partition] != i
 		n, ok := best[tp.topic]
 		switch {
 		case !ok:
 			best[tp.topic] = len(all)
 			all = append(all, tp)
-		case moved && b.owner[all[n].topic][all[n].partition] == i:
+		case moved && w.owner[all[n].topic][all[n].partition] == i:
 			all[n] = tp
 		}
 	}
 	return all
 }
 
-func (b *balancing) applyPath(path []step) {
+func (w *work) applyPath(path []step) {
 	for _, s := range path {
-		at := slices.Index(b.held[s.from], s.tp)
-		b.held[s.from] = slices.Delete(b.held[s.from], at, at+1)
-		b.held[s.to] = append(b.held[s.to], s.tp)
+		at := slices.Index(w.held[s.from], s.tp)
+		w.held[s.from] = slices.Delete(w.held[s.from], at, at+1)
+		w.held[s.to] = append(w.held[s.to], s.tp)
 	}
 }

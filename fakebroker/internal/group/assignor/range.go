@@ -8,33 +8,12 @@ func Range(s *Spec) map[string]Partitions {
 	for i := range s.Members {
 		result[s.Members[i].ID] = make(Partitions)
 	}
-	subscribed := make([]map[int]bool, 0)
-	topics := s.topics()
-	index := make(map[[16]byte]int, len(topics))
-	for i, t := range topics {
-		index[t] = i
-		subscribed = append(subscribed, make(map[int]bool))
-	}
-	for i := range s.Members {
-		for _, t := range s.Members[i].Topics {
-			if n, ok := index[t]; ok {
-				subscribed[n][i] = true
-			}
-		}
-	}
-	order := s.ordered()
-	for n, t := range topics {
-		members := int32(len(subscribed[n]))
-		if members == 0 {
-			continue
-		}
-		quota := s.Topics[t] / members
-		extra := s.Topics[t] % members
+
+	for t, members := range s.subscribers() {
+		quota := s.Topics[t] / int32(len(members))
+		extra := s.Topics[t] % int32(len(members))
 		next := int32(0)
-		for _, i := range order {
-			if !subscribed[n][i] {
-				continue
-			}
+		for _, i := range members {
 			take := quota
 			if extra > 0 {
 				take++

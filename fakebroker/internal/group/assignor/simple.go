@@ -18,13 +18,11 @@ func Simple(s *Spec, assignable map[wire.UUID][]int32) map[string]Partitions {
 	members := slices.Clone(s.Members)
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
 	same := true
-	for i := range members {
-		members[i].Topics = slices.DeleteFunc(slices.Clone(topics), func(t wire.UUID) bool { return !slices.Contains(s.Members[memberAt(s, members[i].ID)].Topics, t) })
-		same = same && slices.Equal(members[i].Topics, members[0].Topics)
-	}
 	result := make(map[string]Partitions, len(members))
-	for i := range members {
-		result[members[i].ID] = make(Partitions)
+	for i, m := range members {
+		result[m.ID] = make(Partitions)
+		members[i].Topics = slices.DeleteFunc(slices.Clone(topics), func(t wire.UUID) bool { return !slices.Contains(m.Topics, t) })
+		same = same && slices.Equal(members[i].Topics, members[0].Topics)
 	}
 	ready := func(t wire.UUID) (all []shared) {
 		for p := range s.Topics[t] {
@@ -47,10 +45,6 @@ func Simple(s *Spec, assignable map[wire.UUID][]int32) map[string]Partitions {
 		deal(ready(t), readers, result)
 	}
 	return result
-}
-
-func memberAt(s *Spec, id string) int {
-	return slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })
 }
 
 // shared is a partition with the indexes of its members.
@@ -105,7 +99,7 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 	}
 	for i := range members {
 		for _, list := range result[members[i].ID] {
-			slices.SortFunc(list, cmp.Compare[int32])
+			slices.Sort(list)
 		}
 	}
 }

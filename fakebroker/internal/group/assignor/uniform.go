@@ -23,9 +23,8 @@ type topicPartition struct {
 // uniform implements Uniform for equal subscriptions. With P partitions and M members each gets P/M, and P%M members
 // get one more. Those are the members that had most before, so that the fewest partitions move.
 func uniform(s *Spec) map[string]Partitions {
-	result := make(map[string]Partitions, len(s.Members))
 	if len(s.Members) == 0 {
-		return result
+		return map[string]Partitions{}
 	}
 	w := newWork(s)
 	members := slices.Clone(w.order)
@@ -45,7 +44,7 @@ func uniform(s *Spec) map[string]Partitions {
 			w.held[i] = over[:limit[i]]
 		}
 	}
-	w.sortFree()
+	slices.SortFunc(w.free, comparePartitions)
 	for _, i := range w.order {
 		if n := limit[i] - len(w.held[i]); n > 0 {
 			w.held[i] = append(w.held[i], w.free[:n]...)
@@ -65,26 +64,21 @@ type work struct {
 	free   []topicPartition   // unassigned
 	owner  [][]int            // by topic and partition: the previous owner, or -1
 	total  int
+
+	subscribers [][]int // by topic, in the members' order
 }
 
 // newWork starts from the members' current assignments. It drops partitions that do not exist, are not subscribed or
 // are assigned twice.
 func newWork(s *Spec) *work {
 	w := &work{s: s, index: make(map[wire.UUID]int), order: s.ordered(), held: make([][]topicPartition, len(s.Members))}
-	wanted := make(map[wire.UUID]bool)
-	for i := range s.Members {
-		for _, t := range s.Members[i].Topics {
-			wanted[t] = true
-		}
-	}
+	subscribers := s.subscribers()
 	for _, t := range s.topics() {
-		if wanted[t] {
+		if len(subscribers[t]) > 0 {
 			w.index[t] = len(w.topics)
 			w.topics = append(w.topics, t)
-			before := make([]int, s.Topics[t])
-			for p := range before {
-				before[p] = -1
-			}
+			w.subscribers = append(w.subscribers, subscribers[t])
+			before := slices.Repeat([]int{-1}, int(s.Topics[t]))
 			w.owner = append(w.owner, before)
 			w.total += len(before)
 		}
@@ -121,8 +115,6 @@ func comparePartitions(a, b topicPartition) int {
 	}
 	return int(a.partition - b.partition)
 }
-
-func (w *work) sortFree() { slices.SortFunc(w.free, comparePartitions) }
 
 func (w *work) result() map[string]Partitions {
 	result := make(map[string]Partitions, len(w.s.Members))
