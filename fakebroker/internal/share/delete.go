@@ -2,6 +2,7 @@ package share
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,19 +14,14 @@ import (
 // Delete removes the state of a share partition, if there is one. The response is an Outcome.
 type Delete struct{ Key Key }
 
-func (m *Machine) delete(t coordinator.Ticket, r Delete, out *coordinator.Result) {
-	if r.Key.Partition < 0 {
-		out.Reply(t, Outcome{errcode.InvalidRequest, negativePartition})
-		return
-	}
-	if code, text := m.checkPartition(r.Key); code != errcode.None {
-		out.Reply(t, Outcome{code, text})
-		return
+func (m *Machine) delete(r Delete, out *coordinator.Result) Outcome {
+	if o := m.checkPartition(r.Key); o.Code != errcode.None {
+		return o
 	}
 	if m.states[r.Key] != nil {
 		forget(r.Key, out)
 	}
-	out.Reply(t, Outcome{})
+	return Outcome{}
 }
 
 func forget(k Key, out *coordinator.Result) {
@@ -49,12 +45,7 @@ func (m *Machine) setEnvironment(e Environment, out *coordinator.Result) {
 
 // sorted returns all keys in a fixed order.
 func (m *Machine) sorted() []Key {
-	keys := make([]Key, 0, len(m.states))
-	for k := range m.states {
-		keys = append(keys, k)
-	}
-	slices.SortFunc(keys, func(a, b Key) int {
+	return slices.SortedFunc(maps.Keys(m.states), func(a, b Key) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
 	})
-	return keys
 }

@@ -14,6 +14,9 @@ type Outcome struct {
 	Message string
 }
 
+// failure returns the Outcome with the standard text of a code.
+func failure(code errcode.Code) Outcome { return Outcome{code, code.Text()} }
+
 // Initialize resets the state of a share partition. The group coordinator sends it when a group first subscribes, and
 // when an administrator alters the start offset. The response is an Outcome.
 type Initialize struct {
@@ -22,22 +25,18 @@ type Initialize struct {
 	Start      int64 // -1 leaves the choice to the partition's leader
 }
 
-func (m *Machine) initialize(now time.Time, t coordinator.Ticket, r Initialize, out *coordinator.Result) {
+func (m *Machine) initialize(now time.Time, r Initialize, out *coordinator.Result) Outcome {
 	s := m.states[r.Key]
 	switch {
 	case r.Key.Partition < 0:
-		out.Reply(t, Outcome{errcode.InvalidRequest, negativePartition})
-		return
+		return Outcome{errcode.InvalidRequest, negativePartition}
 	case r.StateEpoch < 0:
-		out.Reply(t, Outcome{errcode.InvalidRequest, negativeStateEpoch})
-		return
+		return Outcome{errcode.InvalidRequest, negativeStateEpoch}
 	case s != nil && s.highestState > r.StateEpoch:
-		out.Reply(t, Outcome{errcode.FencedStateEpoch, errcode.FencedStateEpoch.Text()})
-		return
+		return failure(errcode.FencedStateEpoch)
 	}
-	if code, text := m.checkPartition(r.Key); code != errcode.None {
-		out.Reply(t, Outcome{code, text})
-		return
+	if o := m.checkPartition(r.Key); o.Code != errcode.None {
+		return o
 	}
 	fresh := state{stateEpoch: r.StateEpoch, start: r.Start, complete: -1, created: now.UnixMilli(), written: now.UnixMilli()}
 	if r.Start >= 0 {
@@ -47,7 +46,7 @@ func (m *Machine) initialize(now time.Time, t coordinator.Ticket, r Initialize, 
 		fresh.snapshotEpoch = s.snapshotEpoch + 1
 	}
 	snapshot(r.Key, &fresh, out)
-	out.Reply(t, Outcome{})
+	return Outcome{}
 }
 
 // snapshot writes a ShareSnapshot record for s.

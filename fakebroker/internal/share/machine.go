@@ -65,28 +65,28 @@ func New(o Options) *Machine {
 
 // Handle implements coordinator.Shard.
 func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.Result) {
+	var response any
 	switch b := r.Body.(type) {
 	case Initialize:
-		m.initialize(now, r.Ticket, b, out)
+		response = m.initialize(now, b, out)
 	case Read:
-		m.read(now, r.Ticket, b, out)
+		response = m.read(now, b, out)
 	case Summarize:
-		m.summarize(r.Ticket, b, out)
+		response = m.summarize(b)
 	case Inspect:
-		m.inspect(r.Ticket, b, out)
+		response = m.inspect(b)
 	case Write:
-		m.write(now, r.Ticket, b, out)
+		response = m.write(now, b, out)
 	case Delete:
-		m.delete(r.Ticket, b, out)
+		response = m.delete(b, out)
 	case Reclaim:
 		m.reclaim(now, out)
-		out.Reply(r.Ticket, nil)
 	case Environment:
 		m.setEnvironment(b, out)
-		out.Reply(r.Ticket, nil)
 	default:
 		panic(fmt.Sprintf("share: %T is no request for a share coordinator", r.Body))
 	}
+	out.Reply(r.Ticket, response)
 	if len(out.Records) > 0 {
 		group := groupOf(out.Records[0].Key)
 		out.Written = append(out.Written, func(time.Time, *coordinator.Result) { m.o.Changed(group) })
@@ -122,8 +122,7 @@ func (m *Machine) replaySnapshot(offset int64, k Key, v *logrecord.ShareSnapshot
 	}
 	s := &state{snapshotEpoch: v.SnapshotEpoch, stateEpoch: v.StateEpoch, leaderEpoch: v.LeaderEpoch, highestLeader: v.LeaderEpoch, highestState: v.StateEpoch,
 		start: v.StartOffset, complete: v.DeliveryCompleteCount, created: v.CreateTimestamp, written: v.WriteTimestamp, snapshot: offset}
-	for i := range v.StateBatches {
-		b := &v.StateBatches[i]
+	for _, b := range v.StateBatches {
 		s.batches = append(s.batches, Batch{b.FirstOffset, b.LastOffset, DeliveryState(b.DeliveryState), b.DeliveryCount})
 	}
 	if old := m.states[k]; old != nil {
@@ -151,20 +150,22 @@ func (m *Machine) replayUpdate(offset int64, k Key, v *logrecord.ShareUpdateValu
 	}
 	s.complete = v.DeliveryCompleteCount
 	newer := make([]Batch, 0, len(v.StateBatches))
-	for i := range v.StateBatches {
-		b := &v.StateBatches[i]
+	for _, b := range v.StateBatches {
 		newer = append(newer, Batch{b.FirstOffset, b.LastOffset, DeliveryState(b.DeliveryState), b.DeliveryCount})
 	}
 	s.batches = combine(s.batches, newer, s.start)
 	s.updates++
 }
 
-// checkPartition returns UNKNOWN_TOPIC_OR_PARTITION if the partition is not in the metadata.
-func (m *Machine) checkPartition(k Key) (errcode.Code, string) {
-	if t := m.env.Image.TopicByID(k.Topic); t == nil || t.Partition(k.Partition) == nil {
-		return errcode.UnknownTopicOrPartition, errcode.UnknownTopicOrPartition.Text()
+// checkPartition rejects a partition that is negative, or not in the metadata.
+func (m *Machine) checkPartition(k Key) Outcome {
+	switch {
+	case k.Partition < 0:
+		return Outcome{errcode.InvalidRequest, negativePartition}
+	case m.env.Image.TopicByID(k.Topic).Partition(k.Partition) == nil:
+		return failure(errcode.UnknownTopicOrPartition)
 	}
-	return errcode.None, ""
+	return Outcome{}
 }
 
 const (

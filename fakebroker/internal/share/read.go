@@ -23,31 +23,29 @@ type State struct {
 	Batches    []Batch // not to be changed
 }
 
-func (m *Machine) read(now time.Time, t coordinator.Ticket, r Read, out *coordinator.Result) {
+func (m *Machine) read(now time.Time, r Read, out *coordinator.Result) State {
 	s := m.states[r.Key]
-	refuse := func(code errcode.Code, text string) { out.Reply(t, State{Outcome: Outcome{code, text}}) }
-	switch {
-	case r.Key.Partition < 0:
-		refuse(errcode.InvalidRequest, negativePartition)
-		return
-	case r.LeaderEpoch < 0:
-		refuse(errcode.InvalidRequest, negativeLeaderEpoch)
-		return
-	case s == nil:
-		refuse(errcode.InvalidRequest, uninitialized)
-		return
-	case s.highestLeader > r.LeaderEpoch:
-		refuse(errcode.FencedLeaderEpoch, errcode.FencedLeaderEpoch.Text())
-		return
-	}
-	if code, text := m.checkPartition(r.Key); code != errcode.None {
-		refuse(code, text)
-		return
+	if o := m.checkRead(r, s); o.Code != errcode.None {
+		return State{Outcome: o}
 	}
 	if s.highestLeader != r.LeaderEpoch {
 		m.update(now, r.Key, s, update{leaderEpoch: r.LeaderEpoch, start: s.start, complete: s.complete}, out)
 	}
-	out.Reply(t, State{StateEpoch: s.stateEpoch, Start: s.start, Batches: s.batches})
+	return State{StateEpoch: s.stateEpoch, Start: s.start, Batches: s.batches}
+}
+
+func (m *Machine) checkRead(r Read, s *state) Outcome {
+	switch {
+	case r.Key.Partition < 0:
+		return Outcome{errcode.InvalidRequest, negativePartition}
+	case r.LeaderEpoch < 0:
+		return Outcome{errcode.InvalidRequest, negativeLeaderEpoch}
+	case s == nil:
+		return Outcome{errcode.InvalidRequest, uninitialized}
+	case s.highestLeader > r.LeaderEpoch:
+		return failure(errcode.FencedLeaderEpoch)
+	}
+	return m.checkPartition(r.Key)
 }
 
 // Summarize requests a group's progress on a partition, without fencing. The response is a Summary.
@@ -61,27 +59,21 @@ type Summary struct {
 	Complete                int32 // finished records at or after Start; -1 if unknown
 }
 
-func (m *Machine) summarize(t coordinator.Ticket, r Summarize, out *coordinator.Result) {
-	if r.Key.Partition < 0 {
-		out.Reply(t, Summary{Outcome: Outcome{errcode.InvalidRequest, negativePartition}})
-		return
-	}
-	if code, text := m.checkPartition(r.Key); code != errcode.None {
-		out.Reply(t, Summary{Outcome: Outcome{code, text}})
-		return
+func (m *Machine) summarize(r Summarize) Summary {
+	if o := m.checkPartition(r.Key); o.Code != errcode.None {
+		return Summary{Outcome: o}
 	}
 	s := m.states[r.Key]
 	if s == nil {
-		out.Reply(t, Summary{Start: -1, Complete: -1})
-		return
+		return Summary{Start: -1, Complete: -1}
 	}
-	out.Reply(t, Summary{StateEpoch: s.stateEpoch, LeaderEpoch: s.leaderEpoch, Start: s.start, Complete: s.complete})
+	return Summary{StateEpoch: s.stateEpoch, LeaderEpoch: s.leaderEpoch, Start: s.start, Complete: s.complete}
 }
 
 // Inspect is Read without fencing, for tests. The response is a State, whose Start is -1 if it is unknown.
 type Inspect struct{ Key Key }
 
-func (m *Machine) inspect(t coordinator.Ticket, r Inspect, out *coordinator.Result) {
+func (m *Machine) inspect(r Inspect) State {
 	s := cmp.Or(m.states[r.Key], &state{start: -1})
-	out.Reply(t, State{StateEpoch: s.stateEpoch, Start: s.start, Batches: s.batches})
+	return State{StateEpoch: s.stateEpoch, Start: s.start, Batches: s.batches}
 }

@@ -17,38 +17,29 @@ type Write struct {
 	Batches                 []Batch
 }
 
-func (m *Machine) write(now time.Time, t coordinator.Ticket, r Write, out *coordinator.Result) {
+func (m *Machine) write(now time.Time, r Write, out *coordinator.Result) Outcome {
 	s := m.states[r.Key]
-	refuse := func(code errcode.Code, text string) { out.Reply(t, Outcome{code, text}) }
 	switch {
 	case r.Key.Partition < 0:
-		refuse(errcode.InvalidRequest, negativePartition)
-		return
+		return Outcome{errcode.InvalidRequest, negativePartition}
 	case r.LeaderEpoch < 0:
-		refuse(errcode.InvalidRequest, negativeLeaderEpoch)
-		return
+		return Outcome{errcode.InvalidRequest, negativeLeaderEpoch}
 	case r.StateEpoch < 0:
-		refuse(errcode.InvalidRequest, negativeStateEpoch)
-		return
+		return Outcome{errcode.InvalidRequest, negativeStateEpoch}
 	case s == nil:
-		refuse(errcode.InvalidRequest, uninitialized)
-		return
+		return Outcome{errcode.InvalidRequest, uninitialized}
 	case s.highestLeader > r.LeaderEpoch:
-		refuse(errcode.FencedLeaderEpoch, errcode.FencedLeaderEpoch.Text())
-		return
+		return failure(errcode.FencedLeaderEpoch)
 	case s.highestState > r.StateEpoch:
-		refuse(errcode.FencedStateEpoch, errcode.FencedStateEpoch.Text())
-		return
+		return failure(errcode.FencedStateEpoch)
 	}
 	for _, b := range r.Batches {
 		if b.First > b.Last {
-			refuse(errcode.InvalidRequest, backwards)
-			return
+			return Outcome{errcode.InvalidRequest, backwards}
 		}
 	}
-	if code, text := m.checkPartition(r.Key); code != errcode.None {
-		refuse(code, text)
-		return
+	if o := m.checkPartition(r.Key); o.Code != errcode.None {
+		return o
 	}
 	u := update{leaderEpoch: s.leaderEpoch, start: max(r.Start, s.start), complete: r.Complete, batches: r.Batches}
 	switch {
@@ -58,7 +49,7 @@ func (m *Machine) write(now time.Time, t coordinator.Ticket, r Write, out *coord
 		u.complete = s.complete
 	}
 	m.update(now, r.Key, s, u, out)
-	out.Reply(t, Outcome{})
+	return Outcome{}
 }
 
 // update is the content of one ShareUpdate record.
