@@ -46,31 +46,30 @@ func aclOf(r *message.AclCreation) acl.ACL {
 
 // checkACL rejects an invalid ACL, with Apache Kafka's texts.
 func checkACL(i *image.Image, a acl.ACL) apiError {
-	bad := func(format string, args ...any) apiError { return refuse(errcode.InvalidRequest, format, args...) }
 	switch {
 	case a.Type == acl.ClusterType && a.Name != acl.ClusterName:
-		return bad("The only valid name for the CLUSTER resource is kafka-cluster")
+		return invalid("The only valid name for the CLUSTER resource is kafka-cluster")
 	case a.Name == "":
-		return bad("Invalid empty resource name")
+		return invalid("Invalid empty resource name")
 	case a.Type <= acl.AnyType:
-		return bad("Invalid resourceType %s", a.Type)
+		return invalid("Invalid resourceType %s", a.Type)
 	case a.Pattern != acl.Literal && a.Pattern != acl.Prefixed:
-		return bad("Invalid patternType %s", a.Pattern)
+		return invalid("Invalid patternType %s", a.Pattern)
 	case a.Operation <= acl.AnyOperation:
-		return bad("Invalid operation %s", a.Operation)
+		return invalid("Invalid operation %s", a.Operation)
 	case a.Permission <= acl.AnyPermission:
-		return bad("Invalid permissionType %s", a.Permission)
+		return invalid("Invalid permissionType %s", a.Permission)
 	case !strings.Contains(a.Principal, ":"):
-		return bad("Could not parse principal from `%s` (no colon is present separating the principal type from the principal name)", a.Principal)
+		return invalid("Could not parse principal from `%s` (no colon is present separating the principal type from the principal name)", a.Principal)
 	case a.Host == "":
-		return bad("Host pattern cannot be null or empty")
+		return invalid("Host pattern cannot be null or empty")
 	case a.Host == "*" || !strings.Contains(a.Host, "/"):
 		return apiError{}
 	case !i.MetadataVersion().HostRanges():
-		return bad("CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.")
+		return invalid("CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.")
 	}
 	if _, err := netip.ParsePrefix(a.Host); err != nil {
-		return bad("Invalid CIDR notation '%s': want an address and its bits, such as 10.0.0.0/8", a.Host)
+		return invalid("Invalid CIDR notation '%s': want an address and its bits, such as 10.0.0.0/8", a.Host)
 	}
 	return apiError{}
 }
@@ -86,8 +85,7 @@ func (c *Controller) deleteACLs(v View, r *message.DeleteAclsRequest) Result {
 		f, out := &r.Filters[i], &resp.FilterResults[i]
 		out.MatchingAcls = []message.DeleteAclsMatchingAcl{}
 		if unknownFilter(f) {
-			err := refuse(errcode.InvalidRequest, "Unknown patternFilter.")
-			out.ErrorCode, out.ErrorMessage = int16(err.code), err.message
+			out.ErrorCode, out.ErrorMessage = int16(errcode.InvalidRequest), new("Unknown patternFilter.")
 			continue
 		}
 		matches := FilterOf(f)
@@ -104,7 +102,7 @@ func (c *Controller) deleteACLs(v View, r *message.DeleteAclsRequest) Result {
 		}
 	}
 	if len(records) > maxRemovedACLs {
-		err := refuse(errcode.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRemovedACLs)
+		err := invalid("Cannot remove more than %d acls in a single delete operation.", maxRemovedACLs)
 		for i := range resp.FilterResults {
 			resp.FilterResults[i] = message.DeleteAclsFilterResult{ErrorCode: int16(err.code), ErrorMessage: err.message}
 		}

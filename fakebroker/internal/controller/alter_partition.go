@@ -12,8 +12,8 @@ import (
 // leadership away from the sender.
 func (c *Controller) alterPartition(v View, r *message.AlterPartitionRequest) Result {
 	resp := message.NewAlterPartitionResponse()
-	if err := checkEpoch(v.Image, r.BrokerId, r.BrokerEpoch); err.failed() {
-		resp.ErrorCode = int16(err.code)
+	if staleEpoch(v.Image, r.BrokerId, r.BrokerEpoch) {
+		resp.ErrorCode = int16(errcode.StaleBrokerEpoch)
 		return Result{Response: resp}
 	}
 	s := c.changes(v.Image)
@@ -107,7 +107,7 @@ func checkISR(i *image.Image, p *image.Partition, leader int32, requested *messa
 	return errcode.None
 }
 
-func hasDuplicates(ids []int32) bool {
+func hasDuplicates[T comparable](ids []T) bool {
 	for n, id := range ids {
 		if slices.Contains(ids[:n], id) {
 			return true

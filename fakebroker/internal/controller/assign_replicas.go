@@ -15,8 +15,8 @@ func (c *Controller) assignReplicas(v View, r *message.AssignReplicasToDirsReque
 		resp.ErrorCode = int16(errcode.UnsupportedVersion)
 		return Result{Response: resp}
 	}
-	if err := checkEpoch(v.Image, r.BrokerId, r.BrokerEpoch); err.failed() {
-		resp.ErrorCode = int16(err.code)
+	if staleEpoch(v.Image, r.BrokerId, r.BrokerEpoch) {
+		resp.ErrorCode = int16(errcode.StaleBrokerEpoch)
 		return Result{Response: resp}
 	}
 	b := v.Image.Broker(r.BrokerId)
@@ -50,7 +50,7 @@ func (c *Controller) assignReplicas(v View, r *message.AssignReplicasToDirsReque
 		resp.Directories = append(resp.Directories, dirResult)
 	}
 	for _, held := range lost {
-		s.reelectOne(held.topic, held.partition, reason{left: r.BrokerId, joined: noBroker, unclean: noBroker})
+		s.reelectOne(held.topic, held.partition, departure(r.BrokerId))
 	}
 	return Result{Records: s.records, Response: resp, MaySplit: true}
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,15 +19,10 @@ const (
 	changeBegin   int8 = 1 // of controlled shutdown
 )
 
-// checkEpoch refuses a broker that is not registered or that has been replaced by a newer incarnation.
-func checkEpoch(i *image.Image, id int32, epoch int64) apiError {
-	switch b := i.Broker(id); {
-	case b == nil:
-		return refuse(errcode.StaleBrokerEpoch, "Broker %d is not registered.", id)
-	case b.Epoch != epoch:
-		return refuse(errcode.StaleBrokerEpoch, "Broker %d has epoch %d, not %d.", id, b.Epoch, epoch)
-	}
-	return apiError{}
+// staleEpoch reports whether a broker is not registered, or has been replaced by a newer incarnation.
+func staleEpoch(i *image.Image, id int32, epoch int64) bool {
+	b := i.Broker(id)
+	return b == nil || b.Epoch != epoch
 }
 
 // registerBroker registers a new incarnation of a broker as fenced, and removes the previous one from its ISRs and
@@ -75,10 +71,8 @@ func (c *Controller) checkRegistration(now time.Time, i *image.Image, old *image
 
 // validDirs reports whether a broker names its log dirs, each once, and none that another broker has.
 func validDirs(i *image.Image, r *message.BrokerRegistrationRequest) bool {
-	for n, dir := range r.LogDirs {
-		if image.ReservedDir(dir) || slices.Contains(r.LogDirs[:n], dir) {
-			return false
-		}
+	if slices.ContainsFunc(r.LogDirs, image.ReservedDir) || hasDuplicates(r.LogDirs) {
+		return false
 	}
 	taken := func(b *image.Broker) bool {
 		return b.ID != r.BrokerId && slices.ContainsFunc(b.Directories, func(dir wire.UUID) bool { return slices.Contains(r.LogDirs, dir) })
@@ -113,8 +107,8 @@ func (c *Controller) unregisterBroker(v View, r *message.UnregisterBrokerRequest
 	resp := message.NewUnregisterBrokerResponse()
 	b := v.Image.Broker(r.BrokerId)
 	if b == nil {
-		err := refuse(errcode.BrokerIdNotRegistered, "Broker ID %d is not currently registered", r.BrokerId)
-		resp.ErrorCode, resp.ErrorMessage = int16(err.code), err.message
+		resp.ErrorCode = int16(errcode.BrokerIdNotRegistered)
+		resp.ErrorMessage = new(fmt.Sprintf("Broker ID %d is not currently registered", r.BrokerId))
 		return Result{Response: resp}
 	}
 	s := c.changes(v.Image)
@@ -147,8 +141,8 @@ func (c *Controller) unregisterController(v View, r *message.UnregisterControlle
 	case !v.Image.MetadataVersion().ControllersLeave():
 		resp.ErrorCode = int16(errcode.UnsupportedVersion)
 	case v.Image.Controller(r.ControllerId) == nil:
-		err := refuse(errcode.ControllerIdNotRegistered, "Controller ID %d is not currently registered.", r.ControllerId)
-		resp.ErrorCode, resp.ErrorMessage = int16(err.code), err.message
+		resp.ErrorCode = int16(errcode.ControllerIdNotRegistered)
+		resp.ErrorMessage = new(fmt.Sprintf("Controller ID %d is not currently registered.", r.ControllerId))
 	default:
 		return Result{Records: []image.Record{{Record: &logrecord.UnregisterControllerRecord{ControllerId: r.ControllerId}}}, Response: resp}
 	}

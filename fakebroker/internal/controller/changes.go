@@ -57,10 +57,5 @@ func canLead(i *image.Image, p *image.Partition, id int32) bool {
 }
 
 func sortedTopics(i *image.Image) []*image.Topic {
-	topics := make([]*image.Topic, 0, i.TopicCount())
-	for t := range i.Topics() {
-		topics = append(topics, t)
-	}
-	slices.SortFunc(topics, func(a, b *image.Topic) int { return a.ID.Compare(b.ID) })
-	return topics
+	return slices.SortedFunc(i.Topics(), func(a, b *image.Topic) int { return a.ID.Compare(b.ID) })
 }

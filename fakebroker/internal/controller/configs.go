@@ -34,14 +34,13 @@ func configRecord(r config.Resource, name string, value *string) image.Record {
 
 // alteration collects the changes of one request, resource by resource. A resource that fails leaves no records.
 type alteration struct {
-	c       *Controller
 	view    View
 	layers  *config.Layers
 	records []image.Record
 }
 
 func (c *Controller) alter(v View) *alteration {
-	return &alteration{c: c, view: v, layers: c.layers(v.Image)}
+	return &alteration{view: v, layers: c.layers(v.Image)}
 }
 
 func (c *Controller) incrementalAlterConfigs(v View, r *message.IncrementalAlterConfigsRequest) Result {
@@ -64,7 +63,7 @@ func (c *Controller) incrementalAlterConfigs(v View, r *message.IncrementalAlter
 		case unknownOp: // Apache Kafka fails the whole request, without a message
 			err = apiError{code: errcode.UnknownServerError}
 		case counts[resource] > 1:
-			err = refuse(errcode.InvalidRequest, "Duplicate resource.")
+			err = invalid("Duplicate resource.")
 		default:
 			err = a.incremental(resource, res.Configs)
 		}
@@ -85,7 +84,7 @@ func (c *Controller) alterConfigs(v View, r *message.AlterConfigsRequest) Result
 		resource := config.Resource{Type: config.ResourceType(res.ResourceType), Name: res.ResourceName}
 		var err apiError
 		if counts[resource] > 1 {
-			err = refuse(errcode.InvalidRequest, "Duplicate resource.")
+			err = invalid("Duplicate resource.")
 		} else {
 			err = a.replace(resource, res.Configs)
 		}
@@ -153,19 +152,14 @@ func same(value *string, old string, had bool) bool {
 }
 
 // listOf splits the value that a list operation starts from: the current one, or else the key's default.
-func listOf(k *config.Key, old string, had bool) (parts []string) {
+func listOf(k *config.Key, old string, had bool) []string {
 	if !had {
 		if k.Default == nil {
 			return nil
 		}
 		old = *k.Default
 	}
-	for _, p := range strings.Split(old, ",") {
-		if p != "" {
-			parts = append(parts, p)
-		}
-	}
-	return parts
+	return strings.FieldsFunc(old, func(r rune) bool { return r == ',' })
 }
 
 func editList(parts []string, add bool, value *string) string {
@@ -264,7 +258,7 @@ func (a *alteration) check(r config.Resource, next map[string]string) apiError {
 	switch r.Type {
 	case config.TopicResource:
 		if r.Name == "" {
-			return refuse(errcode.InvalidRequest, "Default topic resources are not allowed.")
+			return invalid("Default topic resources are not allowed.")
 		}
 		if why := ValidateTopicName(r.Name); why != "" {
 			return refuse(errcode.InvalidTopicException, "%s", why)
@@ -274,20 +268,20 @@ func (a *alteration) check(r config.Resource, next map[string]string) apiError {
 		return checkBrokerName(r.Name)
 	case config.GroupResource:
 		if r.Name == "" {
-			return refuse(errcode.InvalidRequest, "Default group resources are not allowed.")
+			return invalid("Default group resources are not allowed.")
 		}
 		return invalidConfig(a.layers.CheckGroup(next))
 	case config.ClientMetricsResource:
 		if r.Name == "" {
-			return refuse(errcode.InvalidRequest, "Subscription name can't be empty")
+			return invalid("Subscription name can't be empty")
 		}
 		bad, err := config.CheckClientMetrics(next)
 		if bad {
-			return refuse(errcode.InvalidRequest, "%s", err)
+			return invalid("%s", err)
 		}
 		return invalidConfig(err)
 	}
-	return refuse(errcode.InvalidRequest, "Unknown resource type %s", r.Type)
+	return invalid("Unknown resource type %s", r.Type)
 }
 
 func invalidConfig(err error) apiError {
@@ -303,9 +297,9 @@ func checkBrokerName(name string) apiError {
 	}
 	switch id, err := strconv.ParseInt(name, 10, 32); {
 	case err != nil:
-		return refuse(errcode.InvalidRequest, "Unable to parse broker name as a base 10 number.")
+		return invalid("Unable to parse broker name as a base 10 number.")
 	case id < 0:
-		return refuse(errcode.InvalidRequest, "Invalid negative broker ID.")
+		return invalid("Invalid negative broker ID.")
 	}
 	return apiError{}
 }

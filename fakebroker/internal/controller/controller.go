@@ -150,4 +150,8 @@ func refuse(code errcode.Code, format string, args ...any) apiError {
 	return apiError{code: code, message: &msg}
 }
 
+func invalid(format string, args ...any) apiError {
+	return refuse(errcode.InvalidRequest, format, args...)
+}
+
 func (e apiError) failed() bool { return e.code != errcode.None }

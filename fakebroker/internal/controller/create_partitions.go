@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"slices"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -14,10 +12,9 @@ func (c *Controller) createPartitions(v View, r *message.CreatePartitionsRequest
 	addResult := func(name string, e apiError) {
 		resp.Results = append(resp.Results, message.CreatePartitionsTopicResult{Name: name, ErrorCode: int16(e.code), ErrorMessage: e.message})
 	}
-	name := func(t *message.CreatePartitionsTopic) string { return t.Name }
-	twice := duplicates(r.Topics, name)
-	for _, n := range inOrder(r.Topics, twice, name) {
-		addResult(n, refuse(errcode.InvalidRequest, "Duplicate topic name."))
+	twice, repeated := duplicates(r.Topics, func(t *message.CreatePartitionsTopic) string { return t.Name })
+	for _, n := range repeated {
+		addResult(n, invalid("Duplicate topic name."))
 	}
 	total := 0
 	for i := range r.Topics {
@@ -71,13 +68,9 @@ func (c *Controller) morePartitions(i *image.Image, r *message.CreatePartitionsT
 	}
 	var partitions []*image.Partition
 	for n, a := range r.Assignments {
-		if err := checkAssignment(i, a.BrokerIds, factor); err.failed() {
+		p, err := manualPartition(i, int32(have+n), a.BrokerIds, factor)
+		if err.failed() {
 			return nil, err
-		}
-		p := newPartition(i, int32(have+n), slices.Clone(a.BrokerIds))
-		if p == nil {
-			return nil, refuse(errcode.InvalidReplicaAssignment,
-				"All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", have+n)
 		}
 		partitions = append(partitions, p)
 	}

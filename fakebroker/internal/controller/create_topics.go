@@ -19,7 +19,7 @@ func (c *Controller) createTopics(v View, r *message.CreateTopicsRequest) Result
 	resp := &message.CreateTopicsResponse{Topics: make([]message.CreatableTopicResult, 0, len(r.Topics))}
 	var records []image.Record
 	layers := c.layers(v.Image)
-	twice := duplicates(r.Topics, func(t *message.CreatableTopic) string { return t.Name })
+	twice, repeated := duplicates(r.Topics, func(t *message.CreatableTopic) string { return t.Name })
 	refused := func(name string, e apiError) { resp.Topics = append(resp.Topics, refusedTopic(name, e)) }
 	if totalPartitions(layers, r.Topics) > maxPartitions {
 		return failAll(r, tooManyPartitions)
@@ -54,11 +54,11 @@ func (c *Controller) createTopics(v View, r *message.CreateTopicsRequest) Result
 		}
 		resp.Topics = append(resp.Topics, result)
 	}
-	for _, name := range inOrder(r.Topics, twice, func(t *message.CreatableTopic) string { return t.Name }) {
-		refused(name, refuse(errcode.InvalidRequest, "Duplicate topic name."))
+	for _, name := range repeated {
+		refused(name, invalid("Duplicate topic name."))
 	}
 	if metadataNamed {
-		refused(metadataTopic, refuse(errcode.InvalidRequest, "Creation of internal topic %s is prohibited.", metadataTopic))
+		refused(metadataTopic, invalid("Creation of internal topic %s is prohibited.", metadataTopic))
 	}
 	if r.ValidateOnly {
 		records = nil
@@ -80,27 +80,18 @@ func totalPartitions(l *config.Layers, topics []message.CreatableTopic) (n int) 
 	return n
 }
 
-// duplicates returns the names that occur more than once.
-func duplicates[T any](list []T, name func(*T) string) map[string]bool {
-	seen, twice := make(map[string]bool, len(list)), make(map[string]bool)
+// duplicates returns the names that occur more than once, as a set and in order of their first occurrence.
+func duplicates[T any](list []T, name func(*T) string) (twice map[string]bool, inOrder []string) {
+	twice = make(map[string]bool, len(list))
 	for i := range list {
 		n := name(&list[i])
-		if seen[n] {
-			twice[n] = true
-		}
-		seen[n] = true
-	}
-	return twice
-}
-
-// inOrder returns the members of set in order of their first occurrence in list.
-func inOrder[T any](list []T, set map[string]bool, name func(*T) string) (names []string) {
-	for i := range list {
-		if n := name(&list[i]); set[n] && !slices.Contains(names, n) {
-			names = append(names, n)
+		_, seen := twice[n]
+		twice[n] = seen
+		if !seen {
+			inOrder = append(inOrder, n)
 		}
 	}
-	return names
+	return twice, slices.DeleteFunc(inOrder, func(n string) bool { return !twice[n] })
 }
 
 // createTopic checks in Apache Kafka's order: name, configs, then the partitions.
@@ -240,10 +231,10 @@ func (c *Controller) placedPartitions(i *image.Image, from, n, factor int) ([]*i
 
 func assignedPartitions(i *image.Image, t *message.CreatableTopic) ([]*image.Partition, apiError) {
 	if t.ReplicationFactor != -1 {
-		return nil, refuse(errcode.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.")
+		return nil, invalid("A manual partition assignment was specified, but replication factor was not set to -1.")
 	}
 	if t.NumPartitions != -1 {
-		return nil, refuse(errcode.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.")
+		return nil, invalid("A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
 	byID := make(map[int32]*image.Partition, len(t.Assignments))
 	factor := 0
@@ -251,15 +242,11 @@ func assignedPartitions(i *image.Image, t *message.CreatableTopic) ([]*image.Par
 		if byID[a.PartitionIndex] != nil {
 			return nil, refuse(errcode.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.PartitionIndex)
 		}
-		if err := checkAssignment(i, a.BrokerIds, factor); err.failed() {
+		p, err := manualPartition(i, a.PartitionIndex, a.BrokerIds, factor)
+		if err.failed() {
 			return nil, err
 		}
 		factor = len(a.BrokerIds)
-		p := newPartition(i, a.PartitionIndex, slices.Clone(a.BrokerIds))
-		if p == nil {
-			return nil, refuse(errcode.InvalidReplicaAssignment,
-				"All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", a.PartitionIndex)
-		}
 		byID[a.PartitionIndex] = p
 	}
 	partitions := make([]*image.Partition, len(byID))
@@ -270,6 +257,19 @@ func assignedPartitions(i *image.Image, t *message.CreatableTopic) ([]*image.Par
 		}
 	}
 	return partitions, apiError{}
+}
+
+// manualPartition returns a new partition with a manual assignment; factor 0 accepts any number of replicas.
+func manualPartition(i *image.Image, id int32, replicas []int32, factor int) (*image.Partition, apiError) {
+	if err := checkAssignment(i, replicas, factor); err.failed() {
+		return nil, err
+	}
+	p := newPartition(i, id, slices.Clone(replicas))
+	if p == nil {
+		return nil, refuse(errcode.InvalidReplicaAssignment,
+			"All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", id)
+	}
+	return p, apiError{}
 }
 
 func (c *Controller) appendPartitions(records []image.Record, i *image.Image, topic wire.UUID,

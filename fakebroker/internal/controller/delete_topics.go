@@ -61,7 +61,7 @@ func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []w
 	for _, t := range r.Topics {
 		switch {
 		case t.Name == nil && t.TopicId.IsZero():
-			d.addResult(nil, t.TopicId, refuse(errcode.InvalidRequest, "Neither topic name nor id were specified."))
+			d.addResult(nil, t.TopicId, invalid("Neither topic name nor id were specified."))
 		case t.Name == nil:
 			d.ids[t.TopicId]++
 			if d.ids[t.TopicId] == 1 {
@@ -70,7 +70,7 @@ func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []w
 		case t.TopicId.IsZero():
 			addName(*t.Name)
 		default:
-			d.addResult(t.Name, t.TopicId, refuse(errcode.InvalidRequest, "You may not specify both topic name and topic id."))
+			d.addResult(t.Name, t.TopicId, invalid("You may not specify both topic name and topic id."))
 		}
 	}
 	return names, ids
@@ -80,7 +80,7 @@ func (d *deletion) deleteID(id wire.UUID) {
 	t := d.image.TopicByID(id)
 	switch {
 	case d.ids[id] > 1:
-		d.addResult(nil, id, refuse(errcode.InvalidRequest, "Duplicate topic id."))
+		d.addResult(nil, id, invalid("Duplicate topic id."))
 	case t == nil:
 		d.addResult(nil, id, refuse(errcode.UnknownTopicId, unknownTopicIDText))
 	case d.names[t.Name] == 1: // deleteName adds the result
@@ -94,11 +94,11 @@ func (d *deletion) deleteName(name string) {
 	t := d.image.Topic(name)
 	switch {
 	case d.names[name] > 1:
-		d.addResult(&name, wire.UUID{}, refuse(errcode.InvalidRequest, "Duplicate topic name."))
+		d.addResult(&name, wire.UUID{}, invalid("Duplicate topic name."))
 	case t == nil:
 		d.addResult(&name, wire.UUID{}, refuse(errcode.UnknownTopicOrPartition, unknownTopicText))
 	case d.chosen[t.ID]:
-		d.addResult(&name, t.ID, refuse(errcode.InvalidRequest, "The provided topic name maps to an ID that was already supplied."))
+		d.addResult(&name, t.ID, invalid("The provided topic name maps to an ID that was already supplied."))
 	default:
 		d.remove(t)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -23,8 +24,8 @@ const (
 // heartbeat renews a broker's session, and moves it to its next state.
 func (c *Controller) heartbeat(now time.Time, v View, r *message.BrokerHeartbeatRequest) Result {
 	resp := &message.BrokerHeartbeatResponse{IsFenced: true}
-	if err := checkEpoch(v.Image, r.BrokerId, r.BrokerEpoch); err.failed() {
-		resp.ErrorCode = int16(err.code)
+	if staleEpoch(v.Image, r.BrokerId, r.BrokerEpoch) {
+		resp.ErrorCode = int16(errcode.StaleBrokerEpoch)
 		return Result{Response: resp}
 	}
 	b := v.Image.Broker(r.BrokerId)

@@ -11,13 +11,13 @@ import (
 
 // leave takes a broker out of the ISRs and leaderships that it has.
 func (s *changes) leave(broker int32) {
-	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ISR, broker) }, reason{left: broker, joined: noBroker, unclean: noBroker})
+	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ISR, broker) }, departure(broker))
 }
 
 // forget is leave for an unregistered broker. It also removes it from the eligible leader replicas.
 func (s *changes) forget(broker int32) {
 	s.leave(broker)
-	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ELR, broker) }, reason{left: broker, joined: noBroker, unclean: noBroker})
+	s.reelect(broker, func(p *image.Partition) bool { return slices.Contains(p.ELR, broker) }, departure(broker))
 }
 
 // restart handles a new incarnation of a broker. After an unclean shutdown it may have lost acknowledged records, so it
@@ -39,12 +39,14 @@ func (s *changes) join(broker int32) {
 
 // loseDir is leave for the replicas in a log dir that has failed.
 func (s *changes) loseDir(broker int32, dir wire.UUID) {
-	s.reelect(broker, func(p *image.Partition) bool { return p.Directory(broker) == dir }, reason{left: broker, joined: noBroker, unclean: noBroker})
+	s.reelect(broker, func(p *image.Partition) bool { return p.Directory(broker) == dir }, departure(broker))
 }
 
 // reason names the broker that becomes inactive, becomes active, or may have lost data. The image does not show that
 // change yet.
 type reason struct{ left, joined, unclean int32 }
+
+func departure(broker int32) reason { return reason{left: broker, joined: noBroker, unclean: noBroker} }
 
 // reelect runs reelectOne on the partitions that touched selects, in the topics with a replica on holder. NoLeader as
 // holder selects the topics with a leaderless partition.

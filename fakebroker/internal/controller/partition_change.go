@@ -55,7 +55,7 @@ func (p *partitionChange) build() *logrecord.PartitionChangeRecord {
 	if leader != p.old.Leader {
 		r.Leader = leader
 		if slices.Contains(elr, leader) {
-			p.isr, elr = []int32{leader}, without(elr, leader)
+			p.isr, elr = []int32{leader}, except(elr, []int32{leader})
 		}
 		if unclean {
 			r.Isr, elr = []int32{leader}, nil
@@ -176,8 +176,6 @@ func (p *partitionChange) setAssignment(r *logrecord.PartitionChangeRecord) {
 		r.Directories = dirs
 	}
 }
-
-func without(ids []int32, id int32) []int32 { return except(ids, []int32{id}) }
 
 // except returns ids without some of them.
 func except(ids, some []int32) []int32 {

@@ -16,8 +16,8 @@ const producerIDBlock = 1000
 // allocateProducerIDs hands the next block to a broker.
 func (c *Controller) allocateProducerIDs(v View, r *message.AllocateProducerIdsRequest) Result {
 	resp := message.NewAllocateProducerIdsResponse()
-	if err := checkEpoch(v.Image, r.BrokerId, r.BrokerEpoch); err.failed() {
-		resp.ErrorCode = int16(err.code)
+	if staleEpoch(v.Image, r.BrokerId, r.BrokerEpoch) {
+		resp.ErrorCode = int16(errcode.StaleBrokerEpoch)
 		return Result{Response: resp}
 	}
 	first := max(v.Image.NextProducerID(), c.opts.Floors.ProducerID)

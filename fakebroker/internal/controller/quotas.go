@@ -9,7 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -29,17 +28,15 @@ func (c *Controller) alterQuotas(v View, r *message.AlterClientQuotasRequest) Re
 		})
 		e, err := entityOf(entry.Entity)
 		if !err.failed() && seen[e] {
-			err = refuse(errcode.InvalidRequest, "Ignoring duplicate entity %s", e)
+			err = invalid("Ignoring duplicate entity %s", e)
 		}
 		seen[e] = true
-		var own []image.Record
 		if !err.failed() {
+			var own []image.Record // none after an error
 			own, err = quotaChanges(v.Image, e, entry.Ops)
-		}
-		row.ErrorCode, row.ErrorMessage = int16(err.code), err.message
-		if !err.failed() {
 			records = append(records, own...)
 		}
+		row.ErrorCode, row.ErrorMessage = int16(err.code), err.message
 		resp.Entries = append(resp.Entries, row)
 	}
 	if r.ValidateOnly {
@@ -50,29 +47,29 @@ func (c *Controller) alterQuotas(v View, r *message.AlterClientQuotasRequest) Re
 
 func entityOf(parts []message.AlterClientQuotasRequestEntityData) (e quota.Entity, _ apiError) {
 	if len(parts) == 0 {
-		return e, refuse(errcode.InvalidRequest, "Invalid empty client quota entity")
+		return e, invalid("Invalid empty client quota entity")
 	}
 	for i := range parts {
 		p := e.Part(parts[i].EntityType)
 		switch {
 		case p == nil:
-			return e, refuse(errcode.InvalidRequest, "Unhandled client quota entity type: %s", parts[i].EntityType)
+			return e, invalid("Unhandled client quota entity type: %s", parts[i].EntityType)
 		case p.Set:
-			return e, refuse(errcode.InvalidRequest, "Invalid client quota entity, duplicate entity entry %s", parts[i].EntityType)
+			return e, invalid("Invalid client quota entity, duplicate entity entry %s", parts[i].EntityType)
 		case parts[i].EntityName == nil:
 			*p = quota.Default
 		case *parts[i].EntityName == "":
-			return e, refuse(errcode.InvalidRequest, "Empty %s not supported", parts[i].EntityType)
+			return e, invalid("Empty %s not supported", parts[i].EntityType)
 		default:
 			*p = quota.Named(*parts[i].EntityName)
 		}
 	}
 	if e.IP.Set {
 		if e.User.Set || e.ClientID.Set {
-			return e, refuse(errcode.InvalidRequest, "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
+			return e, invalid("Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
 		}
 		if _, err := netip.ParseAddr(e.IP.Value); err != nil && !e.IP.Default && !strings.EqualFold(e.IP.Value, "localhost") {
-			return e, refuse(errcode.InvalidRequest, "%s is not a valid IP or resolvable host.", e.IP.Value)
+			return e, invalid("%s is not a valid IP or resolvable host.", e.IP.Value)
 		}
 	}
 	return e, apiError{}
@@ -84,7 +81,7 @@ func quotaChanges(i *image.Image, e quota.Entity, ops []message.OpData) (records
 	seen := make(map[string]bool, len(ops))
 	for _, op := range ops {
 		if seen[op.Key] {
-			return nil, refuse(errcode.InvalidRequest, "Duplicate quota key %s not updating quota for this entity %s", op.Key, e)
+			return nil, invalid("Duplicate quota key %s not updating quota for this entity %s", op.Key, e)
 		}
 		seen[op.Key] = true
 		old, set := there[op.Key]
@@ -108,7 +105,7 @@ func quotaChanges(i *image.Image, e quota.Entity, ops []message.OpData) (records
 
 // checkQuota checks a value against the type of its key. The messages are Apache Kafka's.
 func checkQuota(e quota.Entity, key string, value float64) apiError {
-	bad := func(format string) apiError { return refuse(errcode.InvalidRequest, format, key) }
+	bad := func(format string) apiError { return invalid(format, key) }
 	kind, ok := quota.Keys(e)[key]
 	switch {
 	case !ok:

@@ -12,9 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// metadataTopicID is the id that every metadata log has.
-var metadataTopicID = wire.UUID{15: 1}
-
 // metadataLog is a storage.Log as raft.Log.
 type metadataLog struct {
 	log    *storage.Log
@@ -42,7 +39,7 @@ func OpenLog(fsys vfs.FS, dir string, properties *config.Layers, logger *slog.Lo
 	cfg.RetentionMs, cfg.RetentionBytes = -1, -1 // snapshots decide what is deleted
 	cfg.FileDeleteDelayMs = 0                    // no Tick would remove the files later
 	log, err := storage.OpenLog(storage.LogOptions{
-		FS: fsys, Dir: dir, Partition: storage.TopicPartition{Topic: storage.MetadataTopic}, TopicID: metadataTopicID,
+		FS: fsys, Dir: dir, Partition: storage.TopicPartition{Topic: storage.MetadataTopic}, TopicID: wire.MetadataTopicID,
 		Config: cfg, Logger: logger, RecoveryPoint: committed,
 	}, now)
 	if err != nil {
