@@ -17,9 +17,6 @@ func (d *Delta) setBroker(id int32, b *Broker) {
 	if d.changedBrokers == nil {
 		d.changedBrokers = make(map[int32]bool)
 	}
-	if d.img.brokers == nil {
-		d.img.brokers = make(map[int32]*Broker)
-	}
 	d.changedBrokers[id] = true
 	if b == nil {
 		delete(d.img.brokers, id)
@@ -106,9 +103,6 @@ func (d *Delta) unregisterBroker(r *logrecord.UnregisterBrokerRecord) error {
 func (d *Delta) setController(id int32, c *Controller) {
 	if !d.ownControllers {
 		d.img.controllers, d.ownControllers = maps.Clone(d.img.controllers), true
-	}
-	if d.img.controllers == nil {
-		d.img.controllers = make(map[int32]*Controller)
 	}
 	if c == nil {
 		delete(d.img.controllers, id)

@@ -53,10 +53,6 @@ func (d *Delta) featureLevel(r *logrecord.FeatureLevelRecord) error {
 	if !d.ownFeatures {
 		d.img.features, d.ownFeatures = maps.Clone(d.img.features), true
 	}
-	if d.img.features == nil {
-		d.img.features = make(map[string]int16)
-	}
-	d.img.featuresEpoch = d.img.offset
 	if r.FeatureLevel == 0 {
 		delete(d.img.features, r.Name)
 		return nil

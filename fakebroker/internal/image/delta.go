@@ -144,14 +144,7 @@ func (c TopicChange) Name() string {
 // Partitions returns the numbers of the partitions that are new, gone or changed, ascending.
 func (c TopicChange) Partitions() []int32 {
 	var changed []int32
-	n := 0
-	if c.Old != nil {
-		n = len(c.Old.Partitions)
-	}
-	if c.New != nil {
-		n = max(n, len(c.New.Partitions))
-	}
-	for i := range int32(n) {
+	for i := range max(c.Old.Count(), c.New.Count()) {
 		if c.Old.Partition(i) != c.New.Partition(i) {
 			changed = append(changed, i)
 		}

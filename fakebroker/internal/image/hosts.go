@@ -83,9 +83,6 @@ func (e *hostEdit) finish(i *Image) {
 		return
 	}
 	hosts := maps.Clone(i.hosts)
-	if hosts == nil {
-		hosts = make(map[int32]host)
-	}
 	edits := make(map[int32]timeline.Edit[wire.UUID, int])
 	for key, n := range e.topics {
 		if n == 0 {

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -21,8 +22,7 @@ type Image struct {
 	offset int64 // of the last record in it; -1 for the empty image
 	epoch  int32 // leader epoch of that record
 
-	features      map[string]int16
-	featuresEpoch int64 // offset of the last change of a feature; -1 none
+	features map[string]int16
 
 	brokers     map[int32]*Broker
 	controllers map[int32]*Controller
@@ -47,15 +47,19 @@ type Image struct {
 // Empty returns the image before any record.
 func Empty() *Image {
 	return &Image{
-		offset: -1, featuresEpoch: -1,
-		topics:  timeline.NewMap[wire.UUID, *Topic](timeline.UUID),
-		names:   timeline.NewMap[string, *Topic](timeline.String),
-		configs: timeline.NewMap[config.Resource, map[string]string](hashResource),
-		similar: timeline.NewMap[string, []string](timeline.String),
-		acls:    timeline.NewMap[wire.UUID, acl.ACL](timeline.UUID),
-		scram:   timeline.NewMap[ScramKey, *scram.Credential](hashScramKey),
-		quotas:  timeline.NewMap[quota.Entity, map[string]float64](hashEntity),
-		tokens:  timeline.NewMap[string, *logrecord.DelegationTokenRecord](timeline.String),
+		offset:      -1,
+		features:    map[string]int16{},
+		brokers:     map[int32]*Broker{},
+		controllers: map[int32]*Controller{},
+		hosts:       map[int32]host{},
+		topics:      timeline.NewMap[wire.UUID, *Topic](timeline.UUID),
+		names:       timeline.NewMap[string, *Topic](timeline.String),
+		configs:     timeline.NewMap[config.Resource, map[string]string](hashResource),
+		similar:     timeline.NewMap[string, []string](timeline.String),
+		acls:        timeline.NewMap[wire.UUID, acl.ACL](timeline.UUID),
+		scram:       timeline.NewMap[ScramKey, *scram.Credential](hashScramKey),
+		quotas:      timeline.NewMap[quota.Entity, map[string]float64](hashEntity),
+		tokens:      timeline.NewMap[string, *logrecord.DelegationTokenRecord](timeline.String),
 	}
 }
 
@@ -169,15 +173,7 @@ func (i *Image) ConfigResources() []config.Resource {
 }
 
 func compareResources(a, b config.Resource) int {
-	if a.Type != b.Type {
-		return int(a.Type) - int(b.Type)
-	}
-	if a.Name < b.Name {
-		return -1
-	} else if a.Name > b.Name {
-		return 1
-	}
-	return 0
+	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))
 }
 
 // NextProducerID returns the first producer id that no block holds yet.

@@ -80,7 +80,7 @@ var (
 
 // ReservedDir reports whether an id can never be that of a log dir: the first hundred ids are kept for such meanings.
 func ReservedDir(id wire.UUID) bool {
-	return [14]byte(id[:14]) == [14]byte{} && id[14] == 0 && id[15] < 100
+	return [15]byte(id[:15]) == [15]byte{} && id[15] < 100
 }
 
 // HasOnlineDir reports whether a replica in this log dir can be used. Brokers of old metadata versions name no log dirs.

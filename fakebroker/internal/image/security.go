@@ -1,9 +1,9 @@
 package image
 
 import (
+	"cmp"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
@@ -52,10 +52,7 @@ func (i *Image) StoredACLs() []StoredACL {
 		all = append(all, StoredACL{id, a})
 	}
 	slices.SortFunc(all, func(a, b StoredACL) int {
-		if c := acl.Compare(a.ACL, b.ACL); c != 0 {
-			return c
-		}
-		return slices.Compare(a.ID[:], b.ID[:])
+		return cmp.Or(acl.Compare(a.ACL, b.ACL), slices.Compare(a.ID[:], b.ID[:]))
 	})
 	return all
 }
@@ -73,10 +70,7 @@ func (i *Image) ScramKeys() []ScramKey {
 		all = append(all, k)
 	}
 	slices.SortFunc(all, func(a, b ScramKey) int {
-		if c := strings.Compare(a.User, b.User); c != 0 {
-			return c
-		}
-		return int(a.Mechanism) - int(b.Mechanism)
+		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Mechanism, b.Mechanism))
 	})
 	return all
 }

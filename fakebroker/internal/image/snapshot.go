@@ -14,43 +14,68 @@ import (
 // image restores this image. Each part is sorted, so equal images give equal snapshots.
 func (i *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
-		for _, part := range []func(func(Record) bool) bool{
-			i.featureRecords, i.brokerRecords, i.controllerRecords, i.topicRecords, i.configRecords, i.quotaRecords,
-			i.producerRecords, i.aclRecords, i.scramRecords, i.tokenRecords,
-		} {
-			if !part(yield) {
-				return
+		more := true
+		i.write(func(r Record) { more = more && yield(r) })
+	}
+}
+
+func (i *Image) write(add func(Record)) {
+	i.writeFeatures(add)
+	for _, b := range i.Brokers() {
+		add(b.Record(i.MetadataVersion()))
+	}
+	for _, c := range i.Controllers() {
+		add(c.Record())
+	}
+	i.writeTopics(add)
+	i.writeConfigs(add)
+	i.writeQuotas(add)
+
+	if i.producerIDs { // it names no broker, because the owner of the last block no longer matters
+		add(Record{&logrecord.ProducerIdsRecord{BrokerId: -1, BrokerEpoch: -1, NextProducerId: i.nextProducerID}, 0})
+	}
+	for _, a := range i.StoredACLs() {
+		add(a.Record())
+	}
+	for _, k := range i.ScramKeys() {
+		add(ScramRecord(k, i.Scram(k)))
+	}
+	for _, t := range i.Tokens() {
+		add(Record{t, 0})
+	}
+}
+
+// writeFeatures puts metadata.version first: the versions of what follows depend on it.
+func (i *Image) writeFeatures(add func(Record)) {
+	names := slices.Sorted(maps.Keys(i.features))
+	if at := slices.Index(names, MetadataFeature); at > 0 {
+		names = slices.Concat(names[at:at+1], names[:at], names[at+1:])
+	}
+	for _, name := range names {
+		add(Record{&logrecord.FeatureLevelRecord{Name: name, FeatureLevel: i.features[name]}, 0})
+	}
+}
+
+func (i *Image) writeTopics(add func(Record)) {
+	for _, name := range i.TopicNames() {
+		t := i.Topic(name)
+		add(Record{&logrecord.TopicRecord{Name: t.Name, TopicId: t.ID}, 0})
+		for _, p := range t.Partitions {
+			if p != nil {
+				add(p.Record(t.ID, i.MetadataVersion()))
 			}
 		}
 	}
 }
 
-// featureRecords puts metadata.version first: the versions of what follows depend on it.
-func (i *Image) featureRecords(yield func(Record) bool) bool {
-	names := slices.SortedFunc(maps.Keys(i.features), func(a, b string) int {
-		switch {
-		case a == b:
-			return 0
-		case a == MetadataFeature || (b != MetadataFeature && a < b):
-			return -1
-		}
-		return 1
-	})
-	for _, name := range names {
-		if !yield(Record{&logrecord.FeatureLevelRecord{Name: name, FeatureLevel: i.features[name]}, 0}) {
-			return false
+func (i *Image) writeConfigs(add func(Record)) {
+	for _, resource := range i.ConfigResources() {
+		values := i.Configs(resource)
+		for _, name := range slices.Sorted(maps.Keys(values)) {
+			add(Record{&logrecord.ConfigRecord{ResourceType: int8(resource.Type), ResourceName: resource.Name,
+				Name: name, Value: new(values[name])}, 0})
 		}
 	}
-	return true
-}
-
-func (i *Image) brokerRecords(yield func(Record) bool) bool {
-	for _, b := range i.Brokers() {
-		if !yield(b.Record(i.MetadataVersion())) {
-			return false
-		}
-	}
-	return true
 }
 
 // Record writes the registration as a record.
@@ -77,15 +102,6 @@ func (b *Broker) Record(v MetadataVersion) Record {
 	return Record{r, v.RegisterBroker()}
 }
 
-func (i *Image) controllerRecords(yield func(Record) bool) bool {
-	for _, c := range i.Controllers() {
-		if !yield(c.Record()) {
-			return false
-		}
-	}
-	return true
-}
-
 // Record writes the registration as a record.
 func (c *Controller) Record() Record {
 	r := logrecord.NewRegisterControllerRecord()
@@ -99,21 +115,6 @@ func (c *Controller) Record() Record {
 		r.Features = append(r.Features, logrecord.ControllerFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
 	return Record{r, 0}
-}
-
-func (i *Image) topicRecords(yield func(Record) bool) bool {
-	for _, name := range i.TopicNames() {
-		t := i.Topic(name)
-		if !yield(Record{&logrecord.TopicRecord{Name: t.Name, TopicId: t.ID}, 0}) {
-			return false
-		}
-		for _, p := range t.Partitions {
-			if p != nil && !yield(p.Record(t.ID, i.MetadataVersion())) {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // Record writes the registration as a record of the topic with this id.
@@ -141,36 +142,4 @@ func orNull(ids []int32) []int32 {
 		return nil
 	}
 	return ids
-}
-
-func (i *Image) configRecords(yield func(Record) bool) bool {
-	for _, resource := range i.ConfigResources() {
-		values := i.Configs(resource)
-		for _, name := range slices.Sorted(maps.Keys(values)) {
-			value := values[name]
-			r := &logrecord.ConfigRecord{ResourceType: int8(resource.Type), ResourceName: resource.Name, Name: name, Value: &value}
-			if !yield(Record{r, 0}) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// producerRecords writes the next producer id. It names no broker, because the owner of the last block no longer
-// matters.
-func (i *Image) producerRecords(yield func(Record) bool) bool {
-	if !i.producerIDs {
-		return true
-	}
-	return yield(Record{&logrecord.ProducerIdsRecord{BrokerId: -1, BrokerEpoch: -1, NextProducerId: i.nextProducerID}, 0})
-}
-
-func (i *Image) tokenRecords(yield func(Record) bool) bool {
-	for _, t := range i.Tokens() {
-		if !yield(Record{t, 0}) {
-			return false
-		}
-	}
-	return true
 }

@@ -9,16 +9,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
 )
 
-func (i *Image) quotaRecords(yield func(Record) bool) bool {
+func (i *Image) writeQuotas(add func(Record)) {
 	for _, e := range i.QuotaEntities() {
 		values := i.Quotas(e)
 		for _, key := range slices.Sorted(maps.Keys(values)) {
-			if !yield(QuotaRecord(e, key, values[key])) {
-				return false
-			}
+			add(QuotaRecord(e, key, values[key]))
 		}
 	}
-	return true
 }
 
 // QuotaRecord sets one quota of an entity.
@@ -34,28 +31,10 @@ func QuotaRecord(e quota.Entity, key string, value float64) Record {
 	return Record{r, 0}
 }
 
-func (i *Image) aclRecords(yield func(Record) bool) bool {
-	for _, a := range i.StoredACLs() {
-		if !yield(a.Record()) {
-			return false
-		}
-	}
-	return true
-}
-
 // Record writes the ACL as a record.
 func (a *StoredACL) Record() Record {
 	return Record{&logrecord.AccessControlEntryRecord{Id: a.ID, ResourceType: int8(a.Type), ResourceName: a.Name, PatternType: int8(a.Pattern),
 		Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)}, 0}
-}
-
-func (i *Image) scramRecords(yield func(Record) bool) bool {
-	for _, k := range i.ScramKeys() {
-		if !yield(ScramRecord(k, i.Scram(k))) {
-			return false
-		}
-	}
-	return true
 }
 
 // ScramRecord sets a credential.

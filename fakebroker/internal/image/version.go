@@ -10,7 +10,6 @@ const (
 	MetadataVersion34IV0  MetadataVersion = 8  // broker registration says whether the broker migrates
 	MetadataVersion35IV2  MetadataVersion = 11 // SCRAM credentials
 	MetadataVersion36IV0  MetadataVersion = 12 // an ISR may shrink within a leader epoch
-	MetadataVersion36IV1  MetadataVersion = 13 // metadata transactions
 	MetadataVersion37IV0  MetadataVersion = 15 // controllers register
 	MetadataVersion37IV2  MetadataVersion = 17 // directories of replicas
 	MetadataVersion40IV1  MetadataVersion = 23 // eligible leader replicas
@@ -61,9 +60,6 @@ func (v MetadataVersion) RegisterBroker() int16 {
 	}
 	return 1
 }
-
-// Transactions reports whether changes of several batches may be wrapped in Begin and EndTransaction.
-func (v MetadataVersion) Transactions() bool { return v >= MetadataVersion36IV1 }
 
 // Scram reports whether the cluster keeps SCRAM credentials.
 func (v MetadataVersion) Scram() bool { return v >= MetadataVersion35IV2 }
