@@ -48,20 +48,13 @@ func checkAll(def *Definition, overrides map[string]string) error {
 	return nil
 }
 
-// groupLimits are the broker configs between which a group's config must stay.
-var groupLimits = map[string][2]string{
-	"consumer.session.timeout.ms":      {"group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"},
-	"consumer.heartbeat.interval.ms":   {"group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"},
-	"consumer.assignment.interval.ms":  {"group.consumer.min.assignment.interval.ms", "group.consumer.max.assignment.interval.ms"},
-	"share.session.timeout.ms":         {"group.share.min.session.timeout.ms", "group.share.max.session.timeout.ms"},
-	"share.heartbeat.interval.ms":      {"group.share.min.heartbeat.interval.ms", "group.share.max.heartbeat.interval.ms"},
-	"share.assignment.interval.ms":     {"group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms"},
-	"share.record.lock.duration.ms":    {"group.share.min.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"},
-	"share.delivery.count.limit":       {"group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit"},
-	"share.partition.max.record.locks": {"group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"},
-	"streams.session.timeout.ms":       {"group.streams.min.session.timeout.ms", "group.streams.max.session.timeout.ms"},
-	"streams.heartbeat.interval.ms":    {"group.streams.min.heartbeat.interval.ms", "group.streams.max.heartbeat.interval.ms"},
-	"streams.assignment.interval.ms":   {"group.streams.min.assignment.interval.ms", "group.streams.max.assignment.interval.ms"},
+// groupLimits are the group configs that must stay between two broker configs. For share.session.timeout.ms, those are
+// group.share.min.session.timeout.ms and group.share.max.session.timeout.ms.
+var groupLimits = []string{
+	"consumer.session.timeout.ms", "consumer.heartbeat.interval.ms", "consumer.assignment.interval.ms",
+	"share.session.timeout.ms", "share.heartbeat.interval.ms", "share.assignment.interval.ms",
+	"share.record.lock.duration.ms", "share.delivery.count.limit", "share.partition.max.record.locks",
+	"streams.session.timeout.ms", "streams.heartbeat.interval.ms", "streams.assignment.interval.ms",
 }
 
 // CheckGroup checks the overrides of a group: names, values, and the limits that the broker sets.
@@ -73,13 +66,12 @@ func (l *Layers) CheckGroup(overrides map[string]string) error {
 		return refusef("errors.deadletterqueue.topic.name: the name of a dead letter topic must not start with '__'")
 	}
 	for _, name := range slices.Sorted(maps.Keys(overrides)) {
-		limits, ok := groupLimits[name]
-		if !ok {
+		if !slices.Contains(groupLimits, name) {
 			continue
 		}
-		text := overrides[name]
-		v, _ := GroupKeys().by[name].Parse(&text)
-		if lo, hi := l.Int(limits[0]), l.Int(limits[1]); v.Int < lo || v.Int > hi {
+		kind, rest, _ := strings.Cut(name, ".")
+		lo, hi := l.Int("group."+kind+".min."+rest), l.Int("group."+kind+".max."+rest)
+		if n := atoi(overrides[name]); n < lo || n > hi {
 			return refusef("%s must be in the range %d to %d inclusive.", name, lo, hi)
 		}
 	}

@@ -16,11 +16,7 @@ var (
 func (l *Layers) fitGroup(overrides map[string]string) error {
 	value := func(name string) (int64, bool) {
 		text, ok := overrides[name]
-		if !ok {
-			return 0, false
-		}
-		v, _ := GroupKeys().by[name].Parse(&text)
-		return v.Int, true
+		return atoi(text), ok
 	}
 	for _, name := range []string{"streams.num.standby.replicas", "streams.num.warmup.replicas"} {
 		if v, ok := value(name); ok && v > l.Int(groupMaximums[name]) {

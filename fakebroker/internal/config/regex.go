@@ -15,8 +15,7 @@ func CompileJava(expr string) (*regexp.Regexp, error) {
 		return nil, fmt.Errorf("%s at character %d of %q is not supported here", what, at+1, expr)
 	}
 	re, err := regexp.Compile(expr)
-	var bad *syntax.Error
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*syntax.Error](err); ok {
 		at := max(strings.Index(expr, bad.Expr), 0)
 		return nil, fmt.Errorf("%s at character %d of %q: %s", bad.Code, at+1, expr, bad.Expr)
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -68,10 +69,9 @@ type Log struct {
 	SegmentIndexBytes int
 	Preallocate       bool
 
-	RetentionBytes, RetentionMs           int64
-	LocalRetentionBytes, LocalRetentionMs int64 // -2: as RetentionBytes, RetentionMs
-	FileDeleteDelayMs                     int64
-	DeleteRetentionMs                     int64
+	RetentionBytes, RetentionMs int64
+	FileDeleteDelayMs           int64
+	DeleteRetentionMs           int64
 
 	FlushMessages, FlushMs int64
 	IndexIntervalBytes     int
@@ -84,7 +84,6 @@ type Log struct {
 	MaxMessageBytes             int
 	MaxDecompressedMessageBytes int
 	MinInSyncReplicas           int
-	UncleanLeaderElectionEnable bool
 	TimestampType               string // CreateTime, LogAppendTime
 	TimestampBeforeMaxMs        int64
 	TimestampAfterMaxMs         int64
@@ -93,8 +92,6 @@ type Log struct {
 	GzipLevel       int
 	Lz4Level        int
 	ZstdLevel       int
-
-	RemoteStorageEnable bool
 }
 
 // Log resolves a topic's overrides to what is in effect. Topics without overrides share one Log; it must not be changed.
@@ -114,12 +111,10 @@ func (l *Layers) resolveLog(overrides map[string]string) *Log {
 		SegmentIndexBytes: int(v("segment.index.bytes").Int),
 		Preallocate:       v("preallocate").Bool,
 
-		RetentionBytes:      v("retention.bytes").Int,
-		RetentionMs:         v("retention.ms").Int,
-		LocalRetentionBytes: v("local.retention.bytes").Int,
-		LocalRetentionMs:    v("local.retention.ms").Int,
-		FileDeleteDelayMs:   v("file.delete.delay.ms").Int,
-		DeleteRetentionMs:   v("delete.retention.ms").Int,
+		RetentionBytes:    v("retention.bytes").Int,
+		RetentionMs:       v("retention.ms").Int,
+		FileDeleteDelayMs: v("file.delete.delay.ms").Int,
+		DeleteRetentionMs: v("delete.retention.ms").Int,
 
 		FlushMessages:      v("flush.messages").Int,
 		FlushMs:            v("flush.ms").Int,
@@ -132,7 +127,6 @@ func (l *Layers) resolveLog(overrides map[string]string) *Log {
 		MaxMessageBytes:             int(v("max.message.bytes").Int),
 		MaxDecompressedMessageBytes: int(v("max.decompressed.message.bytes").Int),
 		MinInSyncReplicas:           int(v("min.insync.replicas").Int),
-		UncleanLeaderElectionEnable: v("unclean.leader.election.enable").Bool,
 		TimestampType:               v("message.timestamp.type").Text,
 		TimestampBeforeMaxMs:        v("message.timestamp.before.max.ms").Int,
 		TimestampAfterMaxMs:         v("message.timestamp.after.max.ms").Int,
@@ -141,15 +135,12 @@ func (l *Layers) resolveLog(overrides map[string]string) *Log {
 		GzipLevel:       int(v("compression.gzip.level").Int),
 		Lz4Level:        int(v("compression.lz4.level").Int),
 		ZstdLevel:       int(v("compression.zstd.level").Int),
-
-		RemoteStorageEnable: v("remote.storage.enable").Bool,
 	}
 	if internal := v("internal.segment.bytes"); !internal.Null {
 		log.SegmentBytes = int(internal.Int)
 	}
-	for _, policy := range v("cleanup.policy").List {
-		log.Compact = log.Compact || policy == "compact"
-		log.Delete = log.Delete || policy == "delete"
-	}
+	policies := v("cleanup.policy").List
+	log.Compact = slices.Contains(policies, "compact")
+	log.Delete = slices.Contains(policies, "delete")
 	return log
 }

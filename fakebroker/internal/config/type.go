@@ -1,6 +1,9 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Type is the type of a config's value. The numbers are those of DescribeConfigsResponse.ConfigType.
 type Type int8
@@ -29,12 +32,8 @@ func (t Type) String() string {
 }
 
 func parseType(s string) (Type, bool) {
-	for i, n := range typeNames {
-		if i > 0 && n == s {
-			return Type(i), true
-		}
-	}
-	return 0, false
+	i := slices.Index(typeNames[:], s)
+	return Type(i), i > 0
 }
 
 // UpdateMode says whether a broker config can change while the broker runs.

@@ -84,12 +84,11 @@ func (o oneOf) check(k *Key, v Value) string {
 			return ""
 		}
 	}
-	words := o.words
 	how := ""
 	if o.folded {
 		how = " (case insensitive)"
 	}
-	return "String must be one of" + how + ": " + strings.Join(words, ", ")
+	return "String must be one of" + how + ": " + strings.Join(o.words, ", ")
 }
 
 func (o oneOf) checkList(v Value) string {
@@ -125,10 +124,7 @@ func (resetPolicy) check(k *Key, v Value) string {
 	d, timed := strings.CutPrefix(v.Text, "by_duration:")
 	isDuration := timed && isoDuration().MatchString(d) && strings.ContainsAny(d, "0123456789") &&
 		!strings.HasSuffix(strings.ToUpper(d), "T")
-	switch {
-	case v.Text == "latest", v.Text == "earliest":
-		return ""
-	case isDuration:
+	if v.Text == "latest" || v.Text == "earliest" || isDuration {
 		return ""
 	}
 	return "Invalid value `" + v.Text + "` for configuration " + k.Name +

@@ -130,14 +130,11 @@ func parseAs(t Type, s string) (v Value, reason string) {
 
 // parseInteger parses as Java's Integer.parseInt does: an optional sign and decimal digits, without underscores.
 func parseInteger(t Type, s string, bits int) (v Value, reason string) {
-	digits := strings.TrimPrefix(strings.TrimPrefix(s, "-"), "+")
-	if len(s)-len(digits) <= 1 && digits != "" && strings.Trim(digits, "0123456789") == "" {
-		if n, err := strconv.ParseInt(s, 10, bits); err == nil {
-			v.Int = n
-			return v, ""
-		}
+	n, err := strconv.ParseInt(s, 10, bits)
+	if err != nil {
+		return v, "Not a number of type " + t.String()
 	}
-	return v, "Not a number of type " + t.String()
+	return Value{Int: n}, ""
 }
 
 // parseDouble is Double.parseDouble: Go's syntax without its underscores and short names, plus a trailing d or f.
@@ -154,7 +151,7 @@ func parseDouble(s string) (float64, bool) {
 	if len(s) > 1 && strings.ContainsRune("dDfF", rune(s[len(s)-1])) && !strings.ContainsAny(s, "xX") {
 		s = s[:len(s)-1]
 	}
-	if strings.ContainsAny(s, "_") || strings.ContainsAny(s, "nN") { // Go accepts inf and nan, and Java does not
+	if strings.ContainsAny(s, "_nN") { // Go accepts inf and nan, and Java does not
 		return 0, false
 	}
 	f, err := strconv.ParseFloat(s, 64)
