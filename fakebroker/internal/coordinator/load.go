@@ -48,16 +48,14 @@ func (r *Runtime) loadNext() {
 	s := r.toLoad[0]
 	r.toLoad = r.toLoad[1:]
 	r.loading++
-	r.loaders.Add(1)
-	go func() {
-		defer r.loaders.Done()
+	r.loaders.Go(func() {
 		log := r.replay(s, newBatches(r.o.Log))
 		r.post(func() {
 			r.loading--
 			r.loaded(s, log)
 			r.loadNext()
 		})
-	}()
+	})
 }
 
 // replayed is the result of loading a log.
