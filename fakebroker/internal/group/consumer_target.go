@@ -171,17 +171,7 @@ func (c *consumerGroup) preferredAssignor(members []*consumerMember) string {
 	return best
 }
 
-func sameTarget(a, b assignor.Partitions) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for topic, p := range a {
-		if !slices.Equal(p, b[topic]) {
-			return false
-		}
-	}
-	return true
-}
+func sameTarget(a, b assignor.Partitions) bool { return maps.EqualFunc(a, b, slices.Equal) }
 
 // onTopicsChanged makes the next heartbeat compare metadata hashes if a subscribed topic has changed. It also
 // reschedules the resolution of regular expressions.

@@ -1,0 +1,28 @@
+package group
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+func TestNewTargetIsWrittenOverOneWithATopicWithoutPartitions(t *testing.T) {
+	b := newBench(t, nil)
+	require.NoError(t, b.m.Replay(0, &logrecord.ConsumerGroupMemberMetadataKey{GroupId: "g", MemberId: "a"},
+		&logrecord.ConsumerGroupMemberMetadataValue{SubscribedTopicNames: []string{"plain"}}))
+	otherTopic := []logrecord.ConsumerGroupTargetAssignmentMemberValueTopicPartition{{TopicId: wire.UUID{0: 0xee}}}
+	require.NoError(t, b.m.Replay(1, &logrecord.ConsumerGroupTargetAssignmentMemberKey{GroupId: "g", MemberId: "a"},
+		&logrecord.ConsumerGroupTargetAssignmentMemberValue{TopicPartitions: otherTopic}))
+
+	c := b.m.protocolOf("g").(*consumerGroup)
+	b.run(func(out *coordinator.Result) {
+		ch := c.newChange()
+		ch.bump(out)
+		ch.assign(b.now, out)
+	})
+	require.Equal(t, []int32{0}, c.target["a"][b.m.env.Image.Topic("plain").ID])
+}
