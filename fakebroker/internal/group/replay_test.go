@@ -1,7 +1,10 @@
 package group
 
 import (
+	"fmt"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,4 +28,21 @@ func TestNewTargetIsWrittenOverOneWithATopicWithoutPartitions(t *testing.T) {
 		ch.assign(b.now, out)
 	})
 	require.Equal(t, []int32{0}, c.target["a"][b.m.env.Image.Topic("plain").ID])
+}
+
+func TestSessionsOfALoadedShareGroupExpireInOrderOfMemberIDs(t *testing.T) {
+	b := newBench(t, nil)
+	for i := range 30 {
+		key := &logrecord.ShareGroupMemberMetadataKey{GroupId: "g", MemberId: fmt.Sprint("m", i)}
+		require.NoError(t, b.m.Replay(int64(i), key, &logrecord.ShareGroupMemberMetadataValue{}))
+	}
+	b.run(func(out *coordinator.Result) { b.m.Loaded(b.now, out) })
+
+	var expired []string
+	for range 30 {
+		key, due := b.m.timers.pop(b.now.Add(time.Minute))
+		require.True(t, due)
+		expired = append(expired, key.member)
+	}
+	require.True(t, slices.IsSorted(expired), "%v", expired)
 }

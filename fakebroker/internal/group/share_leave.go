@@ -54,8 +54,8 @@ func (s *shareGroup) onTimer(_ time.Time, key timerKey, out *coordinator.Result)
 // onLoaded starts the group's timers. Each member gets a full session timeout.
 func (s *shareGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	s.stale = true
-	for id := range s.members {
-		s.startTimer(now, sessionTimer, id, s.settings().session)
+	for _, x := range s.sorted() {
+		s.startTimer(now, sessionTimer, x.id, s.settings().session)
 	}
 }
 
