@@ -66,6 +66,14 @@ func finished(infos []vfs.Info) (files []CheckpointFile) {
 	return files
 }
 
+// newest returns the last of the snapshots that finished returns, or the zero id if there is none.
+func newest(files []CheckpointFile) CheckpointID {
+	if len(files) == 0 {
+		return CheckpointID{}
+	}
+	return files[len(files)-1].ID
+}
+
 // Retention is metadata.max.retention.bytes and metadata.max.retention.ms. -1 means no limit.
 type Retention struct {
 	Bytes int64

@@ -24,7 +24,7 @@ func (n *Node) newestWhole() (Voters, error) {
 		if err == nil {
 			return voters, n.setAside(i, first)
 		}
-		if damaged := (*damageError)(nil); !errors.As(err, &damaged) {
+		if _, damaged := errors.AsType[*damageError](err); !damaged {
 			return nil, err
 		}
 		if first == nil {

@@ -41,7 +41,6 @@ type checkpointWriter struct {
 	epoch     int32
 	timestamp int64
 	offset    int64 // of the next record in the file
-	buf       []byte
 }
 
 func (w *checkpointWriter) write(voters Voters, lastTimestamp int64, next func() ([]byte, bool, error)) error {
@@ -53,23 +52,22 @@ func (w *checkpointWriter) write(voters Voters, lastTimestamp int64, next func()
 		return err
 	}
 	var b record.Builder
-	b.Reset(w.buf[:0])
+	b.Reset(nil)
 	for {
 		value, ok, err := next()
 		if err != nil {
 			return err
 		}
-		if !ok || (b.Count() > 0 && !b.TryAppend(maxCheckpointBatch, w.timestamp, nil, value, nil)) {
-			if err := w.data(&b); err != nil {
-				return err
-			}
-			if !ok {
-				break
-			}
-			b.Append(w.timestamp, nil, value, nil)
-		} else if b.Count() == 0 {
-			b.Append(w.timestamp, nil, value, nil) // the first of a batch, however large
+		if ok && b.Count() > 0 && b.TryAppend(maxCheckpointBatch, w.timestamp, nil, value, nil) {
+			continue
 		}
+		if err := w.data(&b); err != nil {
+			return err
+		}
+		if !ok {
+			break
+		}
+		b.Append(w.timestamp, nil, value, nil) // the first of a batch, however large
 	}
 	return w.control(machine.Control{Kind: record.ControlSnapshotFooter, Body: &message.SnapshotFooterRecord{}})
 }

@@ -3,7 +3,7 @@
 // checkpoint, after the file's suffix.
 //
 // Node is the driver of package machine, which makes all decisions; read that package first. The controller uses a Node
-// through the interface Quorum. Package invariants lists what a quorum guarantees.
+// through the methods in state_machine.go. Package invariants lists what a quorum guarantees.
 //
 // # The directory __cluster_metadata-0
 //

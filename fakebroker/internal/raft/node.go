@@ -126,13 +126,13 @@ func (n *Node) queueOutput(e *machine.Effects) {
 		delete(n.waiting, a.Ticket)
 		if err := n.fill(&a); err != nil {
 			n.o.Logger.Error("metadata log cannot be read", "err", err)
-			n.afterUnlock = append(n.afterUnlock, func() { done(nil, err) })
+			n.later(func() { done(nil, err) })
 			continue
 		}
-		n.afterUnlock = append(n.afterUnlock, func() { done(a.Response, nil) })
+		n.later(func() { done(a.Response, nil) })
 	}
 	for _, c := range e.Calls {
-		n.afterUnlock = append(n.afterUnlock, func() { n.call(c) })
+		n.later(func() { n.call(c) })
 	}
 	n.updateView()
 }
@@ -149,7 +149,7 @@ func (n *Node) updateView() {
 	n.view = v
 	n.mu.Unlock()
 	if changed && n.o.Changed != nil {
-		n.afterUnlock = append(n.afterUnlock, n.o.Changed)
+		n.later(n.o.Changed)
 	}
 	if n.m.Stopped() && !isClosed(n.stopped) {
 		close(n.stopped)
@@ -164,6 +164,9 @@ func isClosed(c chan struct{}) bool {
 		return false
 	}
 }
+
+// later queues f for the next release. The caller holds stepLock.
+func (n *Node) later(f func()) { n.afterUnlock = append(n.afterUnlock, f) }
 
 // release releases stepLock, and then runs the queued callbacks.
 func (n *Node) release() {
@@ -222,10 +225,10 @@ func (n *Node) Handle(req message.Request, done func(message.Response, error)) {
 	n.stepLock <- struct{}{}
 	switch {
 	case n.closed:
-		n.afterUnlock = append(n.afterUnlock, func() { done(nil, ErrClosed) })
+		n.later(func() { done(nil, ErrClosed) })
 	case n.failed != nil:
 		err := n.failed
-		n.afterUnlock = append(n.afterUnlock, func() { done(nil, err) })
+		n.later(func() { done(nil, err) })
 	default:
 		n.ticket++
 		n.waiting[n.ticket] = done
@@ -243,7 +246,7 @@ func (n *Node) fail(err error) {
 	n.view.failed = err
 	n.mu.Unlock()
 	if n.o.Changed != nil {
-		n.afterUnlock = append(n.afterUnlock, n.o.Changed)
+		n.later(n.o.Changed)
 	}
 }
 
@@ -254,7 +257,7 @@ func (n *Node) end(err error) {
 	}
 	for _, ticket := range slices.Sorted(maps.Keys(n.waiting)) {
 		done := n.waiting[ticket]
-		n.afterUnlock = append(n.afterUnlock, func() { done(nil, err) })
+		n.later(func() { done(nil, err) })
 	}
 	clear(n.waiting)
 	n.mu.Lock()
@@ -262,13 +265,14 @@ func (n *Node) end(err error) {
 	n.mu.Unlock()
 }
 
-// Leader implements Quorum.
+// Leader returns the current leader. It names this node only once its high watermark covers everything committed before
+// its epoch. A state machine that has read that far may write.
 func (n *Node) Leader() LeaderAndEpoch { return n.currentView().leader }
 
-// EndOffset implements Quorum.
+// EndOffset is the offset that the next record gets.
 func (n *Node) EndOffset() int64 { return n.currentView().end }
 
-// HighWatermark implements Quorum.
+// HighWatermark is the first offset that is not committed yet.
 func (n *Node) HighWatermark() int64 { return n.currentView().high }
 
 // KRaftVersion is 1 if the voters are stored in the log, and 0 for a static quorum.
@@ -278,11 +282,7 @@ func (n *Node) KRaftVersion() int16 { return n.currentView().version }
 func (n *Node) Voters() Voters { return n.currentView().voters }
 
 // Err returns the disk error that has stopped this node, or nil.
-func (n *Node) Err() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.view.failed
-}
+func (n *Node) Err() error { return n.currentView().failed }
 
 func (n *Node) currentView() view {
 	n.mu.Lock()

@@ -8,7 +8,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // Format prepares a directory for a new cluster. It writes the snapshot 0-0 with the given values, which are the
@@ -76,10 +75,7 @@ func Open(now time.Time, o Options) (*Node, error) {
 	}
 	n.view = view{leader: LeaderAndEpoch{NoLeader, state.LeaderEpoch}, end: n.history.End, high: n.history.End}
 	if o.Transport != nil {
-		n.view.high = n.history.Start
-		if len(n.files) > 0 {
-			n.view.high = max(n.view.high, n.files[len(n.files)-1].ID.Offset)
-		}
+		n.view.high = max(n.history.Start, newest(n.files).Offset)
 		// A killed process may have left writes in the page cache, and other nodes are about to rely on them.
 		if err := o.Log.Flush(now); err != nil {
 			return nil, err
@@ -91,7 +87,8 @@ func Open(now time.Time, o Options) (*Node, error) {
 // checkStart checks that the log and the newest snapshot fit together. If the process died after fetching a snapshot,
 // it resets the log to that snapshot's end. A single node never fetches one.
 func (n *Node) checkStart(now time.Time) error {
-	if start := n.o.Log.StartOffset(); start > 0 && (len(n.files) == 0 || n.files[len(n.files)-1].ID.Offset < start) {
+	log, last := n.o.Log, newest(n.files)
+	if start := log.StartOffset(); last.Offset < start {
 		advice := "restore it from a backup"
 		if n.o.Transport != nil {
 			advice = "restore it, or copy the newest one from another controller"
@@ -102,32 +99,26 @@ func (n *Node) checkStart(now time.Time) error {
 	if len(n.files) == 0 {
 		return nil
 	}
-	log, newest := n.o.Log, n.files[len(n.files)-1].ID
 	epochs := log.Epochs()
-	if newest.Offset <= log.EndOffset() && (len(epochs) == 0 || newest.Epoch <= epochs[len(epochs)-1].Epoch) {
+	if last.Offset <= log.EndOffset() && (len(epochs) == 0 || last.Epoch <= epochs[len(epochs)-1].Epoch) {
 		return nil
 	}
 	if n.o.Transport == nil {
-		return fmt.Errorf("raft: checkpoint %s is ahead of the log, which ends at %d: was the log removed?", newest, log.EndOffset())
+		return fmt.Errorf("raft: checkpoint %s is ahead of the log, which ends at %d: was the log removed?", last, log.EndOffset())
 	}
-	n.o.Logger.Info("the metadata log begins after a fetched checkpoint", "checkpoint", newest.String())
-	return log.RestartAt(newest.Offset, now)
+	n.o.Logger.Info("the metadata log begins after a fetched checkpoint", "checkpoint", last.String())
+	return log.RestartAt(last.Offset, now)
 }
 
 // scan builds the log's History. It takes the voters from the newest snapshot and from the records after it.
 func (n *Node) scan(voters Voters) (machine.History, error) {
 	log := n.o.Log
 	h := machine.History{Start: log.StartOffset(), End: log.EndOffset(), Checkpoints: sizes(n.files)}
-	from := h.Start
-	if len(n.files) > 0 {
-		newest := n.files[len(n.files)-1].ID
-		if voters != nil {
-			h.Voters = []machine.VotersAt{{Offset: newest.Offset - 1, Voters: voters}}
-		}
-		from = max(from, newest.Offset)
+	from := newest(n.files).Offset
+	if voters != nil {
+		h.Voters = []machine.VotersAt{{Offset: from - 1, Voters: voters}}
 	}
-	end := h.End
-	err := ReplayLog(log, from, end, func(batch []byte, b *record.BatchHeader) error { return h.Note(batch, b) })
+	err := ReplayLog(log, max(h.Start, from), h.End, h.Note)
 	h.Epochs = log.Epochs()
 	return h, err
 }

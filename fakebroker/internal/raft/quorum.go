@@ -2,7 +2,6 @@ package raft
 
 import (
 	"errors"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 )
@@ -35,28 +34,3 @@ type LeaderAndEpoch struct {
 	LeaderID int32 // NoLeader when unknown
 	Epoch    int32
 }
-
-// Quorum is a replicated log of record values, seen from the state machine that reads and, while it leads, writes it.
-// All methods are called by the one goroutine that owns the state machine.
-type Quorum interface {
-	// Leader returns the current leader. It names this node only once its high watermark covers everything committed
-	// before its epoch. A state machine that has read that far may write.
-	Leader() LeaderAndEpoch
-	// EndOffset is the offset that the next record gets.
-	EndOffset() int64
-	// HighWatermark is the first offset that is not committed yet.
-	HighWatermark() int64
-	// Read calls yield for the committed batches from an offset on, and returns the next offset to read. If the log no
-	// longer has that offset, it begins with a snapshot, which replaces all earlier state.
-	Read(from int64, yield func(Batch) error) (next int64, err error)
-	// Append appends values atomically as one batch in the given epoch, and returns the offset of the last. They are
-	// committed when the high watermark passes that offset. The values are not kept.
-	Append(now time.Time, epoch int32, values [][]byte) (last int64, err error)
-	// WriteCheckpoint writes a snapshot of the state machine, covering all offsets below id.Offset. next returns one
-	// value per call, until it returns false.
-	WriteCheckpoint(now time.Time, id CheckpointID, lastTimestamp int64, next func() (value []byte, ok bool, err error)) error
-	// Close gives up leadership and makes everything durable.
-	Close(now time.Time) error
-}
-
-var _ Quorum = (*Node)(nil)

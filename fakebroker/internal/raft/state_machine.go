@@ -7,14 +7,16 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // These methods serve the state machine above the quorum. It reads committed records, appends while it leads, and
-// writes snapshots.
+// writes snapshots. The one goroutine that owns the state machine calls them.
 
-// Read implements Quorum.
+// Read calls yield for the committed batches from an offset on, and returns the next offset to read. If the log no
+// longer has that offset, it begins with a snapshot, which replaces all earlier state.
 func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error) {
 	high := n.HighWatermark()
 	if id, ok := n.checkpointFor(from); ok {
@@ -58,10 +60,13 @@ func (n *Node) checkpointFor(from int64) (id CheckpointID, ok bool) {
 	if len(n.files) == 0 || (from > 0 && from >= n.o.Log.StartOffset()) {
 		return id, false
 	}
-	return n.files[len(n.files)-1].ID, true
+	return newest(n.files), true
 }
 
-// Append implements Quorum. A full disk only rejects the records (vfs.IsFull). Any other disk error stops the node.
+// Append appends values atomically as one batch in the given epoch, and returns the offset of the last. They are
+// committed when the high watermark passes that offset. The values are not kept.
+//
+// A full disk only rejects the records (vfs.IsFull). Any other disk error stops the node.
 func (n *Node) Append(now time.Time, epoch int32, values [][]byte) (last int64, err error) {
 	return n.AppendAt(now, epoch, -1, values)
 }
@@ -108,7 +113,8 @@ func (n *Node) Upgrade(now time.Time, epoch int32, validateOnly bool) error {
 	return n.applyEffects(now, nil, e)
 }
 
-// WriteCheckpoint implements Quorum, and then applies retention. The quorum keeps running meanwhile.
+// WriteCheckpoint writes a snapshot of the state machine, covering all offsets below id.Offset, and then applies
+// retention. next returns one value per call, until it returns false. The quorum keeps running meanwhile.
 func (n *Node) WriteCheckpoint(now time.Time, id CheckpointID, lastTimestamp int64, next func() ([]byte, bool, error)) error {
 	if high := n.HighWatermark(); id.Offset > high {
 		panic(fmt.Sprintf("raft: checkpoint %s ahead of the high watermark %d", id, high))
@@ -154,8 +160,8 @@ func (n *Node) clean(now time.Time, keep Retention) (err error) {
 	return err
 }
 
-// Close implements Quorum. A leader with other voters resigns, and waits for a new leader, at most for one request
-// timeout.
+// Close gives up leadership and makes everything durable. A leader with other voters resigns, and waits for a new
+// leader, at most for one request timeout.
 func (n *Node) Close(now time.Time) error { return n.close(now, n.o.Transport != nil) }
 
 // CloseWithAll is Close for when all nodes of the quorum stop. It does not hand over the leadership.
@@ -180,12 +186,7 @@ func (n *Node) close(now time.Time, handOver bool) error {
 		_ = n.step(now, machine.Stop{}) // fail has noted it
 		stopped, timeout := n.stopped, n.o.machine(nil).RequestTimeout
 		n.release()
-		timer := time.NewTimer(timeout)
-		select {
-		case <-stopped:
-		case <-timer.C:
-		}
-		timer.Stop()
+		wait.Pause(stopped, timeout)
 		n.stepLock <- struct{}{}
 	}
 	n.closed = true

@@ -19,10 +19,7 @@ func (ck *Checker) elected(who machine.Replica, c *replicaLog, ev machine.Event,
 	case old.Voted.ID != machine.NoVote && e.Voted != old.Voted && !wonOwnVote:
 		ck.fail(2, "replica %d votes for %d and then for %d in epoch %d", who.ID, old.Voted.ID, e.Voted.ID, e.Epoch)
 	}
-	request, ok := ev.(machine.Requested)
-	if !ok {
-		return
-	}
+	request, _ := ev.(machine.Requested)
 	req, ok := request.Request.(*message.VoteRequest)
 	if !ok || !req.Topics[0].Partitions[0].PreVote {
 		return
@@ -48,10 +45,7 @@ func (ck *Checker) voted(who machine.Replica, m *machine.Machine, ev machine.Eve
 	if m.Role() == machine.Candidate {
 		ck.vote(who, m.Election().Epoch, who)
 	}
-	request, ok := ev.(machine.Requested)
-	if !ok {
-		return
-	}
+	request, _ := ev.(machine.Requested)
 	req, ok := request.Request.(*message.VoteRequest)
 	if !ok {
 		return

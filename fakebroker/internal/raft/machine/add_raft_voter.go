@@ -20,10 +20,7 @@ func addVoterResponse(code errcode.Code, text string) message.Response {
 
 // addVoter starts to make an observer a voter. It first sends it ApiVersions, to learn its supported kraft.version.
 func (m *Machine) addVoter(ticket uint64, req *message.AddRaftVoterRequest) {
-	v := Voter{ID: req.VoterId, DirectoryID: req.VoterDirectoryId}
-	for _, l := range req.Listeners {
-		v.Endpoints = append(v.Endpoints, Endpoint{l.Name, l.Host, l.Port})
-	}
+	v := Voter{ID: req.VoterId, DirectoryID: req.VoterDirectoryId, Endpoints: endpointsOf(req.Listeners)}
 	if code, text := m.checkNewVoter(req, &v); code != errcode.None {
 		m.reply(ticket, addVoterResponse(code, text))
 		return

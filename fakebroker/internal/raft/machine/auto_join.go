@@ -24,9 +24,7 @@ func (m *Machine) join() bool {
 	// the response.
 	req := &message.AddRaftVoterRequest{ClusterId: &m.o.ClusterID, TimeoutMs: int32(m.o.RequestTimeout.Milliseconds()),
 		VoterId: me.ID, VoterDirectoryId: me.DirectoryID, AckWhenCommitted: false}
-	for _, e := range me.Endpoints {
-		req.Listeners = append(req.Listeners, message.AddRaftVoterRequestListener{Name: e.Name, Host: e.Host, Port: e.Port})
-	}
+	req.Listeners = listenersOf[message.AddRaftVoterRequestListener](me.Endpoints)
 	m.call(leader, req)
 	return true
 }

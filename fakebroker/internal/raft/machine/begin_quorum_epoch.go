@@ -11,9 +11,7 @@ func (m *Machine) beginRequest(to *Voter) *message.BeginQuorumEpochRequest {
 	req.ClusterId, req.VoterId = &m.o.ClusterID, to.ID
 	req.Topics = []message.BeginQuorumEpochRequestTopicData{{TopicName: topic, Partitions: []message.BeginQuorumEpochRequestPartitionData{{
 		VoterDirectoryId: to.DirectoryID, LeaderId: m.o.Self.ID, LeaderEpoch: m.election.Epoch}}}}
-	for _, e := range m.o.Self.Endpoints {
-		req.LeaderEndpoints = append(req.LeaderEndpoints, message.BeginQuorumEpochRequestLeaderEndpoint{Name: e.Name, Host: e.Host, Port: e.Port})
-	}
+	req.LeaderEndpoints = listenersOf[message.BeginQuorumEpochRequestLeaderEndpoint](m.o.Self.Endpoints)
 	return req
 }
 
@@ -31,31 +29,16 @@ func (m *Machine) beginQuorumEpoch(req *message.BeginQuorumEpochRequest) *messag
 	r := &req.Topics[0].Partitions[0]
 	code := m.checkVoter(r.LeaderId, r.LeaderEpoch)
 	if code == errcode.None {
-		a := leaderHint{leader: r.LeaderId, epoch: r.LeaderEpoch}
-		for _, e := range req.LeaderEndpoints {
-			a.at = append(a.at, Endpoint{e.Name, e.Host, e.Port})
-		}
-		m.observeLeaderRequest(a)
-		if !m.isMe(req.VoterId, Replica{req.VoterId, r.VoterDirectoryId}) {
+		m.observeLeader(m.locate(leaderHint{leader: r.LeaderId, epoch: r.LeaderEpoch,
+			at: endpointsOf(req.LeaderEndpoints)}))
+		if !m.isMe(Replica{req.VoterId, r.VoterDirectoryId}) {
 			code = errcode.InvalidVoterKey
 		}
 	}
 	resp.Topics = []message.BeginQuorumEpochResponseTopicData{{TopicName: topic, Partitions: []message.BeginQuorumEpochResponsePartitionData{{
 		ErrorCode: int16(code), LeaderId: m.election.Leader, LeaderEpoch: m.election.Epoch}}}}
-	if e, ok := m.leaderEndpoint(); ok {
-		resp.NodeEndpoints = []message.BeginQuorumEpochResponseNodeEndpoint{{NodeId: m.election.Leader, Host: e.Host, Port: e.Port}}
-	}
+	nameLeader(m, &resp.NodeEndpoints)
 	return resp
-}
-
-// observeLeaderRequest handles a request in which a leader names itself.
-func (m *Machine) observeLeaderRequest(a leaderHint) {
-	if len(a.at) == 0 {
-		if v := m.Voters().find(a.leader); v != nil {
-			a.at = v.Endpoints
-		}
-	}
-	m.observeLeader(a)
 }
 
 func (m *Machine) handleBeginEpochResponse(resp *message.BeginQuorumEpochResponse) bool {
@@ -64,10 +47,7 @@ func (m *Machine) handleBeginEpochResponse(resp *message.BeginQuorumEpochRespons
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
-	for _, e := range resp.NodeEndpoints {
-		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
-	}
+	a := hintOf(p.ErrorCode, p.LeaderId, p.LeaderEpoch, resp.NodeEndpoints)
 	done, progress := m.learnLeader(a)
 	return !done || progress
 }

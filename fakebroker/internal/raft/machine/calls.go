@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -31,19 +32,8 @@ func (c *calls) of(node int32) *call {
 	return nil
 }
 
-// fail starts the retry backoff for a node.
-func (c *calls) fail(node int32, now time.Time) {
-	c.drop(node)
-	c.list = append(c.list, call{node: node, since: now})
-}
-
 func (c *calls) drop(node int32) {
-	for i := range c.list {
-		if c.list[i].node == node {
-			c.list = append(c.list[:i], c.list[i+1:]...)
-			return
-		}
-	}
+	c.list = slices.DeleteFunc(c.list, func(k call) bool { return k.node == node })
 }
 
 // ends returns when a call times out, or when the backoff after a failure is over.
@@ -111,7 +101,11 @@ func (m *Machine) failed(ev Failed) {
 	m.newVoterFailed(ev.Call)
 }
 
-func (m *Machine) backOff(node int32) { m.calls.fail(node, m.now) }
+// backOff starts the retry backoff for a node.
+func (m *Machine) backOff(node int32) {
+	m.calls.drop(node)
+	m.calls.list = append(m.calls.list, call{node: node, since: m.now})
+}
 
 // handleResponse handles the response to a call. If the response brings no progress, its node gets a backoff. Otherwise
 // two nodes could exchange requests in a busy loop.
@@ -163,14 +157,18 @@ type leaderHint struct {
 	at     []Endpoint // may be empty
 }
 
+// locate completes a hint that has no endpoints with those of the voter that it names.
+func (m *Machine) locate(a leaderHint) leaderHint {
+	if v := m.Voters().find(a.leader); v != nil && len(a.at) == 0 && a.leader >= 0 {
+		a.at = v.Endpoints
+	}
+	return a
+}
+
 // learnLeader applies what a response says about the leader. done is true if the rest of the response must be ignored.
 // progress is true if this replica's state changed.
 func (m *Machine) learnLeader(a leaderHint) (done, progress bool) {
-	if len(a.at) == 0 && a.leader >= 0 {
-		if v := m.Voters().find(a.leader); v != nil {
-			a.at = v.Endpoints
-		}
-	}
+	a = m.locate(a)
 	mine := m.election.Epoch
 	learnsAddress := m.role == Unattached && len(a.at) > 0
 	switch {

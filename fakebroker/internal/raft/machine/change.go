@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -41,11 +42,9 @@ func (m *Machine) mayChange(doing string) (errcode.Code, string) {
 }
 
 // write appends a voters record. The new voters apply at once, before it is committed.
-func (m *Machine) write(voters Voters) int64 {
+func (m *Machine) write(voters Voters) {
 	m.note("voters %v -> %v at offset %d", m.Voters().IDs(), voters.IDs(), m.log.End)
-	offset := m.log.End
 	m.appendControls(votersControl(voters))
-	return offset
 }
 
 // endChange ends the request in progress, and sends its response unless that was sent already.
@@ -84,8 +83,5 @@ func textOf(code errcode.Code, text string) *string {
 	if code == errcode.None {
 		return nil
 	}
-	if text == "" {
-		text = code.Error()
-	}
-	return &text
+	return new(cmp.Or(text, code.Error()))
 }

@@ -35,10 +35,8 @@ func (m *Machine) checkLeader(epoch int32) errcode.Code {
 	return errcode.None
 }
 
-// isMe reports whether a request is addressed to this replica: by node id and, if it has one, by directory id.
-func (m *Machine) isMe(id int32, r Replica) bool {
-	return id < 0 || (r.ID == m.o.Self.ID && (r.DirectoryID.IsZero() || r.DirectoryID == m.o.Self.DirectoryID))
-}
+// isMe reports whether a request is addressed to this replica. Old versions name no replica, with a negative id.
+func (m *Machine) isMe(r Replica) bool { return r.ID < 0 || r.matches(m.o.key()) }
 
 // leaderEndpoint is where the leader is reached, if it is known.
 func (m *Machine) leaderEndpoint() (Endpoint, bool) {

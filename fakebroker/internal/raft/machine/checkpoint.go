@@ -1,6 +1,9 @@
 package machine
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Batch is a data batch on its way to the state machine.
 type Batch struct {
@@ -24,20 +27,7 @@ func (id CheckpointID) String() string { return fmt.Sprintf("%020d-%010d", id.Of
 
 // Compare orders checkpoints by offset, then epoch.
 func (id CheckpointID) Compare(o CheckpointID) int {
-	switch {
-	case id.Offset != o.Offset:
-		return sign(id.Offset < o.Offset)
-	case id.Epoch != o.Epoch:
-		return sign(id.Epoch < o.Epoch)
-	}
-	return 0
-}
-
-func sign(less bool) int {
-	if less {
-		return -1
-	}
-	return 1
+	return cmp.Or(cmp.Compare(id.Offset, o.Offset), cmp.Compare(id.Epoch, o.Epoch))
 }
 
 // Checkpoint is a finished snapshot on disk.

@@ -17,8 +17,8 @@ func (m *Machine) describeQuorum(req *message.DescribeQuorumRequest) *message.De
 	}
 	p := message.DescribeQuorumResponsePartitionData{ErrorMessage: &none}
 	if m.role != Leader {
-		text := "This server is not the leader for that topic-partition."
-		p.ErrorCode, p.ErrorMessage = int16(errcode.NotLeaderOrFollower), &text
+		p.ErrorCode = int16(errcode.NotLeaderOrFollower)
+		p.ErrorMessage = new("This server is not the leader for that topic-partition.")
 	} else {
 		p.LeaderId = m.o.Self.ID
 		p.LeaderEpoch = m.election.Epoch
@@ -26,9 +26,7 @@ func (m *Machine) describeQuorum(req *message.DescribeQuorumRequest) *message.De
 		p.CurrentVoters, p.Observers = m.states(m.leading.voters), m.states(m.leading.observers)
 		for _, v := range m.Voters() {
 			n := message.Node{NodeId: v.ID}
-			for _, e := range v.Endpoints {
-				n.Listeners = append(n.Listeners, message.DescribeQuorumResponseListener{Name: e.Name, Host: e.Host, Port: e.Port})
-			}
+			n.Listeners = listenersOf[message.DescribeQuorumResponseListener](v.Endpoints)
 			resp.Nodes = append(resp.Nodes, n)
 		}
 	}

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -35,9 +36,7 @@ func (m *Machine) endRequest() *message.EndQuorumEpochRequest {
 		p.PreferredCandidates = append(p.PreferredCandidates, message.ReplicaInfo{CandidateId: s.ID, CandidateDirectoryId: s.DirectoryID})
 	}
 	req.Topics = []message.EndQuorumEpochRequestTopicData{{TopicName: topic, Partitions: []message.EndQuorumEpochRequestPartitionData{p}}}
-	for _, e := range m.o.Self.Endpoints {
-		req.LeaderEndpoints = append(req.LeaderEndpoints, message.EndQuorumEpochRequestLeaderEndpoint{Name: e.Name, Host: e.Host, Port: e.Port})
-	}
+	req.LeaderEndpoints = listenersOf[message.EndQuorumEpochRequestLeaderEndpoint](m.o.Self.Endpoints)
 	return req
 }
 
@@ -55,11 +54,8 @@ func (m *Machine) endQuorumEpoch(req *message.EndQuorumEpochRequest) *message.En
 	r := &req.Topics[0].Partitions[0]
 	code := m.checkVoter(r.LeaderId, r.LeaderEpoch)
 	if code == errcode.None {
-		a := leaderHint{leader: r.LeaderId, epoch: r.LeaderEpoch}
-		for _, e := range req.LeaderEndpoints {
-			a.at = append(a.at, Endpoint{e.Name, e.Host, e.Port})
-		}
-		m.observeLeaderRequest(a)
+		m.observeLeader(m.locate(leaderHint{leader: r.LeaderId, epoch: r.LeaderEpoch,
+			at: endpointsOf(req.LeaderEndpoints)}))
 		if m.role == Follower && m.election.Leader == r.LeaderId {
 			m.timeout = m.now.Add(m.successorBackoff(r))
 			m.following.fetched, m.following.over = false, true // from now on, grant pre-votes
@@ -67,9 +63,7 @@ func (m *Machine) endQuorumEpoch(req *message.EndQuorumEpochRequest) *message.En
 	}
 	resp.Topics = []message.EndQuorumEpochResponseTopicData{{TopicName: topic, Partitions: []message.EndQuorumEpochResponsePartitionData{{
 		ErrorCode: int16(code), LeaderId: m.election.Leader, LeaderEpoch: m.election.Epoch}}}}
-	if e, ok := m.leaderEndpoint(); ok {
-		resp.NodeEndpoints = []message.EndQuorumEpochResponseNodeEndpoint{{NodeId: m.election.Leader, Host: e.Host, Port: e.Port}}
-	}
+	nameLeader(m, &resp.NodeEndpoints)
 	return resp
 }
 
@@ -79,10 +73,7 @@ func (m *Machine) handleEndEpochResponse(from int32, resp *message.EndQuorumEpoc
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
-	for _, e := range resp.NodeEndpoints {
-		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
-	}
+	a := hintOf(p.ErrorCode, p.LeaderId, p.LeaderEpoch, resp.NodeEndpoints)
 	if done, progress := m.learnLeader(a); done {
 		return progress
 	}
@@ -95,21 +86,17 @@ func (m *Machine) handleEndEpochResponse(from int32, resp *message.EndQuorumEpoc
 // successorBackoff returns how long a follower waits before it starts an election after EndQuorumEpoch. The first
 // preferred successor does not wait, and each further one waits twice as long as the one before.
 func (m *Machine) successorBackoff(r *message.EndQuorumEpochRequestPartitionData) time.Duration {
-	n, position := len(r.PreferredCandidates), 0
-	if n > 0 {
-		for position < n && !m.isMe(0, Replica{r.PreferredCandidates[position].CandidateId, r.PreferredCandidates[position].CandidateDirectoryId}) {
-			position++
-		}
-	} else {
-		n = len(r.PreferredSuccessors) // version 0
-		for position < n && r.PreferredSuccessors[position] != m.o.Self.ID {
-			position++
-		}
+	n := len(r.PreferredCandidates)
+	position := slices.IndexFunc(r.PreferredCandidates, func(c message.ReplicaInfo) bool {
+		return Replica{c.CandidateId, c.CandidateDirectoryId}.matches(m.o.key())
+	})
+	if n == 0 { // version 0
+		n, position = len(r.PreferredSuccessors), slices.Index(r.PreferredSuccessors, m.o.Self.ID)
 	}
 	switch {
-	case position == 0:
+	case n == 0 || position == 0:
 		return 0
-	case position >= n:
+	case position < 0:
 		return m.o.BackoffMax
 	}
 	return min(m.o.BackoffMax, m.o.BackoffMax>>(n-1)<<(position-1))

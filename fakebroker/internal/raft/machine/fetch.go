@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -77,12 +78,9 @@ func (m *Machine) progressed(who Replica, end int64) {
 	if voter {
 		m.commit()
 	}
-	for i := 0; i < len(l.observers); i++ {
-		if o := l.observers[i]; o.Replica != m.o.key() && m.now.Sub(o.fetchedAt) >= observerSession {
-			l.observers = append(l.observers[:i], l.observers[i+1:]...)
-			i--
-		}
-	}
+	l.observers = slices.DeleteFunc(l.observers, func(o *progress) bool {
+		return o.Replica != m.o.key() && m.now.Sub(o.fetchedAt) >= observerSession
+	})
 }
 
 func (m *Machine) compare(h *delayedFetch) (match, CheckpointID) {

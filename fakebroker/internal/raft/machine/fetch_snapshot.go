@@ -20,9 +20,7 @@ func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest
 	resp := &message.FetchSnapshotResponse{Topics: []message.FetchSnapshotResponseTopicSnapshot{{Name: req.Topics[0].Name,
 		Partitions: []message.FetchSnapshotResponsePartitionSnapshot{{Index: r.Partition}}}}}
 	p := &resp.Topics[0].Partitions[0]
-	if e, ok := m.leaderEndpoint(); ok {
-		resp.NodeEndpoints = []message.FetchSnapshotResponseNodeEndpoint{{NodeId: m.election.Leader, Host: e.Host, Port: e.Port}}
-	}
+	nameLeader(m, &resp.NodeEndpoints)
 	a := Reply{Ticket: ticket, Response: resp}
 	if req.Topics[0].Name != topic || r.Partition != 0 {
 		p.ErrorCode = int16(errcode.UnknownTopicOrPartition)
@@ -30,9 +28,7 @@ func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest
 		p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch = m.election.Leader, m.election.Epoch
 		var code errcode.Code
 		code, a.Read = m.piece(req, r, p)
-		if code != errcode.None {
-			p.ErrorCode = int16(code)
-		}
+		p.ErrorCode = int16(code)
 	}
 	m.out.Replies = append(m.out.Replies, a)
 }
@@ -79,10 +75,7 @@ func (m *Machine) handleSnapshotResponse(resp *message.FetchSnapshotResponse) bo
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.CurrentLeader.LeaderId, epoch: p.CurrentLeader.LeaderEpoch}
-	for _, e := range resp.NodeEndpoints {
-		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
-	}
+	a := hintOf(p.ErrorCode, p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch, resp.NodeEndpoints)
 	if done, progress := m.learnLeader(a); done {
 		return progress
 	}

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -117,7 +118,7 @@ func (l *leading) voter(id int32) *progress {
 
 // progressOf returns the progress of a replica. It adds an unknown replica as an observer.
 func (m *Machine) progressOf(r Replica) (c *progress, voter bool) {
-	if v := m.leading.voter(r.ID); v != nil && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID) {
+	if v := m.leading.voter(r.ID); v != nil && v.matches(r) {
 		return v, true
 	}
 	for _, c := range m.leading.observers {
@@ -182,7 +183,7 @@ func (m *Machine) commitTo(high int64) {
 // successors are the other voters, the one with the longest log first.
 func (m *Machine) successors() []Replica {
 	list := slices.Clone(m.leading.voters)
-	slices.SortStableFunc(list, func(a, b *progress) int { return sign(a.end > b.end) })
+	slices.SortStableFunc(list, func(a, b *progress) int { return cmp.Compare(b.end, a.end) })
 	var out []Replica
 	for _, c := range list {
 		if c.ID != m.o.Self.ID {
@@ -206,7 +207,7 @@ func (m *Machine) endLeadership() {
 func (m *Machine) quorumFetched(r Replica) {
 	l := m.leading
 	v := l.voter(r.ID)
-	isVoter := v != nil && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID)
+	isVoter := v != nil && v.matches(r)
 	if isVoter && !slices.Contains(l.fetched, r.ID) {
 		l.fetched = append(l.fetched, r.ID)
 	}

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -36,11 +37,7 @@ var transitions = [...][]Role{
 // become changes the role and drops the old role's state. Requests that wait for a former leader fail, and name the new
 // one.
 func (m *Machine) become(r Role) {
-	legal := false
-	for _, to := range transitions[m.role] {
-		legal = legal || to == r
-	}
-	if !legal {
+	if !slices.Contains(transitions[m.role], r) {
 		panic(fmt.Sprintf("raft: replica %d goes from %s to %s in epoch %d", m.o.Self.ID, m.role, r, m.election.Epoch))
 	}
 	if m.role == Leader {

@@ -27,9 +27,7 @@ func (m *Machine) introduce() bool {
 	req := message.NewUpdateRaftVoterRequest()
 	req.ClusterId, req.CurrentLeaderEpoch = &m.o.ClusterID, m.election.Epoch
 	req.VoterId, req.VoterDirectoryId = m.o.Self.ID, m.o.Self.DirectoryID
-	for _, e := range m.o.Self.Endpoints {
-		req.Listeners = append(req.Listeners, message.UpdateRaftVoterRequestListener{Name: e.Name, Host: e.Host, Port: e.Port})
-	}
+	req.Listeners = listenersOf[message.UpdateRaftVoterRequestListener](m.o.Self.Endpoints)
 	req.KRaftVersionFeature.MinSupportedVersion = m.o.Self.MinKRaftVersion
 	req.KRaftVersionFeature.MaxSupportedVersion = m.o.Self.MaxKRaftVersion
 	m.call(Node{m.election.Leader, m.leaderAt[0]}, req)
@@ -54,10 +52,8 @@ func (m *Machine) tryUpdate(req *message.UpdateRaftVoterRequest) errcode.Code {
 		return code
 	}
 	v := Voter{ID: req.VoterId, DirectoryID: req.VoterDirectoryId, MinKRaftVersion: req.KRaftVersionFeature.MinSupportedVersion,
-		MaxKRaftVersion: req.KRaftVersionFeature.MaxSupportedVersion}
-	for _, l := range req.Listeners {
-		v.Endpoints = append(v.Endpoints, Endpoint{l.Name, l.Host, l.Port})
-	}
+		MaxKRaftVersion: req.KRaftVersionFeature.MaxSupportedVersion,
+		Endpoints:       endpointsOf(req.Listeners)}
 	level := m.KRaftVersion()
 	identified := v.ID >= 0 && !v.DirectoryID.IsZero()
 	supportsLevel := v.MinKRaftVersion >= 0 && v.MinKRaftVersion <= level && v.MaxKRaftVersion >= level

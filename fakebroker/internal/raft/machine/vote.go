@@ -108,9 +108,7 @@ func (m *Machine) vote(req *message.VoteRequest) *message.VoteResponse {
 	yes, code := m.consider(req.VoterId, &req.Topics[0].Partitions[0])
 	resp.Topics = []message.VoteResponseTopicData{{TopicName: topic, Partitions: []message.VoteResponsePartitionData{{
 		ErrorCode: int16(code), LeaderId: m.election.Leader, LeaderEpoch: m.election.Epoch, VoteGranted: yes}}}}
-	if e, ok := m.leaderEndpoint(); ok {
-		resp.NodeEndpoints = []message.VoteResponseNodeEndpoint{{NodeId: m.election.Leader, Host: e.Host, Port: e.Port}}
-	}
+	nameLeader(m, &resp.NodeEndpoints)
 	return resp
 }
 
@@ -125,7 +123,7 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 	if r.ReplicaEpoch > m.election.Epoch {
 		m.unattached(r.ReplicaEpoch, NoLeader)
 	}
-	if !m.isMe(voter, Replica{voter, r.VoterDirectoryId}) {
+	if !m.isMe(Replica{voter, r.VoterDirectoryId}) {
 		return false, errcode.InvalidVoterKey
 	}
 	who := Replica{r.ReplicaId, r.ReplicaDirectoryId}
@@ -163,7 +161,7 @@ func (m *Machine) grants(who Replica, upToDate, preVote bool) bool {
 		return false
 	}
 	if v := m.election.Voted; v != noVote {
-		return v.ID == who.ID && (v.DirectoryID.IsZero() || v.DirectoryID == who.DirectoryID)
+		return v.matches(who)
 	}
 	return m.election.Leader == NoLeader && upToDate
 }
@@ -175,10 +173,7 @@ func (m *Machine) handleVoteResponse(from int32, resp *message.VoteResponse) boo
 		return false
 	}
 	p := &resp.Topics[0].Partitions[0]
-	a := leaderHint{code: errcode.Code(p.ErrorCode), leader: p.LeaderId, epoch: p.LeaderEpoch}
-	for _, e := range resp.NodeEndpoints {
-		a.at = append(a.at, Endpoint{Host: e.Host, Port: e.Port})
-	}
+	a := hintOf(p.ErrorCode, p.LeaderId, p.LeaderEpoch, resp.NodeEndpoints)
 	if done, progress := m.learnLeader(a); done {
 		return progress
 	}

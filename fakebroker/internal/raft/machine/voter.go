@@ -23,6 +23,11 @@ type Replica struct {
 	DirectoryID wire.UUID // zero when unknown
 }
 
+// matches reports whether r names the replica o. Without a directory id, it names any directory of its node.
+func (r Replica) matches(o Replica) bool {
+	return r.ID == o.ID && (r.DirectoryID.IsZero() || r.DirectoryID == o.DirectoryID)
+}
+
 // Voter is a member of the quorum. Under kraft.version 1 voters are records of the log.
 type Voter struct {
 	ID          int32
@@ -33,9 +38,7 @@ type Voter struct {
 }
 
 // is reports whether a replica is this voter.
-func (v *Voter) is(r Replica) bool {
-	return v.ID == r.ID && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID)
-}
+func (v *Voter) is(r Replica) bool { return Replica{v.ID, v.DirectoryID}.matches(r) }
 
 func (v *Voter) equal(o *Voter) bool {
 	return v.ID == o.ID && v.DirectoryID == o.DirectoryID && slices.Equal(v.Endpoints, o.Endpoints) &&
@@ -98,9 +101,7 @@ func votersControl(voters Voters) Control {
 	m := &message.VotersRecord{}
 	for _, v := range voters {
 		r := message.VotersRecordVoter{VoterId: v.ID, VoterDirectoryId: v.DirectoryID}
-		for _, e := range v.Endpoints {
-			r.Endpoints = append(r.Endpoints, message.VotersRecordEndpoint{Name: e.Name, Host: e.Host, Port: e.Port})
-		}
+		r.Endpoints = listenersOf[message.VotersRecordEndpoint](v.Endpoints)
 		r.KRaftVersionFeature.MinSupportedVersion = v.MinKRaftVersion
 		r.KRaftVersionFeature.MaxSupportedVersion = v.MaxKRaftVersion
 		m.Voters = append(m.Voters, r)
@@ -120,10 +121,8 @@ func ParseVoters(value []byte) (Voters, error) {
 	var voters Voters
 	for _, r := range m.Voters {
 		v := Voter{ID: r.VoterId, DirectoryID: r.VoterDirectoryId, MinKRaftVersion: r.KRaftVersionFeature.MinSupportedVersion,
-			MaxKRaftVersion: r.KRaftVersionFeature.MaxSupportedVersion}
-		for _, e := range r.Endpoints {
-			v.Endpoints = append(v.Endpoints, Endpoint{e.Name, e.Host, e.Port})
-		}
+			MaxKRaftVersion: r.KRaftVersionFeature.MaxSupportedVersion,
+			Endpoints:       endpointsOf(r.Endpoints)}
 		voters = voters.with(v)
 	}
 	return voters, nil
