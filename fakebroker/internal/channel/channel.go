@@ -224,10 +224,7 @@ func (c *Channel) HangUp(n Node) {
 		if p.node != n {
 			continue
 		}
-		for _, k := range p.waiting {
-			c.finish(k, nil, ErrLost)
-		}
-		p.waiting = nil
+		p.failWaiting(ErrLost)
 		for _, cn := range p.conns {
 			cn.hangUp()
 		}
@@ -239,10 +236,7 @@ func (c *Channel) Close() error {
 	c.mu.Lock()
 	c.closed = true
 	for _, p := range c.peers {
-		for _, k := range p.waiting {
-			c.finish(k, nil, ErrClosed)
-		}
-		p.waiting = nil
+		p.failWaiting(ErrClosed)
 		for _, cn := range p.conns {
 			if cn.call != nil {
 				c.finish(cn.call, nil, ErrClosed)

@@ -226,8 +226,7 @@ func (cn *connection) sendCall(k *call) error {
 	}
 	if err != nil {
 		err = fmt.Errorf("%s to %s: %w", k.req.Key(), cn.p.node, err)
-	}
-	if err == nil {
+	} else {
 		k.frame = reply
 		k.recordResponse()
 	}

@@ -1,6 +1,7 @@
 package channel
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -49,10 +50,7 @@ func (o *Login) denied(resp response, by Node) error {
 	if !code.IsValid() || errcode.Code(code.Int()) != errcode.ClusterAuthorizationFailed {
 		return nil
 	}
-	who := o.Principal
-	if who == "" {
-		who = "User:ANONYMOUS"
-	}
+	who := cmp.Or(o.Principal, "User:ANONYMOUS")
 	return fmt.Errorf("%w at %s: this node is %s there, which may not do CLUSTER_ACTION on the cluster: add it to super.users of that node. "+
 		"If that cluster is one process, it takes no other node: see its log", ErrLogin, by, who)
 }

@@ -67,6 +67,11 @@ func (p *peer) opened(err error) {
 	p.fails++
 	backoff := wait.Backoff{First: p.c.o.Backoff, Most: 10 * p.c.o.Backoff}
 	p.retry = time.Now().Add(backoff.After(p.fails))
+	p.failWaiting(err)
+}
+
+// failWaiting fails all queued calls.
+func (p *peer) failWaiting(err error) {
 	for _, k := range p.waiting {
 		p.c.finish(k, nil, err)
 	}

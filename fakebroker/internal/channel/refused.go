@@ -3,6 +3,7 @@ package channel
 import (
 	"reflect"
 
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -11,12 +12,7 @@ import (
 // response.
 func Refused(resp message.Response) bool {
 	code := errcode.NotController
-	switch r := resp.(type) {
-	case *message.EnvelopeResponse:
-		return errcode.Code(r.ErrorCode) == code
-	case *message.BrokerHeartbeatResponse:
-		return errcode.Code(r.ErrorCode) == code
-	case *message.DescribeQuorumResponse:
+	if resp.Key() == wire.KeyDescribeQuorum {
 		code = errcode.NotLeaderOrFollower
 	}
 	return hasCode(reflect.ValueOf(resp).Elem(), int64(code))

@@ -141,7 +141,7 @@ func (w *Watch) note(c *Channel, n Node, since time.Time, err error, allowed tim
 func (w *Watch) probe(c *Channel, n Node, t *Trouble) {
 	req := message.NewApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
-	c.Send(Node{ID: n.ID, Addr: n.Addr}, req, c.o.DialTimeout, func(message.Response, error) {
+	c.Send(n, req, c.o.DialTimeout, func(message.Response, error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		switch {

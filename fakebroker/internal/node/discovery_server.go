@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -38,7 +37,7 @@ func (n *Node) openDiscoveryServer(wanted string) (_ *discoveryServer, err error
 	peers.Listener, n.o.Peers = &own, &peers
 	o, l := &n.o, &discoveryServer{wanted: wanted, called: make(chan struct{}, 1)}
 	l.server, err = server.OpenController(server.ControllerOptions{
-		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
+		Common:    o.common(),
 		Listeners: []server.Listener{lent}, Controller: l, Quorum: l, Audit: n.audit(),
 	})
 	return l, err

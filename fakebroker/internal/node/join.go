@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
@@ -46,9 +45,7 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 		d.Rand = func(n int) int { return int(o.Random(int64(n))) }
 	}
 	if o.Peers != nil {
-		if err := n.joinOthers(&d); err != nil {
-			return server.Membership{}, errors.Join(err, n.leave())
-		}
+		n.joinOthers(&d)
 	}
 	n.metadata, err = driver.Open(d)
 	if err != nil {
@@ -104,15 +101,9 @@ func (n *Node) controllerChannelOptions() channel.Options {
 	return o
 }
 
-func (n *Node) joinOthers(d *driver.Options) error {
-	all, err := voters(n.o.Config)
-	if err != nil {
-		return err
-	}
-	seeds, err := bootstrap(n.o.Config)
-	if err != nil {
-		return err
-	}
+func (n *Node) joinOthers(d *driver.Options) {
+	all, _ := voters(n.o.Config) // Check has validated both lists
+	seeds, _ := bootstrap(n.o.Config)
 	d.StaticQuorum = len(all) > 0
 	d.Quorum = &driver.Quorum{Transport: outboundQuorum{n}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func(now raft.LeaderAndEpoch) {
 		n.newLeader(now)
@@ -132,7 +123,6 @@ func (n *Node) joinOthers(d *driver.Options) error {
 			n.o.Committed(img, delta)
 		}
 	}
-	return nil
 }
 
 // openControllerServer starts serving the controller's listeners.
@@ -142,7 +132,7 @@ func (n *Node) openControllerServer() (err error) {
 		return errors.New("a controller among others needs a listener")
 	}
 	n.controller, err = server.OpenController(server.ControllerOptions{
-		Common:    server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set), Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay},
+		Common:    o.common(),
 		ClusterID: o.ClusterID, Listeners: o.controllerListeners(), Controller: n.metadata, Quorum: inboundQuorum{n.metadata.Quorum(), n}, Audit: n.audit(),
 	})
 	if err != nil {

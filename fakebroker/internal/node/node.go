@@ -91,8 +91,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 
 // abort cleans up after a start that failed before it opened a server.
 func (n *Node) abort(err error) error {
-	for i := range n.o.Listeners {
-		_ = n.o.Listeners[i].Listener.Close()
+	for _, l := range n.o.Listeners {
+		_ = l.Listener.Close()
 	}
 	return errors.Join(err, n.leave())
 }
@@ -168,9 +168,6 @@ func (n *Node) Cut() {
 		go n.closeChannels() // ends when all pending requests have failed
 	}
 }
-
-// CloseAll stops all nodes of a cluster. Every broker does its controlled shutdown before any node closes.
-func CloseAll(nodes []*Node) error { return errors.Join(CloseTogether(nodes, true, false)...) }
 
 // CloseTogether stops nodes at the same time, and returns the result of Close for each.
 //

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -180,7 +181,7 @@ func (c *cluster) kill(i int) {
 
 func (c *cluster) close() {
 	all := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n == nil })
-	require.NoError(c.t, CloseAll(all))
+	require.NoError(c.t, errors.Join(CloseTogether(all, true, false)...))
 }
 
 // TestTopicsCanBeCreatedWithoutTheFirstController: three controllers, one of them with the broker.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller/driver"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
@@ -62,4 +63,10 @@ func (o *Options) controllerListeners() (all []server.Listener) {
 		all = append(all, *o.Tools)
 	}
 	return all
+}
+
+// common returns the options that a controller takes from its node. Fault rules apply only to brokers.
+func (o *Options) common() server.Common {
+	return server.Common{NodeID: o.NodeID, Config: o.Config, Users: o.Users, Faults: new(fault.Set),
+		Logger: o.Logger, FailedAuthDelay: o.FailedAuthDelay}
 }

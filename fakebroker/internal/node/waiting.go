@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,9 +103,7 @@ func (n *Node) reason() holdup {
 		parts, step.fault = append(parts, w.text), step.fault || w.fault
 	}
 	step.text = strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "; ")
-	if step.text == "" {
-		step.text = "it listens for an existing cluster, and opens its data directory"
-	}
+	step.text = cmp.Or(step.text, "it listens for an existing cluster, and opens its data directory")
 	return step
 }
 
