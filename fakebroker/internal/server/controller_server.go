@@ -51,8 +51,8 @@ func OpenController(o ControllerOptions) (*ControllerServer, error) {
 		if c.requests != nil {
 			c.requests.Close()
 		}
-		for i := range o.Listeners {
-			_ = o.Listeners[i].Listener.Close()
+		for _, l := range o.Listeners {
+			_ = l.Listener.Close()
 		}
 		return nil, err
 	}

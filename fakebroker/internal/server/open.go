@@ -44,8 +44,8 @@ func Open(ctx context.Context, opts Options) (*Broker, error) {
 		} else if vfs.IsFull(err) {
 			err = fmt.Errorf("the disk is full%s, and this start has to write up to 100 kB: free some space and start again: %w", b.freeSpace(), err)
 		}
-		for i := range opts.Listeners {
-			_ = opts.Listeners[i].Listener.Close()
+		for _, l := range opts.Listeners {
+			_ = l.Listener.Close()
 		}
 		return nil, errors.Join(err, b.shut(time.Now()))
 	}
@@ -213,8 +213,7 @@ func (b *Broker) lifecycleOptions() lifecycle.Options {
 	o := lifecycle.Options{Metadata: b.meta, Membership: &b.member, Storage: b.storage, Logger: b.log, Rack: b.opts.Rack,
 		NewUUID: b.opts.NewUUID, OnlineDirs: b.replicas.OnlineDirs, Resumes: b.opts.Resumes,
 		Duplicate: b.opts.Duplicate}
-	for i := range b.opts.Listeners {
-		l := &b.opts.Listeners[i]
+	for _, l := range b.opts.Listeners {
 		o.Listeners = append(o.Listeners, message.BrokerRegistrationRequestListener{Name: l.Name, Host: l.Host,
 			Port: uint16(l.Port), SecurityProtocol: int16(l.Protocol())})
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -51,8 +52,7 @@ func (b *Broker) reportReplicas(p *prometheus.Page) {
 	leads := 0
 	under := 0
 	for t := range b.Image().Topics() {
-		for i := range t.Partitions {
-			part := t.Partitions[i]
+		for _, part := range t.Partitions {
 			if !part.HasReplica(id) {
 				continue
 			}
@@ -143,8 +143,8 @@ func reportCluster(img *image.Image, p *prometheus.Page) {
 		p.Gauge("kafka_topic_partitions", "Number of partitions of a topic.", float64(len(t.Partitions)), "topic",
 			t.Name)
 		partitions += len(t.Partitions)
-		for i := range t.Partitions {
-			offline += count(t.Partitions[i].Leader < 0)
+		for _, part := range t.Partitions {
+			offline += count(part.Leader < 0)
 		}
 	}
 	const name = "kafka_controller_kafkacontroller_"
@@ -179,12 +179,7 @@ func (b *Broker) reportGroups(ctx context.Context, p *prometheus.Page, all []*Br
 				p.Gauge("kafka_consumergroup_lag", "Records that the group has not committed.", float64(lag), labels...)
 			}
 		}
-		topics := make([]string, 0, len(sums))
-		for t := range sums {
-			topics = append(topics, t)
-		}
-		slices.Sort(topics)
-		for _, t := range topics {
+		for _, t := range slices.Sorted(maps.Keys(sums)) {
 			p.Gauge("kafka_consumergroup_lag_sum", "Records of a topic that the group has not committed.",
 				float64(sums[t]), "consumergroup", id, "topic", t)
 		}

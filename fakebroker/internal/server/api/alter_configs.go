@@ -1,8 +1,6 @@
 package api
 
 import (
-	"strings"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -47,21 +45,13 @@ func (b *Node) alterConfigs(r *request.Request, a alterRules) {
 
 func (b *Broker) checkReplacement(r config.Resource, configs []message.AlterConfigsRequestAlterableConfig) *apiError {
 	props := make(map[string]string, len(configs))
-	seen := make(map[string]bool, len(configs))
-	var null []string
+	var ops []message.IncrementalAlterConfigsRequestAlterableConfig
 	for _, c := range configs {
-		if seen[c.Name] {
-			return apiErrorf(errcode.InvalidRequest, "Error due to duplicate config keys")
-		}
-		seen[c.Name] = true
-		if c.Value == nil {
-			null = append(null, c.Name)
-			continue
-		}
-		props[c.Name] = *c.Value
+		props[c.Name] = request.OrEmpty(c.Value)
+		ops = append(ops, message.IncrementalAlterConfigsRequestAlterableConfig{Name: c.Name, Value: c.Value})
 	}
-	if len(null) > 0 {
-		return apiErrorf(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
+	if refused := checkOperations(ops); refused != nil {
+		return refused
 	}
 	switch r.Type {
 	case config.BrokerResource:

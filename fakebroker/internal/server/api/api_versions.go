@@ -16,23 +16,21 @@ var softwareName = lazy.Regexp(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
 func handleApiVersions(b *Node, r *request.Request) {
 	req := r.Body.(*message.ApiVersionsRequest)
-	resp := message.NewApiVersionsResponse()
-	if r.Version >= 3 && (!softwareName().MatchString(req.ClientSoftwareName) ||
-		!softwareName().MatchString(req.ClientSoftwareVersion)) {
-		resp.ErrorCode = int16(errcode.InvalidRequest)
-		r.Respond(resp)
-		return
-	}
 	if r.Version >= 3 {
+		if !softwareName().MatchString(req.ClientSoftwareName) ||
+			!softwareName().MatchString(req.ClientSoftwareVersion) {
+			r.RespondError(errcode.InvalidRequest)
+			return
+		}
 		r.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
 	if !b.atController && r.Version >= 5 { // controllers skip this check
 		if code := b.checkIdentity(req); code != errcode.None {
-			resp.ErrorCode = int16(code)
-			r.Respond(resp)
+			r.RespondError(code)
 			return
 		}
 	}
+	resp := message.NewApiVersionsResponse()
 	resp.ApiKeys = b.Requests.Advertised(r)
 	b.fillFeatures(r, resp)
 	r.Respond(resp)

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -10,8 +11,8 @@ import (
 func describeLoggers(all *loggers.Set, only config.Only) (found []config.Description) {
 	for _, name := range all.Names() {
 		if only == nil || only[name] {
-			level := all.Level(name)
-			found = append(found, config.Description{Name: name, Value: &level, Source: config.DynamicLoggerSource})
+			found = append(found, config.Description{Name: name, Value: new(all.Level(name)),
+				Source: config.DynamicLoggerSource})
 		}
 	}
 	return found
@@ -22,10 +23,7 @@ func describeLoggers(all *loggers.Set, only config.Only) (found []config.Descrip
 func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequestAlterableConfig,
 	validateOnly bool) *apiError {
 	for _, op := range ops {
-		level := ""
-		if op.Value != nil {
-			level = *op.Value
-		}
+		level := request.OrEmpty(op.Value)
 		switch {
 		case op.ConfigOperation == alterAppend || op.ConfigOperation == alterSubtract:
 			name := map[int8]string{alterAppend: "APPEND", alterSubtract: "SUBTRACT"}[op.ConfigOperation]

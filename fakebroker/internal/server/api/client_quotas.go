@@ -50,8 +50,7 @@ func handleDescribeClientQuotas(b *Node, r *request.Request) {
 }
 
 func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool {
-	for i := range req.Components {
-		c := &req.Components[i]
+	for _, c := range req.Components {
 		p := e.Part(c.EntityType)
 		if !p.Set {
 			return false
@@ -68,8 +67,7 @@ func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool
 // checkQuotaFilter rejects an invalid filter, with Kafka's error messages.
 func checkQuotaFilter(components []message.ComponentData) *apiError {
 	seen := make(map[string]bool)
-	for i := range components {
-		c := &components[i]
+	for _, c := range components {
 		switch {
 		case c.EntityType == "":
 			return apiErrorf(errcode.InvalidRequest, "Invalid empty entity type.")

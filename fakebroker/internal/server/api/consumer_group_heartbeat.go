@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -13,7 +12,7 @@ const groupFeature = "group.version"
 // handleConsumerGroupHeartbeat passes the heartbeat of a consumer group member (KIP-848) to its coordinator.
 func handleConsumerGroupHeartbeat(b *Broker, r *request.Request) {
 	if b.Image().Feature(groupFeature) < 1 {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
+		r.RespondError(errcode.UnsupportedVersion)
 		return
 	}
 	handleByGroup(b, r, r.Body.(*message.ConsumerGroupHeartbeatRequest).GroupId)

@@ -34,8 +34,7 @@ func (b *Node) forward(r *request.Request, respond func(message.Response)) {
 	req, version := r.Body, r.Version
 	b.Controller.Forward(forwardedClient(r), req, func(resp message.Response, err error) {
 		if err != nil {
-			var code errcode.Code
-			if errors.As(err, &code) {
+			if code, ok := errors.AsType[errcode.Code](err); ok {
 				resp = errresp.ForController(req, version, code, textOf(err))
 			}
 			if resp == nil {

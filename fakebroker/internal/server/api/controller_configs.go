@@ -32,8 +32,8 @@ func handleIncrementalAlterConfigsAtController(c *Controller, r *request.Request
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	resources := req.Resources
 	own := 0
-	for i := range resources {
-		if config.ResourceType(resources[i].ResourceType) == config.BrokerLoggerResource {
+	for _, res := range resources {
+		if config.ResourceType(res.ResourceType) == config.BrokerLoggerResource {
 			own++
 		}
 	}

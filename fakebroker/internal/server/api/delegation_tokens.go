@@ -22,7 +22,7 @@ func (b *Node) mayUseTokens(r *request.Request) bool {
 func handleCreateDelegationToken(b *Node, r *request.Request) {
 	req := r.Body.(*message.CreateDelegationTokenRequest)
 	owner := r.Principal
-	if req.OwnerPrincipalName != nil && *req.OwnerPrincipalName != "" && req.OwnerPrincipalType != nil {
+	if request.OrEmpty(req.OwnerPrincipalName) != "" && req.OwnerPrincipalType != nil {
 		owner = *req.OwnerPrincipalType + ":" + *req.OwnerPrincipalName
 	}
 	code := errcode.None

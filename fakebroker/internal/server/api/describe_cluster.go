@@ -20,7 +20,6 @@ const (
 func handleDescribeCluster(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DescribeClusterRequest)
 	resp := message.NewDescribeClusterResponse()
-	resp.ControllerId = -1
 	switch req.EndpointType {
 	case endpointBroker:
 		b.fillCluster(r, req, resp)
@@ -43,7 +42,6 @@ func (b *Broker) fillCluster(r *request.Request, req *message.DescribeClusterReq
 	resp.ClusterId = b.ClusterID
 	resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations,
 		request.ClusterOperations)
-	resp.EndpointType = endpointBroker
 	for _, broker := range b.Image().Brokers() {
 		e, ok := broker.Endpoint(r.Listener)
 		if !ok || (broker.Fenced && !req.IncludeFencedBrokers) {
@@ -66,7 +64,6 @@ const NoCluster = "This controller has an empty data directory, and belongs to n
 func handleDescribeControllers(c *Controller, r *request.Request) {
 	req := r.Body.(*message.DescribeClusterRequest)
 	resp := message.NewDescribeClusterResponse()
-	resp.ControllerId = -1
 	switch {
 	case c.ClusterID == "":
 		setClusterError(resp, errcode.BrokerNotAvailable, NoCluster)

@@ -32,8 +32,8 @@ func handleDescribeConfigs(b *Node, r *request.Request) {
 	req := r.Body.(*message.DescribeConfigsRequest)
 	resp := message.NewDescribeConfigsResponse()
 	malformed := false
-	for i := range req.Resources {
-		malformed = malformed || !config.ResourceType(req.Resources[i].ResourceType).Known()
+	for _, res := range req.Resources {
+		malformed = malformed || !config.ResourceType(res.ResourceType).Known()
 	}
 	for i := range req.Resources {
 		res := &req.Resources[i]
@@ -114,8 +114,7 @@ func (b *Node) checkOwnID(name, orElse string) *apiError {
 // was not requested.
 func configResults(all []config.Description, synonyms, documentation bool) []message.DescribeConfigsResourceResult {
 	out := make([]message.DescribeConfigsResourceResult, 0, len(all))
-	for i := range all {
-		d := &all[i]
+	for _, d := range all {
 		c := message.DescribeConfigsResourceResult{Name: d.Name, Value: d.Value, ReadOnly: d.ReadOnly,
 			ConfigSource: int8(d.Source), IsSensitive: d.Sensitive, ConfigType: int8(d.Type())}
 		if synonyms {
@@ -125,8 +124,7 @@ func configResults(all []config.Description, synonyms, documentation bool) []mes
 			}
 		}
 		if documentation || d.Source == config.DynamicLoggerSource { // Kafka always sends an empty text for loggers
-			text := d.Documentation()
-			c.Documentation = &text
+			c.Documentation = new(d.Documentation())
 		}
 		out = append(out, c)
 	}

@@ -22,14 +22,12 @@ func handleDescribeProducers(b *Broker, r *request.Request) {
 		t := b.Replicas.Topic(rt.Name)
 		for j, index := range rt.PartitionIndexes {
 			op := &out.Partitions[j]
-			op.SetDefaults()
 			op.PartitionIndex = index
 			p, code := b.Replicas.Leader(t, index, -1)
 			op.ErrorCode = int16(code)
 			if code != errcode.None {
 				if t == nil { // an unknown partition of a known topic gets no message
-					text := notHosted
-					op.ErrorMessage = &text
+					op.ErrorMessage = new(notHosted)
 				}
 				continue
 			}

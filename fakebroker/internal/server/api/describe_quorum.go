@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -34,12 +35,9 @@ func downgradeQuorum(resp *message.DescribeQuorumResponse, version int16) {
 func downgradeReplicas(list []message.DescribeQuorumResponseReplicaState, version int16) {
 	for i := range list {
 		s := &list[i]
-		plain := message.DescribeQuorumResponseReplicaState{}
-		plain.SetDefaults()
-		plain.ReplicaId, plain.LogEndOffset = s.ReplicaId, s.LogEndOffset
-		if version >= 1 {
-			plain.LastFetchTimestamp, plain.LastCaughtUpTimestamp = s.LastFetchTimestamp, s.LastCaughtUpTimestamp
+		s.ReplicaDirectoryId, s.UnknownTags = wire.UUID{}, nil
+		if version < 1 {
+			s.LastFetchTimestamp, s.LastCaughtUpTimestamp = -1, -1
 		}
-		*s = plain
 	}
 }

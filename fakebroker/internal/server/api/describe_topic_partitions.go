@@ -67,9 +67,9 @@ func pagedTopics(img *image.Image, req *message.DescribeTopicPartitionsRequest) 
 		at, _ := slices.BinarySearch(names, from)
 		return names[at:], true
 	}
-	for i := range req.Topics {
-		if req.Topics[i].Name >= from {
-			names = append(names, req.Topics[i].Name)
+	for _, t := range req.Topics {
+		if t.Name >= from {
+			names = append(names, t.Name)
 		}
 	}
 	slices.Sort(names)

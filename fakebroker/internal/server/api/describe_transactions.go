@@ -15,7 +15,6 @@ func handleDescribeTransactions(b *Broker, r *request.Request) {
 	resp.TransactionStates = make([]message.DescribeTransactionsResponseTransactionState, len(req.TransactionalIds))
 	async.Gather(len(req.TransactionalIds), func(i int, done func()) {
 		id, out := req.TransactionalIds[i], &resp.TransactionStates[i]
-		out.SetDefaults()
 		out.TransactionalId = id
 		if id == "" {
 			out.ErrorCode = int16(errcode.InvalidRequest)

@@ -3,7 +3,6 @@ package api
 import (
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
@@ -33,7 +32,7 @@ func handleFindCoordinator(b *Broker, r *request.Request) {
 			return b.findCoordinator(r, kind, key)
 		}))
 	}
-	if topic := cluster.CoordinatorTopic(kind); topic != "" && len(keys) > 0 && b.Image().Topic(topic) == nil {
+	if topic := cluster.CoordinatorTopic(kind); len(keys) > 0 && b.Image().Topic(topic) == nil {
 		b.Topics.Create([]string{topic}, respond)
 		return
 	}
@@ -44,26 +43,22 @@ func (b *Broker) findCoordinator(r *request.Request, kind int8, key string) mess
 	if kind == cluster.ShareKey && !validShareKey(key) {
 		return errresp.NoCoordinator(errcode.InvalidRequest, "")
 	}
+	unavailable := errresp.NoCoordinator(errcode.CoordinatorNotAvailable, "")
 	img := b.Image()
 	t := img.Topic(cluster.CoordinatorTopic(kind))
 	if t == nil {
-		return errresp.NoCoordinator(errcode.CoordinatorNotAvailable, "")
+		return unavailable
 	}
 	p := t.Partition(hash.CoordinatorPartition(key, int32(len(t.Partitions))))
-	if p == nil || p.Leader == image.NoLeader {
-		return errresp.NoCoordinator(errcode.CoordinatorNotAvailable, "")
+	if p == nil || !img.Alive(p.Leader) {
+		return unavailable
 	}
-	leader := img.Broker(p.Leader)
-	if leader == nil || leader.Fenced {
-		return errresp.NoCoordinator(errcode.CoordinatorNotAvailable, "")
-	}
-	e, ok := leader.Endpoint(r.Listener)
+	e, ok := img.Broker(p.Leader).Endpoint(r.Listener)
 	if !ok {
-		return errresp.NoCoordinator(errcode.CoordinatorNotAvailable, "")
+		return unavailable
 	}
-	none := ""
 	return message.Coordinator{NodeId: p.Leader, Host: r.AdvertisedHost(e.Host), Port: int32(e.Port),
-		ErrorMessage: &none}
+		ErrorMessage: new("")}
 }
 
 // validShareKey checks the form group:topicId:partition. The group id may contain colons.
@@ -72,13 +67,7 @@ func validShareKey(key string) bool {
 	if len(parts) < 3 || strings.Join(parts[:len(parts)-2], ":") == "" {
 		return false
 	}
-	if _, err := wire.ParseUUID(parts[len(parts)-2]); err != nil {
-		return false
-	}
-	for _, d := range parts[len(parts)-1] {
-		if d < '0' || d > '9' {
-			return false
-		}
-	}
-	return parts[len(parts)-1] != ""
+	_, err := wire.ParseUUID(parts[len(parts)-2])
+	partition := parts[len(parts)-1]
+	return err == nil && partition != "" && strings.Trim(partition, "0123456789") == ""
 }

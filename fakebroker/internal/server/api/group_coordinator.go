@@ -2,7 +2,6 @@ package api
 
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -22,7 +21,7 @@ func (b *Broker) submitToGroup(r *request.Request, id string, body any, respond 
 func handleByGroup(b *Broker, r *request.Request, id string) {
 	b.submitToGroup(r, id, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
+			r.RespondError(code)
 			return
 		}
 		r.Respond(response.(message.Response))

@@ -62,19 +62,8 @@ func (b *Node) incrementalAlterConfigs(r *request.Request, a alterRules) {
 // checkIncremental validates one resource before it is forwarded; see alterRules.check.
 func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAlterConfigsRequestAlterableConfig,
 	validateOnly bool) *apiError {
-	seen := make(map[string]bool, len(ops))
-	var null []string
-	for _, op := range ops {
-		if seen[op.Name] {
-			return apiErrorf(errcode.InvalidRequest, "Error due to duplicate config keys")
-		}
-		seen[op.Name] = true
-		if op.Value == nil && op.ConfigOperation != alterDelete {
-			null = append(null, op.Name)
-		}
-	}
-	if len(null) > 0 {
-		return apiErrorf(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
+	if refused := checkOperations(ops); refused != nil {
+		return refused
 	}
 	switch r.Type {
 	case config.BrokerLoggerResource:
@@ -100,6 +89,25 @@ func (b *Broker) checkIncremental(r config.Resource, ops []message.IncrementalAl
 		return nil
 	}
 	return apiErrorf(errcode.InvalidRequest, "Unknown resource type %d", int8(r.Type))
+}
+
+// checkOperations rejects a config that is named twice, or that lacks its value.
+func checkOperations(ops []message.IncrementalAlterConfigsRequestAlterableConfig) *apiError {
+	seen := make(map[string]bool, len(ops))
+	var null []string
+	for _, op := range ops {
+		if seen[op.Name] {
+			return apiErrorf(errcode.InvalidRequest, "Error due to duplicate config keys")
+		}
+		seen[op.Name] = true
+		if op.Value == nil && op.ConfigOperation != alterDelete {
+			null = append(null, op.Name)
+		}
+	}
+	if len(null) > 0 {
+		return apiErrorf(errcode.InvalidRequest, "Null value not supported for : %s", strings.Join(null, ", "))
+	}
+	return nil
 }
 
 func (b *Node) checkNodeID(name string) *apiError {

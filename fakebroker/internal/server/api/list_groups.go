@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -23,7 +22,7 @@ func handleListGroups(b *Broker, r *request.Request) {
 				continue
 			}
 			if a.Code != errcode.None {
-				r.Respond(errresp.ForGroup(r.Body, r.Version, a.Code))
+				r.RespondError(a.Code)
 				return
 			}
 			resp.Groups = append(resp.Groups, a.Response.(*message.ListGroupsResponse).Groups...)

@@ -59,9 +59,9 @@ func handleListOffsets(b *Broker, r *request.Request) {
 // INVALID_REQUEST.
 func countRequested(req *message.ListOffsetsRequest) map[topicPartition]int {
 	requested := make(map[topicPartition]int)
-	for i := range req.Topics {
-		for j := range req.Topics[i].Partitions {
-			requested[topicPartition{name: req.Topics[i].Name, index: req.Topics[i].Partitions[j].PartitionIndex}]++
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			requested[topicPartition{name: t.Name, index: p.PartitionIndex}]++
 		}
 	}
 	return requested

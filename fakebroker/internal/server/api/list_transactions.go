@@ -16,7 +16,7 @@ import (
 func handleListTransactions(b *Broker, r *request.Request) {
 	filter, unknown, code := transaction.NewFilter(r.Body.(*message.ListTransactionsRequest))
 	if code != errcode.None {
-		r.Respond(&message.ListTransactionsResponse{ErrorCode: int16(code)})
+		r.RespondError(code)
 		return
 	}
 	b.Transactions.Runtime.SubmitAll(coordinator.Request{Body: filter}, func(results map[int32]coordinator.Reply) {
@@ -28,7 +28,7 @@ func handleListTransactions(b *Broker, r *request.Request) {
 				continue
 			}
 			if a.Code != errcode.None {
-				r.Respond(&message.ListTransactionsResponse{ErrorCode: int16(a.Code)})
+				r.RespondError(a.Code)
 				return
 			}
 			resp.TransactionStates = append(resp.TransactionStates,

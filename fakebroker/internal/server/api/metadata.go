@@ -63,10 +63,9 @@ func handleMetadata(b *Broker, r *request.Request) {
 
 func failedMetadata(req *message.MetadataRequest, version int16, code errcode.Code) *message.MetadataResponse {
 	resp := message.NewMetadataResponse()
-	resp.ControllerId = -1
-	for i := range req.Topics {
-		t := message.MetadataResponseTopic{ErrorCode: int16(code), Name: req.Topics[i].Name,
-			TopicId: req.Topics[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
+	for _, topic := range req.Topics {
+		t := message.MetadataResponseTopic{ErrorCode: int16(code), Name: topic.Name,
+			TopicId: topic.TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
 		if t.Name == nil && version < 12 {
 			t.Name = new(string) // these versions cannot encode a null name
 		}
@@ -107,8 +106,8 @@ func (v *metadataView) byID(out []message.MetadataResponseTopic,
 	requested []message.MetadataRequestTopic) []message.MetadataResponseTopic {
 	var known []*image.Topic
 	seen := make(map[wire.UUID]bool, len(requested))
-	for i := range requested {
-		id := requested[i].TopicId
+	for _, topic := range requested {
+		id := topic.TopicId
 		if id.IsZero() || seen[id] {
 			continue
 		}
@@ -130,11 +129,8 @@ func (v *metadataView) byName(out []message.MetadataResponseTopic,
 	requested []message.MetadataRequestTopic) (_ []message.MetadataResponseTopic, missing []string) {
 	seen := make(map[string]bool, len(requested))
 	var unknown []message.MetadataResponseTopic
-	for i := range requested {
-		var name string
-		if requested[i].Name != nil {
-			name = *requested[i].Name
-		}
+	for _, topic := range requested {
+		name := request.OrEmpty(topic.Name)
 		if seen[name] {
 			continue
 		}

@@ -16,10 +16,6 @@ func handleOffsetFetch(b *Broker, r *request.Request) {
 	if r.Version < 8 {
 		groups = []message.OffsetFetchRequestGroup{offsetFetchGroup(req)}
 	}
-	if len(groups) == 0 {
-		r.Respond(message.NewOffsetFetchResponse())
-		return
-	}
 	results := make([]message.OffsetFetchResponseGroup, len(groups))
 	async.Gather(len(groups), func(i int, done func()) {
 		b.submitToGroup(r, groups[i].GroupId, group.FetchOffsets{Group: groups[i], RequireStable: req.RequireStable}, func(response any, code errcode.Code) {
@@ -64,8 +60,7 @@ func offsetFetchResponse(r *request.Request, results []message.OffsetFetchRespon
 		t.Name = a.Topics[i].Name
 		t.Partitions = make([]message.OffsetFetchResponsePartition, len(a.Topics[i].Partitions))
 		for j, p := range a.Topics[i].Partitions {
-			t.Partitions[j] = message.OffsetFetchResponsePartition{PartitionIndex: p.PartitionIndex, CommittedOffset: p.CommittedOffset,
-				CommittedLeaderEpoch: p.CommittedLeaderEpoch, Metadata: p.Metadata, ErrorCode: p.ErrorCode}
+			t.Partitions[j] = message.OffsetFetchResponsePartition(p)
 		}
 	}
 	return resp

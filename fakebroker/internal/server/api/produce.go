@@ -166,16 +166,7 @@ func (b *Broker) produceTopic(r *request.Request, denied []int, i int, td *messa
 	if slices.Contains(denied, i) {
 		return nil, errcode.TopicAuthorizationFailed
 	}
-	if r.Version < 13 {
-		if t := b.Replicas.Topic(td.Name); t != nil {
-			return t, errcode.None
-		}
-		return nil, errcode.UnknownTopicOrPartition
-	}
-	if t := b.Replicas.TopicByID(td.TopicId); t != nil {
-		return t, errcode.None
-	}
-	return nil, errcode.UnknownTopicId
+	return b.Replicas.Find(r.Version >= 13, td.Name, td.TopicId)
 }
 
 // producePartition appends to one partition. It fills in pr, except for the error code.
@@ -184,11 +175,11 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
 	}
 	if err := storage.ValidateProduce(pd.Records, r.Version); err != nil {
-		if code := storage.CodeOf(err); code != errcode.CorruptMessage {
-			return nil, replica.Appended{}, code
+		code := storage.CodeOf(err)
+		if code == errcode.CorruptMessage { // Kafka sends a message only for this code
+			pr.ErrorMessage = corruptBatchText(pd.Records)
 		}
-		pr.ErrorMessage = corruptBatchText(pd.Records) // Kafka sends a message only for this code
-		return nil, replica.Appended{}, errcode.CorruptMessage
+		return nil, replica.Appended{}, code
 	}
 	if p := r.Profile(); p != nil && refusesCodec(p, pd.Records) {
 		return nil, replica.Appended{}, errcode.UnsupportedForMessageFormat

@@ -15,8 +15,8 @@ func handleDescribeUserScramCredentials(b *Node, r *request.Request) {
 	resp := message.NewDescribeUserScramCredentialsResponse()
 	img := b.Image()
 	named := make(map[string]int)
-	for i := range req.Users {
-		named[req.Users[i].Name]++
+	for _, u := range req.Users {
+		named[u.Name]++
 	}
 	if len(req.Users) == 0 {
 		for _, k := range img.ScramKeys() {
@@ -25,8 +25,8 @@ func handleDescribeUserScramCredentials(b *Node, r *request.Request) {
 			}
 		}
 	}
-	for i := range req.Users {
-		name := req.Users[i].Name
+	for _, u := range req.Users {
+		name := u.Name
 		row := scramOf(img, name)
 		switch {
 		case named[name] == 0:

@@ -1,10 +1,11 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -15,12 +16,12 @@ import (
 // group's new partitions before it responds, so that the next heartbeat can assign them.
 func handleShareGroupHeartbeat(b *Broker, r *request.Request) {
 	if b.Image().Feature(cluster.ShareFeature) < 1 {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
+		r.RespondError(errcode.UnsupportedVersion)
 		return
 	}
 	b.submitToGroup(r, r.Body.(*message.ShareGroupHeartbeatRequest).GroupId, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
+			r.RespondError(code)
 			return
 		}
 		result := response.(group.ShareHeartbeatResult)
@@ -35,17 +36,12 @@ func (b *Broker) applyShareOrder(order *group.ShareOrder, then func([]errcode.Co
 		then(nil)
 		return
 	}
-	codes := make([]errcode.Code, len(order.Make)+len(order.Delete))
+	partitions := slices.Concat(order.Make, order.Delete)
+	codes := make([]errcode.Code, len(partitions))
 	async.Gather(len(codes), func(i int, done func()) {
-		var p group.SharePartition
-		var body any
-		if i < len(order.Make) {
-			p = order.Make[i]
-		} else {
-			p = order.Delete[i-len(order.Make)]
-		}
+		p := partitions[i]
 		key := share.Key{Group: order.Group, Topic: p.Topic, Partition: p.Partition}
-		body = (share.Delete{Key: key})
+		var body any = share.Delete{Key: key}
 		if i < len(order.Make) {
 			body = share.Initialize{Key: key, StateEpoch: order.Epoch, Start: p.Start}
 		}
@@ -65,9 +61,9 @@ func (b *Broker) applyShareOrder(order *group.ShareOrder, then func([]errcode.Co
 				b.Logger.Warn("state of a share group was not made or deleted; the next heartbeat tries again", "group",
 					order.Group, "code", code.Name())
 			case i < len(order.Make):
-				report.Made = append(report.Made, order.Make[i])
+				report.Made = append(report.Made, partitions[i])
 			default:
-				report.Deleted = append(report.Deleted, order.Delete[i-len(order.Make)])
+				report.Deleted = append(report.Deleted, partitions[i])
 			}
 		}
 		b.Groups.Submit(order.Group, report, func(any, errcode.Code) { then(codes) })

@@ -1,13 +1,13 @@
 package api
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
@@ -40,7 +40,7 @@ func handleDescribeShareGroupOffsets(b *Broker, r *request.Request) {
 				return
 			}
 			all := response.(map[wire.UUID][]int32)
-			for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) }) {
+			for _, id := range slices.SortedFunc(maps.Keys(all), wire.UUID.Compare) {
 				if t := b.Image().TopicByID(id); t != nil {
 					g.Topics = append(g.Topics, b.unknownShareOffsets(t.Name, all[id]))
 				}
@@ -146,9 +146,7 @@ func handleAlterShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			resp := message.NewAlterShareGroupOffsetsResponse()
-			resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
-			r.Respond(resp)
+			r.Respond(errresp.ForController(req, r.Version, code, new(code.Text())))
 			return
 		}
 		a := response.(group.ShareAlteration)
@@ -179,9 +177,7 @@ func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			resp := message.NewDeleteShareGroupOffsetsResponse()
-			resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
-			r.Respond(resp)
+			r.Respond(errresp.ForController(req, r.Version, code, new(code.Text())))
 			return
 		}
 		d := response.(group.ShareDeletion)

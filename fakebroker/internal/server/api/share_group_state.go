@@ -1,12 +1,10 @@
 package api
 
 import (
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -14,37 +12,41 @@ import (
 
 // Brokers send five requests to share coordinators: InitializeShareGroupState, ReadShareGroupState,
 // WriteShareGroupState, DeleteShareGroupState and ReadShareGroupStateSummary. Each names partitions by topic id, and
-// each partition may have a different coordinator.
+// each partition may have a different coordinator. A handler starts from the response of package errresp, which has a
+// row for each partition.
 
-// shareStates sends a request to the coordinator of each partition, passes each result to fill, and then calls then. It
-// requires CLUSTER_ACTION.
-func shareStates[T any](b *Broker, r *request.Request, group string, topics []T, id func(*T) wire.UUID, n func(*T) int, requestOf func(t *T, i int) (partition int32, body func(share.Key) any),
-	fill func(topic, i int, response any, code errcode.Code), then func()) {
+// A shareCall is the request for one partition, and the place of its result in the response.
+type shareCall struct {
+	key  share.Key
+	body any
+	code *int16
+	text **string
+	fill func(result any) // sets the other fields, if there are any
+}
+
+// callShares makes the calls and then sends resp. It requires CLUSTER_ACTION.
+func (b *Broker) callShares(r *request.Request, group string, calls []shareCall, resp message.Response) {
 	denied := !r.MayCluster(acl.ClusterAction)
-	type place struct{ topic, i int }
-	var all []place
-	if group != "" {
-		for t := range topics {
-			for i := range n(&topics[t]) {
-				all = append(all, place{t, i})
-			}
-		}
+	if group == "" {
+		r.Respond(r.Body.NewResponse())
+		return
 	}
-	async.Gather(len(all), func(j int, done func()) {
-		at := all[j]
+	async.Gather(len(calls), func(i int, done func()) {
+		c := calls[i]
+		finish := func(result any, code errcode.Code) {
+			*c.code, *c.text = shareOutcome(result, code)
+			if c.fill != nil {
+				c.fill(result)
+			}
+			done()
+		}
 		if denied {
 			const code = errcode.ClusterAuthorizationFailed
-			fill(at.topic, at.i, share.Outcome{Code: code, Message: *errresp.AuthorizationText(code)}, code)
-			done()
+			finish(share.Outcome{Code: code, Message: *errresp.AuthorizationText(code)}, code)
 			return
 		}
-		partition, body := requestOf(&topics[at.topic], at.i)
-		key := share.Key{Group: group, Topic: id(&topics[at.topic]), Partition: partition}
-		b.Shares.Runtime.Submit(b.Shares.PartitionOf(key.String()), coordinator.Request{Body: body(key)}, func(response any, code errcode.Code) {
-			fill(at.topic, at.i, response, code)
-			done()
-		})
-	}, then)
+		b.Shares.Host.Submit(c.key.String(), c.body, finish)
+	}, func() { r.Respond(resp) })
 }
 
 // shareOutcome returns the error code and message of a share coordinator's result. response is nil if the coordinator
@@ -67,125 +69,92 @@ func shareOutcome(response any, code errcode.Code) (int16, *string) {
 
 func handleInitializeShareGroupState(b *Broker, r *request.Request) {
 	req := r.Body.(*message.InitializeShareGroupStateRequest)
-	resp := message.NewInitializeShareGroupStateResponse()
-	if req.GroupId != "" {
-		for _, t := range req.Topics {
-			resp.Results = append(resp.Results, message.InitializeStateResult{TopicId: t.TopicId,
-				Partitions: make([]message.InitializeShareGroupStateResponsePartitionResult, len(t.Partitions))})
+	resp := errresp.For(req, r.Version, errcode.None).(*message.InitializeShareGroupStateResponse)
+	var calls []shareCall
+	for i, t := range req.Topics {
+		for j, p := range t.Partitions {
+			key := share.Key{Group: req.GroupId, Topic: t.TopicId, Partition: p.Partition}
+			body := share.Initialize{Key: key, StateEpoch: p.StateEpoch, Start: p.StartOffset}
+			out := &resp.Results[i].Partitions[j]
+			calls = append(calls, shareCall{key, body, &out.ErrorCode, &out.ErrorMessage, nil})
 		}
 	}
-	shareStates(b, r, req.GroupId, req.Topics, func(t *message.InitializeStateData) wire.UUID { return t.TopicId },
-		func(t *message.InitializeStateData) int { return len(t.Partitions) },
-		func(t *message.InitializeStateData, i int) (int32, func(share.Key) any) {
-			p := t.Partitions[i]
-			return p.Partition, func(k share.Key) any {
-				return share.Initialize{Key: k, StateEpoch: p.StateEpoch, Start: p.StartOffset}
-			}
-		}, func(t, i int, response any, code errcode.Code) {
-			p := &resp.Results[t].Partitions[i]
-			p.Partition = req.Topics[t].Partitions[i].Partition
-			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
-		}, func() { r.Respond(resp) })
+	b.callShares(r, req.GroupId, calls, resp)
 }
 
 func handleReadShareGroupState(b *Broker, r *request.Request) {
 	req := r.Body.(*message.ReadShareGroupStateRequest)
-	resp := message.NewReadShareGroupStateResponse()
-	if req.GroupId != "" {
-		for _, t := range req.Topics {
-			resp.Results = append(resp.Results, message.ReadStateResult{TopicId: t.TopicId,
-				Partitions: make([]message.ReadShareGroupStateResponsePartitionResult, len(t.Partitions))})
+	resp := errresp.For(req, r.Version, errcode.None).(*message.ReadShareGroupStateResponse)
+	var calls []shareCall
+	for i, t := range req.Topics {
+		for j, p := range t.Partitions {
+			key := share.Key{Group: req.GroupId, Topic: t.TopicId, Partition: p.Partition}
+			body := share.Read{Key: key, LeaderEpoch: p.LeaderEpoch}
+			out := &resp.Results[i].Partitions[j]
+			calls = append(calls, shareCall{key, body, &out.ErrorCode, &out.ErrorMessage, func(result any) {
+				s, _ := result.(share.State)
+				out.StateEpoch, out.StartOffset = s.StateEpoch, s.Start
+				for _, x := range s.Batches {
+					out.StateBatches = append(out.StateBatches, message.ReadShareGroupStateResponseStateBatch{
+						FirstOffset: x.First, LastOffset: x.Last, DeliveryState: int8(x.State), DeliveryCount: x.Count})
+				}
+			}})
 		}
 	}
-	shareStates(b, r, req.GroupId, req.Topics, func(t *message.ReadStateData) wire.UUID { return t.TopicId },
-		func(t *message.ReadStateData) int { return len(t.Partitions) },
-		func(t *message.ReadStateData, i int) (int32, func(share.Key) any) {
-			p := t.Partitions[i]
-			return p.Partition, func(k share.Key) any { return share.Read{Key: k, LeaderEpoch: p.LeaderEpoch} }
-		}, func(t, i int, response any, code errcode.Code) {
-			p := &resp.Results[t].Partitions[i]
-			p.Partition = req.Topics[t].Partitions[i].Partition
-			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
-			s, _ := response.(share.State)
-			p.StateEpoch, p.StartOffset = s.StateEpoch, s.Start
-			for _, x := range s.Batches {
-				p.StateBatches = append(p.StateBatches, message.ReadShareGroupStateResponseStateBatch{FirstOffset: x.First, LastOffset: x.Last,
-					DeliveryState: int8(x.State), DeliveryCount: x.Count})
-			}
-		}, func() { r.Respond(resp) })
+	b.callShares(r, req.GroupId, calls, resp)
 }
 
 func handleWriteShareGroupState(b *Broker, r *request.Request) {
 	req := r.Body.(*message.WriteShareGroupStateRequest)
-	resp := message.NewWriteShareGroupStateResponse()
-	if req.GroupId != "" {
-		for _, t := range req.Topics {
-			resp.Results = append(resp.Results, message.WriteStateResult{TopicId: t.TopicId,
-				Partitions: make([]message.WriteShareGroupStateResponsePartitionResult, len(t.Partitions))})
+	resp := errresp.For(req, r.Version, errcode.None).(*message.WriteShareGroupStateResponse)
+	var calls []shareCall
+	for i, t := range req.Topics {
+		for j, p := range t.Partitions {
+			key := share.Key{Group: req.GroupId, Topic: t.TopicId, Partition: p.Partition}
+			body := share.Write{Key: key, StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset,
+				Complete: p.DeliveryCompleteCount}
+			for _, x := range p.StateBatches {
+				body.Batches = append(body.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset,
+					State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
+			}
+			out := &resp.Results[i].Partitions[j]
+			calls = append(calls, shareCall{key, body, &out.ErrorCode, &out.ErrorMessage, nil})
 		}
 	}
-	shareStates(b, r, req.GroupId, req.Topics, func(t *message.WriteStateData) wire.UUID { return t.TopicId },
-		func(t *message.WriteStateData) int { return len(t.Partitions) },
-		func(t *message.WriteStateData, i int) (int32, func(share.Key) any) {
-			p := t.Partitions[i]
-			return p.Partition, func(k share.Key) any {
-				w := share.Write{Key: k, StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset,
-					Complete: p.DeliveryCompleteCount}
-				for _, x := range p.StateBatches {
-					w.Batches = append(w.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset,
-						State: share.DeliveryState(x.DeliveryState), Count: x.DeliveryCount})
-				}
-				return w
-			}
-		}, func(t, i int, response any, code errcode.Code) {
-			p := &resp.Results[t].Partitions[i]
-			p.Partition = req.Topics[t].Partitions[i].Partition
-			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
-		}, func() { r.Respond(resp) })
+	b.callShares(r, req.GroupId, calls, resp)
 }
 
 func handleDeleteShareGroupState(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteShareGroupStateRequest)
-	resp := message.NewDeleteShareGroupStateResponse()
-	if req.GroupId != "" {
-		for _, t := range req.Topics {
-			resp.Results = append(resp.Results, message.DeleteStateResult{TopicId: t.TopicId,
-				Partitions: make([]message.DeleteShareGroupStateResponsePartitionResult, len(t.Partitions))})
+	resp := errresp.For(req, r.Version, errcode.None).(*message.DeleteShareGroupStateResponse)
+	var calls []shareCall
+	for i, t := range req.Topics {
+		for j, p := range t.Partitions {
+			key := share.Key{Group: req.GroupId, Topic: t.TopicId, Partition: p.Partition}
+			out := &resp.Results[i].Partitions[j]
+			calls = append(calls, shareCall{key, share.Delete{Key: key}, &out.ErrorCode, &out.ErrorMessage, nil})
 		}
 	}
-	shareStates(b, r, req.GroupId, req.Topics, func(t *message.DeleteStateData) wire.UUID { return t.TopicId },
-		func(t *message.DeleteStateData) int { return len(t.Partitions) },
-		func(t *message.DeleteStateData, i int) (int32, func(share.Key) any) {
-			return t.Partitions[i].Partition, func(k share.Key) any { return share.Delete{Key: k} }
-		}, func(t, i int, response any, code errcode.Code) {
-			p := &resp.Results[t].Partitions[i]
-			p.Partition = req.Topics[t].Partitions[i].Partition
-			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
-		}, func() { r.Respond(resp) })
+	b.callShares(r, req.GroupId, calls, resp)
 }
 
 func handleReadShareGroupStateSummary(b *Broker, r *request.Request) {
 	req := r.Body.(*message.ReadShareGroupStateSummaryRequest)
-	resp := message.NewReadShareGroupStateSummaryResponse()
-	if req.GroupId != "" {
-		for _, t := range req.Topics {
-			resp.Results = append(resp.Results, message.ReadStateSummaryResult{TopicId: t.TopicId,
-				Partitions: make([]message.ReadShareGroupStateSummaryResponsePartitionResult, len(t.Partitions))})
+	resp := errresp.For(req, r.Version, errcode.None).(*message.ReadShareGroupStateSummaryResponse)
+	var calls []shareCall
+	for i, t := range req.Topics {
+		for j, p := range t.Partitions {
+			key := share.Key{Group: req.GroupId, Topic: t.TopicId, Partition: p.Partition}
+			body := share.Summarize{Key: key}
+			out := &resp.Results[i].Partitions[j]
+			calls = append(calls, shareCall{key, body, &out.ErrorCode, &out.ErrorMessage, func(result any) {
+				s, _ := result.(share.Summary)
+				out.StateEpoch = s.StateEpoch
+				out.LeaderEpoch = s.LeaderEpoch
+				out.StartOffset = s.Start
+				out.DeliveryCompleteCount = s.Complete
+			}})
 		}
 	}
-	shareStates(b, r, req.GroupId, req.Topics, func(t *message.ReadStateSummaryData) wire.UUID { return t.TopicId },
-		func(t *message.ReadStateSummaryData) int { return len(t.Partitions) },
-		func(t *message.ReadStateSummaryData, i int) (int32, func(share.Key) any) {
-			return t.Partitions[i].Partition, func(k share.Key) any { return share.Summarize{Key: k} }
-		}, func(t, i int, response any, code errcode.Code) {
-			p := &resp.Results[t].Partitions[i]
-			p.SetDefaults()
-			p.Partition = req.Topics[t].Partitions[i].Partition
-			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
-			s, _ := response.(share.Summary)
-			p.StateEpoch = s.StateEpoch
-			p.LeaderEpoch = s.LeaderEpoch
-			p.StartOffset = s.Start
-			p.DeliveryCompleteCount = s.Complete
-		}, func() { r.Respond(resp) })
+	b.callShares(r, req.GroupId, calls, resp)
 }

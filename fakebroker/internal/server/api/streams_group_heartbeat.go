@@ -27,7 +27,7 @@ func (b *Broker) hasStreams() bool {
 func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 	req := r.Body.(*message.StreamsGroupHeartbeatRequest)
 	if !b.hasStreams() {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.UnsupportedVersion))
+		r.RespondError(errcode.UnsupportedVersion)
 		return
 	}
 	if text := request.CheckStreamsTopics(request.StreamsTopics(req)); text != "" {
@@ -39,7 +39,7 @@ func handleStreamsGroupHeartbeat(b *Broker, r *request.Request) {
 	}
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(errresp.ForGroup(r.Body, r.Version, code))
+			r.RespondError(code)
 			return
 		}
 		result := response.(group.StreamsHeartbeatResult)
@@ -98,7 +98,7 @@ func failureOf(t *message.CreatableTopicResult) string {
 	switch code := errcode.Code(t.ErrorCode); {
 	case code == errcode.None || code == errcode.TopicAlreadyExists:
 		return ""
-	case t.ErrorMessage != nil && *t.ErrorMessage != "":
+	case request.OrEmpty(t.ErrorMessage) != "":
 		return *t.ErrorMessage
 	default:
 		return code.Name()

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -27,11 +28,7 @@ type streamsTopicFailure struct {
 func (m *streamsTopicMaker) begin(topics []message.CreatableTopic, now time.Time) []message.CreatableTopic {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for name, f := range m.failed {
-		if !now.Before(f.until) {
-			delete(m.failed, name)
-		}
-	}
+	maps.DeleteFunc(m.failed, func(_ string, f streamsTopicFailure) bool { return !now.Before(f.until) })
 	if m.making == nil {
 		m.making, m.failed = make(map[string]bool), make(map[string]streamsTopicFailure)
 	}

@@ -11,16 +11,6 @@ import (
 // A handler serves one API, under the rules of request.Handler.
 type handler func(b *Broker, r *request.Request)
 
-// handlers are all APIs of a broker. ApiVersions lists exactly these.
-var handlers = func() map[wire.Key]handler {
-	all := make(map[wire.Key]handler)
-	for _, part := range []map[wire.Key]handler{dataHandlers, metadataHandlers, groupHandlers, shareHandlers,
-		transactionHandlers, securityHandlers} {
-		maps.Copy(all, part)
-	}
-	return all
-}()
-
 // onBroker adapts a handler that brokers and controllers share.
 func onBroker(h func(*Node, *request.Request)) handler {
 	return func(b *Broker, r *request.Request) { h(&b.Node, r) }
@@ -36,6 +26,11 @@ var (
 )
 
 func init() {
+	handlers := make(map[wire.Key]handler) // ApiVersions lists exactly these
+	for _, part := range []map[wire.Key]handler{dataHandlers, metadataHandlers, groupHandlers, shareHandlers,
+		transactionHandlers, securityHandlers} {
+		maps.Copy(handlers, part)
+	}
 	for k, h := range handlers {
 		brokerHandlers[k] = h
 	}

@@ -52,10 +52,7 @@ func (t *Telemetry) Configure(name string, configs map[string]string) {
 
 // telemetryClient describes the client of a request, for matching subscriptions.
 func telemetryClient(r *request.Request) telemetry.Who {
-	w := telemetry.Who{Software: "unknown", Version: "unknown", Address: r.Host()}
-	if r.ClientID != nil {
-		w.ClientID = *r.ClientID
-	}
+	w := telemetry.Who{Software: "unknown", Version: "unknown", Address: r.Host(), ClientID: r.Client()}
 	if name, version := r.Software(); name != "" {
 		w.Software, w.Version = name, version
 	}

@@ -34,10 +34,10 @@ func handleMutation(b *Node, r *request.Request) {
 		left = len(allowed)
 		over = len(refused)
 		rows = func(resp message.Response) {
-			for i := range refused {
+			for _, topic := range refused {
 				t := message.CreatableTopicResult{}
 				t.SetDefaults()
-				t.Name = refused[i].Name
+				t.Name = topic.Name
 				t.ErrorCode = code
 				t.ErrorMessage = nil
 				resp.(*message.CreateTopicsResponse).Topics = append(resp.(*message.CreateTopicsResponse).Topics, t)
@@ -65,8 +65,8 @@ func handleMutation(b *Node, r *request.Request) {
 		left = len(topics) + len(names)
 		over = len(refused)
 		rows = func(resp message.Response) {
-			for i := range refused {
-				t := topicOf(refused[i].Name, refused[i].TopicId)
+			for _, topic := range refused {
+				t := topicOf(topic.Name, topic.TopicId)
 				resp.(*message.DeleteTopicsResponse).Responses = append(resp.(*message.DeleteTopicsResponse).Responses,
 					message.DeletableTopicResult{Name: &t.Name, TopicId: t.ID, ErrorCode: code})
 			}
@@ -81,9 +81,9 @@ func handleMutation(b *Node, r *request.Request) {
 		left = len(allowed)
 		over = len(refused)
 		rows = func(resp message.Response) {
-			for i := range refused {
+			for _, topic := range refused {
 				resp.(*message.CreatePartitionsResponse).Results = append(resp.(*message.CreatePartitionsResponse).Results,
-					message.CreatePartitionsTopicResult{Name: refused[i].Name, ErrorCode: code})
+					message.CreatePartitionsTopicResult{Name: topic.Name, ErrorCode: code})
 			}
 		}
 	}

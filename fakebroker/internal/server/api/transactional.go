@@ -85,12 +85,10 @@ func (b *Broker) produceTransactional(r *request.Request, req *message.ProduceRe
 		b.produce(r, req, denied, v)
 		return
 	}
-	b.Tasks.Add(1)
-	go func() {
-		defer b.Tasks.Done()
+	b.Tasks.Go(func() {
 		q.verify(v)
 		b.produce(r, req, denied, v)
-	}()
+	})
 }
 
 // A verifier checks the transactional batches of one Produce request with their coordinator.
@@ -170,7 +168,7 @@ func (q *verifier) start(v *verification) (needed bool) {
 // producer would, because a transaction usually begins right after the previous one.
 func (q *verifier) verify(v *verification) {
 	c := q.b.Config()
-	backoff := time.Duration(c.Int("add.partitions.to.txn.retry.backoff.ms")) * time.Millisecond
+	backoff := q.b.Millis("add.partitions.to.txn.retry.backoff.ms")
 	deadline := time.Now().Add(time.Duration(min(c.Int("add.partitions.to.txn.retry.backoff.max.ms"),
 		c.Int("request.timeout.ms"))) * time.Millisecond)
 	for {

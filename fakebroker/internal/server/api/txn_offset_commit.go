@@ -6,7 +6,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -21,7 +20,7 @@ func handleTxnOffsetCommit(b *Broker, r *request.Request) {
 		if code == errcode.CoordinatorLoadInProgress && r.Version < 2 {
 			code = errcode.CoordinatorNotAvailable // older clients do not know the other code
 		}
-		r.Respond(errresp.For(r.Body, r.Version, code))
+		r.RespondError(code)
 	}
 	if !b.knowsPartition(r, req) {
 		b.commitInTransaction(r, req, 0, refuse) // nothing will be written, so no verification is needed
@@ -43,13 +42,13 @@ func handleTxnOffsetCommit(b *Broker, r *request.Request) {
 // knowsPartition reports whether at least one partition of the request exists.
 func (b *Broker) knowsPartition(r *request.Request, req *message.TxnOffsetCommitRequest) bool {
 	img := b.Image()
-	for i := range req.Topics {
-		t := img.Topic(req.Topics[i].Name)
+	for _, topic := range req.Topics {
+		t := img.Topic(topic.Name)
 		if r.Version >= 6 {
-			t = img.TopicByID(req.Topics[i].TopicId)
+			t = img.TopicByID(topic.TopicId)
 		}
-		for _, p := range req.Topics[i].Partitions {
-			if t != nil && t.Partition(p.PartitionIndex) != nil {
+		for _, p := range topic.Partitions {
+			if t.Partition(p.PartitionIndex) != nil {
 				return true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // An authorizeFunc checks the permissions of a request. It calls next, the API's handler, with the allowed part. If
@@ -43,16 +44,16 @@ var checks = map[wire.Key]authorizeFunc{
 	wire.KeyListGroups:             authorizeListGroups,
 	wire.KeyDescribeGroups:         authorizeDescribeGroups,
 	wire.KeyDeleteGroups:           authorizeDeleteGroups,
-	wire.KeyConsumerGroupHeartbeat: authorizeConsumerGroupHeartbeat,
+	wire.KeyConsumerGroupHeartbeat: authorizeGroup,
 	wire.KeyConsumerGroupDescribe:  authorizeConsumerGroupDescribe,
 
-	wire.KeyStreamsGroupHeartbeat:                 authorizeStreamsGroupHeartbeat,
+	wire.KeyStreamsGroupHeartbeat:                 authorizeGroup,
 	wire.KeyStreamsGroupDescribe:                  authorizeStreamsGroupDescribe,
-	wire.KeyStreamsGroupTopologyDescriptionUpdate: authorizeStreamsTopologyDescription,
-	wire.KeyShareGroupHeartbeat:                   authorizeShareGroupHeartbeat,
+	wire.KeyStreamsGroupTopologyDescriptionUpdate: authorizeGroup,
+	wire.KeyShareGroupHeartbeat:                   authorizeGroup,
 	wire.KeyShareGroupDescribe:                    authorizeShareGroupDescribe,
-	wire.KeyShareFetch:                            authorizeShareFetch,
-	wire.KeyShareAcknowledge:                      authorizeShareAcknowledge,
+	wire.KeyShareFetch:                            authorizeShareSession,
+	wire.KeyShareAcknowledge:                      authorizeShareSession,
 	wire.KeyDescribeShareGroupOffsets:             authorizeDescribeShareGroupOffsets,
 	wire.KeyAlterShareGroupOffsets:                authorizeAlterShareGroupOffsets,
 	wire.KeyDeleteShareGroupOffsets:               authorizeDeleteShareGroupOffsets,
@@ -167,6 +168,17 @@ func onCluster(o acl.Operation) authorizeFunc {
 		}
 		r.Reject(errcode.ClusterAuthorizationFailed)
 	}
+}
+
+// keep reduces a list of a request to the items that may accepts, and returns the others.
+func keep[T any](items *[]T, may func(*T) bool) (denied []T) {
+	*items, denied = request.Split(*items, may)
+	return denied
+}
+
+// amend is Request.Amend for a function that takes the response type of the API.
+func amend[R message.Response](r *request.Request, f func(R)) {
+	r.Amend(func(resp message.Response) { f(resp.(R)) })
 }
 
 // mayTopics returns a function that checks an operation on topics, once for each name.

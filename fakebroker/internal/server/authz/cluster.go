@@ -13,18 +13,22 @@ import (
 // authorizeDescribeCluster lets every client list the brokers, and limits only the authorized operations in the
 // response.
 func authorizeDescribeCluster(_ *checker, r *request.Request, next func()) {
-	r.Amend(func(resp message.Response) {
-		c := resp.(*message.DescribeClusterResponse)
-		if c.ErrorCode != 0 || c.ClusterAuthorizedOperations == errresp.OperationsOmitted {
-			return
-		}
-		c.ClusterAuthorizedOperations = 0
-		if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
-			c.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType,
-				acl.ClusterName)
+	amend(r, func(c *message.DescribeClusterResponse) {
+		if c.ErrorCode == 0 {
+			c.ClusterAuthorizedOperations = clusterOperations(r, c.ClusterAuthorizedOperations)
 		}
 	})
 	next()
+}
+
+// clusterOperations reduces the handler's operations on the cluster to those that the client may do. Without DESCRIBE
+// there are none.
+func clusterOperations(r *request.Request, all int32) int32 {
+	requested := all != errresp.OperationsOmitted
+	if requested && !r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
+		return 0
+	}
+	return r.AuthorizedOperations(all, acl.ClusterType, acl.ClusterName)
 }
 
 // mayConfigure checks an operation on the configs of a resource, and returns the error code for a denial. Unknown
@@ -50,62 +54,53 @@ func mayConfigure(r *request.Request, o acl.Operation, t int8, name string) errc
 func authorizeDescribeConfigs(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeConfigsRequest)
 	var rows []message.DescribeConfigsResult
-	allowed, denied := request.Split(req.Resources, func(res *message.DescribeConfigsResource) bool {
+	denied := keep(&req.Resources, func(res *message.DescribeConfigsResource) bool {
 		code := mayConfigure(r, acl.DescribeConfigs, res.ResourceType, res.ResourceName)
-		if code == errcode.None {
-			return true
+		if code != errcode.None {
+			rows = append(rows, message.DescribeConfigsResult{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code), ResourceType: res.ResourceType, ResourceName: res.ResourceName})
 		}
-		rows = append(rows, message.DescribeConfigsResult{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code), ResourceType: res.ResourceType, ResourceName: res.ResourceName})
-		return false
+		return code == errcode.None
 	})
-	req.Resources = allowed
-	r.Amend(func(resp message.Response) {
-		described := resp.(*message.DescribeConfigsResponse)
+	amend(r, func(described *message.DescribeConfigsResponse) {
 		described.Results = append(described.Results, rows...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Resources), len(denied), next)
 }
 
 func authorizeIncrementalAlterConfigs(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.IncrementalAlterConfigsRequest)
 	var rows []message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse
-	allowed, denied := request.Split(req.Resources, func(res *message.IncrementalAlterConfigsRequestAlterConfigsResource) bool {
+	denied := keep(&req.Resources, func(res *message.IncrementalAlterConfigsRequestAlterConfigsResource) bool {
 		operation := acl.AlterConfigs
 		if c.atController && config.ResourceType(res.ResourceType) == config.BrokerLoggerResource {
 			operation = acl.ClusterAction
 		}
 		code := mayConfigure(r, operation, res.ResourceType, res.ResourceName)
-		if code == errcode.None {
-			return true
+		if code != errcode.None {
+			rows = append(rows, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
+				ResourceType: res.ResourceType, ResourceName: res.ResourceName})
 		}
-		rows = append(rows, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
-			ResourceType: res.ResourceType, ResourceName: res.ResourceName})
-		return false
+		return code == errcode.None
 	})
-	req.Resources = allowed
-	r.Amend(func(resp message.Response) {
-		altered := resp.(*message.IncrementalAlterConfigsResponse)
+	amend(r, func(altered *message.IncrementalAlterConfigsResponse) {
 		altered.Responses = append(altered.Responses, rows...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Resources), len(denied), next)
 }
 
 func authorizeAlterConfigs(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AlterConfigsRequest)
 	var rows []message.AlterConfigsResponseAlterConfigsResourceResponse
-	allowed, denied := request.Split(req.Resources, func(res *message.AlterConfigsRequestAlterConfigsResource) bool {
+	denied := keep(&req.Resources, func(res *message.AlterConfigsRequestAlterConfigsResource) bool {
 		code := mayConfigure(r, acl.AlterConfigs, res.ResourceType, res.ResourceName)
-		if code == errcode.None {
-			return true
+		if code != errcode.None {
+			rows = append(rows, message.AlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
+				ResourceType: res.ResourceType, ResourceName: res.ResourceName})
 		}
-		rows = append(rows, message.AlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
-			ResourceType: res.ResourceType, ResourceName: res.ResourceName})
-		return false
+		return code == errcode.None
 	})
-	req.Resources = allowed
-	r.Amend(func(resp message.Response) {
-		altered := resp.(*message.AlterConfigsResponse)
+	amend(r, func(altered *message.AlterConfigsResponse) {
 		altered.Responses = append(altered.Responses, rows...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Resources), len(denied), next)
 }

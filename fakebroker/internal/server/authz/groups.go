@@ -11,43 +11,56 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// authorizeGroup requires READ on the group for the requests of classic group members.
+// authorizeGroup requires READ on the group for the requests of its members, and DESCRIBE on the topics that they
+// subscribe to.
 func authorizeGroup(_ *checker, r *request.Request, next func()) {
-	var id string
-	switch req := r.Body.(type) {
-	case *message.JoinGroupRequest:
-		id = req.GroupId
-	case *message.SyncGroupRequest:
-		id = req.GroupId
-	case *message.HeartbeatRequest:
-		id = req.GroupId
-	case *message.LeaveGroupRequest:
-		id = req.GroupId
-	}
+	id, topics := membership(r.Body)
 	if !r.MayGroup(acl.Read, id) {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
+		r.RespondError(errcode.GroupAuthorizationFailed)
+		return
+	}
+	_, denied := request.Split(topics, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) })
+	if len(denied) > 0 {
+		r.RespondError(errcode.TopicAuthorizationFailed)
 		return
 	}
 	next()
 }
 
-// authorizeConsumerGroupHeartbeat requires READ on the group, and DESCRIBE on the subscribed topics.
-func authorizeConsumerGroupHeartbeat(_ *checker, r *request.Request, next func()) {
-	req := r.Body.(*message.ConsumerGroupHeartbeatRequest)
-	if !r.MayGroup(acl.Read, req.GroupId) {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
-		return
+// membership returns the group of a member's request, and the topics of its subscription or topology.
+func membership(req message.Request) (group string, topics []string) {
+	switch req := req.(type) {
+	case *message.JoinGroupRequest:
+		group = req.GroupId
+	case *message.SyncGroupRequest:
+		group = req.GroupId
+	case *message.HeartbeatRequest:
+		group = req.GroupId
+	case *message.LeaveGroupRequest:
+		group = req.GroupId
+	case *message.StreamsGroupTopologyDescriptionUpdateRequest:
+		group = req.GroupId
+	case *message.ConsumerGroupHeartbeatRequest:
+		group, topics = req.GroupId, req.SubscribedTopicNames
+	case *message.ShareGroupHeartbeatRequest:
+		group, topics = req.GroupId, req.SubscribedTopicNames
+	case *message.StreamsGroupHeartbeatRequest:
+		group, topics = req.GroupId, request.StreamsTopics(req)
+		if request.CheckStreamsTopics(topics) != "" {
+			topics = nil // the handler rejects the topology
+		}
 	}
-	if _, denied := request.Split(req.SubscribedTopicNames, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) }); len(denied) > 0 {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.TopicAuthorizationFailed))
-		return
-	}
-	next()
+	return group, topics
 }
 
 // authorizeFindCoordinator requires DESCRIBE on the group or the transactional id.
 func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.FindCoordinatorRequest)
+	refuse := func(keys []string, code errcode.Code) {
+		r.Respond(errresp.FindCoordinator(r.Version, keys, func(string) message.Coordinator {
+			return errresp.NoCoordinator(code, *errresp.AuthorizationText(code))
+		}))
+	}
 	may, code := func(key *string) bool { return r.MayGroup(acl.Describe, *key) }, errcode.GroupAuthorizationFailed
 	switch req.KeyType {
 	case cluster.TransactionKey:
@@ -56,10 +69,7 @@ func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 		}, errcode.TransactionalIdAuthorizationFailed
 	case cluster.ShareKey: // only brokers look for share coordinators
 		if !r.MayCluster(acl.ClusterAction) {
-			r.Respond(errresp.FindCoordinator(r.Version, req.CoordinatorKeys, func(string) message.Coordinator {
-				return errresp.NoCoordinator(errcode.ClusterAuthorizationFailed,
-					*errresp.AuthorizationText(errcode.ClusterAuthorizationFailed))
-			}))
+			refuse(req.CoordinatorKeys, errcode.ClusterAuthorizationFailed)
 			return
 		}
 		next()
@@ -67,45 +77,41 @@ func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	}
 	if r.Version < 4 {
 		if !may(&req.CoordinatorKey) {
-			r.Respond(errresp.FindCoordinator(r.Version, []string{req.CoordinatorKey}, func(string) message.Coordinator { return errresp.NoCoordinator(code, *errresp.AuthorizationText(code)) }))
+			refuse([]string{req.CoordinatorKey}, code)
 			return
 		}
 		next()
 		return
 	}
-	allowed, denied := request.Split(req.CoordinatorKeys, may)
-	req.CoordinatorKeys = allowed
-	r.Amend(func(resp message.Response) {
-		found := resp.(*message.FindCoordinatorResponse)
+	denied := keep(&req.CoordinatorKeys, may)
+	amend(r, func(found *message.FindCoordinatorResponse) {
 		for _, key := range denied {
 			c := errresp.NoCoordinator(code, "")
 			c.Key = key
 			found.Coordinators = append(found.Coordinators, c)
 		}
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.CoordinatorKeys), len(denied), next)
 }
 
 // authorizeOffsetCommit requires READ on the group and on each topic.
 func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetCommitRequest)
 	if !r.MayGroup(acl.Read, req.GroupId) {
-		r.Respond(errresp.ForGroup(req, r.Version, errcode.GroupAuthorizationFailed))
+		r.RespondError(errcode.GroupAuthorizationFailed)
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, denied := request.Split(req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
+	denied := keep(&req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
 		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
-	req.Topics = allowed
 	errors := errresp.ForGroup(&message.OffsetCommitRequest{Topics: denied}, r.Version,
 		errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
-	r.Amend(func(resp message.Response) {
-		committed := resp.(*message.OffsetCommitResponse)
+	amend(r, func(committed *message.OffsetCommitResponse) {
 		committed.Topics = append(errors.Topics, committed.Topics...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Topics), len(denied), next)
 }
 
 // authorizeOffsetFetch requires DESCRIBE on each group and each topic. A request for all topics gets only those that
@@ -113,7 +119,7 @@ func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetFetchRequest)
 	if r.Version < 8 {
-		authorizeOldOffsetFetch(c, r, req, next)
+		authorizeOldOffsetFetch(r, req, next)
 		return
 	}
 	groups, denied := request.Split(req.Groups, func(g *message.OffsetFetchRequestGroup) bool {
@@ -126,8 +132,7 @@ func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 		all[i] = groups[i].Topics == nil
 		groups[i].Topics, errors[i] = c.fetchableOffsets(r, groups[i].Topics)
 	}
-	r.Amend(func(resp message.Response) {
-		fetched := resp.(*message.OffsetFetchResponse)
+	amend(r, func(fetched *message.OffsetFetchResponse) {
 		for i := range fetched.Groups {
 			g := &fetched.Groups[i]
 			if all[i] {
@@ -141,8 +146,8 @@ func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 				g.Topics = append(errors[i], g.Topics...)
 			}
 		}
-		for i := range denied {
-			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: denied[i].GroupId,
+		for _, d := range denied {
+			fetched.Groups = append(fetched.Groups, message.OffsetFetchResponseGroup{GroupId: d.GroupId,
 				ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
@@ -156,11 +161,11 @@ func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFe
 		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
 	})
-	for i := range denied {
-		t := message.OffsetFetchResponseTopics{Name: denied[i].Name, TopicId: denied[i].TopicId}
-		for _, p := range denied[i].PartitionIndexes {
+	for _, d := range denied {
+		t := message.OffsetFetchResponseTopics{Name: d.Name, TopicId: d.TopicId}
+		for _, p := range d.PartitionIndexes {
 			t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartitions{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1,
-				Metadata: new(string), ErrorCode: int16(errcode.TopicAuthorizationFailed)})
+				Metadata: new(string), ErrorCode: topicDenied})
 		}
 		errors = append(errors, t)
 	}
@@ -168,15 +173,14 @@ func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFe
 }
 
 // authorizeOldOffsetFetch handles OffsetFetch up to version 7, which names one group.
-func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.OffsetFetchRequest, next func()) {
+func authorizeOldOffsetFetch(r *request.Request, req *message.OffsetFetchRequest, next func()) {
 	if !r.MayGroup(acl.Describe, req.GroupId) {
-		r.Respond(errresp.ForGroup(req, r.Version, errcode.GroupAuthorizationFailed))
+		r.RespondError(errcode.GroupAuthorizationFailed)
 		return
 	}
 	may := mayTopics(r, acl.Describe)
 	if req.Topics == nil {
-		r.Amend(func(resp message.Response) {
-			fetched := resp.(*message.OffsetFetchResponse)
+		amend(r, func(fetched *message.OffsetFetchResponse) {
 			fetched.Topics = slices.DeleteFunc(fetched.Topics, func(t message.OffsetFetchResponseTopic) bool {
 				return !may(t.Name)
 			})
@@ -184,18 +188,12 @@ func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.Offset
 		next()
 		return
 	}
-	allowed, denied := request.Split(req.Topics, func(t *message.OffsetFetchRequestTopic) bool { return may(t.Name) })
-	req.Topics = allowed
-	r.Amend(func(resp message.Response) {
-		fetched := resp.(*message.OffsetFetchResponse)
-		for i := range denied {
-			t := message.OffsetFetchResponseTopic{Name: denied[i].Name}
-			for _, p := range denied[i].PartitionIndexes {
-				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p, CommittedOffset: -1, CommittedLeaderEpoch: -1,
-					Metadata: new(string), ErrorCode: int16(errcode.TopicAuthorizationFailed)})
-			}
-			fetched.Topics = append(fetched.Topics, t)
-		}
+	denied := keep(&req.Topics, func(t *message.OffsetFetchRequestTopic) bool { return may(t.Name) })
+	const codesForPartitions = 1 // the version that has no code for the whole group
+	errors := errresp.ForGroup(&message.OffsetFetchRequest{Topics: denied}, codesForPartitions,
+		errcode.TopicAuthorizationFailed).(*message.OffsetFetchResponse)
+	amend(r, func(fetched *message.OffsetFetchResponse) {
+		fetched.Topics = append(fetched.Topics, errors.Topics...)
 	})
 	next()
 }
@@ -204,35 +202,32 @@ func authorizeOldOffsetFetch(_ *checker, r *request.Request, req *message.Offset
 func authorizeOffsetDelete(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.OffsetDeleteRequest)
 	if !r.MayGroup(acl.Delete, req.GroupId) {
-		r.Respond(errresp.ForGroup(r.Body, r.Version, errcode.GroupAuthorizationFailed))
+		r.RespondError(errcode.GroupAuthorizationFailed)
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	allowed, denied := request.Split(req.Topics, func(t *message.OffsetDeleteRequestTopic) bool { return may(t.Name) })
-	req.Topics = allowed
-	r.Amend(func(resp message.Response) {
-		deleted := resp.(*message.OffsetDeleteResponse)
+	denied := keep(&req.Topics, func(t *message.OffsetDeleteRequestTopic) bool { return may(t.Name) })
+	amend(r, func(deleted *message.OffsetDeleteResponse) {
 		if deleted.ErrorCode != 0 {
 			return
 		}
-		for i := range denied {
-			t := message.OffsetDeleteResponseTopic{Name: denied[i].Name}
-			for j := range denied[i].Partitions {
-				t.Partitions = append(t.Partitions, message.OffsetDeleteResponsePartition{PartitionIndex: denied[i].Partitions[j].PartitionIndex,
-					ErrorCode: int16(errcode.TopicAuthorizationFailed)})
+		for _, d := range denied {
+			t := message.OffsetDeleteResponseTopic{Name: d.Name}
+			for _, p := range d.Partitions {
+				t.Partitions = append(t.Partitions, message.OffsetDeleteResponsePartition{PartitionIndex: p.PartitionIndex,
+					ErrorCode: topicDenied})
 			}
 			deleted.Topics = append(deleted.Topics, t)
 		}
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Topics), len(denied), next)
 }
 
 // authorizeListGroups lists all groups for a client that may describe the cluster, and otherwise only the groups that
 // it may describe.
 func authorizeListGroups(_ *checker, r *request.Request, next func()) {
 	if !r.MaySee(acl.Describe, acl.ClusterType, acl.ClusterName) {
-		r.Amend(func(resp message.Response) {
-			listed := resp.(*message.ListGroupsResponse)
+		amend(r, func(listed *message.ListGroupsResponse) {
 			listed.Groups = slices.DeleteFunc(listed.Groups, func(g message.ListedGroup) bool {
 				return !r.MaySee(acl.Describe, acl.GroupType, g.GroupId)
 			})
@@ -243,19 +238,17 @@ func authorizeListGroups(_ *checker, r *request.Request, next func()) {
 
 func authorizeDescribeGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeGroupsRequest)
-	allowed, denied := request.Split(req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
-	req.Groups = allowed
+	denied := keep(&req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	errors := errresp.ForGroup(&message.DescribeGroupsRequest{Groups: denied}, 0,
 		errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
-	r.Amend(func(resp message.Response) {
-		described := resp.(*message.DescribeGroupsResponse)
+	amend(r, func(described *message.DescribeGroupsResponse) {
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Groups), len(denied), next)
 }
 
 const hiddenTopics = "The group has described topic(s) that the client is not authorized to describe."
@@ -264,29 +257,22 @@ const hiddenTopics = "The group has described topic(s) that the client is not au
 // client may not describe.
 func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
-	allowed, denied := request.Split(req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
-	req.GroupIds = allowed
+	denied := keep(&req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
 	errors := errresp.ForGroup(&message.ConsumerGroupDescribeRequest{GroupIds: denied}, 0,
 		errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
-	r.Amend(func(resp message.Response) {
-		described := resp.(*message.ConsumerGroupDescribeResponse)
+	amend(r, func(described *message.ConsumerGroupDescribeResponse) {
 		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			if slices.ContainsFunc(assignedTopics(g), func(name string) bool { return !may(name) }) {
-				hidden := message.ConsumerGroupDescribeResponseDescribedGroup{}
-				hidden.SetDefaults()
-				hidden.GroupId = g.GroupId
-				hidden.ErrorCode = int16(errcode.TopicAuthorizationFailed)
-				hidden.ErrorMessage = new(hiddenTopics)
-				*g = hidden
-				continue
+				*g = message.ConsumerGroupDescribeResponseDescribedGroup{GroupId: g.GroupId, ErrorCode: topicDenied,
+					ErrorMessage: new(hiddenTopics), AuthorizedOperations: errresp.OperationsOmitted}
 			}
 			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
 		described.Groups = append(errors.Groups, described.Groups...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.GroupIds), len(denied), next)
 }
 
 // assignedTopics returns the topics in the current and target assignments of a group's members.
@@ -295,8 +281,8 @@ func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []st
 	for i := range g.Members {
 		for _, a := range []*message.ConsumerGroupDescribeResponseAssignment{&g.Members[i].Assignment,
 			&g.Members[i].TargetAssignment} {
-			for j := range a.TopicPartitions {
-				names = append(names, a.TopicPartitions[j].TopicName)
+			for _, t := range a.TopicPartitions {
+				names = append(names, t.TopicName)
 			}
 		}
 	}
@@ -305,14 +291,12 @@ func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []st
 
 func authorizeDeleteGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteGroupsRequest)
-	allowed, denied := request.Split(req.GroupsNames, func(id *string) bool { return r.MayGroup(acl.Delete, *id) })
-	req.GroupsNames = allowed
-	r.Amend(func(resp message.Response) {
-		deleted := resp.(*message.DeleteGroupsResponse)
+	denied := keep(&req.GroupsNames, func(id *string) bool { return r.MayGroup(acl.Delete, *id) })
+	amend(r, func(deleted *message.DeleteGroupsResponse) {
 		for _, id := range denied {
 			deleted.Results = append(deleted.Results,
 				message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.GroupsNames), len(denied), next)
 }

@@ -17,8 +17,8 @@ func authorizeDescribeScram(_ *checker, r *request.Request, next func()) {
 		message.NewDescribeUserScramCredentialsResponse()
 	resp.ErrorCode, resp.ErrorMessage = int16(errcode.ClusterAuthorizationFailed),
 		errresp.AuthorizationText(errcode.ClusterAuthorizationFailed)
-	for i := range req.Users {
-		resp.Results = append(resp.Results, message.DescribeUserScramCredentialsResult{User: req.Users[i].Name,
+	for _, u := range req.Users {
+		resp.Results = append(resp.Results, message.DescribeUserScramCredentialsResult{User: u.Name,
 			ErrorCode: int16(errcode.ClusterAuthorizationFailed)})
 	}
 	r.Respond(resp)

@@ -45,8 +45,7 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 			req.Topics, req.AllowAutoTopicCreation = denied[:1], false
 		}
 	}
-	r.Amend(func(resp message.Response) {
-		m := resp.(*message.MetadataResponse)
+	amend(r, func(m *message.MetadataResponse) {
 		if all {
 			m.Topics = slices.DeleteFunc(m.Topics, func(t message.MetadataResponseTopic) bool {
 				return !r.MaySee(acl.Describe, acl.TopicType, *t.Name)
@@ -55,13 +54,7 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 		if r.Version == 0 && len(allowed) == 0 && !all {
 			m.Topics = nil
 		}
-		if m.ClusterAuthorizedOperations != errresp.OperationsOmitted {
-			m.ClusterAuthorizedOperations = 0
-			if r.Authorize(acl.Describe, acl.ClusterType, acl.ClusterName, authorizer.Noted) {
-				m.ClusterAuthorizedOperations = r.AuthorizedOperations(request.ClusterOperations, acl.ClusterType,
-					acl.ClusterName)
-			}
-		}
+		m.ClusterAuthorizedOperations = clusterOperations(r, m.ClusterAuthorizedOperations)
 		for i := range m.Topics {
 			if t := &m.Topics[i]; t.Name != nil && t.ErrorCode == 0 {
 				t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType,
@@ -69,9 +62,9 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 			}
 		}
 		seen := make(map[string]bool, len(denied))
-		for i := range denied {
-			t := message.MetadataResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed), Name: denied[i].Name,
-				TopicId: denied[i].TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
+		for _, d := range denied {
+			t := message.MetadataResponseTopic{ErrorCode: topicDenied, Name: d.Name,
+				TopicId: d.TopicId, TopicAuthorizedOperations: errresp.OperationsOmitted}
 			if key := request.OrEmpty(t.Name) + t.TopicId.String(); !seen[key] {
 				seen[key], m.Topics = true, append(m.Topics, t)
 			}
@@ -83,31 +76,28 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 // creatable splits off the topics that would be created automatically, and that the client may not create.
 func (c *checker) creatable(r *request.Request, topics []message.MetadataRequestTopic) (allowed,
 	denied []message.MetadataRequestTopic) {
-	missing := func(t *message.MetadataRequestTopic) bool {
-		return c.Image().Topic(request.OrEmpty(t.Name)) == nil &&
-			controller.ValidateTopicName(request.OrEmpty(t.Name)) == ""
+	missing := func(t message.MetadataRequestTopic) bool {
+		name := request.OrEmpty(t.Name)
+		return c.Image().Topic(name) == nil && controller.ValidateTopicName(name) == ""
 	}
-	if !slices.ContainsFunc(topics, func(t message.MetadataRequestTopic) bool { return missing(&t) }) ||
-		r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
+	if !slices.ContainsFunc(topics, missing) || r.MayInstead(acl.Create, acl.ClusterType, acl.ClusterName) {
 		return topics, nil
 	}
 	create := mayTopics(r, acl.Create)
-	return request.Split(topics, func(t *message.MetadataRequestTopic) bool { return !missing(t) || create(*t.Name) })
+	return request.Split(topics, func(t *message.MetadataRequestTopic) bool { return !missing(*t) || create(*t.Name) })
 }
 
 // authorizeDescribeTopicPartitions limits the pages to the topics that the client may describe.
 func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTopicPartitionsRequest)
 	all := len(req.Topics) == 0
+	describe := mayTopics(r, acl.Describe)
 	if all {
 		for _, name := range c.Image().TopicNames() {
 			if req.Cursor == nil || name >= req.Cursor.TopicName {
 				req.Topics = append(req.Topics, message.DescribeTopicPartitionsRequestTopicRequest{Name: name})
 			}
 		}
-	}
-	describe := mayTopics(r, acl.Describe)
-	if all {
 		describe = cached(func(name string) bool {
 			return r.Authorize(acl.Describe, acl.TopicType, name, authorizer.Noted)
 		})
@@ -122,14 +112,13 @@ func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func(
 			req.Cursor = nil // the cursor's topic was deleted or is hidden
 		}
 	}
-	r.Amend(func(resp message.Response) {
-		described := resp.(*message.DescribeTopicPartitionsResponse)
+	amend(r, func(described *message.DescribeTopicPartitionsResponse) {
 		for i := range described.Topics {
 			t := &described.Topics[i]
 			t.TopicAuthorizedOperations = r.AuthorizedOperations(t.TopicAuthorizedOperations, acl.TopicType, *t.Name)
 		}
 		for i := range denied {
-			described.Topics = append(described.Topics, message.DescribeTopicPartitionsResponseTopic{ErrorCode: int16(errcode.TopicAuthorizationFailed),
+			described.Topics = append(described.Topics, message.DescribeTopicPartitionsResponseTopic{ErrorCode: topicDenied,
 				Name: &denied[i].Name, TopicAuthorizedOperations: errresp.OperationsOmitted})
 		}
 	})
@@ -150,25 +139,24 @@ func authorizeCreateTopics(_ *checker, r *request.Request, next func()) {
 		allowed, denied = request.Split(req.Topics, func(t *message.CreatableTopic) bool { return create(t.Name) })
 	}
 	visible := cached(func(name string) bool { return r.MaySee(acl.DescribeConfigs, acl.TopicType, name) })
-	for i := range req.Topics {
-		visible(req.Topics[i].Name)
+	for _, t := range req.Topics {
+		visible(t.Name)
 	}
 	req.Topics = allowed
-	r.Amend(func(resp message.Response) {
-		created := resp.(*message.CreateTopicsResponse)
+	amend(r, func(created *message.CreateTopicsResponse) {
 		for i := range created.Topics {
 			if t := &created.Topics[i]; t.ErrorCode == 0 && !visible(t.Name) {
-				t.TopicConfigErrorCode = int16(errcode.TopicAuthorizationFailed)
+				t.TopicConfigErrorCode = topicDenied
 				t.NumPartitions = -1
 				t.ReplicationFactor = -1
 				t.Configs = []message.CreatableTopicConfigs{}
 			}
 		}
-		for i := range denied {
+		for _, d := range denied {
 			t := message.CreatableTopicResult{}
 			t.SetDefaults()
-			t.Name = denied[i].Name
-			t.ErrorCode = int16(errcode.TopicAuthorizationFailed)
+			t.Name = d.Name
+			t.ErrorCode = topicDenied
 			t.ErrorMessage = new("Authorization failed.")
 			created.Topics = append(created.Topics, t)
 		}
@@ -186,9 +174,8 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteTopicsRequest)
 	describe, remove := mayTopics(r, acl.Describe), mayTopics(r, acl.Delete)
 	var requested []string // all checks come first, in Kafka's order
-	for i := range req.Topics {
-		if name, known := c.TopicName(req.Topics[i].Name == nil, request.OrEmpty(req.Topics[i].Name),
-			req.Topics[i].TopicId); known {
+	for _, t := range req.Topics {
+		if name, known := c.TopicName(t.Name == nil, request.OrEmpty(t.Name), t.TopicId); known {
 			requested = append(requested, name)
 		}
 	}
@@ -206,13 +193,12 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 		return !known || (describe(name) && remove(name))
 	})
 	req.TopicNames, req.Topics = names, topics
-	r.Amend(func(resp message.Response) {
-		deleted := resp.(*message.DeleteTopicsResponse)
+	amend(r, func(deleted *message.DeleteTopicsResponse) {
 		for i := range deniedNames {
 			denied = append(denied, message.DeleteTopicState{Name: &deniedNames[i]})
 		}
-		for i := range denied {
-			row := message.DeletableTopicResult{Name: denied[i].Name, TopicId: denied[i].TopicId, ErrorCode: int16(errcode.TopicAuthorizationFailed),
+		for _, d := range denied {
+			row := message.DeletableTopicResult{Name: d.Name, TopicId: d.TopicId, ErrorCode: topicDenied,
 				ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)}
 			if t := c.Image().TopicByID(row.TopicId); t != nil && describe(t.Name) {
 				row.Name = &t.Name
@@ -226,14 +212,12 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 func authorizeCreatePartitions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.CreatePartitionsRequest)
 	alter := mayTopics(r, acl.Alter)
-	allowed, denied := request.Split(req.Topics, func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) })
-	req.Topics = allowed
-	r.Amend(func(resp message.Response) {
-		created := resp.(*message.CreatePartitionsResponse)
-		for i := range denied {
-			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: denied[i].Name,
-				ErrorCode: int16(errcode.TopicAuthorizationFailed)})
+	denied := keep(&req.Topics, func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) })
+	amend(r, func(created *message.CreatePartitionsResponse) {
+		for _, d := range denied {
+			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: d.Name,
+				ErrorCode: topicDenied})
 		}
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.Topics), len(denied), next)
 }

@@ -29,7 +29,7 @@ func authorizeInitProducerID(_ *checker, r *request.Request, next func()) {
 		code = errcode.TransactionalIdAuthorizationFailed
 	}
 	if code != errcode.None {
-		r.Respond(errresp.For(r.Body, r.Version, code))
+		r.RespondError(code)
 		return
 	}
 	next()
@@ -41,21 +41,20 @@ func authorizeAddPartitionsToTxn(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.AddPartitionsToTxnRequest)
 	if r.Version >= 4 {
 		if !r.MayCluster(acl.ClusterAction) {
-			r.Respond(errresp.For(r.Body, r.Version, errcode.ClusterAuthorizationFailed))
+			r.RespondError(errcode.ClusterAuthorizationFailed)
 			return
 		}
 		next()
 		return
 	}
 	if !r.MayTransact(acl.Write, req.V3AndBelowTransactionalId) {
-		r.Respond(errresp.For(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
+		r.RespondError(errcode.TransactionalIdAuthorizationFailed)
 		return
 	}
 	may, denied := mayTopics(r, acl.Write), false
 	_, codes, _ := coordinators.PartitionsToAdd(c.Image(), req.V3AndBelowTopics, r.Version)
 	at := 0
-	for i := range req.V3AndBelowTopics {
-		t := &req.V3AndBelowTopics[i]
+	for _, t := range req.V3AndBelowTopics {
 		for range t.Partitions {
 			if !may(t.Name) {
 				codes[at], denied = errcode.TopicAuthorizationFailed, true
@@ -85,9 +84,9 @@ func authorizeEndTxn(_ *checker, r *request.Request, next func()) {
 func authorizeTransaction(r *request.Request, id string, group *string, next func()) {
 	switch {
 	case !r.MayTransact(acl.Write, id):
-		r.Respond(errresp.For(r.Body, r.Version, errcode.TransactionalIdAuthorizationFailed))
+		r.RespondError(errcode.TransactionalIdAuthorizationFailed)
 	case group != nil && !r.MayGroup(acl.Read, *group):
-		r.Respond(errresp.For(r.Body, r.Version, errcode.GroupAuthorizationFailed))
+		r.RespondError(errcode.GroupAuthorizationFailed)
 	default:
 		next()
 	}
@@ -97,18 +96,16 @@ func authorizeTxnOffsetCommit(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.TxnOffsetCommitRequest)
 	authorizeTransaction(r, req.TransactionalId, &req.GroupId, func() {
 		may := mayTopics(r, acl.Read)
-		allowed, denied := request.Split(req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
+		denied := keep(&req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
 			name, known := c.TopicName(r.Version >= 6, t.Name, t.TopicId)
 			return !known || may(name)
 		})
-		req.Topics = allowed
 		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: denied}, 0,
 			errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
-		r.Amend(func(resp message.Response) {
-			committed := resp.(*message.TxnOffsetCommitResponse)
+		amend(r, func(committed *message.TxnOffsetCommitResponse) {
 			committed.Topics = append(errors.Topics, committed.Topics...)
 		})
-		r.Continue(len(allowed), len(denied), next)
+		r.Continue(len(req.Topics), len(denied), next)
 	})
 }
 
@@ -125,14 +122,12 @@ func authorizeWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 // not describe.
 func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
-	allowed, denied := request.Split(req.TransactionalIds, func(id *string) bool {
+	denied := keep(&req.TransactionalIds, func(id *string) bool {
 		return r.MayTransact(acl.Describe, *id)
 	})
-	req.TransactionalIds = allowed
 	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: denied}, 0,
 		errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
-	r.Amend(func(resp message.Response) {
-		described := resp.(*message.DescribeTransactionsResponse)
+	amend(r, func(described *message.DescribeTransactionsResponse) {
 		for i := range described.TransactionStates {
 			t := &described.TransactionStates[i]
 			t.Topics = slices.DeleteFunc(t.Topics, func(topic message.DescribeTransactionsResponseTopicData) bool {
@@ -141,13 +136,12 @@ func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) 
 		}
 		described.TransactionStates = append(errors.TransactionStates, described.TransactionStates...)
 	})
-	r.Continue(len(allowed), len(denied), next)
+	r.Continue(len(req.TransactionalIds), len(denied), next)
 }
 
 // authorizeListTransactions omits the transactional ids that the client may not describe.
 func authorizeListTransactions(_ *checker, r *request.Request, next func()) {
-	r.Amend(func(resp message.Response) {
-		listed := resp.(*message.ListTransactionsResponse)
+	amend(r, func(listed *message.ListTransactionsResponse) {
 		listed.TransactionStates = slices.DeleteFunc(listed.TransactionStates, func(t message.ListTransactionsResponseTransactionState) bool {
 			return !r.Authorize(acl.Describe, acl.TransactionalIDType, t.TransactionalId, authorizer.Noted)
 		})

@@ -1,10 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strconv"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
@@ -31,11 +31,8 @@ func (b *Brokers) Address(img *image.Image, id int32) (channel.Node, bool) {
 	if b.channel == nil || !reachable {
 		return channel.Node{}, false
 	}
-	name := b.meta.Config().String("inter.broker.listener.name")
-	if name == "" {
-		name = b.meta.Config().String("security.inter.broker.protocol")
-	}
-	e, ok := other.Endpoint(name)
+	c := b.meta.Config()
+	e, ok := other.Endpoint(cmp.Or(c.String("inter.broker.listener.name"), c.String("security.inter.broker.protocol")))
 	if !ok {
 		e = other.Endpoints[0]
 	}
@@ -55,5 +52,5 @@ func (b *Brokers) Send(img *image.Image, id int32, req message.Request, done fun
 		go done(nil, fmt.Errorf("%w: broker %d is not alive", errcode.BrokerNotAvailable, id)) // ends when done returns
 		return
 	}
-	b.channel.Send(to, req, time.Duration(b.meta.Config().Int("request.timeout.ms"))*time.Millisecond, done)
+	b.channel.Send(to, req, b.meta.Millis("request.timeout.ms"), done)
 }

@@ -84,10 +84,8 @@ func (m *Metadata) VerifiesTransactions() bool {
 
 // LeaderOf returns the leader of a partition in an image, and whether the partition exists.
 func LeaderOf(img *image.Image, p transaction.TopicPartition) (leader int32, exists bool) {
-	if t := img.Topic(p.Topic); t != nil {
-		if part := t.Partition(p.Partition); part != nil {
-			return part.Leader, true
-		}
+	if part := img.Topic(p.Topic).Partition(p.Partition); part != nil {
+		return part.Leader, true
 	}
 	return image.NoLeader, false
 }

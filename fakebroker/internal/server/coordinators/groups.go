@@ -9,7 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Groups are the group coordinators of this broker.
@@ -41,9 +40,4 @@ func (g *Groups) Apply(img *image.Image, delta *image.Delta, changes []image.Top
 		g.Runtime.Broadcast(e)
 	}
 	g.applyLeadership(changes, func(int32) {})
-}
-
-// Submit sends a request of the broker itself to the coordinator of a group. done must not block.
-func (g *Groups) Submit(id string, body any, done func(response any, code errcode.Code)) {
-	g.Runtime.Submit(g.PartitionOf(id), coordinator.Request{Body: body}, done)
 }

@@ -1,6 +1,7 @@
 package coordinators
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -120,21 +121,26 @@ func (c *Host) PartitionOf(key string) int32 {
 	return hash.CoordinatorPartition(key, n)
 }
 
-// Call sends body to the coordinator of a key and waits for the result. An error code is returned as the error.
-func (c *Host) Call(ctx context.Context, key string, body any) (any, error) {
-	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) {
-		c.Runtime.Submit(c.PartitionOf(key), coordinator.Request{Body: body}, done)
-	})
+// Submit sends a request of the broker itself to the local coordinator of a key. done must not block.
+func (c *Host) Submit(key string, body any, done func(response any, code errcode.Code)) {
+	c.Runtime.Submit(c.PartitionOf(key), coordinator.Request{Body: body}, done)
 }
 
-func waitForCoordinator(ctx context.Context, submit func(done func(any, errcode.Code))) (any, error) {
-	a, err := async.Wait(ctx, func(done func(coordinator.Reply)) {
-		submit(func(response any, code errcode.Code) { done(coordinator.Reply{Response: response, Code: code}) })
-	})
-	if err != nil {
-		return nil, err
+// Call sends body to the coordinator of a key and waits for the result. An error code is returned as the error.
+func (c *Host) Call(ctx context.Context, key string, body any) (any, error) {
+	return awaitResult(ctx, func(done func(any, errcode.Code)) { c.Submit(key, body, done) })
+}
+
+// awaitResult is async.Wait for a result with an error code, which it returns as the error.
+func awaitResult[T any](ctx context.Context, submit func(done func(T, errcode.Code))) (T, error) {
+	type result struct {
+		value T
+		code  errcode.Code
 	}
-	return a.Response, a.Code.Err()
+	a, err := async.Wait(ctx, func(done func(result)) {
+		submit(func(value T, code errcode.Code) { done(result{value, code}) })
+	})
+	return a.value, cmp.Or(err, a.code.Err())
 }
 
 // CallAll sends a request to all local coordinators of this kind, and waits for their replies by partition.

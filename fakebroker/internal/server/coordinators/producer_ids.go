@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -21,10 +20,9 @@ type ProducerIDs struct {
 	Controller *channel.Controller
 	Logger     *slog.Logger
 
-	mu         sync.Mutex
-	id, end    int64 // the next id and the end of the block; equal when it is used up
-	requesting bool
-	waiting    []func(int64, errcode.Code)
+	mu      sync.Mutex
+	id, end int64                       // the next id and the end of the block; equal when it is used up
+	waiting []func(int64, errcode.Code) // a block is being requested while there are any
 }
 
 // Next calls respond once, possibly before it returns. respond gets a new producer id, or COORDINATOR_LOAD_IN_PROGRESS
@@ -39,8 +37,7 @@ func (p *ProducerIDs) Next(respond func(int64, errcode.Code)) {
 		return
 	}
 	p.waiting = append(p.waiting, respond)
-	first := !p.requesting
-	p.requesting = true
+	first := len(p.waiting) == 1
 	p.mu.Unlock()
 	if first {
 		p.requestBlock()
@@ -69,8 +66,7 @@ func (p *ProducerIDs) refill(start, n int64) {
 	p.waiting = slices.Clone(p.waiting[len(served):])
 	first := p.id
 	p.id += int64(len(served))
-	p.requesting = len(p.waiting) > 0
-	again := p.requesting
+	again := len(p.waiting) > 0
 	p.mu.Unlock()
 	for i, respond := range served {
 		respond(first+int64(i), errcode.None)
@@ -84,7 +80,7 @@ func (p *ProducerIDs) refill(start, n int64) {
 func (p *ProducerIDs) failWaiters() {
 	p.mu.Lock()
 	waiting := p.waiting
-	p.waiting, p.requesting = nil, false
+	p.waiting = nil
 	p.mu.Unlock()
 	for _, respond := range waiting {
 		respond(-1, errcode.CoordinatorLoadInProgress)
@@ -92,16 +88,4 @@ func (p *ProducerIDs) failWaiters() {
 }
 
 // Allocate is Next for callers that wait.
-func (p *ProducerIDs) Allocate(ctx context.Context) (int64, error) {
-	type allocation struct {
-		id   int64
-		code errcode.Code
-	}
-	a, err := async.Wait(ctx, func(done func(allocation)) {
-		p.Next(func(id int64, code errcode.Code) { done(allocation{id, code}) })
-	})
-	if err != nil {
-		return 0, err
-	}
-	return a.id, a.code.Err()
-}
+func (p *ProducerIDs) Allocate(ctx context.Context) (int64, error) { return awaitResult(ctx, p.Next) }

@@ -28,7 +28,11 @@ func (s *Shares) submitRemote(img *image.Image, broker int32, body any, done fun
 	})
 }
 
-func outcomeOf(code int16, text *string) share.Outcome {
+// outcomeOf converts the error of the partition that onlyOf has returned, with its ok.
+func outcomeOf(ok bool, code int16, text *string) share.Outcome {
+	if !ok {
+		return share.Outcome{Code: errcode.UnknownServerError}
+	}
 	o := share.Outcome{Code: errcode.Code(code)}
 	if text != nil {
 		o.Message = *text
@@ -47,7 +51,6 @@ func onlyOf[T, P any](results []T, partitions func(*T) []P) (p P, ok bool) {
 // shareMessage converts a request of package share to a protocol message, and returns a function that converts the
 // response back.
 func shareMessage(body any) (message.Request, func(message.Response) (result any, code errcode.Code)) {
-	lost := errcode.UnknownServerError
 	switch r := body.(type) {
 	case share.Initialize:
 		k := r.Key
@@ -59,10 +62,8 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 				func(t *message.InitializeStateResult) []message.InitializeShareGroupStateResponsePartitionResult {
 					return t.Partitions
 				})
-			if !ok {
-				return share.Outcome{Code: lost}, lost
-			}
-			return outcomeOf(p.ErrorCode, p.ErrorMessage), errcode.Code(p.ErrorCode)
+			o := outcomeOf(ok, p.ErrorCode, p.ErrorMessage)
+			return o, o.Code
 		}
 	case share.Read:
 		k := r.Key
@@ -74,10 +75,7 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 				func(t *message.ReadStateResult) []message.ReadShareGroupStateResponsePartitionResult {
 					return t.Partitions
 				})
-			if !ok {
-				return share.State{Outcome: share.Outcome{Code: lost}}, lost
-			}
-			s := share.State{Outcome: outcomeOf(p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch,
+			s := share.State{Outcome: outcomeOf(ok, p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch,
 				Start: p.StartOffset}
 			for _, x := range p.StateBatches {
 				s.Batches = append(s.Batches, share.Batch{First: x.FirstOffset, Last: x.LastOffset,
@@ -100,10 +98,8 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 				func(t *message.WriteStateResult) []message.WriteShareGroupStateResponsePartitionResult {
 					return t.Partitions
 				})
-			if !ok {
-				return share.Outcome{Code: lost}, lost
-			}
-			return outcomeOf(p.ErrorCode, p.ErrorMessage), errcode.Code(p.ErrorCode)
+			o := outcomeOf(ok, p.ErrorCode, p.ErrorMessage)
+			return o, o.Code
 		}
 	case share.Delete:
 		k := r.Key
@@ -114,10 +110,8 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 				func(t *message.DeleteStateResult) []message.DeleteShareGroupStateResponsePartitionResult {
 					return t.Partitions
 				})
-			if !ok {
-				return share.Outcome{Code: lost}, lost
-			}
-			return outcomeOf(p.ErrorCode, p.ErrorMessage), errcode.Code(p.ErrorCode)
+			o := outcomeOf(ok, p.ErrorCode, p.ErrorMessage)
+			return o, o.Code
 		}
 	case share.Summarize:
 		k := r.Key
@@ -128,11 +122,9 @@ func shareMessage(body any) (message.Request, func(message.Response) (result any
 				func(t *message.ReadStateSummaryResult) []message.ReadShareGroupStateSummaryResponsePartitionResult {
 					return t.Partitions
 				})
-			if !ok {
-				return share.Summary{Outcome: share.Outcome{Code: lost}}, lost
-			}
-			return share.Summary{Outcome: outcomeOf(p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch,
-				Start: p.StartOffset, Complete: p.DeliveryCompleteCount}, errcode.Code(p.ErrorCode)
+			s := share.Summary{Outcome: outcomeOf(ok, p.ErrorCode, p.ErrorMessage), StateEpoch: p.StateEpoch,
+				LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}
+			return s, s.Code
 		}
 	}
 	panic(fmt.Sprintf("coordinators: %T is not a request for a share coordinator", body))

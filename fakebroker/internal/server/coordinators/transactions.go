@@ -112,5 +112,5 @@ func (t *Transactions) giveProducerID(partition int32, need transaction.NeedsPro
 
 // Call is Submit for callers that wait. An error code of the coordinator is returned as the error.
 func (t *Transactions) Call(ctx context.Context, id string, body any) (any, error) {
-	return waitForCoordinator(ctx, func(done func(any, errcode.Code)) { t.Submit(id, body, done) })
+	return awaitResult(ctx, func(done func(any, errcode.Code)) { t.Submit(id, body, done) })
 }

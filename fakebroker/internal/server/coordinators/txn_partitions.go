@@ -50,8 +50,7 @@ func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, v
 // client. codes are then the error codes to return.
 func PartitionsToAdd(img *image.Image, topics []message.AddPartitionsToTxnTopic,
 	version int16) (parts []transaction.TopicPartition, codes []errcode.Code, bad bool) {
-	for i := range topics {
-		t := &topics[i]
+	for _, t := range topics {
 		for _, index := range t.Partitions {
 			p := transaction.TopicPartition{Topic: t.Name, Partition: index}
 			code := errcode.OperationNotAttempted
@@ -113,13 +112,13 @@ func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics [
 // codesByPartition indexes a coordinator's results by topic and partition, and translates each code with leaderCode.
 func codesByPartition(results []message.AddPartitionsToTxnTopicResult) map[string]map[int32]errcode.Code {
 	codes := make(map[string]map[int32]errcode.Code, len(results))
-	for i := range results {
-		of := codes[results[i].Name]
+	for _, result := range results {
+		of := codes[result.Name]
 		if of == nil {
-			of = make(map[int32]errcode.Code, len(results[i].ResultsByPartition))
-			codes[results[i].Name] = of
+			of = make(map[int32]errcode.Code, len(result.ResultsByPartition))
+			codes[result.Name] = of
 		}
-		for _, p := range results[i].ResultsByPartition {
+		for _, p := range result.ResultsByPartition {
 			of[p.PartitionIndex] = leaderCode(errcode.Code(p.PartitionErrorCode))
 		}
 	}

@@ -40,10 +40,10 @@ var controllerAPIs = table{
 
 func createTopics(req *message.CreateTopicsRequest, f failure) message.Response {
 	resp := message.NewCreateTopicsResponse()
-	for i := range req.Topics {
+	for _, topic := range req.Topics {
 		t := message.CreatableTopicResult{}
 		t.SetDefaults()
-		t.Name = req.Topics[i].Name
+		t.Name = topic.Name
 		t.ErrorCode = f.code
 		t.ErrorMessage = f.text
 		resp.Topics = append(resp.Topics, t)
@@ -56,17 +56,17 @@ func deleteTopics(req *message.DeleteTopicsRequest, f failure) message.Response 
 	for _, name := range req.TopicNames {
 		resp.Responses = append(resp.Responses, message.DeletableTopicResult{Name: &name, ErrorCode: f.code})
 	}
-	for i := range req.Topics {
+	for _, t := range req.Topics {
 		resp.Responses = append(resp.Responses,
-			message.DeletableTopicResult{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId, ErrorCode: f.code})
+			message.DeletableTopicResult{Name: t.Name, TopicId: t.TopicId, ErrorCode: f.code})
 	}
 	return resp
 }
 
 func createPartitions(req *message.CreatePartitionsRequest, f failure) message.Response {
 	resp := message.NewCreatePartitionsResponse()
-	for i := range req.Topics {
-		resp.Results = append(resp.Results, message.CreatePartitionsTopicResult{Name: req.Topics[i].Name,
+	for _, t := range req.Topics {
+		resp.Results = append(resp.Results, message.CreatePartitionsTopicResult{Name: t.Name,
 			ErrorCode: f.code, ErrorMessage: f.text})
 	}
 	return resp
@@ -74,20 +74,20 @@ func createPartitions(req *message.CreatePartitionsRequest, f failure) message.R
 
 func incrementalAlterConfigs(req *message.IncrementalAlterConfigsRequest, f failure) message.Response {
 	resp := message.NewIncrementalAlterConfigsResponse()
-	for i := range req.Resources {
+	for _, res := range req.Resources {
 		resp.Responses = append(resp.Responses, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{
-			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: req.Resources[i].ResourceType,
-			ResourceName: req.Resources[i].ResourceName})
+			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: res.ResourceType,
+			ResourceName: res.ResourceName})
 	}
 	return resp
 }
 
 func alterConfigs(req *message.AlterConfigsRequest, f failure) message.Response {
 	resp := message.NewAlterConfigsResponse()
-	for i := range req.Resources {
+	for _, res := range req.Resources {
 		resp.Responses = append(resp.Responses, message.AlterConfigsResponseAlterConfigsResourceResponse{
-			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: req.Resources[i].ResourceType,
-			ResourceName: req.Resources[i].ResourceName})
+			ErrorCode: f.code, ErrorMessage: f.text, ResourceType: res.ResourceType,
+			ResourceName: res.ResourceName})
 	}
 	return resp
 }
@@ -95,9 +95,9 @@ func alterConfigs(req *message.AlterConfigsRequest, f failure) message.Response 
 func listPartitionReassignments(req *message.ListPartitionReassignmentsRequest, f failure) message.Response {
 	resp := message.NewListPartitionReassignmentsResponse()
 	resp.ErrorCode, resp.ErrorMessage = f.code, f.text
-	for i := range req.Topics {
-		t := message.OngoingTopicReassignment{Name: req.Topics[i].Name}
-		for _, p := range req.Topics[i].PartitionIndexes {
+	for _, topic := range req.Topics {
+		t := message.OngoingTopicReassignment{Name: topic.Name}
+		for _, p := range topic.PartitionIndexes {
 			t.Partitions = append(t.Partitions, message.OngoingPartitionReassignment{PartitionIndex: p})
 		}
 		resp.Topics = append(resp.Topics, t)
@@ -110,9 +110,9 @@ func electLeaders(req *message.ElectLeadersRequest, f failure) message.Response 
 	if f.version > 0 {
 		resp.ErrorCode = f.code
 	}
-	for i := range req.TopicPartitions {
-		t := message.ReplicaElectionResult{Topic: req.TopicPartitions[i].Topic}
-		for _, p := range req.TopicPartitions[i].Partitions {
+	for _, tp := range req.TopicPartitions {
+		t := message.ReplicaElectionResult{Topic: tp.Topic}
+		for _, p := range tp.Partitions {
 			t.PartitionResult = append(t.PartitionResult,
 				message.ElectLeadersResponsePartitionResult{PartitionId: p, ErrorCode: f.code, ErrorMessage: f.text})
 		}
@@ -141,9 +141,9 @@ func deleteAcls(req *message.DeleteAclsRequest, f failure) message.Response {
 func alterPartitionReassignments(req *message.AlterPartitionReassignmentsRequest, f failure) message.Response {
 	resp := message.NewAlterPartitionReassignmentsResponse()
 	resp.ErrorCode, resp.ErrorMessage = f.code, f.text
-	for i := range req.Topics {
-		t := message.ReassignableTopicResponse{Name: req.Topics[i].Name}
-		for _, p := range req.Topics[i].Partitions {
+	for _, topic := range req.Topics {
+		t := message.ReassignableTopicResponse{Name: topic.Name}
+		for _, p := range topic.Partitions {
 			t.Partitions = append(t.Partitions, message.ReassignablePartitionResponse{PartitionIndex: p.PartitionIndex,
 				ErrorCode: f.code, ErrorMessage: f.text})
 		}
@@ -154,10 +154,10 @@ func alterPartitionReassignments(req *message.AlterPartitionReassignmentsRequest
 
 func alterClientQuotas(req *message.AlterClientQuotasRequest, f failure) message.Response {
 	resp := message.NewAlterClientQuotasResponse()
-	for i := range req.Entries {
+	for _, e := range req.Entries {
 		row := message.AlterClientQuotasResponseEntryData{ErrorCode: f.code,
 			ErrorMessage: new(errcode.Code(f.code).Text())}
-		for _, part := range req.Entries[i].Entity {
+		for _, part := range e.Entity {
 			row.Entity = append(row.Entity, message.AlterClientQuotasResponseEntityData{EntityType: part.EntityType,
 				EntityName: part.EntityName})
 		}
@@ -168,11 +168,11 @@ func alterClientQuotas(req *message.AlterClientQuotasRequest, f failure) message
 
 func alterUserScramCredentials(req *message.AlterUserScramCredentialsRequest, f failure) message.Response {
 	users := make(map[string]bool)
-	for i := range req.Deletions {
-		users[req.Deletions[i].Name] = true
+	for _, d := range req.Deletions {
+		users[d.Name] = true
 	}
-	for i := range req.Upsertions {
-		users[req.Upsertions[i].Name] = true
+	for _, u := range req.Upsertions {
+		users[u.Name] = true
 	}
 	resp := message.NewAlterUserScramCredentialsResponse()
 	for _, user := range slices.Sorted(maps.Keys(users)) {
@@ -184,10 +184,10 @@ func alterUserScramCredentials(req *message.AlterUserScramCredentialsRequest, f 
 
 func alterReplicaLogDirs(req *message.AlterReplicaLogDirsRequest, f failure) message.Response {
 	resp := message.NewAlterReplicaLogDirsResponse()
-	for i := range req.Dirs {
-		for j := range req.Dirs[i].Topics {
-			t := message.AlterReplicaLogDirTopicResult{TopicName: req.Dirs[i].Topics[j].Name}
-			for _, p := range req.Dirs[i].Topics[j].Partitions {
+	for _, dir := range req.Dirs {
+		for _, topic := range dir.Topics {
+			t := message.AlterReplicaLogDirTopicResult{TopicName: topic.Name}
+			for _, p := range topic.Partitions {
 				t.Partitions = append(t.Partitions,
 					message.AlterReplicaLogDirPartitionResult{PartitionIndex: p, ErrorCode: f.code})
 			}

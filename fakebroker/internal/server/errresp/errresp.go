@@ -108,8 +108,8 @@ func standardText(req message.Request, f failure) message.Response {
 
 func metadata(req *message.MetadataRequest, f failure) message.Response {
 	resp := message.NewMetadataResponse()
-	for i := range req.Topics {
-		t := message.MetadataResponseTopic{ErrorCode: f.code, Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
+	for _, topic := range req.Topics {
+		t := message.MetadataResponseTopic{ErrorCode: f.code, Name: topic.Name, TopicId: topic.TopicId}
 		resp.Topics = append(resp.Topics, t)
 	}
 	return resp
@@ -117,9 +117,9 @@ func metadata(req *message.MetadataRequest, f failure) message.Response {
 
 func describeConfigs(req *message.DescribeConfigsRequest, f failure) message.Response {
 	resp := message.NewDescribeConfigsResponse()
-	for i := range req.Resources {
+	for _, res := range req.Resources {
 		resp.Results = append(resp.Results, message.DescribeConfigsResult{ErrorCode: f.code,
-			ResourceType: req.Resources[i].ResourceType, ResourceName: req.Resources[i].ResourceName})
+			ResourceType: res.ResourceType, ResourceName: res.ResourceName})
 	}
 	return resp
 }

@@ -1,6 +1,8 @@
 package errresp
 
 import (
+	"cmp"
+
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -103,20 +105,18 @@ func streamsGroupHeartbeat(_ *message.StreamsGroupHeartbeatRequest, f failure) m
 func streamsGroupDescribe(req *message.StreamsGroupDescribeRequest, f failure) message.Response {
 	resp := message.NewStreamsGroupDescribeResponse()
 	for _, id := range req.GroupIds {
-		d := message.StreamsGroupDescribeResponseDescribedGroup{}
-		d.SetDefaults()
-		d.GroupId, d.ErrorCode = id, f.code
-		resp.Groups = append(resp.Groups, d)
+		resp.Groups = append(resp.Groups, message.StreamsGroupDescribeResponseDescribedGroup{ErrorCode: f.code,
+			GroupId: id, AuthorizedOperations: OperationsOmitted})
 	}
 	return resp
 }
 
 func offsetCommit(req *message.OffsetCommitRequest, f failure) message.Response {
 	resp := message.NewOffsetCommitResponse()
-	for i := range req.Topics {
-		t := message.OffsetCommitResponseTopic{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
-		for j := range req.Topics[i].Partitions {
-			t.Partitions = append(t.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex, ErrorCode: f.code})
+	for _, topic := range req.Topics {
+		t := message.OffsetCommitResponseTopic{Name: topic.Name, TopicId: topic.TopicId}
+		for _, p := range topic.Partitions {
+			t.Partitions = append(t.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: f.code})
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
@@ -127,16 +127,16 @@ func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 	resp := message.NewOffsetFetchResponse()
 	switch {
 	case f.version >= 8:
-		for i := range req.Groups {
+		for _, g := range req.Groups {
 			resp.Groups = append(resp.Groups,
-				message.OffsetFetchResponseGroup{GroupId: req.Groups[i].GroupId, ErrorCode: f.code})
+				message.OffsetFetchResponseGroup{GroupId: g.GroupId, ErrorCode: f.code})
 		}
 	case f.version >= 2:
 		resp.ErrorCode = f.code
 	default:
-		for i := range req.Topics {
-			t := message.OffsetFetchResponseTopic{Name: req.Topics[i].Name}
-			for _, p := range req.Topics[i].PartitionIndexes {
+		for _, topic := range req.Topics {
+			t := message.OffsetFetchResponseTopic{Name: topic.Name}
+			for _, p := range topic.PartitionIndexes {
 				t.Partitions = append(t.Partitions, message.OffsetFetchResponsePartition{PartitionIndex: p,
 					CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(string), ErrorCode: f.code})
 			}
@@ -160,12 +160,9 @@ func FindCoordinator(version int16, keys []string,
 		return resp
 	}
 	c := find(keys[0])
-	text := *c.ErrorMessage
-	if text == "" { // Kafka sends the code's name, even for NONE
-		text = errcode.Code(c.ErrorCode).Name()
-	}
 	resp.ErrorCode = c.ErrorCode
-	resp.ErrorMessage = &text
+	// Kafka sends the code's name for lack of a message, even for NONE.
+	resp.ErrorMessage = new(cmp.Or(*c.ErrorMessage, errcode.Code(c.ErrorCode).Name()))
 	resp.NodeId = c.NodeId
 	resp.Host = c.Host
 	resp.Port = c.Port

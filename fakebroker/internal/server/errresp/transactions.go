@@ -22,10 +22,10 @@ func addPartitionsToTxn(req *message.AddPartitionsToTxnRequest, f failure) messa
 
 func txnOffsetCommit(req *message.TxnOffsetCommitRequest, f failure) message.Response {
 	resp := message.NewTxnOffsetCommitResponse()
-	for i := range req.Topics {
-		t := message.TxnOffsetCommitResponseTopic{Name: req.Topics[i].Name, TopicId: req.Topics[i].TopicId}
-		for j := range req.Topics[i].Partitions {
-			p := message.TxnOffsetCommitResponsePartition{PartitionIndex: req.Topics[i].Partitions[j].PartitionIndex,
+	for _, topic := range req.Topics {
+		t := message.TxnOffsetCommitResponseTopic{Name: topic.Name, TopicId: topic.TopicId}
+		for _, part := range topic.Partitions {
+			p := message.TxnOffsetCommitResponsePartition{PartitionIndex: part.PartitionIndex,
 				ErrorCode: f.code}
 			t.Partitions = append(t.Partitions, p)
 		}
@@ -46,9 +46,9 @@ func describeTransactions(req *message.DescribeTransactionsRequest, f failure) m
 // TxnPartitionErrors builds the results of AddPartitionsToTxn with the same code for every partition.
 func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []message.AddPartitionsToTxnTopicResult {
 	var results []message.AddPartitionsToTxnTopicResult
-	for i := range topics {
-		t := message.AddPartitionsToTxnTopicResult{Name: topics[i].Name}
-		for _, p := range topics[i].Partitions {
+	for _, topic := range topics {
+		t := message.AddPartitionsToTxnTopicResult{Name: topic.Name}
+		for _, p := range topic.Partitions {
 			t.ResultsByPartition = append(t.ResultsByPartition,
 				message.AddPartitionsToTxnPartitionResult{PartitionIndex: p, PartitionErrorCode: c})
 		}

@@ -360,16 +360,7 @@ func (h *Handler) fetchTopic(version int16, fp *partition) (*replicas.Topic, err
 	if fp.denied {
 		return nil, errcode.TopicAuthorizationFailed
 	}
-	if version >= 13 {
-		if t := h.replicas.TopicByID(fp.id); t != nil {
-			return t, errcode.None
-		}
-		return nil, errcode.UnknownTopicId
-	}
-	if t := h.replicas.Topic(fp.name); t != nil {
-		return t, errcode.None
-	}
-	return nil, errcode.UnknownTopicOrPartition
+	return h.replicas.Find(version >= 13, fp.name, fp.id)
 }
 
 // enough reports whether the fetch can respond without waiting.
@@ -396,9 +387,9 @@ func (f *fetch) readAndRespond() {
 }
 
 // release releases the files that the last read holds open.
-func (f *fetch) release() {
-	for i := range f.ctx.parts {
-		f.ctx.parts[i].result.records.Release()
+func (c *fetchContext) release() {
+	for i := range c.parts {
+		c.parts[i].result.records.Release()
 	}
 }
 
@@ -428,7 +419,7 @@ func (f *fetch) respondThrottled() {
 	r := f.request
 	r.Refund(quota.ConsumerByteRate, float64(f.bytes))
 	empty := &response{request: r, ctx: &fetchContext{sessionID: f.ctx.sessionID}}
-	f.release()
+	f.ctx.release()
 	f.ctx.done()
 	r.RespondRaw(empty)
 }

@@ -24,13 +24,10 @@ type response struct {
 
 // Release implements network.Releaser. It releases the records and ends the fetch in its session.
 func (a *response) Release() {
-	if a.ctx == nil {
-		return
+	if a.ctx != nil {
+		a.ctx.release()
+		a.ctx.done()
 	}
-	for i := range a.ctx.parts {
-		a.ctx.parts[i].result.records.Release()
-	}
-	a.ctx.done()
 }
 
 // AppendTo implements network.Response.

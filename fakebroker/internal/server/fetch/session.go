@@ -24,7 +24,6 @@ import (
 //
 // A full fetch always gets a full response. A session uses either topic ids or topic names, never both.
 const (
-	noSession    = 0
 	initialEpoch = 0
 	finalEpoch   = -1
 )
@@ -38,7 +37,6 @@ type sessionCache struct {
 	slots      int
 	random     func(n int64) int64
 	byID       map[int32]*fetchSession
-	evicted    int64
 	check      func(key *replica.Partition) // wakes the delayed fetches of a key; called without the lock
 	generation atomic.Int64                 // incremented by Handler.Invalidate
 }
@@ -290,7 +288,6 @@ func (s *sessionCache) evict(size int, replica bool, now time.Time) *fetchSessio
 	}
 	if victim != nil {
 		s.drop(victim)
-		s.evicted++
 	}
 	return victim
 }

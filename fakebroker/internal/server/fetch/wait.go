@@ -28,7 +28,7 @@ type awaitedPartition struct {
 
 // wait calls readAndRespond again when enough has been appended, an error has occurred, or the time is up.
 func (f *fetch) wait(left time.Duration) {
-	f.release() // keep no files open while waiting; the fetch reads again afterwards
+	f.ctx.release() // keep no files open while waiting; the fetch reads again afterwards
 	w := &delayedFetch{f: f}
 	w.parts = slices.Grow(w.few[:0], len(f.ctx.parts))
 	keys := make([]*replica.Partition, 0, len(f.ctx.parts)+2)

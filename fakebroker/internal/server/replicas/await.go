@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica"
@@ -15,15 +16,8 @@ import (
 func (m *Manager) AwaitTopic(ctx context.Context, name string) error {
 	err := async.Until(ctx, m.awaiting, func() bool {
 		t := m.meta.Image().Topic(name)
-		if t == nil {
-			return false
-		}
-		for _, p := range t.Partitions {
-			if p == nil || p.Leader == image.NoLeader {
-				return false
-			}
-		}
-		return true
+		leaderless := func(p *image.Partition) bool { return p == nil || p.Leader == image.NoLeader }
+		return t != nil && !slices.ContainsFunc(t.Partitions, leaderless)
 	}, name)
 	if err != nil {
 		return fmt.Errorf("await topic %s: %w", name, err)
@@ -68,11 +62,7 @@ func (m *Manager) Extent(topic string) (sum int64) {
 
 // localReplicas returns the replicas of a topic that have a log on this broker.
 func (m *Manager) localReplicas(topic string) (all []*replica.Partition) {
-	t := m.table.named(topic)
-	if t == nil {
-		return nil
-	}
-	for _, p := range t.partitions {
+	for _, p := range m.table.named(topic).all() {
 		if p != nil && p.Log != nil {
 			all = append(all, p.Replica)
 		}

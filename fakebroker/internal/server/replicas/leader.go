@@ -24,10 +24,8 @@ func (m *Manager) CurrentLeader(listener string, t *Topic, index int32) (leader,
 		return p.Leader, p.LeaderEpoch, nil
 	}
 	broker := img.Broker(p.Leader)
-	for i := range broker.Endpoints {
-		if e := &broker.Endpoints[i]; e.Listener == listener {
-			return p.Leader, p.LeaderEpoch, &Endpoint{Host: e.Host, Port: int32(e.Port), Rack: broker.Rack}
-		}
+	if e, ok := broker.Endpoint(listener); ok {
+		node = &Endpoint{Host: e.Host, Port: int32(e.Port), Rack: broker.Rack}
 	}
-	return p.Leader, p.LeaderEpoch, nil
+	return p.Leader, p.LeaderEpoch, node
 }

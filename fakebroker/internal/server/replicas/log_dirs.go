@@ -29,33 +29,22 @@ func (m *Manager) logDirFailed(dir string, err error) {
 	}
 	dirs := m.storage.Dirs()
 	if dir == cmp.Or(m.meta.Config().String("metadata.log.dir"), dirs[0].Path) || !slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
-		m.halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
+		if m.opts.Halt != nil {
+			m.opts.Halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
+		}
 		return
 	}
 	if m.member == nil { // before LoadLogs there are no partitions, and no registration to correct
 		return
 	}
-	for _, name := range m.table.names() {
-		t := m.table.named(name)
-		if t == nil {
-			continue // deleted meanwhile
-		}
-		for _, p := range t.partitions {
-			if p != nil && p.Log != nil && p.Log.LogDir() == dir {
-				p.offline.Store(true)
-				p.Replica.Offline()
-			}
+	for _, p := range m.table.hosted() {
+		if p.Log.LogDir() == dir {
+			p.offline.Store(true)
+			p.Replica.Offline()
 		}
 	}
 	_ = m.member.Metadata.Do(m.replication.releaseFailed) // fails only while the broker stops
 	m.opts.OnDirFailure()
-}
-
-// halt calls Options.Halt, if it is set.
-func (m *Manager) halt(err error) {
-	if m.opts.Halt != nil {
-		m.opts.Halt(err)
-	}
 }
 
 // cordoned reports whether cordoned.log.dirs keeps new logs out of a log dir.

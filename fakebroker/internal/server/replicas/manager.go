@@ -122,6 +122,20 @@ func (m *Manager) Topic(name string) *Topic { return m.table.named(name) }
 // TopicByID returns a topic by id, or nil.
 func (m *Manager) TopicByID(id wire.UUID) *Topic { return m.table.identified(id) }
 
+// Find returns the topic that a request gives by name or by id, or else the error code for the response.
+func (m *Manager) Find(byID bool, name string, id wire.UUID) (*Topic, errcode.Code) {
+	if byID {
+		if t := m.TopicByID(id); t != nil {
+			return t, errcode.None
+		}
+		return nil, errcode.UnknownTopicId
+	}
+	if t := m.Topic(name); t != nil {
+		return t, errcode.None
+	}
+	return nil, errcode.UnknownTopicOrPartition
+}
+
 // TopicNames returns the names of all topics, sorted.
 func (m *Manager) TopicNames() []string { return m.table.names() }
 

@@ -103,6 +103,18 @@ func (t *partitionTable) names() []string {
 	return slices.Sorted(maps.Keys(t.byName))
 }
 
+// hosted returns the partitions that have a log on this broker, by topic name and index.
+func (t *partitionTable) hosted() (all []*Partition) {
+	for _, name := range t.names() {
+		for _, p := range t.named(name).all() { // the topic may have been deleted meanwhile
+			if p != nil && p.Log != nil {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
 func (t *partitionTable) put(tp *Topic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -96,10 +96,7 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 	gone := make(map[int32][]*replica.Partition)
 	for _, c := range changes {
 		t := r.m.table.named(c.Name())
-		if t == nil {
-			continue
-		}
-		for i, p := range t.partitions {
+		for i, p := range t.all() {
 			if p == nil || p.source == image.NoLeader {
 				continue
 			}
@@ -119,12 +116,10 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 // releaseFailed removes the partitions of failed log dirs from their fetchers.
 func (r *replication) releaseFailed() {
 	now := time.Now()
-	for _, name := range r.m.table.names() {
-		for _, p := range r.m.table.named(name).all() {
-			if p != nil && p.source != image.NoLeader && p.offline.Load() {
-				r.fetchers[p.source].Leave(now, p.Replica)
-				p.source = image.NoLeader
-			}
+	for _, p := range r.m.table.hosted() {
+		if p.source != image.NoLeader && p.offline.Load() {
+			r.fetchers[p.source].Leave(now, p.Replica)
+			p.source = image.NoLeader
 		}
 	}
 }
@@ -165,12 +160,8 @@ func (r *replication) watch() {
 	for {
 		select {
 		case now := <-every.C:
-			for _, name := range r.m.table.names() {
-				for _, p := range r.m.table.named(name).all() {
-					if p != nil && p.Replica != nil {
-						p.Replica.Tick(now)
-					}
-				}
+			for _, p := range r.m.table.hosted() {
+				p.Replica.Tick(now)
 			}
 		case <-r.m.tasks.Stopping():
 			return

@@ -31,7 +31,7 @@ func (m *Manager) storageOptions() storage.ManagerOptions {
 		Cleaner:      func() storage.CleanerConfig { return makeCleanerConfig(m.meta.Config()) },
 		TopicID: func(p storage.TopicPartition) (wire.UUID, bool) { // called only after the metadata is loaded
 			t := m.member.Metadata.Image().Topic(p.Topic)
-			if t == nil || t.Partition(p.Partition) == nil {
+			if t.Partition(p.Partition) == nil {
 				return wire.UUID{}, false
 			}
 			return t.ID, true

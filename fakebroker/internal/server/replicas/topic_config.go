@@ -11,16 +11,12 @@ import (
 type topicConfig struct {
 	log               storage.LogConfig
 	minInSyncReplicas int
-	compactOnly       bool
 	throttled         [len(sides)][]int32 // the throttled partitions of each side
 }
 
 // topicConfig returns the effective config of a topic: its overrides, over the broker's defaults.
 func (m *Manager) topicConfig(img *image.Image, name string) *topicConfig {
-	var overrides map[string]string
-	if img != nil {
-		overrides = img.Configs(config.Resource{Type: config.TopicResource, Name: name})
-	}
+	overrides := img.Configs(config.Resource{Type: config.TopicResource, Name: name})
 	if len(overrides) > 0 {
 		c := makeTopicConfig(m.meta.Config().Log(overrides))
 		c.throttled = m.throttledHere(overrides)
@@ -83,7 +79,7 @@ func makeTopicConfig(c *config.Log) *topicConfig {
 	case compress.Zstd:
 		log.CompressionLevel = c.ZstdLevel
 	}
-	return &topicConfig{log: log, minInSyncReplicas: c.MinInSyncReplicas, compactOnly: c.Compact && !c.Delete}
+	return &topicConfig{log: log, minInSyncReplicas: c.MinInSyncReplicas}
 }
 
 // DeletesRecords reports whether the topic's cleanup.policy includes delete.

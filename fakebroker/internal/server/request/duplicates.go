@@ -30,18 +30,7 @@ func LastOfEach[P any](parts []P, index func(*P) int32) []P {
 	if distinctIndexes(len(parts), func(i int) int32 { return index(&parts[i]) }) {
 		return parts
 	}
-	var kept []P
-	at := make(map[int32]int)
-	for i := range parts {
-		k := index(&parts[i])
-		if j, ok := at[k]; ok {
-			kept[j] = parts[i]
-			continue
-		}
-		at[k] = len(kept)
-		kept = append(kept, parts[i])
-	}
-	return kept
+	return MergeTopics(parts, index, func(into, from *P) { *into = *from })
 }
 
 // distinctIndexes is distinct for partition indexes. It allocates nothing for those below 16,384.

@@ -32,21 +32,14 @@ func (l *lateRequests) detach(srv *Server, r *Request) {
 		return // unreachable, since the frame was decoded before
 	}
 	var due <-chan struct{}
-	var timer *time.Timer
 	var when <-chan time.Time
 	if n := r.outcome.LateAfter; n > 0 {
 		due = l.await(r.Client(), n)
 	} else {
-		timer = time.NewTimer(r.outcome.LateBy)
-		when = timer.C
+		when = time.After(r.outcome.LateBy)
 	}
 	dropped := srv.held.context().Done()
-	srv.tasks.Add(1)
-	go func() {
-		defer srv.tasks.Done()
-		if timer != nil {
-			defer timer.Stop()
-		}
+	srv.tasks.Go(func() {
 		select {
 		case <-srv.tasks.Stopping():
 			return
@@ -58,7 +51,7 @@ func (l *lateRequests) detach(srv *Server, r *Request) {
 		late.Received = time.Now()
 		srv.log.Info("a fault rule's request arrives late", "api", late.Key, "peer", late.RemoteAddr)
 		srv.handler(late)
-	}()
+	})
 }
 
 // copyOf returns an independent copy of r whose response is discarded.

@@ -106,7 +106,7 @@ const minReauthInterval = time.Second
 
 // beginReauth starts a re-authentication. It returns false if the login never expires, or the last one was too recent.
 func (s *session) beginReauth(now time.Time) bool {
-	if !s.limited || (!s.lastReauth.IsZero() && now.Sub(s.lastReauth) < minReauthInterval) {
+	if !s.limited || now.Sub(s.lastReauth) < minReauthInterval {
 		return false
 	}
 	s.lastReauth, s.previous = now, s.mechanism
@@ -152,7 +152,7 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 
 // expired returns an error if the login has expired, unless the request starts a re-authentication.
 func (s *session) expired(k wire.Key, now time.Time) error {
-	logsInAgain := k == wire.KeySaslHandshake && (s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval)
+	logsInAgain := k == wire.KeySaslHandshake && now.Sub(s.lastReauth) >= minReauthInterval
 	if !s.limited || now.Before(s.ends) || logsInAgain {
 		return nil
 	}

@@ -2,6 +2,7 @@ package request
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
@@ -28,7 +29,7 @@ func namesOf(topicByID func(wire.UUID) *image.Topic, req message.Request) reques
 	case *message.FindCoordinatorRequest:
 		keys := req.CoordinatorKeys
 		if req.CoordinatorKey != "" {
-			keys = append(keys[:len(keys):len(keys)], req.CoordinatorKey)
+			keys = append(slices.Clip(keys), req.CoordinatorKey)
 		}
 		switch req.KeyType {
 		case cluster.GroupKey:
@@ -37,16 +38,16 @@ func namesOf(topicByID func(wire.UUID) *image.Topic, req message.Request) reques
 			n.transactionalIDs = keys
 		}
 	case *message.DescribeConfigsRequest:
-		for i := range req.Resources {
-			n.resource(req.Resources[i].ResourceType, req.Resources[i].ResourceName)
+		for _, res := range req.Resources {
+			n.resource(res.ResourceType, res.ResourceName)
 		}
 	case *message.AlterConfigsRequest:
-		for i := range req.Resources {
-			n.resource(req.Resources[i].ResourceType, req.Resources[i].ResourceName)
+		for _, res := range req.Resources {
+			n.resource(res.ResourceType, res.ResourceName)
 		}
 	case *message.IncrementalAlterConfigsRequest:
-		for i := range req.Resources {
-			n.resource(req.Resources[i].ResourceType, req.Resources[i].ResourceName)
+		for _, res := range req.Resources {
+			n.resource(res.ResourceType, res.ResourceName)
 		}
 	default:
 		n.find(reflect.ValueOf(req).Elem(), false)

@@ -72,7 +72,7 @@ func windows(c *config.Layers, prefix string) quota.Windows {
 // quotaOwner returns the user and client id whose quotas a request counts against.
 func (r *Request) quotaOwner() (user, clientID string) {
 	_, user, _ = strings.Cut(r.Principal, ":")
-	return user, OrEmpty(r.ClientID)
+	return user, r.Client()
 }
 
 // Consume counts an amount against a quota, and returns the throttle time that this causes. The response carries the

@@ -47,12 +47,7 @@ type Request struct {
 }
 
 // Client returns the client id, or "" if it is null.
-func (r *Request) Client() string {
-	if r.ClientID == nil {
-		return ""
-	}
-	return *r.ClientID
-}
+func (r *Request) Client() string { return OrEmpty(r.ClientID) }
 
 // Respond sends the response. Each request needs exactly one call of Respond, RespondRaw, NoResponse or Close. Any
 // goroutine may make it, now or later. It never blocks.
@@ -109,7 +104,7 @@ func (r *Request) Close(reason error) {
 // is closed after connections.max.idle.ms.
 func (srv *Server) NeverRespond(r *Request, reason error) {
 	srv.log.Warn("request never gets a response", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
-	idle := time.Duration(srv.meta.Config().Int("connections.max.idle.ms")) * time.Millisecond
+	idle := srv.meta.Millis("connections.max.idle.ms")
 	x := r.x
 	srv.hold(r, idle, func() { x.Fail(errors.New("idle: its last request never got a response")) })
 }
@@ -120,6 +115,16 @@ func (r *Request) Reject(code errcode.Code) {
 	resp := errresp.ForController(r.Body, r.Version, code, errresp.AuthorizationText(code))
 	if resp == nil {
 		panic("request: " + r.Key.String() + " has no top-level error code: add it to the table of errresp")
+	}
+	r.Respond(resp)
+}
+
+// RespondError responds with an error code and no message, to a request of a client that has failed as a whole. The API
+// must be one that errresp.For knows.
+func (r *Request) RespondError(code errcode.Code) {
+	resp := errresp.ForGroup(r.Body, r.Version, code) // first, because For has barer responses for streams groups
+	if resp == nil {
+		resp = errresp.For(r.Body, r.Version, code)
 	}
 	r.Respond(resp)
 }

@@ -29,7 +29,7 @@ func (srv *Server) HandleSaslHandshake(r *Request) {
 	resp.Mechanisms = authenticator.Mechanisms
 	if !slices.Contains(authenticator.Mechanisms, req.Mechanism) {
 		resp.ErrorCode = int16(errcode.UnsupportedSaslMechanism)
-		srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
+		srv.failLogin(r, resp,
 			fmt.Errorf("SASL mechanism %q is not enabled (sasl.enabled.mechanisms=%s)", req.Mechanism,
 				strings.Join(authenticator.Mechanisms, ",")))
 		return
@@ -47,8 +47,7 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 	req := r.Body.(*message.SaslAuthenticateRequest)
 	resp := &message.SaslAuthenticateResponse{}
 	if r.session.auth == authenticated {
-		text := textLateAuthenticate
-		resp.ErrorCode, resp.ErrorMessage = int16(errcode.IllegalSaslState), &text
+		resp.ErrorCode, resp.ErrorMessage = int16(errcode.IllegalSaslState), new(textLateAuthenticate)
 		r.Respond(resp)
 		return
 	}
@@ -57,7 +56,7 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 		if !r.session.admitted {
 			// Amazon MSK's message.
 			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects")
-			srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
+			srv.failLogin(r, resp,
 				fmt.Errorf("profile %s accepts %d logins a second", m.Name, m.LoginsPerSecond))
 			return
 		}
@@ -67,7 +66,7 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 	switch {
 	case errors.As(err, &refusal):
 		resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), &refusal.Text
-		srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp}, err)
+		srv.failLogin(r, resp, err)
 		return
 	case err != nil:
 		srv.afterAuthDelay(func() { r.x.Fail(err) })
@@ -91,7 +90,8 @@ func (srv *Server) rawToken(x *network.Exchange, s *session) {
 
 // failLogin sends a response and closes the connection after connection.failed.authentication.delay.ms, which slows
 // down password guessing.
-func (srv *Server) failLogin(x *network.Exchange, a network.Response, reason error) {
+func (srv *Server) failLogin(r *Request, resp message.Response, reason error) {
+	x, a := r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp}
 	srv.afterAuthDelay(func() { x.CompleteAndClose(a, reason) })
 }
 
@@ -106,7 +106,7 @@ func (srv *Server) rejectBeforeLogin(r *Request, reason error) {
 	if described, ok := resp.(*message.DescribeClusterResponse); ok { // the only such response with a message
 		described.ErrorMessage = new("Unexpected Kafka request of type DESCRIBE_CLUSTER during SASL authentication.")
 	}
-	srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp}, reason)
+	srv.failLogin(r, resp, reason)
 }
 
 func (srv *Server) afterAuthDelay(f func()) {

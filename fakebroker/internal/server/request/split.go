@@ -4,25 +4,16 @@ import "github.com/ottla-kafka/ottla/wire/message"
 
 // Split divides items into those that may accepts and the rest. If it accepts all, items itself is returned.
 func Split[T any](items []T, may func(*T) bool) (allowed, refused []T) {
-	var results []bool
-	n := 0
+	allowed = make([]T, 0, len(items)) // not nil, which some requests take for all items
 	for i := range items {
-		v := may(&items[i])
-		results = append(results, v)
-		if !v {
-			n++
-		}
-	}
-	if n == 0 {
-		return items, nil
-	}
-	allowed = make([]T, 0, len(items)-n)
-	for i, v := range results {
-		if v {
+		if may(&items[i]) {
 			allowed = append(allowed, items[i])
 		} else {
 			refused = append(refused, items[i])
 		}
+	}
+	if refused == nil {
+		return items, nil
 	}
 	return allowed, refused
 }

@@ -24,8 +24,8 @@ func CheckMetadata(req *message.MetadataRequest, version int16) errcode.Code {
 	if version >= 12 {
 		return errcode.None
 	}
-	for i := range req.Topics {
-		if req.Topics[i].Name == nil || !req.Topics[i].TopicId.IsZero() {
+	for _, t := range req.Topics {
+		if t.Name == nil || !t.TopicId.IsZero() {
 			return errcode.InvalidRequest
 		}
 	}
@@ -37,8 +37,7 @@ func StreamsTopics(req *message.StreamsGroupHeartbeatRequest) (names []string) {
 	if req.Topology == nil {
 		return nil
 	}
-	for i := range req.Topology.Subtopologies {
-		s := &req.Topology.Subtopologies[i]
+	for _, s := range req.Topology.Subtopologies {
 		names = append(append(names, s.SourceTopics...), s.RepartitionSinkTopics...)
 		for _, t := range s.RepartitionSourceTopics {
 			names = append(names, t.Name)

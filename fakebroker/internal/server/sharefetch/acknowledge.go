@@ -40,11 +40,13 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 	}
 	type place struct{ topic, partition int }
 	var all []place
+	var acks [][]sharepartition.Acknowledgement // of each place
 	for i := range req.Topics {
 		t := message.ShareAcknowledgeTopicResponse{TopicId: req.Topics[i].TopicId}
 		for j := range req.Topics[i].Partitions {
 			if p := &req.Topics[i].Partitions[j]; len(p.AcknowledgementBatches) > 0 {
 				all = append(all, place{len(resp.Responses), len(t.Partitions)})
+				acks = append(acks, acknowledgementsOf(p.AcknowledgementBatches))
 				t.Partitions = append(t.Partitions,
 					message.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.PartitionIndex})
 			}
@@ -53,7 +55,6 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 			resp.Responses = append(resp.Responses, t)
 		}
 	}
-	acks := acknowledgementsOf(req)
 	async.Gather(len(all), func(i int, done func()) {
 		t := &resp.Responses[all[i].topic]
 		p := &t.Partitions[all[i].partition]
@@ -92,19 +93,14 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 // isEmpty reports whether a nullable string is null or has no text.
 func isEmpty(s *string) bool { return s == nil || *s == "" }
 
-// acknowledgementsOf lists the acknowledgements of each partition that has any.
-func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Acknowledgement) {
-	for i := range req.Topics {
-		for j := range req.Topics[i].Partitions {
-			var batches []sharepartition.Acknowledgement
-			for _, a := range req.Topics[i].Partitions[j].AcknowledgementBatches {
-				batches = append(batches, sharepartition.Acknowledgement{Span: sharepartition.Span{First: a.FirstOffset,
-					Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
-			}
-			if len(batches) > 0 {
-				all = append(all, batches)
-			}
-		}
+// acknowledgementsOf converts the acknowledgements of a partition.
+func acknowledgementsOf[B message.ShareAcknowledgeRequestAcknowledgementBatch |
+	message.ShareFetchRequestAcknowledgementBatch](batches []B) []sharepartition.Acknowledgement {
+	all := make([]sharepartition.Acknowledgement, len(batches))
+	for i, batch := range batches {
+		a := message.ShareFetchRequestAcknowledgementBatch(batch) // both have the same fields
+		all[i] = sharepartition.Acknowledgement{Span: sharepartition.Span{First: a.FirstOffset, Last: a.LastOffset},
+			Kinds: a.AcknowledgeTypes}
 	}
 	return all
 }

@@ -81,12 +81,7 @@ func (s *Manager) makeLetterTopic(name string) error {
 		}
 		result <- err
 	})
-	select {
-	case err := <-result:
-		return err
-	case <-s.opts.Tasks.Stopping():
-		return errors.New("the broker stops")
-	}
+	return s.await(result)
 }
 
 // deliver appends a batch to a partition, locally or through its leader, and waits until it is replicated.
@@ -103,8 +98,7 @@ func (s *Manager) deliver(ctx context.Context, t *image.Topic, index int32, batc
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx,
-			time.Duration(s.meta.Config().Int("request.timeout.ms"))*time.Millisecond)
+		ctx, cancel := context.WithTimeout(ctx, s.meta.Millis("request.timeout.ms"))
 		defer cancel()
 		if err := s.replicas.AwaitOffset(ctx, t.Name, index, next); err != nil {
 			return err
@@ -128,6 +122,11 @@ func (s *Manager) deliver(ctx context.Context, t *image.Topic, index int32, batc
 		}
 		result <- err
 	})
+	return s.await(result)
+}
+
+// await waits for the result of a request to another node, unless the broker stops first.
+func (s *Manager) await(result <-chan error) error {
 	select {
 	case err := <-result:
 		return err

@@ -32,7 +32,7 @@ func (s *Manager) HandleFetch(r *request.Request) {
 	}
 	f.acknowledge(func() {
 		if req.ShareSessionEpoch == finalShareEpoch {
-			s.finish(f.x, func() { f.respond() })
+			s.finish(f.x, f.respond)
 			return
 		}
 		if req.IsRenewAck { // a renewal gets no records: all its limits are zero
@@ -100,7 +100,7 @@ func (f *shareFetch) begin() errcode.Code {
 	for i := range req.Topics {
 		for _, p := range req.Topics[i].Partitions {
 			key := sharedKey{req.Topics[i].TopicId, p.PartitionIndex}
-			if f.x.part(key) == nil {
+			if !slices.ContainsFunc(f.x.parts, func(p *sharedPart) bool { return p.sharedKey == key }) {
 				f.x.parts = append(f.x.parts, &sharedPart{sharedKey: key})
 			}
 			f.named[key] = true
@@ -116,7 +116,7 @@ func (f *shareFetch) begin() errcode.Code {
 	// Start with a different partition each time, so that none starves.
 	if n := len(f.x.parts); n > 0 {
 		first := int(f.x.epoch) % n
-		f.parts = append(append(f.parts, f.x.parts[first:]...), f.x.parts[:first]...)
+		f.parts = slices.Concat(f.x.parts[first:], f.x.parts[:first])
 	}
 	return errcode.None
 }
@@ -155,11 +155,7 @@ func (f *shareFetch) acknowledge(then func()) {
 		}
 	}
 	async.Gather(len(all), func(i int, done func()) {
-		acks := make([]sharepartition.Acknowledgement, 0, len(all[i].p.AcknowledgementBatches))
-		for _, a := range all[i].p.AcknowledgementBatches {
-			acks = append(acks, sharepartition.Acknowledgement{Span: sharepartition.Span{First: a.FirstOffset,
-				Last: a.LastOffset}, Kinds: a.AcknowledgeTypes})
-		}
+		acks := acknowledgementsOf(all[i].p.AcknowledgementBatches)
 		out := f.result(all[i].sharedKey)
 		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, acks, f.req.IsRenewAck, func(code errcode.Code) {
 			out.AcknowledgeErrorCode = int16(code)
@@ -169,11 +165,6 @@ func (f *shareFetch) acknowledge(then func()) {
 			done()
 		})
 	}, then)
-}
-
-// leader is Manager.find for this request.
-func (f *shareFetch) leader(part *sharedPart) (*shareLeader, errcode.Code) {
-	return f.all.find(f.r, f.x.who, part)
 }
 
 // find returns the share partition for a session's partition, or the error code for the response.
@@ -202,7 +193,7 @@ func (s *Manager) find(r *request.Request, who shareMember, part *sharedPart) (*
 func (f *shareFetch) load(then func()) {
 	var leaders []*shareLeader
 	for _, part := range f.parts {
-		if l, code := f.leader(part); code == errcode.None {
+		if l, code := f.all.find(f.r, f.x.who, part); code == errcode.None {
 			leaders = append(leaders, l)
 		}
 	}
@@ -216,7 +207,7 @@ func (f *shareFetch) acquire() {
 		int64(f.req.MaxRecords)
 	maxBytes = f.r.MaxFetchBytes(maxBytes)
 	for _, part := range f.parts {
-		l, code := f.leader(part)
+		l, code := f.all.find(f.r, f.x.who, part)
 		if code == errcode.None {
 			var records []byte
 			var got []sharepartition.Acquisition
@@ -298,15 +289,12 @@ func (f *shareFetch) respond() {
 		}
 	}
 	for _, key := range f.order {
-		at := len(resp.Responses) - 1
-		for i := range resp.Responses {
-			if resp.Responses[i].TopicId == key.id {
-				at = i
-			}
-		}
-		if at < 0 || resp.Responses[at].TopicId != key.id {
+		at := slices.IndexFunc(resp.Responses, func(t message.ShareFetchableTopicResponse) bool {
+			return t.TopicId == key.id
+		})
+		if at < 0 {
+			at = len(resp.Responses)
 			resp.Responses = append(resp.Responses, message.ShareFetchableTopicResponse{TopicId: key.id})
-			at = len(resp.Responses) - 1
 		}
 		p := f.results[key]
 		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)

@@ -82,15 +82,6 @@ func (s *Manager) next(who shareMember, epoch int32) (*shareSession, errcode.Cod
 	return x, errcode.None
 }
 
-// part returns a partition of the session, nil if it is not there.
-func (x *shareSession) part(key sharedKey) *sharedPart {
-	i := slices.IndexFunc(x.parts, func(p *sharedPart) bool { return p.sharedKey == key })
-	if i < 0 {
-		return nil
-	}
-	return x.parts[i]
-}
-
 // finish closes a session and releases its member's records. After the group's last session it unloads the group's
 // share partitions.
 func (s *Manager) finish(x *shareSession, done func()) {

@@ -1,6 +1,7 @@
 package sharefetch
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -39,10 +40,7 @@ func (s *Manager) shareSettings(group string) (out shareSettings) {
 	if overrides["share.isolation.level"] == "read_committed" {
 		out.bound = storage.BoundStable
 	}
-	out.reset = overrides["share.auto.offset.reset"]
-	if out.reset == "" {
-		out.reset = "latest"
-	}
+	out.reset = cmp.Or(overrides["share.auto.offset.reset"], "latest")
 	if img.Feature(cluster.ShareFeature) >= 2 {
 		out.deadLetters = overrides["errors.deadletterqueue.topic.name"]
 		out.copyRecords = overrides["errors.deadletterqueue.copy.record.enable"] == "true"

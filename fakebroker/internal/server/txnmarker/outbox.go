@@ -21,9 +21,9 @@ type delivery struct {
 }
 
 func (l *delivery) partitions() (all []transaction.TopicPartition) {
-	for i := range l.marker.Topics {
-		for _, p := range l.marker.Topics[i].PartitionIndexes {
-			all = append(all, transaction.TopicPartition{Topic: l.marker.Topics[i].Name, Partition: p})
+	for _, t := range l.marker.Topics {
+		for _, p := range t.PartitionIndexes {
+			all = append(all, transaction.TopicPartition{Topic: t.Name, Partition: p})
 		}
 	}
 	return all

@@ -151,18 +151,14 @@ func (s *Sender) run(o *pendingTxn) {
 			s.forget(o)
 			return
 		}
-		timer := time.NewTimer(backoff.After(attempt))
 		select {
-		case <-timer.C:
+		case <-time.After(backoff.After(attempt)):
 		case <-changed:
 		case <-o.cancel:
-			timer.Stop()
 			return
 		case <-s.stop:
-			timer.Stop()
 			return
 		}
-		timer.Stop()
 	}
 }
 

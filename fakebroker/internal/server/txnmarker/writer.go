@@ -2,6 +2,7 @@ package txnmarker
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -30,20 +31,21 @@ type Writer struct {
 //
 // A marker is appended even if no transaction is open: the coordinator may have missed an earlier response.
 func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.WriteTxnMarkersResponse)) {
-	w := newMarkerWrite(req)
-	if w.rejectInvalid(req) {
-		done(w.resp)
+	anonymous := func(m message.WritableTxnMarker) bool { return m.ProducerId == -1 || m.ProducerEpoch == -1 }
+	if slices.ContainsFunc(req.Markers, anonymous) { // this fails the whole request, as in Kafka
+		done(ErrorResponse(req, errcode.UnknownServerError))
 		return
 	}
+	w := newMarkerWrite(req)
 	now := time.Now()
 	var waits []replicas.Wait
 	var groups []func(done func()) // markers for the group coordinators
 	for i := range req.Markers {
 		m := &req.Markers[i]
-		for j := range m.Topics {
-			name := m.Topics[j].Name
-			for _, index := range m.Topics[j].PartitionIndexes {
-				code := w.code(m.ProducerId, name, index)
+		for _, t := range m.Topics {
+			name := t.Name
+			for _, index := range t.PartitionIndexes {
+				code := w.codes[markedPartition{m.ProducerId, name, index}]
 				if name == cluster.OffsetsTopic && mw.Replicas.Topic(name).Partition(index) != nil {
 					groups = append(groups, func(done func()) { mw.endGroupTransaction(index, m, code, done) })
 					continue
@@ -57,7 +59,7 @@ func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.
 			}
 		}
 	}
-	timeout := time.Duration(mw.Metadata.Config().Int("request.timeout.ms")) * time.Millisecond
+	timeout := mw.Metadata.Millis("request.timeout.ms")
 	async.Gather(len(groups)+1, func(i int, done func()) {
 		if i < len(groups) {
 			groups[i](done)
@@ -116,11 +118,10 @@ type markedPartition struct {
 
 func newMarkerWrite(req *message.WriteTxnMarkersRequest) *markerWrite {
 	w := &markerWrite{resp: message.NewWriteTxnMarkersResponse(), codes: make(map[markedPartition]*int16)}
-	for i := range req.Markers {
-		m := &req.Markers[i]
-		for j := range m.Topics {
-			for _, p := range m.Topics[j].PartitionIndexes {
-				w.add(markedPartition{m.ProducerId, m.Topics[j].Name, p})
+	for _, m := range req.Markers {
+		for _, t := range m.Topics {
+			for _, p := range t.PartitionIndexes {
+				w.add(markedPartition{m.ProducerId, t.Name, p})
 			}
 		}
 	}
@@ -160,24 +161,6 @@ func (w *markerWrite) add(at markedPartition) {
 	}
 	of.Topics = append(of.Topics, message.WritableTxnMarkerTopicResult{Name: at.topic,
 		Partitions: []message.WritableTxnMarkerPartitionResult{result}})
-}
-
-func (w *markerWrite) code(producer int64, topic string, partition int32) *int16 {
-	return w.codes[markedPartition{producer, topic, partition}]
-}
-
-// rejectInvalid fails the whole request if a marker lacks a producer id or epoch, as Kafka does. It reports whether it
-// did.
-func (w *markerWrite) rejectInvalid(req *message.WriteTxnMarkersRequest) bool {
-	for i := range req.Markers {
-		if m := &req.Markers[i]; m.ProducerId == -1 || m.ProducerEpoch == -1 {
-			for _, code := range w.codes {
-				*code = int16(errcode.UnknownServerError)
-			}
-			return true
-		}
-	}
-	return false
 }
 
 // ErrorResponse returns a response that has one error code for every partition of a request.
