@@ -353,3 +353,14 @@ func TestEachHandlerHasAnAuthorizationCheck(t *testing.T) {
 		}
 	}
 }
+
+// Up to version 3 a request has one key, and not a list of them.
+func TestOldFindCoordinatorForAShareKeyIsDenied(t *testing.T) {
+	s := newSpied(t)
+	s.allow([]authzCheck{{What: "CLUSTER_ACTION CLUSTER kafka-cluster"}})
+	req := &message.FindCoordinatorRequest{KeyType: cluster.ShareKey, CoordinatorKey: "g:" + recordedOrders + ":0"}
+	for version := int16(1); version <= 3; version++ {
+		resp := send[*message.FindCoordinatorResponse](s.admin, version, req)
+		require.Equal(t, errcode.ClusterAuthorizationFailed, errcode.Code(resp.ErrorCode))
+	}
+}

@@ -16,23 +16,21 @@ import (
 // topic. Kafka returns COORDINATOR_NOT_AVAILABLE meanwhile; this broker waits for the topic instead.
 func handleFindCoordinator(b *Broker, r *request.Request) {
 	req := r.Body.(*message.FindCoordinatorRequest)
-	kind, keys := req.KeyType, req.CoordinatorKeys
-	if r.Version < 4 {
-		keys = []string{req.CoordinatorKey}
-	}
+	kind := req.KeyType
 	known := kind == cluster.GroupKey || kind == cluster.TransactionKey || (kind == cluster.ShareKey && r.Version >= 6)
 	if !known {
-		r.Respond(errresp.FindCoordinator(r.Version, keys, func(string) message.Coordinator {
+		r.Respond(errresp.FindCoordinator(req, r.Version, func(string) message.Coordinator {
 			return errresp.NoCoordinator(errcode.InvalidRequest, invalidRequestText)
 		}))
 		return
 	}
 	respond := func() {
-		r.Respond(errresp.FindCoordinator(r.Version, keys, func(key string) message.Coordinator {
+		r.Respond(errresp.FindCoordinator(req, r.Version, func(key string) message.Coordinator {
 			return b.findCoordinator(r, kind, key)
 		}))
 	}
-	if topic := cluster.CoordinatorTopic(kind); len(keys) > 0 && b.Image().Topic(topic) == nil {
+	hasKeys := r.Version < 4 || len(req.CoordinatorKeys) > 0
+	if topic := cluster.CoordinatorTopic(kind); hasKeys && b.Image().Topic(topic) == nil {
 		b.Topics.Create([]string{topic}, respond)
 		return
 	}

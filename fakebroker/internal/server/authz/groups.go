@@ -56,8 +56,8 @@ func membership(req message.Request) (group string, topics []string) {
 // authorizeFindCoordinator requires DESCRIBE on the group or the transactional id.
 func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.FindCoordinatorRequest)
-	refuse := func(keys []string, code errcode.Code) {
-		r.Respond(errresp.FindCoordinator(r.Version, keys, func(string) message.Coordinator {
+	refuse := func(code errcode.Code) {
+		r.Respond(errresp.FindCoordinator(req, r.Version, func(string) message.Coordinator {
 			return errresp.NoCoordinator(code, *errresp.AuthorizationText(code))
 		}))
 	}
@@ -69,7 +69,7 @@ func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 		}, errcode.TransactionalIdAuthorizationFailed
 	case cluster.ShareKey: // only brokers look for share coordinators
 		if !r.MayCluster(acl.ClusterAction) {
-			refuse(req.CoordinatorKeys, errcode.ClusterAuthorizationFailed)
+			refuse(errcode.ClusterAuthorizationFailed)
 			return
 		}
 		next()
@@ -77,7 +77,7 @@ func authorizeFindCoordinator(_ *checker, r *request.Request, next func()) {
 	}
 	if r.Version < 4 {
 		if !may(&req.CoordinatorKey) {
-			refuse([]string{req.CoordinatorKey}, code)
+			refuse(code)
 			return
 		}
 		next()

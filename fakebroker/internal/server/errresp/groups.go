@@ -37,11 +37,7 @@ var groupAPIs = table{
 }
 
 func findCoordinator(req *message.FindCoordinatorRequest, f failure) message.Response {
-	keys := req.CoordinatorKeys
-	if f.version < 4 {
-		keys = []string{req.CoordinatorKey}
-	}
-	return FindCoordinator(f.version, keys, func(string) message.Coordinator {
+	return FindCoordinator(req, f.version, func(string) message.Coordinator {
 		return NoCoordinator(errcode.Code(f.code), "")
 	})
 }
@@ -146,20 +142,19 @@ func offsetFetch(req *message.OffsetFetchRequest, f failure) message.Response {
 	return resp
 }
 
-// FindCoordinator builds a FindCoordinator response of a version from the result of find for each key.
-func FindCoordinator(version int16, keys []string,
+// FindCoordinator builds the response to req in a version, from the result of find for each key.
+func FindCoordinator(req *message.FindCoordinatorRequest, version int16,
 	find func(key string) message.Coordinator) *message.FindCoordinatorResponse {
 	resp := message.NewFindCoordinatorResponse()
 	if version >= 4 {
-		resp.Coordinators = make([]message.Coordinator, 0, len(keys))
-		for _, key := range keys {
+		for _, key := range req.CoordinatorKeys {
 			c := find(key)
 			c.Key = key
 			resp.Coordinators = append(resp.Coordinators, c)
 		}
 		return resp
 	}
-	c := find(keys[0])
+	c := find(req.CoordinatorKey)
 	resp.ErrorCode = c.ErrorCode
 	// Kafka sends the code's name for lack of a message, even for NONE.
 	resp.ErrorMessage = new(cmp.Or(*c.ErrorMessage, errcode.Code(c.ErrorCode).Name()))
