@@ -128,7 +128,7 @@ func segmentSizes(segments []*segment, below int64) ([]segmentSize, error) {
 		}
 		w := segmentSize{base: s.base, next: segments[i+1].base, bytes: s.size.Load()}
 		for kind, size := range map[string]*int64{indexSuffix: &w.offsets, timeIndexSuffix: &w.times} {
-			info, err := s.fs.Stat(segmentFile(s.dir, s.base, kind))
+			info, err := s.fs.Stat(s.file(kind))
 			if err != nil && !errors.Is(err, vfs.ErrNotExist) {
 				return nil, err
 			}
@@ -145,7 +145,7 @@ func (l *Log) abortedBelow(p *published, upTo int64) ([]TxnEntry, error) {
 	var found []TxnEntry
 	for i, s := range p.segments {
 		if s.idx.Load() == nil {
-			info, err := s.fs.Stat(segmentFile(s.dir, s.base, txnIndexSuffix))
+			info, err := s.fs.Stat(s.file(txnIndexSuffix))
 			if errors.Is(err, vfs.ErrNotExist) || (err == nil && info.Size == 0) {
 				continue
 			}

@@ -114,9 +114,7 @@ func (p *pass) replace(old []*segment, end int64) error {
 		}
 		return err
 	}
-	for _, s := range old { // without a lock: freeing a large file takes a while
-		s.log.release()
-	}
+	release(old) // without a lock: freeing a large file takes a while
 	return nil
 }
 

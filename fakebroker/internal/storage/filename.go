@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
@@ -50,4 +51,14 @@ func parseFileName(name string) (offset int64, suffix string, ok bool) {
 	}
 	n, err := strconv.ParseUint(name[:i], 10, 63) // a sign is refused: the file would be opened under another name
 	return int64(n), name[i:], err == nil
+}
+
+// removeFiles removes files in order, up to the first error. A missing file is no error.
+func removeFiles(fs vfs.FS, paths ...string) error {
+	for _, path := range paths {
+		if err := fs.Remove(path); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }

@@ -148,7 +148,7 @@ func columnBlock[E comparable](c *column[E], in *place, at int) ([]byte, error) 
 
 // openColumnFile opens the file for reading.
 func openColumnFile[E comparable](c *column[E], in *place) (vfs.File, error) {
-	f, err := in.fs.Open(segmentFile(in.dir, in.base, c.form.suffix), vfs.ReadOnly)
+	f, err := in.fs.Open(in.file(c.form.suffix), vfs.ReadOnly)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil, errors.Join(errCorruptIndex, err)
 	}
@@ -236,7 +236,7 @@ func openColumn[E comparable](in *place, form *entryFormat[E]) (c column[E], err
 
 // loadColumn reads a file into memory, up to the first bad entry.
 func loadColumn[E comparable](c *column[E], in *place, parse func([]byte) ([]E, error)) error {
-	b, err := vfs.ReadFile(in.fs, segmentFile(in.dir, in.base, c.form.suffix))
+	b, err := vfs.ReadFile(in.fs, in.file(c.form.suffix))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return errors.Join(errCorruptIndex, err)
 	}
@@ -284,7 +284,7 @@ func saveColumn[E comparable](c column[E], in *place, suffix string, durable boo
 	if c.filed == c.len() && c.filed > 0 && !c.hasExcess {
 		return c, nil
 	}
-	f, err := in.fs.Open(segmentFile(in.dir, in.base, c.form.suffix)+suffix, vfs.Create)
+	f, err := in.fs.Open(in.file(c.form.suffix)+suffix, vfs.Create)
 	if err != nil {
 		return c, err
 	}
@@ -315,7 +315,7 @@ func saveColumn[E comparable](c column[E], in *place, suffix string, durable boo
 func replaceColumn[E comparable](c column[E], in *place, durable bool) (column[E], error) {
 	entries, err := allEntries(&c, in)
 	if err == nil {
-		err = vfs.WriteFileAtomic(in.fs, segmentFile(in.dir, in.base, c.form.suffix), c.form.put(nil, entries), durable)
+		err = vfs.WriteFileAtomic(in.fs, in.file(c.form.suffix), c.form.put(nil, entries), durable)
 	}
 	if err == nil {
 		c.filed, c.hasExcess = c.len(), false

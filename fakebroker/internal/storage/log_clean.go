@@ -200,7 +200,7 @@ func (l *Log) dirtyFrom(offset int64) error {
 	if !less {
 		return nil
 	}
-	if err := l.fs.Remove(vfs.Join(l.LogDir(), checkpoint.CleanerFile)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+	if err := removeFiles(l.fs, vfs.Join(l.LogDir(), checkpoint.CleanerFile)); err != nil {
 		return l.postpone("checkpoint", err)
 	}
 	return l.fs.SyncDir(l.LogDir())

@@ -111,7 +111,7 @@ func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) er
 	offsets, times, txns := x.columns()
 	note := func(suffix string, changed bool) {
 		if changed {
-			c.files = append(c.files, segmentFile(s.dir, s.base, suffix))
+			c.files = append(c.files, s.file(suffix))
 		}
 	}
 	note(indexSuffix, needsSync(&offsets, written))

@@ -188,9 +188,7 @@ func (l *Log) releaseFiles() {
 		return
 	}
 	l.released = true
-	for _, s := range l.segments {
-		s.log.release()
-	}
+	release(l.segments)
 	if l.pendingSwap != nil {
 		l.pendingSwap.by.log.release()
 	}

@@ -235,7 +235,5 @@ func (l *Log) adopt(moved *Log, to *logDir) {
 	l.unsyncedSnapshots = nil
 	l.mu.Unlock()
 	l.space = &to.space
-	for _, s := range old {
-		s.log.release()
-	}
+	release(old)
 }

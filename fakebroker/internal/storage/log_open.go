@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -189,10 +190,7 @@ func (l *Log) removeLeftovers(infos []vfs.Info, now time.Time) ([]int64, error) 
 		}
 	}
 	swaps, half := splitSwaps(swaps, stale)
-	if err := l.removeNames(half); err != nil {
-		return nil, err
-	}
-	if err := l.removeNames(stale); err != nil {
+	if err := l.removeNames(append(half, stale...)...); err != nil {
 		return nil, err
 	}
 	if err := l.finishSwaps(swaps, logs); err != nil {
@@ -206,15 +204,10 @@ func (l *Log) removeLeftovers(infos []vfs.Info, now time.Time) ([]int64, error) 
 			stale = append(stale, info.Name)
 		}
 	}
-	if err := l.removeNames(stale); err != nil {
+	if err := l.removeNames(stale...); err != nil {
 		return nil, err
 	}
-	bases := make([]int64, 0, len(logs))
-	for base := range logs {
-		bases = append(bases, base)
-	}
-	slices.Sort(bases)
-	return bases, nil
+	return slices.Sorted(maps.Keys(logs)), nil
 }
 
 // splitSwaps separates the .swap files of finished compactions from those of a compaction that crashed while renaming.
@@ -254,10 +247,8 @@ func (l *Log) finishSwaps(names []string, logs map[int64]bool) error {
 			if old < base || old >= next {
 				continue
 			}
-			for _, kind := range segmentSuffixes {
-				if err := l.removeNames([]string{offsetName(old) + kind}); err != nil {
-					return err
-				}
+			if err := removeFiles(l.fs, l.place(old).files("")...); err != nil {
+				return err
 			}
 			delete(logs, old)
 		}
@@ -271,11 +262,13 @@ func (l *Log) finishSwaps(names []string, logs map[int64]bool) error {
 		if !ok || suffix == logSuffix {
 			continue
 		}
-		finish := l.nameSwap
-		if !logs[base] {
-			finish = func(name string) error { return l.removeNames([]string{name}) } // an index without a log
+		var err error
+		if logs[base] {
+			err = l.nameSwap(name)
+		} else {
+			err = l.removeNames(name) // an index without a log
 		}
-		if err := finish(name); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -308,9 +301,10 @@ func (l *Log) endOfSwap(name string, base int64) (int64, error) {
 	}
 }
 
-func (l *Log) removeNames(names []string) error {
+// removeNames is removeFiles for names in the log's directory.
+func (l *Log) removeNames(names ...string) error {
 	for _, name := range names {
-		if err := l.fs.Remove(vfs.Join(l.dir, name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+		if err := removeFiles(l.fs, vfs.Join(l.dir, name)); err != nil {
 			return err
 		}
 	}
@@ -352,7 +346,7 @@ func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 	if fresh {
 		return nil
 	}
-	if err := l.fs.Remove(name); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+	if err := removeFiles(l.fs, name); err != nil {
 		return err
 	}
 	return l.writeTopicID()

@@ -73,7 +73,10 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	if l.epochs.TruncateStart(l.start) {
 		l.epochsFile.outdate()
 	}
-	return l.loadProducers(snapshots, now)
+	if err := l.reloadProducers(l.end, snapshots, now); err != nil {
+		return err
+	}
+	return l.postpone("snapshot", l.takeSnapshot())
 }
 
 func (l *Log) loadEpochs() error {
@@ -140,7 +143,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 		known = recoveryPoint
 	}
 	for n := len(snapshots); n > 0 && snapshots[n-1] > known; n = len(snapshots) {
-		if err := l.removeNames([]string{offsetName(snapshots[n-1]) + snapshotSuffix}); err != nil {
+		if err := l.removeSnapshot(snapshots[n-1]); err != nil {
 			return nil, err
 		}
 		snapshots = snapshots[:n-1]
@@ -245,14 +248,6 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 	return size - r.pos, nil
 }
 
-// loadProducers brings the producer state to the log end.
-func (l *Log) loadProducers(snapshots []int64, now time.Time) error {
-	if err := l.reloadProducers(l.end, snapshots, now); err != nil {
-		return err
-	}
-	return l.postpone("snapshot", l.takeSnapshot())
-}
-
 // reloadProducers rebuilds the producer state at the log end. It restores the newest valid snapshot and replays the
 // batches after it. It deletes snapshots after the log end, and older ones that are not at a segment's base offset.
 func (l *Log) reloadProducers(end int64, offsets []int64, now time.Time) (err error) {
@@ -260,7 +255,7 @@ func (l *Log) reloadProducers(end int64, offsets []int64, now time.Time) (err er
 	l.resetProducers(from, now, nil)
 	for _, offset := range slices.Backward(offsets) {
 		if offset > end || offset < from { // the batches in between are gone, so a transaction would look open for ever
-			err = l.removeNames([]string{offsetName(offset) + snapshotSuffix})
+			err = l.removeSnapshot(offset)
 		} else {
 			var ok bool
 			ok, err = l.restoreSnapshot(offset, now)
@@ -302,7 +297,7 @@ func (l *Log) restoreSnapshot(offset int64, now time.Time) (bool, error) {
 	}
 	if err != nil {
 		l.logger.Warn("producer snapshot is unusable", "partition", l.partition.String(), "offset", offset, "err", err)
-		return false, l.removeNames([]string{offsetName(offset) + snapshotSuffix})
+		return false, l.removeSnapshot(offset)
 	}
 	l.resetProducers(offset, now, entries)
 	return true, nil
@@ -319,14 +314,10 @@ func readSnapshot(fs vfs.FS, dir string, offset int64) ([]checkpoint.ProducerSna
 // removeStraySnapshots keeps the snapshots at the beginning of a segment and
 // the newest one.
 func (l *Log) removeStraySnapshots(offsets []int64, end int64) error {
-	bases := make(map[int64]bool, len(l.segments))
-	for _, s := range l.segments {
-		bases[s.base] = true
-	}
 	newest := l.producers.lastSnap
 	for _, offset := range offsets {
-		if offset <= end && offset != newest && !bases[offset] {
-			if err := l.removeNames([]string{offsetName(offset) + snapshotSuffix}); err != nil {
+		if offset <= end && offset != newest && l.segments[l.find(offset)].base != offset {
+			if err := l.removeSnapshot(offset); err != nil {
 				return err
 			}
 		}

@@ -108,10 +108,8 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 		if err := s.rename(deletedSuffix); err != nil {
 			return err
 		}
-		for _, kind := range segmentSuffixes {
-			names = append(names, segmentFile(l.dir, s.base, kind)+deletedSuffix)
-		}
-		snapshot := segmentFile(l.dir, s.base, snapshotSuffix)
+		names = append(names, s.files(deletedSuffix)...)
+		snapshot := s.file(snapshotSuffix)
 		if err := renameOrRemove(l.fs, snapshot, snapshot+deletedSuffix); err != nil {
 			return err
 		}
@@ -141,10 +139,8 @@ func renameOrRemove(fs vfs.FS, name, to string) error {
 // The caller holds writeLock.
 func (l *Log) removeDeleted(now time.Time, all bool) error {
 	for len(l.pendingDeletes) > 0 && (all || l.pendingDeletes[0].due <= millis(now)) {
-		for _, name := range l.pendingDeletes[0].names {
-			if err := l.fs.Remove(name); err != nil && !errors.Is(err, vfs.ErrNotExist) {
-				return err
-			}
+		if err := removeFiles(l.fs, l.pendingDeletes[0].names...); err != nil {
+			return err
 		}
 		l.pendingDeletes = l.pendingDeletes[1:]
 		l.pendingDeleteCount.Store(int64(len(l.pendingDeletes)))

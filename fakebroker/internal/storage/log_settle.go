@@ -5,7 +5,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -130,10 +129,7 @@ func (l *Log) replaceSnapshot() error {
 	if l.producers.lastSnap == old || l.segments[l.find(old)].base == old {
 		return nil
 	}
-	if err := l.fs.Remove(segmentFile(l.dir, old, snapshotSuffix)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
-		return l.postpone("snapshot", err)
-	}
-	return nil
+	return l.postpone("snapshot", l.removeSnapshot(old))
 }
 
 // Settle is Log.Settle for all logs, and brings the checkpoint files up to date. A log with a disk error is left as it is.

@@ -94,9 +94,7 @@ func (l *Log) finishSwap() error {
 	if err := l.publishSwap(); err != nil {
 		return err
 	}
-	for _, o := range x.old {
-		o.log.release()
-	}
+	release(x.old)
 	return nil
 }
 
@@ -125,24 +123,21 @@ func (l *Log) removeOld(x *swapState) error {
 	if x.removed {
 		return nil
 	}
-	var names []string
+	var paths []string
 	for i, o := range x.old {
-		for _, kind := range segmentSuffixes {
-			names = append(names, offsetName(o.base)+kind)
-		}
+		paths = append(paths, o.files("")...)
 		if i > 0 {
-			names = append(names, offsetName(o.base)+snapshotSuffix)
+			paths = append(paths, o.file(snapshotSuffix))
 		}
 	}
-	err := l.removeNames(names)
+	err := removeFiles(l.fs, paths...)
 	x.removed = err == nil
 	return err
 }
 
 // renameFrom changes the trailing suffix of a segment's files, the .log first.
 func (s *segment) renameFrom(old, suffix string) error {
-	for _, kind := range segmentSuffixes {
-		name := segmentFile(s.dir, s.base, kind)
+	for _, name := range s.files("") {
 		if err := s.fs.Rename(name+old, name+suffix); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			return err
 		}
@@ -163,11 +158,5 @@ func (p *published) replace(old []*segment, s *segment) (at int, err error) {
 // drop removes the files of an abandoned compaction, in the same order as removeLeftovers. If that fails, the next
 // startup removes the rest.
 func (c *compacted) drop() {
-	for _, suffix := range []string{swapSuffix, cleanedSuffix} {
-		for _, kind := range segmentSuffixes {
-			if err := c.fs.Remove(segmentFile(c.dir, c.base, kind) + suffix); err != nil && !errors.Is(err, vfs.ErrNotExist) {
-				return
-			}
-		}
-	}
+	_ = removeFiles(c.fs, append(c.files(swapSuffix), c.files(cleanedSuffix)...)...)
 }

@@ -181,10 +181,8 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 		return l.fail("truncate", err)
 	}
 	old := l.segments
-	for i := len(old) - 1; i >= 0; i-- {
-		if err := l.removeSegment(old[i]); err != nil {
-			return l.fail("truncate", err)
-		}
+	if err := removeSegmentFiles(old); err != nil {
+		return l.fail("truncate", err)
 	}
 	if err := l.removeStateFiles(); err != nil {
 		return l.fail("truncate", err)
@@ -229,7 +227,7 @@ func (l *Log) probeFreeSpace(base int64) error {
 // removeStateFiles removes the producer snapshots and the leader epoch checkpoint, so that a new first segment does not
 // inherit them.
 func (l *Log) removeStateFiles() error {
-	return errors.Join(l.removeSnapshots(func(int64) bool { return true }), l.removeNames([]string{checkpoint.LeaderEpochFile}))
+	return errors.Join(l.removeSnapshots(), l.removeNames(checkpoint.LeaderEpochFile))
 }
 
 // removeSegments deletes the last segments of the log and syncs the directory. A power cut must not bring them back
@@ -238,19 +236,17 @@ func (l *Log) removeSegments(dropped []*segment) error {
 	if len(dropped) == 0 {
 		return nil
 	}
-	for _, s := range slices.Backward(dropped) { // the last first: a crash leaves no gap
-		if err := l.removeSegment(s); err != nil {
-			return err
-		}
+	if err := removeSegmentFiles(dropped); err != nil {
+		return err
 	}
 	return l.fs.SyncDir(l.dir)
 }
 
-// removeSegment deletes a segment's files at once. Its .log stays open until release, and until the last fetch response
-// that uses it is sent.
-func (l *Log) removeSegment(s *segment) error {
-	for _, kind := range segmentSuffixes {
-		if err := l.fs.Remove(segmentFile(l.dir, s.base, kind)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+// removeSegmentFiles deletes the files of segments at once. A .log stays open until release, and until the last fetch
+// response that uses it is sent.
+func removeSegmentFiles(segments []*segment) error {
+	for _, s := range slices.Backward(segments) { // the last first: a crash leaves no gap
+		if err := removeFiles(s.fs, s.files("")...); err != nil {
 			return err
 		}
 	}
@@ -280,18 +276,19 @@ func snapshotsAmong(infos []vfs.Info) (offsets []int64) {
 	return offsets
 }
 
-func (l *Log) removeSnapshots(which func(offset int64) bool) error {
+func (l *Log) removeSnapshots() error {
 	offsets, err := snapshots(l.fs, l.dir)
 	if err != nil {
 		return err
 	}
 	for _, offset := range offsets {
-		if !which(offset) {
-			continue
-		}
-		if err := l.fs.Remove(segmentFile(l.dir, offset, snapshotSuffix)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+		if err := l.removeSnapshot(offset); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (l *Log) removeSnapshot(offset int64) error {
+	return removeFiles(l.fs, segmentFile(l.dir, offset, snapshotSuffix))
 }

@@ -76,7 +76,7 @@ func TestProducerStateSurvivesRestartInAnyWay(t *testing.T) {
 				if clean {
 					continue // without snapshots a clean log counts as one without producers
 				}
-				require.NoError(t, l.removeSnapshots(func(int64) bool { return true }))
+				require.NoError(t, l.removeSnapshots())
 			}
 			again := openTest(t, fs, cfg, func(o *LogOptions) { o.Clean = clean })
 			require.Equal(t, before, again.ActiveProducers())

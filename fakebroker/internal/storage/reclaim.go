@@ -158,7 +158,7 @@ func (r *reclaimer) worth(dead, all int64) bool { return r.pressure == vfs.Full 
 func mostlyShared(segments []*segment) bool {
 	var shared, all int64
 	for _, s := range segments {
-		info, _ := s.fs.Stat(segmentFile(s.dir, s.base, logSuffix)) // the rewrite reports errors
+		info, _ := s.fs.Stat(s.file(logSuffix)) // the rewrite reports errors
 		shared += info.Shared
 		all += info.Size
 	}

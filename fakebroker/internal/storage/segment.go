@@ -42,6 +42,17 @@ type place struct {
 	cache *indexCache
 }
 
+// file returns the path of the segment's file with a suffix.
+func (p place) file(suffix string) string { return segmentFile(p.dir, p.base, suffix) }
+
+// files returns the paths of the segment's .log and indexes, in the order of deletion. suffix is appended to each.
+func (p place) files(suffix string) (paths []string) {
+	for _, kind := range segmentSuffixes {
+		paths = append(paths, p.file(kind+suffix))
+	}
+	return paths
+}
+
 // place returns the location of the segment that begins at base.
 func (l *Log) place(base int64) place {
 	return place{fs: l.fs, dir: l.dir, base: base, cache: l.codecs.indexes}
@@ -51,7 +62,7 @@ func (l *Log) place(base int64) place {
 // memory with the first flush.
 func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 	at := l.place(base)
-	f, err := at.fs.Open(segmentFile(at.dir, at.base, logSuffix), vfs.Create|vfs.Truncated) // a crash may have left something
+	f, err := at.fs.Open(at.file(logSuffix), vfs.Create|vfs.Truncated) // a crash may have left something
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +77,7 @@ func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 
 // openSegment opens an existing segment, and reads nothing yet.
 func openSegment(at place, now time.Time) (*segment, error) {
-	f, err := at.fs.Open(segmentFile(at.dir, at.base, logSuffix), vfs.ReadWrite)
+	f, err := at.fs.Open(at.file(logSuffix), vfs.ReadWrite)
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +185,7 @@ func (s *segment) createIndexFiles() {
 		return
 	}
 	for _, suffix := range []string{offsetFormat.suffix, timeFormat.suffix} {
-		if f, err := s.fs.Open(segmentFile(s.dir, s.base, suffix), vfs.Create); err == nil {
+		if f, err := s.fs.Open(s.file(suffix), vfs.Create); err == nil {
 			_ = f.Close()
 		}
 	}
@@ -240,7 +251,7 @@ func (s *segment) nextOffset() (int64, error) {
 		case err == io.EOF:
 			return next, nil
 		case err != nil:
-			return 0, fmt.Errorf("%s: %w", segmentFile(s.dir, s.base, logSuffix), err)
+			return 0, fmt.Errorf("%s: %w", s.file(logSuffix), err)
 		}
 		next = h.NextOffset()
 		c.skip(&h)
@@ -309,7 +320,7 @@ func (s *segment) largestTimestamp() (int64, error) {
 	if ts, _ := x.largest(); ts >= 0 {
 		return ts, nil
 	}
-	info, err := s.fs.Stat(segmentFile(s.dir, s.base, logSuffix))
+	info, err := s.fs.Stat(s.file(logSuffix))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return 0, errVanished
 	}
@@ -358,8 +369,7 @@ func (s *segment) spills() bool {
 
 // rename gives all files of the segment another suffix, for deletion.
 func (s *segment) rename(suffix string) error {
-	for _, kind := range segmentSuffixes {
-		name := segmentFile(s.dir, s.base, kind)
+	for _, name := range s.files("") {
 		if err := renameOrRemove(s.fs, name, name+suffix); err != nil {
 			return err
 		}

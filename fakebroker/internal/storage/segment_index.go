@@ -349,11 +349,7 @@ func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 	} else if hasTxns {
 		txns, err = saveColumn(txns, &x.in, suffix, durable)
 	} else if err == nil && (txns.filed != 0 || txns.hasExcess) {
-		name := segmentFile(x.in.dir, x.in.base, txnIndexSuffix) + suffix
-		err = x.in.fs.Remove(name)
-		if errors.Is(err, vfs.ErrNotExist) {
-			err = nil
-		}
+		err = removeFiles(x.in.fs, x.in.file(txnIndexSuffix)+suffix)
 		if err == nil {
 			txns.filed, txns.hasExcess = 0, false
 		}
