@@ -60,6 +60,16 @@ func refuse(code errcode.Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
+// badAppend rejects an append because of its batches.
+func badAppend(code errcode.Code, p TopicPartition, cause error) error {
+	return &Error{Code: code, Message: "append to " + p.String(), Err: cause}
+}
+
+// storageError is the error of an operation that the disk did not allow.
+func storageError(message string, cause error) error {
+	return &Error{Code: errcode.KafkaStorageError, Message: message, Err: cause}
+}
+
 // errClosed is the error of every operation after Close.
 func errClosed(p TopicPartition) error {
 	return refuse(errcode.KafkaStorageError, "the log of %s is closed", p)

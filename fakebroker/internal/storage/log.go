@@ -11,7 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Log is the log of one partition. It is safe for concurrent use.
@@ -364,7 +363,7 @@ func (l *Log) exclusive(f func() error) error {
 // log is reopened and recovered. The whole log dir goes offline, as in Kafka. With too many open files the disk is
 // fine: then only this log goes offline, because its files are half changed.
 func (l *Log) fail(op string, err error) error {
-	e := &Error{Code: errcode.KafkaStorageError, Message: op + " of " + l.partition.String() + " in " + l.Dir(), Err: err}
+	e := storageError(op+" of "+l.partition.String()+" in "+l.Dir(), err)
 	switch first := l.finish(e); {
 	case first && vfs.IsOutOfFiles(err):
 		l.logger.Error("the partition is offline until the next start: "+vfs.Lack(err), "partition", l.partition.String(), "op", op, "err", err)

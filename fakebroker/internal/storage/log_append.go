@@ -135,7 +135,7 @@ func storedBatches(batches []byte, p TopicPartition) (data []byte, v *validated,
 			h, err = record.ParseHeader(batch)
 		}
 		if err != nil {
-			return nil, nil, &Error{Code: errcode.CorruptMessage, Message: "append to " + p.String(), Err: err}
+			return nil, nil, badAppend(errcode.CorruptMessage, p, err)
 		}
 		if h.BaseOffset <= last || h.LastOffsetDelta < 0 {
 			return nil, nil, refuse(errcode.CorruptMessage, "append to %s: offsets %d to %d after %d", p,
@@ -199,7 +199,7 @@ func (l *Log) appendValid(data []byte, v *validated, by appender, now time.Time)
 	}
 	removed := l.removed
 	if err := l.noteGaps(v.headers, by); err != nil {
-		return AppendInfo{}, l.failWrite("append", len(data), err)
+		return AppendInfo{}, l.failAppend("append", len(data), err)
 	}
 	active, size, err := l.store(data, v, now)
 	if err != nil {
@@ -220,21 +220,21 @@ func (l *Log) appendValid(data []byte, v *validated, by appender, now time.Time)
 func (l *Log) store(data []byte, v *validated, now time.Time) (active *segment, size int64, err error) {
 	cfg := l.config.Load()
 	if err := l.assignEpochs(v); err != nil {
-		return nil, 0, l.failWrite("append", len(data), err)
+		return nil, 0, l.failAppend("append", len(data), err)
 	}
 	if err := l.rollIfDue(len(data), v, cfg, now); err != nil {
-		return nil, 0, l.failWrite("roll", len(data), err)
+		return nil, 0, l.failAppend("roll", len(data), err)
 	}
 	if err := l.writeTopicID(); err != nil {
 		return nil, 0, err
 	}
 	if err := l.syncTopicID(); err != nil {
-		return nil, 0, l.failWrite("topic id", len(data), err)
+		return nil, 0, l.failAppend("topic id", len(data), err)
 	}
 	active = l.active()
 	size, err = active.append(data, v.headers, cfg.IndexIntervalBytes)
 	if err != nil {
-		return nil, 0, l.failWrite("append", len(data), err)
+		return nil, 0, l.failAppend("append", len(data), err)
 	}
 	return active, size, nil
 }

@@ -102,7 +102,7 @@ func (l *Log) cleanFailed(err error) error {
 	case errors.Is(err, errHalted), errors.Is(err, errStopped):
 		return err
 	case vfs.IsFull(err):
-		return l.failWrite("compaction", 0, err)
+		return l.failWrite("compaction", err)
 	case errors.Is(err, errCorruptIndex):
 		err = &Error{Code: errcode.CorruptMessage, Message: "compaction of " + l.partition.String(), Err: err}
 	default:

@@ -66,7 +66,7 @@ func (c *closing) write() error {
 	needsTrim := l.active().reserved || l.active().torn
 	var full error
 	if err := unlessFull(l.active().releaseUnused(), &full); err != nil {
-		return l.failWrite("close", 0, err)
+		return l.failWrite("close", err)
 	}
 	p := l.view()
 	for i := p.firstUnflushed(); i < len(p.segments); i++ {
@@ -81,21 +81,18 @@ func (c *closing) write() error {
 		}
 		written := p.recoveryPoint < p.segmentEnd(i) || s.needsSync.Load() || needsTrim
 		if err := unlessFull(c.writeSegment(s, written, p.recoveryPoint), &full); err != nil {
-			return l.failWrite("close", 0, err)
+			return l.failWrite("close", err)
 		}
 	}
 	c.files = append(c.files, l.takeUnsyncedSnapshots()...)
 	if err := unlessFull(c.writeEpochs(), &full); err != nil {
-		return l.failWrite("close", 0, err)
+		return l.failWrite("close", err)
 	}
 	if err := unlessFull(c.writeTopicID(), &full); err != nil {
-		return l.failWrite("close", 0, err)
+		return l.failWrite("close", err)
 	}
 	c.syncDir, c.newID = true, l.unsyncedID || l.topicID.IsZero()
-	if full != nil {
-		return l.failWrite("close", 0, full)
-	}
-	return nil
+	return l.failWrite("close", full)
 }
 
 func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) error {
@@ -210,7 +207,7 @@ func (c *closing) failed(err error) {
 	}
 	l := c.log
 	c.syncDir = vfs.IsFull(err)
-	c.err = errors.Join(c.err, l.failWrite("close", 0, err))
+	c.err = errors.Join(c.err, l.failWrite("close", err))
 	if !c.syncDir && !vfs.IsOutOfFiles(err) && l.failed != nil { // the log is closed already, so failWrite has not reported it
 		l.failed(l.LogDir(), err)
 	}

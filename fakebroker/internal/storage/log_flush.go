@@ -51,21 +51,22 @@ func (l *Log) flush(now time.Time, onlyFinished bool) error {
 			}
 		}
 		if err := unlessFull(p.segments[i].sync(), &full); err != nil {
-			return l.failWrite("flush", 0, err)
+			return l.failWrite("flush", err)
 		}
 	}
-	if err := unlessFull(l.syncSnapshots(), &full); err != nil {
-		return l.failWrite("flush", 0, err)
+	err := unlessFull(l.syncSnapshots(), &full)
+	if err == nil {
+		err = unlessFull(l.saveEpochs(), &full)
 	}
-	if err := unlessFull(l.saveEpochs(), &full); err != nil {
-		return l.failWrite("flush", 0, err)
+	if err == nil {
+		err = unlessFull(l.syncNames(p.dir), &full)
 	}
-	if err := unlessFull(l.syncNames(p.dir), &full); err != nil {
-		return l.failWrite("flush", 0, err)
+	if err != nil {
+		return l.failWrite("flush", err)
 	}
 	l.unflushed.Add(-count)
 	if full != nil {
-		return l.failWrite("flush", 0, full)
+		return l.failWrite("flush", full)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,30 +154,25 @@ func (l *Log) prepareStop(now time.Time) error {
 	if len(l.epochs.Entries) == 0 {
 		l.epochsFile.outdate()
 	}
-	if full == nil {
-		return nil
-	}
-	return l.failWrite("close", 0, full)
+	return l.failWrite("close", full)
 }
 
 // flushAll is like flush, but also writes the files of an empty active segment.
 func (l *Log) flushAll(now time.Time) error {
 	if err := l.active().releaseUnused(); err != nil {
-		return l.failWrite("close", 0, err)
+		return l.failWrite("close", err)
 	}
 	if err := l.flush(now, false); err != nil {
 		return err
 	}
-	if err := l.active().sync(); err != nil {
-		return l.failWrite("close", 0, err)
+	err := l.active().sync()
+	if err == nil {
+		err = l.saveEpochs()
 	}
-	if err := l.saveEpochs(); err != nil {
-		return l.failWrite("close", 0, err)
+	if err == nil {
+		err = l.syncNames(l.dir)
 	}
-	if err := l.syncNames(l.dir); err != nil {
-		return l.failWrite("close", 0, err)
-	}
-	return nil
+	return l.failWrite("close", err)
 }
 
 // releaseFiles drops the log's references to its files. A fetch response that holds a region of a file keeps that file

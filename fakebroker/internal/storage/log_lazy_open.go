@@ -9,7 +9,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // After a clean shutdown the checkpoint files hold each log's start and end, and most logs of a broker stay unused for
@@ -74,7 +73,7 @@ func (l *Log) ensureOpen() {
 	}
 	if err != nil {
 		l.logger.Error("the log cannot be opened; its partition is offline until the next start", "partition", l.partition.String(), "dir", l.Dir(), "err", err)
-		l.finish(&Error{Code: errcode.KafkaStorageError, Message: "the log of " + l.partition.String() + " in " + l.Dir() + " cannot be opened", Err: err})
+		l.finish(storageError("the log of "+l.partition.String()+" in "+l.Dir()+" cannot be opened", err))
 		if l.failed != nil && !isLogError(err) {
 			l.failed(l.LogDir(), err)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/throttle"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // A log moves to another log dir in these steps. Reads continue throughout; appends wait during the last three.
@@ -130,7 +129,7 @@ func (c *mover) copyLog(s *segment) error {
 
 // failed wraps an error of the destination disk, which must not take the log offline.
 func (c *mover) failed(err error) error {
-	return &Error{Code: errcode.KafkaStorageError, Message: "move of " + c.log.partition.String() + " to " + c.to.path, Err: err}
+	return storageError("move of "+c.log.partition.String()+" to "+c.to.path, err)
 }
 
 // take copies the rest and switches the log to the new directory. The caller holds all locks of the log.

@@ -50,7 +50,7 @@ func (l *Log) readFailed(op string, err error) error {
 	code := errcode.CorruptMessage
 	switch {
 	case vfs.IsOutOfFiles(err):
-		return l.failWrite(op, 0, err)
+		return l.failWrite(op, err)
 	case errors.Is(err, errVanished), errors.Is(err, vfs.ErrClosed):
 		code = errcode.KafkaStorageError // all attempts failed; the client can retry
 	case errors.Is(err, errBadBatch), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, record.ErrCorrupt),

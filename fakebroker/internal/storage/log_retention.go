@@ -21,23 +21,17 @@ func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 			return err
 		}
 		n, err := l.deletable(now)
-		if err != nil {
-			return l.failWrite("retention", 0, err)
-		}
-		if n == 0 {
-			return nil
+		if err != nil || n == 0 {
+			return l.failWrite("retention", err)
 		}
 		if err := l.deleteFirst(n, now); err != nil {
-			return l.failWrite("retention", 0, err)
+			return l.failWrite("retention", err)
 		}
 		deleted = n
 		if err := l.fs.SyncDir(l.dir); err != nil { // deleted records must not reappear after a power cut
-			return l.failWrite("retention", 0, err)
+			return l.failWrite("retention", err)
 		}
-		if err := l.removeDeleted(now, false); err != nil { // file.delete.delay.ms may be 0
-			return l.failWrite("retention", 0, err)
-		}
-		return nil
+		return l.failWrite("retention", l.removeDeleted(now, false)) // file.delete.delay.ms may be 0
 	})
 	return deleted, err
 }
@@ -185,10 +179,7 @@ func (l *Log) tick(now time.Time, retention, expire, flush bool) error {
 			l.producers.expire(millis(now), l.expirationMs)
 			l.mu.Unlock()
 		}
-		if err := l.removeDeleted(now, false); err != nil {
-			return l.failWrite("delete", 0, err)
-		}
-		return nil
+		return l.failWrite("delete", l.removeDeleted(now, false))
 	})
 	if err != nil || !flush {
 		return err

@@ -90,10 +90,7 @@ func (l *Log) syncBeforeRoll(old *segment) error {
 	if (!l.config.Load().CleanupCompact && l.lockedCompaction() == (Compaction{})) || l.RecoveryPoint() >= l.end {
 		return nil
 	}
-	if err := errors.Join(old.log.file.Sync(), l.fs.SyncDir(l.dir)); err != nil {
-		return l.failWrite("roll", 0, err)
-	}
-	return nil
+	return l.failWrite("roll", errors.Join(old.log.file.Sync(), l.fs.SyncDir(l.dir)))
 }
 
 // drawJitter decides how much earlier than segment.ms the segment is rolled,
@@ -112,10 +109,7 @@ func (l *Log) Roll(now time.Time) error {
 		if l.active().size.Load() == 0 {
 			return nil
 		}
-		if err := l.roll(l.end, now); err != nil {
-			return l.failWrite("roll", 0, err)
-		}
-		return nil
+		return l.failWrite("roll", l.roll(l.end, now))
 	})
 }
 

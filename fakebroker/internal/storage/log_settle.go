@@ -109,7 +109,7 @@ func (l *Log) Settle(now time.Time) error {
 			x.complete()
 		}
 		if err := l.active().releaseUnused(); err != nil {
-			return l.failWrite("flush", 0, err)
+			return l.failWrite("flush", err)
 		}
 		return l.replaceSnapshot()
 	})

@@ -89,7 +89,7 @@ func (l *Log) finishSwap() error {
 		return nil
 	}
 	if err := l.renameSwapped(x); err != nil {
-		return l.failWrite("compaction", 0, err)
+		return l.failWrite("compaction", err)
 	}
 	if err := l.publishSwap(); err != nil {
 		return err

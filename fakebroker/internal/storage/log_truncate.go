@@ -175,7 +175,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64, now time.Time) error {
 
 func (l *Log) restartAt(offset int64, now time.Time) error {
 	if err := l.probeFreeSpace(offset); err != nil {
-		return l.failWrite("new start", 0, err)
+		return l.failWrite("new start", err)
 	}
 	if err := l.dirtyFrom(0); err != nil {
 		return l.fail("truncate", err)

@@ -69,7 +69,7 @@ func (v *validator) run(batches []byte, space []record.BatchHeader) (data []byte
 			break
 		}
 		if err != nil {
-			return nil, out, &Error{Code: errcode.CorruptMessage, Message: "append to " + v.partition.String(), Err: err}
+			return nil, out, badAppend(errcode.CorruptMessage, v.partition, err)
 		}
 		rest = next
 		if v.origin == FromClient && len(out.headers) == 1 {
@@ -128,7 +128,7 @@ func (v *validator) tooLarge(size int) error {
 func (v *validator) header(batch []byte) (record.BatchHeader, error) {
 	h, err := record.ParseHeader(batch)
 	if err != nil || h.Magic != 2 {
-		return h, &Error{Code: errcode.CorruptMessage, Message: "append to " + v.partition.String(), Err: errors.Join(err, fmt.Errorf("magic %d", h.Magic))}
+		return h, badAppend(errcode.CorruptMessage, v.partition, errors.Join(err, fmt.Errorf("magic %d", h.Magic)))
 	}
 	if v.origin == FromClient && h.BaseOffset != 0 {
 		return h, refuse(errcode.InvalidRecord, "the base offset of the record batch in the append to %s should be 0, but it is %d", v.partition, h.BaseOffset)
@@ -140,14 +140,14 @@ func (v *validator) header(batch []byte) (record.BatchHeader, error) {
 		return h, v.tooLarge(len(batch))
 	}
 	if err := record.Validate(batch); err != nil {
-		return h, &Error{Code: errcode.CorruptMessage, Message: "append to " + v.partition.String(), Err: err}
+		return h, badAppend(errcode.CorruptMessage, v.partition, err)
 	}
 	if v.origin == FromClient {
 		if !h.Codec().Valid() {
 			return h, v.unreadable(fmt.Errorf("%s in attributes", h.Codec()))
 		}
 		if err := h.CheckProduced(); err != nil {
-			return h, &Error{Code: errcode.InvalidRecord, Message: "append to " + v.partition.String(), Err: err}
+			return h, badAppend(errcode.InvalidRecord, v.partition, err)
 		}
 	}
 	return h, nil
@@ -200,7 +200,7 @@ func (v *validator) recompress(batch []byte, h *record.BatchHeader, found *recor
 	stamp := record.Stamp{ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, BaseSequence: h.BaseSequence, Transactional: h.Transactional()}
 	packed, err := record.Recompress(batch, v.readOptions(), stamp, c)
 	if err != nil {
-		return nil, &Error{Code: errcode.InvalidRecord, Message: "append to " + v.partition.String(), Err: err}
+		return nil, badAppend(errcode.InvalidRecord, v.partition, err)
 	}
 	if found.Consecutive && found.Bytes > max(compress.FreeSize, compress.MaxRatio*(len(packed)-record.HeaderSize)) {
 		return batch, nil // readers would reject such a compression ratio as a decompression bomb

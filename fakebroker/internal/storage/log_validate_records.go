@@ -25,7 +25,7 @@ func (v *validator) records(batch []byte, h *record.BatchHeader) (record.Found, 
 	case errors.Is(err, compress.ErrCorrupt):
 		return found, v.unreadable(err)
 	case err != nil: // also compress.ErrTooLarge, whatever the topic allows
-		return found, &Error{Code: errcode.InvalidRecord, Message: "append to " + v.partition.String(), Err: err}
+		return found, badAppend(errcode.InvalidRecord, v.partition, err)
 	}
 	if err := v.sizes(batch, h); err != nil {
 		return found, err
@@ -42,7 +42,7 @@ func (v *validator) records(batch []byte, h *record.BatchHeader) (record.Found, 
 // unreadable rejects records that cannot be decompressed. Apache Kafka has no error code for its codecs' exceptions,
 // and responds with UNKNOWN_SERVER_ERROR and the log start offset. This does the same.
 func (v *validator) unreadable(err error) error {
-	return &Error{Code: errcode.UnknownServerError, Message: "append to " + v.partition.String(), Err: err}
+	return badAppend(errcode.UnknownServerError, v.partition, err)
 }
 
 // sizes rejects a compressed batch with a record larger than max.decompressed.message.bytes. As in Kafka, the limit

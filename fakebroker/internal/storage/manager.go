@@ -331,14 +331,14 @@ func (l *Log) retire(unique wire.UUID, suffix string) (path string, err error) {
 	rename := func() error {
 		l.finish(errDeleted(l.partition))
 		if err := l.dirtyFrom(0); err != nil { // a new topic of this name must not inherit the cleaner offset
-			return &Error{Code: errcode.KafkaStorageError, Message: "delete of " + l.partition.String(), Err: err}
+			return storageError("delete of "+l.partition.String(), err)
 		}
 		err := l.fs.Rename(l.dir, path)
 		if vfs.IsFull(err) && suffix == deleteDirSuffix {
 			err = l.fs.RemoveAll(l.dir) // no space for the new name; removing the directory frees some
 		}
 		if err != nil {
-			return &Error{Code: errcode.KafkaStorageError, Message: "delete of " + l.partition.String(), Err: err}
+			return storageError("delete of "+l.partition.String(), err)
 		}
 		l.mu.Lock()
 		l.dir = path

@@ -260,7 +260,7 @@ func (m *Manager) fail(dir string, err error) {
 	}
 	m.opts.Logger.Error("log dir has failed", "dir", dir, "err", err)
 	for _, l := range m.logsIn(d) {
-		l.finish(&Error{Code: errcode.KafkaStorageError, Message: "log dir " + dir + " has failed", Err: err})
+		l.finish(storageError("log dir "+dir+" has failed", err))
 	}
 	if m.opts.OnDirFailure != nil {
 		m.opts.OnDirFailure(dir, err)

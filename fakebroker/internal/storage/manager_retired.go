@@ -1,10 +1,6 @@
 package storage
 
-import (
-	"maps"
-
-	"github.com/ottla-kafka/ottla/wire/errcode"
-)
+import "maps"
 
 // A new log must not inherit the checkpointed offsets of a deleted log with the same name. Writing the checkpoints
 // takes time in proportion to the number of logs, so a deletion only records the name. The files are rewritten with the
@@ -55,7 +51,7 @@ func (m *Manager) forgetRetired(d *logDir, p TopicPartition) error {
 	d.schedule.busy <- struct{}{}
 	defer func() { <-d.schedule.busy }()
 	if err := m.checkpoint(d, true, true, true, true); err != nil {
-		return &Error{Code: errcode.KafkaStorageError, Message: "checkpoints of " + d.path, Err: err}
+		return storageError("checkpoints of "+d.path, err)
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Kafka's defaults of the intervals of a Manager, in milliseconds.
@@ -228,7 +227,7 @@ func (m *Manager) checkpointDir(dir string) error {
 	}
 	if err != nil {
 		m.failWrite(d, "checkpoint", err)
-		return &Error{Code: errcode.KafkaStorageError, Message: "checkpoints of " + dir, Err: err}
+		return storageError("checkpoints of "+dir, err)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (l *Log) admit(bytes int, origin Origin) error {
 		return nil
 	}
 	if err := l.quota.Admit(bytes, origin != FromClient); err != nil {
-		return l.failWrite("append", bytes, err)
+		return l.failAppend("append", bytes, err)
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // A full disk rejects writes and damages nothing. The next write may succeed. What happens depends on the write:
@@ -83,22 +82,26 @@ func (s *space) wrote(dir string) {
 	}
 }
 
-// failWrite classifies a write error. On a full disk only this write fails. Any other error takes the log offline.
-func (l *Log) failWrite(op string, bytes int, err error) error {
+// failWrite classifies a write error. On a full disk only this write fails. Any other error takes the log offline. It
+// returns nil for nil.
+func (l *Log) failWrite(op string, err error) error { return l.failAppend(op, 0, err) }
+
+// failAppend is failWrite for a step of an append, whose size is logged.
+func (l *Log) failAppend(op string, bytes int, err error) error {
+	if err == nil {
+		return nil
+	}
 	if !isExhausted(err) {
 		return l.fail(op, err)
 	}
 	l.space.refused(l.LogDir(), op+" of "+l.partition.String(), bytes, err)
-	return &Error{Code: errcode.KafkaStorageError, Message: "there is no room for the " + op + " of " + l.partition.String(), Err: err}
+	return storageError("there is no room for the "+op+" of "+l.partition.String(), err)
 }
 
 // postpone is failWrite for files that can be derived from the log. It ignores a full disk, because they are written
 // later.
 func (l *Log) postpone(op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	err = l.failWrite(op, 0, err)
+	err = l.failWrite(op, err)
 	if vfs.IsFull(err) {
 		return nil
 	}
