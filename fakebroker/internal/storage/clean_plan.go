@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
-	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // dirtyRange describes the part of a log that compaction has not cleaned yet.
@@ -90,10 +89,7 @@ func (s *segment) firstTimestamp() (int64, error) {
 		return 0, errVanished
 	}
 	defer s.log.release()
-	c := newCursor(s.log.file, 0, s.size.Load())
-	defer c.release()
-	var h record.BatchHeader
-	err := c.peek(&h)
+	h, err := s.headerAt(0)
 	return h.MaxTimestamp, err
 }
 

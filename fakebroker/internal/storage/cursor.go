@@ -42,6 +42,17 @@ func newCursor(f vfs.File, pos, end int64) *cursor {
 	return c
 }
 
+// cursorAt returns a cursor over the segment's visible bytes from pos on.
+func (s *segment) cursorAt(pos int64) *cursor { return newCursor(s.log.file, pos, s.size.Load()) }
+
+// headerAt returns the header of the batch at pos; see cursor.peek.
+func (s *segment) headerAt(pos int64) (h record.BatchHeader, err error) {
+	c := s.cursorAt(pos)
+	defer c.release()
+	err = c.peek(&h)
+	return h, err
+}
+
 func (c *cursor) release() {
 	c.f = nil
 	c.slicer = nil
@@ -91,6 +102,21 @@ func (c *cursor) fetch() error {
 
 // skip advances past the batch that peek returned.
 func (c *cursor) skip(h *record.BatchHeader) { c.pos += int64(h.Size()) }
+
+// each calls f for the remaining batches, with the cursor at that batch. After an error the cursor is at the batch that
+// caused it.
+func (c *cursor) each(f func(*record.BatchHeader)) error {
+	var h record.BatchHeader
+	err := c.peek(&h)
+	for ; err == nil; err = c.peek(&h) {
+		f(&h)
+		c.skip(&h)
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}
 
 // find moves to the first batch whose last offset is at or above offset.
 func (c *cursor) find(offset int64, h *record.BatchHeader) (pos int64, err error) {

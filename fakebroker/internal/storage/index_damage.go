@@ -81,18 +81,10 @@ func (s *segment) confirmTimestamp(claimed int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	c := newCursor(s.log.file, pos, s.size.Load())
+	c := s.cursorAt(pos)
 	defer c.release()
-	for {
-		switch err := c.peek(&h); {
-		case err == io.EOF:
-			return largest, nil
-		case err != nil:
-			return 0, err
-		}
-		largest = max(largest, h.MaxTimestamp)
-		c.skip(&h)
-	}
+	err = c.each(func(h *record.BatchHeader) { largest = max(largest, h.MaxTimestamp) })
+	return largest, err
 }
 
 // verifiedTxns returns the index of segment i, with correct aborted transactions. The first call after startup compares

@@ -163,7 +163,7 @@ func (l *Log) hasDataOf(t txnSpan, below int64) (bool, error) {
 	var h record.BatchHeader
 	for _, s := range l.segments[l.find(t.first):] {
 		pos, err := s.position(t.first, s.size.Load(), &h)
-		c := newCursor(s.log.file, pos, s.size.Load())
+		c := s.cursorAt(pos)
 		for ; err == nil && h.BaseOffset < below; err = c.peek(&h) {
 			if h.ProducerID == t.producer && h.Transactional() && !h.Control() {
 				c.release()

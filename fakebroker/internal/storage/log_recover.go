@@ -103,17 +103,14 @@ func (l *Log) rebuildEpochs() error {
 	l.epochs = checkpoint.EpochCache{}
 	l.epochsFile.outdate()
 	for _, s := range l.segments {
-		c := newCursor(s.log.file, 0, s.size.Load())
-		var h record.BatchHeader
-		err := c.peek(&h)
-		for ; err == nil; err = c.peek(&h) {
+		c := s.cursorAt(0)
+		err := c.each(func(h *record.BatchHeader) {
 			if l.epochs.Latest() < h.PartitionLeaderEpoch {
 				l.epochs.Assign(h.PartitionLeaderEpoch, h.BaseOffset)
 			}
-			c.skip(&h)
-		}
+		})
 		c.release()
-		if err != io.EOF && !errors.Is(err, errBadBatch) {
+		if err != nil && !errors.Is(err, errBadBatch) {
 			return err
 		}
 	}

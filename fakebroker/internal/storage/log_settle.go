@@ -29,7 +29,7 @@ func (s *segment) endsAt(recoveryPoint int64) bool {
 	if timesBeyond || txnsBeyond {
 		return false
 	}
-	c := newCursor(s.log.file, int64(x.offsets.last.Position), s.size.Load())
+	c := s.cursorAt(int64(x.offsets.last.Position))
 	defer c.release()
 	var h record.BatchHeader
 	for next := s.base; next <= recoveryPoint; next = h.NextOffset() {
@@ -90,10 +90,8 @@ func (s *segment) flushedIndex(recoveryPoint int64) (*segmentIndex, int64) {
 
 // matchesOffsetEntry reports whether the batch at the entry's position ends with the entry's offset.
 func (s *segment) matchesOffsetEntry(e OffsetEntry) bool {
-	c := newCursor(s.log.file, int64(e.Position), s.size.Load())
-	defer c.release()
-	var h record.BatchHeader
-	return c.peek(&h) == nil && h.LastOffset() == s.base+int64(e.RelativeOffset)
+	h, err := s.headerAt(int64(e.Position))
+	return err == nil && h.LastOffset() == s.base+int64(e.RelativeOffset)
 }
 
 // Settle writes almost everything that Close would write, and keeps the log open. The next startup on this directory is

@@ -73,15 +73,10 @@ func (s *segment) truncateFile(pos int64) error {
 // truncateZeros removes the preallocated zeros of a rolled segment that was flushed up to end. They remain if a power
 // cut came before the file's truncation was durable.
 func (s *segment) truncateZeros(end int64) error {
-	c := newCursor(s.log.file, 0, s.size.Load())
+	c := s.cursorAt(0)
 	defer c.release()
-	var h record.BatchHeader
 	next := s.base
-	err := c.peek(&h)
-	for ; err == nil; err = c.peek(&h) {
-		next = h.NextOffset()
-		c.skip(&h)
-	}
+	err := c.each(func(h *record.BatchHeader) { next = h.NextOffset() })
 	if errors.Is(err, errBadBatch) && next == end && s.unwritten(c.pos) {
 		return s.truncateFile(c.pos)
 	}
@@ -100,12 +95,9 @@ func lengthOfLog(name string, size int64) (int64, error) {
 	if size < record.HeaderSize || !s.unwritten(size-record.HeaderSize) {
 		return size, nil
 	}
-	c := newCursor(f, 0, size)
+	c := s.cursorAt(0)
 	defer c.release()
-	var h record.BatchHeader
-	for err = c.peek(&h); err == nil; err = c.peek(&h) {
-		c.skip(&h)
-	}
+	err = c.each(func(*record.BatchHeader) {})
 	if errors.Is(err, errBadBatch) && s.unwritten(c.pos) {
 		return c.pos, nil
 	}

@@ -131,20 +131,11 @@ func (s *segment) rebuildIndex() (*segmentIndex, error) {
 	if s.config != nil {
 		interval = s.config.Load().IndexIntervalBytes
 	}
-	c := newCursor(s.log.file, 0, s.size.Load())
+	c := s.cursorAt(0)
 	defer c.release()
-	var h record.BatchHeader
 	since := 0
-	for {
-		err := c.peek(&h)
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		x.addBatch(&h, c.pos, &since, interval)
-		c.skip(&h)
+	if err := c.each(func(h *record.BatchHeader) { x.addBatch(h, c.pos, &since, interval) }); err != nil {
+		return nil, err
 	}
 	x.complete()
 	return x, nil
@@ -242,20 +233,13 @@ func (s *segment) nextOffset() (int64, error) {
 		return 0, err
 	}
 	offsets, _, _ := x.columns()
-	c := newCursor(s.log.file, int64(offsets.last.Position), s.size.Load())
+	c := s.cursorAt(int64(offsets.last.Position))
 	defer c.release()
 	next := s.base
-	var h record.BatchHeader
-	for {
-		switch err := c.peek(&h); {
-		case err == io.EOF:
-			return next, nil
-		case err != nil:
-			return 0, fmt.Errorf("%s: %w", s.file(logSuffix), err)
-		}
-		next = h.NextOffset()
-		c.skip(&h)
+	if err := c.each(func(h *record.BatchHeader) { next = h.NextOffset() }); err != nil {
+		return 0, fmt.Errorf("%s: %w", s.file(logSuffix), err)
 	}
+	return next, nil
 }
 
 // truncateTo removes the batches that reach offset, and returns the number of bytes removed.
@@ -292,22 +276,13 @@ func (s *segment) rescanMaxTimestamp(x *segmentIndex) error {
 	offsets, _, _ := x.columns()
 	c, _ := s.scanFrom(x, offsets.last, 0, s.size.Load())
 	defer c.release()
-	var h record.BatchHeader
-	for {
-		err := c.peek(&h)
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+	return c.each(func(h *record.BatchHeader) {
 		x.mu.Lock()
+		defer x.mu.Unlock()
 		if h.MaxTimestamp > x.maxTimestamp {
 			x.maxTimestamp, x.maxOffset = h.MaxTimestamp, h.LastOffset()
 		}
-		x.mu.Unlock()
-		c.skip(&h)
-	}
+	})
 }
 
 // largestTimestamp returns the segment's age for retention: the largest record timestamp, or the file's modification
@@ -334,10 +309,7 @@ func (s *segment) largestTimestamp() (int64, error) {
 // timestamp of the first batch, if it has one.
 func (s *segment) rollingBase() (int64, bool) {
 	if !s.knowsFirst && s.size.Load() > 0 {
-		c := newCursor(s.log.file, 0, s.size.Load())
-		defer c.release()
-		var h record.BatchHeader
-		if c.peek(&h) == nil {
+		if h, err := s.headerAt(0); err == nil {
 			s.firstTime, s.knowsFirst = h.MaxTimestamp, true
 		}
 	}
