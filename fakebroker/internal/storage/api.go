@@ -134,9 +134,8 @@ func (r *Records) AppendTo(dst []byte) ([]byte, error) {
 	}
 	at := len(dst)
 	dst = append(dst, make([]byte, r.Len)...)
-	n, err := r.File.ReadAt(dst[at:], r.Pos)
-	if n < r.Len {
-		return dst[:at], unexpectedEOF(err)
+	if err := vfs.ReadFull(r.File, dst[at:], r.Pos); err != nil {
+		return dst[:at], err
 	}
 	return dst, nil
 }
@@ -156,13 +155,6 @@ func (r *Records) WriteTo(w io.Writer) (int64, error) {
 		return done, nil
 	}
 	return io.Copy(w, io.NewSectionReader(r.File, r.Pos, int64(r.Len)))
-}
-
-func unexpectedEOF(err error) error {
-	if err == nil || err == io.EOF {
-		return io.ErrUnexpectedEOF
-	}
-	return err
 }
 
 // TimestampOffset is the result of a search by timestamp.

@@ -70,9 +70,9 @@ func (r *batchReader) bytes(n int) ([]byte, error) {
 		r.buf = r.buf[:want]
 		r.bufAt = r.pos
 		at = 0
-		if k, err := r.f.ReadAt(r.buf, r.pos); k < want {
+		if err := vfs.ReadFull(r.f, r.buf, r.pos); err != nil {
 			r.buf = r.buf[:0]
-			return nil, unexpectedEOF(err)
+			return nil, err
 		}
 	}
 	return r.buf[at : at+int64(n)], nil

@@ -92,9 +92,9 @@ func (c *cursor) fetch() error {
 		}
 		n = record.HeaderSize // the header spans two memory blocks
 	}
-	if k, err := c.f.ReadAt(c.space[:n], c.pos); int64(k) < n {
+	if err := vfs.ReadFull(c.f, c.space[:n], c.pos); err != nil {
 		c.buf = nil
-		return unexpectedEOF(err)
+		return err
 	}
 	c.buf = c.space[:n]
 	return nil

@@ -106,8 +106,8 @@ func (c *mover) copyLog(s *segment) error {
 		if c.ctx.Err() != nil {
 			return errors.Join(errMoveStopped, f.Close())
 		}
-		if n, err := s.log.file.ReadAt(part, have); n < len(part) {
-			return errors.Join(c.log.readFailed("move", unexpectedEOF(err)), f.Close())
+		if err := vfs.ReadFull(s.log.file, part, have); err != nil {
+			return errors.Join(c.log.readFailed("move", err), f.Close())
 		}
 		_, err = f.Append(part)
 		have += int64(len(part))

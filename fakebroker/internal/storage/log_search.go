@@ -102,8 +102,8 @@ func (l *Log) searchSegment(s *segment, ts, start int64) (TimestampOffset, error
 // searchBatch is searchSegment for the batch at the cursor.
 func (l *Log) searchBatch(c *cursor, h *record.BatchHeader, ts, start int64) (TimestampOffset, error) {
 	batch := make([]byte, h.Size())
-	if n, err := c.f.ReadAt(batch, c.pos); n < len(batch) {
-		return nothingFound, unexpectedEOF(err)
+	if err := vfs.ReadFull(c.f, batch, c.pos); err != nil {
+		return nothingFound, err
 	}
 	found := nothingFound
 	o := record.ReadOptions{Decompressor: l.codecs.decompressor, Limit: compress.BrokerLimit}

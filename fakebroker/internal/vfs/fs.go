@@ -137,6 +137,18 @@ func AsDescriptor(f File) (Descriptor, bool) {
 	}
 }
 
+// ReadFull fills p from off on. A file that ends before that is io.ErrUnexpectedEOF.
+func ReadFull(f File, p []byte, off int64) error {
+	n, err := f.ReadAt(p, off)
+	if n == len(p) {
+		return nil
+	}
+	if err == nil || err == io.EOF {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
 // ReadFile returns the whole content of a file.
 func ReadFile(fsys FS, name string) ([]byte, error) {
 	f, err := fsys.Open(name, ReadOnly)

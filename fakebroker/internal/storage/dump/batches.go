@@ -3,7 +3,6 @@ package dump
 import (
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -66,7 +65,7 @@ func (p *printer) batches() error {
 // as far as the file reaches.
 func readBatch(f vfs.File, pos, end int64) ([]byte, error) {
 	head := make([]byte, min(record.PeekSize, end-pos))
-	if err := readFull(f, head, pos); err != nil {
+	if err := vfs.ReadFull(f, head, pos); err != nil {
 		return nil, err
 	}
 	size, _, err := record.Peek(head)
@@ -77,18 +76,7 @@ func readBatch(f vfs.File, pos, end int64) ([]byte, error) {
 		return nil, record.ErrPartial
 	}
 	batch := make([]byte, size)
-	return batch, readFull(f, batch, pos)
-}
-
-func readFull(f vfs.File, p []byte, pos int64) error {
-	n, err := f.ReadAt(p, pos)
-	if n == len(p) {
-		return nil
-	}
-	if err == nil || err == io.EOF {
-		err = io.ErrUnexpectedEOF
-	}
-	return err
+	return batch, vfs.ReadFull(f, batch, pos)
 }
 
 // batch prints one batch and, if wanted, its records.

@@ -78,7 +78,7 @@ func (p *printer) verifyTimes(base int64, entries []storage.TimeEntry) error {
 
 func headerAt(f vfs.File, pos int64) (record.BatchHeader, error) {
 	b := make([]byte, record.HeaderSize)
-	if err := readFull(f, b, pos); err != nil {
+	if err := vfs.ReadFull(f, b, pos); err != nil {
 		return record.BatchHeader{}, err
 	}
 	return record.ParseHeader(b)
