@@ -50,17 +50,29 @@ func (l *Log) appendAsLeader(batches []byte, leaderEpoch int32, by appender, now
 	if err != nil {
 		return l.refused(err)
 	}
-	var info AppendInfo
+	return l.appendAndFlush(data, &v, leaderEpoch, by, now)
+}
+
+// appendAndFlush appends validated batches under writeLock, and flushes if flush.messages says so. Batches of a quorum
+// or a leader have their offsets already; others get them here, with leaderEpoch.
+func (l *Log) appendAndFlush(data []byte, v *validated, leaderEpoch int32, by appender,
+	now time.Time) (info AppendInfo, err error) {
 	flush := false
 	err = l.write(func() error {
-		if by.origin == FromRaft {
-			if first := v.headers[0].BaseOffset; first != l.end {
-				return refuse(errcode.InvalidRecord, "append to %s begins at offset %d, the log ends at %d", l.partition, first, l.end)
+		const misplaced = "append to %s begins at offset %d, the log ends at %d"
+		switch first := v.headers[0].BaseOffset; by.origin {
+		case FromRaft:
+			if first != l.end {
+				return refuse(errcode.InvalidRecord, misplaced, l.partition, first, l.end)
 			}
-		} else {
-			l.assignOffsets(data, &v, leaderEpoch)
+		case fromLeader:
+			if first < l.end {
+				return refuse(errcode.OffsetOutOfRange, misplaced, l.partition, first, l.end)
+			}
+		default:
+			l.assignOffsets(data, v, leaderEpoch)
 		}
-		info, err = l.appendValid(data, &v, by, now)
+		info, err = l.appendValid(data, v, by, now)
 		flush = l.unflushed.Load() >= l.config.Load().FlushMessages
 		return err
 	})
@@ -95,23 +107,7 @@ func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (Ap
 	if err != nil {
 		return l.refused(err)
 	}
-	var info AppendInfo
-	flush := false
-	err = l.write(func() error {
-		if first := v.headers[0].BaseOffset; first < l.end {
-			return refuse(errcode.OffsetOutOfRange, "append to %s begins at offset %d, the log ends at %d", l.partition, first, l.end)
-		}
-		info, err = l.appendValid(data, v, appender{origin: fromLeader, leaderHigh: leaderHigh}, now)
-		flush = l.unflushed.Load() >= l.config.Load().FlushMessages
-		return err
-	})
-	if err == nil && flush {
-		err = l.Flush(now)
-	}
-	if err != nil {
-		return l.refused(err)
-	}
-	return info, nil
+	return l.appendAndFlush(data, v, checkpoint.NoEpoch, appender{origin: fromLeader, leaderHigh: leaderHigh}, now)
 }
 
 // fromLeader is the origin of batches that a follower fetched. They skip the producer checks.
