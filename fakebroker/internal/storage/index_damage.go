@@ -141,8 +141,8 @@ func (l *Log) abortedIn(p *published, i int) ([]TxnEntry, error) {
 		}
 		r := batchReader{f: p.segments[j].log.file, pos: pos, end: p.size(j), controlOnly: true}
 		err = replayBatches(&r, state.update, func(h *record.BatchHeader, m record.EndTxn) {
-			if done, ok := state.updateMarker(h, m, h.MaxTimestamp); ok && done.aborted && j == i {
-				aborted = append(aborted, TxnEntry{ProducerID: done.producer, FirstOffset: done.first, LastOffset: done.last, LastStableOffset: state.stableAfter(done)})
+			if done := state.updateMarker(h, m); done.aborted && j == i {
+				aborted = append(aborted, done.TxnEntry)
 			}
 		})
 		if err != nil {

@@ -326,11 +326,11 @@ func (l *Log) publishAppend(v *validated, markers []record.EndTxn, active *segme
 // endTransaction applies a marker to the producer state. An aborted transaction is added to the transaction index of
 // the marker's segment.
 func (l *Log) endTransaction(s *segment, h *record.BatchHeader, m record.EndTxn) {
-	done, ok := l.producers.updateMarker(h, m, h.MaxTimestamp)
-	if !ok || !done.aborted {
+	done := l.producers.updateMarker(h, m)
+	if !done.aborted {
 		return
 	}
 	if x := s.idx.Load(); x != nil { // append has loaded it
-		x.addTxn(TxnEntry{ProducerID: done.producer, FirstOffset: done.first, LastOffset: done.last, LastStableOffset: l.producers.stableAfter(done)})
+		x.addTxn(done.TxnEntry)
 	}
 }

@@ -366,7 +366,14 @@ func (l *Log) replaySegment(s *segment, x *segmentIndex, pos int64) error {
 	}, func(h *record.BatchHeader, m record.EndTxn) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.replayMarker(x, h, m)
+		done := l.producers.updateMarker(h, m)
+		if !done.aborted {
+			return
+		}
+		if _, _, txns := x.columns(); txns.len() > 0 && txns.last.LastOffset >= done.LastOffset {
+			return // the index was not rebuilt
+		}
+		x.addTxn(done.TxnEntry)
 	})
 }
 
@@ -396,15 +403,4 @@ func replayBatches(r *batchReader, data func(*record.BatchHeader), marker func(*
 		}
 		marker(&h, m)
 	}
-}
-
-func (l *Log) replayMarker(x *segmentIndex, h *record.BatchHeader, m record.EndTxn) {
-	done, ok := l.producers.updateMarker(h, m, h.MaxTimestamp)
-	if !ok || !done.aborted {
-		return
-	}
-	if _, _, txns := x.columns(); txns.len() > 0 && txns.last.LastOffset >= done.last {
-		return // the index was not rebuilt
-	}
-	x.addTxn(TxnEntry{ProducerID: done.producer, FirstOffset: done.first, LastOffset: done.last, LastStableOffset: l.producers.stableAfter(done)})
 }

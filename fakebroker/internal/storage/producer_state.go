@@ -49,9 +49,9 @@ type txnSpan struct {
 // after the append.
 type appendMark struct{ end, written int64 }
 
-// completedTxn is the result of an end marker.
+// completedTxn is the result of an end marker. The entry of an aborted one goes into the transaction index.
 type completedTxn struct {
-	txnSpan
+	TxnEntry
 	aborted bool
 }
 
@@ -171,25 +171,30 @@ func (s *producerState) update(h *record.BatchHeader) {
 	s.mapEnd = h.NextOffset()
 }
 
-// updateMarker applies a transaction marker that was appended. ok is false if the producer had no open transaction in
-// this partition.
-func (s *producerState) updateMarker(h *record.BatchHeader, m record.EndTxn, timestamp int64) (done completedTxn, ok bool) {
+// updateMarker applies a transaction marker that was appended. The result is zero if the producer had no open
+// transaction in this partition.
+func (s *producerState) updateMarker(h *record.BatchHeader, m record.EndTxn) completedTxn {
 	e := s.entry(h.ProducerID)
 	e.setEpoch(h.ProducerEpoch)
 	e.coordinatorEpoch = m.CoordinatorEpoch
-	e.lastTimestamp = timestamp
+	e.lastTimestamp = h.MaxTimestamp
 	s.mapEnd = h.NextOffset()
 	s.verified(h)
 	if e.txnFirst == noOffset {
-		return completedTxn{}, false
+		return completedTxn{}
 	}
 	e.txnFirst = noOffset
 	i := slices.IndexFunc(s.open, func(t txnSpan) bool { return t.producer == h.ProducerID })
 	span := s.open[i]
 	span.last = h.BaseOffset
 	s.open = slices.Delete(s.open, i, i+1)
+	stable := span.last + 1 // the index counts only open transactions
+	if len(s.open) > 0 {
+		stable = s.open[0].first
+	}
+	entry := TxnEntry{ProducerID: span.producer, FirstOffset: span.first, LastOffset: span.last, LastStableOffset: stable}
 	s.ended = insertSpan(s.ended, span)
-	return completedTxn{txnSpan: span, aborted: !m.Commit}, true
+	return completedTxn{TxnEntry: entry, aborted: !m.Commit}
 }
 
 // close ends a producer's open transaction without a marker.
@@ -201,15 +206,6 @@ func (s *producerState) close(producer int64) {
 func insertSpan(spans []txnSpan, t txnSpan) []txnSpan {
 	i := sort.Search(len(spans), func(i int) bool { return spans[i].first > t.first })
 	return slices.Insert(spans, i, t)
-}
-
-// stableAfter returns the last stable offset right after t has ended, counting only open transactions. It goes into the
-// transaction index.
-func (s *producerState) stableAfter(t completedTxn) int64 {
-	if len(s.open) > 0 {
-		return s.open[0].first
-	}
-	return t.last + 1
 }
 
 // firstUnstable returns the first offset of the oldest transaction that is open or whose marker is not replicated yet,
@@ -344,13 +340,11 @@ func (s *producerState) reset(offset int64) {
 // producers lists the state for DescribeProducers, by producer id.
 func (s *producerState) producers() []ActiveProducer {
 	out := make([]ActiveProducer, 0, len(s.entries))
-	for id, e := range s.entries {
-		last, _ := e.last()
+	for _, e := range s.snapshot() {
 		out = append(out, ActiveProducer{
-			ProducerID: id, ProducerEpoch: e.epoch, LastSequence: last.lastSeq, LastTimestamp: e.lastTimestamp,
-			CoordinatorEpoch: e.coordinatorEpoch, TxnStartOffset: e.txnFirst,
+			ProducerID: e.ProducerID, ProducerEpoch: e.ProducerEpoch, LastSequence: e.LastSequence,
+			LastTimestamp: e.Timestamp, CoordinatorEpoch: e.CoordinatorEpoch, TxnStartOffset: e.CurrentTxnFirstOffset,
 		})
 	}
-	slices.SortFunc(out, func(a, b ActiveProducer) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
 	return out
 }

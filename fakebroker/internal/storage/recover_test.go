@@ -117,8 +117,8 @@ func checkDerived(tb testing.TB, l *Log, what string) {
 			if h.Control() {
 				m, err := readMarker(batch)
 				require.NoError(tb, err)
-				if done, ok := plain.updateMarker(&h, m, h.MaxTimestamp); ok && done.aborted {
-					x.addTxn(TxnEntry{done.producer, done.first, done.last, plain.stableAfter(done)})
+				if done := plain.updateMarker(&h, m); done.aborted {
+					x.addTxn(done.TxnEntry)
 				}
 			} else {
 				plain.update(&h)
