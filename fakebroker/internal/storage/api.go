@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"io"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -138,23 +137,6 @@ func (r *Records) AppendTo(dst []byte) ([]byte, error) {
 		return dst[:at], err
 	}
 	return dst, nil
-}
-
-// WriteTo writes the records to w, copying them in pieces when they are in a
-// file. It implements io.WriterTo.
-func (r *Records) WriteTo(w io.Writer) (int64, error) {
-	var done int64
-	for _, b := range r.Mem {
-		n, err := w.Write(b)
-		done += int64(n)
-		if err != nil {
-			return done, err
-		}
-	}
-	if r.File == nil {
-		return done, nil
-	}
-	return io.Copy(w, io.NewSectionReader(r.File, r.Pos, int64(r.Len)))
 }
 
 // TimestampOffset is the result of a search by timestamp.

@@ -219,7 +219,7 @@ func FuzzNames(f *testing.F) {
 	f.Add("+0000000000000000042.log")
 	f.Add("orders-1")
 	f.Add("orders-+1")
-	f.Add(deleteDirName(orders, testUUID(1)))
+	f.Add(retiredDirName(orders, testUUID(1), deleteDirSuffix))
 	f.Fuzz(func(t *testing.T, name string) {
 		if offset, suffix, ok := parseFileName(name); ok {
 			require.Equal(t, name, offsetName(offset)+suffix)

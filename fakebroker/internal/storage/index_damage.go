@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -159,13 +160,13 @@ func (l *Log) restoreBelow(state *producerState, dir string, offset int64) (int6
 	if err != nil {
 		return 0, err
 	}
-	for i := len(offsets) - 1; i >= 0; i-- {
-		if offsets[i] > offset {
+	for _, at := range slices.Backward(offsets) {
+		if at > offset {
 			continue
 		}
-		if entries, err := readSnapshot(l.fs, dir, offsets[i]); err == nil {
-			state.restore(entries, offsets[i], 0, l.expirationMs)
-			return offsets[i], nil
+		if entries, err := readSnapshot(l.fs, dir, at); err == nil {
+			state.restore(entries, at, 0, l.expirationMs)
+			return at, nil
 		}
 	}
 	return 0, nil

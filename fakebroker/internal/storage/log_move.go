@@ -161,7 +161,7 @@ func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 		moved.releaseFiles()
 		return "", c.failed(fmt.Errorf("the copy ends at offset %d, the log at %d", moved.end, l.end))
 	}
-	old, c.dir = vfs.Join(vfs.Dir(l.dir), deleteDirName(l.partition, c.unique)), ""
+	old, c.dir = vfs.Join(vfs.Dir(l.dir), retiredDirName(l.partition, c.unique, deleteDirSuffix)), ""
 	if err := errors.Join(l.fs.Rename(l.dir, old), l.fs.SyncDir(vfs.Dir(l.dir))); err != nil {
 		moved.releaseFiles()
 		return "", l.fail("move", err)

@@ -48,16 +48,16 @@ func (c Compaction) within(start, end int64) Compaction {
 // Compaction returns how far the log is compacted. Both offsets were committed at some time.
 func (l *Log) Compaction() Compaction {
 	l.ensureOpen()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.compaction()
+	return l.lockedCompaction()
 }
 
-func (p *published) compaction() Compaction {
-	if p.cleaned > p.removed.Reached { // by Apache Kafka, or by a release without the file
-		return Compaction{Purged: p.cleaned, Reached: p.cleaned}
+func (l *Log) lockedCompaction() Compaction {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cleaned > l.removed.Reached { // by Apache Kafka, or by a release without the file
+		return Compaction{Purged: l.cleaned, Reached: l.cleaned}
 	}
-	return p.removed
+	return l.removed
 }
 
 // A PurgeGuard is called before compaction removes tombstones or markers below an offset. It returns the lowest log end
@@ -87,12 +87,6 @@ func (l *Log) recordCompaction(c Compaction) error {
 		return errHalted
 	}
 	return err
-}
-
-func (l *Log) lockedCompaction() Compaction {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.compaction()
 }
 
 // noteGaps updates the purge checkpoint for batches that are about to be written. While a follower fetches gaps, the

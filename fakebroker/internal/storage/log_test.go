@@ -28,11 +28,6 @@ func TestReadsKeepToBatchesAndBytes(t *testing.T) {
 				b, err := d.Records.AppendTo(nil)
 				require.NoError(t, err)
 				require.Len(t, b, d.Records.Len)
-				var copied strings.Builder
-				n, err := d.Records.WriteTo(&copied)
-				require.NoError(t, err)
-				require.EqualValues(t, len(b), n)
-				require.Equal(t, string(b), copied.String())
 				d.Records.Release()
 				require.Contains(t, string(whole), string(b))
 				checkRead(t, &d, b, from, maxBytes)

@@ -78,8 +78,7 @@ func (l *Log) TruncateTo(offset int64, now time.Time) error {
 		if err := l.finishSwap(); err != nil {
 			return err
 		}
-		switch {
-		case offset < l.segments[0].base:
+		if offset < l.segments[0].base {
 			return l.restartAt(offset, now)
 		}
 		if err := l.truncate(offset, now); err != nil {
@@ -135,7 +134,7 @@ func (l *Log) truncate(offset int64, now time.Time) error {
 	if err := l.removeSegments(dropped); err != nil { // later segments first, so that a power cut leaves no gap
 		return err
 	}
-	if _, err := last.truncateTo(offset, now); err != nil {
+	if err := last.truncateTo(offset, now); err != nil {
 		return err
 	}
 	l.publish(segments, offset, last.size.Load())

@@ -46,7 +46,8 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 		stale := m.checkpoint(d, true, true, true, true)
 		if clean[i] && m.dirFailed(d) == nil {
 			if stale == nil { // after a clean shutdown, startup trusts the checkpoints
-				stale = m.markClean(d, brokerEpoch)
+				name := vfs.Join(d.path, checkpoint.CleanShutdownFile)
+				stale = vfs.WriteFileAtomic(m.opts.FS, name, checkpoint.AppendCleanShutdown(nil, brokerEpoch), true)
 			}
 			all = errors.Join(all, stale)
 		}
@@ -94,9 +95,4 @@ func forEachParallel(fs vfs.FS, n int, f func(i int)) {
 	}
 	work()
 	others.Wait()
-}
-
-func (m *Manager) markClean(d *logDir, brokerEpoch int64) error {
-	name := vfs.Join(d.path, checkpoint.CleanShutdownFile)
-	return vfs.WriteFileAtomic(m.opts.FS, name, checkpoint.AppendCleanShutdown(nil, brokerEpoch), true)
 }

@@ -126,9 +126,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 	}
 	m.adoptListed(recovery, starts, watermarks, cleaned)
 	if strays { // a new log with a stray's name must not inherit its checkpointed offsets
-		d.schedule.busy <- struct{}{}
-		_ = m.checkpoint(d, true, true, true, true) // on failure, this is retried before a name is reused
-		<-d.schedule.busy
+		_ = m.checkpointAll(d) // on failure, this is retried before a name is reused
 	}
 	if !d.clean && d.count > 0 {
 		m.opts.Logger.Info("logs were recovered: the last run did not end cleanly", "dir", d.path, "logs", d.count)

@@ -48,9 +48,7 @@ func (m *Manager) forgetRetired(d *logDir, p TopicPartition) error {
 	if !stale {
 		return nil
 	}
-	d.schedule.busy <- struct{}{}
-	defer func() { <-d.schedule.busy }()
-	if err := m.checkpoint(d, true, true, true, true); err != nil {
+	if err := m.checkpointAll(d); err != nil {
 		return storageError("checkpoints of "+d.path, err)
 	}
 	return nil

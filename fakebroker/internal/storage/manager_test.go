@@ -219,7 +219,7 @@ func TestDirectoriesOfDeletedLogsAreRemovedAfterARestart(t *testing.T) {
 
 func TestLongTopicNamesFitWhenDeleted(t *testing.T) {
 	p := TopicPartition{strings.Repeat("x", 249), 12345}
-	name := deleteDirName(p, testUUID(1))
+	name := retiredDirName(p, testUUID(1), deleteDirSuffix)
 	require.LessOrEqual(t, len(name), 255)
 	require.True(t, strings.HasSuffix(name, "-12345.01000000000000000000000000000001-delete"))
 	_, ok := parseDirName(name)

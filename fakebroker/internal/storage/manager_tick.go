@@ -177,10 +177,15 @@ func (m *Manager) removeDeleted(d *logDir, now int64) {
 // Checkpoint writes all checkpoint files now.
 func (m *Manager) Checkpoint() {
 	for _, d := range m.dirs {
-		d.schedule.busy <- struct{}{}
-		_ = m.checkpoint(d, true, true, true, true) // on failure, retried when next due
-		<-d.schedule.busy
+		_ = m.checkpointAll(d) // on failure, retried when next due
 	}
+}
+
+// checkpointAll writes all checkpoint files of a log dir, once no tick runs there.
+func (m *Manager) checkpointAll(d *logDir) error {
+	d.schedule.busy <- struct{}{}
+	defer func() { <-d.schedule.busy }()
+	return m.checkpoint(d, true, true, true, true)
 }
 
 // checkpoint writes the selected checkpoint files of a log dir. The caller holds d.schedule.busy.

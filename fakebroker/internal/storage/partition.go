@@ -40,11 +40,6 @@ const (
 // maxDirName is Kafka's limit for the length of a renamed directory's name.
 const maxDirName = 255
 
-// deleteDirName returns topic-partition.uniqueid-delete.
-func deleteDirName(p TopicPartition, unique wire.UUID) string {
-	return retiredDirName(p, unique, deleteDirSuffix)
-}
-
 // retiredDirName returns topic-partition.uniqueid with a suffix. It shortens a long topic name, which no longer
 // matters.
 func retiredDirName(p TopicPartition, unique wire.UUID, why string) string {

@@ -242,33 +242,32 @@ func (s *segment) nextOffset() (int64, error) {
 	return next, nil
 }
 
-// truncateTo removes the batches that reach offset, and returns the number of bytes removed.
-func (s *segment) truncateTo(offset int64, now time.Time) (int64, error) {
+// truncateTo removes the batches that reach offset.
+func (s *segment) truncateTo(offset int64, now time.Time) error {
 	x, err := s.index()
 	if err != nil {
-		return 0, err
+		return err
 	}
-	size := s.size.Load()
 	var h record.BatchHeader
-	pos, err := s.position(offset, size, &h)
+	pos, err := s.position(offset, s.size.Load(), &h)
 	if err == io.EOF {
-		return 0, nil // nothing at or after offset
+		return nil // nothing at or after offset
 	}
 	if err != nil {
-		return 0, err
+		return err
 	}
 	if err := x.truncate(h.BaseOffset); err != nil {
-		return 0, err
+		return err
 	}
 	if err := s.log.file.Truncate(pos); err != nil {
-		return 0, err
+		return err
 	}
 	s.size.Store(pos)
 	s.sinceIndex, s.reserved = 0, false
 	if pos == 0 {
 		s.created, s.knowsFirst = now.UnixMilli(), false
 	}
-	return size - pos, s.rescanMaxTimestamp(x)
+	return s.rescanMaxTimestamp(x)
 }
 
 // rescanMaxTimestamp updates the largest timestamp from the batches after the last index entry.
