@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -32,13 +33,7 @@ func File(w io.Writer, fs vfs.FS, name string, o Options) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "Dumping %s\n", name)
 	p := printer{out: out, fs: fs, name: name, options: o, last: -1}
-	err := p.print()
-	if err == nil {
-		err = out.Flush()
-	} else {
-		_ = out.Flush()
-	}
-	if err != nil {
+	if err := cmp.Or(p.print(), out.Flush()); err != nil {
 		return fmt.Errorf("dump %s: %w", name, err)
 	}
 	return nil
@@ -53,6 +48,8 @@ type printer struct {
 
 	last int64 // offset of the last record, -1 at the beginning
 	gaps []gap
+
+	misfit error // set once an index entry differs from its log
 }
 
 func (p *printer) print() error {

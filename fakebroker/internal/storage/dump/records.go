@@ -44,9 +44,6 @@ func decoderFor(name string) decoder {
 func plain(key, value []byte) (string, string) { return text(key), text(value) }
 
 func text(b []byte) string {
-	if utf8.Valid(b) {
-		return string(b)
-	}
 	return strings.ToValidUTF8(string(b), string(utf8.RuneError))
 }
 

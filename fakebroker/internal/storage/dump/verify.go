@@ -23,24 +23,16 @@ func (p *printer) verifyOffsets(base int64, entries []storage.OffsetEntry) error
 		return err
 	}
 	defer f.Close()
-	found := false
 	for _, e := range entries {
 		last := int64(-1)
 		if h, err := headerAt(f, int64(e.Position)); err == nil {
 			last = h.LastOffset()
 		}
 		if want := base + int64(e.RelativeOffset); last != want {
-			if !found {
-				fmt.Fprintf(p.out, "Mismatches in :%s\n", p.name)
-			}
-			found = true
-			fmt.Fprintf(p.out, "  Index offset: %d, log offset: %d\n", want, last)
+			p.mismatch("Mismatches", "offset", want, last)
 		}
 	}
-	if found {
-		return errors.New("the index does not fit its log: start the broker without it, it is built anew")
-	}
-	return nil
+	return p.misfit
 }
 
 // verifyTimes checks that each entry has the largest timestamp of the records up to its offset.
@@ -51,7 +43,6 @@ func (p *printer) verifyTimes(base int64, entries []storage.TimeEntry) error {
 	}
 	defer f.Close()
 	next, largest := 0, int64(-1)
-	found := false
 	for pos := int64(0); pos < f.Size() && next < len(entries); {
 		h, err := headerAt(f, pos)
 		if err != nil {
@@ -60,20 +51,22 @@ func (p *printer) verifyTimes(base int64, entries []storage.TimeEntry) error {
 		largest = max(largest, h.MaxTimestamp)
 		if e := entries[next]; base+int64(e.RelativeOffset) <= h.LastOffset() {
 			if e.Timestamp != largest {
-				if !found {
-					fmt.Fprintf(p.out, "Found timestamp mismatch in :%s\n", p.name)
-				}
-				found = true
-				fmt.Fprintf(p.out, "  Index timestamp: %d, log timestamp: %d\n", e.Timestamp, largest)
+				p.mismatch("Found timestamp mismatch", "timestamp", e.Timestamp, largest)
 			}
 			next++
 		}
 		pos += int64(h.Size())
 	}
-	if found {
-		return errors.New("the index does not fit its log: start the broker without it, it is built anew")
+	return p.misfit
+}
+
+// mismatch prints an entry that differs from the log. The first one gets a heading.
+func (p *printer) mismatch(heading, field string, inIndex, inLog int64) {
+	if p.misfit == nil {
+		fmt.Fprintf(p.out, "%s in :%s\n", heading, p.name)
+		p.misfit = errors.New("the index does not fit its log: start the broker without it, it is built anew")
 	}
-	return nil
+	fmt.Fprintf(p.out, "  Index %s: %d, log %s: %d\n", field, inIndex, field, inLog)
 }
 
 func headerAt(f vfs.File, pos int64) (record.BatchHeader, error) {
