@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 )
@@ -61,9 +62,7 @@ func (c *crash) draw(n int) int {
 
 func (c *crash) copyDir(d *directory) *directory {
 	entries := make(map[string]any, len(d.entries))
-	for name, v := range d.durable {
-		entries[name] = v
-	}
+	maps.Copy(entries, d.durable)
 	for _, ch := range d.journal[:c.draw(len(d.journal)+1)] {
 		ch.applyTo(entries)
 	}
@@ -71,7 +70,7 @@ func (c *crash) copyDir(d *directory) *directory {
 		entries = d.entries
 	}
 	out := &directory{layers: true, clones: c.clones, entries: make(map[string]any), durable: make(map[string]any)}
-	for _, name := range sortedNames(entries) { // sorted, so that a seed repeats the random draws
+	for _, name := range slices.Sorted(maps.Keys(entries)) { // sorted, so that a seed repeats the random draws
 		var v any
 		switch e := entries[name].(type) {
 		case *directory:
@@ -157,13 +156,4 @@ func (n *inode) copyFrom(blocks []block, size int64) {
 		}
 		n.appendLocked(b.data[:min(int64(len(b.data)), size-n.size)])
 	}
-}
-
-func sortedNames(entries map[string]any) []string {
-	names := make([]string, 0, len(entries))
-	for name := range entries {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

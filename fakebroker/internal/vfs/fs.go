@@ -105,35 +105,24 @@ type Descriptor interface {
 // AsSlicer returns f as a Slicer if its bytes are in memory, looking through
 // wrappers that permit it.
 func AsSlicer(f File) (Slicer, bool) {
-	for {
-		if s, ok := f.(Slicer); ok {
-			return s, true
-		}
-		u, ok := f.(interface{ passThrough() File })
-		if !ok {
-			return nil, false
-		}
-		f = u.passThrough()
-		if f == nil {
-			return nil, false
-		}
-	}
+	s, ok := innermost(f).(Slicer)
+	return s, ok
 }
 
 // AsDescriptor returns f as a Descriptor if it has one, looking through wrappers that permit it.
 func AsDescriptor(f File) (Descriptor, bool) {
+	d, ok := innermost(f).(Descriptor)
+	return d, ok
+}
+
+// innermost returns the File under all wrappers, or nil if one of them must see every read.
+func innermost(f File) File {
 	for {
-		if d, ok := f.(Descriptor); ok {
-			return d, true
-		}
-		u, ok := f.(interface{ passThrough() File })
+		wrapper, ok := f.(interface{ passThrough() File })
 		if !ok {
-			return nil, false
+			return f
 		}
-		f = u.passThrough()
-		if f == nil {
-			return nil, false
-		}
+		f = wrapper.passThrough()
 	}
 }
 

@@ -239,11 +239,8 @@ func (m *MemFS) RemoveAll(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d, last, err := m.walk("remove", name)
-	if errors.Is(err, ErrNotExist) {
-		return nil
-	}
 	if err != nil {
-		return err
+		return nil // a parent is missing
 	}
 	if v := d.entries[last]; v != nil {
 		m.discharge(v)

@@ -219,16 +219,13 @@ func (n *inode) sync() {
 type memFile struct {
 	n        *inode
 	writable bool
-	mu       sync.Mutex
-	closed   bool
+	closed   atomic.Bool
 	reserves atomic.Bool // this handle has called Reserve
 }
 
 func (m *memFile) check(write bool) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	switch {
-	case m.closed:
+	case m.closed.Load():
 		return ErrClosed
 	case write && !m.writable:
 		return errReadOnly
@@ -299,11 +296,8 @@ func (m *memFile) Size() int64 {
 }
 
 func (m *memFile) Close() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.closed {
+	if m.closed.Swap(true) {
 		return ErrClosed
 	}
-	m.closed = true
 	return nil
 }

@@ -55,8 +55,7 @@ func (p *Process) Kill(atThatMoment func()) {
 	atThatMoment()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	all := slices.Collect(maps.Keys(p.open))
-	slices.SortFunc(all, func(a, b *handle) int { return cmp.Compare(p.open[a], p.open[b]) })
+	all := slices.SortedFunc(maps.Keys(p.open), func(a, b *handle) int { return cmp.Compare(p.open[a], p.open[b]) })
 	for _, h := range all { // in order of opening, so that a seeded run is repeatable
 		_ = h.under.Close()
 	}
@@ -216,50 +215,29 @@ func (p *Process) Rename(oldName, newName string) error {
 	return p.under.Rename(oldName, newName)
 }
 
-// Remove implements FS.
-func (p *Process) Remove(name string) error {
-	if err := p.enter("remove", name); err != nil {
+// change makes a call that changes one name of the FS.
+func (p *Process) change(op, name string, call func(string) error) error {
+	if err := p.enter(op, name); err != nil {
 		return err
 	}
 	defer p.leave()
-	return p.under.Remove(name)
+	return call(name)
 }
+
+// Remove implements FS.
+func (p *Process) Remove(name string) error { return p.change("remove", name, p.under.Remove) }
 
 // RemoveAll implements FS.
-func (p *Process) RemoveAll(name string) error {
-	if err := p.enter("remove", name); err != nil {
-		return err
-	}
-	defer p.leave()
-	return p.under.RemoveAll(name)
-}
+func (p *Process) RemoveAll(name string) error { return p.change("remove", name, p.under.RemoveAll) }
 
 // Mkdir implements FS.
-func (p *Process) Mkdir(dir string) error {
-	if err := p.enter("mkdir", dir); err != nil {
-		return err
-	}
-	defer p.leave()
-	return p.under.Mkdir(dir)
-}
+func (p *Process) Mkdir(dir string) error { return p.change("mkdir", dir, p.under.Mkdir) }
 
 // MkdirAll implements FS.
-func (p *Process) MkdirAll(dir string) error {
-	if err := p.enter("mkdir", dir); err != nil {
-		return err
-	}
-	defer p.leave()
-	return p.under.MkdirAll(dir)
-}
+func (p *Process) MkdirAll(dir string) error { return p.change("mkdir", dir, p.under.MkdirAll) }
 
 // SyncDir implements FS.
-func (p *Process) SyncDir(dir string) error {
-	if err := p.enter("sync", dir); err != nil {
-		return err
-	}
-	defer p.leave()
-	return p.under.SyncDir(dir)
-}
+func (p *Process) SyncDir(dir string) error { return p.change("sync", dir, p.under.SyncDir) }
 
 // processFile is a File of a Process. Only writes are intercepted; reads change nothing and pass through.
 type processFile struct {
