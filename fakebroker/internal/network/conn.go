@@ -307,7 +307,7 @@ func (c *Conn) report(err error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		level, text = slog.LevelInfo, "connection ended within a request"
 	}
-	if log := c.server.logger(); log.Enabled(context.Background(), level) {
+	if log := c.server.cfg.Logger; log.Enabled(context.Background(), level) {
 		log.Log(context.Background(), level, text, "listener", c.Listener, "peer", c.Remote.String(), "reason", err)
 	}
 }

@@ -35,12 +35,6 @@ type Link struct {
 	pipes   []*pipe     // to notify at the next change
 }
 
-func newLink(c Condition) *Link {
-	l := &Link{now: c}
-	l.disturbed.Store(c.Cut || c.slows())
-	return l
-}
-
 func (l *Link) set(c Condition) {
 	l.mu.Lock()
 	if l.now.equal(c) {

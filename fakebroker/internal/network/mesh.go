@@ -72,14 +72,13 @@ func (m *Mesh) Link(from, to int32) *Link {
 	ends := [2]int32{from, to}
 	l := m.links[ends]
 	if l == nil {
-		var c Condition
+		l = new(Link)
 		if m.conditions != nil {
-			c = m.conditions(from, to)
+			l.set(m.conditions(from, to))
 		}
 		if m.links == nil {
 			m.links = make(map[[2]int32]*Link)
 		}
-		l = newLink(c)
 		m.links[ends] = l
 	}
 	return l

@@ -68,10 +68,7 @@ func (s *sender) send(a Response, now time.Time) (int, error) {
 	}
 	total := len(buf)
 	for _, sp := range splices {
-		total += sp.File.N
-		for _, b := range sp.Bytes {
-			total += len(b)
-		}
+		total += sp.File.N + sizeOf(sp.Bytes)
 	}
 	if total-4 > math.MaxInt32 {
 		return 0, fmt.Errorf("response of %d bytes does not fit a frame", total)

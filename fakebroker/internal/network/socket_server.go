@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"math"
 	"net"
@@ -183,8 +182,7 @@ func (s *SocketServer) Disconnect() {
 
 // abortAll closes the connections in order of arrival, so that a seeded test run is repeatable. f.mu must be held.
 func (s *SocketServer) abortAll() {
-	all := slices.Collect(maps.Keys(s.conns))
-	slices.SortFunc(all, func(a, b *Conn) int { return cmp.Compare(s.conns[a], s.conns[b]) })
+	all := slices.SortedFunc(maps.Keys(s.conns), func(a, b *Conn) int { return cmp.Compare(s.conns[a], s.conns[b]) })
 	for _, c := range all {
 		c.abort(errClosing)
 	}
@@ -231,5 +229,3 @@ func (s *SocketServer) connectionLimit(ip string) int {
 	}
 	return s.cfg.MaxConnectionsPerIP
 }
-
-func (s *SocketServer) logger() *slog.Logger { return s.cfg.Logger }
