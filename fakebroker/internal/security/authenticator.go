@@ -104,8 +104,7 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 	}
 	rules, err := ParseCertificateRules(scope.String("ssl.principal.mapping.rules"))
 	if err != nil {
-		key, _ := scope.Key("ssl.principal.mapping.rules")
-		return fmt.Errorf("%s: %w", key, err)
+		return badConfig(scope, "ssl.principal.mapping.rules", err)
 	}
 	a.certificates = rules
 	if !sasl {
@@ -150,10 +149,8 @@ func (all *Authenticators) mechanism(name string, c config.Scope, now time.Time)
 	}
 	switch name {
 	case Plain:
-		users := maps.Clone(all.accounts.Users)
-		if users == nil {
-			users = make(map[string]string)
-		}
+		users := make(map[string]string)
+		maps.Copy(users, all.accounts.Users)
 		for option, password := range options {
 			if user, ok := strings.CutPrefix(option, "user_"); ok {
 				users[user] = password

@@ -33,14 +33,10 @@ var endpointForm = lazy.Regexp(`^(.*)://\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$`)
 // Endpoints returns the listeners for clients that these server properties name: listeners, advertised.listeners and
 // listener.security.protocol.map. It leaves out those of the controller, and checks inter.broker.listener.name.
 func Endpoints(c *config.Layers) ([]Endpoint, error) {
-	var errs []error
-	secured, err := protocolMap(c)
-	errs = append(errs, err)
-	bound, err := ParseEndpoints("listeners", c.List("listeners"))
-	errs = append(errs, err)
-	advertised, err := ParseEndpoints("advertised.listeners", c.List("advertised.listeners"))
-	errs = append(errs, err)
-	if err := errors.Join(errs...); err != nil {
+	secured, errSecured := protocolMap(c)
+	bound, errBound := ParseEndpoints("listeners", c.List("listeners"))
+	advertised, errAdvertised := ParseEndpoints("advertised.listeners", c.List("advertised.listeners"))
+	if err := errors.Join(errSecured, errBound, errAdvertised); err != nil {
 		return nil, err
 	}
 	controllers := make(map[string]bool)
@@ -48,9 +44,8 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 		controllers[strings.ToUpper(name)] = true
 	}
 	var all []Endpoint
-	names := make(map[string]bool)
+	var errs []error
 	for _, e := range bound {
-		names[e.Name] = true
 		protocol, known := secured[e.Name]
 		switch _, mapped := c.Static()["listener.security.protocol.map"]; {
 		case known:
@@ -80,7 +75,7 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 	if name := c.String("inter.broker.listener.name"); name != "" && !slices.ContainsFunc(all, func(e Endpoint) bool { return e.Name == strings.ToUpper(name) }) {
 		errs = append(errs, fmt.Errorf("inter.broker.listener.name=%s is not one of listeners for clients", name))
 	}
-	if len(all) == 0 && errors.Join(errs...) == nil {
+	if len(all) == 0 && len(errs) == 0 {
 		errs = append(errs, errors.New("listeners has none for clients: add one, such as PLAINTEXT://localhost:9092"))
 	}
 	return all, errors.Join(errs...)

@@ -5,11 +5,10 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rsa"
-	"crypto/sha256"
-	"crypto/sha512"
+	_ "crypto/sha256" // for hashes
+	_ "crypto/sha512"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/big"
 )
@@ -94,15 +93,21 @@ func curveKey(name, x, y string) crypto.PublicKey {
 	return k
 }
 
+// hashes are the hash functions by the end of an algorithm's name.
+var hashes = map[string]crypto.Hash{"256": crypto.SHA256, "384": crypto.SHA384, "512": crypto.SHA512}
+
 // verifies reports whether the key made a signature. The algorithm has to fit the key: a public key is never a secret of HMAC.
 func (k *Key) verifies(algorithm string, signed, signature []byte) bool {
 	if (k.algorithm != "" && k.algorithm != algorithm) || len(algorithm) != 5 {
 		return false
 	}
-	hash, digest, err := digestOf(algorithm[2:], signed)
-	if err != nil {
+	hash, known := hashes[algorithm[2:]]
+	if !known {
 		return false
 	}
+	h := hash.New()
+	h.Write(signed)
+	digest := h.Sum(nil)
 	switch public := k.public.(type) {
 	case *rsa.PublicKey:
 		switch algorithm[:2] {
@@ -117,19 +122,4 @@ func (k *Key) verifies(algorithm string, signed, signature []byte) bool {
 		return fits && len(signature) == 2*size && ecdsa.Verify(public, digest, new(big.Int).SetBytes(signature[:size]), new(big.Int).SetBytes(signature[size:]))
 	}
 	return false
-}
-
-func digestOf(bits string, b []byte) (crypto.Hash, []byte, error) {
-	switch bits {
-	case "256":
-		d := sha256.Sum256(b)
-		return crypto.SHA256, d[:], nil
-	case "384":
-		d := sha512.Sum384(b)
-		return crypto.SHA384, d[:], nil
-	case "512":
-		d := sha512.Sum512(b)
-		return crypto.SHA512, d[:], nil
-	}
-	return 0, nil, errors.New("unknown hash")
 }

@@ -37,11 +37,10 @@ func kerberos(c config.Scope, options map[string]string) (func() Login, error) {
 	if want := c.String("sasl.kerberos.service.name"); want != "" && want != service {
 		return nil, fmt.Errorf("sasl.kerberos.service.name is %s, but the principal in %s is %s", want, key, k.Principal)
 	}
-	rulesKey, _ := c.Key("sasl.kerberos.principal.to.local.rules")
 	var err error
 	k.Rules, err = ParseKerberosRules(realm, c.List("sasl.kerberos.principal.to.local.rules"))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", rulesKey, err)
+		return nil, badConfig(c, "sasl.kerberos.principal.to.local.rules", err)
 	}
 	begin, err := NewAcceptor(k)
 	if err != nil {

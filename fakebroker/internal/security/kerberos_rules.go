@@ -81,11 +81,8 @@ func newKerberosRule(m []string) (r kerberosRule, err error) {
 			return r, err
 		}
 		r.to, err = parseReplacement(m[11], r.from, false)
-		if err != nil {
-			return r, err
-		}
 	}
-	return r, nil
+	return r, err
 }
 
 // Name returns the name for a principal such as alice@REALM or kafka/host@REALM. One without a realm stays as it is.

@@ -98,7 +98,7 @@ func (k *keyring) refreshKeys(now time.Time) {
 	keys, err := k.fetch()
 	if err != nil && k.life.Err() == nil {
 		k.log.Warn("the keys of the identity provider cannot be read; those from before stay in use", "address",
-			redacted(k.address), "error", strings.ReplaceAll(err.Error(), "\n", "; "))
+			redacted(k.address), "error", oneLine(err))
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -24,8 +24,9 @@ func (s stores) build() (*tls.Config, error) {
 	return conf, errors.Join(err, s.identity(conf), s.clientAuth(conf))
 }
 
-func (s stores) failed(name string, err error) error {
-	key, _ := s.config.Key(name)
+// badConfig adds to an error the key under which a config was set.
+func badConfig(c config.Scope, name string, err error) error {
+	key, _ := c.Key(name)
 	return fmt.Errorf("%s: %w", key, err)
 }
 
@@ -33,11 +34,11 @@ func (s stores) failed(name string, err error) error {
 func (s stores) algorithms(conf *tls.Config) (unsupported []string, err error) {
 	protocols, err := keystore.SelectProtocols(conf, s.config.List("ssl.enabled.protocols"))
 	if err != nil {
-		return nil, s.failed("ssl.enabled.protocols", err)
+		return nil, badConfig(s.config, "ssl.enabled.protocols", err)
 	}
 	suites, err := keystore.SelectCipherSuites(conf, s.config.List("ssl.cipher.suites"))
 	if err != nil {
-		return nil, s.failed("ssl.cipher.suites", err)
+		return nil, badConfig(s.config, "ssl.cipher.suites", err)
 	}
 	return append(protocols, suites...), nil
 }
@@ -69,7 +70,7 @@ func (s stores) read(kind string, keys bool, inline ...string) (*keystore.Store,
 		store, err = file.Read(text, keys)
 	}
 	if err != nil {
-		return nil, s.failed(at, err)
+		return nil, badConfig(s.config, at, err)
 	}
 	return store, nil
 }

@@ -84,11 +84,7 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 	if !now.Before(ends) { // no skew here: the session ends with the token, so its first request would close the connection
 		return nil, fmt.Errorf("the token ended %s ago", now.Sub(ends).Round(time.Second))
 	}
-	issued, hasIssued, err := t.time("iat")
-	if err != nil {
-		return nil, err
-	}
-	if err := r.checkStart(t, now, issued, ends, hasIssued); err != nil {
+	if err := r.checkStart(t, now, ends); err != nil {
 		return nil, err
 	}
 	subject, _ := t.claims[r.SubjectClaim].(string)
@@ -112,7 +108,11 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 }
 
 // checkStart checks the claims iat and nbf. As in Apache Kafka, the rules differ for signed and unsigned tokens.
-func (r *TokenRules) checkStart(t *token, now, issued, ends time.Time, hasIssued bool) error {
+func (r *TokenRules) checkStart(t *token, now, ends time.Time) error {
+	issued, hasIssued, err := t.time("iat")
+	if err != nil {
+		return err
+	}
 	if r.Keys == nil { // an unsigned token may lack iat, and its nbf is ignored
 		switch {
 		case hasIssued && issued.After(now.Add(r.Skew)):
