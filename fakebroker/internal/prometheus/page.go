@@ -2,10 +2,9 @@
 package prometheus
 
 import (
-	"bufio"
+	"bytes"
 	"io"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,16 +96,12 @@ func text(labels []string) string {
 	if len(labels) == 0 {
 		return ""
 	}
-	var b strings.Builder
+	var pairs []string
 	for i := 0; i+1 < len(labels); i += 2 {
-		b.WriteString(map[bool]string{true: "{", false: ","}[i == 0])
-		b.WriteString(Name(labels[i]))
-		b.WriteString(`="`)
-		b.WriteString(escaped.Replace(strings.ToValidUTF8(labels[i+1], "\uFFFD")))
-		b.WriteString(`"`)
+		value := escaped.Replace(strings.ToValidUTF8(labels[i+1], "\uFFFD"))
+		pairs = append(pairs, Name(labels[i])+`="`+value+`"`)
 	}
-	b.WriteString("}")
-	return b.String()
+	return "{" + strings.Join(pairs, ",") + "}"
 }
 
 // Name makes a name that Prometheus takes: other characters become underscores.
@@ -127,36 +122,13 @@ func Name(s string) string {
 
 // WriteTo writes all samples, sorted by metric name.
 func (p *Page) WriteTo(w io.Writer) (int64, error) {
-	out := &counted{w: w}
-	b := bufio.NewWriter(out)
+	var b bytes.Buffer
 	for _, name := range slices.Sorted(maps.Keys(p.families)) {
 		f := p.families[name]
 		b.WriteString("# HELP " + name + " " + strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(f.help) + "\n# TYPE " + name + " " + f.kind + "\n")
 		for _, s := range f.samples {
-			b.WriteString(s.name + s.labels + " " + number(s.value) + "\n")
+			b.WriteString(s.name + s.labels + " " + strconv.FormatFloat(s.value, 'g', -1, 64) + "\n")
 		}
 	}
-	err := b.Flush()
-	return out.n, err
-}
-
-func number(v float64) string {
-	switch {
-	case math.IsNaN(v):
-		return "NaN"
-	case math.IsInf(v, 0):
-		return map[bool]string{true: "+Inf", false: "-Inf"}[v > 0]
-	}
-	return strconv.FormatFloat(v, 'g', -1, 64)
-}
-
-type counted struct {
-	w io.Writer
-	n int64
-}
-
-func (c *counted) Write(b []byte) (int, error) {
-	n, err := c.w.Write(b)
-	c.n += int64(n)
-	return n, err
+	return b.WriteTo(w)
 }
