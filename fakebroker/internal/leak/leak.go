@@ -2,7 +2,6 @@
 package leak
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"runtime"
@@ -113,21 +112,15 @@ type goroutine struct {
 // goroutines are all goroutines but the caller's.
 func goroutines() []goroutine {
 	buf := make([]byte, 64<<10)
-	for {
-		n := runtime.Stack(buf, true)
-		if n < len(buf) {
-			buf = buf[:n]
-			break
-		}
+	n := runtime.Stack(buf, true)
+	for n == len(buf) {
 		buf = make([]byte, 2*len(buf))
+		n = runtime.Stack(buf, true)
 	}
 	var all []goroutine
-	for i, stack := range bytes.Split(buf, []byte("\n\n")) {
-		if i == 0 { // the caller comes first
-			continue
-		}
+	for _, stack := range strings.Split(string(buf[:n]), "\n\n")[1:] { // the caller comes first
 		// goroutine 17 [select, 2 minutes, locked to thread]:
-		head, frames, _ := strings.Cut(string(stack), "\n")
+		head, frames, _ := strings.Cut(stack, "\n")
 		id, more, _ := strings.Cut(head, " [")
 		state := strings.TrimSpace(more[:max(strings.IndexAny(more, ",(]"), 0)])
 		// Drop the wait time, which would look like a change.
