@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"math"
 	"slices"
 )
@@ -29,7 +30,7 @@ func Check(l *Log, opts ...CheckOption) (*Report, error) {
 		return nil, ErrFull
 	}
 	f := &facts{report: &Report{Count: map[Finding]int{}, Ops: len(ops)}, ops: ops, txns: make([]txnFacts, txns+1),
-		sends: map[string]map[string][]*Op{}, logs: map[TopicPartition]*logFacts{}, drained: map[string]bool{}, read: map[string]map[string]bool{}, resets: map[string][]*Op{}, process: map[string][]*Op{}}
+		sends: map[string]map[string][]*Op{}, logs: map[TopicPartition]*logFacts{}, drained: map[string]bool{}, read: map[topicValue]bool{}, resets: map[string][]*Op{}, process: map[string][]*Op{}}
 	for _, o := range opts {
 		o(f)
 	}
@@ -53,11 +54,14 @@ type facts struct {
 	txns    []txnFacts                  // by number
 	sends   map[string]map[string][]*Op // topic, value -> every time it was sent
 	logs    map[TopicPartition]*logFacts
-	read    map[string]map[string]bool // topic, value: whether it was read
+	read    map[topicValue]bool // whether it was read
 	drained map[string]bool
 	resets  map[string][]*Op // group -> every ResetOffsets that may have succeeded
 	process map[string][]*Op // each process's operations, in order
 }
+
+// topicValue identifies a record.
+type topicValue struct{ topic, value string }
 
 // txnFacts is one transaction.
 type txnFacts struct {
@@ -173,10 +177,7 @@ func (f *facts) place() {
 				} else if o.Level == ReadUncommitted && s.dirty == nil {
 					s.dirty = o
 				}
-				if f.read[r.Topic] == nil {
-					f.read[r.Topic] = map[string]bool{}
-				}
-				f.read[r.Topic][r.Value] = true
+				f.read[topicValue{r.Topic, r.Value}] = true
 				l := f.log(r.TopicPartition)
 				l.first, l.last = min(l.first, r.Offset), max(l.last, r.Offset)
 			}
@@ -201,7 +202,7 @@ func (f *facts) put(tp TopicPartition, offset int64, value string, o *Op) *slot 
 		return s
 	}
 	if s.value != value {
-		f.report.find(InconsistentOffset, []*Op{s.by, s.read, s.dirty, o}, "%s has had %q and %q", place(tp.Topic, tp.Partition, offset), s.value, value)
+		f.report.find(InconsistentOffset, []*Op{s.by, s.read, s.dirty, o}, "%s has had %q and %q", tp.at(offset), s.value, value)
 	}
 	return s
 }
@@ -234,8 +235,8 @@ func (f *facts) settled(o *Op) status {
 }
 
 func (f *facts) count() {
-	for i := range f.txns[1:] {
-		switch f.txns[i+1].status {
+	for _, t := range f.txns[1:] {
+		switch t.status {
 		case committed:
 			f.report.Committed++
 		case aborted:
@@ -249,10 +250,5 @@ func (f *facts) count() {
 
 // partitions returns the partitions sorted, so that reports do not depend on map order.
 func (f *facts) partitions() []TopicPartition {
-	var list []TopicPartition
-	for tp := range f.logs {
-		list = append(list, tp)
-	}
-	slices.SortFunc(list, compare)
-	return list
+	return slices.SortedFunc(maps.Keys(f.logs), compare)
 }

@@ -41,17 +41,15 @@ func (f *facts) checkCircles() {
 func components(after [][]int) [][]int {
 	type frame struct{ node, next int }
 	var (
-		found        [][]int
-		stack        []int
-		index        = make([]int, len(after)) // 0: not visited
-		low          = make([]int, len(after))
-		on           = make([]bool, len(after))
-		visited      = 0
-		enter        func(n int) frame
-		frames       []frame
-		takeFromHere func(n int)
+		found   [][]int
+		stack   []int
+		index   = make([]int, len(after)) // 0: not visited
+		low     = make([]int, len(after))
+		on      = make([]bool, len(after))
+		visited = 0
+		frames  []frame
 	)
-	enter = func(n int) frame {
+	enter := func(n int) frame {
 		visited++
 		index[n] = visited
 		low[n] = visited
@@ -59,7 +57,7 @@ func components(after [][]int) [][]int {
 		stack = append(stack, n)
 		return frame{n, 0}
 	}
-	takeFromHere = func(n int) {
+	takeFromHere := func(n int) {
 		at := len(stack) - 1
 		for stack[at] != n {
 			at--

@@ -46,7 +46,8 @@ func (f *facts) progress() map[groupPartition]*progress {
 	for i := range f.ops {
 		switch o := &f.ops[i]; o.Kind {
 		case KindProcessed:
-			f.note(groupPartition{o.Group, o.tp()}, at(groupPartition{o.Group, o.tp()}), o.Offset, o)
+			g := groupPartition{o.Group, o.tp()}
+			f.note(g, at(g), o.Offset, o)
 		case KindAssigned:
 			if member[o.Process] == nil {
 				member[o.Process] = map[TopicPartition]string{}
@@ -87,7 +88,7 @@ func (f *facts) note(g groupPartition, p *progress, offset int64, o *Op) {
 		p.done[offset] = o
 	case bothCommitted && !f.resetSince(g, before, o):
 		f.report.find(ProcessedTwice, []*Op{before, f.decided(before), o, f.decided(o)}, "group %s processed %s in T%d and in T%d, both were committed",
-			g.group, place(g.Topic, g.Partition, offset), before.Txn, o.Txn)
+			g.group, g.at(offset), before.Txn, o.Txn)
 	}
 }
 
@@ -130,7 +131,7 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 		}
 		s := l.at[offset]
 		f.report.find(BeyondProcessed, []*Op{s.by, s.read, done, commits[i].op, f.decided(commits[i].op)}, "group %s committed past %s, but no member processed it",
-			g.group, place(g.Topic, g.Partition, offset))
+			g.group, g.at(offset))
 	}
 }
 
@@ -180,7 +181,7 @@ func (f *facts) checkOwners() {
 func unconfirmed(assigned *Op, g groupPartition, later []Op) bool {
 	for i := range later {
 		o := &later[i]
-		if o.Process != assigned.Process || o.Group != g.group || !slices.ContainsFunc(o.Offsets, func(p Offset) bool { return p.TopicPartition == g.TopicPartition }) {
+		if o.Process != assigned.Process || !o.concerns(g) {
 			continue
 		}
 		gaveUp := o.Kind == KindRevoked || o.Kind == KindLost
@@ -195,12 +196,14 @@ func unconfirmed(assigned *Op, g groupPartition, later []Op) bool {
 // effect after that.
 func regained(commit *Op, g groupPartition, later []Op) bool {
 	for i := 0; i < len(later) && later[i].invoked < commit.completed; i++ {
-		o := &later[i]
-		for _, p := range o.Offsets {
-			if o.Kind == KindAssigned && o.Process == commit.Process && (groupPartition{o.Group, p.TopicPartition}) == g {
-				return true
-			}
+		if o := &later[i]; o.Kind == KindAssigned && o.Process == commit.Process && o.concerns(g) {
+			return true
 		}
 	}
 	return false
+}
+
+// concerns reports whether an operation names a partition of a group.
+func (o *Op) concerns(g groupPartition) bool {
+	return slices.ContainsFunc(o.Offsets, func(p Offset) bool { return groupPartition{o.Group, p.TopicPartition} == g })
 }

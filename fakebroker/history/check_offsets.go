@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -29,7 +30,7 @@ type write struct {
 
 // registers collects the committed offsets.
 func (f *facts) registers() (map[groupPartition]*register, []groupPartition) {
-	all, order := map[groupPartition]*register{}, []groupPartition(nil)
+	all := map[groupPartition]*register{}
 	for i := range f.ops {
 		o := &f.ops[i]
 		if o.Kind != KindCommitOffsets && o.Kind != KindFetchOffsets && o.Kind != KindResetOffsets {
@@ -41,7 +42,6 @@ func (f *facts) registers() (map[groupPartition]*register, []groupPartition) {
 			if r == nil {
 				r = &register{}
 				all[g] = r
-				order = append(order, g)
 			}
 			if o.Kind == KindFetchOffsets {
 				r.reads = append(r.reads, write{o, p.Offset})
@@ -50,8 +50,7 @@ func (f *facts) registers() (map[groupPartition]*register, []groupPartition) {
 			}
 		}
 	}
-	slices.SortFunc(order, compareGroups)
-	return all, order
+	return all, slices.SortedFunc(maps.Keys(all), compareGroups)
 }
 
 // checkOffsets compares the committed offsets that processes have fetched with those that were committed. It assumes
@@ -109,14 +108,13 @@ func (f *facts) checkSource(g groupPartition, r *register) {
 			by[w.offset] = s
 		}
 		at, may := f.begins(w.op)
-		switch {
-		case !may:
+		if !may {
 			s.only = w.op
-		case s.may == nil || at < s.begins:
+			continue
+		}
+		s.others++
+		if s.may == nil || at < s.begins {
 			s.begins, s.may = at, w.op
-			s.others++
-		default:
-			s.others++
 		}
 	}
 	for _, seen := range r.reads {

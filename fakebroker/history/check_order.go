@@ -1,15 +1,14 @@
 package history
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // checkPolls checks that each process polled each partition in order and skipped no visible record. An assignment, a
 // revocation, a seek or a crash starts a new sequence.
 func (f *facts) checkPolls() {
-	rank := map[TopicPartition]*ranks{}
-	for _, tp := range f.partitions() {
-		rank[tp] = &ranks{visible: ranked(f.logs[tp].visible), all: ranked(f.logs[tp].all)}
-	}
-	for _, name := range f.names() {
+	for _, name := range slices.Sorted(maps.Keys(f.process)) {
 		at := map[TopicPartition]position{}
 		for _, o := range f.process[name] {
 			switch o.Kind {
@@ -18,7 +17,7 @@ func (f *facts) checkPolls() {
 					before, known := at[r.TopicPartition]
 					at[r.TopicPartition] = position{r.Offset, o}
 					if known {
-						f.checkStep(before, r, o, rank[r.TopicPartition])
+						f.checkStep(before, r, o)
 					}
 				}
 			case KindAssigned, KindRevoked, KindLost, KindMoved:
@@ -38,21 +37,8 @@ type position struct {
 	poll   *Op
 }
 
-// ranks maps each known offset to its index. Two offsets are adjacent if no offset between them is known.
-type ranks struct {
-	visible, all map[int64]int
-}
-
-func ranked(offsets []int64) map[int64]int {
-	m := make(map[int64]int, len(offsets))
-	for i, o := range offsets {
-		m[o] = i
-	}
-	return m
-}
-
 // checkStep compares a record with the one before it.
-func (f *facts) checkStep(before position, r Read, o *Op, rank *ranks) {
+func (f *facts) checkStep(before position, r Read, o *Op) {
 	inside := before.poll == o
 	if r.Offset <= before.offset {
 		kind := NonmonotonicPoll
@@ -62,13 +48,14 @@ func (f *facts) checkStep(before position, r Read, o *Op, rank *ranks) {
 		f.report.find(kind, []*Op{before.poll, o}, "%s polled offset %d of %s after %d", o.Process, r.Offset, r.TopicPartition, before.offset)
 		return
 	}
-	places, offsets := rank.visible, f.logs[r.TopicPartition].visible
+	l := f.logs[r.TopicPartition]
+	offsets := l.visible
 	if o.Level == ReadUncommitted {
-		places, offsets = rank.all, f.logs[r.TopicPartition].all
+		offsets = l.all
 	}
-	from, known := places[before.offset]
-	to := places[r.Offset]
-	if !known || to == from+1 {
+	from, known := slices.BinarySearch(offsets, before.offset)
+	to, _ := slices.BinarySearch(offsets, r.Offset)
+	if !known || to == from+1 { // no offset between them is known
 		return
 	}
 	kind := PollSkip
@@ -76,23 +63,14 @@ func (f *facts) checkStep(before position, r Read, o *Op, rank *ranks) {
 		kind = IntPollSkip
 	}
 	left := offsets[from+1]
-	s := f.logs[r.TopicPartition].at[left]
+	s := l.at[left]
 	f.report.find(kind, []*Op{before.poll, s.by, s.read, o}, "%s polled offset %d of %s after %d and skipped %d", o.Process, r.Offset, r.TopicPartition, before.offset, left)
-}
-
-func (f *facts) names() []string {
-	var list []string
-	for name := range f.process {
-		list = append(list, name)
-	}
-	slices.Sort(list)
-	return list
 }
 
 // checkSends compares the order of sends with the order of their offsets. Within a process the calls of Send define the
 // order. Between processes, a send follows those acknowledged before it.
 func (f *facts) checkSends() {
-	for _, name := range f.names() {
+	for _, name := range slices.Sorted(maps.Keys(f.process)) {
 		last := map[TopicPartition]*Op{} // the highest offset so far
 		for _, o := range f.process[name] {
 			if o.Kind != KindSend || o.Outcome != OutcomeOK || o.Offset < 0 {
@@ -132,7 +110,7 @@ func (f *facts) checkRealTime() {
 			}
 		}
 		if a := highest[o.tp()]; a != nil && a.Offset >= o.Offset && a.Process != o.Process {
-			f.report.find(RealTimeOrder, []*Op{a, o}, "%q was acknowledged at %s before %q was sent, which is at %d", a.Value, place(a.Topic, a.Partition, a.Offset), o.Value, o.Offset)
+			f.report.find(RealTimeOrder, []*Op{a, o}, "%q was acknowledged at %s before %q was sent, which is at %d", a.Value, a.tp().at(a.Offset), o.Value, o.Offset)
 		}
 	}
 }

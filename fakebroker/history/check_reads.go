@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -17,30 +18,21 @@ func (f *facts) checkReads() {
 		tp     TopicPartition
 		offset int64
 	}
-	where := map[string]map[string]seen{} // topic, value -> the first place
+	where := map[topicValue]seen{} // the first place
 	for _, tp := range f.partitions() {
 		l := f.logs[tp]
-		offsets := make([]int64, 0, len(l.at))
-		for offset := range l.at {
-			offsets = append(offsets, offset)
-		}
-		slices.Sort(offsets)
-		for _, offset := range offsets {
+		for _, offset := range slices.Sorted(maps.Keys(l.at)) {
 			s := l.at[offset]
 			if !f.checkRead(tp, offset, s) {
 				continue
 			}
-			byValue := where[tp.Topic]
-			if byValue == nil {
-				byValue = map[string]seen{}
-				where[tp.Topic] = byValue
-			}
-			if first, twice := byValue[s.value]; twice {
+			record := topicValue{tp.Topic, s.value}
+			if first, twice := where[record]; twice {
 				other := f.logs[first.tp].at[first.offset]
 				f.report.find(Duplicate, []*Op{other.by, other.read, s.by, s.read}, "%q is at %s and at %s", s.value,
-					place(first.tp.Topic, first.tp.Partition, first.offset), place(tp.Topic, tp.Partition, offset))
+					first.tp.at(first.offset), tp.at(offset))
 			} else {
-				byValue[s.value] = seen{tp, offset}
+				where[record] = seen{tp, offset}
 			}
 		}
 	}
@@ -49,7 +41,7 @@ func (f *facts) checkReads() {
 // checkRead checks one offset. It reports whether the record counts as committed: a read_committed consumer read it, or
 // it was not sent in a transaction.
 func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool) {
-	at := place(tp.Topic, tp.Partition, offset)
+	at := tp.at(offset)
 	sent, all := f.sends[tp.Topic], []*Op(nil)
 	if s.by != nil {
 		all = []*Op{s.by}
@@ -172,7 +164,7 @@ func (f *facts) checkWrites() {
 		if read || (!passed && !f.drained[o.Topic]) {
 			continue
 		}
-		at := place(o.Topic, o.Partition, o.Offset)
+		at := o.tp().at(o.Offset)
 		switch t := &f.txns[o.Txn]; {
 		case o.Txn > 0 && t.partlySeen():
 			f.report.find(Torn, []*Op{o, t.end, t.witness}, "%q at %s of T%d was not read, but other parts of the transaction took effect", o.Value, at, o.Txn)
@@ -186,13 +178,9 @@ func (f *facts) checkWrites() {
 
 // checkUnplaced checks an acknowledgement without an offset. That is only possible for a drained topic.
 func (f *facts) checkUnplaced(o *Op) {
-	if !f.drained[o.Topic] {
-		return
+	if f.drained[o.Topic] && !f.read[topicValue{o.Topic, o.Value}] {
+		f.report.find(Unseen, []*Op{o, f.decided(o)}, "%q was acknowledged for %s but is missing", o.Value, o.Topic)
 	}
-	if f.read[o.Topic][o.Value] {
-		return
-	}
-	f.report.find(Unseen, []*Op{o, f.decided(o)}, "%q was acknowledged for %s but is missing", o.Value, o.Topic)
 }
 
 // partlySeen reports whether readers have seen something of a transaction.
@@ -201,11 +189,9 @@ func (t *txnFacts) partlySeen() bool { return t.witness != nil }
 // next returns the read of the first record after an offset.
 func (f *facts) next(l *logFacts, offset int64) *Op {
 	i, _ := slices.BinarySearch(l.visible, offset+1)
-	for ; i < len(l.visible); i++ {
-		if s := l.at[l.visible[i]]; s.read != nil {
-			return s.read
-		} else if s.dirty != nil {
-			return s.dirty
+	for _, later := range l.visible[i:] {
+		if read := cmp.Or(l.at[later].read, l.at[later].dirty); read != nil {
+			return read
 		}
 	}
 	return nil

@@ -111,7 +111,7 @@ func (o Op) String() string {
 	}
 	switch o.Kind {
 	case KindSend, KindProcessed:
-		fmt.Fprintf(&b, " %s", place(o.Topic, o.Partition, o.Offset))
+		fmt.Fprintf(&b, " %s", o.tp().at(o.Offset))
 		if o.Kind == KindSend {
 			fmt.Fprintf(&b, " %q", o.Value)
 		}
@@ -122,7 +122,7 @@ func (o Op) String() string {
 				fmt.Fprintf(&b, " and %d more", len(o.Reads)-i)
 				break
 			}
-			fmt.Fprintf(&b, " %s=%q", place(r.Topic, r.Partition, r.Offset), r.Value)
+			fmt.Fprintf(&b, " %s=%q", r.at(r.Offset), r.Value)
 		}
 	default:
 		for i, p := range o.Offsets {
@@ -130,7 +130,7 @@ func (o Op) String() string {
 				fmt.Fprintf(&b, " and %d more", len(o.Offsets)-i)
 				break
 			}
-			fmt.Fprintf(&b, " %s", place(p.Topic, p.Partition, p.Offset))
+			fmt.Fprintf(&b, " %s", p.at(p.Offset))
 		}
 	}
 	writes := o.Kind == KindCommit || o.Kind == KindAbort || o.Kind == KindSend
@@ -143,13 +143,13 @@ func (o Op) String() string {
 	return b.String()
 }
 
-// place is topic-partition@offset, without what is not known.
-func place(topic string, partition int32, offset int64) string {
+// at returns topic-partition@offset, without what is not known.
+func (tp TopicPartition) at(offset int64) string {
 	switch {
-	case partition < 0:
-		return topic
+	case tp.Partition < 0:
+		return tp.Topic
 	case offset < 0:
-		return fmt.Sprintf("%s-%d", topic, partition)
+		return tp.String()
 	}
-	return fmt.Sprintf("%s-%d@%d", topic, partition, offset)
+	return fmt.Sprintf("%s@%d", tp, offset)
 }

@@ -121,7 +121,7 @@ func (p *Process) begin(o Op) *Call {
 }
 
 func (p *Process) instant(k Kind, group string, parts []Offset) {
-	p.log.add(Op{Process: p.name, Kind: k, Outcome: OutcomeOK, Group: group, Offsets: append([]Offset(nil), parts...)})
+	p.begin(Op{Kind: k, Outcome: OutcomeOK, Group: group, Offsets: parts})
 }
 
 func nowhere(parts []TopicPartition) []Offset {

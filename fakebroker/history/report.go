@@ -3,6 +3,7 @@ package history
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -97,12 +98,7 @@ func (r *Report) Err() error {
 
 // Findings returns the kinds that were found, sorted.
 func (r *Report) Findings() []Finding {
-	var list []Finding
-	for f := range r.Count {
-		list = append(list, f)
-	}
-	slices.Sort(list)
-	return list
+	return slices.Sorted(maps.Keys(r.Count))
 }
 
 // String returns what was checked and what was found.
