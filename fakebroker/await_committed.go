@@ -120,11 +120,14 @@ func findRecord(log *storage.Log, from int64) (int64, error) {
 				return -1, err
 			}
 			h := it.Header()
+			covers := func(a storage.AbortedTxn) bool {
+				return a.ProducerID == h.ProducerID && a.FirstOffset <= h.BaseOffset
+			}
 			if h.Control() { // it ends the producer's transaction
-				aborted = slices.DeleteFunc(aborted, func(a storage.AbortedTxn) bool { return a.ProducerID == h.ProducerID && a.FirstOffset <= h.BaseOffset })
+				aborted = slices.DeleteFunc(aborted, covers)
 				continue
 			}
-			if h.Transactional() && slices.ContainsFunc(aborted, func(a storage.AbortedTxn) bool { return a.ProducerID == h.ProducerID && a.FirstOffset <= h.BaseOffset }) {
+			if h.Transactional() && slices.ContainsFunc(aborted, covers) {
 				continue
 			}
 			for r := range it.All() {

@@ -33,11 +33,7 @@ func init() {
 
 func clean(ctx context.Context, k *Cluster, keep []string) error {
 	lags := func(p *image.Partition) bool { return p.Leader == image.NoLeader || len(p.ISR) < len(p.Replicas) }
-	err := k.await(ctx, func() bool { return !slices.ContainsFunc(allPartitions(newestImage(k)), lags) })
-	if err == nil {
-		err = k.awaitMetadataSync(ctx)
-	}
-	if err != nil {
+	if err := awaitPartitions(ctx, k, lags); err != nil {
 		return fmt.Errorf("wait until all replicas are in sync: %w", err)
 	}
 

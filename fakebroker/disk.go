@@ -85,17 +85,25 @@ func (f *DiskFault) matches(op vfs.Op) bool {
 	if dir := filepath.ToSlash(f.Dir); dir != "" && op.Name != dir && !strings.HasPrefix(op.Name, dir+"/") {
 		return false
 	}
+	return f.Op == DiskAny || f.Op == diskOpOf(op)
+}
+
+// diskOpOf returns the kind of a call. It is DiskAny for one that no other kind selects, such as a rename.
+func diskOpOf(op vfs.Op) DiskOp {
 	switch op.Kind {
 	case vfs.OpAppend, vfs.OpWriteAt, vfs.OpMkdir:
-		return f.Op == DiskAny || f.Op == DiskWrite
+		return DiskWrite
 	case vfs.OpOpen:
-		return f.Op == DiskAny || (f.Op == DiskWrite && op.Flag&vfs.Create != 0) || (f.Op == DiskRead && op.Flag&vfs.Create == 0)
+		if op.Flag&vfs.Create != 0 {
+			return DiskWrite
+		}
+		return DiskRead
 	case vfs.OpRead, vfs.OpList:
-		return f.Op == DiskAny || f.Op == DiskRead
+		return DiskRead
 	case vfs.OpSync, vfs.OpSyncDir:
-		return f.Op == DiskAny || f.Op == DiskSync
+		return DiskSync
 	}
-	return f.Op == DiskAny
+	return DiskAny
 }
 
 // InjectDisk makes the disk slow, full or broken, until DiskInjection.Heal or Cluster.Close. The fault survives Restart

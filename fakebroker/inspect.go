@@ -103,17 +103,12 @@ func (k *Cluster) Records(topic string, partition int32, from int64) ([]record.R
 	var all []record.Record
 	for next := max(from, log.LogStartOffset()); ; {
 		data, err := log.Read(next, 1<<20, storage.BoundHighWatermark, true)
-		if err != nil {
-			return nil, fmt.Errorf("fakebroker: read %s-%d at %d: %w", topic, partition, next, err)
-		}
-		if data.Records.Len == 0 {
+		if err == nil && data.Records.Len == 0 {
 			return all, nil
 		}
-		raw, err := data.AppendBatches(nil)
-		if err != nil {
-			return nil, fmt.Errorf("fakebroker: read %s-%d at %d: %w", topic, partition, next, err)
+		if err == nil {
+			all, err = appendRecords(all, &data, from)
 		}
-		all, err = appendRecords(all, raw, from)
 		if err != nil {
 			return nil, fmt.Errorf("fakebroker: read %s-%d at %d: %w", topic, partition, next, err)
 		}
@@ -191,8 +186,12 @@ func partitionLog(k *Cluster, topic string, partition int32) (*storage.Log, erro
 	return log, nil
 }
 
-// appendRecords appends the records of whole batches.
-func appendRecords(all []record.Record, raw []byte, from int64) ([]record.Record, error) {
+// appendRecords appends the records of the whole batches of a read, and releases it.
+func appendRecords(all []record.Record, data *storage.FetchData, from int64) ([]record.Record, error) {
+	raw, err := data.AppendBatches(nil)
+	if err != nil {
+		return all, err
+	}
 	var d compress.Decompressor
 	for len(raw) > 0 {
 		batch, rest, err := record.Next(raw)

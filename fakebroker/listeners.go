@@ -129,10 +129,7 @@ func (l *bound) bind() (server.Listener, error) {
 		l.addr = tcp.Addr().String()
 		out.Listener = network.Linked(tcp, l.place.Mesh.Link(Clients, l.place.Node), l.place.Mesh.Link(l.place.Node, Clients))
 	}
-	l.advertised = l.spec.Advertised
-	if l.advertised == "" {
-		l.advertised = l.addr
-	}
+	l.advertised = cmp.Or(l.spec.Advertised, l.addr)
 	host, port, err := net.SplitHostPort(l.advertised)
 	if _, bound, _ := net.SplitHostPort(l.addr); port == "0" && err == nil {
 		port, l.advertised = bound, net.JoinHostPort(host, bound)

@@ -1,6 +1,7 @@
 package fakebroker
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,10 +12,7 @@ import (
 
 // String returns the settings on one line, without secrets.
 func (s Settings) String() string {
-	where := s.Dir
-	if where == "" {
-		where = "memory"
-	}
+	where := cmp.Or(s.Dir, "memory")
 	shown := make(map[string]string, len(s.Properties))
 	for name, value := range s.Properties {
 		if key, _ := config.BrokerKeys().Lookup(config.BaseName(name)); config.MaybeSensitive(key) {

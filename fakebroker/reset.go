@@ -144,11 +144,7 @@ func allPartitions(img *image.Image) (all []*image.Partition) {
 func awaitRaisedEpochs(ctx context.Context, k *Cluster) error {
 	k.awaitControllers(ctx)
 	stale := func(p *image.Partition) bool { return p.LeaderEpoch < k.floors.LeaderEpoch }
-	err := k.await(ctx, func() bool { return !slices.ContainsFunc(allPartitions(newestImage(k)), stale) })
-	if err == nil {
-		err = k.awaitMetadataSync(ctx)
-	}
-	if err != nil {
+	if err := awaitPartitions(ctx, k, stale); err != nil {
 		return fmt.Errorf("raise the leader epochs: %w", err)
 	}
 	return nil

@@ -77,14 +77,11 @@ func (k *Cluster) runningBroker(id int32) *broker {
 // newestImage returns the newest metadata that a running broker knows.
 func newestImage(k *Cluster) *image.Image {
 	newest := image.Empty()
-	for _, b := range k.brokers {
-		if s, err := serverOf(b); err == nil {
-			now, _ := s.Image().Offset()
-			if before, _ := newest.Offset(); now > before {
-				newest = s.Image()
-			}
+	eachServer(k, nil, func(s *server.Broker) {
+		if img := s.Image(); offsetOf(img) > offsetOf(newest) {
+			newest = img
 		}
-	}
+	})
 	return newest
 }
 
@@ -100,6 +97,15 @@ func (k *Cluster) awaitMetadataSync(ctx context.Context) error {
 		eachServer(k, nil, func(s *server.Broker) { all = all && offsetOf(s.Image()) >= want })
 		return all
 	})
+}
+
+// awaitPartitions waits until no partition is pending, and all running brokers know that.
+func awaitPartitions(ctx context.Context, k *Cluster, pending func(*image.Partition) bool) error {
+	err := k.await(ctx, func() bool { return !slices.ContainsFunc(allPartitions(newestImage(k)), pending) })
+	if err != nil {
+		return err
+	}
+	return k.awaitMetadataSync(ctx)
 }
 
 // serverCall is work to do at the server of a running broker.
@@ -232,7 +238,6 @@ func race(ctx context.Context, k *Cluster, f serverCall) error {
 		return err
 	}
 	there, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	runners := k.runners()
 	results := make(chan error, len(runners)+1)
 	var work sync.WaitGroup

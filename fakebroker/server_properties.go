@@ -99,26 +99,17 @@ func (s *Settings) adopt() error {
 }
 
 func (s *Settings) adoptListeners() error {
-	layers, err := config.NewLayers(s.Properties)
+	all := map[string]string{"controller.listener.names": "CONTROLLER"}
+	maps.Copy(all, s.Properties)
+	layers, err := config.NewLayers(all)
 	if err != nil {
 		return err
-	}
-	if _, ok := s.Properties["controller.listener.names"]; !ok {
-		all := maps.Clone(s.Properties)
-		all["controller.listener.names"] = "CONTROLLER"
-		layers, err = config.NewLayers(all)
-		if err != nil {
-			return err
-		}
 	}
 	endpoints, err := security.Endpoints(layers)
 	if err != nil {
 		return err
 	}
-	log := s.Logger
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
+	log := cmp.Or(s.Logger, slog.New(slog.DiscardHandler))
 	clients := len(endpoints)
 	if e, missing := security.ControllerEndpoint(layers); missing == nil && s.member == nil {
 		endpoints = append(endpoints, e)

@@ -59,11 +59,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		if code == errcode.None || acceptable {
 			continue
 		}
-		text := ""
-		if t.ErrorMessage != nil {
-			text = ": " + *t.ErrorMessage
-		}
-		errs = append(errs, fmt.Errorf("create topic %q: %w%s", t.Name, code, text))
+		errs = append(errs, fmt.Errorf("create topic %q: %w", t.Name, coded(t.ErrorCode, t.ErrorMessage)))
 	}
 	if len(errs) == 0 && k.settings.several() { // clients may contact any broker
 		for _, t := range topics {
