@@ -117,8 +117,10 @@ const (
 	NoticeDelay = 3 * time.Second
 )
 
-// Session is a command's connection to a cluster.
+// Session is a command's connection to a cluster, with the command's streams.
 type Session struct {
+	Streams
+
 	Client   *client.Client
 	Admin    *admin.Admin
 	Producer producer.Config
@@ -133,7 +135,8 @@ type Session struct {
 
 // Prepare builds a session from the flags and the properties, and prints warnings about them. It does not connect.
 func (c *Connection) Prepare(io Streams) (*Session, error) {
-	s := &Session{Producer: producer.DefaultConfig(), Txn: txn.DefaultConfig(), Consumer: consumer.DefaultConfig()}
+	s := &Session{Streams: io, Producer: producer.DefaultConfig(), Txn: txn.DefaultConfig(),
+		Consumer: consumer.DefaultConfig()}
 	cfg := client.DefaultConfig()
 	cfg.AutoCreateTopics = false // a misspelt name must not become a topic
 	cfg.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
@@ -211,7 +214,7 @@ func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *S
 		return err
 	}
 	defer s.Close(ctx)
-	defer s.reportWaits(ctx, io)()
+	defer s.reportWaits(ctx)()
 	if err := s.awaitBroker(ctx); err != nil {
 		return err
 	}

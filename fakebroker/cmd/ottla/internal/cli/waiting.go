@@ -36,7 +36,7 @@ func (s *Session) oldestWait() (client.Wait, bool) {
 }
 
 // reportWaits prints why the work does not go on, until stop is called: each new cause, and reminders.
-func (s *Session) reportWaits(ctx context.Context, io Streams) (stop func()) {
+func (s *Session) reportWaits(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { // ends with stop
@@ -50,7 +50,7 @@ func (s *Session) reportWaits(ctx context.Context, io Streams) (stop func()) {
 			if !strings.Contains(reason, w.Hint) {
 				reason += "; hint: " + w.Hint
 			}
-			io.Notef("still waiting: %s", WithoutGo(reason))
+			s.Notef("still waiting: %s", WithoutGo(reason))
 			printed, at = w.Cause, time.Now()
 		}
 	})

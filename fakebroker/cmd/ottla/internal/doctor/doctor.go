@@ -33,9 +33,8 @@ type finding struct {
 
 // checker holds the state of one run of 'ottla doctor'.
 type checker struct {
+	*cli.Session
 	cmd       *Cmd
-	io        cli.Streams
-	cl        *client.Client
 	principal string // the client's name in ACLs, or a description if it is unknown
 	rows      *cli.Table
 }
@@ -47,21 +46,21 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 		return err
 	}
 	defer s.Close(ctx)
-	v := &checker{cmd: c, io: io, cl: s.Client, rows: cli.NewTable("step", "ok", "found", "advice")}
-	err = v.checkAll(ctx, s)
+	v := &checker{Session: s, cmd: c, rows: cli.NewTable("step", "ok", "found", "advice")}
+	err = v.checkAll(ctx)
 	if c.Output != "table" {
 		err = errors.Join(v.rows.Print(io.Out, c.Output), err)
 	}
 	return err
 }
 
-func (v *checker) checkAll(ctx context.Context, s *cli.Session) error {
-	for i := range v.cl.Config().Seeds {
+func (v *checker) checkAll(ctx context.Context) error {
+	for i := range v.Client.Config().Seeds {
 		if err := v.checkBootstrap(ctx, int32(-1-i)); err != nil {
 			return err
 		}
 	}
-	top, err := v.cl.AwaitTopics(ctx)
+	top, err := v.Client.AwaitTopics(ctx)
 	if err != nil {
 		return v.failed("metadata", err)
 	}
@@ -70,7 +69,7 @@ func (v *checker) checkAll(ctx context.Context, s *cli.Session) error {
 			return err
 		}
 	}
-	return v.checkPermissions(ctx, s)
+	return v.checkPermissions(ctx)
 }
 
 // report prints a finding. If the check failed, it returns the error that ends the command.
@@ -86,7 +85,7 @@ func (v *checker) report(f finding) error {
 		if failed {
 			word = "WRONG"
 		}
-		fmt.Fprintf(v.io.Out, "%-6s %-12s %s\n", word, f.step, cli.CellText(f.found))
+		fmt.Fprintf(v.Out, "%-6s %-12s %s\n", word, f.step, cli.CellText(f.found))
 	}
 	if !failed {
 		return nil
@@ -118,13 +117,13 @@ func (v *checker) diagnose(ctx context.Context, broker int32) (d client.Diagnosi
 	done := make(chan struct{})
 	go func() { // Diagnose has its own timeout
 		defer close(done)
-		d, err = v.cl.Diagnose(ctx, broker)
+		d, err = v.Client.Diagnose(ctx, broker)
 	}()
 	select {
 	case <-done:
 		return d, err
 	case <-time.After(cli.NoticeDelay):
-		fmt.Fprintf(v.io.Err, "ottla: still waiting for %s\n", v.cl.BrokerName(broker))
+		v.Notef("still waiting for %s", v.Client.BrokerName(broker))
 	}
 	<-done
 	return d, err
@@ -132,7 +131,7 @@ func (v *checker) diagnose(ctx context.Context, broker int32) (d client.Diagnosi
 
 // checkBootstrap checks one bootstrap address. The client numbers them -1, -2 and so on.
 func (v *checker) checkBootstrap(ctx context.Context, broker int32) error {
-	addr := v.cl.Config().Seeds[-1-broker]
+	addr := v.Client.Config().Seeds[-1-broker]
 	host, _, _ := net.SplitHostPort(addr)
 	if net.ParseIP(host) == nil {
 		if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil { // Diagnose reports a failure
@@ -147,7 +146,7 @@ func (v *checker) checkBootstrap(ctx context.Context, broker int32) error {
 		return v.failed("port", err)
 	}
 	v.ok("port", "%s takes connections (%s)", addr, formatDuration(d.Connect))
-	security := v.cl.Config().Security
+	security := v.Client.Config().Security
 	if security.UsesTLS() {
 		if d.TLS == nil {
 			return v.failed("TLS", err)
@@ -164,9 +163,9 @@ func (v *checker) checkBootstrap(ctx context.Context, broker int32) error {
 	if err != nil {
 		return v.failed("login", err)
 	}
-	v.principal = principalOf(d, v.cl.Config())
+	v.principal = principalOf(d, v.Client.Config())
 	if security.UsesSASL() {
-		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.cl.Config().SASL.Name(), formatDuration(d.Login), strings.Join(d.Mechanisms, ", "))
+		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.Client.Config().SASL.Name(), formatDuration(d.Login), strings.Join(d.Mechanisms, ", "))
 	}
 	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, cli.Count(len(d.Brokers), "broker"), formatDuration(d.Metadata))
 }

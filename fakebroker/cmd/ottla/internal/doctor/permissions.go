@@ -14,8 +14,8 @@ import (
 )
 
 // checkPermissions checks the permissions that --read, --write and --group name.
-func (v *checker) checkPermissions(ctx context.Context, s *cli.Session) error {
-	topics, err := s.Admin.ListTopics(ctx)
+func (v *checker) checkPermissions(ctx context.Context) error {
+	topics, err := v.Admin.ListTopics(ctx)
 	if err != nil {
 		return v.failed("topics", err)
 	}
@@ -25,18 +25,18 @@ func (v *checker) checkPermissions(ctx context.Context, s *cli.Session) error {
 		v.ok("topics", "%s sees %s", v.principal, cli.Count(len(topics), "topic"))
 	}
 	for _, topic := range v.cmd.Read {
-		if err := v.checkTopic(ctx, s, acl.Read, topic); err != nil {
+		if err := v.checkTopic(ctx, acl.Read, topic); err != nil {
 			return err
 		}
 	}
 	for _, topic := range v.cmd.Write {
-		if err := v.checkTopic(ctx, s, acl.Write, topic); err != nil {
+		if err := v.checkTopic(ctx, acl.Write, topic); err != nil {
 			return err
 		}
 	}
 	for _, group := range v.cmd.Group {
 		if strings.Contains(group, ",") {
-			fmt.Fprintf(v.io.Err, "ottla: -g %s is one group: repeat -g to check several\n", group)
+			v.Notef("-g %s is one group: repeat -g to check several", group)
 		}
 		if err := v.checkGroup(ctx, group); err != nil {
 			return err
@@ -46,11 +46,11 @@ func (v *checker) checkPermissions(ctx context.Context, s *cli.Session) error {
 }
 
 // checkTopic checks an operation against the topic's authorized operations in Metadata. It reads and writes no records.
-func (v *checker) checkTopic(ctx context.Context, s *cli.Session, o acl.Operation, topic string) error {
+func (v *checker) checkTopic(ctx context.Context, o acl.Operation, topic string) error {
 	req := message.NewMetadataRequest()
 	req.Topics = []message.MetadataRequestTopic{{Name: &topic}}
 	req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
-	resp, err := v.cl.Request(ctx, client.AnyBroker().Versions(8, 0), req)
+	resp, err := v.Client.Request(ctx, client.AnyBroker().Versions(8, 0), req)
 	if errors.Is(err, client.ErrUnsupportedVersion) {
 		return v.ok("permission", "brokers before 2.3 do not report who may %s topic %s", o, topic)
 	}
@@ -62,7 +62,7 @@ func (v *checker) checkTopic(ctx context.Context, s *cli.Session, o acl.Operatio
 		case code == errcode.TopicAuthorizationFailed:
 			return v.denied(acl.Describe, o, acl.Topic(topic))
 		case code != errcode.None:
-			err := s.TopicError(ctx, topic, code)
+			err := v.TopicError(ctx, topic, code)
 			what, advice, _ := strings.Cut(err.Error(), "\nottla: ")
 			return v.report(finding{step: "permission", err: errors.New(what), advice: advice, code: cli.ExitFailed})
 		case t.TopicAuthorizedOperations&(1<<o) == 0:
@@ -78,7 +78,7 @@ func (v *checker) checkGroup(ctx context.Context, group string) error {
 	req.GroupId = group
 	req.MemberId = "ottla-doctor"
 	req.GenerationId = -1
-	_, err := v.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group), req)
+	_, err := v.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, group), req)
 	switch {
 	case errors.Is(err, errcode.GroupAuthorizationFailed):
 		return v.denied(acl.Read, acl.Read, acl.Group(group))

@@ -38,7 +38,7 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		if c.Watch {
-			return c.watch(ctx, io, s)
+			return c.watch(ctx, s)
 		}
 		groups, err := c.describe(ctx, s)
 		t, _, noTimes := c.table(ctx, s, groups, nil)
@@ -128,7 +128,7 @@ func printHeading(io cli.Streams, t *cli.Table, groups []groupLag) {
 
 // watch prints updates until ctx ends. After the first update it reports errors and goes on, because people watch lag
 // while brokers restart.
-func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) error {
+func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 	var previous lags
 	for {
 		groups, failed := c.describe(ctx, s)
@@ -140,17 +140,17 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		if nothingToShow || errors.Is(failed, client.ErrAuth) {
 			return failed
 		}
-		if c.Output == "table" && cli.IsTerminal(io.Out) {
-			printHeading(io, t, groups)
+		if c.Output == "table" && cli.IsTerminal(s.Out) {
+			printHeading(s.Streams, t, groups)
 		} else if c.Output == "table" && previous != nil {
-			fmt.Fprintln(io.Out)
+			fmt.Fprintln(s.Out)
 		}
-		if err := t.Print(io.Out, c.Output); err != nil {
+		if err := t.Print(s.Out, c.Output); err != nil {
 			return err
 		}
 		previous = current
 		if err := cmp.Or(failed, noTimes); err != nil {
-			io.Notef("%v", err)
+			s.Notef("%v", err)
 		}
 		if err := wait.Sleep(ctx, c.Interval); err != nil {
 			return err

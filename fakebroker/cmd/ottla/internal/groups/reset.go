@@ -47,9 +47,9 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.Usagef("groups reset-offsets: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		plan, planErr := c.plan(ctx, s, io, to)
+		plan, planErr := c.plan(ctx, s, to)
 		if len(plan.Rows) > 0 {
-			warnOfReset(ctx, io, s, plan)
+			warnOfReset(ctx, s, plan)
 		}
 		executed := false
 		if c.Execute && planErr == nil {
@@ -75,20 +75,20 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 // warnOfReset says what the group would read again and skip, or that it does not exist.
-func warnOfReset(ctx context.Context, io cli.Streams, s *cli.Session, plan admin.ResetPlan) {
+func warnOfReset(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
 	if slices.ContainsFunc(plan.Rows, func(r admin.ResetRow) bool { return r.Committed >= 0 }) {
-		io.Notef("the group %s", loss.OfReset(plan).Text())
+		s.Notef("the group %s", loss.OfReset(plan).Text())
 		return
 	}
 	if _, err := describeGroups(ctx, s, []string{plan.Group}); errors.Is(err, errcode.GroupIdNotFound) {
 		missing, _, _ := strings.Cut(err.Error(), "\n") // without the advice
-		io.Notef("warning: the reset creates the group: %s", missing)
+		s.Notef("warning: the reset creates the group: %s", missing)
 	}
 }
 
-func (c *resetCmd) plan(ctx context.Context, s *cli.Session, io cli.Streams, to admin.Where) (admin.ResetPlan, error) {
+func (c *resetCmd) plan(ctx context.Context, s *cli.Session, to admin.Where) (admin.ResetPlan, error) {
 	if c.FromFile != "" {
-		plans, err := PlanFromFile(ctx, s, io.In, io.Err, c.FromFile, []string{c.Group})
+		plans, err := PlanFromFile(ctx, s, s.In, c.FromFile, []string{c.Group})
 		if err != nil {
 			return admin.ResetPlan{}, err
 		}

@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -13,7 +12,7 @@ import (
 )
 
 // PlanFromFile returns a plan for each group, with the offsets of a CSV file.
-func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, stderr io.Writer, name string,
+func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, name string,
 	groups []string) (plans []admin.ResetPlan, err error) {
 	file, err := readOffsetsFile(name, stdin)
 	if err != nil {
@@ -35,23 +34,23 @@ func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, stderr i
 			wanted := offsets[r.TopicPartition]
 			plan.Rows[i].Offset = min(max(wanted, r.Start), r.End)
 			if plan.Rows[i].Offset != wanted {
-				fmt.Fprintf(stderr, "ottla: %v has offsets %d to %d: it moves to %d, not to %d\n",
+				s.Notef("%v has offsets %d to %d: it moves to %d, not to %d",
 					r.TopicPartition, r.Start, r.End, plan.Rows[i].Offset, wanted)
 			}
 		}
-		noteUnnamed(ctx, s, stderr, plan)
+		noteUnnamed(ctx, s, plan)
 		plans = append(plans, plan)
 	}
 	delete(file, anyGroup)
 	for _, group := range slices.Sorted(maps.Keys(file)) {
-		fmt.Fprintf(stderr, "ottla: --from-file: skipped %s of group %q, which this command does not reset\n",
+		s.Notef("--from-file: skipped %s of group %q, which this command does not reset",
 			cli.Count(len(file[group]), "row"), group)
 	}
 	return plans, nil
 }
 
 // noteUnnamed says which commits of the group are not in the plan. A file of saved offsets does not undo them.
-func noteUnnamed(ctx context.Context, s *cli.Session, stderr io.Writer, plan admin.ResetPlan) {
+func noteUnnamed(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
 	named := map[admin.TopicPartition]bool{}
 	for _, r := range plan.Rows {
 		named[r.TopicPartition] = true
@@ -61,7 +60,7 @@ func noteUnnamed(ctx context.Context, s *cli.Session, stderr io.Writer, plan adm
 		return named[r.TopicPartition] || r.Committed < 0
 	})
 	if len(left) > 0 {
-		fmt.Fprintf(stderr, "ottla: --from-file: group %q keeps its offsets in %s not in the file, such as %v\n",
+		s.Notef("--from-file: group %q keeps its offsets in %s not in the file, such as %v",
 			plan.Group, cli.Count(len(left), "partition"), left[0].TopicPartition)
 	}
 }

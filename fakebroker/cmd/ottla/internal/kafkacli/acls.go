@@ -60,9 +60,9 @@ func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		switch {
 		case c.List:
-			return c.list(ctx, io, s, on)
+			return c.list(ctx, s, on)
 		case c.Remove:
-			return c.remove(ctx, io, s, on)
+			return c.remove(ctx, s, on)
 		}
 		var all acl.Rules
 		for _, r := range on {
@@ -174,7 +174,7 @@ func (r resourceACLs) filter() acl.Filter {
 	return acl.Filter{Type: r.Type, Name: r.Name, Pattern: r.Pattern}
 }
 
-func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on []resourceACLs) error {
+func (c *ACLsCmd) list(ctx context.Context, s *cli.Session, on []resourceACLs) error {
 	filters := []acl.Filter{{}}
 	if len(on) > 0 {
 		filters = nil
@@ -191,19 +191,19 @@ func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on [
 	}
 	all := slices.Concat(found...)
 	if len(c.Principal) == 0 {
-		printACLs(io, all)
+		printACLs(s.Streams, all)
 	}
 	for _, who := range c.Principal {
-		fmt.Fprintf(io.Out, "ACLs for principal `%s`\n", who)
-		printACLs(io, slices.DeleteFunc(slices.Clone(all), func(a acl.ACL) bool { return a.Principal != who }))
+		fmt.Fprintf(s.Out, "ACLs for principal `%s`\n", who)
+		printACLs(s.Streams, slices.DeleteFunc(slices.Clone(all), func(a acl.ACL) bool { return a.Principal != who }))
 	}
 	return nil
 }
 
 // remove deletes the ACLs that the flags describe. Without a principal it deletes all ACLs of the resource.
-func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []resourceACLs) error {
+func (c *ACLsCmd) remove(ctx context.Context, s *cli.Session, on []resourceACLs) error {
 	var filters []acl.Filter
-	replies := bufio.NewReader(text.NewReader(io.In))
+	replies := bufio.NewReader(text.NewReader(s.In))
 	for _, r := range on {
 		for _, rule := range r.rules {
 			filters = append(filters, rule.Exactly())
@@ -218,7 +218,7 @@ func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on
 		if len(r.rules) > 0 {
 			what = "remove ACLs: \n " + formatEntries(r.rules) + " from"
 		}
-		fmt.Fprintf(io.Out, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
+		fmt.Fprintf(s.Out, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
 		if reply, _ := replies.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(reply), "y") {
 			return nil
 		}

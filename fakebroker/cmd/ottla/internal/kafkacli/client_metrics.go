@@ -61,7 +61,7 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		switch {
 		case c.Alter:
-			return c.alter(ctx, io, s)
+			return c.alter(ctx, s)
 		case c.Delete:
 			if _, err := s.Admin.DeleteClientMetrics(ctx, *c.Name); err != nil {
 				return err
@@ -101,7 +101,7 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *ClientMetricsCmd) alter(ctx context.Context, io cli.Streams, s *cli.Session) error {
+func (c *ClientMetricsCmd) alter(ctx context.Context, s *cli.Session) error {
 	name := *cmp.Or(c.Name, new(""))
 	if c.GenerateName {
 		id, err := wire.RandomUUID(rand.Reader)
@@ -127,6 +127,6 @@ func (c *ClientMetricsCmd) alter(ctx context.Context, io cli.Streams, s *cli.Ses
 	if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {
 		return err
 	}
-	fmt.Fprintf(io.Out, "Altered client metrics config for %s.\n", name)
+	fmt.Fprintf(s.Out, "Altered client metrics config for %s.\n", name)
 	return nil
 }

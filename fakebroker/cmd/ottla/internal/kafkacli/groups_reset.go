@@ -73,5 +73,5 @@ func (c *kafkaGroups) planFromFile(ctx context.Context, all []admin.Group) ([]ad
 	for _, g := range all {
 		names = append(names, g.ID)
 	}
-	return groups.PlanFromFile(ctx, c.s, nil, c.err, c.FromFile, names)
+	return groups.PlanFromFile(ctx, c.s, nil, c.FromFile, names)
 }

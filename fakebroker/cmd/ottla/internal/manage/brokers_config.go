@@ -65,7 +65,7 @@ func (c *brokersConfigCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		if changing {
-			return c.change(ctx, io, s, broker, args, described[0])
+			return c.change(ctx, s, broker, args, described[0])
 		}
 		return cmp.Or(err, c.show(io, args, described))
 	})
@@ -130,7 +130,7 @@ func (c *brokersConfigCmd) show(io cli.Streams, keys []string, described []admin
 
 // change compares each key with those that a broker describes. Brokers store a misspelt key without an error, because
 // it could be a plug-in's.
-func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Session, broker *int32, args []string,
+func (c *brokersConfigCmd) change(ctx context.Context, s *cli.Session, broker *int32, args []string,
 	known admin.ResourceConfigs) error {
 	resource, label := admin.AllBrokersConfigs(), any("all")
 	if broker != nil {
@@ -149,7 +149,7 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 			if config.Distance(key, cli.Nearest(key, names), maxTypos+1) <= maxTypos {
 				return cli.NotFound("broker config", key, names, "nothing was changed", nil)
 			}
-			io.Notef("the brokers do not list %s: check its spelling, unless it is a plug-in's", key)
+			s.Notef("the brokers do not list %s: check its spelling, unless it is a plug-in's", key)
 		}
 		change := admin.ConfigChange{Resource: resource, Name: key, Value: value}
 		if value == "" {
@@ -160,7 +160,7 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 		changes = append(changes, change)
 		t.Add(label, key, cli.NilIfEmpty(value), !c.DryRun)
 	}
-	if err := c.WarnInTime(ctx, io, s, loss.Change{Configs: changes}, c.DryRun); err != nil {
+	if err := c.WarnInTime(ctx, s, loss.Change{Configs: changes}, c.DryRun); err != nil {
 		return err
 	}
 	alter := s.Admin.AlterConfigs
@@ -170,5 +170,5 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 	if _, err := alter(ctx, changes...); err != nil {
 		return err
 	}
-	return t.Print(io.Out, c.Output)
+	return t.Print(s.Out, c.Output)
 }

@@ -28,10 +28,10 @@ type clientMetricsListCmd struct {
 
 // Run lists subscriptions by name.
 func (c *clientMetricsListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error { return printClientMetrics(ctx, s, io, c.Output, c.Names...) })
+	return c.WithSession(ctx, io, func(s *cli.Session) error { return printClientMetrics(ctx, s, c.Output, c.Names...) })
 }
 
-func printClientMetrics(ctx context.Context, s *cli.Session, io cli.Streams, form string, names ...string) error {
+func printClientMetrics(ctx context.Context, s *cli.Session, form string, names ...string) error {
 	rows, err := s.Admin.DescribeClientMetrics(ctx, names...)
 	t := cli.NewTable("name", "interval", "metrics", "match")
 	for _, r := range rows {
@@ -43,7 +43,7 @@ func printClientMetrics(ctx context.Context, s *cli.Session, io cli.Streams, for
 			t.Add(r.Name, r.Interval.String(), r.Metrics, match)
 		}
 	}
-	return cmp.Or(err, t.Print(io.Out, form))
+	return cmp.Or(err, t.Print(s.Out, form))
 }
 
 // clientMetricsSetCmd sets a subscription.
@@ -63,7 +63,7 @@ func (c *clientMetricsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		return printClientMetrics(ctx, s, io, c.Output, c.Name)
+		return printClientMetrics(ctx, s, c.Output, c.Name)
 	})
 }
 
@@ -81,7 +81,7 @@ func (c *clientMetricsDeleteCmd) Run(ctx context.Context, io cli.Streams) error 
 		if err == nil {
 			_, err = s.Admin.DeleteClientMetrics(ctx, c.Names...)
 		}
-		return errors.Join(err, printClientMetrics(ctx, s, io, c.Output))
+		return errors.Join(err, printClientMetrics(ctx, s, c.Output))
 	})
 }
 

@@ -38,10 +38,10 @@ type quotasListCmd struct {
 
 // Run lists quotas by entity.
 func (c *quotasListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error { return printQuotas(ctx, s, io, c.Output, c.admin()) })
+	return c.WithSession(ctx, io, func(s *cli.Session) error { return printQuotas(ctx, s, c.Output, c.admin()) })
 }
 
-func printQuotas(ctx context.Context, s *cli.Session, io cli.Streams, form string, filter admin.QuotaEntity) error {
+func printQuotas(ctx context.Context, s *cli.Session, form string, filter admin.QuotaEntity) error {
 	rows, err := s.Admin.DescribeQuotas(ctx, filter)
 	t := cli.NewTable("user", "client", "ip", "quota", "value")
 	for _, q := range rows {
@@ -49,7 +49,7 @@ func printQuotas(ctx context.Context, s *cli.Session, io cli.Streams, form strin
 			t.Add(cli.NilIfEmpty(q.Entity.User), cli.NilIfEmpty(q.Entity.ClientID), cli.NilIfEmpty(q.Entity.IP), key, q.Values[key])
 		}
 	}
-	return cmp.Or(err, t.Print(io.Out, form))
+	return cmp.Or(err, t.Print(s.Out, form))
 }
 
 // quotasChange is what set and delete share.
@@ -67,7 +67,7 @@ func (c *quotasChange) apply(ctx context.Context, io cli.Streams, command string
 	change.Entity = c.admin()
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		_, err := s.Admin.AlterQuotas(ctx, change)
-		return errors.Join(err, printQuotas(ctx, s, io, c.Output, change.Entity))
+		return errors.Join(err, printQuotas(ctx, s, c.Output, change.Entity))
 	})
 }
 

@@ -23,20 +23,20 @@ func (j *consumeJob) readAsMember(ctx context.Context) error {
 	cfg.Group.ID = j.Group
 	cfg.Topics = j.Topics
 	cfg.From = start
-	if err := j.beforeJoining(ctx, j.io, j.from, j.Group); err != nil {
+	if err := j.beforeJoining(ctx, j.from, j.Group); err != nil {
 		return err
 	}
 	return j.readWith(ctx, cfg, nil)
 }
 
 // beforeJoining checks the topics, and warns if the group has members.
-func (c *ConsumeCmd) beforeJoining(ctx context.Context, std cli.Streams, s *cli.Session, group string) error {
+func (c *ConsumeCmd) beforeJoining(ctx context.Context, s *cli.Session, group string) error {
 	if _, err := s.Topics(ctx, c.Topics...); err != nil {
 		return err
 	}
 	rows, _ := s.Admin.DescribeGroups(ctx, group) // joining reports a real problem
 	if members := len(rows[0].Members); members > 0 {
-		std.Notef("warning: group %s has %s: they never get the records that this command prints. "+
+		s.Notef("warning: group %s has %s: they never get the records that this command prints. "+
 			"To only look, leave out the group", cli.CellText(group), cli.Count(members, "member"))
 	}
 	return nil

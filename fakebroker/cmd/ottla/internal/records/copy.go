@@ -95,7 +95,7 @@ func (j *copyJob) check(ctx context.Context) ([]admin.TopicPartition, *target, e
 	if err := cmp.Or(err, missing); err != nil {
 		return nil, nil, err
 	}
-	topic := newTarget(ctx, j.io, j.to, topics[0], true)
+	topic := newTarget(ctx, j.to, topics[0], true)
 	if j.other != nil {
 		topic.flag = "--to-property"
 	}

@@ -70,16 +70,16 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		defer inputs.close()
-		topic := newTarget(ctx, io, s, topics[0], len(inputs.files()) > 0)
+		topic := newTarget(ctx, s, topics[0], len(inputs.files()) > 0)
 		topic.placedByFlag = c.Partition >= 0
 		if err := inputs.checkFiles(ctx, topic.check); err != nil {
 			return err
 		}
-		return c.write(ctx, io, s, inputs, topic)
+		return c.write(ctx, s, inputs, topic)
 	})
 }
 
-func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, inputs *inputs, topic *target) error {
+func (c *ProduceCmd) write(ctx context.Context, s *cli.Session, inputs *inputs, topic *target) error {
 	to, err := c.sink(ctx, s)
 	if err != nil {
 		return err
@@ -91,17 +91,17 @@ func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, 
 		}
 		return to.submit(ctx, rec, func(a producer.Ack, err error) { t.addResult(a, err, at) })
 	})
-	ending, release := withGracePeriod(ctx, io.Err)
+	ending, release := withGracePeriod(ctx, s.Err)
 	closed := to.end(ending, failed != nil)
 	release()
 	if closed != nil && to.atomic {
 		t.parts = nil // acknowledged records were aborted, or their fate is unknown
 	}
-	if err := t.table().Print(io.Out, c.Output); failed == nil && closed == nil {
+	if err := t.table().Print(s.Out, c.Output); failed == nil && closed == nil {
 		closed = err
 	}
 	if ctx.Err() != nil && t.failed > 0 { // main prints no error after an interrupt
-		io.Notef("%v", t.err())
+		s.Notef("%v", t.err())
 	}
 	return cli.JoinErrors([]error{failed, t.err(), closedError(closed, t)})
 }

@@ -32,9 +32,9 @@ type target struct {
 }
 
 // newTarget warns if the topic is internal. It reads the topic's configs only if it needs them for that, or for check.
-func newTarget(ctx context.Context, io cli.Streams, s *cli.Session, topic admin.Topic, checks bool) *target {
+func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bool) *target {
 	t := &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
-		producer: s.Producer, stderr: io.Err, flag: "-X", configs: map[string]string{}}
+		producer: s.Producer, stderr: s.Err, flag: "-X", configs: map[string]string{}}
 	if checks || t.topic.Partitions == 1 {
 		rows, _ := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic.Name)) // without them, only the broker checks
 		for _, setting := range facts.Settings(rows[0]) {
@@ -43,7 +43,7 @@ func newTarget(ctx context.Context, io cli.Streams, s *cli.Session, topic admin.
 	}
 
 	likeRegistry := t.topic.Partitions == 1 && t.configs["cleanup.policy"] == "compact"
-	s.WarnOf(ctx, io, loss.Change{Writes: []string{topic.Name}, MayHoldSchemas: likeRegistry})
+	s.WarnOf(ctx, loss.Change{Writes: []string{topic.Name}, MayHoldSchemas: likeRegistry})
 	return t
 }
 

@@ -50,7 +50,7 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		if _, err := s.Topics(ctx, c.Topic); err != nil {
 			return err
 		}
-		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.To}})
+		s.WarnOf(ctx, loss.Change{Writes: []string{c.To}})
 		result, failed := consumer.Redrive(ctx, s.Client, c.Topic, opts...)
 		t := cli.NewTable("topic", "records", "sent")
 		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {

@@ -44,7 +44,7 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.Partitions != 0 {
 			change.Partitions = []admin.MorePartitions{{Topic: c.Topic, Total: c.Partitions}}
 		}
-		if err := c.WarnInTime(ctx, io, s, change, c.DryRun); err != nil {
+		if err := c.WarnInTime(ctx, s, change, c.DryRun); err != nil {
 			return err
 		}
 		alter := s.Admin.AlterConfigs

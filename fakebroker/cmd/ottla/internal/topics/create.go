@@ -37,7 +37,7 @@ func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, t := range topics {
 			change.Writes = append(change.Writes, t.Name)
 		}
-		s.WarnOf(ctx, io, change)
+		s.WarnOf(ctx, change)
 		create := s.Admin.CreateTopics
 		if c.DryRun {
 			create = s.Admin.ValidateTopics

@@ -32,7 +32,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 			names = append(names, t.Name)
 		}
 		var warning sync.WaitGroup
-		warning.Go(func() { s.WarnOf(ctx, io, loss.Change{Deletes: names}) })
+		warning.Go(func() { s.WarnOf(ctx, loss.Change{Deletes: names}) })
 		// A partition without a leader can be deleted, too.
 		ranges, uncounted := facts.Ranges(ctx, s.Admin.SkipOffline(), admin.Latest, facts.Partitions(topics...))
 		warning.Wait()

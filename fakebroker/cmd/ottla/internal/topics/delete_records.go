@@ -50,7 +50,7 @@ func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 				change.Deletes = append(change.Deletes, d.Topic)
 			}
 		}
-		s.WarnOf(ctx, io, change)
+		s.WarnOf(ctx, change)
 		deleted := map[admin.TopicPartition]bool{}
 		if c.Yes && len(offsets) > 0 {
 			var rows []admin.DeletedRecords

@@ -38,7 +38,7 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.UsageError(err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		if err := c.WarnInTime(ctx, io, s, changeOf(topics), c.DryRun); err != nil {
+		if err := c.WarnInTime(ctx, s, changeOf(topics), c.DryRun); err != nil {
 			return err
 		}
 		var opts []admin.EnsureOption

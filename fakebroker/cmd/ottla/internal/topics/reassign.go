@@ -52,22 +52,22 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		if len(c.Partitions)+len(fromFile) == 0 {
-			return c.list(ctx, io, s)
+			return c.list(ctx, s)
 		}
 		moves, now, err := c.plan(ctx, s, fromFile)
 		if err != nil {
 			return err
 		}
 		if c.Export {
-			return export(ctx, io, s, moves)
+			return export(ctx, s, moves)
 		}
 		if err := checkBrokers(ctx, s, fromFile); err != nil {
 			return err
 		}
 		if !c.Cancel {
-			warnOfMoves(ctx, io, s, moves, now)
+			warnOfMoves(ctx, s, moves, now)
 		}
-		return c.apply(ctx, io, s, moves, now)
+		return c.apply(ctx, s, moves, now)
 	})
 }
 
@@ -98,10 +98,10 @@ func (c *reassignCmd) plan(ctx context.Context, s *cli.Session,
 }
 
 // export prints the replicas as a file. A partition that is moving has its old and new ones, and gets the old ones.
-func export(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) error {
+func export(ctx context.Context, s *cli.Session, moves []move) error {
 	running, err := s.Admin.ListReassignments(ctx)
 	if err != nil {
-		io.Notef("warning: a partition that is moving is saved with its old and new replicas: %v", err)
+		s.Notef("warning: a partition that is moving is saved with its old and new replicas: %v", err)
 	}
 	before := map[admin.TopicPartition][]int32{}
 	for _, r := range running {
@@ -117,10 +117,10 @@ func export(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) e
 		}
 	}
 	if moving > 0 {
-		io.Notef("%s still moving: the file has the replicas from before the move, "+
+		s.Notef("%s still moving: the file has the replicas from before the move, "+
 			"maybe in another order", cli.Count(moving, "partition"))
 	}
-	_, err = fmt.Fprintf(io.Out, "%s\n", cli.JSON(fileOf(moves)))
+	_, err = fmt.Fprintf(s.Out, "%s\n", cli.JSON(fileOf(moves)))
 	return err
 }
 
@@ -157,7 +157,7 @@ func checkBrokers(ctx context.Context, s *cli.Session, moves []move) error {
 
 // warnOfMoves warns of internal topics, of fewer replicas, and of brokers that the metadata lacks.
 // Such a broker may only be down.
-func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []move,
+func warnOfMoves(ctx context.Context, s *cli.Session, moves []move,
 	now map[admin.TopicPartition]admin.Partition) {
 	var change loss.Change
 	reduced := map[string]bool{}
@@ -168,26 +168,26 @@ func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []mo
 	for _, m := range moves {
 		if had := len(now[m.TopicPartition].Replicas); len(m.replicas) < had && !reduced[m.Topic] {
 			reduced[m.Topic] = true
-			io.Notef("warning: %s: %s instead of %d: its records survive the loss of fewer brokers",
+			s.Notef("warning: %s: %s instead of %d: its records survive the loss of fewer brokers",
 				m.Topic, cli.Count(len(m.replicas), "replica"), had)
 		}
 		change.Writes = append(change.Writes, m.Topic)
 		for _, id := range m.replicas {
 			if !seen[id] {
 				seen[id] = true
-				io.Notef("warning: broker %d is not running: the cluster refuses the move if it has "+
+				s.Notef("warning: broker %d is not running: the cluster refuses the move if it has "+
 					"no such broker, and otherwise waits for it; see 'ottla brokers list'", id)
 			}
 		}
 	}
-	s.WarnOf(ctx, io, change)
+	s.WarnOf(ctx, change)
 }
 
 // apply prints the moves, and starts or cancels them with --execute.
-func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session, moves []move,
+func (c *reassignCmd) apply(ctx context.Context, s *cli.Session, moves []move,
 	now map[admin.TopicPartition]admin.Partition) (err error) {
 	if len(moves) > 1 && len(c.To) > 1 && !c.Spread {
-		io.Notef("broker %d is the preferred leader of all %d partitions; --spread spreads them",
+		s.Notef("broker %d is the preferred leader of all %d partitions; --spread spreads them",
 			c.To[0], len(moves))
 	}
 	var chosen []admin.TopicPartition
@@ -198,7 +198,7 @@ func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session,
 	var rows []admin.ChangedPartition
 	switch {
 	case !c.Execute:
-		io.Notef("nothing was changed: add --execute to change these partitions")
+		s.Notef("nothing was changed: add --execute to change these partitions")
 	case c.Cancel:
 		rows, err = s.Admin.CancelReassignments(ctx, chosen...)
 	default:
@@ -211,29 +211,29 @@ func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session,
 	for _, tp := range chosen {
 		t.Add(tp.Topic, tp.Partition, now[tp].Replicas, replicas[tp])
 	}
-	if err := c.Show(io, t, err); err != nil || !c.Execute {
+	if err := c.Show(s.Streams, t, err); err != nil || !c.Execute {
 		return err
 	}
-	return c.await(ctx, io, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
+	return c.await(ctx, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
 }
 
-func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) error {
+func (c *reassignCmd) list(ctx context.Context, s *cli.Session) error {
 	rows, err := s.Admin.ListReassignments(ctx)
 	t := cli.NewTable("topic", "partition", "replicas", "adding", "removing")
 	for _, r := range rows {
 		t.Add(r.Topic, r.Partition, r.Replicas, r.Adding, r.Removing)
 	}
-	if err := c.Show(io, t, err); err != nil {
+	if err := c.Show(s.Streams, t, err); err != nil {
 		return err
 	}
-	return c.await(ctx, io, s, func(admin.Reassignment) bool { return true })
+	return c.await(ctx, s, func(admin.Reassignment) bool { return true })
 }
 
 // await waits, with --wait, until none of the chosen reassignments is running.
-func (c *reassignCmd) await(ctx context.Context, io cli.Streams, s *cli.Session,
+func (c *reassignCmd) await(ctx context.Context, s *cli.Session,
 	chosen func(admin.Reassignment) bool) error {
 	const steps = 10_000
-	progress, total := cli.NewProgress(io.Err, steps), 0
+	progress, total := cli.NewProgress(s.Err, steps), 0
 	defer progress.Done()
 	var copied map[admin.TopicPartition]float64
 	for poll := 0; c.Wait; poll++ {
@@ -242,7 +242,7 @@ func (c *reassignCmd) await(ctx context.Context, io cli.Streams, s *cli.Session,
 		if err != nil || len(moving) == 0 {
 			return err
 		}
-		if poll%8 == 0 && cli.IsTerminal(io.Err) { // the sizes of all replicas are costly in a large cluster
+		if poll%8 == 0 && cli.IsTerminal(s.Err) { // the sizes of all replicas are costly in a large cluster
 			copied = copiedShares(ctx, s, moving)
 		}
 		total = max(total, len(moving))
