@@ -234,3 +234,15 @@ func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *S
 func WarningLogger(w io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
+
+// sessionCommand is a command that has nothing to check or to read before it connects.
+type sessionCommand interface {
+	RunConnected(ctx context.Context, s *Session) error
+}
+
+// Run is called by kong for a command that embeds Connection and has no Run of its own. Such a command has the method
+// RunConnected.
+func (c *Connection) Run(ctx context.Context, io Streams, line *kong.Context) error {
+	command := line.Selected().Target.Addr().Interface().(sessionCommand)
+	return c.WithSession(ctx, io, func(s *Session) error { return command.RunConnected(ctx, s) })
+}

@@ -19,38 +19,36 @@ type deleteCmd struct {
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
-// Run prints the groups, and deletes them with --yes. A failure does not stop the others.
-func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		groups, failed := describeGroups(ctx, s, c.Groups)
-		errs, names := []error{failed}, []string{}
-		for _, g := range groups {
-			names = append(names, g.ID)
-		}
-		offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) { return countOffsets(ctx, s, g) })
-		errs = append(errs, uncounted...)
-		deleted := map[string]bool{}
-		if c.Yes && len(names) > 0 {
-			rows, _ := s.Admin.DeleteGroups(ctx, names...) // each row has its own error
-			for _, r := range rows {
-				deleted[r.ID] = r.Err == nil
-				if errors.Is(r.Err, errcode.NonEmptyGroup) {
-					r.Err = fmt.Errorf("%w\nottla: stop its consumers first: 'ottla groups members %s' shows them",
-						r.Err, cli.ShellWord(r.ID))
-				}
-				errs = append(errs, r.Err)
+// RunConnected prints the groups, and deletes them with --yes. A failure does not stop the others.
+func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	groups, failed := describeGroups(ctx, s, c.Groups)
+	errs, names := []error{failed}, []string{}
+	for _, g := range groups {
+		names = append(names, g.ID)
+	}
+	offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) { return countOffsets(ctx, s, g) })
+	errs = append(errs, uncounted...)
+	deleted := map[string]bool{}
+	if c.Yes && len(names) > 0 {
+		rows, _ := s.Admin.DeleteGroups(ctx, names...) // each row has its own error
+		for _, r := range rows {
+			deleted[r.ID] = r.Err == nil
+			if errors.Is(r.Err, errcode.NonEmptyGroup) {
+				r.Err = fmt.Errorf("%w\nottla: stop its consumers first: 'ottla groups members %s' shows them",
+					r.Err, cli.ShellWord(r.ID))
 			}
+			errs = append(errs, r.Err)
 		}
-		t := cli.NewTable("group", "state", "members", "offsets", "deleted")
-		for i, g := range groups {
-			t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[i], deleted[g.ID])
-		}
-		err := t.Print(io.Out, c.Output)
-		if !c.Yes && len(names) > 0 {
-			io.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
-		}
-		return cmp.Or(cli.JoinErrors(errs), err)
-	})
+	}
+	t := cli.NewTable("group", "state", "members", "offsets", "deleted")
+	for i, g := range groups {
+		t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[i], deleted[g.ID])
+	}
+	err := t.Print(s.Out, c.Output)
+	if !c.Yes && len(names) > 0 {
+		s.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
+	}
+	return cmp.Or(cli.JoinErrors(errs), err)
 }
 
 // countOffsets counts the partitions in which a group has an offset.

@@ -13,16 +13,14 @@ type describeCmd struct {
 	groupNames
 }
 
-// Run prints the state and the total lag of each group.
-func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		groups, err := describeLag(ctx, s, c.Groups, nil)
-		warnOfCommits(io, groups)
-		t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
-		for _, g := range groups {
-			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor),
-				cli.NilIfNegative(g.Epoch), len(g.Members), len(g.partitions), cli.CountCell(g.total), g.Coordinator.Addr())
-		}
-		return c.Show(io, t, err)
-	})
+// RunConnected prints the state and the total lag of each group.
+func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	groups, err := describeLag(ctx, s, c.Groups, nil)
+	warnOfCommits(s.Streams, groups)
+	t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
+	for _, g := range groups {
+		t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor),
+			cli.NilIfNegative(g.Epoch), len(g.Members), len(g.partitions), cli.CountCell(g.total), g.Coordinator.Addr())
+	}
+	return c.Show(s.Streams, t, err)
 }

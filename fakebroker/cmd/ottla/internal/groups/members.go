@@ -13,24 +13,22 @@ type membersCmd struct {
 	groupNames
 }
 
-// Run prints the members by group and client.
-func (c *membersCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		groups, err := describeGroups(ctx, s, c.Groups)
-		t := cli.NewTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")
-		for _, g := range groups {
-			for _, m := range g.Members {
-				topics := m.Topics
-				if m.Pattern != "" {
-					topics = append(topics[:len(topics):len(topics)], "/"+m.Pattern+"/")
-				}
-				var target any // the target assignment of KIP-848; classic groups have none
-				if m.Target != nil {
-					target = cli.Assignment(m.Target)
-				}
-				t.Add(g.ID, m.ClientID, m.Host, cli.NilIfEmpty(m.InstanceID), m.ID, cli.NilIfNegative(m.Epoch), topics, cli.Assignment(m.Assigned), target)
+// RunConnected prints the members by group and client.
+func (c *membersCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	groups, err := describeGroups(ctx, s, c.Groups)
+	t := cli.NewTable("group", "client_id", "host", "instance_id", "member_id", "epoch", "topics", "assigned", "target")
+	for _, g := range groups {
+		for _, m := range g.Members {
+			topics := m.Topics
+			if m.Pattern != "" {
+				topics = append(topics[:len(topics):len(topics)], "/"+m.Pattern+"/")
 			}
+			var target any // the target assignment of KIP-848; classic groups have none
+			if m.Target != nil {
+				target = cli.Assignment(m.Target)
+			}
+			t.Add(g.ID, m.ClientID, m.Host, cli.NilIfEmpty(m.InstanceID), m.ID, cli.NilIfNegative(m.Epoch), topics, cli.Assignment(m.Assigned), target)
 		}
-		return c.Show(io, t, err)
-	})
+	}
+	return c.Show(s.Streams, t, err)
 }

@@ -16,25 +16,24 @@ type offsetsCmd struct {
 	Group string `arg:"" help:"Group name. The group may be running."`
 }
 
-// Run prints TOPIC,PARTITION,OFFSET for each partition. After an error it prints nothing, so that no file is partial.
-func (c *offsetsCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		offsets, err := c.committed(ctx, s)
-		if err != nil {
-			return err
-		}
-		var file strings.Builder
-		for _, o := range offsets {
-			if o.Offset >= 0 {
-				fmt.Fprintf(&file, "%s,%d,%d\n", shown.Cell(o.Topic), o.Partition, o.Offset)
-			}
-		}
-		if file.Len() == 0 {
-			return fmt.Errorf("group %s has no committed offsets", c.Group)
-		}
-		_, err = fmt.Fprint(io.Out, file.String())
+// RunConnected prints TOPIC,PARTITION,OFFSET for each partition. After an error it prints nothing, so that no file is
+// partial.
+func (c *offsetsCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	offsets, err := c.committed(ctx, s)
+	if err != nil {
 		return err
-	})
+	}
+	var file strings.Builder
+	for _, o := range offsets {
+		if o.Offset >= 0 {
+			fmt.Fprintf(&file, "%s,%d,%d\n", shown.Cell(o.Topic), o.Partition, o.Offset)
+		}
+	}
+	if file.Len() == 0 {
+		return fmt.Errorf("group %s has no committed offsets", c.Group)
+	}
+	_, err = fmt.Fprint(s.Out, file.String())
+	return err
 }
 
 func (c *offsetsCmd) committed(ctx context.Context, s *cli.Session) (all []admin.GroupOffset, err error) {

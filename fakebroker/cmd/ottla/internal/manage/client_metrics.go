@@ -26,9 +26,9 @@ type clientMetricsListCmd struct {
 	Names []string `arg:"" optional:"" name:"name" help:"Names of subscriptions. Default: all."`
 }
 
-// Run lists subscriptions by name.
-func (c *clientMetricsListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error { return printClientMetrics(ctx, s, c.Output, c.Names...) })
+// RunConnected lists subscriptions by name.
+func (c *clientMetricsListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	return printClientMetrics(ctx, s, c.Output, c.Names...)
 }
 
 func printClientMetrics(ctx context.Context, s *cli.Session, form string, names ...string) error {
@@ -56,15 +56,13 @@ type clientMetricsSetCmd struct {
 	Match    map[string]string `placeholder:"KEY=REGEX" mapsep:"," help:"Only clients that match: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port (may be repeated)."`
 }
 
-// Run sets the subscription and prints it.
-func (c *clientMetricsSetCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		err := s.Admin.SetClientMetrics(ctx, admin.ClientMetrics{Name: c.Name, Metrics: c.Metrics, Interval: c.Interval, Match: c.Match})
-		if err != nil {
-			return err
-		}
-		return printClientMetrics(ctx, s, c.Output, c.Name)
-	})
+// RunConnected sets the subscription and prints it.
+func (c *clientMetricsSetCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	err := s.Admin.SetClientMetrics(ctx, admin.ClientMetrics{Name: c.Name, Metrics: c.Metrics, Interval: c.Interval, Match: c.Match})
+	if err != nil {
+		return err
+	}
+	return printClientMetrics(ctx, s, c.Output, c.Name)
 }
 
 // clientMetricsDeleteCmd deletes subscriptions.
@@ -74,15 +72,13 @@ type clientMetricsDeleteCmd struct {
 	Names []string `arg:"" name:"name" help:"Names of subscriptions."`
 }
 
-// Run deletes subscriptions and prints those that are left.
-func (c *clientMetricsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		err := checkSubscriptionsExist(ctx, s, c.Names)
-		if err == nil {
-			_, err = s.Admin.DeleteClientMetrics(ctx, c.Names...)
-		}
-		return errors.Join(err, printClientMetrics(ctx, s, c.Output))
-	})
+// RunConnected deletes subscriptions and prints those that are left.
+func (c *clientMetricsDeleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	err := checkSubscriptionsExist(ctx, s, c.Names)
+	if err == nil {
+		_, err = s.Admin.DeleteClientMetrics(ctx, c.Names...)
+	}
+	return errors.Join(err, printClientMetrics(ctx, s, c.Output))
 }
 
 // checkSubscriptionsExist returns an error for an unknown subscription. Brokers report success when deleting one.

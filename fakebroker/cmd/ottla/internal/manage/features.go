@@ -22,16 +22,14 @@ type featuresListCmd struct {
 	cli.OutputFlag
 }
 
-// Run prints the features by name.
-func (c *featuresListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		rows, err := s.Admin.DescribeFeatures(ctx)
-		t := cli.NewTable("feature", "level", "min", "max")
-		for _, f := range rows {
-			t.Add(f.Name, f.Level, f.Min, f.Max)
-		}
-		return c.Show(io, t, err)
-	})
+// RunConnected prints the features by name.
+func (c *featuresListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	rows, err := s.Admin.DescribeFeatures(ctx)
+	t := cli.NewTable("feature", "level", "min", "max")
+	for _, f := range rows {
+		t.Add(f.Name, f.Level, f.Min, f.Max)
+	}
+	return c.Show(s.Streams, t, err)
 }
 
 type featuresSetCmd struct {

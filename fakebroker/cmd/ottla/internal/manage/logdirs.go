@@ -24,24 +24,22 @@ type logDirsDescribeCmd struct {
 	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Show only this broker."`
 }
 
-// Run prints log dirs by broker and path.
-func (c *logDirsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		if c.Broker != nil {
-			if err := s.BrokerError(ctx, *c.Broker); err != nil {
-				return err
-			}
+// RunConnected prints log dirs by broker and path.
+func (c *logDirsDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	if c.Broker != nil {
+		if err := s.BrokerError(ctx, *c.Broker); err != nil {
+			return err
 		}
-		rows, err := s.Admin.DescribeLogDirs(ctx)
-		t := cli.NewTable("broker", "log_dir", "usable_bytes", "total_bytes", "topic", "partition", "bytes", "moving", "offset_lag")
-		for _, d := range rows {
-			if c.Broker != nil && *c.Broker != d.Broker {
-				continue
-			}
-			c.add(t, d)
+	}
+	rows, err := s.Admin.DescribeLogDirs(ctx)
+	t := cli.NewTable("broker", "log_dir", "usable_bytes", "total_bytes", "topic", "partition", "bytes", "moving", "offset_lag")
+	for _, d := range rows {
+		if c.Broker != nil && *c.Broker != d.Broker {
+			continue
 		}
-		return c.Show(io, t, err)
-	})
+		c.add(t, d)
+	}
+	return c.Show(s.Streams, t, err)
 }
 
 func (c *logDirsDescribeCmd) add(t *cli.Table, d admin.LogDir) {

@@ -19,17 +19,6 @@ type QuorumCmd struct {
 	RemoveVoter removeVoterCmd       `cmd:"" help:"Remove a controller from the voters."`
 }
 
-// withQuorum connects, describes the quorum, and calls work.
-func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work func(*cli.Session, admin.Quorum) error) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		q, err := describeQuorum(ctx, s)
-		if err != nil {
-			return err
-		}
-		return work(s, q)
-	})
-}
-
 // describeQuorum waits for an active controller as long as a command waits for a broker.
 func describeQuorum(ctx context.Context, s *cli.Session) (admin.Quorum, error) {
 	bounded, cancel := context.WithTimeout(ctx, s.Timeout)
@@ -48,13 +37,16 @@ type quorumDescribeCmd struct {
 	cli.OutputFlag
 }
 
-// Run prints the state of the quorum as one row.
-func (c *quorumDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
-	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
-		t := cli.NewTable("leader", "epoch", "high_watermark", "voters", "observers")
-		t.Add(q.Leader, q.Epoch, cli.NilIfNegative(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
-		return t.Print(io.Out, c.Output)
-	})
+// RunConnected prints the state of the quorum as one row.
+func (c *quorumDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	q, err := describeQuorum(ctx, s)
+	if err != nil {
+		return err
+	}
+
+	t := cli.NewTable("leader", "epoch", "high_watermark", "voters", "observers")
+	t.Add(q.Leader, q.Epoch, cli.NilIfNegative(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
+	return t.Print(s.Out, c.Output)
 }
 
 func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
@@ -66,28 +58,31 @@ func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
 
 type quorumReplicationCmd quorumDescribeCmd
 
-// Run prints the voters, then the observers. The lag is the number of committed records that a node lacks.
-func (c *quorumReplicationCmd) Run(ctx context.Context, io cli.Streams) error {
-	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
-		t := cli.NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
-		for i, r := range append(q.Voters, q.Observers...) {
-			role := "follower"
-			var directory, lag, fetched any
-			if i >= len(q.Voters) {
-				role = "observer"
-			} else if r.ID == q.Leader {
-				role = "leader"
-			}
-			if !r.DirectoryID.IsZero() {
-				directory = r.DirectoryID.String()
-			}
-			if !r.LastFetch.IsZero() {
-				lag, fetched = max(0, q.HighWatermark-r.LogEndOffset), r.LastFetch.UTC().Format(time.RFC3339)
-			}
-			t.Add(r.ID, role, cli.NilIfEmpty(r.Addr), directory, cli.NilIfNegative(r.LogEndOffset), lag, fetched)
+// RunConnected prints the voters, then the observers. The lag is the number of committed records that a node lacks.
+func (c *quorumReplicationCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	q, err := describeQuorum(ctx, s)
+	if err != nil {
+		return err
+	}
+
+	t := cli.NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
+	for i, r := range append(q.Voters, q.Observers...) {
+		role := "follower"
+		var directory, lag, fetched any
+		if i >= len(q.Voters) {
+			role = "observer"
+		} else if r.ID == q.Leader {
+			role = "leader"
 		}
-		return t.Print(io.Out, c.Output)
-	})
+		if !r.DirectoryID.IsZero() {
+			directory = r.DirectoryID.String()
+		}
+		if !r.LastFetch.IsZero() {
+			lag, fetched = max(0, q.HighWatermark-r.LogEndOffset), r.LastFetch.UTC().Format(time.RFC3339)
+		}
+		t.Add(r.ID, role, cli.NilIfEmpty(r.Addr), directory, cli.NilIfNegative(r.LogEndOffset), lag, fetched)
+	}
+	return t.Print(s.Out, c.Output)
 }
 
 type addVoterCmd struct {
@@ -101,7 +96,12 @@ func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 	if host, port := cli.SplitPort(c.Address); host == "" || port <= 0 {
 		return cli.Usagef("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address)
 	}
-	return withQuorum(ctx, &c.Connection, io, func(s *cli.Session, q admin.Quorum) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		q, err := describeQuorum(ctx, s)
+		if err != nil {
+			return err
+		}
+
 		if _, votes := replicaOf(q.Voters, c.ID); votes {
 			return fmt.Errorf("node %d is a voter already: if it has a new disk, use remove-voter first", c.ID)
 		}
@@ -125,29 +125,32 @@ type removeVoterCmd struct {
 	Execute bool  `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
-// Run removes the voter with this node id. The quorum's description supplies its directory id.
-func (c *removeVoterCmd) Run(ctx context.Context, io cli.Streams) error {
-	return withQuorum(ctx, &c.Connection, io, func(s *cli.Session, q admin.Quorum) error {
-		r, found := replicaOf(q.Voters, c.ID)
-		switch {
-		case !found:
-			return fmt.Errorf("node %d is not among the voters %v", c.ID, nodeIDs(q.Voters))
-		case len(q.Voters) == 1:
-			return fmt.Errorf("node %d is the only voter: add another one first", c.ID)
-		case r.DirectoryID.IsZero():
-			return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
-		case !c.Execute:
-			io.Notef("nothing was changed: add --execute to remove voter %d; %s", c.ID, describeTolerance(len(q.Voters)-1))
-			return nil
-		}
-		if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
-			return err
-		}
-		fmt.Fprintf(io.Out, "node %d is no voter any more: %s\n", c.ID, describeTolerance(len(q.Voters)-1))
-		io.Notef("start node %d only with --join and the other controllers: "+
-			"without it, an empty data directory founds a second cluster", c.ID)
+// RunConnected removes the voter with this node id. The quorum's description supplies its directory id.
+func (c *removeVoterCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	q, err := describeQuorum(ctx, s)
+	if err != nil {
+		return err
+	}
+
+	r, found := replicaOf(q.Voters, c.ID)
+	switch {
+	case !found:
+		return fmt.Errorf("node %d is not among the voters %v", c.ID, nodeIDs(q.Voters))
+	case len(q.Voters) == 1:
+		return fmt.Errorf("node %d is the only voter: add another one first", c.ID)
+	case r.DirectoryID.IsZero():
+		return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
+	case !c.Execute:
+		s.Notef("nothing was changed: add --execute to remove voter %d; %s", c.ID, describeTolerance(len(q.Voters)-1))
 		return nil
-	})
+	}
+	if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Out, "node %d is no voter any more: %s\n", c.ID, describeTolerance(len(q.Voters)-1))
+	s.Notef("start node %d only with --join and the other controllers: "+
+		"without it, an empty data directory founds a second cluster", c.ID)
+	return nil
 }
 
 // replicaOf finds a node by id. A node with a new disk is listed twice, so the entry with the latest fetch wins.

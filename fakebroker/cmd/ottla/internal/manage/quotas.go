@@ -36,9 +36,9 @@ type quotasListCmd struct {
 	entity
 }
 
-// Run lists quotas by entity.
-func (c *quotasListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error { return printQuotas(ctx, s, c.Output, c.admin()) })
+// RunConnected lists quotas by entity.
+func (c *quotasListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	return printQuotas(ctx, s, c.Output, c.admin())
 }
 
 func printQuotas(ctx context.Context, s *cli.Session, form string, filter admin.QuotaEntity) error {

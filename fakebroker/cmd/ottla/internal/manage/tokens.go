@@ -39,12 +39,10 @@ type tokensListCmd struct {
 	Owner []string `sep:"none" placeholder:"USER" help:"Only tokens of this user (may be repeated)."`
 }
 
-// Run lists tokens.
-func (c *tokensListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		tokens, err := s.Admin.DescribeTokens(ctx, principals(c.Owner)...)
-		return c.Show(io, tokenRows(tokens), err)
-	})
+// RunConnected lists tokens.
+func (c *tokensListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	tokens, err := s.Admin.DescribeTokens(ctx, principals(c.Owner)...)
+	return c.Show(s.Streams, tokenRows(tokens), err)
 }
 
 func principals(names []string) (all []string) {
@@ -158,20 +156,18 @@ type tokensExpireCmd struct {
 	Yes    bool     `short:"y" aliases:"execute" help:"Expire them. Without this flag, the command only shows them."`
 }
 
-// Run prints the tokens, and expires them with --yes.
-func (c *tokensExpireCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		tokens, err := findTokens(ctx, s, c.Tokens)
-		print := tokenRows(tokens).Print(io.Out, c.Output)
-		errs := []error{err}
-		for i := range tokens {
-			if c.Yes {
-				errs = append(errs, s.Admin.ExpireToken(ctx, tokens[i]))
-			}
+// RunConnected prints the tokens, and expires them with --yes.
+func (c *tokensExpireCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	tokens, err := findTokens(ctx, s, c.Tokens)
+	print := tokenRows(tokens).Print(s.Out, c.Output)
+	errs := []error{err}
+	for i := range tokens {
+		if c.Yes {
+			errs = append(errs, s.Admin.ExpireToken(ctx, tokens[i]))
 		}
-		if !c.Yes && len(tokens) > 0 {
-			io.Notef("nothing was ended: add --yes to end these tokens")
-		}
-		return cmp.Or(errors.Join(errs...), print)
-	})
+	}
+	if !c.Yes && len(tokens) > 0 {
+		s.Notef("nothing was ended: add --yes to end these tokens")
+	}
+	return cmp.Or(errors.Join(errs...), print)
 }

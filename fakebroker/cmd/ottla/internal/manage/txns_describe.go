@@ -14,22 +14,20 @@ type txnsDescribeCmd struct {
 	IDs []string `arg:"" optional:"" name:"transactional-id" help:"Transactional ids. Default: all."`
 }
 
-// Run prints the state of each transactional id, as its coordinator reports it.
-func (c *txnsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		ids, failed := c.IDs, error(nil)
-		if len(ids) == 0 {
-			ids, failed = txnIDs(ctx, s)
+// RunConnected prints the state of each transactional id, as its coordinator reports it.
+func (c *txnsDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	ids, failed := c.IDs, error(nil)
+	if len(ids) == 0 {
+		ids, failed = txnIDs(ctx, s)
+	}
+	rows, err := describeTxns(ctx, s, ids)
+	t, now := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()
+	for _, r := range rows {
+		open := any(nil)
+		if !r.Start.IsZero() {
+			open = r.Age(now).Milliseconds()
 		}
-		rows, err := describeTxns(ctx, s, ids)
-		t, now := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()
-		for _, r := range rows {
-			open := any(nil)
-			if !r.Start.IsZero() {
-				open = r.Age(now).Milliseconds()
-			}
-			t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), timeCell(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
-		}
-		return c.Show(io, t, cli.JoinErrors([]error{failed, err}))
-	})
+		t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), timeCell(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
+	}
+	return c.Show(s.Streams, t, cli.JoinErrors([]error{failed, err}))
 }

@@ -47,12 +47,10 @@ func userTable(users []admin.User) *cli.Table {
 	return t
 }
 
-// Run lists users by name.
-func (c *usersListCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		users, err := s.Admin.DescribeUsers(ctx, c.Users...)
-		return c.Show(io, userTable(users), err)
-	})
+// RunConnected lists users by name.
+func (c *usersListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	users, err := s.Admin.DescribeUsers(ctx, c.Users...)
+	return c.Show(s.Streams, userTable(users), err)
 }
 
 // usersSetCmd sets a password.
@@ -122,16 +120,14 @@ type usersDeleteCmd struct {
 	Yes   bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
-// Run prints the users, and deletes them with --yes.
-func (c *usersDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		users, err := s.Admin.DescribeUsers(ctx, c.Users...)
-		print := userTable(users).Print(io.Out, c.Output)
-		if c.Yes {
-			_, err = s.Admin.DeleteUsers(ctx, c.Users...)
-		} else if len(users) > 0 {
-			io.Notef("nothing was deleted: add --yes to delete these users")
-		}
-		return cmp.Or(err, print)
-	})
+// RunConnected prints the users, and deletes them with --yes.
+func (c *usersDeleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	users, err := s.Admin.DescribeUsers(ctx, c.Users...)
+	print := userTable(users).Print(s.Out, c.Output)
+	if c.Yes {
+		_, err = s.Admin.DeleteUsers(ctx, c.Users...)
+	} else if len(users) > 0 {
+		s.Notef("nothing was deleted: add --yes to delete these users")
+	}
+	return cmp.Or(err, print)
 }

@@ -40,34 +40,33 @@ func (c *resetCmd) Validate() error {
 	return nil
 }
 
-// Run prints the plan, and carries it out with --yes. It fails if the plan cannot be carried out, even without --yes.
-func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		f, err := gather(ctx, s, c.Application)
-		if err != nil {
-			return err
+// RunConnected prints the plan, and carries it out with --yes. It fails if the plan cannot be carried out, even without
+// --yes.
+func (c *resetCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	f, err := gather(ctx, s, c.Application)
+	if err != nil {
+		return err
+	}
+	items, err := f.plan(c.DeleteTopic, c.KeepTopic)
+	if err == nil && c.Yes {
+		err = execute(ctx, s, items)
+	}
+	t := cli.NewTable("kind", "name", "plan", "deleted", "reason")
+	for _, it := range items {
+		t.Add(it.kind, it.name, it.plan, it.deleted, cli.NilIfEmpty(it.reason))
+	}
+	printErr := t.Print(s.Out, c.Output)
+	if err == nil {
+		if !c.Yes {
+			s.Notef("nothing was deleted: add --yes to reset the application")
 		}
-		items, err := f.plan(c.DeleteTopic, c.KeepTopic)
-		if err == nil && c.Yes {
-			err = execute(ctx, s, items)
+		s.Notef("after a reset, the application reads its inputs from the start, and writes " +
+			"all outputs and dead letters again. Their old records stay")
+		if !f.topicIDs {
+			s.Notef("these brokers have no topic ids, so also delete the directories of stream.OnDisk")
 		}
-		t := cli.NewTable("kind", "name", "plan", "deleted", "reason")
-		for _, it := range items {
-			t.Add(it.kind, it.name, it.plan, it.deleted, cli.NilIfEmpty(it.reason))
-		}
-		printErr := t.Print(io.Out, c.Output)
-		if err == nil {
-			if !c.Yes {
-				io.Notef("nothing was deleted: add --yes to reset the application")
-			}
-			io.Notef("after a reset, the application reads its inputs from the start, and writes " +
-				"all outputs and dead letters again. Their old records stay")
-			if !f.topicIDs {
-				io.Notef("these brokers have no topic ids, so also delete the directories of stream.OnDisk")
-			}
-		}
-		return cmp.Or(err, printErr)
-	})
+	}
+	return cmp.Or(err, printErr)
 }
 
 // execute deletes in the order of the plan, and stops at the first failure.

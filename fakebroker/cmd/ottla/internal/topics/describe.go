@@ -31,44 +31,42 @@ func (c *describeCmd) topics(ctx context.Context, s *cli.Session) ([]admin.Topic
 	return s.Topics(ctx, c.Topics...)
 }
 
-// Run prints a heading and a table of partitions for each topic. In JSON, each topic is one object.
-func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		topics, err := c.topics(ctx, s)
-		topics = slices.DeleteFunc(topics, func(t admin.Topic) bool { return t.Err != nil })
-		var resources []admin.Resource
-		for _, t := range topics {
-			resources = append(resources, admin.TopicConfigs(t.Name))
-		}
-		configs, noConfigs := s.Admin.DescribeConfigs(ctx, resources...)
-		ranges, noRanges := c.ranges(ctx, s, topics)
-		err = cmp.Or(err, noConfigs, noRanges)
+// RunConnected prints a heading and a table of partitions for each topic. In JSON, each topic is one object.
+func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	topics, err := c.topics(ctx, s)
+	topics = slices.DeleteFunc(topics, func(t admin.Topic) bool { return t.Err != nil })
+	var resources []admin.Resource
+	for _, t := range topics {
+		resources = append(resources, admin.TopicConfigs(t.Name))
+	}
+	configs, noConfigs := s.Admin.DescribeConfigs(ctx, resources...)
+	ranges, noRanges := c.ranges(ctx, s, topics)
+	err = cmp.Or(err, noConfigs, noRanges)
 
-		all := cli.NewTable("name", "id", "internal", "replicas", "configs", "partitions", "all_configs")
-		for i, t := range topics {
-			partitions := c.partitions(t, ranges)
-			if len(partitions.Rows) == 0 && len(t.Partitions) > 0 {
-				continue // no partition matches --under-replicated or --unavailable
-			}
-			own, settings := configsOf(configs[i])
-			if c.Output != "table" {
-				all.Add(t.Name, t.ID.String(), t.Internal, t.Replicas(), own, objects(partitions), objects(settings))
-				continue
-			}
-			printTopic(io, t, own)
-			err = c.Show(io, partitions, err)
-			if c.All {
-				err = c.Show(io, settings, err)
-			}
+	all := cli.NewTable("name", "id", "internal", "replicas", "configs", "partitions", "all_configs")
+	for i, t := range topics {
+		partitions := c.partitions(t, ranges)
+		if len(partitions.Rows) == 0 && len(t.Partitions) > 0 {
+			continue // no partition matches --under-replicated or --unavailable
 		}
-		if c.Output == "table" {
-			return err
+		own, settings := configsOf(configs[i])
+		if c.Output != "table" {
+			all.Add(t.Name, t.ID.String(), t.Internal, t.Replicas(), own, objects(partitions), objects(settings))
+			continue
 		}
-		if !c.All {
-			all.Drop("all_configs")
+		printTopic(s.Streams, t, own)
+		err = c.Show(s.Streams, partitions, err)
+		if c.All {
+			err = c.Show(s.Streams, settings, err)
 		}
-		return c.Show(io, all, err)
-	})
+	}
+	if c.Output == "table" {
+		return err
+	}
+	if !c.All {
+		all.Drop("all_configs")
+	}
+	return c.Show(s.Streams, all, err)
 }
 
 // ranges returns the offsets of all partitions, with --offsets.

@@ -20,33 +20,31 @@ type electCmd struct {
 	Execute    bool     `short:"y" aliases:"yes" help:"Run the election. Without this flag, the command only shows the partitions that need one."`
 }
 
-// Run prints the partitions that get another leader.
-func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		chosen, now, err := choosePartitions(ctx, s, c.Partitions)
-		if err != nil {
-			return err
-		}
-		kind := admin.PreferredElection
-		if c.Unclean {
-			kind = admin.UncleanElection
-		}
-		if c.Execute {
-			var rows []admin.ChangedPartition
-			rows, err = s.Admin.ElectLeaders(ctx, kind, chosen...)
-			chosen = changedPartitions(rows)
-		} else {
-			io.Notef("nothing was changed: add --execute to elect leaders for these partitions")
-			chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
-				return (c.Unclean && now[tp].Leader >= 0) || slices.Index(now[tp].Replicas, now[tp].Leader) == 0
-			})
-		}
-		t := cli.NewTable("topic", "partition", "old_leader", "replicas")
-		for _, tp := range chosen {
-			t.Add(tp.Topic, tp.Partition, cli.NilIfNegative(now[tp].Leader), now[tp].Replicas)
-		}
-		return c.Show(io, t, err)
-	})
+// RunConnected prints the partitions that get another leader.
+func (c *electCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	chosen, now, err := choosePartitions(ctx, s, c.Partitions)
+	if err != nil {
+		return err
+	}
+	kind := admin.PreferredElection
+	if c.Unclean {
+		kind = admin.UncleanElection
+	}
+	if c.Execute {
+		var rows []admin.ChangedPartition
+		rows, err = s.Admin.ElectLeaders(ctx, kind, chosen...)
+		chosen = changedPartitions(rows)
+	} else {
+		s.Notef("nothing was changed: add --execute to elect leaders for these partitions")
+		chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
+			return (c.Unclean && now[tp].Leader >= 0) || slices.Index(now[tp].Replicas, now[tp].Leader) == 0
+		})
+	}
+	t := cli.NewTable("topic", "partition", "old_leader", "replicas")
+	for _, tp := range chosen {
+		t.Add(tp.Topic, tp.Partition, cli.NilIfNegative(now[tp].Leader), now[tp].Replicas)
+	}
+	return c.Show(s.Streams, t, err)
 }
 
 func changedPartitions(rows []admin.ChangedPartition) (all []admin.TopicPartition) {

@@ -13,16 +13,14 @@ type listCmd struct {
 	ExcludeInternal bool `help:"Skip internal topics, such as __consumer_offsets."`
 }
 
-// Run lists topics by name.
-func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		topics, err := s.Admin.ListTopics(ctx)
-		t := cli.NewTable("name", "partitions", "replicas", "internal")
-		for _, topic := range topics {
-			if !topic.Internal || !c.ExcludeInternal {
-				t.Add(topic.Name, len(topic.Partitions), topic.Replicas(), topic.Internal)
-			}
+// RunConnected lists topics by name.
+func (c *listCmd) RunConnected(ctx context.Context, s *cli.Session) error {
+	topics, err := s.Admin.ListTopics(ctx)
+	t := cli.NewTable("name", "partitions", "replicas", "internal")
+	for _, topic := range topics {
+		if !topic.Internal || !c.ExcludeInternal {
+			t.Add(topic.Name, len(topic.Partitions), topic.Replicas(), topic.Internal)
 		}
-		return c.Show(io, t, err)
-	})
+	}
+	return c.Show(s.Streams, t, err)
 }
