@@ -28,9 +28,9 @@ func (c *Connection) routeForReading(of *side, earlier func([]*source) *source, 
 func (c *Connection) agreedBrokers(all []*source) (*source, error) {
 	now, earlier := brokersSource(all), c.earlierBrokers(all)
 	switch {
-	case earlier.has(brokerSide, brokerSide.addressIn(now.properties)):
+	case earlier.covers(brokerSide, now):
 		return now, nil
-	case now.has(brokerSide, brokerSide.addressIn(earlier.properties)): // it chooses among the same brokers
+	case now.covers(brokerSide, earlier): // it chooses among the same brokers
 		return earlier, nil
 	}
 	return nil, conflictError(brokerSide, now, earlier)
@@ -39,13 +39,13 @@ func (c *Connection) agreedBrokers(all []*source) (*source, error) {
 // checkRegistry returns an error if the earlier order, or the source of the brokers, has another registry.
 func (c *Connection) checkRegistry(registry, brokers *source, all []*source) error {
 	rivals := []*source{c.earlierRegistry(all)}
-	servesAnyCluster := registry.origin == fromFile && len(registry.addresses(brokerSide)) == 0
-	hasOwn := brokers.origin != fromDefaults && len(brokers.addresses(registrySide)) > 0
+	servesAnyCluster := registry.origin == fromFile && !registry.names(brokerSide)
+	hasOwn := brokers.origin != fromDefaults && brokers.names(registrySide)
 	if servesAnyCluster && hasOwn && !c.registryOnly {
 		rivals = append(rivals, brokers)
 	}
 	for _, rival := range rivals {
-		if !rival.has(registrySide, registrySide.addressIn(registry.properties)) {
+		if !rival.covers(registrySide, registry) {
 			return conflictError(registrySide, registry, rival)
 		}
 	}
@@ -67,9 +67,9 @@ func (c *Connection) earlierBrokers(all []*source) *source {
 // unless a profile with a registry was named, or the current one had the same.
 func (c *Connection) earlierRegistry(all []*source) *source {
 	merged, variable := mergedSource(registrySide, all), variableFor(registrySide, all)
-	profile := firstSource(all, func(s *source) bool { return s.profile != nil && len(s.addresses(registrySide)) > 0 })
+	profile := firstSource(all, func(s *source) bool { return s.profile != nil && s.names(registrySide) })
 	profileCounts := profile != nil && variable != nil && (profile.origin == fromNamedProfile ||
-		registrySide.addressIn(profile.properties) == registrySide.addressIn(variable.properties))
+		profile.address(registrySide) == variable.address(registrySide))
 	if c.registry != "" || profileCounts {
 		variable = nil
 	}
@@ -93,7 +93,7 @@ func mergedSource(of *side, all []*source) *source {
 
 // variableFor returns the strongest source of the environment that has an address of the side, or nil.
 func variableFor(of *side, all []*source) *source {
-	return firstSource(all, func(s *source) bool { return s.origin == fromVariables && of.addressIn(s.properties) != "" })
+	return firstSource(all, func(s *source) bool { return s.origin == fromVariables && s.address(of) != "" })
 }
 
 func firstSource(all []*source, matches func(*source) bool) *source {
@@ -113,7 +113,7 @@ func conflictError(of *side, one, other *source) error {
 		if s.origin == fromVariables && of == registrySide {
 			name = registryVariable
 		}
-		return fmt.Sprintf("%s (%s)", of.shown(of.addressIn(s.properties)), name)
+		return fmt.Sprintf("%s (%s)", s.shown(of), name)
 	}
 	return fmt.Errorf("two sources disagree on the %s: %s and %s. Nothing was changed\n"+
 		"ottla: use only one of them, or choose with %s", of.noun, describe(one), describe(other), flag)

@@ -19,26 +19,7 @@ func (c *Connection) RegistryClient(io Streams) (*serde.Registry, error) {
 	if err != nil {
 		return nil, UsageError(err)
 	}
-	return c.registryAt(io, to)
-}
 
-// NamedRegistryClient is like RegistryClient, but returns nil unless a source names a registry for the cluster.
-func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
-	to, err := c.registryRoute()
-	switch {
-	case errors.Is(err, errNoRegistry):
-		hasVariable := !c.lineOnly && strings.TrimSpace(os.Getenv(registryVariable)) != ""
-		if hasVariable || to.from != nil { // the user expects a registry
-			io.Notef("%v", err)
-		}
-		return nil, nil
-	case to.from != nil && to.from.origin == fromDefaults:
-		return nil, nil
-	}
-	return c.RegistryClient(io)
-}
-
-func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
 	// The address comes once more, last and alone, so that no other key can replace the one that was checked.
 	opts := []serde.RegistryOption{serde.Properties(to.properties), serde.Properties(to.addressAlone())}
 	if io.Transport != nil {
@@ -55,4 +36,20 @@ func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
 	}
 	c.announce(io, to)
 	return r, nil
+}
+
+// NamedRegistryClient is like RegistryClient, but returns nil unless a source names a registry for the cluster.
+func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
+	to, err := c.registryRoute()
+	switch {
+	case errors.Is(err, errNoRegistry):
+		hasVariable := !c.lineOnly && strings.TrimSpace(os.Getenv(registryVariable)) != ""
+		if hasVariable || to.from != nil { // the user expects a registry
+			io.Notef("%v", err)
+		}
+		return nil, nil
+	case to.from != nil && to.from.origin == fromDefaults:
+		return nil, nil
+	}
+	return c.RegistryClient(io)
 }

@@ -42,7 +42,7 @@ func (c *Connection) brokerRoute() (route, error) {
 
 // brokersSource returns the strongest source that names brokers. The defaults do.
 func brokersSource(all []*source) *source {
-	return all[slices.IndexFunc(all, func(s *source) bool { return brokerSide.addressIn(s.properties) != "" })]
+	return firstSource(all, func(s *source) bool { return s.address(brokerSide) != "" })
 }
 
 // registryRoute returns where the registry is.
@@ -56,13 +56,13 @@ func (c *Connection) registryRoute() (route, error) {
 	}
 	brokers := brokersSource(all)
 	for _, s := range all[1:] { // -b may only choose a broker of a file or a profile
-		if brokers.origin == fromLine && s.isSaved() && s.has(brokerSide, brokerSide.addressIn(brokers.properties)) {
+		if brokers.origin == fromLine && s.isSaved() && s.covers(brokerSide, brokers) {
 			brokers = s
 		}
 	}
 	for _, s := range all {
 		switch {
-		case registrySide.addressIn(s.properties) == "":
+		case s.address(registrySide) == "":
 		case c.registryFits(s, brokers, all):
 			if err := c.checkCurrentProfile(s, brokers); err != nil {
 				return route{from: s}, err
@@ -81,7 +81,7 @@ func (c *Connection) registryRoute() (route, error) {
 	}
 	return route{}, fmt.Errorf("cluster %s (%s) %w: %s\nottla: the registry of another source is not used for it, "+
 		"because there the same id is another schema",
-		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry, advice)
+		brokers.shown(brokerSide), brokers.name, errNoRegistry, advice)
 }
 
 // checkCurrentProfile returns an error if SCHEMA_REGISTRY_URL would serve a broker of -b or OTTLA_BOOTSTRAP for which
@@ -98,27 +98,26 @@ func (c *Connection) checkCurrentProfile(registry, brokers *source) error {
 		return nil
 	}
 	current, own := p.source(fromCurrentProfile), registrySide.addressIn(p.Properties)
-	agree := current.has(registrySide, registrySide.addressIn(registry.properties))
+	agree := current.covers(registrySide, registry)
 	if own == "" || agree || !current.sharesBroker(brokers) {
 		return nil
 	}
 	return fmt.Errorf("cluster %s (%s) %w: SCHEMA_REGISTRY_URL is not %s, which %s has for it\n"+
 		"ottla: add --profile %s, or name the registry with -r URL",
-		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry,
+		brokers.shown(brokerSide), brokers.name, errNoRegistry,
 		registrySide.shown(own), current.name, p.Name)
 }
 
 func misfitError(s, brokers *source) error {
 	return fmt.Errorf("cluster %s (%s) %w: the registry %s of %s is for %s\n"+
 		"ottla: add --reuse-login if that is the same cluster, or name the registry with -r URL",
-		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry,
-		registrySide.shown(registrySide.addressIn(s.properties)), s.name,
-		brokerSide.shown(brokerSide.addressIn(s.properties)))
+		brokers.shown(brokerSide), brokers.name, errNoRegistry,
+		s.shown(registrySide), s.name, s.shown(brokerSide))
 }
 
 // registryFits reports whether the registry of s belongs to the brokers in use.
 func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
-	namesBrokers := len(s.addresses(brokerSide)) > 0
+	namesBrokers := s.names(brokerSide)
 	fileHasLogin := brokers.origin == fromFile && len(registrySide.loginKeys(brokers.properties)) > 0
 	switch {
 	case s.origin == fromVariables && fileHasLogin: // the variable may be left over from other work
@@ -132,7 +131,7 @@ func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 	case s.origin == fromVariables:
 		// Beside a file or a profile with brokers, -b may be one more broker of that cluster.
 		hasSavedCluster := slices.ContainsFunc(all, func(other *source) bool {
-			return other.isSaved() && len(other.addresses(brokerSide)) > 0
+			return other.isSaved() && other.names(brokerSide)
 		})
 		onlyOnLine := brokers.origin == fromLine && !hasSavedCluster
 		return !namesBrokers && (onlyOnLine || defaults().sharesBroker(brokers))
@@ -143,7 +142,7 @@ func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 // routeTo merges the properties for the address of to.from. It fails if that would send a login to a stranger.
 func (c *Connection) routeTo(to route) (route, error) {
 	of, from := to.side, to.from
-	to.address = of.addressIn(from.properties)
+	to.address = from.address(of)
 	to.properties = map[string]string{}
 	if empty := c.emptyFlag(of); empty != "" && !c.isOnLine(from) {
 		return to, emptyError(empty)
@@ -196,8 +195,8 @@ func (c *Connection) mayLogIn(s *source, to route) bool {
 		return true
 	}
 	// In a conflict, a source that names its own address, or a file that names its cluster, has not meant this one.
-	namesCluster := s.origin == fromFile && len(s.addresses(brokerSide)) > 0
-	if to.contested && (namesCluster || len(s.addresses(to.side)) > 0) {
+	namesCluster := s.origin == fromFile && s.names(brokerSide)
+	if to.contested && (namesCluster || s.names(to.side)) {
 		return false
 	}
 	// Before Tab, the address that a loose login is meant for may still be missing.
@@ -206,7 +205,7 @@ func (c *Connection) mayLogIn(s *source, to route) bool {
 
 // isLoose reports whether the login of the source is typed for whichever address the command uses.
 func (s *source) isLoose(of *side) bool {
-	return s.origin == fromLine || (s.origin == fromFile && len(s.addresses(of)) == 0)
+	return s.origin == fromLine || (s.origin == fromFile && !s.names(of))
 }
 
 // isOnLine reports whether the command line itself names the source.
@@ -231,7 +230,7 @@ func (c *Connection) emptyFlag(of *side) string {
 
 func strangerError(s *source, to route, login []string) error {
 	own := "names no " + to.side.noun
-	if address := to.side.addressIn(s.properties); address != "" {
+	if address := s.address(to.side); address != "" {
 		own = "is for " + to.side.shown(address)
 	}
 	return fmt.Errorf("%s has a login (%s) and %s, but the %s is %s (%s). Nothing was sent\n"+
@@ -257,8 +256,8 @@ func (p *Profile) CheckMove(changed, typed map[string]string) error {
 			continue
 		}
 		owner := "was saved without this " + of.noun // an earlier edit may have removed its address
-		if len(old.addresses(of)) > 0 {
-			owner = fmt.Sprintf("is for the %s %s", of.noun, of.shown(of.addressIn(p.Properties)))
+		if old.names(of) {
+			owner = fmt.Sprintf("is for the %s %s", of.noun, old.shown(of))
 		}
 		return fmt.Errorf("the login of profile %s %s, and would go to %s\n"+
 			"ottla: add --reuse-login to keep it, set it again, or remove it with --unset %s", p.Name, owner,

@@ -44,9 +44,15 @@ func defaults() *source {
 // isSaved reports whether the source is a file or a profile that the user has named.
 func (s *source) isSaved() bool { return s.origin == fromFile || s.origin == fromNamedProfile }
 
+// address returns the source's address list for a side as it is written, or "".
+func (s *source) address(of *side) string { return of.addressIn(s.properties) }
+
+// shown returns that list for a message.
+func (s *source) shown(of *side) string { return of.shown(s.address(of)) }
+
 // addresses returns the normalized addresses that the source has for a side.
 func (s *source) addresses(of *side) []string {
-	all := of.normalize(of.addressIn(s.properties))
+	all := of.normalize(s.address(of))
 	switch {
 	case of != brokerSide:
 	case s.profile != nil:
@@ -57,15 +63,21 @@ func (s *source) addresses(of *side) []string {
 	return all
 }
 
+// names reports whether the source has an address for a side.
+func (s *source) names(of *side) bool { return len(s.addresses(of)) > 0 }
+
 // has reports whether the source names every address of a list.
 func (s *source) has(of *side, list string) bool {
 	own := s.addresses(of)
 	return !slices.ContainsFunc(of.normalize(list), func(address string) bool { return !slices.Contains(own, address) })
 }
 
+// covers reports whether the source names every address in the list of another one.
+func (s *source) covers(of *side, other *source) bool { return s.has(of, other.address(of)) }
+
 // sharesBroker reports whether the source names one of the bootstrap servers of another one.
 func (s *source) sharesBroker(other *source) bool {
-	servers := splitAddresses(brokerSide.addressIn(other.properties))
+	servers := splitAddresses(other.address(brokerSide))
 	return slices.ContainsFunc(servers, func(address string) bool { return s.has(brokerSide, address) })
 }
 
@@ -88,7 +100,7 @@ func (c *Connection) sources() ([]*source, error) {
 	}
 	if !c.lineOnly || c.Profile != "" {
 		variables := variableSources()
-		namesCluster := brokerSide.addressIn(line.properties)+brokerSide.addressIn(variables[0].properties) != ""
+		namesCluster := line.address(brokerSide)+variables[0].address(brokerSide) != ""
 		profile, err := c.profileSource(namesCluster || c.CommandConfig != "")
 		if err != nil {
 			return nil, err
@@ -128,9 +140,9 @@ func variableSources() []*source {
 	own, common := variableSource(ownVariable), variableSource(commonVariable)
 	all := []*source{own, common}
 	switch {
-	case brokerSide.addressIn(own.properties) == "":
+	case own.address(brokerSide) == "":
 		all = all[1:]
-	case brokerSide.addressIn(common.properties) == "", own.sharesBroker(common):
+	case common.address(brokerSide) == "", own.sharesBroker(common):
 		all = all[:1]
 	}
 	all[len(all)-1].properties["schema.registry.url"] = os.Getenv(registryVariable)
