@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -170,7 +171,7 @@ type limit struct {
 
 // call decodes a request, and runs it within its timeout.
 func (a *API) call(ctx context.Context, r *route, body []byte) (any, error) {
-	in, common := r.newRequest(), limit{Timeout: 30_000}
+	in, common := reflect.New(r.in).Interface(), limit{Timeout: 30_000}
 	if err := decode(body, in, &common); err != nil {
 		return nil, err
 	}

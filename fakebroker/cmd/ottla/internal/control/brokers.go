@@ -86,34 +86,34 @@ type brokersRequest struct {
 	Brokers []int32 `json:"brokers" doc:"The ids of brokers. Default: all."`
 }
 
-func press(which switchboard.Switch) handler[brokersRequest, none] {
-	return func(s *session, ctx context.Context, in brokersRequest) (none, error) {
+func press(which switchboard.Switch) action[brokersRequest] {
+	return func(s *session, ctx context.Context, in brokersRequest) error {
 		ids, err := s.chosen(in.Brokers)
 		if err == nil {
 			_, err = s.Board.Press(ctx, which, ids)
 		}
-		return none{}, err
+		return err
 	}
 }
 
-func (s *session) startBrokers(ctx context.Context, in brokersRequest) (none, error) {
+func (s *session) startBrokers(ctx context.Context, in brokersRequest) error {
 	ids, err := s.chosen(in.Brokers)
 	if err != nil {
-		return none{}, err
+		return err
 	}
 	waiting, err := s.Board.Start(ctx, ids)
 	if err == nil && len(waiting) > 0 {
 		err = fmt.Errorf("the brokers %v will start when a majority of the controllers responds", waiting)
 	}
-	return none{}, err
+	return err
 }
 
-func (s *session) disconnect(_ context.Context, in brokersRequest) (none, error) {
+func (s *session) disconnect(_ context.Context, in brokersRequest) error {
 	ids, err := s.chosen(in.Brokers)
 	if err == nil {
 		s.Cluster.Disconnect(ids...)
 	}
-	return none{}, err
+	return err
 }
 
 type moveRequest struct {
@@ -122,9 +122,9 @@ type moveRequest struct {
 	Broker    int32  `json:"broker" need:"" doc:"The new leader."`
 }
 
-func (s *session) moveLeader(ctx context.Context, in moveRequest) (none, error) {
+func (s *session) moveLeader(ctx context.Context, in moveRequest) error {
 	if err := s.known("broker", in.Broker); err != nil {
-		return none{}, err
+		return err
 	}
-	return none{}, s.Cluster.MoveLeader(ctx, in.Topic, in.Partition, in.Broker)
+	return s.Cluster.MoveLeader(ctx, in.Topic, in.Partition, in.Broker)
 }

@@ -24,15 +24,15 @@ type splitRequest struct {
 	Nodes []int32 `json:"nodes" need:"" min:"-1" doc:"Brokers of one side. Clients reach both, or with -1 only this."`
 }
 
-func (s *session) split(_ context.Context, in splitRequest) (none, error) {
+func (s *session) split(_ context.Context, in splitRequest) error {
 	if err := s.checkNetFault("nodes", in.Nodes...); err != nil {
-		return none{}, err
+		return err
 	}
 	if !slices.ContainsFunc(s.ids, func(id int32) bool { return !slices.Contains(in.Nodes, id) }) {
-		return none{}, errors.New("no broker is on the other side: to cut the clients off, send the nodes [-1]")
+		return errors.New("no broker is on the other side: to cut the clients off, send the nodes [-1]")
 	}
 	s.Cluster.Net().Split(in.Nodes...)
-	return none{}, nil
+	return nil
 }
 
 type dropRequest struct {
@@ -41,19 +41,19 @@ type dropRequest struct {
 	OneWay bool  `json:"one_way" doc:"Let the traffic in the other direction pass."`
 }
 
-func (s *session) drop(_ context.Context, in dropRequest) (none, error) {
+func (s *session) drop(_ context.Context, in dropRequest) error {
 	if err := errors.Join(s.checkNetFault("from", in.From), s.checkNetFault("to", in.To)); err != nil {
-		return none{}, err
+		return err
 	}
 	switch {
 	case in.From == in.To:
-		return none{}, fmt.Errorf("from and to are both %d: name two nodes", in.To)
+		return fmt.Errorf("from and to are both %d: name two nodes", in.To)
 	case in.OneWay:
 		s.Cluster.Net().OneWay(in.From, in.To)
 	default:
 		s.Cluster.Net().Drop(in.From, in.To)
 	}
-	return none{}, nil
+	return nil
 }
 
 type delayRequest struct {
@@ -61,12 +61,12 @@ type delayRequest struct {
 	Nodes []int32 `json:"nodes" min:"-1" doc:"Brokers, and -1 for all clients. Default: all nodes."`
 }
 
-func (s *session) delay(_ context.Context, in delayRequest) (none, error) {
+func (s *session) delay(_ context.Context, in delayRequest) error {
 	err := s.checkNetFault("nodes", in.Nodes...)
 	if err == nil {
 		s.Cluster.Net().Delay(in.Delay.duration(), in.Nodes...)
 	}
-	return none{}, err
+	return err
 }
 
 type bandwidthRequest struct {
@@ -74,15 +74,15 @@ type bandwidthRequest struct {
 	Nodes []int32 `json:"nodes" min:"-1" doc:"Brokers, and -1 for all clients. Default: all nodes."`
 }
 
-func (s *session) bandwidth(_ context.Context, in bandwidthRequest) (none, error) {
+func (s *session) bandwidth(_ context.Context, in bandwidthRequest) error {
 	err := s.checkNetFault("nodes", in.Nodes...)
 	if err == nil {
 		s.Cluster.Net().Bandwidth(in.Rate, in.Nodes...)
 	}
-	return none{}, err
+	return err
 }
 
-func (s *session) heal(context.Context, none) (none, error) {
+func (s *session) heal(context.Context, none) error {
 	s.Cluster.Net().Heal()
-	return none{}, nil
+	return nil
 }

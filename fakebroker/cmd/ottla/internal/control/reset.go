@@ -36,27 +36,27 @@ func (s *session) endTest() error {
 }
 
 // clean changes nothing that a client remembers, so it is the same to a client as an outage and retention.
-func (s *session) clean(ctx context.Context, _ none) (none, error) {
+func (s *session) clean(ctx context.Context, _ none) error {
 	if err := s.endTest(); err != nil {
-		return none{}, err
+		return err
 	}
 	s.Cluster.Net().Heal()
 	if err := errors.Join(s.Cluster.SkewClock(0), s.Cluster.Resume(ctx)); err != nil {
-		return none{}, err
+		return err
 	}
-	if _, err := s.startBrokers(ctx, brokersRequest{}); err != nil {
-		return none{}, err
+	if err := s.startBrokers(ctx, brokersRequest{}); err != nil {
+		return err
 	}
-	return none{}, hooks.Clean(ctx, s.Cluster, "_schemas", s.SchemasTopic)
+	return hooks.Clean(ctx, s.Cluster, "_schemas", s.SchemasTopic)
 }
 
-func (s *session) reset(ctx context.Context, in resetRequest) (none, error) {
+func (s *session) reset(ctx context.Context, in resetRequest) error {
 	from, err := s.snapshot(in.Snapshot)
 	if err == nil {
 		err = s.endTest()
 	}
 	if err != nil {
-		return none{}, err
+		return err
 	}
 	s.resetting.Store(true)
 	defer s.resetting.Store(false)
@@ -64,14 +64,14 @@ func (s *session) reset(ctx context.Context, in resetRequest) (none, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
 	defer cancel()
 	if s.Services == nil {
-		return none{}, hooks.Reset(ctx, s.Cluster, from)
+		return hooks.Reset(ctx, s.Cluster, from)
 	}
 	s.Services.Stop()
 	err = hooks.Reset(ctx, s.Cluster, from)
 	if err != nil && s.Cluster.Controller() == 0 {
-		return none{}, err // the services could not start either
+		return err // the services could not start either
 	}
-	return none{}, errors.Join(err, s.Services.Start(ctx, from == nil && err == nil))
+	return errors.Join(err, s.Services.Start(ctx, from == nil && err == nil))
 }
 
 // snapshot returns nil for the empty name.
@@ -92,26 +92,26 @@ type snapshotRequest struct {
 	Snapshot string `json:"snapshot" need:"" doc:"The name of the snapshot."`
 }
 
-func (s *session) saveSnapshot(ctx context.Context, in snapshotRequest) (none, error) {
+func (s *session) saveSnapshot(ctx context.Context, in snapshotRequest) error {
 	taken, err := s.Cluster.Snapshot(ctx)
 	if err != nil {
-		return none{}, err
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.snapshots) >= maxSnapshots && s.snapshots[in.Snapshot] == nil {
-		return none{}, fmt.Errorf("there are %d snapshots already: see /snapshots/remove", maxSnapshots)
+		return fmt.Errorf("there are %d snapshots already: see /snapshots/remove", maxSnapshots)
 	}
 	s.snapshots[in.Snapshot] = taken
-	return none{}, nil
+	return nil
 }
 
-func (s *session) removeSnapshot(_ context.Context, in snapshotRequest) (none, error) {
+func (s *session) removeSnapshot(_ context.Context, in snapshotRequest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.snapshots[in.Snapshot] == nil {
-		return none{}, unknownSnapshot(in.Snapshot)
+		return unknownSnapshot(in.Snapshot)
 	}
 	delete(s.snapshots, in.Snapshot)
-	return none{}, nil
+	return nil
 }

@@ -25,11 +25,9 @@ type route struct {
 type none struct{}
 
 // routes returns all routes, in the order of the OpenAPI document.
-func routes() []route { return allRoutes() }
+var routes func() []route
 
-var allRoutes func() []route
-
-func init() { allRoutes = sync.OnceValue(listRoutes) } // not in its declaration, because one route lists all
+func init() { routes = sync.OnceValue(listRoutes) } // not in its declaration, because one route lists all
 
 func listRoutes() []route {
 	return []route{
@@ -46,7 +44,7 @@ func listRoutes() []route {
 			(*session).saveSnapshot),
 		post("/snapshots/remove", "Free a snapshot.", (*session).removeSnapshot),
 
-		post("/rules/add", "Add a fault rule. The first rule that selects a request decides.", (*session).addRule),
+		ask("/rules/add", "Add a fault rule. The first rule that selects a request decides.", (*session).addRule),
 		post("/rules/remove", "Remove a fault rule, or all.", (*session).removeRule),
 
 		post("/brokers/stop", "Shut brokers down, as SIGTERM does.", press(switchboard.Stop)),
@@ -73,14 +71,14 @@ func listRoutes() []route {
 		post("/topics/roll", "Start a new segment in each partition.", maintain((*fakebroker.Cluster).Roll)),
 		post("/clock/skew", "Set the clock of brokers ahead or back.", (*session).skew),
 
-		post("/wait/records", "Wait until a topic has a number of records.", (*session).awaitRecords),
+		ask("/wait/records", "Wait until a topic has a number of records.", (*session).awaitRecords),
 		post("/wait/commits", "Wait until a group exists, and has committed all records of a topic.",
 			(*session).awaitCommits),
-		post("/wait/group", "Wait until a group is stable, and then up to 5 s until its members fetch.",
+		ask("/wait/group", "Wait until a group is stable, and then up to 5 s until its members fetch.",
 			(*session).awaitGroup),
-		post("/wait/leader", "Wait until a partition has a leader that runs.", (*session).awaitLeader),
+		ask("/wait/leader", "Wait until a partition has a leader that runs.", (*session).awaitLeader),
 		post("/wait/replicas", "Wait until all replicas of a partition are in sync.", (*session).awaitReplicas),
-		post("/wait/rule", "Wait until a fault rule has applied to a number of requests.", (*session).awaitRule),
+		ask("/wait/rule", "Wait until a fault rule has applied to a number of requests.", (*session).awaitRule),
 	}
 }
 
@@ -89,10 +87,17 @@ func get[Out any](path, summary string, do func(*session) (Out, error)) route {
 		get: func(s *session) (any, error) { return do(s) }}
 }
 
-// handler does the work of a POST route.
-type handler[In, Out any] = func(*session, context.Context, In) (Out, error)
+// action does the work of a POST route whose response has no fields.
+type action[In any] = func(*session, context.Context, In) error
 
-func post[In, Out any](path, summary string, do handler[In, Out]) route {
+func post[In any](path, summary string, do action[In]) route {
+	return ask(path, summary, func(s *session, ctx context.Context, in In) (none, error) {
+		return none{}, do(s, ctx, in)
+	})
+}
+
+// ask returns a POST route with a result.
+func ask[In, Out any](path, summary string, do func(*session, context.Context, In) (Out, error)) route {
 	return route{method: http.MethodPost, path: path, summary: summary,
 		in: reflect.TypeFor[In](), out: reflect.TypeFor[Out](),
 		post: func(s *session, ctx context.Context, in any) (any, error) { return do(s, ctx, *in.(*In)) }}
@@ -107,6 +112,3 @@ func alone(r route) route {
 	r.alone = true
 	return r
 }
-
-// newRequest returns a pointer to an empty request.
-func (r *route) newRequest() any { return reflect.New(r.in).Interface() }

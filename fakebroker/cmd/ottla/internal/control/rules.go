@@ -142,20 +142,20 @@ type removeRuleRequest struct {
 	Rule int64 `json:"rule" min:"1" doc:"The id of the rule. Default: all rules."`
 }
 
-func (s *session) removeRule(_ context.Context, in removeRuleRequest) (none, error) {
+func (s *session) removeRule(_ context.Context, in removeRuleRequest) error {
 	if in.Rule == 0 {
 		s.removeAllRules()
-		return none{}, nil
+		return nil
 	}
 	injection, err := s.injection(in.Rule)
 	if err != nil {
-		return none{}, err
+		return err
 	}
 	injection.Remove()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.rules, in.Rule)
-	return none{}, nil
+	return nil
 }
 
 func (s *session) removeAllRules() {

@@ -12,8 +12,8 @@ type groupRequest struct {
 	Group string `json:"group" need:""`
 }
 
-func (s *session) rebalance(ctx context.Context, in groupRequest) (none, error) {
-	return none{}, s.Cluster.ForceRebalance(ctx, in.Group)
+func (s *session) rebalance(ctx context.Context, in groupRequest) error {
+	return s.Cluster.ForceRebalance(ctx, in.Group)
 }
 
 type transactionRequest struct {
@@ -21,23 +21,23 @@ type transactionRequest struct {
 }
 
 // expire returns when consumers can read past the transaction. A new producer may have begun the next one by then.
-func (s *session) expire(ctx context.Context, in transactionRequest) (none, error) {
+func (s *session) expire(ctx context.Context, in transactionRequest) error {
 	if err := s.Cluster.ExpireTransaction(ctx, in.ID); err != nil {
-		return none{}, err
+		return err
 	}
 	_, err := s.Cluster.AwaitTransaction(ctx, in.ID, func(t *fakebroker.Transaction) bool {
 		return t.State != fakebroker.TransactionPrepareAbort
 	})
-	return none{}, err
+	return err
 }
 
 type topicRequest struct {
 	Topic string `json:"topic" need:""`
 }
 
-func maintain(work func(*fakebroker.Cluster, context.Context, string) error) handler[topicRequest, none] {
-	return func(s *session, ctx context.Context, in topicRequest) (none, error) {
-		return none{}, work(s.Cluster, ctx, in.Topic)
+func maintain(work func(*fakebroker.Cluster, context.Context, string) error) action[topicRequest] {
+	return func(s *session, ctx context.Context, in topicRequest) error {
+		return work(s.Cluster, ctx, in.Topic)
 	}
 }
 
@@ -46,10 +46,10 @@ type skewRequest struct {
 	Brokers []int32 `json:"brokers" doc:"The ids of brokers. Default: all."`
 }
 
-func (s *session) skew(_ context.Context, in skewRequest) (none, error) {
+func (s *session) skew(_ context.Context, in skewRequest) error {
 	ids, err := s.chosen(in.Brokers)
 	if err == nil {
 		err = s.Cluster.SkewClock(in.Skew.duration(), ids...)
 	}
-	return none{}, err
+	return err
 }

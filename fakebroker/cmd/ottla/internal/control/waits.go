@@ -25,8 +25,8 @@ type commitsRequest struct {
 	Topic string `json:"topic" need:""`
 }
 
-func (s *session) awaitCommits(ctx context.Context, in commitsRequest) (none, error) {
-	return none{}, s.Cluster.AwaitCommitted(ctx, in.Group, in.Topic)
+func (s *session) awaitCommits(ctx context.Context, in commitsRequest) error {
+	return s.Cluster.AwaitCommitted(ctx, in.Group, in.Topic)
 }
 
 type stableRequest struct {
@@ -64,6 +64,6 @@ func (s *session) awaitLeader(ctx context.Context, in partitionRequest) (leader,
 	return leader{id}, err
 }
 
-func (s *session) awaitReplicas(ctx context.Context, in partitionRequest) (none, error) {
-	return none{}, s.Cluster.AwaitISR(ctx, in.Topic, in.Partition)
+func (s *session) awaitReplicas(ctx context.Context, in partitionRequest) error {
+	return s.Cluster.AwaitISR(ctx, in.Topic, in.Partition)
 }
