@@ -76,6 +76,18 @@ func OneOf(flag, word string, list []string) (string, error) {
 	return "", fmt.Errorf("%s %s: expected one of %s", flag, word, strings.Join(list, ", "))
 }
 
+// EachOneOf is OneOf for all values of a flag.
+func EachOneOf[T ~string](flag string, words, list []string) (all []T, err error) {
+	for _, word := range words {
+		known, err := OneOf(flag, word, list)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, T(known))
+	}
+	return all, nil
+}
+
 // SplitPort splits HOST:PORT. The port is 0 if addr has another form.
 func SplitPort(addr string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(addr)

@@ -22,10 +22,8 @@ type deleteCmd struct {
 // RunConnected prints the groups, and deletes them with --yes. A failure does not stop the others.
 func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	groups, failed := describeGroups(ctx, s, c.Groups)
-	errs, names := []error{failed}, []string{}
-	for _, g := range groups {
-		names = append(names, g.ID)
-	}
+	errs, names := []error{failed}, IDs(groups)
+
 	offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) { return countOffsets(ctx, s, g) })
 	errs = append(errs, uncounted...)
 	deleted := map[string]bool{}

@@ -46,3 +46,11 @@ func describeGroups(ctx context.Context, s *cli.Session, names []string) ([]admi
 	}
 	return good, cli.JoinErrors(errs)
 }
+
+// IDs returns the names of groups.
+func IDs(groups []admin.Group) (ids []string) {
+	for _, g := range groups {
+		ids = append(ids, g.ID)
+	}
+	return ids
+}

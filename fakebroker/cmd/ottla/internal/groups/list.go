@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -25,21 +26,13 @@ var (
 
 // Run lists groups by name.
 func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
-	filter := admin.GroupFilter{Protocols: c.Protocol}
-	for _, s := range c.State {
-		state, err := cli.OneOf("--state", s, States)
-		if err != nil {
-			return cli.Usagef("groups list: %w", err)
-		}
-		filter.States = append(filter.States, admin.GroupState(state))
+	states, wrongState := cli.EachOneOf[admin.GroupState]("--state", c.State, States)
+	types, wrongType := cli.EachOneOf[admin.GroupType]("--type", c.Type, groupTypes)
+	if err := cmp.Or(wrongState, wrongType); err != nil {
+		return cli.Usagef("groups list: %w", err)
 	}
-	for _, t := range c.Type {
-		kind, err := cli.OneOf("--type", t, groupTypes)
-		if err != nil {
-			return cli.Usagef("groups list: %w", err)
-		}
-		filter.Types = append(filter.Types, admin.GroupType(kind))
-	}
+
+	filter := admin.GroupFilter{States: states, Types: types, Protocols: c.Protocol}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		groups, err := s.Admin.ListGroups(ctx, filter)
 		t := cli.NewTable("group", "type", "protocol", "state", "coordinator")

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
@@ -21,7 +22,7 @@ func (c *membersCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		for _, m := range g.Members {
 			topics := m.Topics
 			if m.Pattern != "" {
-				topics = append(topics[:len(topics):len(topics)], "/"+m.Pattern+"/")
+				topics = append(slices.Clip(topics), "/"+m.Pattern+"/")
 			}
 			var target any // the target assignment of KIP-848; classic groups have none
 			if m.Target != nil {

@@ -75,16 +75,10 @@ func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 func (c *ACLsCmd) check(on []resourceACLs) error {
-	actions := 0
-	for _, set := range []bool{c.Add, c.Remove, c.List} {
-		if set {
-			actions++
-		}
-	}
 	byRole := c.Producer || c.Consumer
 	unfitForRole := len(c.Topic) == 0 || len(c.DenyPrincipal) > 0 || !slices.Equal(c.Operation, []string{"All"})
 	switch {
-	case actions != 1:
+	case !exactlyOne(c.Add, c.Remove, c.List):
 		return errors.New("choose one of --add, --remove and --list")
 	case len(on) == 0 && !c.List:
 		return errors.New("say for what: --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal")
@@ -108,6 +102,12 @@ func (c *ACLsCmd) check(on []resourceACLs) error {
 		}
 	}
 	return nil
+}
+
+// exactlyOne reports whether one of the flags is set, and no other.
+func exactlyOne(flags ...bool) bool {
+	first := slices.Index(flags, true)
+	return first >= 0 && !slices.Contains(flags[first+1:], true)
 }
 
 // resources returns the resources that the flags name, each with its ACLs.

@@ -29,15 +29,9 @@ type ClientMetricsCmd struct {
 }
 
 func (c *ClientMetricsCmd) check() error {
-	actions := 0
-	for _, set := range []bool{c.Alter, c.Delete, c.Describe, c.List} {
-		if set {
-			actions++
-		}
-	}
 	values := c.Interval != nil || c.Metrics != nil || c.Match != nil
 	switch {
-	case actions != 1:
+	case !exactlyOne(c.Alter, c.Delete, c.Describe, c.List):
 		return errors.New("choose one of --alter, --delete, --describe and --list")
 	case !c.Alter && (values || c.GenerateName):
 		return errors.New("--generate-name, --interval, --metrics and --match belong to --alter")

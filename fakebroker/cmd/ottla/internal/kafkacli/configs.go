@@ -147,7 +147,7 @@ func (c *ConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, o
 		}
 	}
 	setsPasswords := len(passwords)+len(req.Deletions) > 0
-	namesOneUser := setsPasswords && len(on) <= 1 && on[0].kind == "users" && on[0].name != admin.DefaultQuota
+	namesOneUser := len(on) <= 1 && on[0].kind == "users" && on[0].name != admin.DefaultQuota
 	if setsPasswords && !namesOneUser {
 		return cli.Usagef("kafka-configs: a password is for one user: --entity-type users --entity-name NAME")
 	}
@@ -199,7 +199,6 @@ func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []co
 	}
 	for _, row := range rows {
 		values := map[string]string{"users": row.Entity.User, "clients": row.Entity.ClientID, "ips": row.Entity.IP}
-		maps.DeleteFunc(values, func(_, name string) bool { return name == "" })
 		var components []string
 		for _, kind := range []string{"users", "clients", "ips"} {
 			requested := slices.ContainsFunc(on, func(e configEntity) bool { return e.kind == kind })

@@ -94,15 +94,13 @@ func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.Group
 }
 
 func (c *kafkaGroups) list(ctx context.Context) error {
-	filter := admin.GroupFilter{Types: []admin.GroupType{c.kind}}
-	for word := range strings.FieldsFuncSeq(c.State.word, func(r rune) bool { return r == ',' || r == ' ' }) {
-		state, err := cli.OneOf("--state", word, groups.States)
-		if err != nil {
-			return err
-		}
-		filter.States = append(filter.States, admin.GroupState(state))
+	words := strings.FieldsFunc(c.State.word, func(r rune) bool { return r == ',' || r == ' ' })
+	states, err := cli.EachOneOf[admin.GroupState]("--state", words, groups.States)
+	if err != nil {
+		return err
 	}
-	groups, err := c.s.Admin.ListGroups(ctx, filter)
+
+	groups, err := c.s.Admin.ListGroups(ctx, admin.GroupFilter{States: states, Types: []admin.GroupType{c.kind}})
 	var rows [][]any
 	for _, g := range groups {
 		rows = append(rows, []any{g.ID, g.State})
@@ -143,12 +141,13 @@ func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 
 // describeEach calls describe for all groups side by side, and prints their texts in order. describe gets a copy of c
 // that writes to buffers.
-func (c *kafkaGroups) describeEach(groups []admin.Group, describe func(kafkaGroups, admin.Group) error) error {
+func (c *kafkaGroups) describeEach(ctx context.Context, groups []admin.Group,
+	describe func(*kafkaGroups, context.Context, admin.Group) error) error {
 	type printed struct{ out, err strings.Builder }
 	texts, errs := cli.SideBySide(groups, func(g admin.Group) (*printed, error) {
 		own, text := *c, new(printed)
 		own.out, own.err = &text.out, &text.err
-		return text, describe(own, g)
+		return text, describe(&own, ctx, g)
 	})
 	for _, text := range texts {
 		fmt.Fprint(c.out, text.out.String())
@@ -158,11 +157,8 @@ func (c *kafkaGroups) describeEach(groups []admin.Group, describe func(kafkaGrou
 }
 
 // delete deletes groups, and returns their names as Apache Kafka's tools list them.
-func (c *kafkaGroups) delete(ctx context.Context, groups []admin.Group) (string, error) {
-	var names []string
-	for _, g := range groups {
-		names = append(names, g.ID)
-	}
+func (c *kafkaGroups) delete(ctx context.Context, all []admin.Group) (string, error) {
+	names := groups.IDs(all)
 	if _, err := c.s.Admin.DeleteGroups(ctx, names...); err != nil {
 		return "", err
 	}

@@ -20,7 +20,7 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 		return err
 	}
 	var rows [][]any
-	var lines [][]string
+	var file strings.Builder // for --export
 	for _, plan := range plans {
 		plan.Share = c.kind == admin.ShareGroup
 		if c.Execute {
@@ -29,18 +29,14 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 			}
 		}
 		for _, r := range plan.Rows {
-			line := []string{shown.Cell(plan.Group), shown.Cell(r.Topic), fmt.Sprint(r.Partition), fmt.Sprint(r.Offset)}
-			if len(c.Group) == 1 {
-				line = line[1:]
+			rows = append(rows, []any{plan.Group, r.Topic, r.Partition, r.Offset})
+			if len(c.Group) != 1 {
+				file.WriteString(shown.Cell(plan.Group) + ",")
 			}
-			rows, lines = append(rows, []any{plan.Group, r.Topic, r.Partition, r.Offset}), append(lines, line)
+			fmt.Fprintf(&file, "%s,%d,%d\n", shown.Cell(r.Topic), r.Partition, r.Offset)
 		}
 	}
 	if c.Export {
-		var file strings.Builder
-		for _, line := range lines {
-			file.WriteString(strings.Join(line, ",") + "\n")
-		}
 		_, err := fmt.Fprint(c.out, file.String())
 		return err
 	}
@@ -50,28 +46,20 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 }
 
 // plan returns a plan for each group. All are made before one is executed, so that a mistake changes nothing.
-func (c *kafkaGroups) plan(ctx context.Context, groups []admin.Group, topics []string) ([]admin.ResetPlan, error) {
+func (c *kafkaGroups) plan(ctx context.Context, all []admin.Group, topics []string) ([]admin.ResetPlan, error) {
 	partitions, err := c.s.ResolvePartitions(ctx, topics)
 	if err != nil {
 		return nil, err
 	}
 	if c.FromFile != "" {
-		return c.planFromFile(ctx, groups)
+		return groups.PlanFromFile(ctx, c.s, nil, c.FromFile, groups.IDs(all))
 	}
 	to, err := c.Where(time.Now())
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	plans, errs := cli.SideBySide(groups, func(g admin.Group) (admin.ResetPlan, error) {
+	plans, errs := cli.SideBySide(all, func(g admin.Group) (admin.ResetPlan, error) {
 		return c.s.Admin.PlanReset(ctx, g.ID, to, partitions...)
 	})
 	return plans, cmp.Or(errs...)
-}
-
-func (c *kafkaGroups) planFromFile(ctx context.Context, all []admin.Group) ([]admin.ResetPlan, error) {
-	var names []string
-	for _, g := range all {
-		names = append(names, g.ID)
-	}
-	return groups.PlanFromFile(ctx, c.s, nil, c.FromFile, names)
 }

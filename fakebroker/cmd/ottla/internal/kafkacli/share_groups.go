@@ -27,11 +27,7 @@ func (c *ShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx)
 		default:
-			err = c.describeEach(groups, func(buffered kafkaGroups, g admin.Group) error {
-				own := *c
-				own.kafkaGroups = buffered
-				return own.describe(ctx, g)
-			})
+			err = c.describeEach(ctx, groups, (*kafkaGroups).describeShareGroup)
 		}
 		return err
 	})
@@ -48,7 +44,7 @@ func (c *ShareGroupsCmd) deleteOffsets(ctx context.Context) error {
 	return err
 }
 
-func (c *ShareGroupsCmd) describe(ctx context.Context, g admin.Group) error {
+func (c *kafkaGroups) describeShareGroup(ctx context.Context, g admin.Group) error {
 	var rows [][]any
 	fmt.Fprintln(c.out)
 	switch {

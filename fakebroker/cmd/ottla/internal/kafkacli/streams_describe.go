@@ -13,10 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (c *StreamsGroupsCmd) describe(ctx context.Context, g admin.Group) error {
+func (c *kafkaGroups) describeStreamsGroup(ctx context.Context, g admin.Group) error {
 	switch {
-	case c.Topology:
-		return c.topology(ctx, g.ID)
 	case c.State.set:
 		if len(g.Members) == 0 {
 			fmt.Fprintf(c.out, "\nError: Streams group '%s' has no active members.\n", g.ID)
@@ -58,7 +56,7 @@ func tasksText(role string, tasks []admin.Task) (text string) {
 }
 
 // offsets prints the lag. Without a committed offset, all records of the partition count as lag.
-func (c *StreamsGroupsCmd) offsets(ctx context.Context, group string) error {
+func (c *kafkaGroups) offsets(ctx context.Context, group string) error {
 	lags, err := c.s.Admin.Lag(ctx, group)
 	if err != nil {
 		return err
@@ -87,14 +85,15 @@ func (c *StreamsGroupsCmd) offsets(ctx context.Context, group string) error {
 type topologyNode = message.StreamsGroupDescribeResponseTopologyDescriptionNode
 
 // topology prints the topology description that a member has sent to the broker (KIP-1331).
-func (c *StreamsGroupsCmd) topology(ctx context.Context, group string) error {
-	resp, err := c.s.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, group), &message.StreamsGroupDescribeRequest{GroupIds: []string{group}, IncludeTopologyDescription: true})
+func (c *kafkaGroups) topology(ctx context.Context, g admin.Group) error {
+	req := &message.StreamsGroupDescribeRequest{GroupIds: []string{g.ID}, IncludeTopologyDescription: true}
+	resp, err := c.s.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, g.ID), req)
 	if err != nil {
 		return err
 	}
 	groups := resp.(*message.StreamsGroupDescribeResponse).Groups
 	if len(groups) != 1 || groups[0].TopologyDescription == nil {
-		return fmt.Errorf("the broker has no description of the topology of group %s: see its group.streams.topology.description.plugin.class", group)
+		return fmt.Errorf("the broker has no description of the topology of group %s: see its group.streams.topology.description.plugin.class", g.ID)
 	}
 	d := groups[0].TopologyDescription
 	fmt.Fprintln(c.out, "Topologies:")
@@ -109,7 +108,7 @@ func (c *StreamsGroupsCmd) topology(ctx context.Context, group string) error {
 	return nil
 }
 
-func (c *StreamsGroupsCmd) nodes(all []topologyNode) {
+func (c *kafkaGroups) nodes(all []topologyNode) {
 	const source, sink = 1, 3
 	list := func(names []string) string { return strings.Join(names, ", ") }
 	for _, n := range all {

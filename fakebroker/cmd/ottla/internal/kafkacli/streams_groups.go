@@ -43,12 +43,10 @@ func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 			}
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx, c.Group[0])
+		case c.Topology:
+			err = c.describeEach(ctx, groups, (*kafkaGroups).topology)
 		default:
-			err = c.describeEach(groups, func(buffered kafkaGroups, g admin.Group) error {
-				own := *c
-				own.kafkaGroups = buffered
-				return own.describe(ctx, g)
-			})
+			err = c.describeEach(ctx, groups, (*kafkaGroups).describeStreamsGroup)
 		}
 		return err
 	})

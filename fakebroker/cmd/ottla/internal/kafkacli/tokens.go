@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,22 +34,16 @@ type TokensCmd struct {
 
 // Run creates, renews, expires or describes delegation tokens.
 func (c *TokensCmd) Run(ctx context.Context, io cli.Streams) error {
-	actions := 0
-	for _, set := range []bool{c.Create, c.Renew, c.Expire, c.Describe} {
-		if set {
-			actions++
-		}
-	}
 	hmac, err := base64.StdEncoding.DecodeString(c.HMAC)
 	switch {
-	case actions != 1:
+	case !exactlyOne(c.Create, c.Renew, c.Expire, c.Describe):
 		err = errors.New("choose one of --create, --renew, --expire and --describe")
 	case err != nil:
 		err = errors.New("--hmac: expected base64, as --create and --describe print it")
 	case (c.Renew || c.Expire) && len(hmac) == 0:
 		err = errors.New("--renew and --expire need the --hmac of the token")
 	}
-	for _, p := range append(c.Renewer[:len(c.Renewer):len(c.Renewer)], c.Owner...) {
+	for _, p := range slices.Concat(c.Renewer, c.Owner) {
 		if kind, name, _ := strings.Cut(p, ":"); kind == "" || name == "" {
 			err = fmt.Errorf("%q is no principal: expected TYPE:NAME, such as User:alice", p)
 		}
