@@ -105,12 +105,13 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err = errors.Join(err, err2); err != nil {
 		return cli.Usagef("acls set: %w", err)
 	}
-	if _, name, _ := strings.Cut(cli.ParsePrincipal(c.Principal), ":"); strings.TrimSpace(name) == "" {
+	principal := cli.ParsePrincipal(c.Principal)
+	if _, name, _ := strings.Cut(principal, ":"); strings.TrimSpace(name) == "" {
 		return cli.Usagef("acls set: the principal %q has no name: is a variable not set?", c.Principal)
 	}
-	rules := acl.Allow(cli.ParsePrincipal(c.Principal), r, operations...)
+	rules := acl.Allow(principal, r, operations...)
 	if c.Deny {
-		rules = acl.Deny(cli.ParsePrincipal(c.Principal), r, operations...)
+		rules = acl.Deny(principal, r, operations...)
 	}
 	for i := range rules {
 		rules[i].Host = c.Host
@@ -184,9 +185,6 @@ type aclsCheckCmd struct {
 	Host      string `default:"127.0.0.1" help:"The address of the client."`
 }
 
-// errNotAllowed is wrapped by the error for an operation that is not allowed.
-var errNotAllowed = errors.New("no")
-
 // Run fetches the ACLs of the resource and evaluates them as a broker does. It cannot see the brokers' super.users and
 // allow.everyone.if.no.acl.found.
 func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
@@ -215,6 +213,6 @@ func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := t.Print(io.Out, c.Output); err != nil || d.Allowed {
 			return err
 		}
-		return fmt.Errorf("%w: %s may not %s %s, unless super.users has it", errNotAllowed, q.Principal, o, r)
+		return fmt.Errorf("no: %s may not %s %s, unless super.users has it", q.Principal, o, r)
 	})
 }

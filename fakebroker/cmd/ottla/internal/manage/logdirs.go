@@ -3,7 +3,6 @@ package manage
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -66,6 +65,7 @@ type logDirsMoveCmd struct {
 
 // Run begins the moves and does not wait for them.
 func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
+	var named []admin.TopicPartition
 	paths := map[admin.TopicPartition]string{}
 	for _, arg := range c.Partitions {
 		some, whole, err := cli.ParseTopicPartitions(arg)
@@ -75,16 +75,22 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return cli.Usagef("log-dirs move: %s: %w", arg, err)
 		}
+		named = append(named, some...)
 		for _, p := range some {
 			paths[p] = c.To
 		}
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		if !c.Execute {
-			return c.preview(io.Out, io.Err, paths)
-		}
-		rows, err := s.Admin.AlterReplicaLogDirs(ctx, c.Broker, paths)
 		t := cli.NewTable("topic", "partition", "log_dir")
+		if !c.Execute {
+			for _, p := range named {
+				t.Add(p.Topic, p.Partition, c.To)
+			}
+			io.Notef("nothing was moved: add --execute to move these partitions")
+			return t.Print(io.Out, c.Output)
+		}
+
+		rows, err := s.Admin.AlterReplicaLogDirs(ctx, c.Broker, paths)
 		for _, r := range rows {
 			if r.Err == nil {
 				t.Add(r.Topic, r.Partition, r.Path)
@@ -92,16 +98,4 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return c.Show(io, t, err)
 	})
-}
-
-func (c *logDirsMoveCmd) preview(out, errs io.Writer, paths map[admin.TopicPartition]string) error {
-	t := cli.NewTable("topic", "partition", "log_dir")
-	for _, arg := range c.Partitions {
-		some, _, _ := cli.ParseTopicPartitions(arg)
-		for _, p := range some {
-			t.Add(p.Topic, p.Partition, paths[p])
-		}
-	}
-	fmt.Fprintln(errs, "ottla: nothing was moved: add --execute to move these partitions")
-	return t.Print(out, c.Output)
 }

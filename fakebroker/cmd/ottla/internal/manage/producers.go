@@ -2,11 +2,9 @@ package manage
 
 import (
 	"context"
-	"errors"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // ProducersCmd groups the commands of 'ottla producers'.
@@ -56,10 +54,7 @@ func describeProducers(ctx context.Context, s *cli.Session, broker *int32, parti
 	}
 	var errs []error
 	for _, r := range rows {
-		if errors.Is(r.Err, errcode.UnknownTopicOrPartition) {
-			r.Err = s.TopicError(ctx, r.Topic, r.Err)
-		}
-		errs = append(errs, r.Err)
+		errs = append(errs, s.TopicError(ctx, r.Topic, r.Err))
 	}
 	return rows, cli.JoinErrors(cli.UniqueErrors(errs))
 }

@@ -67,10 +67,7 @@ func (c *tokensCreateCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	t := admin.NewToken{Renewers: principals(c.Renewer), Life: life}
-	if c.Owner != "" {
-		t.Owner = cli.ParsePrincipal(c.Owner)
-	}
+	t := admin.NewToken{Owner: cli.ParsePrincipal(c.Owner), Renewers: principals(c.Renewer), Life: life}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		made, err := s.Admin.CreateToken(ctx, t)
 		if err != nil {
@@ -161,12 +158,11 @@ func (c *tokensExpireCmd) RunConnected(ctx context.Context, s *cli.Session) erro
 	tokens, err := findTokens(ctx, s, c.Tokens)
 	print := tokenRows(tokens).Print(s.Out, c.Output)
 	errs := []error{err}
-	for i := range tokens {
-		if c.Yes {
-			errs = append(errs, s.Admin.ExpireToken(ctx, tokens[i]))
+	if c.Yes {
+		for _, t := range tokens {
+			errs = append(errs, s.Admin.ExpireToken(ctx, t))
 		}
-	}
-	if !c.Yes && len(tokens) > 0 {
+	} else if len(tokens) > 0 {
 		s.Notef("nothing was ended: add --yes to end these tokens")
 	}
 	return cmp.Or(errors.Join(errs...), print)

@@ -38,7 +38,8 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.Usagef("txns abort: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		t, failed := (*cli.Table)(nil), error(nil)
+		var t *cli.Table
+		var failed error
 		switch {
 		case len(c.IDs) > 0:
 			t, failed = c.abortByID(ctx, s)
@@ -141,9 +142,7 @@ func (c *txnsAbortCmd) abortUnchecked(ctx context.Context, s *cli.Session, p adm
 	var err error
 	if c.Execute {
 		err = s.Admin.AbortTransaction(ctx, spec)
-		if errors.Is(err, errcode.UnknownTopicOrPartition) {
-			err = s.TopicError(ctx, p.Topic, err)
-		}
+		err = s.TopicError(ctx, p.Topic, err)
 	}
 	t := cli.NewTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "aborted")
 	t.Add(p.Topic, p.Partition, spec.ProducerID, int32(spec.ProducerEpoch), spec.CoordinatorEpoch, c.Execute && err == nil)

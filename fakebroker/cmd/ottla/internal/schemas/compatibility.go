@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -39,16 +40,15 @@ func (c *compatibilityCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := r.Request(ctx, http.MethodGet, path+"?defaultToGlobal=true", nil, &config); err != nil {
 			return err
 		}
+		if level != "" {
+			if err := r.Request(ctx, http.MethodPut, path, map[string]string{"compatibility": level}, nil); err != nil {
+				return err
+			}
+			io.Notef("the level was %s", config.CompatibilityLevel)
+		}
+
 		t := cli.NewTable("subject", "compatibility")
-		if level == "" {
-			t.Add(c.Subject, config.CompatibilityLevel)
-			return t.Print(io.Out, c.Output)
-		}
-		if err := r.Request(ctx, http.MethodPut, path, map[string]string{"compatibility": level}, nil); err != nil {
-			return err
-		}
-		io.Notef("the level was %s", config.CompatibilityLevel)
-		t.Add(c.Subject, level)
+		t.Add(c.Subject, cmp.Or(level, config.CompatibilityLevel))
 		return t.Print(io.Out, c.Output)
 	})
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
-	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // schemaFiles are the arguments of the commands that send schemas.
@@ -121,13 +120,7 @@ func (f *schemaFiles) subjectAndType(name string) (subject string, kind serde.Ty
 }
 
 func readSchema(name string, io cli.Streams) (string, error) {
-	var b []byte
-	var err error
-	if name == "-" {
-		b, err = text.Read(io.In)
-	} else {
-		b, err = text.ReadFile(name)
-	}
+	b, err := cli.ReadText(name, io.In)
 	switch {
 	case err != nil && strings.EqualFold(filepath.Ext(name), ".avro"):
 		return "", fmt.Errorf("%w: if this is an Avro data file, save its schema with 'avro-tools getschema'", err)

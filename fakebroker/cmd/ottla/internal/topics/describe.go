@@ -3,6 +3,7 @@ package topics
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,18 +84,12 @@ func (c *describeCmd) ranges(ctx context.Context, s *cli.Session,
 	return ranges, err
 }
 
-func objects(t *cli.Table) (list []rawJSON) {
+func objects(t *cli.Table) (list []json.RawMessage) {
 	for _, row := range t.Rows {
 		list = append(list, t.Object(row))
 	}
 	return list
 }
-
-// rawJSON is a value that is already encoded.
-type rawJSON []byte
-
-// MarshalJSON implements json.Marshaler.
-func (r rawJSON) MarshalJSON() ([]byte, error) { return r, nil }
 
 // partitions returns a table of the topic's partitions that match the flags.
 func (c *describeCmd) partitions(topic admin.Topic, ranges map[admin.TopicPartition]facts.Range) *cli.Table {

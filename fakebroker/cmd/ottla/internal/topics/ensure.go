@@ -3,7 +3,7 @@ package topics
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -111,13 +111,11 @@ func settings(differences []admin.TopicDifference, link string) []setting {
 
 // String formats the setting for a table, such as partitions=3->6.
 func (s setting) String() string {
-	switch {
-	case s.Found == nil && s.Requested == nil:
-		return s.Name + "="
-	case s.Found == nil:
-		return fmt.Sprintf("%s=%s", s.Name, *s.Requested)
-	case s.Requested == nil:
-		return fmt.Sprintf("%s=%s", s.Name, *s.Found)
+	var values []string
+	for _, value := range []*string{s.Found, s.Requested} {
+		if value != nil {
+			values = append(values, *value)
+		}
 	}
-	return fmt.Sprintf("%s=%s%s%s", s.Name, *s.Found, s.link, *s.Requested)
+	return s.Name + "=" + strings.Join(values, s.link)
 }
