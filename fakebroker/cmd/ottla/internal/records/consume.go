@@ -62,11 +62,11 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 		return cli.Usagef("consume: %w", err)
 	}
 	if show.decoder.sides != (decodeFlag{}) {
-		schemas, connection, err := c.connectRegistry(&c.Connection, std)
+		schemas, err := c.connectRegistry(&c.Connection, std)
 		if err != nil {
 			return err
 		}
-		defer connection.Close()
+		defer schemas.Disconnect()
 		show.decoder.schemas = schemas
 	}
 	if c.ShareGroup != "" {

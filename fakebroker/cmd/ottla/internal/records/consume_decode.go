@@ -122,35 +122,35 @@ func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schem
 
 // note says what the JSON of a side does not show.
 func (d *decoder) note(r *consumer.Record, side schemajson.Side, read seam.Reading) {
-	report := func(format string, args ...any) {
-		d.std.Notef("%s-%d at offset %d: the %s %s",
-			r.Topic, r.Partition, r.Offset, side, fmt.Sprintf(format, args...))
-	}
 	if read.Omitted != "" {
 		d.partial++
 		if d.partial <= maxDecodeWarnings {
-			report("is printed without what its schema lacks: %s", read.Omitted)
+			d.report(r, side, "is printed without what its schema lacks: %s", read.Omitted)
 		}
 	}
 	if read.Violation != "" {
 		d.invalid++
 		if d.invalid <= maxDecodeWarnings {
-			report("is printed, but violates its schema: %s", read.Violation)
+			d.report(r, side, "is printed, but violates its schema: %s", read.Violation)
 		}
 	}
 	if read.OtherType != "" && !d.noted {
 		d.noted = true
-		report("is read as a %s. Writers that count messages in the other way mean a %s: see --count-map-entries",
-			read.Type, read.OtherType)
+		d.report(r, side, "is read as a %s. Writers that count messages in the other way mean a %s: "+
+			"see --count-map-entries", read.Type, read.OtherType)
 	}
 }
 
 func (d *decoder) warn(r *consumer.Record, side schemajson.Side, cause error) {
 	d.failed++
 	if d.failed <= maxDecodeWarnings {
-		d.std.Notef("%s-%d at offset %d: the %s is printed as it is: %v",
-			r.Topic, r.Partition, r.Offset, side, cause)
+		d.report(r, side, "is printed as it is: %v", cause)
 	}
+}
+
+// report prints a line about one side of a record.
+func (d *decoder) report(r *consumer.Record, side schemajson.Side, format string, args ...any) {
+	d.std.Notef("%s-%d at offset %d: the %s %s", r.Topic, r.Partition, r.Offset, side, fmt.Sprintf(format, args...))
 }
 
 // err reports how many keys and values could not be decoded.

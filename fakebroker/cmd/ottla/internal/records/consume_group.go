@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -52,10 +53,7 @@ func (c *ConsumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed err
 	if c.Group != "" && r.Config().Group.AutoCommit && orderly {
 		err = r.Commit(ctx)
 	}
-	if closed := r.Leave(ctx); err == nil { // also with a group.instance.id in the properties
-		err = closed
-	}
-	return err
+	return cmp.Or(err, r.Leave(ctx)) // also with a group.instance.id in the properties
 }
 
 // leaveTimeout limits the time for the last commit and for leaving the group.

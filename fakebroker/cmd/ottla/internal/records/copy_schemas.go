@@ -68,7 +68,7 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 		return nil
 	}
 	if j.schemas.From == nil {
-		j.schemas.From, _, err = j.connectRegistry(&j.Connection, j.io)
+		j.schemas.From, err = j.connectRegistry(&j.Connection, j.io)
 		if err != nil {
 			return err
 		}

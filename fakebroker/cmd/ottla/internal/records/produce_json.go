@@ -115,7 +115,7 @@ func parseRecordJSON(object []byte) (in recordJSON, err error) {
 		return in, fmt.Errorf("key_base64 or value_base64: %w", corrupt)
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		name := strings.NewReplacer("bytesJSON.", "").Replace(wrong.Field)
+		name := strings.ReplaceAll(wrong.Field, "bytesJSON.", "")
 		return in, fmt.Errorf("%q cannot be this %s: expected %s", name, wrong.Value, expectedType(name))
 	}
 	switch name := in.wrongNumber(); {

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
@@ -32,17 +31,17 @@ type registryFlag struct {
 	CountMapEntries bool   `help:"Count nested Protobuf messages as a descriptor does, not as Java does. Ottla's first releases did so."`
 }
 
-// connectRegistry returns a client of the registry. The caller closes the second result.
-func (f registryFlag) connectRegistry(c *cli.Connection, io cli.Streams) (*seam.Client, *serde.Registry, error) {
+// connectRegistry returns a client of the registry. The caller disconnects it.
+func (f registryFlag) connectRegistry(c *cli.Connection, io cli.Streams) (*seam.Client, error) {
 	r, err := c.RegistryClient(io)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	schemas := seam.Wrap(r)
 	if f.CountMapEntries {
 		schemas.CountMapEntries()
 	}
-	return schemas, r, nil
+	return schemas, nil
 }
 
 // explainUnreachable adds advice and the exit code to an error of a registry that does not respond.
@@ -133,7 +132,7 @@ func (f *schemaFlags) connect(ctx context.Context, c *cli.Connection, io cli.Str
 	if *f == (schemaFlags{}) {
 		return func() {}, nil
 	}
-	schemas, _, err := f.connectRegistry(c, io)
+	schemas, err := f.connectRegistry(c, io)
 	if err != nil {
 		return func() {}, err
 	}

@@ -68,9 +68,6 @@ func transactionSink(ctx context.Context, s *cli.Session, id string) (*sink, err
 	}
 	return &sink{submit: tx.Submit, atomic: true, end: func(ctx context.Context, inputFailed bool) error {
 		err := end(ctx, inputFailed)
-		if closed := session.Shutdown(ctx); err == nil {
-			err = closed
-		}
-		return err
+		return cmp.Or(err, session.Shutdown(ctx))
 	}}, nil
 }
