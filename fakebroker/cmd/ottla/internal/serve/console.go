@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"strconv"
 	"syscall"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/console"
@@ -49,8 +48,8 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 	defer l.Close()
 	address := c.address(l.Addr().(*net.TCPAddr))
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		log := slog.NewTextHandler(io.Err, nil)
-		pages, err := console.New(s.Client, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
+		log := slog.New(slog.NewTextHandler(io.Err, nil))
+		pages, err := console.New(s.Client, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(log),
 			func(cfg *console.Config) {
 				cfg.ReadOnly = c.ReadOnly
 				cfg.Label = s.ProfileName()
@@ -59,7 +58,7 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 			return cli.UsageError(err)
 		}
 		defer pages.Close()
-		srv := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log, slog.LevelWarn)}
+		srv := newServer(pages, log)
 		defer context.AfterFunc(ctx, func() { srv.Close() })()
 		fmt.Fprintf(io.Out, "ready console=%s\n", address) // the one line that scripts wait for
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,8 +55,7 @@ func (c *Cmd) serveControl(log *slog.Logger) error {
 		c.ControlToken = s.newToken
 	}
 	s.api, s.url = control.New(c.ControlToken), "http://"+reachable(l.Addr().String())
-	s.server = &http.Server{Handler: s.api, ReadHeaderTimeout: 10 * time.Second,
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+	s.server = newServer(s.api, log)
 	go func() { // close ends it
 		if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("the control API has stopped", "error", err)
@@ -70,7 +68,7 @@ func (c *Cmd) serveControl(log *slog.Logger) error {
 func (c *Cmd) controlAddr() (string, error) {
 	if c.Control == "" || os.Getenv(ChildEnv) != "" { // a node of --procs inherits its parent's variable
 		for _, flag := range []string{"control-token", "allow-disk-reset"} {
-			if slices.Contains(c.given, flag) {
+			if c.has(flag) {
 				return "", cli.Usagef("--%s is for the control API: add --control PORT", flag)
 			}
 		}

@@ -30,28 +30,24 @@ var MountedProperties = "/mnt/shared/config/server.properties"
 // HealthCmd is the health check of the image.
 type HealthCmd struct{ HealthSocket }
 
-// Run fails unless the cluster in this container has started, and a broker runs.
+// Run fails unless the cluster in this container has started, and a broker runs. Its errors have the exit code 1:
+// Docker reserves the code 2.
 func (c *HealthCmd) Run(io cli.Streams) error {
 	conn, err := net.DialTimeout("unix", c.Socket, healthTimeout)
 	if err != nil {
-		return unhealthy("no 'ottla dev --container' runs here (%v); for other clusters, use 'ottla doctor'", err)
+		return fmt.Errorf("no 'ottla dev --container' runs here (%v); for other clusters, use 'ottla doctor'", err)
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(healthTimeout)) // the read reports a closed connection
 	state, err := bufio.NewReader(conn).ReadString('\n')
 	if err != nil {
-		return unhealthy("the cluster is still starting, or hangs: see the container's log (%v)", err)
+		return fmt.Errorf("the cluster is still starting, or hangs: see the container's log (%v)", err)
 	}
 	if state != healthy+"\n" {
-		return unhealthy("%s", strings.TrimSpace(state))
+		return errors.New(strings.TrimSpace(state))
 	}
 	fmt.Fprint(io.Out, state)
 	return nil
-}
-
-// unhealthy returns an error with the exit code 1. Docker reserves the code 2.
-func unhealthy(format string, args ...any) error {
-	return cli.WithExitCode(cli.ExitFailed, fmt.Errorf(format, args...))
 }
 
 // listenForHealth binds the socket. Checks that connect early wait until reportHealth is called.

@@ -74,11 +74,8 @@ func (c *DevCmd) summary(addrs []string, page *metricsPage) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 45, 0, 2, ' ', 0)
 	row := func(part, where, hint string) { fmt.Fprintf(w, "%-11s%s\t%s\n", part, where, hint) }
-	first, count := localName(addrs[0]), fmt.Sprintf("%d brokers", len(addrs))
-	if len(addrs) == 1 {
-		count = "1 broker"
-	}
-	row("Kafka", first+" ("+count+")", "export KAFKA_BOOTSTRAP_SERVERS="+first)
+	first := localName(addrs[0])
+	row("Kafka", first+" ("+cli.Count(len(addrs), "broker")+")", "export KAFKA_BOOTSTRAP_SERVERS="+first)
 	if !c.NoRegistry {
 		row("Registry", c.registry.url(), "export SCHEMA_REGISTRY_URL="+c.registry.url())
 	}

@@ -29,9 +29,6 @@ type redpandaFlags struct {
 // ignoredFlags are the redpandaFlags that have no effect.
 var ignoredFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
 
-// has reports whether a flag is on the command line.
-func (c *DevCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
-
 // Settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are usage errors.
 func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (err error) {
 	c.dev = c

@@ -11,7 +11,7 @@ import (
 type site struct {
 	addrs     []string
 	listeners []net.Listener
-	server    http.Server
+	server    *http.Server // nil before serve
 }
 
 // listen binds the ports. Clients that connect early wait until serve is called.
@@ -31,14 +31,16 @@ func (s *site) serve(part, metrics http.Handler, log *slog.Logger, ended func(er
 	mux := http.NewServeMux()
 	mux.Handle("/", part)
 	mux.Handle("GET /metrics", metrics)
-	s.server = http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+	s.server = newServer(mux, log)
 	for _, l := range s.listeners {
 		go func() { ended(s.server.Serve(l)) }() // close ends it
 	}
 }
 
 func (s *site) close() {
-	_ = s.server.Close()
+	if s.server != nil {
+		_ = s.server.Close()
+	}
 	for _, l := range s.listeners {
 		_ = l.Close() // the server has closed it, if it ran
 	}
@@ -52,4 +54,10 @@ func localName(addr string) string {
 		return "localhost:" + port
 	}
 	return addr
+}
+
+// newServer returns an HTTP server that logs its own problems as warnings.
+func newServer(h http.Handler, log *slog.Logger) *http.Server {
+	return &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"strconv"
 	"syscall"
 	"time"
@@ -36,9 +35,7 @@ func (c *RegistryCmd) Help() string {
 // Run serves until ctx ends, and then finishes the requests in progress.
 func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 	var level slog.Level
-	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return cli.Usagef("--log-level: %w", err)
-	}
+	_ = level.UnmarshalText([]byte(c.LogLevel)) // kong has checked it
 	c.Logger = slog.New(slog.NewTextHandler(io.Err, &slog.HandlerOptions{Level: level}))
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))
 	if errno.Is(err, syscall.EADDRINUSE) {
@@ -52,7 +49,8 @@ func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		srv := &http.Server{Handler: r, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelWarn)}
+		srv := newServer(r, c.Logger)
+		srv.ReadTimeout = time.Minute
 		ended := make(chan error, 1)
 		go func() { ended <- srv.Serve(l) }() // Shutdown ends it
 		// The one line that scripts wait for.

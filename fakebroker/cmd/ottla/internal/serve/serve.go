@@ -114,13 +114,11 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 // startCode returns the exit code for a broker that did not start: ExitUsage for a wrong key or value, ExitConnect for
 // an address that cannot be bound, and ExitFailed for the rest.
 func startCode(err error) int {
-	var unknown *config.UnknownKeyError
-	var invalid *config.InvalidValueError
-	var address *net.OpError
 	switch {
-	case errors.As(err, &unknown), errors.As(err, &invalid), errors.Is(err, errcode.InvalidTopicException):
+	case errors.As(err, new(*config.UnknownKeyError)), errors.As(err, new(*config.InvalidValueError)),
+		errors.Is(err, errcode.InvalidTopicException):
 		return cli.ExitUsage
-	case errors.As(err, &address):
+	case errors.As(err, new(*net.OpError)):
 		return cli.ExitConnect
 	}
 	return cli.ExitFailed

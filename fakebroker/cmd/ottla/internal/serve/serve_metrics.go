@@ -3,7 +3,6 @@ package serve
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -52,11 +51,7 @@ func (m *metricsPage) serve(metrics http.Handler) {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
 	m.server = http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	go func() { // ends with close
-		if err := m.server.Serve(m.listener); !errors.Is(err, http.ErrServerClosed) {
-			_ = m.listener.Close()
-		}
-	}()
+	go m.server.Serve(m.listener) // close ends it, and Serve closes the listener after any error
 }
 
 func (m *metricsPage) close() {

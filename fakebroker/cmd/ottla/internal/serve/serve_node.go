@@ -47,6 +47,9 @@ func (f *nodeFlags) AfterApply(line *kong.Context) error {
 	return nil
 }
 
+// has reports whether a flag is on the command line.
+func (f *nodeFlags) has(flag string) bool { return slices.Contains(f.given, flag) }
+
 // byFlags reports whether flags say where the controllers are.
 func (f *nodeFlags) byFlags() bool { return f.Voters != "" || f.Join != "" || f.Controller != "" }
 
@@ -166,7 +169,7 @@ func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.
 		})...)
 	}
 	switch { // the size of the cluster decides the numbers of replicas
-	case slices.Contains(c.given, "brokers"):
+	case c.has("brokers"):
 	case c.Voters != "":
 		opts = append(opts, fakebroker.Brokers(len(config.SplitList(c.Voters))))
 	case c.byFlags():

@@ -15,10 +15,10 @@ import (
 // secureNode applies --sasl and --tls to the client listener and the controller listener. Nodes log in at each other as
 // the first user, and trust ca.pem. It keeps the properties that the user has set.
 func (c *Cmd) secureNode() error {
-	if err := c.checkNodeUser(); err != nil || c.protocol() == "PLAINTEXT" {
+	protocol := c.protocol()
+	if err := c.checkNodeUser(); err != nil || protocol == "PLAINTEXT" {
 		return err
 	}
-	protocol := c.protocol()
 	c.properties["listeners"] = strings.Replace(c.properties["listeners"], "PLAINTEXT://", protocol+"://", 1)
 	more := map[string]string{"listener.security.protocol.map": fmt.Sprintf("%s:%[1]s,CONTROLLER:%[1]s", protocol), "inter.broker.listener.name": protocol}
 	for _, p := range c.clientProperties(c.first().Password) {

@@ -150,7 +150,7 @@ func (c *Cmd) nodeArgs(id int) []string {
 	add(c.Brokers != len(voters), "--brokers", fmt.Sprint(c.Brokers))
 	add(c.Profile != "", "--profile", c.Profile)
 	add(c.ClusterID != "", "--cluster-id="+c.ClusterID)
-	add(slices.Contains(c.given, "log-level"), "--log-level", c.LogLevel)
+	add(c.has("log-level"), "--log-level", c.LogLevel)
 	for _, key := range slices.Sorted(maps.Keys(c.Config)) {
 		args = append(args, "--config", key+"="+c.Config[key])
 	}

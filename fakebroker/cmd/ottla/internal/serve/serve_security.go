@@ -50,7 +50,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
-	if len(users) == 0 && slices.Contains(c.given, "sasl") {
+	if len(users) == 0 && c.has("sasl") {
 		return errors.New("--sasl is empty: name a user, or leave out the flag for a broker without this protection")
 	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
