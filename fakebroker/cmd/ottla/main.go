@@ -137,7 +137,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		return cli.ExitUsage
 	}
 	if err != nil {
-		fmt.Fprint(io.Err, usage(err, args))
+		fmt.Fprint(io.Err, usage(parsed, err, args))
 		return cli.ExitUsage
 	}
 	if err := parsed.Run(); err != nil {

@@ -1,29 +1,22 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // usage returns the message for a command line that cannot be parsed: the mistake, and which help to read.
-func usage(err error, args []string) string {
-	words, node := []string{"ottla"}, (*kong.Node)(nil)
-	if e := (*kong.ParseError)(nil); errors.As(err, &e) {
-		node = e.Context.Model.Node
-		for _, p := range e.Context.Path {
-			if p.Command != nil {
-				words, node = append(words, p.Command.Name), p.Command
-			}
-		}
-	}
-	command := strings.Join(words, " ")
+func usage(line *kong.Context, err error, args []string) string {
+	node := cmp.Or(line.Selected(), line.Model.Node)
+	command := strings.TrimSpace("ottla " + cli.CommandOf(line))
 	return fmt.Sprintf("ottla: %s\nottla: see '%s --help'\n", rewordParseError(err.Error(), command, node, args), command)
 }
 
@@ -36,12 +29,7 @@ var (
 // rewordParseError rewrites an error of kong in plain words, and adds a hint where there is one.
 func rewordParseError(text, command string, node *kong.Node, args []string) string {
 	text = strings.Replace(text, `must be one of "",`, "must be one of ", 1) // "" stands for "not given"
-	var commands []string
-	if node != nil {
-		for _, c := range node.Children {
-			commands = append(commands, c.Name)
-		}
-	}
+	commands := childNames(node)
 	if m := missingArgument().FindStringSubmatch(text); m != nil {
 		return fmt.Sprintf("%s is missing: %s %s", strings.Fields(m[1])[0], command, m[1])
 	}
@@ -57,19 +45,22 @@ func rewordParseError(text, command string, node *kong.Node, args []string) stri
 		}
 		return fmt.Sprintf("unknown command '%s': use %s", m[1], strings.Join(commands, ", "))
 	}
-	if m := unknownFlag().FindStringSubmatch(text); m != nil && node != nil {
-		var arguments []string
-		for _, a := range node.Positional {
-			arguments = append(arguments, a.Name)
-		}
-		if hint := habits.FlagHint(strings.TrimPrefix(command, "ottla "), m[1], arguments); hint != "" {
-			return fmt.Sprintf("unknown flag %s: %s", m[1], hint)
-		}
+	m := unknownFlag().FindStringSubmatch(text)
+	if m == nil {
+		return text
 	}
-	if m := unknownFlag().FindStringSubmatch(text); m != nil && m[3] == "" && command == "ottla test" {
+
+	var arguments []string
+	for _, a := range node.Positional {
+		arguments = append(arguments, a.Name)
+	}
+	if hint := habits.FlagHint(strings.TrimPrefix(command, "ottla "), m[1], arguments); hint != "" {
+		return fmt.Sprintf("unknown flag %s: %s", m[1], hint)
+	}
+	if m[3] == "" && command == "ottla test" {
 		return fmt.Sprintf("unknown flag %s: write flags of go test after --, as in 'ottla test ./orders -- -race'", m[1])
 	}
-	if m := unknownFlag().FindStringSubmatch(text); m != nil && len(commands) > 0 {
+	if len(commands) > 0 {
 		if name := strings.TrimLeft(m[1], "-"); slices.Contains(commands, name) {
 			return fmt.Sprintf("unknown flag %s, did you mean '%s %s'?", m[1], command, name)
 		}
@@ -79,13 +70,16 @@ func rewordParseError(text, command string, node *kong.Node, args []string) stri
 }
 
 // subcommands returns the names of the subcommands of a top-level command.
-func subcommands(root *kong.Node, name string) (names []string) {
-	for _, c := range root.Children {
-		if c.Name == name {
-			for _, sub := range c.Children {
-				names = append(names, sub.Name)
-			}
-		}
+func subcommands(root *kong.Node, name string) []string {
+	if i := slices.Index(childNames(root), name); i >= 0 {
+		return childNames(root.Children[i])
+	}
+	return nil
+}
+
+func childNames(node *kong.Node) (names []string) {
+	for _, c := range node.Children {
+		names = append(names, c.Name)
 	}
 	return names
 }

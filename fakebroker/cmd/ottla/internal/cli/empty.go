@@ -91,7 +91,7 @@ func hasEmptyValue(flag *kong.Flag, words []string) bool {
 }
 
 func takesEmpty(line *kong.Context, flag string) bool {
-	command := commandOf(line)
+	command := CommandOf(line)
 	if slices.Contains(addressFlags, flag) && command != "profiles set" && command != "copy" {
 		return true
 	}
@@ -104,8 +104,8 @@ func takesEmpty(line *kong.Context, flag string) bool {
 	return slices.Contains(strings.Fields(listed), flag)
 }
 
-// commandOf returns the name of the command, such as "topics list".
-func commandOf(line *kong.Context) string {
+// CommandOf returns the name of the command, such as "topics list".
+func CommandOf(line *kong.Context) string {
 	var words []string
 	for _, step := range line.Path {
 		if step.Command != nil {

@@ -103,7 +103,7 @@ func (v *checker) ok(step, format string, args ...any) error {
 // failed reports an error of the client, with the client's hint as the advice.
 func (v *checker) failed(step string, err error) error {
 	f := finding{step: step, err: err}
-	if op := (*client.OpError)(nil); errors.As(err, &op) {
+	if op, ok := errors.AsType[*client.OpError](err); ok {
 		f.advice = op.Hint
 		if op.Op == "Diagnose" {
 			f.err = op.Err

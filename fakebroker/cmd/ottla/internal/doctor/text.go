@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,15 +38,15 @@ func endText(end, now time.Time) string {
 }
 
 func hostsOf(cert *x509.Certificate) string {
-	hosts := cert.DNSNames
+	hosts := slices.Clone(cert.DNSNames)
 	for _, ip := range cert.IPAddresses {
-		hosts = append(hosts[:len(hosts):len(hosts)], ip.String())
+		hosts = append(hosts, ip.String())
 	}
 	if len(hosts) == 0 {
 		return "no host"
 	}
 	if most := 5; len(hosts) > most {
-		hosts = append(hosts[:most:most], fmt.Sprintf("and %d more", len(hosts)-most))
+		hosts = append(hosts[:most], fmt.Sprintf("and %d more", len(hosts)-most))
 	}
 	return strings.Join(hosts, ", ")
 }

@@ -135,7 +135,7 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
 	repeated, again, err := runAgain(ctx, f.Run)
-	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.packageArg(f.Test.Package.Dir), f.Test.Name)
+	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, packageArg(f.Test.Package.Dir), f.Test.Name)
 	if repeated.MutexWait != defaultMutexWait {
 		command += " --mutex-wait " + repeated.MutexWait.String()
 	}
@@ -176,7 +176,7 @@ func runAgain(ctx context.Context, r seeds.Run) (seeds.Test, seeds.Result, error
 }
 
 // packageArg returns a package's directory as an argument for go test, such as ./orders.
-func (s *Report) packageArg(dir string) string {
+func packageArg(dir string) string {
 	if here, err := os.Getwd(); err == nil {
 		if rel, err := filepath.Rel(here, dir); err == nil && !strings.HasPrefix(rel, "..") {
 			return "." + strings.TrimPrefix("/"+filepath.ToSlash(rel), "/.")
@@ -202,7 +202,7 @@ func (s *Report) printSummary(seeded int) error {
 		return nil
 	}
 	fmt.Fprintf(s.io.Out, "%s failed\n", cli.Count(len(s.failures), "test"))
-	return cli.WithExitCode(cli.ExitFailed, errors.New("tests failed"))
+	return errors.New("tests failed")
 }
 
 const (
@@ -236,16 +236,9 @@ func Excerpt(output []byte) string {
 		left = fmt.Sprintf("    ... and %d other goroutines\n", len(stacks)-2)
 		output = slices.Concat(output[:stacks[1][0]], secondStack(output, stacks))
 	}
-	lines := bytes.SplitAfter(bytes.TrimRight(output, "\n"), []byte("\n"))
-	var out strings.Builder
-	for i, line := range lines {
-		if omitted := len(lines) - ExcerptHead - ExcerptTail; omitted > 0 && i >= ExcerptHead && i < ExcerptHead+omitted {
-			if i == ExcerptHead {
-				fmt.Fprintf(&out, "    ... %d lines\n", omitted)
-			}
-			continue
-		}
-		out.WriteString("    " + strings.TrimRight(string(line), "\n") + "\n")
+	lines := strings.Split(strings.TrimRight(string(output), "\n"), "\n")
+	if omitted := len(lines) - ExcerptHead - ExcerptTail; omitted > 0 {
+		lines = slices.Replace(lines, ExcerptHead, ExcerptHead+omitted, fmt.Sprintf("... %d lines", omitted))
 	}
-	return out.String() + left
+	return "    " + strings.Join(lines, "\n    ") + "\n" + left
 }
