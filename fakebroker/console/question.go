@@ -1,6 +1,7 @@
 package console
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -54,12 +55,9 @@ func (q *question) write(w http.ResponseWriter, v *view) (err error) {
 
 // Posted returns the fields that a question sends again.
 func (v *view) Posted() url.Values {
-	fields := url.Values{}
-	for name, values := range v.q.PostForm {
-		if name != "token" && name != "confirm" {
-			fields[name] = values
-		}
-	}
+	fields := maps.Clone(v.q.PostForm)
+	fields.Del("token")
+	fields.Del("confirm")
 	return fields
 }
 

@@ -63,10 +63,10 @@ func otherRoutes() map[string]handler {
 	record := page{"/topics/{name}/records/{partition}/{offset}", "record", (*view).record}
 	return map[string]handler{
 		"GET /{$}":                        topicsPage.html,
-		"GET /create":                     page{template: "create", load: func(*view) (any, error) { return nil, nil }}.inPanelOf(topicsPage),
-		"GET /topics/{name}/send":         page{template: "send", load: (*view).draft}.inPanelOf(recordsPage),
-		"GET " + record.path + "/send":    page{template: "send", load: (*view).draft}.inPanelOf(recordsPage),
-		"GET " + record.path:              record.inPanelOf(recordsPage),
+		"GET /create":                     topicsPage.withPanel("create", func(*view) (any, error) { return nil, nil }),
+		"GET /topics/{name}/send":         recordsPage.withPanel("send", (*view).draft),
+		"GET " + record.path + "/send":    recordsPage.withPanel("send", (*view).draft),
+		"GET " + record.path:              recordsPage.withPanel(record.template, record.load),
 		"GET /api" + record.path:          record.json,
 		"GET " + record.path + "/{side}":  download,
 		"POST /schemas/{name}":            subjectPage.html, // checks a schema, and changes nothing
@@ -76,13 +76,13 @@ func otherRoutes() map[string]handler {
 		"POST " + record.path + "/send":   action((*view).send),
 		"POST " + record.path + "/revive": action((*view).redrive),
 		"POST /groups/{name}":             action((*view).reset),
-		"GET /topics/{name}/delete":       page{template: "delete-topic", load: (*view).confirmDeleteTopic}.inPanelOf(settingsPage),
+		"GET /topics/{name}/delete":       settingsPage.withPanel("delete-topic", (*view).confirmDeleteTopic),
 		"POST /topics/{name}/delete":      action((*view).deleteTopic),
-		"GET /topics/{name}/empty":        page{template: "empty-topic", load: (*view).confirmEmptyTopic}.inPanelOf(settingsPage),
+		"GET /topics/{name}/empty":        settingsPage.withPanel("empty-topic", (*view).confirmEmptyTopic),
 		"POST /topics/{name}/empty":       action((*view).emptyTopic),
-		"GET /groups/{name}/delete":       page{template: "delete-group", load: (*view).confirmDeleteGroup}.inPanelOf(groupPage),
+		"GET /groups/{name}/delete":       groupPage.withPanel("delete-group", (*view).confirmDeleteGroup),
 		"POST /groups/{name}/delete":      action((*view).deleteGroup),
-		"GET /register":                   page{template: "register", load: (*view).registerForm}.inPanelOf(schemasPage),
+		"GET /register":                   schemasPage.withPanel("register", (*view).registerForm),
 		"POST /register":                  action((*view).register),
 		"POST /cluster":                   action((*view).applySwitch),
 		"GET /static/{name}":              static,
@@ -140,19 +140,19 @@ func (p page) json(w http.ResponseWriter, v *view) error {
 	return writeJSON(w, http.StatusOK, data)
 }
 
-// inPanelOf shows p in the side panel of another page. A request of the page's script gets the panel alone.
-func (p page) inPanelOf(main page) handler {
+// withPanel shows a template in the side panel of p. A request of the page's script gets the panel alone.
+func (p page) withPanel(template string, load func(*view) (any, error)) handler {
 	return func(w http.ResponseWriter, v *view) (err error) {
-		v.show(main)
-		v.Panel = p.template
-		v.PanelData, err = p.load(v)
+		v.show(p)
+		v.Panel = template
+		v.PanelData, err = load(v)
 		if err != nil {
 			return err
 		}
 		if v.scripted() {
 			return v.write(w, http.StatusOK, "panel")
 		}
-		return main.html(w, v)
+		return p.html(w, v)
 	}
 }
 

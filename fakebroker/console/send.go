@@ -95,7 +95,7 @@ func (v *view) redrive() (actionResult, error) {
 }
 
 func (v *view) sendBack(letter consumer.Record) (actionResult, error) {
-	r, _ := records.Redrive(letter)
+	r, offset := records.Redrive(letter)
 	if r.Topic == "" {
 		return actionResult{}, badRequest("the record is no dead letter: no header names its source")
 	}
@@ -109,7 +109,6 @@ func (v *view) sendBack(letter consumer.Record) (actionResult, error) {
 		return actionResult{}, notFound("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
 	}
 	// A share group's dead letter may have only headers. Key and value then come from the original record.
-	_, offset := records.Redrive(letter)
 	onlyHeaders := r.Key == nil && r.Value == nil
 	if onlyHeaders && chosen && offset >= 0 {
 		original, _, err := v.c.source.First(v.ctx(), client.TopicPartition{Topic: t.Name, Partition: p}, offset, offset+1)

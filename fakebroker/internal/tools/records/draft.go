@@ -59,13 +59,14 @@ func (s Source) Draft(ctx context.Context, raw consumer.Record) Draft {
 }
 
 func fieldOf(d Data) Field {
-	var wide bytes.Buffer
 	switch {
 	case d.Within(inForm).Cut:
 		return Field{Format: Same}
-	case d.Frame != nil && len(d.Text) <= InList && json.Indent(&wide, []byte(d.Text), "", "  ") == nil:
-		return Field{Format: Schema, Text: wide.String(), Frame: d.Frame, Omitted: d.Omitted}
 	case d.Frame != nil:
+		var wide bytes.Buffer
+		if len(d.Text) <= InList && json.Indent(&wide, []byte(d.Text), "", "  ") == nil {
+			d.Text = wide.String()
+		}
 		return Field{Format: Schema, Text: d.Text, Frame: d.Frame, Omitted: d.Omitted}
 	case d.Format == JSON:
 		d.Format = Text

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
@@ -38,9 +37,9 @@ const (
 )
 
 var (
-	conditionForms = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(placed + "|" + compared + "|" + anywhere) })
+	conditionForms = lazy.Regexp(placed + "|" + compared + "|" + anywhere)
 	// almostNumber matches amounts such as $5, 10k and 50%, which would be compared as text.
-	almostNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^-?(\p{Sc}[\d.,]+|[\d.,]+[\p{Sc}kKM%])$`) })
+	almostNumber = lazy.Regexp(`^-?(\p{Sc}[\d.,]+|[\d.,]+[\p{Sc}kKM%])$`)
 )
 
 // ParseFilter parses a filter. It refuses a condition that would silently mean something else.
