@@ -102,20 +102,24 @@ func (s *Setup) listeners(m Machine) (all []listener, err error) {
 	}
 	for _, t := range public {
 		i := slices.IndexFunc(all, func(l listener) bool { return l.name == t.name })
-		switch {
-		case i >= 0:
+		if i >= 0 {
 			all[i].advertisedHost, all[i].advertisedPort = t.host, t.port
-		case len(bound) > 0:
-			return nil, fmt.Errorf("%s has %s, which is not in %s", s.Source(advertised), t.name, s.Source(listeners))
-		case m.Container && s.advertisedPort != "": // that port is mapped to Kafka's default
-			all = append(all, listener{t.name, "", cmp.Or(s.port, defaultPort), t.host, t.port})
-		case m.Container:
-			all = append(all, listener{t.name, "", cmp.Or(s.port, t.port), t.host, t.port})
-		case t.host == "" || m.Locate(t.host) < Here:
-			all = append(all, listener{t.name, loopback, cmp.Or(s.port, t.port), t.host, t.port})
-		default:
-			all = append(all, listener{t.name, t.host, cmp.Or(s.port, t.port), t.host, t.port})
+			continue
 		}
+		if len(bound) > 0 {
+			return nil, fmt.Errorf("%s has %s, which is not in %s", s.Source(advertised), t.name, s.Source(listeners))
+		}
+
+		host, port := t.host, t.port
+		switch {
+		case m.Container && s.advertisedPort != "": // that port is mapped to Kafka's default
+			host, port = "", defaultPort
+		case m.Container:
+			host = ""
+		case host == "" || m.Locate(host) < Here:
+			host = loopback
+		}
+		all = append(all, listener{t.name, host, cmp.Or(s.port, port), t.host, t.port})
 	}
 	return all, nil
 }
