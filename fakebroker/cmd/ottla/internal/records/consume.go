@@ -136,7 +136,7 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where positio
 			cfg.Isolation = consumer.ReadUncommitted
 		}
 		cfg.FailFast, cfg.UntilEnd = true, c.Exit
-		job := consumeJob{c, source{io: std, from: s, where: where, cfg: cfg}, show}
+		job := consumeJob{c, source{from: s, where: where, cfg: cfg}, show}
 		read := job.readAssigned
 		if c.Group != "" {
 			read = job.readAsMember
@@ -214,9 +214,9 @@ func (j *consumeJob) addLate(ctx context.Context, r *consumer.Consumer) error {
 // read prints records until -n, -e or --until is satisfied. It flushes after each poll, so that a pipe gets them
 // without delay.
 func (j *consumeJob) read(ctx context.Context, r *consumer.Consumer, ends map[admin.TopicPartition]int64) error {
-	progress := cli.NewProgress(j.io.Err, -1)
+	progress := cli.NewProgress(j.from.Err, -1)
 	defer progress.Done()
-	showsProgress := j.Exit && isFile(j.io.Out) // the reader of a pipe may write to the terminal
+	showsProgress := j.Exit && isFile(j.from.Out) // the reader of a pipe may write to the terminal
 	poll, stop := j.poller(ctx, r)
 	defer stop()
 
@@ -263,7 +263,7 @@ func (j *consumeJob) poller(ctx context.Context,
 	}
 	next, stop := iter.Pull2(r.Batches(ctx))
 	warn := sync.OnceFunc(func() {
-		j.io.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
+		j.from.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
 			"add --isolation read_committed, or use 'ottla copy'")
 	})
 	return func(int) ([]consumer.Record, error) {

@@ -16,7 +16,6 @@ import (
 
 // source is what consume and copy read from.
 type source struct {
-	io    cli.Streams
 	from  *cli.Session
 	where positions
 	cfg   consumer.Config        // without partitions
@@ -82,7 +81,7 @@ func (s *source) withoutLate(ctx context.Context, list []admin.TopicPartition) (
 		s.late = nil
 		return list
 	}
-	s.io.Notef("still waiting: %v comes after the others: %v", s.late[0], err)
+	s.from.Notef("still waiting: %v comes after the others: %v", s.late[0], err)
 	return prompt
 }
 
@@ -107,8 +106,8 @@ func (s *source) ranges(ctx context.Context, list []admin.TopicPartition) ([]fac
 
 	// Only reading all the rest would show whether its times are in order.
 	if rest := facts.Total(logs).N - facts.Total(ranges).N; rest > 0 {
-		s.io.Notef("--until stops at the first later record of each partition; the %s from there on may have earlier times",
-			shown.Count(rest, "offset"))
+		s.from.Notef("--until stops at the first later record of each partition; "+
+			"the %s from there on may have earlier times", shown.Count(rest, "offset"))
 	}
 
 	for i, log := range logs {

@@ -53,7 +53,7 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(from *cli.Session) error {
 		run := func(to *cli.Session) error {
-			job := copyJob{CopyCmd: c, source: source{io: io, from: from, where: where}, to: to, other: other}
+			job := copyJob{CopyCmd: c, source: source{from: from, where: where}, to: to, other: other}
 			return job.run(ctx)
 		}
 		if other == nil {
@@ -106,7 +106,7 @@ func (j *copyJob) check(ctx context.Context) ([]admin.TopicPartition, *target, e
 	case last >= topic.topic.Partitions && !j.Repartition:
 		return nil, nil, fmt.Errorf("topic %s has no partition %d: add partitions, or --repartition", j.To, last)
 	case topic.configs["message.timestamp.type"] == "LogAppendTime":
-		j.io.Notef("warning: topic %s has message.timestamp.type=LogAppendTime, so the records get new times", j.To)
+		j.from.Notef("warning: topic %s has message.timestamp.type=LogAppendTime, so the records get new times", j.To)
 	}
 	return list, topic, nil
 }
@@ -121,7 +121,7 @@ func (j *copyJob) warnOfOpenTransactions(ctx context.Context, ranges []facts.Ran
 	stable, _ := j.from.Admin.ListOffsets(ctx, admin.LastStable, list...)
 	for i, o := range stable {
 		if o.Err == nil && o.Offset < ends[i].Offset {
-			j.io.Notef("warning: %v has an open transaction at offset %d, so its copy ends there at the latest",
+			j.from.Notef("warning: %v has an open transaction at offset %d, so its copy ends there at the latest",
 				o.TopicPartition, o.Offset)
 		}
 	}
@@ -161,11 +161,11 @@ func (j *copyJob) write(ctx context.Context, list []admin.TopicPartition, topic 
 	}
 	failed := j.inRounds(reading, list, func(ranges []facts.Range) error {
 		j.warnOfOpenTransactions(reading, ranges)
-		at.begin(j.io, ranges)
+		at.begin(j.from.Streams, ranges)
 		defer at.bar.Done()
 		return j.readRanges(reading, ranges, submit)
 	})
-	ending, release := withGracePeriod(ctx, j.io.Err)
+	ending, release := withGracePeriod(ctx, j.from.Err)
 	closed := p.Shutdown(ending)
 	release()
 
@@ -176,7 +176,7 @@ func (j *copyJob) write(ctx context.Context, list []admin.TopicPartition, topic 
 		failed = cmp.Or(t.err(), failed, closed) // a record that fails has also stopped the reading
 	}
 	if failed != nil || t.failed > 0 {
-		at.explain(j.io, t, j.where.flagsFor(j.late))
+		at.explain(j.from.Streams, t, j.where.flagsFor(j.late))
 	}
-	return cli.OutputFlag{}.Show(j.io, t.table(), cmp.Or(failed, t.err()))
+	return cli.OutputFlag{}.Show(j.from.Streams, t.table(), cmp.Or(failed, t.err()))
 }

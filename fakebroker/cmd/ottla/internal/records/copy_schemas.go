@@ -68,13 +68,13 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 		return nil
 	}
 	if j.schemas.From == nil {
-		j.schemas.From, err = j.connectRegistry(&j.Connection, j.io)
+		j.schemas.From, err = j.connectRegistry(&j.Connection, j.from.Streams)
 		if err != nil {
 			return err
 		}
 	}
 
-	defer cli.ReportRegistryWait(j.io)()
+	defer cli.ReportRegistryWait(j.from.Streams)()
 	read, frame, err := schemajson.Read(ctx, j.schemas.From, r.Topic, side.Side, data, r.Headers)
 	if frame == nil {
 		return err
@@ -90,9 +90,11 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 func (j *copyJob) translate(ctx context.Context, side copySide, headers producer.Headers) (err error) {
 	if j.schemas.To == nil {
 		if j.Register {
-			j.schemas.Registered = func(s serde.Schema) { j.io.Notef("registered version %d of %s", s.Version, s.Subject) }
+			j.schemas.Registered = func(s serde.Schema) {
+				j.from.Notef("registered version %d of %s", s.Version, s.Subject)
+			}
 		}
-		j.schemas.To, err = j.other.RegistryClient(j.io)
+		j.schemas.To, err = j.other.RegistryClient(j.from.Streams)
 		if err != nil {
 			return fmt.Errorf("%w\nottla: for the target, the flag is --to-registry URL", err)
 		}
@@ -104,7 +106,7 @@ func (j *copyJob) translate(ctx context.Context, side copySide, headers producer
 	if subject == "" || namedAfterTopic {
 		subject = side.Subject(j.To)
 	}
-	defer cli.ReportRegistryWait(j.io)()
+	defer cli.ReportRegistryWait(j.from.Streams)()
 	id, err := j.schemas.ID(ctx, subject, side.frame.Version)
 	if err != nil {
 		return err

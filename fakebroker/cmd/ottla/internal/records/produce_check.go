@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"strconv"
 	"strings"
@@ -24,7 +23,7 @@ type target struct {
 	topic    partition.Topic
 	producer producer.Config
 	configs  map[string]string // of the topic; empty if the user may not describe them
-	stderr   io.Writer
+	io       cli.Streams
 	flag     string // that sets a property of the producer
 
 	placedByFlag             bool // -p names the partition
@@ -34,7 +33,7 @@ type target struct {
 // newTarget warns if the topic is internal. It reads the topic's configs only if it needs them for that, or for check.
 func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bool) *target {
 	t := &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
-		producer: s.Producer, stderr: s.Err, flag: "-X", configs: map[string]string{}}
+		producer: s.Producer, io: s.Streams, flag: "-X", configs: map[string]string{}}
 	if checks || t.topic.Partitions == 1 {
 		rows, _ := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic.Name)) // without them, only the broker checks
 		for _, setting := range facts.Settings(rows[0]) {
@@ -88,8 +87,8 @@ func (t *target) checkPartition(rec producer.Record, at position) error {
 	}
 	if usual := t.producer.Partitioner.Partition(&t.topic, rec.Key, rec.Value); usual >= 0 && usual != p {
 		t.warnedOfKey = true
-		fmt.Fprintf(t.stderr, "ottla: %v: the record keeps its partition %d, but new records with its key go to "+
-			"partition %d; --repartition lets the keys decide\n", at, p, usual)
+		t.io.Notef("%v: the record keeps its partition %d, but new records with its key go to "+
+			"partition %d; --repartition lets the keys decide", at, p, usual)
 	}
 	return nil
 }
@@ -143,8 +142,8 @@ func (t *target) checkTime(timestamp time.Time, at position) error {
 	expires := strings.Contains(t.configs["cleanup.policy"], "delete") && age > t.limit("retention.ms")
 	if expires && !t.warnedOfAge {
 		t.warnedOfAge = true
-		fmt.Fprintf(t.stderr, "ottla: %v: the timestamp %s is older than the topic's retention.ms=%s, "+
-			"so the record may be deleted at once\n", at, text(), t.configs["retention.ms"])
+		t.io.Notef("%v: the timestamp %s is older than the topic's retention.ms=%s, "+
+			"so the record may be deleted at once", at, text(), t.configs["retention.ms"])
 	}
 	return nil
 }

@@ -32,7 +32,6 @@ type input struct {
 type inputs struct {
 	all    []*input
 	parser *recordParser
-	stderr io.Writer
 }
 
 // openInputs opens all files at once, so that a misspelt name is found before anything is written.
@@ -40,7 +39,7 @@ func openInputs(names []string, std cli.Streams, parser *recordParser) (*inputs,
 	if len(names) == 0 {
 		names = []string{"-"}
 	}
-	s := &inputs{parser: parser, stderr: std.Err}
+	s := &inputs{parser: parser}
 	for _, name := range names {
 		in := &input{name: "stdin", reader: std.In, size: -1}
 		if name != "-" {
@@ -102,7 +101,7 @@ func (s *inputs) read(ctx context.Context, submit func(producer.Record, position
 
 func (s *inputs) parse(ctx context.Context, list []*input, verb string,
 	submit func(producer.Record, position) error) error {
-	progress, done := cli.NewByteProgress(s.stderr, totalSize(list)), int64(0)
+	progress, done := cli.NewByteProgress(s.parser.stderr, totalSize(list)), int64(0)
 	defer progress.Done()
 	for _, in := range list {
 		source := in.reader
@@ -118,7 +117,7 @@ func (s *inputs) parse(ctx context.Context, list []*input, verb string,
 			source, converted = decodeText(source)
 			if converted && !in.noted {
 				in.noted = true
-				fmt.Fprintf(s.stderr, "ottla: %s is UTF-16: its records are written as UTF-8\n", in.name)
+				fmt.Fprintf(s.parser.stderr, "ottla: %s is UTF-16: its records are written as UTF-8\n", in.name)
 			}
 		}
 		err := s.parser.parse(in.name, source, func(rec producer.Record, at position) error {
