@@ -3,7 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -137,6 +139,11 @@ func (a *Admin) brokerTimeoutMs(ctx context.Context) int32 {
 
 // TopicPartition names one partition. The other packages use the same type.
 type TopicPartition = client.TopicPartition
+
+// sortedPartitions returns the keys of m by topic and number.
+func sortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
+	return slices.SortedFunc(maps.Keys(m), TopicPartition.Compare)
+}
 
 // text returns "" for null.
 func text(s *string) string {

@@ -162,7 +162,7 @@ func partitionsOf(a message.ConsumerGroupDescribeResponseAssignment) []TopicPart
 			list = append(list, TopicPartition{Topic: t.TopicName, Partition: p})
 		}
 	}
-	slices.SortFunc(list, comparePartitions)
+	slices.SortFunc(list, TopicPartition.Compare)
 	return list
 }
 
@@ -239,7 +239,7 @@ func (m *GroupMember) decode() error {
 				m.Assigned = append(m.Assigned, TopicPartition{Topic: t.Topic, Partition: p})
 			}
 		}
-		slices.SortFunc(m.Assigned, comparePartitions)
+		slices.SortFunc(m.Assigned, TopicPartition.Compare)
 	}
 	return nil
 }
@@ -267,9 +267,4 @@ func sortMembers(list []GroupMember) {
 	slices.SortFunc(list, func(x, y GroupMember) int {
 		return cmp.Or(strings.Compare(x.ClientID, y.ClientID), strings.Compare(x.InstanceID, y.InstanceID), strings.Compare(x.Host, y.Host), strings.Compare(x.ID, y.ID))
 	})
-}
-
-// comparePartitions orders by topic and number.
-func comparePartitions(x, y TopicPartition) int {
-	return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
 }

@@ -79,7 +79,7 @@ func (a *Admin) listGroupOffsets(ctx context.Context, group string, stable bool,
 		if err != nil && len(found) == 0 {
 			return nil, err
 		}
-		rows = slices.SortedFunc(maps.Values(found), func(x, y GroupOffset) int { return comparePartitions(x.TopicPartition, y.TopicPartition) })
+		rows = slices.SortedFunc(maps.Values(found), func(x, y GroupOffset) int { return x.Compare(y.TopicPartition) })
 		rows = slices.DeleteFunc(rows, func(o GroupOffset) bool { return o.Offset < 0 && o.Err == nil })
 	}
 	for _, tp := range partitions {
@@ -214,7 +214,7 @@ func (o AlteredOffset) String() string {
 //
 // To move a group to a place such as Earliest or a time, use ResetGroupOffsets.
 func (a *Admin) AlterGroupOffsets(ctx context.Context, group string, to map[TopicPartition]NewOffset) ([]AlteredOffset, error) {
-	partitions := slices.SortedFunc(maps.Keys(to), comparePartitions)
+	partitions := sortedPartitions(to)
 	errs := a.rounds(ctx, len(partitions), commitRetriable, func(ctx context.Context, left []int, errs []error) {
 		list := make(map[TopicPartition]offsets.Offset, len(left))
 		for _, i := range left {

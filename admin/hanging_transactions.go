@@ -122,7 +122,7 @@ func (a *Admin) openTransactions(ctx context.Context, search HangingSearch, part
 		}
 	}
 	slices.SortFunc(open, func(x, y HangingTransaction) int {
-		return cmp.Or(comparePartitions(x.TopicPartition, y.TopicPartition), cmp.Compare(x.Producer.TxnStart, y.Producer.TxnStart))
+		return cmp.Or(x.Compare(y.TopicPartition), cmp.Compare(x.Producer.TxnStart, y.Producer.TxnStart))
 	})
 	return open, err
 }

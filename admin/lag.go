@@ -168,12 +168,12 @@ func (g *GroupLag) fillCommitted(committed groupOffsets) {
 			all[tp] = p
 		}
 	}
-	g.Partitions = slices.SortedFunc(maps.Values(all), func(x, y PartitionLag) int { return comparePartitions(x.TopicPartition, y.TopicPartition) })
+	g.Partitions = slices.SortedFunc(maps.Values(all), func(x, y PartitionLag) int { return x.Compare(y.TopicPartition) })
 }
 
 // fillShare fills the row of a share group, whose lag the brokers compute.
 func (g *GroupLag) fillShare(progress shareProgress) {
-	for _, tp := range slices.SortedFunc(maps.Keys(progress.found), comparePartitions) {
+	for _, tp := range sortedPartitions(progress.found) {
 		o := progress.found[tp]
 		g.Partitions = append(g.Partitions, PartitionLag{TopicPartition: tp, Committed: o.Start, LeaderEpoch: o.LeaderEpoch, End: -1, Lag: o.Lag, Err: o.Err})
 	}

@@ -1,13 +1,11 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -72,9 +70,7 @@ func (a *Admin) logDirsOf(ctx context.Context, broker int32) ([]LogDir, error) {
 					Bytes: p.PartitionSize, Future: p.IsFutureKey, OffsetLag: p.OffsetLag})
 			}
 		}
-		slices.SortFunc(d.Replicas, func(x, y ReplicaInDir) int {
-			return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
-		})
+		slices.SortFunc(d.Replicas, func(x, y ReplicaInDir) int { return x.Compare(y.TopicPartition) })
 		rows = append(rows, d)
 	}
 	return rows, nil
@@ -99,7 +95,7 @@ func (m MovedReplica) String() string {
 // new one. It returns when the broker has begun to move them. Clients are not affected. DescribeLogDirs shows the
 // progress: a replica that is being moved is also in its old log dir. Rows are sorted by topic and partition.
 func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map[TopicPartition]string) ([]MovedReplica, error) {
-	partitions := slices.SortedFunc(maps.Keys(paths), inTopicOrder)
+	partitions := sortedPartitions(paths)
 	errs := a.rounds(ctx, len(partitions), moveRetriable, func(ctx context.Context, left []int, errs []error) {
 		if err := a.checkBroker(ctx, broker); err != nil { // the client's metadata may be old
 			setAll(errs, left, err)

@@ -1,11 +1,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -14,7 +11,7 @@ import (
 // Reassign moves partitions to other brokers, or changes their number of replicas. The first broker of each list is the preferred leader.
 // Reassign returns when the moves have begun; ListReassignments shows those that still run. It needs brokers from 2.4 on.
 func (a *Admin) Reassign(ctx context.Context, replicas map[TopicPartition][]int32) ([]ChangedPartition, error) {
-	return a.reassign(ctx, "reassign", slices.SortedFunc(maps.Keys(replicas), inTopicOrder), func(tp TopicPartition) []int32 {
+	return a.reassign(ctx, "reassign", sortedPartitions(replicas), func(tp TopicPartition) []int32 {
 		return append([]int32{}, replicas[tp]...) // nil would cancel
 	})
 }
@@ -70,10 +67,6 @@ func (a *Admin) ListReassignments(ctx context.Context) ([]Reassignment, error) {
 			rows = append(rows, Reassignment{TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
 		}
 	}
-	slices.SortFunc(rows, func(x, y Reassignment) int { return inTopicOrder(x.TopicPartition, y.TopicPartition) })
+	slices.SortFunc(rows, func(x, y Reassignment) int { return x.Compare(y.TopicPartition) })
 	return rows, nil
-}
-
-func inTopicOrder(x, y TopicPartition) int {
-	return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
 }

@@ -1,12 +1,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -33,9 +29,7 @@ func (d DeletedRecords) String() string {
 // DeleteRecords deletes the records of each partition below an offset. The offset AllRecords deletes all records. Rows are
 // sorted by topic and partition.
 func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int64) ([]DeletedRecords, error) {
-	partitions := slices.SortedFunc(maps.Keys(before), func(x, y TopicPartition) int {
-		return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
-	})
+	partitions := sortedPartitions(before)
 	rows := make([]DeletedRecords, len(partitions))
 	for i, tp := range partitions {
 		rows[i] = DeletedRecords{TopicPartition: tp, LowWatermark: -1}

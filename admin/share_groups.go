@@ -35,7 +35,7 @@ func shareGroup(g message.ShareGroupDescribeResponseDescribedGroup) Group {
 				member.Assigned = append(member.Assigned, TopicPartition{Topic: t.TopicName, Partition: p})
 			}
 		}
-		slices.SortFunc(member.Assigned, comparePartitions)
+		slices.SortFunc(member.Assigned, TopicPartition.Compare)
 		row.Members = append(row.Members, member)
 	}
 	sortMembers(row.Members)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -40,7 +39,7 @@ func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partiti
 		found, errs[0] = result.found, result.err
 	})[0]
 	if len(partitions) == 0 {
-		partitions = slices.SortedFunc(maps.Keys(found), comparePartitions)
+		partitions = sortedPartitions(found)
 	}
 	rows, errs := make([]ShareGroupOffset, len(partitions)), []error{err}
 	for i, tp := range partitions {
@@ -109,7 +108,7 @@ func (a *Admin) listShareStarts(ctx context.Context, group string, _ bool, parti
 // To move a group to a place such as Earliest or a time, use ResetGroupOffsets.
 func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts map[TopicPartition]int64) ([]AlteredOffset, error) {
 	const op = "alter offsets of share group"
-	partitions := slices.SortedFunc(maps.Keys(starts), comparePartitions)
+	partitions := sortedPartitions(starts)
 	errs := a.rounds(ctx, len(partitions), transient, func(ctx context.Context, left []int, errs []error) {
 		req := &message.AlterShareGroupOffsetsRequest{GroupId: group}
 		for _, t := range byTopic(at(partitions, left)) {
@@ -129,7 +128,7 @@ func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts
 		}
 		for _, t := range resp.Responses {
 			for _, p := range t.Partitions {
-				if i, ok := slices.BinarySearchFunc(partitions, TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}, comparePartitions); ok {
+				if i, ok := slices.BinarySearchFunc(partitions, TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}, TopicPartition.Compare); ok {
 					errs[i] = rowError(op+" "+group+" for", partitions[i].String(), p.ErrorCode, p.ErrorMessage)
 				}
 			}

@@ -107,7 +107,7 @@ func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts m
 				}
 			}
 		}
-		slices.SortFunc(list, comparePartitions)
+		slices.SortFunc(list, TopicPartition.Compare)
 		return list
 	}
 	for _, m := range g.Members {

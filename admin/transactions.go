@@ -166,6 +166,6 @@ func describedTransaction(t message.DescribeTransactionsResponseTransactionState
 			row.Partitions = append(row.Partitions, TopicPartition{Topic: topic.Topic, Partition: p})
 		}
 	}
-	slices.SortFunc(row.Partitions, comparePartitions)
+	slices.SortFunc(row.Partitions, TopicPartition.Compare)
 	return row
 }
