@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -30,13 +29,10 @@ type ChangedPartition struct {
 
 // String returns the partition and the outcome.
 func (c ChangedPartition) String() string {
-	switch {
-	case c.Err != nil:
-		return fmt.Sprintf("%v: %v", c.TopicPartition, c.Err)
-	case c.Unchanged:
-		return fmt.Sprintf("%v: unchanged", c.TopicPartition)
+	if c.Unchanged {
+		return rowString(c.TopicPartition, c.Err, ": unchanged")
 	}
-	return fmt.Sprintf("%v: changed", c.TopicPartition)
+	return rowString(c.TopicPartition, c.Err, ": changed")
 }
 
 // ElectLeaders elects leaders for the partitions. It needs brokers from 2.2 on, and from 2.4 on for UncleanElection.

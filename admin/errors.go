@@ -42,6 +42,14 @@ func rowError(op, what string, code int16, text *string) error {
 	return e
 }
 
+// rowString prints the subject of a row, followed by its error or else by its values.
+func rowString(subject fmt.Stringer, err error, format string, values ...any) string {
+	if err != nil {
+		return fmt.Sprintf("%v: %v", subject, err)
+	}
+	return subject.String() + fmt.Sprintf(format, values...)
+}
+
 // topError adds the broker's message to the error of a whole request.
 func topError(err error, op, what string, code int16, text *string) error {
 	hasMessage := text != nil && *text != ""

@@ -26,10 +26,7 @@ type GroupOffset struct {
 
 // String returns the partition with the offset, or the error.
 func (o GroupOffset) String() string {
-	if o.Err != nil {
-		return fmt.Sprintf("%v: %v", o.TopicPartition, o.Err)
-	}
-	return fmt.Sprintf("%v@%d", o.TopicPartition, o.Offset)
+	return rowString(o.TopicPartition, o.Err, "@%d", o.Offset)
 }
 
 // ListGroupOffsets returns the committed offsets of a group, in the order of the given partitions. Without partitions
@@ -203,10 +200,7 @@ type AlteredOffset struct {
 
 // String returns the partition, or the error.
 func (o AlteredOffset) String() string {
-	if o.Err != nil {
-		return fmt.Sprintf("%v: %v", o.TopicPartition, o.Err)
-	}
-	return o.TopicPartition.String()
+	return rowString(o.TopicPartition, o.Err, "")
 }
 
 // AlterGroupOffsets commits offsets for a group. If the group does not exist, it is created. If the group has members, the

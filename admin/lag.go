@@ -40,10 +40,8 @@ type PartitionLag struct {
 
 // String returns the partition with the committed offset, the end and the lag, or the error.
 func (p PartitionLag) String() string {
-	if p.Err != nil {
-		return fmt.Sprintf("%v: %v", p.TopicPartition, p.Err)
-	}
-	return fmt.Sprintf("%v@%s of %d, lag %s", p.TopicPartition, numberOrDash(p.Committed), p.End, numberOrDash(p.Lag))
+	return rowString(p.TopicPartition, p.Err, "@%s of %d, lag %s", numberOrDash(p.Committed), p.End,
+		numberOrDash(p.Lag))
 }
 
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups

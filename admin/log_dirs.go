@@ -85,10 +85,7 @@ type MovedReplica struct {
 
 // String returns the partition with its new log dir, or the error.
 func (m MovedReplica) String() string {
-	if m.Err != nil {
-		return fmt.Sprintf("%v: %v", m.TopicPartition, m.Err)
-	}
-	return fmt.Sprintf("%v to %s", m.TopicPartition, m.Path)
+	return rowString(m.TopicPartition, m.Err, " to %s", m.Path)
 }
 
 // AlterReplicaLogDirs moves replicas of a broker to other log dirs of the same broker, such as from a full disk to a

@@ -20,10 +20,7 @@ type Offset struct {
 
 // String returns the partition with the offset, or the error.
 func (o Offset) String() string {
-	if o.Err != nil {
-		return fmt.Sprintf("%v: %v", o.TopicPartition, o.Err)
-	}
-	return fmt.Sprintf("%v@%d", o.TopicPartition, o.Offset)
+	return rowString(o.TopicPartition, o.Err, "@%d", o.Offset)
 }
 
 // ListOffsets returns the offset at place in each partition, in the order of the arguments. For example, Earliest is

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -21,10 +20,7 @@ type PartitionProducers struct {
 
 // String returns the partition with the number of its producers, or the error.
 func (p PartitionProducers) String() string {
-	if p.Err != nil {
-		return fmt.Sprintf("%v: %v", p.TopicPartition, p.Err)
-	}
-	return fmt.Sprintf("%v: %d producers", p.TopicPartition, len(p.Producers))
+	return rowString(p.TopicPartition, p.Err, ": %d producers", len(p.Producers))
 }
 
 // ProducerState is what a partition knows of an idempotent or transactional producer. The partition forgets it

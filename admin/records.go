@@ -20,10 +20,7 @@ type DeletedRecords struct {
 
 // String returns the partition with its first remaining offset, or the error.
 func (d DeletedRecords) String() string {
-	if d.Err != nil {
-		return fmt.Sprintf("%v: %v", d.TopicPartition, d.Err)
-	}
-	return fmt.Sprintf("%v from %d", d.TopicPartition, d.LowWatermark)
+	return rowString(d.TopicPartition, d.Err, " from %d", d.LowWatermark)
 }
 
 // DeleteRecords deletes the records of each partition below an offset. The offset AllRecords deletes all records. Rows are

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -32,10 +31,7 @@ type RemovedMember struct {
 
 // String returns the member, or the error.
 func (r RemovedMember) String() string {
-	if r.Err != nil {
-		return fmt.Sprintf("%v: %v", r.MemberIdentity, r.Err)
-	}
-	return r.MemberIdentity.String()
+	return rowString(r.MemberIdentity, r.Err, "")
 }
 
 // reasonLimit is the most characters that Kafka's clients send as a reason.

@@ -33,10 +33,7 @@ type ResetRow struct {
 
 // String returns the partition with the committed and the new offset, or the error.
 func (r ResetRow) String() string {
-	if r.Err != nil {
-		return fmt.Sprintf("%v: %v", r.TopicPartition, r.Err)
-	}
-	return fmt.Sprintf("%v@%s -> %s", r.TopicPartition, numberOrDash(r.Committed), numberOrDash(r.Offset))
+	return rowString(r.TopicPartition, r.Err, "@%s -> %s", numberOrDash(r.Committed), numberOrDash(r.Offset))
 }
 
 // Lag returns the number of records that the group would then have to read.

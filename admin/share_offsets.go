@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -23,10 +22,7 @@ type ShareGroupOffset struct {
 
 // String returns the partition with its start and lag, or the error.
 func (o ShareGroupOffset) String() string {
-	if o.Err != nil {
-		return fmt.Sprintf("%v: %v", o.TopicPartition, o.Err)
-	}
-	return fmt.Sprintf("%v@%s, lag %s", o.TopicPartition, numberOrDash(o.Start), numberOrDash(o.Lag))
+	return rowString(o.TopicPartition, o.Err, "@%s, lag %s", numberOrDash(o.Start), numberOrDash(o.Lag))
 }
 
 // ListShareGroupOffsets returns the progress of a share group, in the order of the given partitions. Without partitions
