@@ -48,11 +48,7 @@ func (a *Admin) AbortTransaction(ctx context.Context, spec AbortSpec) error {
 			}
 		}
 		code, ok := codes[spec.TopicPartition]
-		if !ok {
-			errs[0] = leftOut(op, spec.String())
-			return
-		}
-		errs[0] = rowError(op, spec.String(), code, nil)
+		errs[0] = resultError(op, spec.String(), ok, code, nil)
 	})
 	return errs[0]
 }

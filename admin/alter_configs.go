@@ -66,11 +66,8 @@ func (a *Admin) alterConfigs(ctx context.Context, changes []ConfigChange, valida
 				return Resource{ResourceType(r.ResourceType), r.ResourceName}
 			})
 			for _, i := range some {
-				if r, ok := results[resources[i]]; ok {
-					errs[i] = rowError("alter configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
-				} else {
-					errs[i] = leftOut("alter configs of", resources[i].String())
-				}
+				r, ok := results[resources[i]]
+				errs[i] = resultError("alter configs of", resources[i].String(), ok, r.ErrorCode, r.ErrorMessage)
 			}
 		})
 	})

@@ -129,11 +129,10 @@ func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]R
 				return Resource{ResourceType(r.ResourceType), r.ResourceName}
 			})
 			for _, i := range some {
-				if r, ok := results[resources[i]]; ok {
+				r, ok := results[resources[i]]
+				errs[i] = resultError("describe configs of", resources[i].String(), ok, r.ErrorCode, r.ErrorMessage)
+				if ok {
 					rows[i].Entries = configEntries(r.Configs)
-					errs[i] = rowError("describe configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
-				} else {
-					errs[i] = leftOut("describe configs of", resources[i].String())
 				}
 			}
 		})

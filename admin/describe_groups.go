@@ -132,12 +132,11 @@ func (a *Admin) describeConsumerGroups(ctx context.Context, broker int32, ids []
 	groups := make(map[string]Group, len(ids))
 	for _, id := range ids {
 		g, ok := results[id]
-		if !ok {
-			groups[id] = Group{Err: leftOut("describe group", id)}
-			continue
+		var row Group
+		if ok {
+			row = consumerGroup(g)
 		}
-		row := consumerGroup(g)
-		row.Err = rowError("describe group", id, g.ErrorCode, g.ErrorMessage)
+		row.Err = resultError("describe group", id, ok, g.ErrorCode, g.ErrorMessage)
 		groups[id] = row
 	}
 	return withoutOtherTypes(groups)
@@ -181,10 +180,8 @@ func (a *Admin) describeClassicGroups(ctx context.Context, broker int32, ids []s
 		var row Group
 		g, ok := results[id]
 		switch {
-		case !ok:
-			err = leftOut("describe group", id)
-		case g.ErrorCode != 0:
-			err = rowError("describe group", id, g.ErrorCode, g.ErrorMessage)
+		case !ok || g.ErrorCode != 0:
+			err = resultError("describe group", id, ok, g.ErrorCode, g.ErrorMessage)
 		case GroupState(g.GroupState) == GroupDead && len(g.Members) == 0:
 			// This is how brokers before 4.0 report a group that does not exist.
 			err = &Error{Op: "describe group", What: id, Code: errcode.GroupIdNotFound}

@@ -31,15 +31,19 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Code }
 
 // rowError returns the Error for a row's error code, or nil for NONE.
-func rowError(op, what string, code int16, text *string) error {
+func rowError(op, what string, code int16, message *string) error {
 	if code == 0 {
 		return nil
 	}
-	e := &Error{Op: op, What: what, Code: errcode.FromCode(code)}
-	if text != nil {
-		e.Message = *text
+	return &Error{Op: op, What: what, Code: errcode.FromCode(code), Message: text(message)}
+}
+
+// resultError is rowError for the result of a lookup in a response, which may have left the row out.
+func resultError(op, what string, found bool, code int16, message *string) error {
+	if !found {
+		return leftOut(op, what)
 	}
-	return e
+	return rowError(op, what, code, message)
 }
 
 // rowString prints the subject of a row, followed by its error or else by its values.
@@ -51,10 +55,9 @@ func rowString(subject fmt.Stringer, err error, format string, values ...any) st
 }
 
 // topError adds the broker's message to the error of a whole request.
-func topError(err error, op, what string, code int16, text *string) error {
-	hasMessage := text != nil && *text != ""
-	if err != nil && code != 0 && hasMessage {
-		return rowError(op, what, code, text)
+func topError(err error, op, what string, code int16, message *string) error {
+	if err != nil && code != 0 && text(message) != "" {
+		return rowError(op, what, code, message)
 	}
 	return err
 }

@@ -270,12 +270,9 @@ func (a *Admin) DeleteGroupOffsets(ctx context.Context, group string, partitions
 			}
 		}
 		for _, i := range left {
-			code, responded := codes[partitions[i]]
+			code, ok := codes[partitions[i]]
 			hint := offsetHint(errcode.Code(code))
-			errs[i] = rowError("delete offset of group "+group+" for", partitions[i].String(), code, &hint)
-			if !responded {
-				errs[i] = leftOut("delete offset of group "+group+" for", partitions[i].String())
-			}
+			errs[i] = resultError("delete offset of group "+group+" for", partitions[i].String(), ok, code, &hint)
 		}
 	})
 	return alteredOffsets(ctx, partitions, errs)

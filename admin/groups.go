@@ -126,11 +126,8 @@ func (a *Admin) DeleteGroups(ctx context.Context, ids ...string) ([]DeletedGroup
 		}
 		results := byName(resp.Results, func(r message.DeletableGroupResult) string { return r.GroupId })
 		for _, i := range some {
-			if r, ok := results[ids[i]]; ok {
-				errs[i] = rowError("delete group", ids[i], r.ErrorCode, r.ErrorMessage)
-			} else {
-				errs[i] = leftOut("delete group", ids[i])
-			}
+			r, ok := results[ids[i]]
+			errs[i] = resultError("delete group", ids[i], ok, r.ErrorCode, r.ErrorMessage)
 		}
 	})
 	rows := make([]DeletedGroup, len(ids))

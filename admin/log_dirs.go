@@ -141,16 +141,11 @@ func (a *Admin) moveReplicas(ctx context.Context, broker int32, partitions []Top
 		}
 	}
 	for _, i := range some {
-		what := partitions[i].String()
 		code, ok := results[partitions[i]]
-		if !ok {
-			errs[i] = leftOut("move", what)
-			continue
-		}
 		var hint *string
 		if errcode.Code(code) == errcode.LogDirNotFound {
 			hint = new(fmt.Sprintf("broker %d has no log dir %s: DescribeLogDirs lists them", broker, paths[partitions[i]]))
 		}
-		errs[i] = rowError("move", what, code, hint)
+		errs[i] = resultError("move", partitions[i].String(), ok, code, hint)
 	}
 }

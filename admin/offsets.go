@@ -53,13 +53,9 @@ func (a *Admin) ListOffsets(ctx context.Context, place Where, partitions ...Topi
 		results := offsets.Listed(resp)
 		for _, i := range some {
 			p, ok := results[partitions[i]]
-			if !ok {
-				errs[i] = leftOut("list offsets of", partitions[i].String())
-			} else {
-				errs[i] = rowError("list offsets of", partitions[i].String(), p.ErrorCode, nil)
-				if errs[i] == nil {
-					rows[i] = listedOffset(partitions[i], p)
-				}
+			errs[i] = resultError("list offsets of", partitions[i].String(), ok, p.ErrorCode, nil)
+			if errs[i] == nil {
+				rows[i] = listedOffset(partitions[i], p)
 			}
 		}
 	})

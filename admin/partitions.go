@@ -46,11 +46,8 @@ func (a *Admin) createPartitions(ctx context.Context, topics []MorePartitions, v
 		}
 		results := byName(resp.Results, func(r message.CreatePartitionsTopicResult) string { return r.Name })
 		for _, i := range left {
-			if r, ok := results[topics[i].Topic]; ok {
-				errs[i] = rowError("create partitions of", r.Name, r.ErrorCode, r.ErrorMessage)
-			} else {
-				errs[i] = leftOut("create partitions of", topics[i].Topic)
-			}
+			r, ok := results[topics[i].Topic]
+			errs[i] = resultError("create partitions of", topics[i].Topic, ok, r.ErrorCode, r.ErrorMessage)
 		}
 	})
 	rows := make([]GrownTopic, len(topics))

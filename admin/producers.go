@@ -93,13 +93,9 @@ func (a *Admin) producersOf(ctx context.Context, broker int32, partitions []Topi
 	}
 	for _, i := range some {
 		p, ok := results[partitions[i]]
-		if !ok {
-			errs[i] = leftOut("describe producers of", partitions[i].String())
-		} else {
-			errs[i] = rowError("describe producers of", partitions[i].String(), p.ErrorCode, p.ErrorMessage)
-			if errs[i] == nil {
-				rows[i].Producers = activeProducers(p.ActiveProducers)
-			}
+		errs[i] = resultError("describe producers of", partitions[i].String(), ok, p.ErrorCode, p.ErrorMessage)
+		if errs[i] == nil {
+			rows[i].Producers = activeProducers(p.ActiveProducers)
 		}
 	}
 }

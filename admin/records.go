@@ -59,13 +59,9 @@ func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int
 			if errcode.Code(p.ErrorCode) == errcode.OffsetOutOfRange {
 				hint = fmt.Sprintf("the partition does not have offset %d: use ListOffsets to see its first and last one", before[partitions[i]])
 			}
-			if !ok {
-				errs[i] = leftOut("delete records of", partitions[i].String())
-			} else {
-				errs[i] = rowError("delete records of", partitions[i].String(), p.ErrorCode, &hint)
-				if errs[i] == nil {
-					rows[i].LowWatermark = p.LowWatermark
-				}
+			errs[i] = resultError("delete records of", partitions[i].String(), ok, p.ErrorCode, &hint)
+			if errs[i] == nil {
+				rows[i].LowWatermark = p.LowWatermark
 			}
 		}
 	})

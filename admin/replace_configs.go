@@ -42,10 +42,7 @@ func (a *Admin) replaceConfigs(ctx context.Context, resources []Resource, some [
 	results := byName(resp.Responses, func(r message.AlterConfigsResponseAlterConfigsResourceResponse) string { return r.ResourceName })
 	for _, i := range sent {
 		r, ok := results[resources[i].Name]
-		errs[i] = rowError("alter configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
-		if !ok {
-			errs[i] = leftOut("alter configs of", resources[i].String())
-		}
+		errs[i] = resultError("alter configs of", resources[i].String(), ok, r.ErrorCode, r.ErrorMessage)
 	}
 }
 

@@ -62,10 +62,10 @@ func (a *Admin) createTopics(ctx context.Context, topics []NewTopic, validateOnl
 		}
 		results := byName(resp.Topics, func(t message.CreatableTopicResult) string { return t.Name })
 		for _, i := range left {
-			if t, ok := results[topics[i].Name]; ok {
-				rows[i], errs[i] = createdTopic(t), rowError("create topic", t.Name, t.ErrorCode, t.ErrorMessage)
-			} else {
-				errs[i] = leftOut("create topic", topics[i].Name)
+			t, ok := results[topics[i].Name]
+			errs[i] = resultError("create topic", topics[i].Name, ok, t.ErrorCode, t.ErrorMessage)
+			if ok {
+				rows[i] = createdTopic(t)
 			}
 		}
 	})
@@ -132,10 +132,10 @@ func (a *Admin) DeleteTopics(ctx context.Context, names ...string) ([]DeletedTop
 		}
 		results := byName(resp.Responses, func(t message.DeletableTopicResult) string { return text(t.Name) })
 		for _, i := range left {
-			if t, ok := results[names[i]]; ok {
-				rows[i].ID, errs[i] = t.TopicId, rowError("delete topic", names[i], t.ErrorCode, t.ErrorMessage)
-			} else {
-				errs[i] = leftOut("delete topic", names[i])
+			t, ok := results[names[i]]
+			errs[i] = resultError("delete topic", names[i], ok, t.ErrorCode, t.ErrorMessage)
+			if ok {
+				rows[i].ID = t.TopicId
 			}
 		}
 	})

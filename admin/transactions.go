@@ -138,13 +138,9 @@ func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) ([]Tran
 		results := byName(resp.TransactionStates, func(t message.DescribeTransactionsResponseTransactionState) string { return t.TransactionalId })
 		for _, i := range some {
 			t, ok := results[ids[i]]
-			if !ok {
-				errs[i] = leftOut("describe transaction", ids[i])
-			} else {
-				errs[i] = rowError("describe transaction", ids[i], t.ErrorCode, nil)
-				if errs[i] == nil {
-					rows[i] = describedTransaction(t)
-				}
+			errs[i] = resultError("describe transaction", ids[i], ok, t.ErrorCode, nil)
+			if errs[i] == nil {
+				rows[i] = describedTransaction(t)
 			}
 			rows[i].Coordinator = Broker{ID: at.ID, Host: at.Host, Port: at.Port, Rack: at.Rack}
 		}
