@@ -26,14 +26,13 @@ func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, send fun
 		return false
 	}
 	round := 0
-	errs := a.rounds(ctx, 1, retriable, func(ctx context.Context, _ []int, errs []error) {
+	err := a.retry(ctx, retriable, func(ctx context.Context) error {
 		brokers, err := a.brokers(ctx)
 		if err != nil {
 			clear(failed) // the client has retried already
-			errs[0] = err
-			return
+			return err
 		}
-		for broker := range maps.Keys(failed) {
+		for broker := range failed {
 			if !slices.Contains(brokers, broker) {
 				clear(found)
 				clear(failed)
@@ -58,13 +57,13 @@ func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, send fun
 				delete(failed, broker)
 			}
 		}
-		errs[0] = joinErrors(inOrder(failed))
+		return joinErrors(inOrder(failed))
 	})
 	rows := slices.Concat(inOrder(found)...)
 	slices.SortStableFunc(rows, func(x, y R) int { return strings.Compare(id(x), id(y)) })
 	// Two brokers may return the same id if its coordinator moved in between.
 	rows = slices.CompactFunc(rows, func(x, y R) bool { return id(x) == id(y) })
-	return rows, errs[0]
+	return rows, err
 }
 
 // inOrder returns the values sorted by broker id.

@@ -171,19 +171,17 @@ func sortPartitions(list []Partition) {
 // AwaitTopic waits until a topic exists and all its partitions have leaders. Use it after CreateTopics, because brokers
 // learn of new topics one after the other. The wait ends with ctx or after default.api.timeout.ms.
 func (a *Admin) AwaitTopic(ctx context.Context, name string) error {
-	errs := a.rounds(ctx, 1, func(err error, _ int) bool { return client.Retriable(err) }, func(ctx context.Context, _ []int, errs []error) {
+	retriable := func(err error, _ int) bool { return client.Retriable(err) }
+	return a.retry(ctx, retriable, func(ctx context.Context) error {
 		topics, err := a.metadata(ctx, []string{name})
-		t, ok := topics[name]
-		switch {
-		case err != nil:
-			errs[0] = err
-		case !ok:
-			errs[0] = leftOut("await topic", name)
-		default:
-			errs[0] = notReady(t)
+		if err != nil {
+			return err
 		}
+		if t, ok := topics[name]; ok {
+			return notReady(t)
+		}
+		return leftOut("await topic", name)
 	})
-	return errs[0]
 }
 
 // notReady returns an error until all partitions have leaders.

@@ -51,20 +51,20 @@ func (a *Admin) listGroupOffsets(ctx context.Context, group string, stable bool,
 	found := map[TopicPartition]GroupOffset{}
 	some := partitions
 	unstable := func(err error, _ int) bool { return errors.Is(err, errcode.UnstableOffsetCommit) }
-	err := a.rounds(ctx, 1, unstable, func(ctx context.Context, _ []int, errs []error) {
+	err := a.retry(ctx, unstable, func(ctx context.Context) error {
 		rows, err := a.fetchOffsets(ctx, group, stable, some)
-		errs[0] = err
 		if err != nil {
-			return
+			return err
 		}
 		maps.Copy(found, rows)
 		some = nil
 		for tp, row := range rows {
 			if unstable(row.Err, 0) {
-				some, errs[0] = append(some, tp), row.Err
+				some, err = append(some, tp), row.Err
 			}
 		}
-	})[0]
+		return err
+	})
 	for tp, row := range found {
 		if unstable(row.Err, 0) {
 			row.Err = err // with the reason why the wait ended

@@ -45,14 +45,14 @@ type Voter struct {
 func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
-	errs := a.rounds(ctx, 1, transient, func(ctx context.Context, _ []int, errs []error) {
+	err = a.retry(ctx, transient, func(ctx context.Context) error {
 		resp, err := a.requestQuorum(ctx, req)
-		errs[0] = err
 		if err == nil {
-			q, errs[0] = quorumOf(resp)
+			q, err = quorumOf(resp)
 		}
+		return err
 	})
-	return q, errs[0]
+	return q, err
 }
 
 // hedgeAfter is how long DescribeQuorum waits for one broker before it tries all. That broker may be partitioned from

@@ -62,6 +62,12 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 	return errs
 }
 
+// retry is rounds for a call with one result.
+func (a *Admin) retry(ctx context.Context, retriable func(error, int) bool, send func(context.Context) error) error {
+	errs := a.rounds(ctx, 1, retriable, func(ctx context.Context, _ []int, errs []error) { errs[0] = send(ctx) })
+	return errs[0]
+}
+
 // maxSideBySide is how many requests one call of sideBySide has in flight.
 const maxSideBySide = 128
 

@@ -108,18 +108,16 @@ func (m ScramMechanism) salted(password string, salt []byte) ([]byte, error) {
 }
 
 func (a *Admin) alterUser(ctx context.Context, op, user string, req *message.AlterUserScramCredentialsRequest) error {
-	errs := a.rounds(ctx, 1, throttled, func(ctx context.Context, left []int, errs []error) {
+	return a.retry(ctx, throttled, func(ctx context.Context) error {
 		resp, err := request[*message.AlterUserScramCredentialsResponse](ctx, a, client.Controller(), req)
 		switch {
 		case err != nil:
-			errs[0] = err
+			return err
 		case len(resp.Results) == 0:
-			errs[0] = leftOut(op, user)
-		default:
-			errs[0] = rowError(op, user, resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+			return leftOut(op, user)
 		}
+		return rowError(op, user, resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
 	})
-	return errs[0]
 }
 
 // DeletedUser is a row of DeleteUsers.
