@@ -10,7 +10,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -119,10 +118,10 @@ func onceBy[R message.Response](ctx context.Context, a *Admin, by route, req mes
 	if reply.Err != nil {
 		return none, tooOld(reply.Err, req.Key(), by.least)
 	}
-	resp := req.NewResponse()
-	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
+	resp, err := seam.Answer(req, reply)
+	if err != nil {
 		return none, &client.OpError{Op: req.Key().String(), Broker: a.cl.BrokerName(by.broker), Partition: -1, Attempts: 1,
-			Err: fmt.Errorf("%w: %w", client.ErrProtocol, err)}
+			Err: err}
 	}
 	return resp.(R), nil
 }

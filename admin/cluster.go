@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -27,6 +26,10 @@ type Broker struct {
 	Fenced bool   // registered, but not serving clients; known from brokers 4.0 on
 }
 
+func brokerOf(n client.Node) Broker {
+	return Broker{ID: n.ID, Host: n.Host, Port: n.Port, Rack: n.Rack}
+}
+
 // Addr returns host:port.
 func (b Broker) Addr() string { return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) }
 
@@ -35,7 +38,7 @@ func (a *Admin) DescribeCluster(ctx context.Context) (Cluster, error) {
 	req := message.NewDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
 	resp, err := request[*message.DescribeClusterResponse](ctx, a, client.AnyBroker(), describeCluster{req})
-	if errors.Is(err, client.ErrUnsupportedVersion) {
+	if unsupported(err) {
 		return a.clusterFromMetadata(ctx)
 	}
 	if err != nil {

@@ -110,9 +110,7 @@ func (r ResourceConfigs) Entry(name string) (ConfigEntry, bool) {
 func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]ResourceConfigs, error) {
 	resources = unique(resources)
 	rows := make([]ResourceConfigs, len(resources))
-	for i, r := range resources {
-		rows[i].Resource = r
-	}
+
 	errs := a.rounds(ctx, len(resources), throttled, func(ctx context.Context, left []int, errs []error) {
 		a.atTargets(resources, left, func(target client.Target, some []int) {
 			req := message.NewDescribeConfigsRequest()
@@ -138,7 +136,7 @@ func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]R
 		})
 	})
 	for i, err := range errs {
-		rows[i].Err = err
+		rows[i].Resource, rows[i].Err = resources[i], err
 	}
 	return rows, outcome(ctx, errs)
 }

@@ -85,7 +85,7 @@ func (a *Admin) describeGroups(ctx context.Context, coordinator client.Node, ids
 	for i, id := range ids {
 		rows[i] = found[id]
 		rows[i].ID = id
-		rows[i].Coordinator = Broker{ID: coordinator.ID, Host: coordinator.Host, Port: coordinator.Port, Rack: coordinator.Rack}
+		rows[i].Coordinator = brokerOf(coordinator)
 	}
 	return rows
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,17 +72,14 @@ func (a *Admin) DescribeTopics(ctx context.Context, names ...string) ([]Topic, e
 	}
 	names = unique(names)
 	found, err := a.topicPartitions(ctx, names)
-	if errors.Is(err, client.ErrUnsupportedVersion) {
+	if unsupported(err) {
 		found, err = a.metadata(ctx, names)
 	}
 	rows, errs := make([]Topic, 0, len(names)), make([]error, 0, len(names))
 	for _, n := range names {
 		t, ok := found[n]
-		switch {
-		case err != nil:
-			t = Topic{Name: n, Err: err}
-		case !ok:
-			t = Topic{Name: n, Err: leftOut("describe topic", n)}
+		if !ok { // after an error nothing is found
+			t = Topic{Name: n, Err: cmp.Or(err, leftOut("describe topic", n))}
 		}
 		rows, errs = append(rows, t), append(errs, t.Err)
 	}

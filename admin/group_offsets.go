@@ -82,10 +82,8 @@ func (a *Admin) listGroupOffsets(ctx context.Context, group string, stable bool,
 	for _, tp := range partitions {
 		row, ok := found[tp]
 		if !ok {
-			row = GroupOffset{TopicPartition: tp, Offset: -1, LeaderEpoch: -1, Err: err}
-			if err == nil {
-				row.Err = leftOut("list offsets of group "+group+" for", tp.String())
-			}
+			row = GroupOffset{TopicPartition: tp, Offset: -1, LeaderEpoch: -1}
+			row.Err = cmp.Or(err, leftOut("list offsets of group "+group+" for", tp.String()))
 		}
 		rows = append(rows, row)
 	}

@@ -114,12 +114,9 @@ type DeletedGroup struct {
 // errcode.NonEmptyGroup.
 func (a *Admin) DeleteGroups(ctx context.Context, ids ...string) ([]DeletedGroup, error) {
 	ids = unique(ids)
-	errs := a.atCoordinators(ctx, client.GroupCoordinator, ids, func(ctx context.Context, at client.Node, some []int, errs []error) {
-		req := message.NewDeleteGroupsRequest()
-		for _, i := range some {
-			req.GroupsNames = append(req.GroupsNames, ids[i])
-		}
-		resp, err := once[*message.DeleteGroupsResponse](ctx, a, at.ID, 0, req)
+	errs := a.atCoordinators(ctx, client.GroupCoordinator, ids, func(ctx context.Context, coordinator client.Node, some []int, errs []error) {
+		req := &message.DeleteGroupsRequest{GroupsNames: at(ids, some)}
+		resp, err := once[*message.DeleteGroupsResponse](ctx, a, coordinator.ID, 0, req)
 		if err != nil {
 			setAll(errs, some, err)
 			return

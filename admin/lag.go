@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -193,9 +194,7 @@ func (a *Admin) fillEnds(ctx context.Context, rows []GroupLag) {
 	for _, row := range rows {
 		for i := range row.Partitions {
 			p := &row.Partitions[i]
-			if p.Err == nil {
-				p.Err = ends[p.TopicPartition].Err
-			}
+			p.Err = cmp.Or(p.Err, ends[p.TopicPartition].Err)
 			if p.Err != nil {
 				continue
 			}

@@ -35,12 +35,13 @@ func (a *Admin) leaders(ctx context.Context, op string, partitions []TopicPartit
 	}
 	slices.Sort(names)
 	topics, err := a.metadata(ctx, slices.Compact(names))
+	if err != nil {
+		setAll(errs, left, err)
+		return nil
+	}
+
 	byLeader := map[int32][]int{}
 	for _, i := range left {
-		if err != nil {
-			errs[i] = err
-			continue
-		}
 		leader, err := leaderIn(topics, op, partitions[i])
 		if err != nil {
 			errs[i] = err

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,11 +132,7 @@ func (a *Admin) findOffsets(ctx context.Context, plan *ResetPlan) {
 	}
 	for i := range plan.Rows {
 		r := &plan.Rows[i]
-		for _, o := range []Offset{starts[i], ends[i], wanted[i]} {
-			if r.Err == nil {
-				r.Err = o.Err
-			}
-		}
+		r.Err = cmp.Or(r.Err, starts[i].Err, ends[i].Err, wanted[i].Err)
 		if r.Err == nil {
 			r.Start = starts[i].Offset
 			r.End = max(ends[i].Offset, r.Start) // the start may have been read later, after a deletion

@@ -115,16 +115,14 @@ type DeletedTopic struct {
 func (a *Admin) DeleteTopics(ctx context.Context, names ...string) ([]DeletedTopic, error) {
 	names = unique(names)
 	rows := make([]DeletedTopic, len(names))
-	for i, n := range names {
-		rows[i].Name = n
-	}
+
 	errs := a.rounds(ctx, len(names), throttled, func(ctx context.Context, left []int, errs []error) {
 		req := message.NewDeleteTopicsRequest()
 		req.TimeoutMs = a.brokerTimeoutMs(ctx)
 		for _, i := range left {
 			req.Topics = append(req.Topics, message.DeleteTopicState{Name: new(names[i])})
-			req.TopicNames = append(req.TopicNames, names[i])
 		}
+		req.TopicNames = at(names, left)
 		resp, err := request[*message.DeleteTopicsResponse](ctx, a, client.Controller(), deleteTopics{req})
 		if err != nil {
 			setAll(errs, left, err)
@@ -140,7 +138,7 @@ func (a *Admin) DeleteTopics(ctx context.Context, names ...string) ([]DeletedTop
 		}
 	})
 	for i, err := range errs {
-		rows[i].Err = err
+		rows[i].Name, rows[i].Err = names[i], err
 	}
 	return rows, outcome(ctx, errs)
 }

@@ -125,12 +125,9 @@ func (t Transaction) Age(now time.Time) time.Duration {
 func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) ([]Transaction, error) {
 	ids = unique(ids)
 	rows := make([]Transaction, len(ids))
-	errs := a.atCoordinators(ctx, client.TransactionCoordinator, ids, func(ctx context.Context, at client.Node, some []int, errs []error) {
-		req := message.NewDescribeTransactionsRequest()
-		for _, i := range some {
-			req.TransactionalIds = append(req.TransactionalIds, ids[i])
-		}
-		resp, err := once[*message.DescribeTransactionsResponse](ctx, a, at.ID, 0, req)
+	errs := a.atCoordinators(ctx, client.TransactionCoordinator, ids, func(ctx context.Context, coordinator client.Node, some []int, errs []error) {
+		req := &message.DescribeTransactionsRequest{TransactionalIds: at(ids, some)}
+		resp, err := once[*message.DescribeTransactionsResponse](ctx, a, coordinator.ID, 0, req)
 		if err != nil {
 			setAll(errs, some, err)
 			return
@@ -142,7 +139,7 @@ func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) ([]Tran
 			if errs[i] == nil {
 				rows[i] = describedTransaction(t)
 			}
-			rows[i].Coordinator = Broker{ID: at.ID, Host: at.Host, Port: at.Port, Rack: at.Rack}
+			rows[i].Coordinator = brokerOf(coordinator)
 		}
 	})
 	for i, err := range errs {
