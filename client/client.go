@@ -246,10 +246,10 @@ func (c *Client) adoptSeeds(top *Topology) {
 	}
 }
 
-// throttle mutes the connection of a broker and purpose for d (KIP-219). The client does that by itself for responses
+// Throttle mutes the connection of a broker and purpose for d (KIP-219). The client does that by itself for responses
 // that begin with throttle_time_ms, which are nearly all. The producer calls this, because a Produce response has the
 // field at its end.
-func (c *Client) throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration) {
+func (c internalAPI) Throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration) {
 	if l := c.existing(broker, p); l != nil && d > 0 {
 		l.throttled(time.Now(), key, d)
 	}

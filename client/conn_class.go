@@ -2,10 +2,10 @@ package client
 
 import "github.com/ottla-kafka/ottla/client/internal/core"
 
-// newConnClass returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold
+// Lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold
 // for long, such as JoinGroup, so that they delay no others. base names the class in logs and events. free closes the
 // class's connections once they are idle. A later call on the class opens new ones.
-func (c *Client) newConnClass(base core.Purpose) (class core.Purpose, free func()) {
+func (c internalAPI) Lane(base core.Purpose) (class core.Purpose, free func()) {
 	class = core.Purpose(c.connClasses.Add(1))<<core.ClassShift | base
 	return class, func() {
 		var own []*link

@@ -42,8 +42,9 @@ func (m *metadata) creates(name string, now time.Time) bool {
 	return m.c.cfg.AutoCreateTopics && !m.neverCreate[name] && m.topics[name].mayCreate(now)
 }
 
-// forbidCreation keeps all later requests from creating a topic.
-func (m *metadata) forbidCreation(name string) {
+// NeverCreate keeps all later requests from creating a topic.
+func (c internalAPI) NeverCreate(name string) {
+	m := &c.meta
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.neverCreate == nil {
@@ -79,9 +80,9 @@ func (m *metadata) untrack(name string, until time.Time) {
 	}
 }
 
-// addTopics makes the client track the metadata of topics, and requests it soon. It does not block. It ignores names
+// AddTopics makes the client track the metadata of topics, and requests it soon. It does not block. It ignores names
 // that are empty or too long.
-func (c *Client) addTopics(names ...string) {
+func (c internalAPI) AddTopics(names ...string) {
 	m := &c.meta
 	m.mu.Lock()
 	for _, name := range names {
@@ -93,8 +94,8 @@ func (c *Client) addTopics(names ...string) {
 	m.kick()
 }
 
-// removeTopics undoes one addTopics of each name.
-func (c *Client) removeTopics(names ...string) {
+// RemoveTopics undoes one AddTopics of each name.
+func (c internalAPI) RemoveTopics(names ...string) {
 	m := &c.meta
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -106,8 +107,8 @@ func (c *Client) removeTopics(names ...string) {
 	}
 }
 
-// needTopics lets the next requests create topics that are missing, because records wait for them.
-func (c *Client) needTopics(names ...string) {
+// NeedTopics lets the next requests create topics that are missing, because records wait for them.
+func (c internalAPI) NeedTopics(names ...string) {
 	m := &c.meta
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -39,7 +39,7 @@ type metadata struct {
 }
 
 type subscription struct {
-	f    func(*Topology)
+	f    func(topology any)
 	seen int64
 	off  atomic.Bool
 }
@@ -76,9 +76,9 @@ func (c *Client) RefreshMetadata() {
 	m.kick()
 }
 
-// onTopology calls f with the current topology, if there is one, and then after each change. The calls come in order,
+// OnTopology calls f with the current topology, if there is one, and then after each change. The calls come in order,
 // from one goroutine, and may skip versions. f must not block. A call in progress may finish after stop returns.
-func (c *Client) onTopology(f func(*Topology)) (stop func()) {
+func (c internalAPI) OnTopology(f func(topology any)) (stop func()) {
 	s := &subscription{f: f}
 	m := &c.meta
 	m.mu.Lock()
@@ -98,13 +98,13 @@ func (c *Client) onTopology(f func(*Topology)) (stop func()) {
 	}
 }
 
-// learnLeaders applies the new leaders that a Produce or Fetch response names (KIP-951). endpoints are their addresses.
+// LearnLeaders applies the new leaders that a Produce or Fetch response names (KIP-951). endpoints are their addresses.
 // It ignores leader epochs that are not newer than the known ones.
-func (c *Client) learnLeaders(hints []hooks.LeaderHint, endpoints []Node) {
+func (c internalAPI) LearnLeaders(hints []hooks.LeaderHint, endpoints any) {
 	m := &c.meta
 	m.mu.Lock()
 	old := m.top.Load()
-	next := old.withLeaders(hints, endpoints)
+	next := old.withLeaders(hints, endpoints.([]Node))
 	if next != old {
 		m.publish(next)
 	}

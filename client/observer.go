@@ -3,6 +3,7 @@ package client
 import (
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -122,10 +123,10 @@ func (NopObserver) MetadataChanged(MetadataEvent) {}
 // Note does nothing.
 func (NopObserver) Note(NoteEvent) {}
 
-// note passes an event to the observers, and logs it at debug level.
-func (c *Client) note(e NoteEvent) {
+// Note passes an event to the observers, and logs it at debug level.
+func (c internalAPI) Note(e hooks.Note) {
 	for _, o := range c.cfg.Observers {
-		o.Note(e)
+		o.Note(NoteEvent(e))
 	}
 	c.log.Debug("kafka: "+e.Kind, "role", e.Role, "topic", e.Topic, "partition", e.Partition, "text", e.Text)
 }

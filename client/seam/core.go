@@ -111,11 +111,7 @@ func LearnLeaders(cl *client.Client, hints []LeaderHint, brokers []client.Node) 
 	if len(hints) == 0 {
 		return
 	}
-	nodes := make([]hooks.Node, len(brokers))
-	for i, n := range brokers {
-		nodes[i] = hooks.Node(n)
-	}
-	hooks.Of(cl).LearnLeaders(hints, nodes)
+	hooks.Of(cl).LearnLeaders(hints, brokers)
 }
 
 // ForgetCoordinator makes the client look up a coordinator again, after a response showed that it moved.

@@ -1,8 +1,8 @@
 // Package hooks lets client/seam call private code of package client. Package client sets Of in init, and seam calls
 // it. This keeps the SDK's internal API out of the documentation of client.Client.
 //
-// This package cannot import package client. So Node and Note repeat the fields of client.Node and client.NoteEvent,
-// and a client or topology is passed as any.
+// This package cannot import package client. So Note repeats the fields of client.NoteEvent, and a client, a topology
+// or a list of nodes is passed as any.
 package hooks
 
 import (
@@ -29,7 +29,7 @@ type Core interface {
 	NeedTopics(names ...string)
 	NeverCreate(name string)
 	OnTopology(f func(topology any)) (stop func())
-	LearnLeaders(hints []LeaderHint, brokers []Node)
+	LearnLeaders(hints []LeaderHint, brokers any)
 	ForgetCoordinator(kind int8, key string)
 	Note(e Note)
 }
@@ -54,14 +54,6 @@ const (
 	OrderProducer
 	Orders
 )
-
-// Node is client.Node.
-type Node struct {
-	ID   int32
-	Host string
-	Port int32
-	Rack string
-}
 
 // LeaderHint is seam.LeaderHint.
 type LeaderHint struct {
