@@ -128,6 +128,7 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 // topicError builds the error for a topic that is not usable. name is empty if no broker has responded.
 func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duration, cause error) error {
 	e := &OpError{Op: "Metadata", Topic: name, Partition: -1, Attempts: 1, Elapsed: elapsed}
+	e.Err = fmt.Errorf("topic %q: %w", name, code)
 	switch {
 	case cause != nil && c.Topology().Topic(name) == nil: // only a response may say that a topic does not exist
 		e.Err = cause
@@ -144,10 +145,7 @@ func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duratio
 		e.Err = fmt.Errorf("topic %q has partitions without a leader: %w", name, code)
 		e.Hint = "brokers that hold its replicas are down, or the topic has just been created"
 	case code == errcode.TopicAuthorizationFailed:
-		e.Err = fmt.Errorf("topic %q: %w", name, code)
 		e.Hint = "the principal of this client needs Describe on the topic, which Read and Write include"
-	default:
-		e.Err = fmt.Errorf("topic %q: %w", name, code)
 	}
 	if cause != nil {
 		e.Err = errors.Join(e.Err, cause)

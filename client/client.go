@@ -162,7 +162,7 @@ func (c *Client) Logger() *slog.Logger { return c.log }
 func (c *Client) issue(broker int32, p core.Purpose, call *core.Call) {
 	l, err := c.link(broker, p)
 	if err != nil {
-		c.newLink(broker, p).refuse(call, err) // a temporary link, only to build the error
+		c.newLink(broker, p).refuse(call, err, "") // a temporary link, only to build the error
 		return
 	}
 	l.issue(call)

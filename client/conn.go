@@ -3,7 +3,6 @@ package client
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"net"
@@ -93,7 +92,7 @@ func (c *conn) readResponses() error {
 		began := c.arrivals.Last()
 		n, err := machine.FrameLength(head[:], c.l.c.cfg.MaxResponseBytes)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrProtocol, err)
+			return protocolError(err)
 		}
 		c.arrivals.Expect(n - c.br.Buffered())
 		frame, err := c.readFrame(n)
@@ -215,7 +214,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	sent, err := l.inflight.Answer(now, corr)
 	if err != nil {
 		l.mu.Unlock()
-		return fmt.Errorf("%w: %w", ErrProtocol, err)
+		return protocolError(err)
 	}
 	c.responses++
 	if c.responses == 1 {
@@ -245,9 +244,9 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	r.Window = measured
 	body, err := stripHeader(frame, sent.Key, sent.Version)
 	if err != nil {
-		r.Err = l.callError(call, fmt.Errorf("%w: %w", ErrProtocol, err), "")
+		r.Err = l.callError(call, protocolError(err), "")
 		l.finish(call, r)
-		return fmt.Errorf("%w: %w", ErrProtocol, err)
+		return protocolError(err)
 	}
 	r.Body = body
 	if d := core.ThrottleOf(sent.Key, sent.Version, body); d > 0 && core.ClientWaits(sent.Key, sent.Version) {

@@ -261,7 +261,7 @@ func (w *writer) encode(call *core.Call) {
 		if errors.As(err, &ve) {
 			err = (*VersionError)(ve)
 		}
-		l.refuse(call, err)
+		l.refuse(call, err, "")
 		return
 	}
 	start := len(v.B)
@@ -283,7 +283,7 @@ func (w *writer) encode(call *core.Call) {
 		v.B = v.B[:start]
 		v.Refs = v.Refs[:refs]
 		v.Size = size
-		l.refuse(call, fmt.Errorf("encode %v version %d: %w", call.Key, version, err))
+		l.refuse(call, fmt.Errorf("encode %v version %d: %w", call.Key, version, err), "")
 		return
 	}
 	n := len(v.B) - start - 4 + v.Size - size

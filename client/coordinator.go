@@ -200,7 +200,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 	var all []message.Coordinator
 	var version int16
 	if early != nil {
-		all, version, err = lookupResults(c.BrokerName(broker), keys[0], *early)
+		all, version, err = c.lookupResults(broker, keys[0], *early)
 	} else {
 		all, version, err = c.lookUp(ctx, broker, kind, keys)
 	}
@@ -230,7 +230,7 @@ func (c *Client) lookUp(ctx context.Context, broker int32, kind CoordinatorKind,
 	if err != nil {
 		return nil, 0, err
 	}
-	return lookupResults(c.BrokerName(broker), keys[0], reply)
+	return c.lookupResults(broker, keys[0], reply)
 }
 
 // lookupCall returns a FindCoordinator request. Before batchedLookup it has only the first key. Client.Request cannot
@@ -254,10 +254,10 @@ func lookupCall(kind CoordinatorKind, keys []string) *core.Call {
 }
 
 // lookupResults decodes a FindCoordinator response, and returns its version. first is the first key of the request.
-func lookupResults(broker, first string, reply core.Reply) ([]message.Coordinator, int16, error) {
+func (c *Client) lookupResults(broker int32, first string, reply core.Reply) ([]message.Coordinator, int16, error) {
 	resp := new(message.FindCoordinatorResponse)
-	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
-		return nil, 0, &OpError{Op: "FindCoordinator", Broker: broker, Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
+	if err := c.decode(broker, reply, resp); err != nil {
+		return nil, 0, err
 	}
 	if reply.Version < batchedLookup {
 		resp.Coordinators = []message.Coordinator{{Key: first, NodeId: resp.NodeId, Host: resp.Host, Port: resp.Port,

@@ -138,11 +138,11 @@ func (c *conn) requestBrokers() (*message.MetadataResponse, error) {
 	}
 	body, err := stripHeader(response, wire.KeyMetadata, version)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
+		return nil, protocolError(err)
 	}
 	resp := &message.MetadataResponse{}
 	if err := resp.ReadFrom(wire.NewReader(body), version); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
+		return nil, protocolError(err)
 	}
 	return resp, nil
 }

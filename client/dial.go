@@ -310,7 +310,7 @@ func handshakeError(err error) error {
 	case errors.As(err, &version):
 		return fmt.Errorf("%w: %w", ErrUnsupportedVersion, err)
 	case errors.As(err, &corr):
-		return fmt.Errorf("%w: %w", ErrProtocol, err)
+		return protocolError(err)
 	}
 	return err
 }
@@ -331,7 +331,7 @@ func (c *conn) exchange(frame []byte) ([]byte, error) {
 	}
 	n, err := machine.FrameLength(head[:], c.l.c.cfg.MaxResponseBytes)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
+		return nil, protocolError(err)
 	}
 	if n > maxHandshakeBytes {
 		return nil, fmt.Errorf("%w: a response of %d bytes before authentication, the limit is %d", ErrProtocol, n, maxHandshakeBytes)

@@ -59,40 +59,54 @@ type OpError struct {
 
 // Error is one line: operation, topic, broker, attempts and time, cause, hint.
 func (e *OpError) Error() string {
-	var b strings.Builder
-	b.WriteString(e.Op)
+	text := e.Op
 	if e.Topic != "" {
-		b.WriteString(" ")
-		b.WriteString(e.Topic)
+		text += " " + e.Topic
 		if e.Partition >= 0 {
-			fmt.Fprintf(&b, "-%d", e.Partition)
+			text += fmt.Sprintf("-%d", e.Partition)
 		}
 	}
 	if e.Broker != "" {
-		b.WriteString(" at ")
-		b.WriteString(e.Broker)
+		text += " at " + e.Broker
 	}
-	switch {
+
+	switch elapsed := e.Elapsed.Round(time.Millisecond); {
 	case e.Attempts > 1 && e.Elapsed > 0:
-		fmt.Fprintf(&b, " (%d attempts in %s)", e.Attempts, e.Elapsed.Round(time.Millisecond))
+		text += fmt.Sprintf(" (%d attempts in %s)", e.Attempts, elapsed)
 	case e.Attempts > 1:
-		fmt.Fprintf(&b, " (%d attempts)", e.Attempts)
+		text += fmt.Sprintf(" (%d attempts)", e.Attempts)
 	case e.Elapsed > 0:
-		fmt.Fprintf(&b, " (after %s)", e.Elapsed.Round(time.Millisecond))
+		text += fmt.Sprintf(" (after %s)", elapsed)
 	}
-	text := fmt.Sprint(e.Err)
+
+	cause := fmt.Sprint(e.Err)
 	if e.Hint != "" { // an inner OpError may have the same hint; print it once, at the end
-		text = strings.ReplaceAll(text, "; hint: "+e.Hint, "")
+		hint := "; hint: " + e.Hint
+		cause = strings.ReplaceAll(cause, hint, "") + hint
 	}
-	b.WriteString(": " + text)
-	if e.Hint != "" {
-		fmt.Fprintf(&b, "; hint: %s", e.Hint)
-	}
-	return b.String()
+	return text + ": " + cause
 }
 
 // Unwrap is the cause.
 func (e *OpError) Unwrap() error { return e.Err }
+
+// brokerError returns the error of one attempt at one broker.
+func (c *Client) brokerError(key wire.Key, broker int32, err error, hint string) error {
+	return &OpError{Op: key.String(), Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Hint: hint, Err: err}
+}
+
+// protocolError marks the error of a response that cannot be read.
+func protocolError(err error) error { return fmt.Errorf("%w: %w", ErrProtocol, err) }
+
+// isAny reports whether err matches one of the targets.
+func isAny(err error, targets ...error) bool {
+	for _, target := range targets {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return false
+}
 
 // Retriable reports whether the same request may succeed later. It is true for a lost connection, the timeout of one
 // attempt, and Kafka's retriable error codes. It is false for a closed client, the end of your ctx, and a failure of
@@ -111,7 +125,7 @@ func Retriable(err error) bool {
 		return !errors.Is(err, ErrClosed)
 	}
 	if errors.As(err, &login) && login.temporary {
-		return !errors.Is(err, ErrClosed) && !errors.Is(err, context.Canceled)
+		return !isAny(err, ErrClosed, context.Canceled)
 	}
 	if errors.As(err, &noBroker) || errors.As(err, &unresolved) {
 		return false
@@ -121,20 +135,16 @@ func Retriable(err error) bool {
 	if errors.As(err, &stranger) && stranger.Stranger != machine.Unknown && errors.As(err, &dial) {
 		return false
 	}
-	for _, final := range []error{ErrClosed, ErrAuth, ErrTLS, ErrWrongCluster, ErrUnsupportedVersion, context.Canceled} {
-		if errors.Is(err, final) {
-			return false
-		}
+	if isAny(err, ErrClosed, ErrAuth, ErrTLS, ErrWrongCluster, ErrUnsupportedVersion, context.Canceled) {
+		return false
 	}
 	var code errcode.Code
 	if errors.As(err, &code) {
 		return code.Retriable() || code == errcode.RebootstrapRequired
 	}
-	for _, passing := range []error{ErrTimeout, ErrDisconnected, ErrQueueFull, ErrUnknownBroker, ErrUnknownTopic, ErrProtocol,
-		io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE} {
-		if errors.Is(err, passing) {
-			return true
-		}
+	if isAny(err, ErrTimeout, ErrDisconnected, ErrQueueFull, ErrUnknownBroker, ErrUnknownTopic, ErrProtocol,
+		io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE) {
+		return true
 	}
 	if errors.As(err, &dial) && dial.stage == "connect" {
 		return true // any error of a Dialer: an unreachable broker may come back

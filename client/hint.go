@@ -90,7 +90,7 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 	case e.stage == firstRequest && hangUp(e.err):
 		_, mechanisms := c.portSpeaks(ctx, e.addr, broker < 0)
 		return c.hungUpHint(mechanisms)
-	case errors.Is(e.err, ErrTimeout), errors.Is(e.err, os.ErrDeadlineExceeded):
+	case isAny(e.err, ErrTimeout, os.ErrDeadlineExceeded):
 		return c.reached.hint(e.addr, broker, timeoutHint(e.stage))
 	case errors.Is(e.err, errcode.RebootstrapRequired):
 		return "the broker at that address is not the one metadata named; the client starts over from its bootstrap servers"
@@ -160,7 +160,7 @@ func (c *conn) detectHTTP(ctx context.Context, seed bool) (stopDetect func() err
 			return
 		}
 		if err := c.l.c.speaksHTTP(ctx, c.addr, seed); err != nil {
-			result <- fmt.Errorf("%w: %w", ErrProtocol, err)
+			result <- protocolError(err)
 			c.nc.SetDeadline(time.Unix(1, 0))
 		}
 	}

@@ -107,12 +107,12 @@ func (l *link) issue(call *core.Call) {
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
-		l.refuse(call, ErrClosed)
+		l.refuse(call, ErrClosed, "")
 		return
 	}
 	if n := len(l.queue) + l.inflight.Len(); n >= l.c.cfg.MaxQueued {
 		l.mu.Unlock()
-		l.refuse(call, fmt.Errorf("%w: %d, the limit is Config.MaxQueued", ErrQueueFull, n))
+		l.refuse(call, fmt.Errorf("%w: %d, the limit is Config.MaxQueued", ErrQueueFull, n), "")
 		return
 	}
 	call.State.Deadline = call.State.Deadline.Add(l.throttleLeft(now))
@@ -128,7 +128,7 @@ func (l *link) issue(call *core.Call) {
 	l.mu.Unlock()
 	switch {
 	case !running:
-		l.refuse(call, ErrClosed)
+		l.refuse(call, ErrClosed, "")
 	case !start:
 		l.signal()
 	}
@@ -148,8 +148,8 @@ func (l *link) connectAhead() {
 func (l *link) needsConnection() bool { return len(l.queue) > 0 || l.ahead }
 
 // refuse fails a call that was never written.
-func (l *link) refuse(call *core.Call, err error) {
-	l.finish(call, core.Reply{Err: l.callError(call, err, "")})
+func (l *link) refuse(call *core.Call, err error, hint string) {
+	l.finish(call, core.Reply{Err: l.callError(call, err, hint)})
 }
 
 // finish notifies the observers and calls Done. The caller must not hold l.mu.
@@ -176,7 +176,7 @@ func (l *link) id() int32 {
 
 // callError wraps the error of a call in an OpError.
 func (l *link) callError(call *core.Call, err error, hint string) error {
-	return &OpError{Op: call.Key.String(), Broker: l.c.BrokerName(l.id()), Partition: -1, Attempts: 1, Hint: hint, Err: err}
+	return l.c.brokerError(call.Key, l.id(), err, hint)
 }
 
 // run is the link's goroutine.
@@ -209,7 +209,7 @@ func (l *link) hasWork() bool {
 	l.queue = nil
 	l.mu.Unlock()
 	for _, call := range calls {
-		l.refuse(call, ErrClosed)
+		l.refuse(call, ErrClosed, "")
 	}
 	return false
 }
@@ -241,7 +241,7 @@ func (l *link) expireQueued(now time.Time) time.Time {
 			err = fmt.Errorf("%w; the last attempt to connect said: %w", err, lastErr)
 			hint = hintOf(lastErr)
 		}
-		l.finish(call, core.Reply{Err: l.callError(call, err, hint)})
+		l.refuse(call, err, hint)
 	}
 	return next
 }
@@ -253,7 +253,7 @@ func (l *link) failQueued(err error, hint string) {
 	l.queue = nil
 	l.mu.Unlock()
 	for _, call := range calls {
-		l.finish(call, core.Reply{Err: l.callError(call, err, hint)})
+		l.refuse(call, err, hint)
 	}
 }
 

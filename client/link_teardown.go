@@ -80,7 +80,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 		l.finish(call, r)
 	}
 	for _, call := range queued {
-		l.finish(call, core.Reply{Err: l.callError(call, endError(cause, false), hint)})
+		l.refuse(call, endError(cause, false), hint)
 	}
 	if !normal && !closed && broker >= 0 {
 		l.c.RefreshMetadata()
@@ -136,22 +136,13 @@ func endError(cause error, timedOut bool) error {
 
 // isOrderly reports whether the client closed the connection deliberately, without a failure.
 func isOrderly(err error) bool {
-	for _, orderly := range []error{errIdle, errExpired, errRetired, errMoved, ErrClosed} {
-		if errors.Is(err, orderly) {
-			return true
-		}
-	}
-	return false
+	return isAny(err, errIdle, errExpired, errRetired, errMoved, ErrClosed)
 }
 
 // hangUp reports whether the peer closed the connection, as brokers do with idle ones.
 func hangUp(err error) bool {
-	for _, e := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return isErrno(err, syscall.ECONNRESET) || isErrno(err, syscall.EPIPE)
+	return isAny(err, io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe) ||
+		isErrno(err, syscall.ECONNRESET) || isErrno(err, syscall.EPIPE)
 }
 
 func (l *link) report(c *conn, broker int32, cause error, normal bool) {

@@ -202,8 +202,8 @@ func (m *metadata) unresolved(now time.Time, err error) error {
 // applyResponse decodes a Metadata response and publishes the new topology.
 func (m *metadata) applyResponse(r *round, a metadataResult) error {
 	var resp message.MetadataResponse
-	if err := resp.ReadFrom(wire.NewReader(a.reply.Body), a.reply.Version); err != nil {
-		return m.failure(a.broker, fmt.Errorf("%w: %w", ErrProtocol, err), "")
+	if err := m.c.decode(a.broker, a.reply, &resp); err != nil {
+		return err
 	}
 	now := time.Now()
 	before := m.top.Load()
@@ -246,7 +246,7 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 }
 
 func (m *metadata) failure(broker int32, err error, hint string) error {
-	return &OpError{Op: "Metadata", Broker: m.c.BrokerName(broker), Partition: -1, Attempts: 1, Hint: hint, Err: err}
+	return m.c.brokerError(wire.KeyMetadata, broker, err, hint)
 }
 
 // checkCluster pins the first cluster id that it sees, and rejects any other. An address may be reassigned to a broker

@@ -9,7 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/client/machine"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -142,11 +141,11 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 		return nil, err
 	}
 	resp := req.NewResponse()
-	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
-		return nil, &OpError{Op: req.Key().String(), Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
+	if err := c.decode(broker, reply, resp); err != nil {
+		return nil, err
 	}
 	if code := responseCode(resp); code != errcode.None {
-		return resp, &OpError{Op: req.Key().String(), Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: code}
+		return resp, c.brokerError(req.Key(), broker, code, "")
 	}
 	return resp, nil
 }

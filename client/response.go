@@ -1,6 +1,10 @@
 package client
 
-import "github.com/ottla-kafka/ottla/wire"
+import (
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
 
 // stripHeader returns the body of a response: what follows the correlation id and, in flexible versions, the header's
 // tagged fields.
@@ -18,4 +22,12 @@ func stripHeader(frame []byte, k wire.Key, version int16) ([]byte, error) {
 		return nil, err
 	}
 	return r.Rest(), nil
+}
+
+// decode reads the body of a broker's reply into resp.
+func (c *Client) decode(broker int32, reply core.Reply, resp message.Response) error {
+	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
+		return c.brokerError(resp.Key(), broker, protocolError(err), "")
+	}
+	return nil
 }

@@ -122,7 +122,7 @@ func causeOf(err error) string {
 		return "quota"
 	case errors.As(err, &dial), errors.Is(err, ErrUnknownBroker):
 		return "connection"
-	case errors.Is(err, ErrTimeout), errors.Is(err, errNoResponse):
+	case isAny(err, ErrTimeout, errNoResponse):
 		return "no-response"
 	case errors.Is(err, ErrDisconnected):
 		return "connection"
