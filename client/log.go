@@ -8,14 +8,19 @@ import (
 )
 
 // warnings is a log handler that drops records below the warning level. It is used when no logger is set.
-type warnings struct{ to slog.Handler }
+type warnings struct{ slog.Handler }
 
 func (w warnings) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn && w.to.Enabled(ctx, level)
+	return level >= slog.LevelWarn && w.Handler.Enabled(ctx, level)
 }
-func (w warnings) Handle(ctx context.Context, r slog.Record) error { return w.to.Handle(ctx, r) }
-func (w warnings) WithAttrs(attrs []slog.Attr) slog.Handler        { return warnings{w.to.WithAttrs(attrs)} }
-func (w warnings) WithGroup(name string) slog.Handler              { return warnings{w.to.WithGroup(name)} }
+
+func (w warnings) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return warnings{w.Handler.WithAttrs(attrs)}
+}
+
+func (w warnings) WithGroup(name string) slog.Handler {
+	return warnings{w.Handler.WithGroup(name)}
+}
 
 // escapingHandler escapes messages, which may contain names and texts from a broker. The handlers of log/slog quote
 // attributes, but that of slog.Default prints a message as it is.

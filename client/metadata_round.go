@@ -135,18 +135,20 @@ func (m *metadata) handleResult(r *round, a metadataResult) *round {
 		}
 	}
 	if errors.Is(err, ErrClosed) {
-		return r.endedBy(err, m)
+		m.roundFailed(err)
+		return nil
 	}
 	m.c.log.Debug("kafka: metadata", "broker", a.broker, "error", err)
 	r.errs = append(r.errs, err)
 	if over := r.Failed(time.Now()); !over {
 		return r
 	}
-	return r.endedBy(roundError(r.errs), m)
+	m.roundFailed(roundError(r.errs))
+	return nil
 }
 
-// endedBy records that the round failed with err. It returns nil.
-func (r *round) endedBy(err error, m *metadata) *round {
+// roundFailed records that the round has ended with err.
+func (m *metadata) roundFailed(err error) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -156,7 +158,6 @@ func (r *round) endedBy(err error, m *metadata) *round {
 	m.lastErr = m.unresolved(now, err)
 	m.failed++
 	m.changed.Notify()
-	return nil
 }
 
 // roundError picks the error that represents a failed round. An authentication failure comes first, because the other

@@ -226,9 +226,6 @@ func (j *javaLogin) hasCredentials(module string, options map[string]string) boo
 	return true
 }
 
-// problem returns the conflict between the keys. The key is empty if there is none.
-func (j *javaLogin) problem() (key, reason string) { return j.conflict.Key, j.conflict.Reason }
-
 // missingImport returns the reason for a mechanism whose package the program has not imported.
 func missingImport(pkg string) string {
 	return fmt.Sprintf("needs a package that this program does not have: import _ \"github.com/ottla-kafka/ottla/client/sasl/%s\"", pkg)

@@ -49,7 +49,7 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 		}
 		before = err
 		work.Waiting(err)
-		c.invalidate(to, broker, err)
+		c.invalidate(to, err)
 		c.traffic.requestRetries.Add(1)
 		c.log.Debug("kafka: trying again", "request", req.Key().String(), "to", to.String(), "attempt", attempt, "error", err)
 		if !c.sleep(ctx, c.jittered(backoff, attempt)) {
@@ -169,7 +169,7 @@ func (c *Client) issueAndWait(ctx context.Context, broker int32, p core.Purpose,
 }
 
 // invalidate drops the cached coordinator or refreshes metadata, if err shows that they are stale.
-func (c *Client) invalidate(to Target, broker int32, err error) {
+func (c *Client) invalidate(to Target, err error) {
 	var code errcode.Code
 	isCode := errors.As(err, &code)
 	coordinatorGone := code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable
@@ -226,7 +226,7 @@ func (c *Client) leader(ctx context.Context, to Target) (int32, error) {
 		return leader, nil
 	}
 	top, err := c.AwaitTopics(ctx, to.topic)
-	if err != nil && top == nil {
+	if err != nil {
 		return -1, err
 	}
 	leader, _, ok := top.Leader(to.topic, to.partition)

@@ -107,12 +107,9 @@ func (t *telemetry) step(ctx context.Context, last bool) {
 	resp, err := t.c.attempt(ctx, broker, to, &message.GetTelemetrySubscriptionsRequest{ClientInstanceId: t.machine.Subscription().ClientInstanceId})
 	if err == nil {
 		subscription = resp.(*message.GetTelemetrySubscriptionsResponse)
-		err = failure(subscription.ErrorCode)
-	}
-	t.machine.Asked(time.Now(), subscription, err)
-	if err == nil {
 		t.instance.Store(&subscription.ClientInstanceId)
 	}
+	t.machine.Asked(time.Now(), subscription, err)
 	t.report("subscription", err)
 }
 
@@ -124,11 +121,9 @@ func (t *telemetry) push(ctx context.Context, broker int32, to Target, last bool
 	req.ClientInstanceId, req.SubscriptionId = s.ClientInstanceId, s.SubscriptionId
 	codec := codecOf(s.AcceptedCompressionTypes)
 	req.CompressionType, req.Metrics = int8(codec), t.encode(entry, s, codec)
-	resp, err := t.c.attempt(ctx, broker, to, req)
-	if err == nil {
-		err = failure(resp.(*message.PushTelemetryResponse).ErrorCode)
-	}
-	if !refused(err) { // without a response the push may have succeeded, so do not report its deltas twice
+	_, err := t.c.attempt(ctx, broker, to, req)
+	refused := errors.As(err, new(errcode.Code))
+	if !refused { // without a response the push may have succeeded, so do not report its deltas twice
 		t.totals = entry.totals
 	}
 	t.machine.Pushed(time.Now(), err)
@@ -191,19 +186,6 @@ func (t *telemetry) broker() (broker int32, to Target, ok bool) {
 		}
 	}
 	return best.broker, Target{kind: toBroker, purpose: best.purpose, broker: best.broker}, ok
-}
-
-func failure(code int16) error {
-	if code == int16(errcode.None) {
-		return nil
-	}
-	return errcode.Code(code)
-}
-
-// refused reports whether a broker responded with an error code.
-func refused(err error) bool {
-	var code errcode.Code
-	return errors.As(err, &code)
 }
 
 func (t *telemetry) report(what string, err error) {

@@ -109,8 +109,8 @@ func (c *Config) validateSecurity(bad func(key, value, format string, args ...an
 		bad("security.protocol", string(c.Security), "must be one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL")
 		return
 	}
-	if key, reason := c.java.problem(); key != "" {
-		bad(key, "", "%s", reason)
+	if conflict := c.java.conflict; conflict.Key != "" {
+		bad(conflict.Key, "", "%s", conflict.Reason)
 	} else if c.Security.UsesSASL() && c.SASL == nil && !c.java.refused {
 		bad("sasl.mechanism", "", "security.protocol is %s but there is no login: use client.SASL(sasl.SCRAM512(sasl.User(name, password))), or set sasl.mechanism and sasl.jaas.config", c.Security)
 	}

@@ -79,5 +79,5 @@ func NextSize(arrived, total, trusted int) int {
 	case total <= trusted:
 		return total
 	}
-	return min(total, max(4*arrived, FirstChunk))
+	return min(total, 4*arrived)
 }

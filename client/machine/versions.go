@@ -10,14 +10,13 @@ import (
 // Versions are the ranges a broker advertised in ApiVersions.
 type Versions struct {
 	ranges [wire.Keys]versionRange
-	known  bool
 }
 
 type versionRange struct{ min, max int16 }
 
 // NewVersions stores the ranges of an ApiVersions response. It ignores APIs that this library does not know.
 func NewVersions(keys []message.ApiVersion) *Versions {
-	v := &Versions{known: true}
+	v := &Versions{}
 	for i := range v.ranges {
 		v.ranges[i] = versionRange{0, -1}
 	}
