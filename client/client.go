@@ -171,11 +171,7 @@ func (c *Client) issue(broker int32, p core.Purpose, call *core.Call) {
 // link returns the link for a broker and purpose, and creates it if needed. It fails if the broker is unknown or the
 // client is closed.
 func (c *Client) link(broker int32, p core.Purpose) (*link, error) {
-	key := linkKey{broker, p}
-	c.linksMu.RLock()
-	l := c.links[key]
-	c.linksMu.RUnlock()
-	if l != nil {
+	if l := c.existing(broker, p); l != nil {
 		return l, nil
 	}
 	if c.ctx.Err() != nil {
@@ -186,7 +182,8 @@ func (c *Client) link(broker int32, p core.Purpose) (*link, error) {
 	}
 	c.linksMu.Lock()
 	defer c.linksMu.Unlock()
-	l = c.links[key]
+	key := linkKey{broker, p}
+	l := c.links[key]
 	if l == nil {
 		l = c.newLink(broker, p)
 		c.links[key] = l
@@ -197,11 +194,7 @@ func (c *Client) link(broker int32, p core.Purpose) (*link, error) {
 func (c *Client) allLinks() []*link {
 	c.linksMu.RLock()
 	defer c.linksMu.RUnlock()
-	out := make([]*link, 0, len(c.links))
-	for _, l := range c.links {
-		out = append(out, l)
-	}
-	return out
+	return slices.Collect(maps.Values(c.links))
 }
 
 // existing returns the link for a broker and purpose, or nil.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"encoding/binary"
 	"errors"
 	"io"
 	"math"
@@ -199,7 +200,7 @@ func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Tim
 // handleResponse matches a frame with its call, and completes the call. The frame's first bytes arrived at began.
 func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l, now := c.l, time.Now()
-	corr := int32(uint32(frame[0])<<24 | uint32(frame[1])<<16 | uint32(frame[2])<<8 | uint32(frame[3]))
+	corr := int32(binary.BigEndian.Uint32(frame))
 	l.mu.Lock()
 	if c.unsolicited.possible {
 		if oldest, waits := l.inflight.Oldest(); c.unsolicited.discards(corr, oldest.CorrelationID, waits) {

@@ -113,16 +113,14 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 		maps.Copy(nodes, found)
 		var again []string
 		for _, key := range rest {
-			switch e := failed[key]; {
-			case err != nil || (e != nil && Retriable(e)):
-				again = append(again, key)
-				if e != nil {
-					errs[key] = e
-				}
-			case e != nil:
+			e := failed[key]
+			if e != nil {
 				errs[key] = e
-			default:
+			} else if err == nil {
 				delete(errs, key)
+			}
+			if err != nil || Retriable(e) {
+				again = append(again, key)
 			}
 		}
 		rest = again

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
@@ -206,10 +207,7 @@ func canonicalNames(ctx context.Context, addr string) ([]string, error) {
 	for _, ip := range ips {
 		name := ip
 		if names, err := net.DefaultResolver.LookupAddr(ctx, ip); err == nil && len(names) > 0 {
-			name = names[0]
-			if n := len(name); name[n-1] == '.' {
-				name = name[:n-1]
-			}
+			name = strings.TrimSuffix(names[0], ".")
 		}
 		out = append(out, net.JoinHostPort(name, port))
 	}

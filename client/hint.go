@@ -14,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -152,11 +153,7 @@ func (c *conn) detectHTTP(ctx context.Context, seed bool) (stopDetect func() err
 	result := make(chan error, 1)
 	search := func() {
 		defer close(result)
-		timer := time.NewTimer(slowResponse)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if wait.Sleep(ctx, slowResponse) != nil {
 			return
 		}
 		if err := c.l.c.speaksHTTP(ctx, c.addr, seed); err != nil {

@@ -62,15 +62,15 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	l.mu.Unlock()
 
 	l.c.traffic.connections.Add(-1)
-	if !normal && !closed {
+	unexpected := !normal && !closed
+	if unexpected {
 		l.backOff(now, cause)
 	}
-	l.report(c, broker, cause, normal || closed)
+	l.report(c, broker, cause, !unexpected)
 	if closed {
 		cause = ErrClosed
 	}
 	hint := cmp.Or(sizeHint(calls, cause), l.endHint(c, cause))
-	unexpected := !normal && !closed
 	if unexpected && c.responses == 0 && hangUp(cause) { // no request succeeded, so count it as a failure to connect
 		l.cannotConnect(now, cause, hint)
 	}
@@ -82,7 +82,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	for _, call := range queued {
 		l.refuse(call, endError(cause, false), hint)
 	}
-	if !normal && !closed && broker >= 0 {
+	if unexpected && broker >= 0 {
 		l.c.RefreshMetadata()
 	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,12 +90,7 @@ func (c internalAPI) OnTopology(f func(topology any)) (stop func()) {
 		s.off.Store(true)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		for i, other := range m.subs {
-			if other == s {
-				m.subs = append(m.subs[:i:i], m.subs[i+1:]...)
-				return
-			}
-		}
+		m.subs = slices.DeleteFunc(m.subs, func(other *subscription) bool { return other == s })
 	}
 }
 
@@ -229,7 +225,7 @@ func (m *metadata) run() {
 func (m *metadata) notify() {
 	top := m.top.Load()
 	m.mu.Lock()
-	subs := append([]*subscription(nil), m.subs...)
+	subs := slices.Clone(m.subs)
 	m.mu.Unlock()
 	for _, s := range subs {
 		if s.seen < top.Version && !s.off.Load() {

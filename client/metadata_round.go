@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sort"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -89,7 +89,7 @@ func (c *Client) metadataConnections() []int32 {
 			out = append(out, l.id())
 		}
 	}
-	sort.Slice(out, func(i, j int) bool { return out[i] < out[j] })
+	slices.Sort(out)
 	return out
 }
 

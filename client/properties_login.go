@@ -238,12 +238,9 @@ func (j *javaLogin) kerberos(options map[string]string, wrong func(key, format s
 		return nil
 	}
 	on := func(name string) bool { return strings.EqualFold(options[name], "true") }
-	k := logins.Kerberos{Service: j.service, Principal: options["principal"], UseCache: on("useTicketCache"),
-		Cache:    options["ticketCache"],
+	k := logins.Kerberos{Service: cmp.Or(j.service, options["serviceName"]), Principal: options["principal"],
+		UseCache: on("useTicketCache"), Cache: options["ticketCache"],
 		Krb5Conf: cmp.Or(j.krb5Conf, systemProperty(krb5ConfKey))}
-	if k.Service == "" {
-		k.Service = options["serviceName"]
-	}
 	if on("useKeyTab") {
 		k.KeyTab = options["keyTab"]
 	}

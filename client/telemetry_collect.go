@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -86,14 +87,7 @@ func (e *pushBuilder) consumer(c *Client, m *Metrics) {
 // connections adds the connection metrics of the given purposes. Java has separate clients for producing and consuming,
 // so each kind reports its own purposes. Both include the metadata connections.
 func (e *pushBuilder) connections(c *Client, prefix string, purposes ...core.Purpose) {
-	of := func(p core.Purpose) bool {
-		for _, x := range purposes {
-			if x == p.Base() {
-				return true
-			}
-		}
-		return false
-	}
+	of := func(p core.Purpose) bool { return slices.Contains(purposes, p.Base()) }
 	up := 0
 	for _, l := range c.allLinks() {
 		if connected, _ := l.connected(); connected && of(l.purpose) {

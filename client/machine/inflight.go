@@ -57,7 +57,7 @@ func (f *Inflight[T]) Send(s Sent[T]) {
 	if f.n == len(f.ring) {
 		f.grow()
 	}
-	f.ring[(f.head+f.n)&(len(f.ring)-1)] = s
+	*f.at(f.n) = s
 	f.n++
 	f.active = s.At
 }
@@ -65,7 +65,7 @@ func (f *Inflight[T]) Send(s Sent[T]) {
 func (f *Inflight[T]) grow() {
 	ring := make([]Sent[T], max(8, 2*len(f.ring)))
 	for i := range f.n {
-		ring[i] = f.ring[(f.head+i)&(len(f.ring)-1)]
+		ring[i] = *f.at(i)
 	}
 	f.ring, f.head = ring, 0
 }

@@ -62,7 +62,7 @@ func (s *tokens) get(ctx context.Context) (Token, error) {
 	s.mu.Unlock()
 	defer s.leave(a)
 
-	fallback := make(<-chan time.Time) // never fires: without a valid token there is no fallback
+	var fallback <-chan time.Time // never fires: without a valid token there is no fallback
 	if old.good(now) {
 		wait := refreshWait
 		if end, ok := ctx.Deadline(); ok {

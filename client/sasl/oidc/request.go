@@ -1,6 +1,7 @@
 package oidc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -194,9 +195,7 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 		media, _, _ := mime.ParseMediaType(kind)
 		return sasl.Token{}, &refusal{fmt.Errorf("its response is not JSON, but %q: is this the address of the token endpoint?", visible(media, nil))}
 	}
-	if response.Token == "" {
-		response.Token = response.IDToken
-	}
+	response.Token = cmp.Or(response.Token, response.IDToken)
 	if response.Token == "" {
 		return sasl.Token{}, &refusal{errors.New("its response has no access_token")}
 	}

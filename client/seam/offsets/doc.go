@@ -28,12 +28,7 @@ const lastNamed = 9
 var errLeftOut = fmt.Errorf("%w: the response does not name the partition", client.ErrProtocol)
 
 // outcome converts a partition's error code to an error, or nil.
-func outcome(code int16) error {
-	if code == 0 {
-		return nil
-	}
-	return errcode.FromCode(code)
-}
+func outcome(code int16) error { return errcode.FromCode(code).Err() }
 
 // text returns a nullable string, with "" for null.
 func text(s *string) string {
