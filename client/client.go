@@ -248,6 +248,11 @@ func (c internalAPI) Throttle(broker int32, p core.Purpose, key wire.Key, d time
 	}
 }
 
+// retryBackoff is the back-off between the attempts of a request.
+func (c *Client) retryBackoff() machine.Backoff {
+	return machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
+}
+
 // jittered returns the back-off after a number of failures, with jitter.
 func (c *Client) jittered(b machine.Backoff, failures int) time.Duration {
 	c.randMu.Lock()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/waits"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -94,7 +93,7 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 	ctx, cancel := c.withAPITimeout(ctx, c.cfg.APITimeout)
 	defer cancel()
 	nodes, errs = make(map[string]Node, len(keys)), make(map[string]error)
-	backoff := machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
+	backoff := c.retryBackoff()
 	var before error
 	work := c.waits.Track(waits.Wait{Role: waits.Request, Group: cmp.Or(keys...), Partition: -1})
 	defer work.Moved()

@@ -104,7 +104,7 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 	d.User = conn.login.user()
 	d.Lifetime = h.SessionLifetime()
 	d.Login = lap()
-	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })()
+	defer interruptAfter(ctx, nc)()
 	resp, err := conn.requestBrokers()
 	if err != nil {
 		return h, firstRequest, err

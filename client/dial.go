@@ -178,6 +178,11 @@ func (c *Client) openPlain(ctx context.Context, addr string, seed bool) (net.Con
 	return nil, addr, errors.Join(errs...)
 }
 
+// interruptAfter makes the reads and writes of nc fail when ctx ends, unless stop is called first.
+func interruptAfter(ctx context.Context, nc net.Conn) (stop func() bool) {
+	return context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
+}
+
 // setBuffers sets the socket buffer sizes on a best-effort basis. The system may cap them, and in-memory connections
 // have none.
 func (c *Client) setBuffers(nc net.Conn) {
@@ -232,7 +237,7 @@ func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *m
 	if d, ok := ctx.Deadline(); ok {
 		c.nc.SetDeadline(d)
 	}
-	stop := context.AfterFunc(ctx, func() { c.nc.SetDeadline(time.Unix(1, 0)) })
+	stop := interruptAfter(ctx, c.nc)
 	defer stop()
 	hello := cl.hello(broker)
 	if limit, ok := cl.cfg.MaxVersions[wire.KeyApiVersions]; ok {

@@ -176,7 +176,7 @@ func (c *Client) speaksHTTP(ctx context.Context, addr string, seed bool) error {
 		return nil
 	}
 	defer nc.Close()
-	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })()
+	defer interruptAfter(ctx, nc)()
 	var head [4]byte
 	if _, err := io.WriteString(nc, "GET / HTTP/1.0\r\n\r\n"); err != nil {
 		return nil

@@ -134,10 +134,13 @@ func (e *credentialsError) Error() string {
 }
 func (e *credentialsError) Unwrap() error { return e.err }
 
-// mechanisms maps Kafka's names of SASL mechanisms to the Go functions, for hints.
-var mechanisms = []struct{ name, function string }{
-	{"PLAIN", "sasl.Plain"}, {"SCRAM-SHA-256", "sasl.SCRAM256"}, {"SCRAM-SHA-512", "sasl.SCRAM512"}, {"OAUTHBEARER", "sasl.Bearer"},
-	{"GSSAPI", "gssapi.New"},
+// mechanisms are the SASL mechanisms that properties can choose, with their login modules. Hints name the Go function.
+var mechanisms = []struct{ name, module, function string }{
+	{"PLAIN", plainModule, "sasl.Plain"},
+	{"SCRAM-SHA-256", scramModule, "sasl.SCRAM256"},
+	{"SCRAM-SHA-512", scramModule, "sasl.SCRAM512"},
+	{"OAUTHBEARER", bearerModule, "sasl.Bearer"},
+	{"GSSAPI", kerberosModule, "gssapi.New"},
 }
 
 // loginHint says what to do about a rejected authentication.

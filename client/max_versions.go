@@ -55,7 +55,7 @@ func limitVersions(claimed *machine.Versions, limits map[wire.Key]int16) *machin
 	return machine.NewVersions(ranges)
 }
 
-func (c *Config) validateMaxVersions(bad func(key, value, format string, args ...any)) {
+func (c *Config) validateMaxVersions(bad complaint) {
 	for _, key := range slices.Sorted(maps.Keys(c.MaxVersions)) {
 		limit := c.MaxVersions[key]
 		least, _, known := wire.Versions(key)

@@ -57,7 +57,7 @@ func (m *metadata) init(c *Client) {
 	m.top.Store(newTopology())
 	m.refresh = machine.Refresh{
 		MaxAge:      c.cfg.MetadataMaxAge,
-		Backoff:     machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax},
+		Backoff:     c.retryBackoff(),
 		Rebootstrap: c.cfg.Rebootstrap,
 		Trigger:     c.cfg.RebootstrapTrigger,
 		Rand:        machine.NewRand(c.rand.Uint64()),

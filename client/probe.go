@@ -69,7 +69,7 @@ func (c *Client) portSpeaks(ctx context.Context, addr string, seed bool) (s Secu
 		if err != nil {
 			return "", nil
 		}
-		stop := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
+		stop := interruptAfter(ctx, nc)
 		speaks, wantsLogin, offered := c.probe(ctx, nc, encrypted)
 		stop()
 		nc.Close()

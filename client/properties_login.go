@@ -23,15 +23,10 @@ const (
 	bearerPackage = "org.apache.kafka.common.security.oauthbearer."
 )
 
-// loginModules are the mechanisms that properties can choose, with their modules.
-var loginModules = []struct{ mechanism, module string }{
-	{"PLAIN", plainModule}, {"SCRAM-SHA-256", scramModule}, {"SCRAM-SHA-512", scramModule}, {"OAUTHBEARER", bearerModule}, {"GSSAPI", kerberosModule},
-}
-
 // moduleOf returns the login module of a mechanism.
 func moduleOf(mechanism string) string {
-	for _, m := range loginModules {
-		if m.mechanism == mechanism {
+	for _, m := range mechanisms {
+		if m.name == mechanism {
 			return m.module
 		}
 	}
@@ -179,9 +174,9 @@ func (j *javaLogin) finish(c *Config) {
 		return // the address of a token alone does not ask for a login
 	}
 	name := j.mechanism
-	for _, m := range loginModules {
+	for _, m := range mechanisms {
 		if name == "" && m.module == module && m.module != scramModule {
-			name = m.mechanism
+			name = m.name
 		}
 	}
 	setByOption := c.SASL != nil && !j.made && c.SASL.Name() == name

@@ -109,7 +109,7 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 			break
 		}
 		// Retry while the old session lasts: the failure may be brief.
-		pause := cl.jittered(machine.Backoff{First: cl.cfg.RetryBackoff, Most: cl.cfg.RetryBackoffMax}, tries)
+		pause := cl.jittered(cl.retryBackoff(), tries)
 		tooLate := c.session.Shut(time.Now().Add(pause)) || time.Since(began) > cl.cfg.SetupTimeout
 		if tooLate || wait.Sleep(ctx, pause) != nil {
 			return nil, session, 0, err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/waits"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -25,7 +24,7 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 	}
 	ctx, cancel := c.withAPITimeout(ctx, max(c.cfg.APITimeout, to.timeout))
 	defer cancel()
-	began, backoff := time.Now(), machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
+	began, backoff := time.Now(), c.retryBackoff()
 	var resp message.Response
 	var before error
 	work := c.waits.Track(waits.Wait{Role: waits.Request, Group: to.key, Topic: to.topic, Partition: -1})

@@ -54,7 +54,10 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-func (c *Config) validateTimes(bad func(key, value, format string, args ...any)) {
+// A complaint adds a FieldError to the result of Validate.
+type complaint func(key, value, format string, args ...any)
+
+func (c *Config) validateTimes(bad complaint) {
 	positive := func(key string, d time.Duration) {
 		if d <= 0 {
 			bad(key, d.String(), "must be more than zero")
@@ -84,7 +87,7 @@ func (c *Config) validateTimes(bad func(key, value, format string, args ...any))
 	atLeast("socket.connection.setup.timeout.max.ms", c.SetupTimeoutMax, "socket.connection.setup.timeout.ms", c.SetupTimeout)
 }
 
-func (c *Config) validateSizes(bad func(key, value, format string, args ...any)) {
+func (c *Config) validateSizes(bad complaint) {
 	if c.SendBuffer < -1 || c.SendBuffer == 0 {
 		bad("send.buffer.bytes", strconv.Itoa(c.SendBuffer), "must be a size in bytes, or -1 for the system's default")
 	}
@@ -102,7 +105,7 @@ func (c *Config) validateSizes(bad func(key, value, format string, args ...any))
 	}
 }
 
-func (c *Config) validateSecurity(bad func(key, value, format string, args ...any)) {
+func (c *Config) validateSecurity(bad complaint) {
 	switch c.Security {
 	case SecurityPlaintext, SecuritySSL, SecuritySASLPlaintext, SecuritySASLSSL:
 	default:

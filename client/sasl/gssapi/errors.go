@@ -20,16 +20,16 @@ func (m *mechanism) explain(err error, realm, service string) error {
 	user := m.user()
 	switch refusal.ErrorCode {
 	case errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN:
-		return &sasl.FinalError{Err: fmt.Errorf("the realm %s does not know the principal %s", realm, user)}
+		return finalf("the realm %s does not know the principal %s", realm, user)
 	case errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
-		return &sasl.FinalError{Err: fmt.Errorf("the realm %s does not know the broker's principal %s@%s: the part before / is sasl.kerberos.service.name, "+
-			"the part after it the host that the client connects to; connect by the name that the broker's keytab has", realm, service, realm)}
+		return finalf("the realm %s does not know the broker's principal %s@%s: the part before / is sasl.kerberos.service.name, "+
+			"the part after it the host that the client connects to; connect by the name that the broker's keytab has", realm, service, realm)
 	case errorcode.KDC_ERR_PREAUTH_FAILED:
-		return &sasl.FinalError{Err: fmt.Errorf("the password or key of %s is wrong, or the keytab has an old one", user)}
+		return finalf("the password or key of %s is wrong, or the keytab has an old one", user)
 	case errorcode.KDC_ERR_KEY_EXPIRED:
-		return &sasl.FinalError{Err: fmt.Errorf("the password of %s has expired", user)}
+		return finalf("the password of %s has expired", user)
 	case errorcode.KDC_ERR_CLIENT_REVOKED:
-		return &sasl.FinalError{Err: fmt.Errorf("the principal %s is locked", user)}
+		return finalf("the principal %s is locked", user)
 	case errorcode.KRB_AP_ERR_SKEW:
 		return clockSkewError(refusal.STime, realm)
 	}
@@ -43,4 +43,9 @@ func clockSkewError(there time.Time, realm string) error {
 		off, how = -off, "behind"
 	}
 	return fmt.Errorf("this machine's clock is %s %s that of the realm %s, and Kerberos allows 5 minutes: set the clock", off, how, realm)
+}
+
+// finalf returns an error that a retry cannot fix.
+func finalf(format string, args ...any) error {
+	return &sasl.FinalError{Err: fmt.Errorf(format, args...)}
 }

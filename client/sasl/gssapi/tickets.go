@@ -17,8 +17,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/patype"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
-
-	"github.com/ottla-kafka/ottla/client/sasl"
 )
 
 // ticket is a ticket with its session key.
@@ -149,7 +147,7 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 		if errors.As(err, &refusal) && refusal.ErrorCode == errorcode.KDC_ERR_PREAUTH_REQUIRED && !proved {
 			req.PAData, err = preauthenticate(creds, refusal)
 			if err != nil {
-				return ticket{}, &sasl.FinalError{Err: fmt.Errorf("no key of %s is of the kind that the realm wants: %w", m.Principal, err)}
+				return ticket{}, finalf("no key of %s is of the kind that the realm wants: %w", m.Principal, err)
 			}
 			continue
 		}
@@ -164,7 +162,7 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 			if at := rep.DecryptedEncPart.AuthTime; !at.IsZero() && time.Since(at).Abs() > m.conf.LibDefaults.Clockskew {
 				return ticket{}, clockSkewError(at, realm)
 			}
-			return ticket{}, &sasl.FinalError{Err: fmt.Errorf("the password or key of %s@%s is wrong, or the keytab has an old one: %w", creds.UserName(), realm, err)}
+			return ticket{}, finalf("the password or key of %s@%s is wrong, or the keytab has an old one: %w", creds.UserName(), realm, err)
 		}
 		part := rep.DecryptedEncPart
 		return ticket{rep.Ticket, part.Key, part.AuthTime, part.EndTime}, nil
