@@ -57,12 +57,12 @@ func (c Code) Err() error {
 // helps.
 func (c Code) Retriable() bool {
 	e := c.entry()
-	return e != nil && e.retriable
+	return e != nil && e.remedy != final
 }
 
 // InvalidMetadata reports whether the code means that the client's metadata is stale. The client should refresh it and
 // then retry. All such codes are Retriable, too.
 func (c Code) InvalidMetadata() bool {
 	e := c.entry()
-	return e != nil && e.metadata
+	return e != nil && e.remedy == refresh
 }
