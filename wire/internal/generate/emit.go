@@ -113,7 +113,7 @@ func (f *field) isPointer(m *message) bool {
 }
 
 // hasTags reports whether the struct can carry tagged fields in some version.
-func (s *structure) hasTags() bool { return !s.message.flexible.and(s.message.valid).empty() }
+func (s *structure) hasTags() bool { return !s.message.flexibleVersions().empty() }
 
 var goTypes = map[string]string{"uuid": "wire.UUID", "bytes": "[]byte", "records": "[]byte"}
 
@@ -141,13 +141,13 @@ func (f *field) goType(m *message) string {
 
 // method is the name of the Reader's and Writer's method for a scalar type.
 func method(typ string) string {
-	switch typ {
-	case "uuid":
+	if typ == "uuid" {
 		return "UUID"
-	default:
-		return strings.ToUpper(typ[:1]) + typ[1:]
 	}
+	return capitalized(typ)
 }
+
+func capitalized(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // emitFile generates the Go file for one schema file.
 func emitFile(pkg, file string, messages []*message) ([]byte, error) {
@@ -159,7 +159,7 @@ func emitFile(pkg, file string, messages []*message) ([]byte, error) {
 	p.line("import %q", "github.com/ottla-kafka/ottla/wire")
 	for _, m := range messages {
 		p.topLevel(m)
-		for _, s := range append([]*structure{m.root}, m.structs...) {
+		for _, s := range m.allStructs() {
 			if s != m.root {
 				p.structType(s)
 			}
@@ -182,14 +182,13 @@ func (p *printer) topLevel(m *message) {
 	p.line("func New%s() *%s {", name, name)
 	p.line("m := new(%s)\nm.SetDefaults()\nreturn m\n}", name)
 	switch m.kind {
-	case "request":
+	case "request", "response":
 		p.line("\n// Key is the API's key, %d.", m.key)
 		p.line("func (*%s) Key() wire.Key { return wire.Key%s }", name, apiName(m))
-		p.line("\n// NewResponse returns the response that belongs to the request, with defaults.")
-		p.line("func (*%s) NewResponse() Response { return New%sResponse() }", name, apiName(m))
-	case "response":
-		p.line("\n// Key is the API's key, %d.", m.key)
-		p.line("func (*%s) Key() wire.Key { return wire.Key%s }", name, apiName(m))
+		if m.kind == "request" {
+			p.line("\n// NewResponse returns the response that belongs to the request, with defaults.")
+			p.line("func (*%s) NewResponse() Response { return New%sResponse() }", name, apiName(m))
+		}
 	case "metadata", "coordinator-key", "coordinator-value":
 		p.line("\n// APIKey is the number of the record's type, %d.", m.key)
 		p.line("func (*%s) APIKey() int16 { return %d }", name, m.key)

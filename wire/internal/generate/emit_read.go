@@ -27,7 +27,7 @@ func (p *printer) readTags(s *structure, flexible string) {
 	}
 	p.line("m.UnknownTags = m.UnknownTags[:0]")
 	p.block(flexible, func() {
-		domain := m.flexible.and(m.valid)
+		domain := m.flexibleVersions()
 		p.line("for tags := r.Tags(); tags.Next(); {\nswitch {")
 		for _, f := range tags {
 			in := condition(f.in, domain)

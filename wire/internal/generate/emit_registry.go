@@ -1,8 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -15,44 +16,34 @@ func (p *printer) head(pkg string, imports bool) {
 	}
 }
 
-// byKind returns the messages of a kind that have versions, sorted by key and name.
-func byKind(messages []*message, kind, source string) []*message {
-	var some []*message
-	for _, m := range messages {
-		if m.kind == kind && m.source == source && !m.valid.empty() {
-			some = append(some, m)
-		}
-	}
-	sort.Slice(some, func(i, j int) bool {
-		if some[i].key != some[j].key {
-			return some[i].key < some[j].key
-		}
-		return some[i].name < some[j].name
-	})
+// selected returns the messages for which keep is true, sorted by key and name.
+func selected(messages []*message, keep func(*message) bool) []*message {
+	some := slices.DeleteFunc(slices.Clone(messages), func(m *message) bool { return !keep(m) })
+	slices.SortFunc(some, func(a, b *message) int { return cmp.Or(a.key-b.key, strings.Compare(a.name, b.name)) })
 	return some
 }
 
+// byKind returns the messages of a kind that have versions, sorted by key and name.
+func byKind(messages []*message, kind, source string) []*message {
+	return selected(messages, func(m *message) bool { return m.kind == kind && m.source == source && !m.valid.empty() })
+}
+
+// newSwitch prints the body of a function that returns a new message, and its closing brace.
 func (p *printer) newSwitch(on string, messages []*message, label func(*message) string) {
 	p.line("switch %s {", on)
 	for _, m := range messages {
 		p.line("case %s:\nreturn New%s()", label(m), m.name)
 	}
-	p.line("}\nreturn nil")
+	p.line("}\nreturn nil\n}")
 }
 
 // byName prints the functions New and Names for all messages of a package.
 func (p *printer) byName(messages []*message) {
-	var some []*message
-	for _, m := range messages {
-		if !m.valid.empty() {
-			some = append(some, m)
-		}
-	}
-	sort.Slice(some, func(i, j int) bool { return some[i].name < some[j].name })
+	some := selected(messages, func(m *message) bool { return !m.valid.empty() })
+	slices.SortFunc(some, func(a, b *message) int { return strings.Compare(a.name, b.name) })
 	p.line("\n// New returns the message of the given name, such as %q, with defaults; nil for an unknown name.", some[0].name)
 	p.line("func New(name string) wire.Message {")
 	p.newSwitch("name", some, func(m *message) string { return fmt.Sprintf("%q", m.name) })
-	p.line("}")
 	p.line("\n// Names are the names that New knows, in order.")
 	p.line("func Names() []string {\nreturn []string{")
 	for _, m := range some {
@@ -64,14 +55,13 @@ func (p *printer) byName(messages []*message) {
 func emitMessageRegistry(messages []*message) ([]byte, error) {
 	p := &printer{}
 	p.head("message", true)
-	p.line("\n// NewRequest returns the request of an API with defaults; nil when this module does not have the API.")
-	p.line("func NewRequest(k wire.Key) Request {")
-	p.newSwitch("k", byKind(messages, "request", ""), func(m *message) string { return "wire.Key" + apiName(m) })
-	p.line("}")
-	p.line("\n// NewResponse returns the response of an API with defaults; nil when this module does not have the API.")
-	p.line("func NewResponse(k wire.Key) Response {")
-	p.newSwitch("k", byKind(messages, "response", ""), func(m *message) string { return "wire.Key" + apiName(m) })
-	p.line("}")
+	for _, kind := range []string{"request", "response"} {
+		name := capitalized(kind)
+		p.line("\n// New%s returns the %s of an API with defaults; nil when this module does not have the API.",
+			name, kind)
+		p.line("func New%s(k wire.Key) %s {", name, name)
+		p.newSwitch("k", byKind(messages, kind, ""), func(m *message) string { return "wire.Key" + apiName(m) })
+	}
 	p.byName(messages)
 	return p.formatted()
 }
@@ -83,12 +73,10 @@ func emitRecordRegistry(messages []*message) ([]byte, error) {
 	p.line("func NewMetadataRecord(apiKey int16) Record {")
 	number := func(m *message) string { return fmt.Sprint(m.key) }
 	p.newSwitch("apiKey", byKind(messages, "metadata", "metadata"), number)
-	p.line("}")
 	for _, source := range []string{"group", "transaction", "share"} {
 		for _, part := range []string{"key", "value"} {
-			p.line("\nfunc new%s%s(apiKey int16) Record {", strings.ToUpper(source[:1])+source[1:], strings.ToUpper(part[:1])+part[1:])
+			p.line("\nfunc new%s%s(apiKey int16) Record {", capitalized(source), capitalized(part))
 			p.newSwitch("apiKey", byKind(messages, "coordinator-"+part, source), number)
-			p.line("}")
 		}
 	}
 	p.byName(messages)
@@ -97,14 +85,7 @@ func emitRecordRegistry(messages []*message) ([]byte, error) {
 
 // requestsByKey returns all requests sorted by key, including those of removed APIs.
 func requestsByKey(messages []*message) []*message {
-	var some []*message
-	for _, m := range messages {
-		if m.kind == "request" {
-			some = append(some, m)
-		}
-	}
-	sort.Slice(some, func(i, j int) bool { return some[i].key < some[j].key })
-	return some
+	return selected(messages, func(m *message) bool { return m.kind == "request" })
 }
 
 func emitAPIs(messages []*message) ([]byte, error) {
@@ -146,7 +127,7 @@ func stable(m *message) int16 {
 }
 
 func flexibleFrom(m *message) int16 {
-	if f := m.flexible.and(m.valid); !f.empty() {
+	if !m.flexibleVersions().empty() {
 		return m.flexible.min
 	}
 	return -1

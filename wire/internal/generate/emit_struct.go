@@ -40,7 +40,7 @@ func messageDoc(m *message) []string {
 		what = fmt.Sprintf(what, m.key)
 	}
 	flexible := "no version is flexible"
-	if f := m.flexible.and(m.valid); !f.empty() {
+	if f := m.flexibleVersions(); !f.empty() {
 		flexible = fmt.Sprintf("flexible from %d", f.min)
 	}
 	unstable := ""
@@ -59,7 +59,7 @@ func (f *field) structTag(m *message) string {
 	if f.tagged {
 		words = append(words, "tag")
 	}
-	if f.goName != strings.ToUpper(f.name[:1])+f.name[1:] {
+	if f.goName != capitalized(f.name) {
 		words = append(words, "name="+f.jsonName())
 	}
 	return strings.Join(words, ",")

@@ -44,7 +44,7 @@ func (p *printer) writeTags(s *structure) {
 		p.line("w.TagCount(0, m.UnknownTags)\nw.Tags(m.UnknownTags)")
 		return
 	}
-	domain := m.flexible.and(m.valid)
+	domain := m.flexibleVersions()
 	p.line("known := 0")
 	for _, f := range tags {
 		p.block(and(condition(f.in, domain), f.differs(m)), func() { p.line("known++") }, nil)

@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -67,7 +67,7 @@ func load(dir string) (schemas, error) {
 	if err != nil {
 		return set, err
 	}
-	return set, resolve(append(append([]*message(nil), set.message...), set.logrecord...))
+	return set, resolve(slices.Concat(set.message, set.logrecord))
 }
 
 func loadPackage(dir string) ([]*message, error) {
@@ -78,7 +78,7 @@ func loadPackage(dir string) ([]*message, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no schema files in %s", dir)
 	}
-	sort.Strings(names)
+
 	var all []*message
 	for _, name := range names {
 		text, err := os.ReadFile(name)

@@ -24,7 +24,6 @@ import (
 
 type parser struct {
 	file     string
-	line     int
 	messages []*message
 	stack    []*structure // the enclosing structs; stack[i] takes lines that are indented by i+1 tabs
 	last     *field
@@ -33,7 +32,6 @@ type parser struct {
 func parse(file, text string) ([]*message, error) {
 	p := &parser{file: file}
 	for i, line := range strings.Split(text, "\n") {
-		p.line = i + 1
 		words := strings.Fields(line)
 		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue
@@ -46,7 +44,7 @@ func parse(file, text string) ([]*message, error) {
 			err = p.member(depth, words)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s.txt:%d: %w", file, p.line, err)
+			return nil, fmt.Errorf("%s.txt:%d: %w", file, i+1, err)
 		}
 	}
 	return p.messages, nil
@@ -119,7 +117,6 @@ func (p *parser) member(depth int, words []string) error {
 	if err != nil {
 		return err
 	}
-	f.line = p.line
 	s := p.stack[depth-1]
 	s.fields = append(s.fields, f)
 	p.last = f
@@ -131,7 +128,7 @@ func parseField(words []string) (*field, error) {
 		return nil, fmt.Errorf("field line of %d words", len(words))
 	}
 	f := &field{name: words[0], in: versions{0, 32767}}
-	f.goName = strings.ToUpper(f.name[:1]) + f.name[1:]
+	f.goName = capitalized(f.name)
 	typ, nullable, isNullable := strings.Cut(words[1], "?")
 	f.typ = strings.TrimPrefix(typ, "[]")
 	f.array = f.typ != typ
@@ -159,7 +156,7 @@ func (f *field) word(w string) (err error) {
 	case w == "ignorable":
 		f.ignorable = true
 	case w == "mapKey":
-		f.mapKey = true
+		// It is in the schemas for their readers. The generated code does not depend on it.
 	case w == "inflexible":
 		f.inflexible = true
 	case w[0] == '@':

@@ -24,7 +24,7 @@ func resolve(messages []*message) error {
 	used := map[string]bool{}
 	for _, m := range messages {
 		m.root.goName = m.name
-		for _, s := range append([]*structure{m.root}, m.structs...) {
+		for _, s := range m.allStructs() {
 			if s != m.root {
 				s.goName = s.name
 				if count[s.name] > 1 {
@@ -50,7 +50,7 @@ func (m *message) resolve() error {
 			common[s.name] = s
 		}
 	}
-	for _, s := range append([]*structure{m.root}, m.structs...) {
+	for _, s := range m.allStructs() {
 		tags := map[uint32]bool{}
 		for _, f := range s.fields {
 			hasKeyMethod := m.kind == "request" || m.kind == "response"
@@ -75,8 +75,7 @@ func (m *message) resolve() error {
 	if d := depth(m.root); d > maxNesting {
 		return fmt.Errorf("structs are nested %d deep, %d are allowed", d, maxNesting)
 	}
-	markDefaultChecks(m.root)
-	for _, s := range m.structs {
+	for _, s := range m.allStructs() {
 		markDefaultChecks(s)
 	}
 	return nil

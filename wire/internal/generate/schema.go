@@ -78,6 +78,12 @@ type message struct {
 	file      string       // name of the schema file without directory and extension, such as "produce"
 }
 
+// flexibleVersions are the versions that exist and are flexible.
+func (m *message) flexibleVersions() versions { return m.flexible.and(m.valid) }
+
+// allStructs returns the body of the message, and then its other structs.
+func (m *message) allStructs() []*structure { return append([]*structure{m.root}, m.structs...) }
+
 // structure is the body of a message, or of a field's elements.
 type structure struct {
 	name    string // as in the schema
@@ -104,10 +110,8 @@ type field struct {
 	hasDefault bool
 	def        string
 	ignorable  bool
-	mapKey     bool
 	inflexible bool // keeps the old encoding in flexible versions
 	entity     string
-	line       int
 }
 
 // jsonName is the name in the JSON form of messages.
