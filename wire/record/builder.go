@@ -314,5 +314,5 @@ func (b *Builder) putHeader(batch []byte, s Stamp, codec compress.Codec) {
 		Count:                b.count,
 	}
 	h.Put(batch)
-	binary.BigEndian.PutUint32(batch[offCRC:], Checksum(batch))
+	putChecksum(batch)
 }

@@ -50,12 +50,7 @@ func (h Headers) Last(name string) (value []byte, ok bool) {
 }
 
 // AppendTo decodes all headers and appends them to dst.
-func (h Headers) AppendTo(dst []Header) []Header {
-	for k, v := range h.All() {
-		dst = append(dst, Header{Key: k, Value: v})
-	}
-	return dst
-}
+func (h Headers) AppendTo(dst []Header) []Header { return h.AppendLike(dst, nil) }
 
 // AppendLike is AppendTo, but takes the names from like if they are the same there, which saves memory. Records of a topic
 // usually have the same headers, so pass those of the record before. like may use the same memory as dst.

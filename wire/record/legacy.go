@@ -37,7 +37,7 @@ func ParseAny(batch []byte) (BatchHeader, error) {
 		return BatchHeader{}, ErrPartial
 	}
 	h := BatchHeader{
-		BaseOffset:           int64(binary.BigEndian.Uint64(batch)),
+		BaseOffset:           offsetOf(batch),
 		Length:               int32(size - LogOverhead),
 		PartitionLeaderEpoch: NoLeaderEpoch,
 		Magic:                magic,
@@ -66,12 +66,12 @@ func ParseAny(batch []byte) (BatchHeader, error) {
 func validateLegacy(batch []byte, magic int8) error {
 	if magic == 1 && len(batch) < legacyMinSize+8 {
 		return corruptf("message at offset %d has %d bytes, less than magic 1 needs (%d)",
-			int64(binary.BigEndian.Uint64(batch)), len(batch), legacyMinSize+8)
+			offsetOf(batch), len(batch), legacyMinSize+8)
 	}
 	want, got := binary.BigEndian.Uint32(batch[legacyCRC:]), crc32.ChecksumIEEE(batch[offMagic:])
 	if want != got {
 		return corruptf("message at offset %d, %d bytes: CRC-32 is %08x, header says %08x",
-			int64(binary.BigEndian.Uint64(batch)), len(batch), got, want)
+			offsetOf(batch), len(batch), got, want)
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func (it *Iterator) openLegacy(batch []byte, o ReadOptions) error {
 // walkInner checks that the decompressed set consists of whole, uncompressed messages of the wrapper's magic, and turns
 // the header's numbers into those of the set.
 func (it *Iterator) walkInner(skipCRC bool) error {
-	last, maxTime := it.header.BaseOffset, it.header.MaxTimestamp
+	last := it.header.BaseOffset
 	var first, lastInner int64
 	it.count = 0
 	for rest := it.data; len(rest) > 0; it.count++ {
@@ -133,7 +133,7 @@ func (it *Iterator) walkInner(skipCRC bool) error {
 				return &RecordError{Offset: it.header.BaseOffset, Index: it.count, Err: err}
 			}
 		}
-		lastInner = int64(binary.BigEndian.Uint64(msg))
+		lastInner = offsetOf(msg)
 		if it.count == 0 {
 			first = lastInner
 		}
@@ -146,7 +146,6 @@ func (it *Iterator) walkInner(skipCRC bool) error {
 	}
 	it.header.BaseOffset = it.base + first
 	it.header.LastOffsetDelta = int32(last - it.header.BaseOffset)
-	it.header.MaxTimestamp = maxTime
 	it.header.Count = it.count
 	it.left = it.count
 	return nil
@@ -165,7 +164,7 @@ func (it *Iterator) advanceLegacy() bool {
 	if err != nil {
 		return it.bad("%v", err)
 	}
-	it.at = place{offset: it.base + int64(binary.BigEndian.Uint64(msg)), timestamp: NoTimestamp, key: key.shift(from), value: value.shift(from)}
+	it.at = place{offset: it.base + offsetOf(msg), timestamp: NoTimestamp, key: key.shift(from), value: value.shift(from)}
 	switch {
 	case it.stamp:
 		it.at.timestamp = it.header.MaxTimestamp

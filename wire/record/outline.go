@@ -202,30 +202,40 @@ func (w *walker) skip(n int) bool {
 	return true
 }
 
-// record reads one record into out; see Iterator.Advance for the format.
-func (w *walker) record(out *Outline) bool {
+// head reads the fields of a record before its key into out, and returns where the record ends. See Iterator.Advance
+// for the format.
+func (w *walker) head(out *Outline) (end int, ok bool) {
 	h := &w.header
 	length, ok := w.varint32()
 	if !ok || length < MinRecordSize-1 {
-		return false
+		return 0, false
 	}
-	end := w.read() + length
+	end = w.read() + length
 	out.Size = length
 	_, ok = w.next()
 	if !ok { // attributes
-		return false
+		return 0, false
 	}
 	time, ok := w.varint(10)
 	if !ok {
-		return false
+		return 0, false
 	}
 	delta, ok := w.varint32()
 	if !ok {
-		return false
+		return 0, false
 	}
 	out.Offset, out.Timestamp = h.BaseOffset+int64(delta), h.BaseTimestamp+time
 	if h.LogAppendTime() {
 		out.Timestamp = h.MaxTimestamp
+	}
+	return end, true
+}
+
+// record reads one record into out.
+func (w *walker) record(out *Outline) bool {
+	end, ok := w.head(out)
+	if !ok {
+		return false
 	}
 	out.NullKey, ok = w.field(end)
 	if !ok {

@@ -11,11 +11,7 @@ import (
 // memory. So check Found.Bytes before you convert a batch to no compression.
 func Recompress(batch []byte, o ReadOptions, s Stamp, c *compress.Compressor) ([]byte, error) {
 	w := walker{header: readHeader(batch)}
-	limit := o.Limit
-	if limit <= 0 {
-		limit = compress.ClientLimit
-	}
-	w.stream = o.Decompressor.Stream(w.header.Codec(), batch[HeaderSize:], limit)
+	w.stream = o.Decompressor.Stream(w.header.Codec(), batch[HeaderSize:], o.Limit)
 	defer w.stream.Close()
 	out := recompression{w: &w, to: c.Pack(make([]byte, HeaderSize, len(batch)))}
 	for i := range w.header.Count {
@@ -41,27 +37,13 @@ type recompression struct {
 
 // record copies the next record and gives it an offset delta; see Iterator.Advance for the format.
 func (r *recompression) record(delta int64) bool {
-	length, ok := r.w.varint32()
-	if !ok || length < MinRecordSize-1 {
-		return false
-	}
-	end := r.w.read() + length
-	_, ok = r.w.next()
-	if !ok { // attributes
-		return false
-	}
-	time, ok := r.w.varint(10)
-	if !ok {
-		return false
-	}
-	_, ok = r.w.varint32()
+	var old Outline
+	end, ok := r.w.head(&old)
 	if !ok || r.w.read() > end {
 		return false
 	}
-	time += r.w.header.BaseTimestamp
-	if r.w.header.LogAppendTime() {
-		time = r.w.header.MaxTimestamp
-	}
+
+	time := old.Timestamp
 	if delta == 0 {
 		r.baseTime, r.maxTime = time, math.MinInt64
 	}

@@ -24,7 +24,7 @@ func Peek(b []byte) (size int, magic int8, err error) {
 	length := int32(binary.BigEndian.Uint32(b[offLength:]))
 	if length < minLegacySize {
 		return 0, 0, corruptf("length %d at offset %d is less than the smallest possible, %d", length,
-			int64(binary.BigEndian.Uint64(b)), minLegacySize)
+			offsetOf(b), minLegacySize)
 	}
 	if len(b) < PeekSize {
 		return 0, 0, ErrPartial
@@ -32,10 +32,13 @@ func Peek(b []byte) (size int, magic int8, err error) {
 	magic = int8(b[offMagic])
 	if magic < 0 || magic > 2 {
 		return 0, 0, corruptf("magic %d at offset %d, known are 0, 1 and 2", magic,
-			int64(binary.BigEndian.Uint64(b)))
+			offsetOf(b))
 	}
 	return LogOverhead + int(length), magic, nil
 }
+
+// offsetOf returns the offset with which a batch or message of any magic begins.
+func offsetOf(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
 
 // Next splits the first whole batch, of any magic, from b. Both results alias b. If b is empty or ends inside the
 // batch, the error is ErrPartial and rest is b. If the batch's size or magic is impossible, the error wraps ErrCorrupt.
@@ -64,18 +67,18 @@ func Validate(batch []byte) error {
 	}
 	if size != len(batch) {
 		return corruptf("batch at offset %d says it has %d bytes, there are %d",
-			int64(binary.BigEndian.Uint64(batch)), size, len(batch))
+			offsetOf(batch), size, len(batch))
 	}
 	if magic < 2 {
 		return validateLegacy(batch, magic)
 	}
 	if size < HeaderSize {
 		return corruptf("batch at offset %d has %d bytes, less than a header (%d)",
-			int64(binary.BigEndian.Uint64(batch)), size, HeaderSize)
+			offsetOf(batch), size, HeaderSize)
 	}
 	if want, got := binary.BigEndian.Uint32(batch[offCRC:]), Checksum(batch); want != got {
 		return corruptf("batch at offset %d, %d bytes: CRC-32C is %08x, header says %08x",
-			int64(binary.BigEndian.Uint64(batch)), size, got, want)
+			offsetOf(batch), size, got, want)
 	}
 	return nil
 }
