@@ -9,10 +9,7 @@ import (
 )
 
 // gzipEncoder is a reusable gzip writer that appends directly to dst.
-type gzipEncoder struct {
-	w   *gzip.Writer
-	out appendWriter
-}
+type gzipEncoder struct{ writerPacking }
 
 type appendWriter struct{ b []byte }
 
@@ -32,13 +29,9 @@ func newGzipEncoder(level int) encoder {
 }
 
 func (e *gzipEncoder) append(dst, src []byte) []byte {
-	e.out.b = dst
-	e.w.Reset(&e.out)
-	// The writer cannot fail: appendWriter does not.
-	_, _ = e.w.Write(src)
-	_ = e.w.Close()
-	dst, e.out.b = e.out.b, nil
-	return dst
+	dst = e.begin(dst)
+	dst = e.pack(dst, src)
+	return e.end(dst)
 }
 
 type gzipDecoder struct {

@@ -74,9 +74,9 @@ func (e lz4Encoder) append(dst, src []byte) []byte {
 	for size := lz4BlockSize(code); len(src) > 0; {
 		block := src[:min(len(src), size)]
 		src = src[len(block):]
-		dst = e.appendBlock(dst, block)
+		dst = e.pack(dst, block)
 	}
-	return append(dst, 0, 0, 0, 0)
+	return e.end(dst)
 }
 
 func appendLz4Header(dst []byte, code byte) []byte {
@@ -84,7 +84,8 @@ func appendLz4Header(dst []byte, code byte) []byte {
 	return append(dst, byte(xxh32(dst[len(dst)-2:])>>8))
 }
 
-func (e lz4Encoder) appendBlock(dst, block []byte) []byte {
+// pack appends one block.
+func (e lz4Encoder) pack(dst, block []byte) []byte {
 	at, most := len(dst), lz77.LZ4Bound(len(block))
 	dst = reserve(dst, 4+most+4)
 	n := e.block(dst[at+4:at+4+most], block)

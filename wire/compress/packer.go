@@ -2,6 +2,7 @@ package compress
 
 import (
 	"encoding/binary"
+	"io"
 )
 
 // packWhole is the size up to which a Packer buffers a batch and compresses it in one piece.
@@ -73,41 +74,31 @@ func (p *Packer) Finish() []byte {
 	return dst
 }
 
-func (e *gzipEncoder) begin(dst []byte) []byte {
-	e.w.Reset(&e.out)
+// writerPacking is the packing of gzip and zstd, whose libraries have a writer. It appends directly to dst.
+type writerPacking struct {
+	w interface {
+		io.WriteCloser
+		Reset(io.Writer)
+	}
+	out appendWriter
+}
+
+func (p *writerPacking) begin(dst []byte) []byte {
+	p.w.Reset(&p.out)
 	return dst
 }
 
-func (e *gzipEncoder) pack(dst, piece []byte) []byte {
-	e.out.b = dst
-	_, _ = e.w.Write(piece) // it cannot fail: appendWriter does not
-	dst, e.out.b = e.out.b, nil
+func (p *writerPacking) pack(dst, piece []byte) []byte {
+	p.out.b = dst
+	_, _ = p.w.Write(piece) // it cannot fail: appendWriter does not
+	dst, p.out.b = p.out.b, nil
 	return dst
 }
 
-func (e *gzipEncoder) end(dst []byte) []byte {
-	e.out.b = dst
-	_ = e.w.Close()
-	dst, e.out.b = e.out.b, nil
-	return dst
-}
-
-func (z *zstdEncoder) begin(dst []byte) []byte {
-	z.e.Reset(&z.out)
-	return dst
-}
-
-func (z *zstdEncoder) pack(dst, piece []byte) []byte {
-	z.out.b = dst
-	_, _ = z.e.Write(piece)
-	dst, z.out.b = z.out.b, nil
-	return dst
-}
-
-func (z *zstdEncoder) end(dst []byte) []byte {
-	z.out.b = dst
-	_ = z.e.Close()
-	dst, z.out.b = z.out.b, nil
+func (p *writerPacking) end(dst []byte) []byte {
+	p.out.b = dst
+	_ = p.w.Close()
+	dst, p.out.b = p.out.b, nil
 	return dst
 }
 
@@ -117,12 +108,8 @@ func (*snappyEncoder) begin(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, xerialVersion)
 }
 
-func (e *snappyEncoder) pack(dst, block []byte) []byte { return e.appendBlock(dst, block) }
-
 func (*snappyEncoder) end(dst []byte) []byte { return dst }
 
 func (e lz4Encoder) begin(dst []byte) []byte { return appendLz4Header(dst, lz4PackCode) }
-
-func (e lz4Encoder) pack(dst, block []byte) []byte { return e.appendBlock(dst, block) }
 
 func (e lz4Encoder) end(dst []byte) []byte { return append(dst, 0, 0, 0, 0) }

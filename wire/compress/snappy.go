@@ -36,12 +36,13 @@ func (e *snappyEncoder) append(dst, src []byte) []byte {
 	for len(src) > 0 {
 		block := src[:min(len(src), snappyBlock)]
 		src = src[len(block):]
-		dst = e.appendBlock(dst, block)
+		dst = e.pack(dst, block)
 	}
 	return dst
 }
 
-func (e *snappyEncoder) appendBlock(dst, block []byte) []byte {
+// pack appends one block.
+func (e *snappyEncoder) pack(dst, block []byte) []byte {
 	at := len(dst)
 	dst = reserve(dst, 4+lz77.SnappyBound(len(block)))
 	var n int

@@ -24,14 +24,16 @@ const (
 type zstdEncoder struct {
 	e     *zstd.Encoder
 	small *zstd.Encoder // for batches below zstdSmall; the same as e if a level is set
-	out   appendWriter  // for a Packer
+
+	writerPacking // with e, for a Packer
 }
 
 // newZstdEncoder maps a level to one of the library's four. An encoder allocates its tables when it is first used.
 func newZstdEncoder(level int) encoder {
 	switch level {
 	case DefaultLevel:
-		return &zstdEncoder{e: newZstdWriter(1, zstdWhole), small: newZstdWriter(3, zstdNear)}
+		e := newZstdWriter(1, zstdWhole)
+		return &zstdEncoder{e: e, small: newZstdWriter(3, zstdNear), writerPacking: writerPacking{w: e}}
 	case 0:
 		level = 3 // as in libzstd, and so in Kafka
 	}
@@ -40,7 +42,7 @@ func newZstdEncoder(level int) encoder {
 		window = zstdFar
 	}
 	e := newZstdWriter(level, window)
-	return &zstdEncoder{e: e, small: e}
+	return &zstdEncoder{e: e, small: e, writerPacking: writerPacking{w: e}}
 }
 
 func newZstdWriter(level, window int) *zstd.Encoder {
