@@ -63,14 +63,7 @@ func AppendVarint(dst []byte, v int32) []byte {
 func AppendVarlong(dst []byte, v int64) []byte { return binary.AppendVarint(dst, v) }
 
 // UvarintSize is the number of bytes that AppendUvarint appends.
-func UvarintSize(v uint32) int {
-	n := 1
-	for v >= 0x80 {
-		v >>= 7
-		n++
-	}
-	return n
-}
+func UvarintSize(v uint32) int { return UvarlongSize(uint64(v)) }
 
 // VarintSize is the number of bytes that AppendVarint appends.
 func VarintSize(v int32) int { return UvarintSize(uint32(v)<<1 ^ uint32(v>>31)) }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"strings"
 )
 
 // UUID is a topic id, directory id or incarnation id: sixteen bytes, as on the wire.
@@ -52,11 +53,7 @@ func ParseUUID(s string) (UUID, error) {
 	if len(s) > 24 {
 		return UUID{}, fmt.Errorf("wire: uuid %q has %d characters, 22 of URL-safe base64 are expected", s, len(s))
 	}
-	text := s
-	for len(text) > 0 && text[len(text)-1] == '=' {
-		text = text[:len(text)-1]
-	}
-	b, err := base64.RawURLEncoding.DecodeString(text)
+	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(s, "="))
 	if err != nil {
 		return UUID{}, fmt.Errorf("wire: uuid %q: %w", s, err)
 	}

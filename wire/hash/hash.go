@@ -1,6 +1,9 @@
 package hash
 
-import "hash/crc32"
+import (
+	"encoding/binary"
+	"hash/crc32"
+)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -15,7 +18,7 @@ func Murmur2(b []byte) uint32 {
 	)
 	h := uint32(seed) ^ uint32(len(b))
 	for len(b) >= 4 {
-		k := uint32(b[0]) | uint32(b[1])<<8 | uint32(b[2])<<16 | uint32(b[3])<<24
+		k := binary.LittleEndian.Uint32(b)
 		k *= m
 		k ^= k >> 24
 		h = h*m ^ k*m

@@ -130,10 +130,7 @@ func (f File) readJKS(data []byte, keys bool) (*Store, error) {
 }
 
 func (f File) jksKey(s *Store, store jks.KeyStore, alias string) error {
-	password := f.KeyPassword
-	if password == "" {
-		password = f.Password
-	}
+	password := cmp.Or(f.KeyPassword, f.Password)
 	entry, err := store.GetPrivateKeyEntry(alias, []byte(password))
 	if err != nil {
 		if f.KeyPassword == "" {
