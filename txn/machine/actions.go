@@ -2,7 +2,7 @@ package machine
 
 import "github.com/ottla-kafka/ottla/wire/errcode"
 
-// api is a kind of request this machine sends.
+// api is a kind of request this machine sends. Those up to endTxn change the state of a coordinator.
 type api uint8
 
 const (
@@ -37,66 +37,43 @@ const (
 	fatal            // the session is over
 )
 
-var actionNames = [...]string{"fine", "again", "soon", "moved", "stale", "doom", "bump", "fenced", "fatal"}
+// coordinatorActions has the error codes that mean the same for each request up to endTxn. It and actions follow
+// Kafka's own producer (4.4, TransactionManager), except where a comment says otherwise.
+var coordinatorActions = map[errcode.Code]action{
+	errcode.NotCoordinator:                     moved,
+	errcode.CoordinatorNotAvailable:            moved,
+	errcode.ConcurrentTransactions:             retrySoon,
+	errcode.TransactionAbortable:               abortable,
+	errcode.InvalidProducerEpoch:               fenced,
+	errcode.ProducerFenced:                     fenced,
+	errcode.InvalidTxnState:                    fatal,
+	errcode.InvalidProducerIdMapping:           fatal,
+	errcode.TransactionalIdAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
+}
 
-// String returns the action's name.
-func (v action) String() string { return actionNames[v] }
-
-// actions maps each request's error codes to actions. It follows Kafka's own producer (4.4, TransactionManager),
-// except where a comment says otherwise. Other codes are retried if Kafka calls them retriable, and else get the
-// request's entry in defaultActions.
+// actions has each request's own error codes, which win over coordinatorActions. Other codes are retried if Kafka calls
+// them retriable, and else get the request's entry in defaultActions.
 var actions = [apiCount]map[errcode.Code]action{
 	initProducerID: {
-		errcode.NotCoordinator:                     moved,
-		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             retrySoon,
-		errcode.InvalidProducerEpoch:               fenced,
-		errcode.ProducerFenced:                     fenced,
-		errcode.TransactionalIdAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
-		errcode.ClusterAuthorizationFailed:         fatal, // as on the line above
-		errcode.TransactionAbortable:               retry, // Kafka: abortable, with no transaction there
+		errcode.ClusterAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
+		errcode.TransactionAbortable:       retry, // Kafka: abortable, with no transaction there
 	},
 	addPartitions: {
-		errcode.NotCoordinator:                     moved,
-		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             retrySoon,
-		errcode.InvalidProducerEpoch:               fenced,
-		errcode.ProducerFenced:                     fenced,
-		errcode.TransactionalIdAuthorizationFailed: fatal,
-		errcode.InvalidTxnState:                    fatal,
-		errcode.InvalidProducerIdMapping:           fatal,
-		errcode.UnknownProducerId:                  bump,
-		errcode.TopicAuthorizationFailed:           abortable,
-		errcode.OperationNotAttempted:              abortable, // another partition of the request has the reason
-		errcode.TransactionAbortable:               abortable,
+		errcode.UnknownProducerId:        bump,
+		errcode.TopicAuthorizationFailed: abortable,
+		errcode.OperationNotAttempted:    abortable, // another partition of the request has the reason
 	},
 	addOffsets: {
-		errcode.NotCoordinator:                     moved,
-		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             retrySoon,
-		errcode.InvalidProducerEpoch:               fenced,
-		errcode.ProducerFenced:                     fenced,
-		errcode.TransactionalIdAuthorizationFailed: fatal,
-		errcode.InvalidTxnState:                    fatal,
-		errcode.InvalidProducerIdMapping:           fatal,
-		errcode.UnknownProducerId:                  bump,
-		errcode.GroupAuthorizationFailed:           abortable,
-		errcode.TransactionAbortable:               abortable,
-		errcode.UnknownServerError:                 retry, // see endTxn
+		errcode.UnknownProducerId:        bump,
+		errcode.GroupAuthorizationFailed: abortable,
+		errcode.UnknownServerError:       retry, // see endTxn
 	},
 	commitOffsets: {
-		errcode.NotCoordinator:                     moved,
-		errcode.CoordinatorNotAvailable:            moved,
-		errcode.RequestTimedOut:                    moved,
-		errcode.ConcurrentTransactions:             retrySoon,
-		errcode.InvalidProducerEpoch:               fenced,
-		errcode.ProducerFenced:                     fenced,
-		errcode.TransactionalIdAuthorizationFailed: fatal,
-		errcode.UnsupportedForMessageFormat:        fatal,
-		errcode.GroupAuthorizationFailed:           abortable,
-		errcode.FencedInstanceId:                   abortable,
-		errcode.TransactionAbortable:               abortable,
-		errcode.GroupIdNotFound:                    abortable,
+		errcode.RequestTimedOut:             moved,
+		errcode.UnsupportedForMessageFormat: fatal,
+		errcode.GroupAuthorizationFailed:    abortable,
+		errcode.FencedInstanceId:            abortable,
+		errcode.GroupIdNotFound:             abortable,
 		// Kafka: abortable at once. Here the member's current generation is tried first. An epoch that changed in
 		// flight, while the partitions stayed, is no reason to abort.
 		errcode.IllegalGeneration:   stale,
@@ -112,21 +89,11 @@ var actions = [apiCount]map[errcode.Code]action{
 		errcode.UnknownServerError:       retry, // see endTxn
 	},
 	endTxn: {
-		errcode.NotCoordinator:                     moved,
-		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             retrySoon,
-		errcode.InvalidProducerEpoch:               fenced,
-		errcode.ProducerFenced:                     fenced,
-		errcode.TransactionalIdAuthorizationFailed: fatal,
-		errcode.InvalidTxnState:                    fatal,
-		errcode.InvalidProducerIdMapping:           fatal,
-		errcode.UnknownProducerId:                  bump,
-		errcode.TransactionAbortable:               abortable,
+		errcode.UnknownProducerId: bump,
 		// Kafka: fatal. Some versions of Redpanda send it for temporary failures. The request may have been carried
 		// out, and repeating it is as safe as after a lost response.
 		errcode.UnknownServerError: retry,
 	},
-	describe: {},
 	produce: {
 		errcode.ClusterAuthorizationFailed:         fatal,
 		errcode.TransactionalIdAuthorizationFailed: fatal,
@@ -168,10 +135,18 @@ func classify(a api, c errcode.Code) action {
 	if v, ok := actions[a][c]; ok {
 		return v
 	}
+	if v, ok := coordinatorActions[c]; ok && a <= endTxn {
+		return v
+	}
 	if c.Retriable() && a != produce {
 		return retry
 	}
 	return defaultActions[a]
+}
+
+// errorFor returns the Error for a response with an error code. cause is the code, or wraps it.
+func (e *Answered) errorFor(code errcode.Code, cause error) *Error {
+	return &Error{Request: apiNames[e.Request.api], Broker: e.Broker, Hint: hints[code], Err: cause}
 }
 
 // hints say what to do about a code, where it is not obvious.

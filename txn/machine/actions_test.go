@@ -18,7 +18,7 @@ func TestRetriableCodesNeverSurface(t *testing.T) {
 				continue
 			}
 			v := classify(a, c)
-			require.Contains(t, []action{retry, retrySoon, moved}, v, "%s %s: %s", apiNames[a], c.Name(), v)
+			require.Contains(t, []action{retry, retrySoon, moved}, v, "%s %s: %d", apiNames[a], c.Name(), v)
 		}
 	}
 }

@@ -54,9 +54,9 @@ func (m *Machine) described(resp *message.DescribeTransactionsResponse) {
 	if m.tx.fence == nil {
 		return
 	}
-	for i := range resp.TransactionStates {
-		if s := &resp.TransactionStates[i]; s.TransactionalId == m.cfg.ID && s.ErrorCode == 0 {
-			m.setFatal(m.fenceError(s))
+	for _, s := range resp.TransactionStates {
+		if s.TransactionalId == m.cfg.ID && s.ErrorCode == 0 {
+			m.setFatal(m.fenceError(&s))
 			return
 		}
 	}

@@ -94,6 +94,9 @@ func (m *Machine) InDoubt() bool {
 	return m.state == Committing && (m.tx.doubt || (m.txn.inFlight != nil && m.txn.inFlight.api == endTxn))
 }
 
+// mayCommit reports whether a transaction is open, and can still end with a commit.
+func (m *Machine) mayCommit() bool { return m.state == InTransaction || m.state == Committing }
+
 // Air returns the request in flight to the transaction coordinator, or nil.
 func (m *Machine) Air() *Request { return m.txn.inFlight }
 
@@ -110,7 +113,7 @@ func (m *Machine) Step(now time.Time, events ...Event) Effects {
 		}
 	}
 	handled := m.state
-	m.settle(now)
+	m.settle()
 	if m.state != handled && len(events) > 0 {
 		reason = eventName(events[len(events)-1])
 	}
@@ -166,7 +169,7 @@ func (m *Machine) handle(now time.Time, e Event) {
 	case OffsetsGiven:
 		m.offsetsGiven(e.Job)
 	case OffsetsRecalled:
-		m.offsetsRecalled(now, e.Job, e.Err)
+		m.offsetsRecalled(e.Job, e.Err)
 	case Spoiled:
 		m.setAbortable(e.Err)
 	case PartitionsUsed:
@@ -247,7 +250,7 @@ func (m *Machine) abort(cause error) {
 
 // setAbortable records an abortable error: the open transaction can no longer be committed.
 func (m *Machine) setAbortable(err error) {
-	if m.state != InTransaction && m.state != Committing {
+	if !m.mayCommit() {
 		return // Aborting and Doomed have a reason already
 	}
 	if m.state == Committing && m.tx.doubt {
@@ -264,7 +267,7 @@ func (m *Machine) setFatal(err *Error) {
 	if m.state == Over {
 		return
 	}
-	open := m.state == InTransaction || m.state == Doomed || m.state == Committing || m.state == Aborting
+	open := m.mayCommit() || m.state == Doomed || m.state == Aborting
 	if open {
 		out := Aborted
 		if m.InDoubt() {
@@ -282,9 +285,7 @@ func (m *Machine) setFatal(err *Error) {
 var ErrEnded = errors.New("the session was closed")
 
 func (m *Machine) close() {
-	if m.state != Over {
-		m.setFatal(&Error{Err: ErrEnded})
-	}
+	m.setFatal(&Error{Err: ErrEnded})
 	m.state = Closed
 }
 
@@ -297,7 +298,7 @@ func (m *Machine) partitionsUsed(now time.Time, parts []client.TopicPartition) {
 		m.reached(now, true)
 		return
 	}
-	if m.state == InTransaction || m.state == Committing {
+	if m.mayCommit() {
 		m.tx.pending = append(m.tx.pending, parts...)
 	}
 }
@@ -313,43 +314,36 @@ func (m *Machine) reached(now time.Time, sure bool) {
 // batchFailed handles a failed batch. If it has left a gap in the sequence numbers, the partition needs a new producer
 // epoch.
 func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
-	v := classify(produce, e.Code)
-	if v == fatal {
-		m.setFatal(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
+	err := &Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err}
+	switch classify(produce, e.Code) {
+	case fatal:
+		m.setFatal(err)
 		return
-	}
-	if v == fenced {
-		m.fenced(now, e.Code, apiNames[produce], "")
+	case fenced:
+		m.fenced(now, e.Code, err.Request, "")
 		return
 	}
 	if !m.implicit && e.Sequenced {
-		lostSequence := v == bump && e.Code != 0 && sequenceLost[e.Code]
 		switch {
 		case m.bumps:
 			m.needEpoch = true
-		case e.InDoubt || lostSequence:
-			m.setFatal(&Error{Request: apiNames[produce], Err: e.Err,
-				Hint: "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on after records that may be in the log; make a new session"})
+		case e.InDoubt || sequenceLost[e.Code]:
+			err.Hint = "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on after records that may be in the log; make a new session"
+			m.setFatal(err)
 			return
 		}
 	}
-	m.setAbortable(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
+	m.setAbortable(err)
 }
 
 // settle finishes a commit or abort without EndTxn, if the coordinator never heard of the transaction.
-func (m *Machine) settle(now time.Time) {
-	if m.tx.fence != nil || m.txn.inFlight != nil {
-		return
-	}
-	switch m.state {
-	case Committing:
-		if m.readyToEnd() && m.tx.begun.IsZero() {
-			m.finish(Committed)
-		}
-	case Aborting:
-		if m.tx.flushed && m.tx.begun.IsZero() {
-			m.finish(Aborted)
-		}
+func (m *Machine) settle() {
+	switch {
+	case m.tx.fence != nil, m.txn.inFlight != nil, !m.tx.begun.IsZero():
+	case m.state == Committing && m.readyToEnd():
+		m.finish(Committed)
+	case m.state == Aborting && m.tx.flushed:
+		m.finish(Aborted)
 	}
 }
 
@@ -361,7 +355,7 @@ func (m *Machine) readyToEnd() bool {
 // finish ends the transaction.
 func (m *Machine) finish(out Outcome) {
 	var err error
-	if m.tx.abortErr != nil && out == Aborted {
+	if out == Aborted {
 		err = m.tx.abortErr
 	}
 	m.eff.Finished = &Finish{Serial: m.serial, Outcome: out, Err: err}

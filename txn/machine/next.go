@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -30,7 +29,7 @@ const TooOldToFence = "offsets of a group's member take brokers from 2.5 on, old
 const evidenceTimeout = 5 * time.Second
 
 // nextForTxn returns the next request for the transaction coordinator, or nil.
-func (m *Machine) nextForTxn(now time.Time) *Request {
+func (m *Machine) nextForTxn() *Request {
 	if m.tx.fence != nil {
 		req := &message.DescribeTransactionsRequest{TransactionalIds: []string{m.cfg.ID}}
 		return &Request{api: describe, Body: req, Timeout: evidenceTimeout}
@@ -59,18 +58,9 @@ func (m *Machine) nextForTxn(now time.Time) *Request {
 	return nil
 }
 
-// issued records the possible effect of a request that is being sent: an implicit TxnOffsetCommit may begin the
-// transaction.
-func (m *Machine) issued(now time.Time, r *Request) {
-	if r.api == commitOffsets && m.implicit {
-		m.reached(now, false)
-	}
-}
-
 func (m *Machine) initRequest() *Request {
 	req := message.NewInitProducerIdRequest()
-	id := m.cfg.ID
-	req.TransactionalId, req.TransactionTimeoutMs = &id, int32(m.cfg.Timeout/time.Millisecond)
+	req.TransactionalId, req.TransactionTimeoutMs = new(m.cfg.ID), int32(m.cfg.Timeout/time.Millisecond)
 	r := &Request{api: initProducerID, Body: req, MaxVersion: stableInitProducerID}
 	if m.producerID >= 0 {
 		req.ProducerId = m.producerID
@@ -119,9 +109,4 @@ func (m *Machine) endRequest(commit bool) *Request {
 		r.MinVersion, r.MaxVersion = implicitEndTxn, implicitEndTxn
 	}
 	return r
-}
-
-// remove takes partitions out of a list.
-func remove(list, gone []client.TopicPartition) []client.TopicPartition {
-	return slices.DeleteFunc(list, func(tp client.TopicPartition) bool { return slices.Contains(gone, tp) })
 }

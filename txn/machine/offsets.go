@@ -91,7 +91,7 @@ func (m *Machine) endJob(job *OffsetJob, err error) {
 }
 
 // offsetsRecalled makes the transaction abortable, because it may or may not have the recalled job's offsets.
-func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
+func (m *Machine) offsetsRecalled(job *OffsetJob, err error) {
 	if !slices.Contains(m.jobs, job) {
 		return
 	}
@@ -104,10 +104,9 @@ func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
 // nextForGroup returns the next TxnOffsetCommit, or nil. It waits until earlier records are acknowledged. For each new
 // partition, and for the offsets, a broker contacts the transaction coordinator (KIP-890). If both happen at once,
 // Apache Kafka rejects one of them, which costs a backoff.
-func (m *Machine) nextForGroup(now time.Time) *Request {
-	open := m.state == InTransaction || m.state == Committing
+func (m *Machine) nextForGroup() *Request {
 	recordsAcknowledged := m.tx.flushed && m.tx.fence == nil
-	if len(m.jobs) == 0 || !recordsAcknowledged || !open {
+	if len(m.jobs) == 0 || !recordsAcknowledged || !m.mayCommit() {
 		return nil
 	}
 	job := m.jobs[0]
@@ -153,8 +152,7 @@ func (m *Machine) nextForGroup(now time.Time) *Request {
 func (m *Machine) onOffsetsResponse(now time.Time, e *Answered, resp *message.TxnOffsetCommitResponse) {
 	job := e.Request.job
 	worst, code := success, errcode.None
-	for i := range resp.Topics {
-		t := &resp.Topics[i]
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			c := errcode.Code(p.ErrorCode)
 			v := classify(commitOffsets, c)
@@ -188,7 +186,7 @@ func (m *Machine) onOffsetsResponse(now time.Time, e *Answered, resp *message.Tx
 	case stale:
 		m.group.reset()
 		job.Stale = true
-		m.endJob(job, &Error{Request: apiNames[commitOffsets], Broker: e.Broker, Hint: hints[code], Err: code})
+		m.endJob(job, e.errorFor(code, code))
 	default:
 		m.refused(now, &m.group, worst, code, e)
 	}

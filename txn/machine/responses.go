@@ -3,8 +3,10 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -12,14 +14,6 @@ import (
 // sequenceLost has the error codes after which a partition needs a new producer epoch.
 var sequenceLost = map[errcode.Code]bool{
 	errcode.OutOfOrderSequenceNumber: true, errcode.UnknownProducerId: true, errcode.InvalidProducerEpoch: true,
-}
-
-func codeOf(err error) errcode.Code {
-	var c errcode.Code
-	if errors.As(err, &c) {
-		return c
-	}
-	return errcode.None
 }
 
 // finishRequest marks a request as finished, and returns its coordinator's slot. It returns nil for an abandoned request.
@@ -35,8 +29,7 @@ func (m *Machine) finishRequest(r *Request) *slot {
 
 // onResponse dispatches a coordinator's response.
 func (m *Machine) onResponse(now time.Time, e *Answered) {
-	s := m.finishRequest(e.Request)
-	if s == nil || m.state == Over {
+	if m.finishRequest(e.Request) == nil || m.state == Over {
 		return
 	}
 	switch resp := e.Response.(type) {
@@ -62,8 +55,7 @@ func (m *Machine) current(job *OffsetJob) bool { return len(m.jobs) > 0 && m.job
 
 // refused carries out the action for an error code: retry, find the coordinator, abortable error or fatal error.
 func (m *Machine) refused(now time.Time, s *slot, v action, code errcode.Code, e *Answered) {
-	name := apiNames[e.Request.api]
-	err := &Error{Request: name, Broker: e.Broker, Hint: hints[code], Err: code}
+	err := e.errorFor(code, code)
 	switch v {
 	case retry, retrySoon:
 		s.trouble = err
@@ -81,7 +73,7 @@ func (m *Machine) refused(now time.Time, s *slot, v action, code errcode.Code, e
 		m.needEpoch = true
 		m.setAbortable(err)
 	case fenced:
-		m.fenced(now, code, name, e.Broker)
+		m.fenced(now, code, err.Request, err.Broker)
 	case fatal:
 		m.setFatal(err)
 	}
@@ -112,8 +104,7 @@ func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *mess
 	worst := success
 	code := errcode.None
 	where := ""
-	for i := range resp.ResultsByTopicV3AndBelow {
-		t := &resp.ResultsByTopicV3AndBelow[i]
+	for _, t := range resp.ResultsByTopicV3AndBelow {
 		for _, p := range t.ResultsByPartition {
 			c := errcode.Code(p.PartitionErrorCode)
 			v := classify(addPartitions, c)
@@ -131,7 +122,7 @@ func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *mess
 	switch worst {
 	case success:
 	case abortable: // the error names the partition
-		m.setAbortable(&Error{Request: apiNames[addPartitions], Broker: e.Broker, Hint: hints[code], Err: fmt.Errorf("%s: %w", where, code)})
+		m.setAbortable(e.errorFor(code, fmt.Errorf("%s: %w", where, code)))
 		return
 	default:
 		m.refused(now, &m.txn, worst, code, e)
@@ -139,8 +130,9 @@ func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *mess
 	}
 	m.txn.reset()
 	m.reached(now, true)
-	m.tx.pending, m.tx.added = remove(m.tx.pending, e.Request.parts), e.Request
-	if m.state == InTransaction || m.state == Committing {
+	isAdded := func(tp client.TopicPartition) bool { return slices.Contains(e.Request.parts, tp) }
+	m.tx.pending, m.tx.added = slices.DeleteFunc(m.tx.pending, isAdded), e.Request
+	if m.mayCommit() {
 		m.eff.Enlisted = append(m.eff.Enlisted, e.Request.parts...)
 	}
 }
@@ -200,15 +192,15 @@ func (m *Machine) onEndTxnResponse(now time.Time, e *Answered, resp *message.End
 	case v == abortable && (!commit || m.tx.doubt):
 		m.backOff(now, &m.txn, retry)
 	case v == bump && commit && m.tx.doubt:
-		m.setFatal(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
+		m.setFatal(e.errorFor(code, code))
 	case commit && code == errcode.InvalidTxnState:
 		m.tx.doubt = false // if an earlier attempt had committed, this one would have succeeded
 		if m.implicit {
 			// The coordinator has aborted it already. An explicit abort returns the epoch for the next transaction.
-			m.setAbortable(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: m.overdue(now, code)})
+			m.setAbortable(e.errorFor(code, m.overdue(now, code)))
 			return
 		}
-		m.setFatal(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
+		m.setFatal(e.errorFor(code, code))
 	default:
 		m.refused(now, &m.txn, v, code, e)
 	}
@@ -229,10 +221,7 @@ var ErrTimedOut = errors.New("transaction was open for longer than transaction.t
 func (m *Machine) failed(now time.Time, e *Failed) {
 	r := e.Request
 	s := m.finishRequest(r)
-	if s == nil {
-		return
-	}
-	if m.state == Over {
+	if s == nil || m.state == Over {
 		return
 	}
 	if r.api == describe {

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"cmp"
+	"errors"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -45,12 +47,7 @@ func (s *slot) reset() {
 }
 
 // Trouble returns the last error of a request that is being retried, or nil.
-func (m *Machine) Trouble() error {
-	if m.txn.trouble != nil {
-		return m.txn.trouble
-	}
-	return m.group.trouble
-}
+func (m *Machine) Trouble() error { return cmp.Or(m.txn.trouble, m.group.trouble) }
 
 // send sends the next request to each coordinator, if one is due.
 func (m *Machine) send(now time.Time) {
@@ -58,11 +55,11 @@ func (m *Machine) send(now time.Time) {
 	m.pump(now, &m.group, m.nextForGroup)
 }
 
-func (m *Machine) pump(now time.Time, s *slot, next func(now time.Time) *Request) {
+func (m *Machine) pump(now time.Time, s *slot, next func() *Request) {
 	if s.inFlight != nil || s.finding || now.Before(s.retryAt) {
 		return
 	}
-	r := next(now)
+	r := next()
 	if r == nil {
 		return
 	}
@@ -73,7 +70,9 @@ func (m *Machine) pump(now time.Time, s *slot, next func(now time.Time) *Request
 	}
 	r.Coordinator, r.Broker = s.who, s.broker
 	s.inFlight = r
-	m.issued(now, r)
+	if r.api == commitOffsets && m.implicit { // it may begin the transaction
+		m.reached(now, false)
+	}
 	m.eff.Send = append(m.eff.Send, r)
 }
 
@@ -86,7 +85,7 @@ func (m *Machine) wakeAt(s *slot) time.Time {
 	if s == &m.group {
 		next = m.nextForGroup
 	}
-	if next(s.retryAt) == nil {
+	if next() == nil {
 		return never
 	}
 	return s.retryAt
@@ -131,9 +130,9 @@ func (m *Machine) notFound(now time.Time, e *CoordinatorFailed) {
 	if e.Coordinator.Kind == client.GroupCoordinator {
 		a = findGroup
 	}
-	code := codeOf(e.Err)
+	code, _ := errors.AsType[errcode.Code](e.Err)
 	err := &Error{Request: apiNames[a], Hint: hints[code], Err: e.Err}
-	if code != errcode.None && classify(a, code) == abortable {
+	if classify(a, code) == abortable {
 		m.setAbortable(err)
 		return
 	}

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -64,15 +65,7 @@ var transitions = [stateCount][]State{
 
 // Allowed reports whether State's table of transitions has this one.
 func Allowed(from, to State) bool {
-	if to == Closed || (to == Over && from != Closed) {
-		return true
-	}
-	for _, s := range transitions[from] {
-		if s == to {
-			return true
-		}
-	}
-	return false
+	return to == Closed || (to == Over && from != Closed) || slices.Contains(transitions[from], to)
 }
 
 // Outcome is what became of a transaction.
