@@ -30,7 +30,7 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(j.life, func() { cancel(ErrClosed) })()
-	if _, err := j.sender(ctx); err != nil { // wait for a sender before the transaction begins: it may take a while
+	if err := j.awaitSender(ctx); err != nil { // before the transaction begins: it may take a while
 		return err
 	}
 	t, err := j.db.begin(ctx)
@@ -66,9 +66,7 @@ func commitAlone(t transaction) error {
 // commit inserts the journal row and commits. The insert comes last, so that an earlier transaction on the same data
 // has a lower row number.
 func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
-	j.mu.Lock()
-	s := j.own
-	j.mu.Unlock()
+	s := j.current()
 	t := s.enter()
 	r, ok, err := tx.t.insert(ctx, s.member, tx.keys, tx.records, j.cfg.valid())
 	if err != nil {

@@ -112,17 +112,16 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 	}
 }
 
-// sender returns this process's sender. If another process has taken its member, it waits until the journal has joined
-// again.
-func (j *Journal) sender(ctx context.Context) (*sender, error) {
+// awaitSender waits until the journal has joined again, if another process has taken its member.
+func (j *Journal) awaitSender(ctx context.Context) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for j.own.life.Err() != nil {
 		if err := j.changed.Wait(ctx, &j.mu); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return j.own, nil
+	return nil
 }
 
 func (j *Journal) enter() error {

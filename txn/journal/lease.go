@@ -67,9 +67,7 @@ func (j *Journal) renewLeases() {
 				s.stop(errLost)
 			}
 		}
-		j.mu.Lock()
-		lost := j.own
-		j.mu.Unlock()
+		lost := j.current()
 		if lost.life.Err() == nil || j.life.Err() != nil {
 			continue
 		}

@@ -33,7 +33,9 @@ CREATE SEQUENCE IF NOT EXISTS ottla_journal_number;
 // Your transactions keep their isolation level, whichever it is. Above READ COMMITTED, repeat a call of Do that fails
 // with SQLSTATE 40001, as you would any transaction. The journal's own tables cause no such failure while the process
 // has its lease.
-func Postgres(db *sql.DB) Database { return Database{sqlStore{db, &postgres{}}} }
+func Postgres(db *sql.DB) Database {
+	return Database{sqlStore{db, &postgres{}, "PostgresSchema", postgresMissing, postgresNow}}
+}
 
 type postgres struct {
 	// relax is the SQL that starts a READ COMMITTED transaction for run. It is nil if that is the default level.
@@ -75,11 +77,10 @@ func (p *postgres) run(ctx context.Context, db *sql.DB, statement func(querier) 
 	return tx.Commit()
 }
 
-const postgresNow = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`
-
-func (*postgres) words() (schema, missing, now string) {
-	return "PostgresSchema", `SELECT to_regclass('ottla_journal_name') IS NULL OR to_regclass('ottla_journal') IS NULL`, postgresNow
-}
+const (
+	postgresMissing = `SELECT to_regclass('ottla_journal_name') IS NULL OR to_regclass('ottla_journal') IS NULL`
+	postgresNow     = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`
+)
 
 // claim draws the number in the statement that changes the member. So both become durable together, and a crash cannot
 // issue the number again.

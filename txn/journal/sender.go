@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +93,7 @@ func (s *sender) send() error {
 	}
 	defer l.close()
 	if ok, err := s.j.db.current(s.life, s.member); err != nil || !ok {
-		return orLost(err)
+		return cmp.Or(err, errLost)
 	}
 	s.mu.Lock()
 	s.q.forget()
@@ -241,8 +242,7 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 		}
 	}
 	for round := 1; ; round++ {
-		left := map[int]int64{} // the lowest unsent row number of each other member
-		n, err := s.countFree(rows, left)
+		n, err := s.countFree(rows)
 		if err != nil || n > 0 {
 			return rows[:n], err
 		}
@@ -263,7 +263,8 @@ var errOlderRows = errors.New("another process has older rows of the same keys, 
 // polls are the intervals at which a sender checks whether the rows that it waits for are gone.
 var polls = machine.Backoff{First: time.Millisecond, Most: 50 * time.Millisecond}
 
-func (s *sender) countFree(rows []row, left map[int]int64) (int, error) {
+func (s *sender) countFree(rows []row) (int, error) {
+	left := map[int]int64{} // the lowest unsent row number of each other member
 	for i, r := range rows {
 		for _, o := range r.older {
 			if o.n < left[o.member] {
@@ -273,9 +274,7 @@ func (s *sender) countFree(rows []row, left map[int]int64) (int, error) {
 			if err != nil {
 				return 0, err
 			}
-			if first == 0 {
-				first = o.n + 1
-			}
+			first = cmp.Or(first, o.n+1)
 			left[o.member] = first
 			if first <= o.n {
 				return i, nil
@@ -350,13 +349,6 @@ func topicsOf(rows []row) ([]string, error) {
 	}
 	slices.Sort(topics)
 	return slices.Compact(topics), err
-}
-
-func orLost(err error) error {
-	if err != nil {
-		return err
-	}
-	return errLost
 }
 
 func poke(c chan struct{}) {

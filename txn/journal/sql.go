@@ -11,13 +11,14 @@ import (
 type sqlStore struct {
 	db *sql.DB
 	dialect
+
+	schema  string // the name of the constant that makes the tables
+	missing string // a query that is true if the tables are missing
+	now     string // an expression for the time in milliseconds since 1970
 }
 
 // dialect is the SQL that differs between databases.
 type dialect interface {
-	// words returns the name of the schema's constant, a query that is true if the tables are missing, and an
-	// expression for the time in milliseconds since 1970.
-	words() (schema, missing, now string)
 	// prepare checks the database's default isolation level, for run. The database may end a transaction of run that is
 	// idle for that long.
 	prepare(ctx context.Context, db *sql.DB, idle time.Duration) error
@@ -35,13 +36,18 @@ type querier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
+// affected takes the results of ExecContext, and returns how many rows the statement has changed.
+func affected(res sql.Result, err error) (int64, error) {
+	if err != nil {
+		return 0, err
+	}
+	return res.RowsAffected()
+}
+
 // exec runs a statement, and returns how many rows it has changed.
 func (s sqlStore) exec(ctx context.Context, statement string, args ...any) (n int64, err error) {
-	err = s.run(ctx, s.db, func(q querier) error {
-		res, err := q.ExecContext(ctx, statement, args...)
-		if err == nil {
-			n, err = res.RowsAffected()
-		}
+	err = s.run(ctx, s.db, func(q querier) (err error) {
+		n, err = affected(q.ExecContext(ctx, statement, args...))
 		return err
 	})
 	return n, err
@@ -69,22 +75,16 @@ func scanInto(values ...any) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error { return rows.Scan(values...) }
 }
 
-func (s sqlStore) now() string {
-	_, _, now := s.words()
-	return now
-}
-
 func (s sqlStore) register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error) {
 	if err = s.prepare(ctx, s.db, idle); err != nil {
 		return "", "", err
 	}
-	schema, missing, _ := s.words()
 	var gone bool
-	if err = s.query(ctx, scanInto(&gone), missing); err != nil {
+	if err = s.query(ctx, scanInto(&gone), s.missing); err != nil {
 		return "", "", err
 	}
 	if gone {
-		return "", "", fmt.Errorf("the database has no table ottla_journal; make the tables once, with db.Exec(journal.%s)", schema)
+		return "", "", fmt.Errorf("the database has no table ottla_journal; make the tables once, with db.Exec(journal.%s)", s.schema)
 	}
 	_, err = s.exec(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, name, cluster, mark)
 	if err == nil {
@@ -99,12 +99,12 @@ func (s sqlStore) members(ctx context.Context, name string) (all []memberLease, 
 		err := rows.Scan(&o.number, &o.generation, &o.holder, &o.released, &o.expired)
 		all = append(all, o)
 		return err
-	}, `SELECT number, generation, holder, expires = 0, expires < `+s.now()+` FROM ottla_journal_member WHERE name = $1 ORDER BY number`, name)
+	}, `SELECT number, generation, holder, expires = 0, expires < `+s.now+` FROM ottla_journal_member WHERE name = $1 ORDER BY number`, name)
 	return all, err
 }
 
 func (s sqlStore) take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error) {
-	until := fmt.Sprintf("%s + %d", s.now(), lease.Milliseconds())
+	until := fmt.Sprintf("%s + %d", s.now, lease.Milliseconds())
 	if m.generation == 1 {
 		return s.claim(ctx, s.db, `INSERT INTO ottla_journal_member (name, number, generation, holder, expires) VALUES ($1, $2, $3, $4, `+until+`) ON CONFLICT DO NOTHING`,
 			m.name, m.number, m.generation, holder)
@@ -114,7 +114,7 @@ func (s sqlStore) take(ctx context.Context, m member, holder string, lease time.
 }
 
 func (s sqlStore) renew(ctx context.Context, m member, lease time.Duration) (bool, error) {
-	return s.expire(ctx, m, fmt.Sprintf("%s + %d", s.now(), lease.Milliseconds()))
+	return s.expire(ctx, m, fmt.Sprintf("%s + %d", s.now, lease.Milliseconds()))
 }
 
 func (s sqlStore) release(ctx context.Context, m member, unsent bool) error {
@@ -143,11 +143,7 @@ func (s sqlStore) landed(ctx context.Context, m member, n int64) (bool, error) {
 		return false, err
 	}
 	defer tx.Rollback()
-	res, err := tx.ExecContext(ctx, `INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`, m.name, m.number, n)
-	if err != nil {
-		return false, err
-	}
-	inserted, err := res.RowsAffected()
+	inserted, err := affected(tx.ExecContext(ctx, `INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`, m.name, m.number, n))
 	return inserted == 0, err
 }
 
@@ -188,7 +184,7 @@ func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows
 		err := found.Scan(&number, &rows, &millis)
 		all[number] = waitingRows{rows, time.Duration(max(millis, 0)) * time.Millisecond}
 		return err
-	}, `SELECT member, count(*), `+s.now()+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
+	}, `SELECT member, count(*), `+s.now+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
 }
 
 func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {

@@ -29,15 +29,16 @@ INSERT INTO ottla_journal_number (id, n) VALUES (1, 0) ON CONFLICT DO NOTHING;
 //
 // SQLite lets one transaction write at a time. Open the database so that the others wait, instead of failing: with modernc.org/sqlite
 // that is "file:orders.db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)".
-func SQLite(db *sql.DB) Database { return Database{sqlStore{db, sqlite{}}} }
+func SQLite(db *sql.DB) Database {
+	return Database{sqlStore{db, sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow}}
+}
 
 type sqlite struct{}
 
-const sqliteNow = `CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)`
-
-func (sqlite) words() (schema, missing, now string) {
-	return "SQLiteSchema", `SELECT count(*) < 2 FROM sqlite_master WHERE name IN ('ottla_journal', 'ottla_journal_number')`, sqliteNow
-}
+const (
+	sqliteMissing = `SELECT count(*) < 2 FROM sqlite_master WHERE name IN ('ottla_journal', 'ottla_journal_number')`
+	sqliteNow     = `CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)`
+)
 
 // prepare has nothing to do: SQLite has one isolation level, and one writer at a time.
 func (sqlite) prepare(context.Context, *sql.DB, time.Duration) error { return nil }
@@ -54,11 +55,7 @@ func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...a
 		return 0, false, err
 	}
 	defer tx.Rollback()
-	res, err := tx.ExecContext(ctx, statement, args...)
-	if err != nil {
-		return 0, false, err
-	}
-	if n, err := res.RowsAffected(); err != nil || n == 0 {
+	if n, err := affected(tx.ExecContext(ctx, statement, args...)); err != nil || n == 0 {
 		return 0, false, err
 	}
 	if err := tx.QueryRowContext(ctx, sqliteNumber).Scan(&top); err != nil {
