@@ -109,10 +109,7 @@ func (s *Session) shutDown(ctx context.Context) error {
 // leave passes the last transaction's result to the consumers, as far as it can be found out. It then releases the
 // parked consumers.
 func (s *Session) leave(ctx context.Context) (err error) {
-	s.mu.Lock()
-	tx := s.tx
-	s.mu.Unlock()
-	if tx != nil {
+	if tx := s.newest(); tx != nil {
 		switch out, settled, over := tx.ending(); {
 		case settled:
 		case over:

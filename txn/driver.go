@@ -155,10 +155,7 @@ func (s *Session) carryOut(eff *machine.Effects) {
 func (s *Session) note(t *machine.Transition) {
 	clientseam.Note(s.cl, client.NoteEvent{Role: "txn", Kind: "session-state", Partition: -1,
 		Text: fmt.Sprintf("%s -> %s: %s (transactional id %q, producer id %d, epoch %d)", t.From, t.To, t.Reason, s.cfg.ID, t.ProducerID, t.Epoch)})
-	s.mu.Lock()
-	tx := s.tx
-	s.mu.Unlock()
-	switch {
+	switch tx := s.newest(); {
 	case tx == nil: // New returns the error
 	case t.To == machine.Over:
 		s.cl.Logger().Warn("kafka transactions: the session has ended", "transactional.id", s.cfg.ID, "error", s.overErr("transaction"))

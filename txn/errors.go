@@ -3,7 +3,6 @@ package txn
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -76,12 +75,11 @@ type Error struct {
 
 // Error returns one line: transactional id, call, class, cause and hint.
 func (e *Error) Error() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "transaction %q: %s: %s: %v", e.ID, e.Op, e.Class, e.Err)
+	text := fmt.Sprintf("transaction %q: %s: %s: %v", e.ID, e.Op, e.Class, e.Err)
 	if e.Hint != "" {
-		fmt.Fprintf(&b, "; hint: %s", e.Hint)
+		text += "; hint: " + e.Hint
 	}
-	return b.String()
+	return text
 }
 
 // Unwrap returns the cause, and ErrFenced or ErrOutcomeUnknown if the class is that.

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/txn/internal/hooks"
 	"github.com/ottla-kafka/ottla/txn/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -37,10 +39,15 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 		return err
 	}
 	// While the request was in flight, the member may have rejoined and fetched the older offsets.
-	if err = lost(); err != nil {
-		err = tx.s.failed("SendOffsets", Abortable, err)
-		tx.step(machine.Spoiled{Err: err})
+	if err := lost(); err != nil {
+		return tx.spoil(tx.s.failed("SendOffsets", Abortable, err))
 	}
+	return nil
+}
+
+// spoil makes err the reason why the transaction can only be aborted, and returns it.
+func (tx *Tx) spoil(err error) error {
+	tx.step(machine.Spoiled{Err: err})
 	return err
 }
 
@@ -48,24 +55,17 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 // the newer one yet.
 const staleTries = 3
 
-// offsetSource returns the offsets to commit, with the group and the member's generation.
-type offsetSource = func() (group string, g groupmember.Generation, at map[groupmember.TopicPartition]groupmember.Offset, err error)
-
 // sendOffsets implements SendOffsets. It calls source again when the group rejects the generation: with KIP-848 the
 // member epoch can change while the partitions stay. After an error of source, the transaction can only be aborted.
-func (tx *Tx) sendOffsets(ctx context.Context, source offsetSource) error {
+func (tx *Tx) sendOffsets(ctx context.Context, source hooks.OffsetSource) error {
 	s := tx.s
 	if ctx.Err() != nil {
-		err := s.fail("SendOffsets", Abortable, context.Cause(ctx))
-		tx.step(machine.Spoiled{Err: err})
-		return err
+		return tx.spoil(s.fail("SendOffsets", Abortable, context.Cause(ctx)))
 	}
 	for tries, before := 1, (groupmember.Generation{}); ; tries++ {
 		group, g, at, err := source()
 		if err != nil {
-			err = s.failed("SendOffsets", Abortable, err)
-			tx.step(machine.Spoiled{Err: err})
-			return err
+			return tx.spoil(s.failed("SendOffsets", Abortable, err))
 		}
 		if len(at) == 0 {
 			return tx.Err()
@@ -78,14 +78,10 @@ func (tx *Tx) sendOffsets(ctx context.Context, source offsetSource) error {
 			return err
 		}
 		if tries == staleTries {
-			err := s.wrap("SendOffsets", Abortable, job.Err)
-			tx.step(machine.Spoiled{Err: err})
-			return err
+			return tx.spoil(s.wrap("SendOffsets", Abortable, job.Err))
 		}
-		if err := s.pause(ctx); err != nil {
-			err = s.failed("SendOffsets", Abortable, err)
-			tx.step(machine.Spoiled{Err: err})
-			return err
+		if err := wait.Sleep(ctx, s.cl.Config().RetryBackoff); err != nil {
+			return tx.spoil(s.failed("SendOffsets", Abortable, fmt.Errorf("the group has another generation: %w", err)))
 		}
 	}
 }
@@ -121,10 +117,7 @@ func (tx *Tx) runJob(ctx context.Context, job *machine.OffsetJob) error {
 	if job.Err == nil {
 		return nil
 	}
-	if over := s.overErr("SendOffsets"); over != nil {
-		return over
-	}
-	return s.wrap("SendOffsets", Abortable, job.Err)
+	return cmp.Or(s.overErr("SendOffsets"), s.wrap("SendOffsets", Abortable, job.Err))
 }
 
 // whileTopicsLast returns a ctx that ends when the topic of an offset is deleted. Brokers before 4.4 take offsets by name, so a retry
@@ -142,12 +135,4 @@ func (s *Session) whileTopicsLast(ctx context.Context, offsets []machine.Partiti
 	})
 	doubt := time.AfterFunc(time.Second, s.cl.RefreshMetadata) // a slow commit may mean that the coordinator no longer knows a topic
 	return ctx, func() { doubt.Stop(); stop(); cancel(nil) }
-}
-
-// pause waits for the retry backoff.
-func (s *Session) pause(ctx context.Context) error {
-	if err := wait.Sleep(ctx, s.cl.Config().RetryBackoff); err != nil {
-		return fmt.Errorf("the group has another generation: %w", err)
-	}
-	return nil
 }

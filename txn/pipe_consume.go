@@ -97,8 +97,7 @@ func (s *Session) releaseFeed(f *feed) {
 
 // releaseFeedAfter releases a parked consumer once its transaction has an outcome, unless another call has done so first.
 func (s *Session) releaseFeedAfter(tx *Tx, f *feed, sent intake.Portion) {
-	known := func() bool { return tx.knownOutcome() == machine.Committed || tx.knownOutcome() == machine.Aborted }
-	if s.await(s.life, known) != nil {
+	if s.await(s.life, tx.decided) != nil {
 		return
 	}
 	// Hold both locks, so that neither Tx.settle nor Consume sees a half-released consumer. Nothing here blocks.

@@ -88,30 +88,24 @@ func newPipeOptions(opts []PipeOption) pipeOptions {
 // validate returns all problems of the options. timeout is transaction.timeout.ms.
 func (o *pipeOptions) validate(timeout time.Duration) error {
 	var errs []error
-	if o.commitEvery <= 0 {
-		errs = append(errs, fmt.Errorf("CommitEvery is %s, must be more than zero", o.commitEvery))
+	require := func(ok bool, format string, args ...any) {
+		if !ok {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
 	}
-	if o.commitEvery >= timeout {
-		errs = append(errs, fmt.Errorf("CommitEvery is %s, must be less than transaction.timeout.ms (%s), after which the coordinator aborts", o.commitEvery, timeout))
+	require(o.commitEvery > 0, "CommitEvery is %s, must be more than zero", o.commitEvery)
+	require(o.commitEvery < timeout,
+		"CommitEvery is %s, must be less than transaction.timeout.ms (%s), after which the coordinator aborts",
+		o.commitEvery, timeout)
+	require(o.commitRecords >= 0, "CommitRecords is %d, must not be negative; 0 means no limit", o.commitRecords)
+	require(o.grace >= 0, "Grace is %s, must not be negative", o.grace)
+	if o.attempts != nil {
+		require(*o.attempts >= 1, "the option Attempts is %d, must be at least 1", *o.attempts)
 	}
-	if o.commitRecords < 0 {
-		errs = append(errs, fmt.Errorf("CommitRecords is %d, must not be negative; 0 means no limit", o.commitRecords))
-	}
-	if o.grace < 0 {
-		errs = append(errs, fmt.Errorf("Grace is %s, must not be negative", o.grace))
-	}
-	if o.attempts != nil && *o.attempts < 1 {
-		errs = append(errs, fmt.Errorf("the option Attempts is %d, must be at least 1", *o.attempts))
-	}
-	if o.outageAfter < 0 {
-		errs = append(errs, fmt.Errorf("OutageAfter is %d records, must not be negative", o.outageAfter))
-	}
-	if o.deadPerMinute < 0 {
-		errs = append(errs, fmt.Errorf("DeadLettersPerMinute is %d, must not be negative", o.deadPerMinute))
-	}
-	if o.deadLetter != "" && !wire.ValidTopicName(o.deadLetter) {
-		errs = append(errs, fmt.Errorf("DeadLetter %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", o.deadLetter))
-	}
+	require(o.outageAfter >= 0, "OutageAfter is %d records, must not be negative", o.outageAfter)
+	require(o.deadPerMinute >= 0, "DeadLettersPerMinute is %d, must not be negative", o.deadPerMinute)
+	require(o.deadLetter == "" || wire.ValidTopicName(o.deadLetter),
+		"DeadLetter %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", o.deadLetter)
 	return errors.Join(errs...)
 }
 

@@ -161,12 +161,7 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 
 // handleReadError handles an error of the consumer. It returns nil if the round can continue, or is due to commit.
 func (t *round) handleReadError(err error) error {
-	switch {
-	case errors.Is(err, consumer.ErrClosed):
-		return fmt.Errorf("%w: %w", errReading, err)
-	case t.reading.Err() != nil:
-		return nil
-	case t.p.halted(err):
+	if errors.Is(err, consumer.ErrClosed) || (t.reading.Err() == nil && t.p.halted(err)) {
 		return fmt.Errorf("%w: %w", errReading, err)
 	}
 	return nil // the consumer retries, and reports its wait
@@ -281,11 +276,7 @@ func isPermanent(err error) bool {
 	if errors.Is(err, client.ErrUnsupportedVersion) || errors.As(err, &unwritable) {
 		return true
 	}
-	var code errcode.Code
-	if !errors.As(err, &code) {
-		return false
-	}
-	switch code {
+	switch code, _ := errors.AsType[errcode.Code](err); code {
 	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.InvalidRecord, errcode.InvalidTimestamp, errcode.InvalidTopicException,
 		errcode.TopicAuthorizationFailed, errcode.GroupAuthorizationFailed, errcode.TransactionalIdAuthorizationFailed,
 		errcode.ClusterAuthorizationFailed, errcode.UnsupportedVersion, errcode.UnsupportedForMessageFormat,

@@ -73,10 +73,10 @@ func New(ctx context.Context, cl *client.Client, id string, opts ...Option) (*Se
 	if err := cfg.Validate(); err != nil {
 		return nil, &Error{Class: Fenced, Op: "New", ID: cfg.ID, Err: err}
 	}
-	return start(ctx, cl, cfg, "New")
+	return start(ctx, cl, cfg)
 }
 
-func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Session, error) {
+func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error) {
 	for _, w := range cfg.Lint() {
 		cl.Logger().Warn("kafka transactions: "+w, "transactional.id", cfg.ID)
 	}
@@ -95,14 +95,13 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 	var err error
 	s.p, err = seam.NewTransactional(cl, cfg.Producer, cfg.ID, s.hooks())
 	if err != nil {
-		s.timer.Stop()
 		s.end()
-		return nil, &Error{Class: Fenced, Op: op, ID: cfg.ID, Err: err}
+		return nil, s.fail("New", Fenced, err)
 	}
 	if err = s.register(ctx); err != nil {
-		err = s.failed(op, Abortable, fmt.Errorf("no producer id from the coordinator: %w", err))
-	} else if over := s.overErr(op); over != nil {
-		err = over
+		err = s.failed("New", Abortable, fmt.Errorf("no producer id from the coordinator: %w", err))
+	} else {
+		err = s.overErr("New")
 	}
 	if err != nil {
 		_ = s.Shutdown(ctx)
@@ -192,7 +191,7 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 			s.unlock()
 			continue
 		}
-		tx := newTx(s, s.m.Serial()+1)
+		tx := newTx(s)
 		s.tx = tx
 		s.stepLocked(machine.Begun{})
 		s.unlock()
@@ -200,11 +199,16 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 	}
 }
 
+// newest returns the newest transaction, or nil before the first.
+func (s *Session) newest() *Tx {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tx
+}
+
 // settle passes the newest transaction's outcome to the consumers, once.
 func (s *Session) settle(ctx context.Context) error {
-	s.mu.Lock()
-	tx := s.tx
-	s.mu.Unlock()
+	tx := s.newest()
 	if tx == nil {
 		return nil
 	}
@@ -213,9 +217,7 @@ func (s *Session) settle(ctx context.Context) error {
 
 // unsettled reports whether the consumers have yet to get the newest transaction's outcome.
 func (s *Session) unsettled() bool {
-	s.mu.Lock()
-	tx := s.tx
-	s.mu.Unlock()
+	tx := s.newest()
 	if tx == nil {
 		return false
 	}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,8 +37,9 @@ type Tx struct {
 // records before it would have to be aborted too.
 type lateness struct{ ctx, bounded context.Context }
 
-func newTx(s *Session, serial uint64) *Tx {
-	tx := &Tx{s: s, serial: serial, committing: make(chan struct{}, 1)}
+// newTx returns the transaction that the machine begins next. s.mu is held.
+func newTx(s *Session) *Tx {
+	tx := &Tx{s: s, serial: s.m.Serial() + 1, committing: make(chan struct{}, 1)}
 	tx.life, tx.cancel = context.WithCancelCause(context.Background())
 	tx.size.limit = s.byteLimit.next(s.m.Implicit())
 	tx.size.began = time.Now()
@@ -149,7 +151,7 @@ func (tx *Tx) Commit(ctx context.Context) error {
 	if err := tx.open("Commit"); err != nil {
 		return err
 	}
-	if out := tx.knownOutcome(); out == machine.Open {
+	if tx.knownOutcome() == machine.Open {
 		if ctx.Err() != nil {
 			return tx.uncommitted(context.Cause(ctx))
 		}
@@ -160,10 +162,7 @@ func (tx *Tx) Commit(ctx context.Context) error {
 			tx.step(machine.CommitAllowed{})
 		}
 	}
-	err := s.await(ctx, func() bool {
-		out := tx.knownOutcome()
-		return (out != machine.Open && out != machine.InDoubt) || tx.Err() != nil || s.ended()
-	})
+	err := s.await(ctx, func() bool { return tx.decided() || tx.Err() != nil || s.ended() })
 	if err != nil {
 		tx.recall()
 	}
@@ -215,7 +214,7 @@ func (tx *Tx) recall() {
 	if s.tx != tx {
 		return
 	}
-	events := make([]machine.Event, 0, 2)
+	var events []machine.Event
 	if air := s.m.Air(); air != nil && air.Commit() && air.Owner.(*attempt).revoke() {
 		events = append(events, machine.Failed{Request: air, Err: errRevoked})
 	}
@@ -230,10 +229,7 @@ func (tx *Tx) committed(ctx context.Context, cause error) error {
 		_ = tx.settle(ctx)
 		return nil
 	case machine.Aborted:
-		if err == nil { // another goroutine called Abort meanwhile
-			err = tx.s.fail("Commit", Abortable, ErrAborted)
-		}
-		return err
+		return cmp.Or(err, tx.s.fail("Commit", Abortable, ErrAborted)) // another goroutine may have called Abort
 	case machine.InDoubt:
 		if err != nil {
 			return errors.Join(err, tx.lookUp(ctx))
@@ -246,13 +242,7 @@ func (tx *Tx) committed(ctx context.Context, cause error) error {
 // uncommitted returns why an open transaction was not committed: its abortable error, the end of the session, or else
 // cause.
 func (tx *Tx) uncommitted(cause error) error {
-	if abortErr := tx.Err(); abortErr != nil {
-		return abortErr
-	}
-	if over := tx.s.overErr("Commit"); over != nil {
-		return over
-	}
-	return tx.s.failed("Commit", Abortable, cause)
+	return cmp.Or(tx.Err(), tx.s.overErr("Commit"), tx.s.failed("Commit", Abortable, cause))
 }
 
 // Abort ends the transaction, and read_committed readers see nothing of it. If ctx ends first, the abort continues, and
@@ -269,12 +259,9 @@ func (tx *Tx) abort(ctx context.Context, cause error) error {
 		return err
 	}
 	if tx.knownOutcome() == machine.Open {
-		tx.step(machine.AbortAsked{Cause: &Error{Class: Abortable, Op: "Abort", ID: s.cfg.ID, Err: cause}})
+		tx.step(machine.AbortAsked{Cause: s.fail("Abort", Abortable, cause)})
 	}
-	err := s.await(ctx, func() bool {
-		out := tx.knownOutcome()
-		return (out != machine.Open && out != machine.InDoubt) || s.ended()
-	})
+	err := s.await(ctx, func() bool { return tx.decided() || s.ended() })
 	out, why := tx.result()
 	switch {
 	case out == machine.Committed:
@@ -390,6 +377,12 @@ func (tx *Tx) knownOutcome() machine.Outcome {
 	return tx.outcome
 }
 
+// decided reports whether the transaction is known to be committed or aborted.
+func (tx *Tx) decided() bool {
+	out := tx.knownOutcome()
+	return out == machine.Committed || out == machine.Aborted
+}
+
 func (tx *Tx) markEnding() {
 	tx.mu.Lock()
 	tx.endRequested = true
@@ -432,8 +425,5 @@ func (tx *Tx) finished(out machine.Outcome, err error) {
 		tx.abortErr = err
 	}
 	tx.mu.Unlock()
-	if err == nil {
-		err = ErrEnded
-	}
-	tx.cancel(err)
+	tx.cancel(cmp.Or(err, ErrEnded))
 }
