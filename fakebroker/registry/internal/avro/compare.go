@@ -49,8 +49,8 @@ func (s *Schema) CanRead(written schema.Schema) []schema.Problem {
 	c := comparison{seen: map[pair][]schema.Problem{}, unions: map[*node]map[string]*node{}}
 	found := c.compare(s.root, written.(*Schema).root, place{})
 	if c.pairs > maxPairs {
-		return []schema.Problem{{Rule: "TOO_LARGE", Path: "/", Text: fmt.Sprintf("{reader} and {writer} have more than %d pairs of types to compare", maxPairs),
-			Reader: "smaller unions", Writer: "smaller unions"}}
+		text := fmt.Sprintf("{reader} and {writer} have more than %d pairs of types to compare", maxPairs)
+		return place{}.problem("TOO_LARGE", text, "smaller unions", "smaller unions")
 	}
 	return found
 }
@@ -88,9 +88,10 @@ func (c *comparison) kinds(r, w *node, at place) (found []schema.Problem) {
 	case slices.Contains(promotions[r.kind], w.kind):
 		return nil
 	}
-	return []schema.Problem{{Rule: "TYPE_MISMATCH", Path: at.String(), Name: at.field,
-		Text:   fmt.Sprintf("%s is %s in {reader} and %s in {writer}", at.subject(), r, w),
-		Reader: fmt.Sprintf("keep %s, or use a union of both", w), Writer: keepWritten(r)}}
+	return at.problem("TYPE_MISMATCH",
+		fmt.Sprintf("%s is %s in {reader} and %s in {writer}", at.subject(), r, w),
+		fmt.Sprintf("keep %s, or use a union of both", w),
+		keepWritten(r))
 }
 
 // keepWritten returns the advice for a writer: the types that r can read.
@@ -120,16 +121,18 @@ func (c *comparison) union(r, w *node, at place) []schema.Problem {
 	if near != nil {
 		return near
 	}
-	return []schema.Problem{{Rule: "MISSING_UNION_BRANCH", Path: at.String(), Name: at.field,
-		Text:   fmt.Sprintf("%s can be %s in {writer}, and the union in {reader} has no such type", at.subject(), w),
-		Reader: fmt.Sprintf("add %s to the union", w), Writer: fmt.Sprintf("do not use %s", w)}}
+	return at.problem("MISSING_UNION_BRANCH",
+		fmt.Sprintf("%s can be %s in {writer}, and the union in {reader} has no such type", at.subject(), w),
+		fmt.Sprintf("add %s to the union", w),
+		fmt.Sprintf("do not use %s", w))
 }
 
 func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 	if r.named() && r.name != w.name && !slices.Contains(r.aliases, w.full()) {
-		found = append(found, schema.Problem{Rule: "NAME_MISMATCH", Path: at.below("name").String(), Name: r.name,
-			Text:   fmt.Sprintf("the %s is called '%s' in {reader} and '%s' in {writer}", r.kind, r.full(), w.full()),
-			Reader: fmt.Sprintf("keep the name, or add \"aliases\":[%q]", w.full()), Writer: fmt.Sprintf("keep the name '%s'", r.full())})
+		found = at.below("name").problem("NAME_MISMATCH",
+			fmt.Sprintf("the %s is called '%s' in {reader} and '%s' in {writer}", r.kind, r.full(), w.full()),
+			fmt.Sprintf("keep the name, or add \"aliases\":[%q]", w.full()),
+			fmt.Sprintf("keep the name '%s'", r.full()))
 	}
 	isList := r.kind == "array" || r.kind == "map"
 	if isList && (r.items == nil || w.items == nil) {
@@ -142,9 +145,10 @@ func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 		return c.compare(r.items, w.items, at.below("values"))
 	case "fixed":
 		if r.size != w.size {
-			found = append(found, schema.Problem{Rule: "FIXED_SIZE_MISMATCH", Path: at.below("size").String(), Name: r.name,
-				Text:   fmt.Sprintf("'%s' has %s bytes in {reader} and %s in {writer}", r.full(), r.size, w.size),
-				Reader: "keep size " + w.size + ", or use a type with a new name", Writer: "keep size " + r.size + ", or use a type with a new name"})
+			found = append(found, at.below("size").problem("FIXED_SIZE_MISMATCH",
+				fmt.Sprintf("'%s' has %s bytes in {reader} and %s in {writer}", r.full(), r.size, w.size),
+				"keep size "+w.size+", or use a type with a new name",
+				"keep size "+r.size+", or use a type with a new name")...)
 		}
 	case "enum":
 		found = append(found, symbols(r, w, at)...)
@@ -163,9 +167,10 @@ func symbols(r, w *node, at place) []schema.Problem {
 		return nil
 	}
 	names := "'" + strings.Join(missing, "', '") + "'"
-	return []schema.Problem{{Rule: "MISSING_ENUM_SYMBOLS", Path: at.below("symbols").String(), Name: strings.Join(missing, ","),
-		Text:   fmt.Sprintf("the enum '%s' has no %s in {reader}, which {writer} has", r.full(), names),
-		Reader: "keep " + names + ", or add a default to the enum", Writer: "do not add " + names}}
+	return at.below("symbols").problem("MISSING_ENUM_SYMBOLS",
+		fmt.Sprintf("the enum '%s' has no %s in {reader}, which {writer} has", r.full(), names),
+		"keep "+names+", or add a default to the enum",
+		"do not add "+names)
 }
 
 // field compares the field f of the reader's record r with the writer's field of that name or of one of its aliases.
@@ -190,15 +195,17 @@ func (c *comparison) field(f field, r, w *node, at place) []schema.Problem {
 	case len(match) == 1:
 		return c.compare(f.kind, match[0].kind, at.below("type"))
 	case len(match) > 1:
-		return []schema.Problem{{Rule: "AMBIGUOUS_FIELD", Path: at.String(), Name: at.field,
-			Text:   fmt.Sprintf("the field '%s' with its aliases in {reader} is '%s' and '%s' in {writer}", f.name, match[0].name, match[1].name),
-			Reader: fmt.Sprintf("remove an alias of '%s'", f.name), Writer: fmt.Sprintf("remove '%s'", match[1].name)}}
+		return at.problem("AMBIGUOUS_FIELD",
+			fmt.Sprintf("the field '%s' with its aliases in {reader} is '%s' and '%s' in {writer}", f.name, match[0].name, match[1].name),
+			fmt.Sprintf("remove an alias of '%s'", f.name),
+			fmt.Sprintf("remove '%s'", match[1].name))
 	case f.defaultValue != nil:
 		return nil
 	}
-	return []schema.Problem{{Rule: "READER_FIELD_MISSING_DEFAULT_VALUE", Path: at.String(), Name: at.field,
-		Text:   fmt.Sprintf("the field '%s' in {reader} has no default, and {writer} does not have the field", at.field),
-		Reader: fmt.Sprintf("add a default to '%s'", at.field), Writer: fmt.Sprintf("keep the field '%s'", at.field)}}
+	return at.problem("READER_FIELD_MISSING_DEFAULT_VALUE",
+		fmt.Sprintf("the field '%s' in {reader} has no default, and {writer} does not have the field", at.field),
+		fmt.Sprintf("add a default to '%s'", at.field),
+		fmt.Sprintf("keep the field '%s'", at.field))
 }
 
 // String describes the type in a few words, for errors.
@@ -216,7 +223,7 @@ type place struct {
 }
 
 func (p place) below(more ...string) place {
-	p.path = append(p.path[:len(p.path):len(p.path)], more...)
+	p.path = slices.Concat(p.path, more)
 	return p
 }
 
@@ -228,7 +235,11 @@ func (p place) in(field string) place {
 	return p
 }
 
-func (p place) String() string { return "/" + strings.Join(p.path, "/") }
+// problem returns a list with one problem at this place.
+func (p place) problem(rule, text, reader, writer string) []schema.Problem {
+	return []schema.Problem{{Rule: rule, Path: "/" + strings.Join(p.path, "/"),
+		Text: text, Reader: reader, Writer: writer}}
+}
 
 func (p place) subject() string {
 	if p.field == "" {

@@ -24,14 +24,11 @@ const (
 var kindNames = map[string]kinds{"null": null, "boolean": boolean, "integer": integer, "number": integer | fraction, "string": text, "array": array, "object": object}
 
 func (k kinds) String() string {
-	var out []string
-	for _, name := range []string{"null", "boolean", "number", "integer", "string", "array", "object"} {
-		switch n := kindNames[name]; {
-		case name == "number" && k&fraction != 0, name != "number" && k&n != 0 && !(name == "integer" && k&fraction != 0):
-			out = append(out, name)
-		}
+	names := []string{"null", "boolean", "integer", "string", "array", "object"}
+	if k&fraction != 0 {
+		names[2] = "number"
 	}
-	return strings.Join(out, " or ")
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return k&kindNames[name] == 0 }), " or ")
 }
 
 // kindsOf returns the types that a schema's keyword "type" allows.
@@ -102,7 +99,7 @@ func (a area) and(more ...*js.Schema) area {
 			more = append(more, s.DynamicRef.Ref)
 		}
 		if s.Not != nil {
-			a.none = append(slices.Clone(a.none), s.Not)
+			a = a.without(s.Not)
 		}
 	}
 	return a
@@ -140,7 +137,7 @@ func (a area) values() (list []any, small bool) {
 
 // byKind divides the area into one part for each of its kinds. It returns nothing if there is only one kind.
 func (a area) byKind() (out []area) {
-	for k := null; k <= object && k != 0; k <<= 1 {
+	for k := null; k <= object; k <<= 1 {
 		if part := a; a.kinds&k != 0 && a.kinds != k {
 			part.kinds = k
 			out = append(out, part)

@@ -68,13 +68,13 @@ func (j *comparison) arrays(s *js.Schema, a area, at place) (found []schema.Prob
 	if s.UnevaluatedItems != nil && rest != s.UnevaluatedItems {
 		found = append(found, at.problem("UNEVALUATED_ITEMS_NARROWED", "%s has unevaluatedItems beside other schemas in {reader}, which cannot be compared", "use items", "use items"))
 	}
-	found = append(found, most(s.MaxItems, a, func(o *js.Schema) *int { return o.MaxItems }, at, "MAX_ITEMS")...)
-	found = append(found, least(s.MinItems, a, func(o *js.Schema) *int { return o.MinItems }, at, "MIN_ITEMS")...)
+	limits := func(o *js.Schema) (least, most *int) { return o.MinItems, o.MaxItems }
+	found = append(found, sizes(s, a, at, "Items", limits)...)
 	if s.UniqueItems && !has(a, func(o *js.Schema) bool { return o.UniqueItems || (o.MaxItems != nil && *o.MaxItems < 2) }) {
-		found = append(found, narrowed(at, "UNIQUE_ITEMS", "true"))
+		found = append(found, narrowed(at, "uniqueItems", "true"))
 	}
 	if s.Contains != nil && !j.contains(s, a, at) {
-		found = append(found, narrowed(at, "CONTAINS", "and a schema"))
+		found = append(found, narrowed(at, "contains", "and a schema"))
 	}
 	return found
 }

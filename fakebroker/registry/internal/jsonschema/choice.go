@@ -70,7 +70,6 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 		}
 	}
 	if parts := a.byKind(); len(parts) > 0 {
-		nearest = nil
 		j.depth++
 		for _, part := range parts {
 			nearest = j.coversWithOne(choices, exclusive, part, at)
@@ -95,9 +94,6 @@ func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 		return false
 	}
 	both := a.and(s)
-	if both.kinds == 0 {
-		return true
-	}
 	if list, small := both.values(); small {
 		return len(list) == 0
 	}
@@ -116,8 +112,7 @@ func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 	defer func() { j.depth-- }()
 	for _, name := range both.names() { // look for a required property that has no value valid for both
 		if both.requires(name) {
-			value := both.property(name)
-			if list, small := value.values(); value.kinds == 0 || (small && len(list) == 0) {
+			if list, small := both.property(name).values(); small && len(list) == 0 {
 				return true
 			}
 		}

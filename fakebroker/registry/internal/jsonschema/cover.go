@@ -159,7 +159,7 @@ func (j *comparison) keywords(s *js.Schema, a area, at place) (found []schema.Pr
 type place struct{ path []string }
 
 func (p place) below(name string) place {
-	return place{append(p.path[:len(p.path):len(p.path)], name)}
+	return place{append(slices.Clip(p.path), name)}
 }
 
 func (p place) subject() string {
@@ -171,6 +171,6 @@ func (p place) subject() string {
 
 // problem returns a problem at this place. The first %s in text is replaced by the place's name.
 func (p place) problem(rule, text, reader, writer string) schema.Problem {
-	return schema.Problem{Rule: rule, Path: "#/" + strings.Join(p.path, "/"), Name: strings.Join(p.path, "."),
+	return schema.Problem{Rule: rule, Path: "#/" + strings.Join(p.path, "/"),
 		Text: strings.Replace(text, "%s", p.subject(), 1), Reader: reader, Writer: writer}
 }

@@ -109,10 +109,8 @@ func (j *comparison) objects(s *js.Schema, a area, at place) (found []schema.Pro
 		}
 		found = schema.Limit(append(found, problems...))
 	}
-	found = append(found, j.patterns(s, a, at)...)
-	found = append(found, j.additional(s, a, at)...)
-	found = append(found, most(s.MaxProperties, a, func(o *js.Schema) *int { return o.MaxProperties }, at, "MAX_PROPERTIES")...)
-	found = append(found, least(s.MinProperties, a, func(o *js.Schema) *int { return o.MinProperties }, at, "MIN_PROPERTIES")...)
+	limits := func(o *js.Schema) (least, most *int) { return o.MinProperties, o.MaxProperties }
+	found = slices.Concat(found, j.patterns(s, a, at), j.additional(s, a, at), sizes(s, a, at, "Properties", limits))
 	if s.PropertyNames != nil {
 		was := area{j: j, kinds: text}
 		for _, o := range a.all {
@@ -137,7 +135,7 @@ func (j *comparison) patterns(s *js.Schema, a area, at place) (found []schema.Pr
 			}
 		}
 		below := at.below(re.String())
-		if same := a.pattern(re.String()); same != nil {
+		if same := withPattern(re, a.all...); same != nil {
 			found = append(found, j.covers(p, j.anything().and(same...), below)...)
 			continue
 		}
@@ -151,11 +149,11 @@ func (j *comparison) patterns(s *js.Schema, a area, at place) (found []schema.Pr
 	return found
 }
 
-// pattern returns the schemas that the area has for a key of patternProperties.
-func (a area) pattern(re string) (out []*js.Schema) {
-	for _, o := range a.all {
+// withPattern returns the subschemas that some schemas have for a key of patternProperties.
+func withPattern(re js.Regexp, all ...*js.Schema) (out []*js.Schema) {
+	for _, o := range all {
 		for other, p := range o.PatternProperties {
-			if other.String() == re {
+			if other.String() == re.String() {
 				out = append(out, p)
 			}
 		}
@@ -178,14 +176,14 @@ func (j *comparison) additional(s *js.Schema, a area, at place) (found []schema.
 		if named(s, name) != nil {
 			continue
 		}
-		if problems := j.covers(rest, a.property(name), at.below(name)); len(problems) > 0 {
+		if len(j.covers(rest, a.property(name), at.below(name))) > 0 {
 			found = append(found, at.below(name).problem("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "%s is missing in {reader}, which forbids it as an additional property, and {writer} allows it", "keep the property", "leave it out"))
 		}
 	}
 	left := []area{a.unnamed()}
 	for _, o := range a.all {
 		for re, p := range o.PatternProperties {
-			if !slices.ContainsFunc(slices.Collect(maps.Keys(s.PatternProperties)), func(own js.Regexp) bool { return own.String() == re.String() }) {
+			if withPattern(re, s) == nil {
 				left = append(left, j.anything().and(p))
 			}
 		}

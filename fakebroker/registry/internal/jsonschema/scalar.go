@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 
 	js "github.com/santhosh-tekuri/jsonschema/v6"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
@@ -46,7 +48,7 @@ func bounds(s *js.Schema, sign int) []bound {
 }
 
 func numbers(s *js.Schema, a area, at place) (found []schema.Problem) {
-	for i, name := range []string{"MAXIMUM", "MINIMUM"} {
+	for i, name := range []string{"maximum", "minimum"} {
 		sign := 1 - 2*i
 		for _, limit := range bounds(s, sign) {
 			if limit.at == nil || has(a, func(o *js.Schema) bool {
@@ -61,19 +63,18 @@ func numbers(s *js.Schema, a area, at place) (found []schema.Problem) {
 	if m := s.MultipleOf; m != nil && !has(a, func(o *js.Schema) bool {
 		return o.MultipleOf != nil && new(big.Rat).Quo(o.MultipleOf, m).IsInt()
 	}) && !(a.kinds&fraction == 0 && new(big.Rat).Inv(m).IsInt()) {
-		found = append(found, narrowed(at, "MULTIPLE_OF", m.RatString()))
+		found = append(found, narrowed(at, "multipleOf", m.RatString()))
 	}
 	return found
 }
 
 func texts(s *js.Schema, a area, at place) (found []schema.Problem) {
-	found = append(found, most(s.MaxLength, a, func(o *js.Schema) *int { return o.MaxLength }, at, "MAX_LENGTH")...)
-	found = append(found, least(s.MinLength, a, func(o *js.Schema) *int { return o.MinLength }, at, "MIN_LENGTH")...)
+	found = sizes(s, a, at, "Length", func(o *js.Schema) (least, most *int) { return o.MinLength, o.MaxLength })
 	if s.Pattern != nil && !has(a, func(o *js.Schema) bool { return o.Pattern != nil && o.Pattern.String() == s.Pattern.String() }) {
-		found = append(found, narrowed(at, "PATTERN", s.Pattern.String()))
+		found = append(found, narrowed(at, "pattern", s.Pattern.String()))
 	}
 	if s.Format != nil && !has(a, func(o *js.Schema) bool { return o.Format != nil && o.Format.Name == s.Format.Name }) {
-		found = append(found, narrowed(at, "FORMAT", s.Format.Name))
+		found = append(found, narrowed(at, "format", s.Format.Name))
 	}
 	return found
 }
@@ -81,28 +82,26 @@ func texts(s *js.Schema, a area, at place) (found []schema.Problem) {
 // has reports whether strict is true for any schema of the area.
 func has(a area, strict func(*js.Schema) bool) bool { return slices.ContainsFunc(a.all, strict) }
 
-// most checks an upper limit, such as maxLength, against the area. least checks a lower one.
-func most(limit *int, a area, of func(*js.Schema) *int, at place, rule string) []schema.Problem {
-	if limit == nil || has(a, func(o *js.Schema) bool { n := of(o); return n != nil && *n <= *limit }) {
-		return nil
+// sizes checks a pair of limits, such as minLength and maxLength, against the area. Their keywords end with name.
+func sizes(s *js.Schema, a area, at place, name string,
+	limits func(*js.Schema) (least, most *int)) (found []schema.Problem) {
+	least, most := limits(s)
+	notLarger := func(o *js.Schema) bool { _, n := limits(o); return n != nil && *n <= *most }
+	if most != nil && !has(a, notLarger) {
+		found = append(found, narrowed(at, "max"+name, fmt.Sprint(*most)))
 	}
-	return []schema.Problem{narrowed(at, rule, fmt.Sprint(*limit))}
+
+	notSmaller := func(o *js.Schema) bool { n, _ := limits(o); return n != nil && *n >= *least }
+	if least != nil && *least > 0 && !has(a, notSmaller) {
+		found = append(found, narrowed(at, "min"+name, fmt.Sprint(*least)))
+	}
+	return found
 }
 
-func least(limit *int, a area, of func(*js.Schema) *int, at place, rule string) []schema.Problem {
-	if limit == nil || *limit <= 0 || has(a, func(o *js.Schema) bool { n := of(o); return n != nil && *n >= *limit }) {
-		return nil
-	}
-	return []schema.Problem{narrowed(at, rule, fmt.Sprint(*limit))}
-}
+var capital = lazy.Regexp(`[A-Z]`)
 
-// keywords maps the names of rules to JSON Schema's keywords.
-var keywords = map[string]string{"MAXIMUM": "maximum", "MINIMUM": "minimum", "MULTIPLE_OF": "multipleOf", "MAX_LENGTH": "maxLength", "MIN_LENGTH": "minLength",
-	"PATTERN": "pattern", "FORMAT": "format", "MAX_ITEMS": "maxItems", "MIN_ITEMS": "minItems", "UNIQUE_ITEMS": "uniqueItems", "CONTAINS": "contains",
-	"MAX_PROPERTIES": "maxProperties", "MIN_PROPERTIES": "minProperties"}
-
-// narrowed returns the problem for a keyword that allows less than before.
-func narrowed(at place, rule, value string) schema.Problem {
-	keyword := keywords[rule]
+// narrowed returns the problem for a keyword that allows less than before. The rule of maxItems is MAX_ITEMS_NARROWED.
+func narrowed(at place, keyword, value string) schema.Problem {
+	rule := strings.ToUpper(capital().ReplaceAllString(keyword, "_$0"))
 	return at.problem(rule+"_NARROWED", "%s has "+keyword+" "+value+" in {reader}, and {writer} allows more", "keep the old "+keyword+", or remove it", "use "+keyword+" "+value+" as well")
 }

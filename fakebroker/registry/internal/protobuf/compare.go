@@ -28,7 +28,7 @@ func (s *Schema) CanRead(written schema.Schema) []schema.Problem {
 }
 
 func (c *comparison) add(rule, name, text, reader, writer string) {
-	c.found = append(c.found, schema.Problem{Rule: rule, Path: "#/" + strings.ReplaceAll(name, ".", "/"), Name: name, Text: text, Reader: reader, Writer: writer})
+	c.found = append(c.found, schema.Problem{Rule: rule, Path: "#/" + strings.ReplaceAll(name, ".", "/"), Text: text, Reader: reader, Writer: writer})
 }
 
 // addField adds a problem whose text continues a sentence about a field.

@@ -26,7 +26,6 @@ type Schema interface {
 type Problem struct {
 	Rule string // a name for scripts: Confluent's, where it has one
 	Path string // where in the schema
-	Name string // the field, type or symbol
 	// Text is the whole sentence, with {reader} and {writer} for the two schemas.
 	Text string
 	// Reader and Writer say which change to that schema would make them compatible.
