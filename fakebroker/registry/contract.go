@@ -36,11 +36,9 @@ func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, reque
 // inheritContract gives a schema without metadata or rules those of the previous version. It then applies the defaults
 // and overrides of the configuration.
 func inheritContract(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry) {
-	if before != nil && e.Metadata == nil {
-		e.Metadata = before.Metadata
-	}
-	if before != nil && e.Rules == nil {
-		e.Rules = before.Rules
+	if before != nil {
+		e.Metadata = cmp.Or(e.Metadata, before.Metadata)
+		e.Rules = cmp.Or(e.Rules, before.Rules)
 	}
 	e.Metadata = mergeMetadata(mergeMetadata(cfg.DefaultMetadata, e.Metadata), cfg.OverrideMetadata)
 	e.Rules = mergeRules(mergeRules(cfg.DefaultRules, e.Rules), cfg.OverrideRules)
@@ -67,9 +65,8 @@ func mergeRules(old, over *catalog.RuleSet) *catalog.RuleSet {
 	if old == nil || over == nil {
 		return cmp.Or(over, old)
 	}
-	out := catalog.RuleSet{MigrationRules: mergeList(old.MigrationRules, over.MigrationRules), DomainRules: mergeList(old.DomainRules, over.DomainRules),
+	return &catalog.RuleSet{MigrationRules: mergeList(old.MigrationRules, over.MigrationRules), DomainRules: mergeList(old.DomainRules, over.DomainRules),
 		EncodingRules: mergeList(old.EncodingRules, over.EncodingRules), EnableAt: cmp.Or(over.EnableAt, old.EnableAt)}
-	return &out
 }
 
 // mergeList joins two lists of rules. A rule in over replaces an old one with the same name.

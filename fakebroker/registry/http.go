@@ -157,16 +157,14 @@ func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	}
 	r.responseCounts[status].Add(1)
 	w.Header().Set("Content-Type", mediaType)
+	w.WriteHeader(status)
 	switch out := out.(type) {
 	case nothing:
-		w.WriteHeader(status)
-		return
 	case rawText:
 		io.WriteString(w, string(out))
-		return
+	default:
+		e := json.NewEncoder(w)
+		e.SetEscapeHTML(false)
+		e.Encode(out) // fails only if the client has gone
 	}
-	w.WriteHeader(status)
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	e.Encode(out) // fails only if the client has gone
 }

@@ -68,15 +68,15 @@ func (r *Registry) followAlias(subject string) string {
 	return subject
 }
 
-// validSubject returns s if a schema may be registered under it.
-func validSubject(s string) (string, error) {
+// checkSubject returns an error if no schema may be registered under s.
+func checkSubject(s string) error {
 	context, name := catalog.Split(s)
 	reserved := name == "__GLOBAL" || name == "__EMPTY" || catalog.Join(context, "") == catalog.GlobalContext
 	unprintable := strings.ContainsFunc(s, unicode.IsControl) || !utf8.ValidString(s)
 	if name == "" || reserved || unprintable {
-		return "", fail(invalidSubject, "The specified subject '%s' is not a valid subject.", s)
+		return fail(invalidSubject, "The specified subject '%s' is not a valid subject.", s)
 	}
-	return s, nil
+	return nil
 }
 
 // version parses the version in the path.

@@ -58,23 +58,6 @@ func (r *Registry) storeError(err error) *Error {
 	return fail(storeFailed, "%v", err)
 }
 
-// register adds a schema to a subject, or returns the version that has it already.
-func (r *Registry) register(ctx context.Context, subject string, q registration) (out *catalog.Entry, err error) {
-	err = r.update(ctx, func() (records []catalog.Record, err error) {
-		out, records, err = r.proposal(subject, q)
-		return records, err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if out.Rules != nil {
-		r.rules.Do(func() {
-			r.cfg.Logger.Warn("the registry stores the rules of data contracts, and does not execute them", "subject", subject)
-		})
-	}
-	return out, nil
-}
-
 // proposal returns the entry for a registration, and the records to write for it. There are no records if it exists.
 func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []catalog.Record, error) {
 	if err := r.writable(subject); err != nil {
@@ -117,7 +100,7 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 			return nil, nil, fail(incompatible, "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]", subject, strings.Join(problems, "; "))
 		}
 	}
-	e, records, err := r.assignID(e, q, versions, next, importing)
+	records, err := r.assignID(e, q, versions, next, importing)
 	if err == nil {
 		err = r.readBack(e, parsed)
 	}
@@ -149,12 +132,12 @@ func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.S
 }
 
 // assignID sets the version and the id of an entry, and returns the records to write.
-func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalog.Entry, next int, importing bool) (*catalog.Entry, []catalog.Record, error) {
+func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalog.Entry, next int, importing bool) ([]catalog.Record, error) {
 	e.Version = q.Version
 	if e.Version <= 0 {
 		e.Version = next
 	} else if e.Version != next && !importing {
-		return nil, nil, fail(invalidSchema, "Version %d is not one more than the last version %d", e.Version, next-1)
+		return nil, fail(invalidSchema, "Version %d is not one more than the last version %d", e.Version, next-1)
 	}
 	context, _ := catalog.Split(e.Subject)
 	e.ID = r.catalog.ByGUID(context, e.GUID)
@@ -165,11 +148,11 @@ func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalo
 		e.ID = *q.ID
 		other := r.catalog.ByID(context, e.ID)
 		if len(other) > 0 && (other[0].GUID != e.GUID || other[0].Type != e.Type) {
-			return nil, nil, fail(notPermitted, "Overwrite new schema with id %d in context %s is not permitted: it is that of subject %s", e.ID, context, other[0].Subject)
+			return nil, fail(notPermitted, "Overwrite new schema with id %d in context %s is not permitted: it is that of subject %s", e.ID, context, other[0].Subject)
 		}
 	}
 	if e.ID > math.MaxInt32 || e.Version > math.MaxInt32 {
-		return nil, nil, fail(invalidSchema, "Id %d or version %d is too large: the most is %d", e.ID, e.Version, math.MaxInt32)
+		return nil, fail(invalidSchema, "Id %d or version %d is too large: the most is %d", e.ID, e.Version, math.MaxInt32)
 	}
 	var records []catalog.Record
 	if context != "." && !slices.Contains(r.catalog.Contexts(), context) {
@@ -181,7 +164,7 @@ func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalo
 			records = append(records, catalog.Remove(old.Subject, old.Version))
 		}
 	}
-	return e, append(records, catalog.Put(e)), nil
+	return append(records, catalog.Put(e)), nil
 }
 
 // find looks for a schema among the versions of a subject, the newest first.

@@ -135,19 +135,31 @@ func (r *Registry) referencedBy(q *query) (any, error) {
 	return page(q, slices.Compact(ids)), nil
 }
 
+// postVersion adds a schema to a subject, or returns the version that has it already.
 func (r *Registry) postVersion(q *query) (any, error) {
 	in, err := q.registration()
 	if err != nil {
 		return nil, err
 	}
-	subject, err := validSubject(r.subject(q))
+	subject := r.subject(q)
+	if err := checkSubject(subject); err != nil {
+		return nil, err
+	}
+
+	var e *catalog.Entry
+	err = r.update(q.Context(), func() (records []catalog.Record, err error) {
+		e, records, err = r.proposal(subject, in)
+		return records, err
+	})
 	if err != nil {
 		return nil, err
 	}
-	e, err := r.register(q.Context(), subject, in)
-	if err != nil {
-		return nil, err
+	if e.Rules != nil {
+		r.rules.Do(func() {
+			r.cfg.Logger.Warn("the registry stores the rules of data contracts, and does not execute them", "subject", subject)
+		})
 	}
+
 	out := *e
 	out.Subject = ""
 	return &out, nil

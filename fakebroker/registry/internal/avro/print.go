@@ -38,16 +38,14 @@ func (p *printer) node(n *node, space string) {
 		p.named(n, space)
 	case n.kind == "union":
 		list(p, n.branches, func(branch *node) { p.node(branch, space) })
-	case n.items != nil:
-		p.text(`{"type":"` + n.kind + `"`)
-		p.pair(definingKeys[n.kind])
-		p.node(n.items, space)
-		p.props(n.props)
-		p.text("}")
-	case len(n.props) == 0:
+	case n.items == nil && len(n.props) == 0:
 		p.quote(n.kind)
 	default:
 		p.text(`{"type":"` + n.kind + `"`)
+		if n.items != nil {
+			p.pair(definingKeys[n.kind])
+			p.node(n.items, space)
+		}
 		p.props(n.props)
 		p.text("}")
 	}

@@ -281,6 +281,5 @@ func Qualify(from, to string) string {
 
 // Normalize returns a subject as it is stored: without the prefix of the default context.
 func Normalize(subject string) string {
-	context, name := Split(subject)
-	return Join(context, name)
+	return Join(Split(subject))
 }

@@ -47,11 +47,10 @@ const GlobalContext = ":.__GLOBAL:"
 
 // Split returns the context and the name of a subject: ":.blue:orders" is orders in .blue. The default context is ".".
 func Split(subject string) (context, name string) {
-	rest, qualified := strings.CutPrefix(subject, ":")
-	if !qualified || !strings.HasPrefix(rest, ".") {
+	if !strings.HasPrefix(subject, ":.") {
 		return ".", subject
 	}
-	context, name, _ = strings.Cut(rest, ":")
+	context, name, _ = strings.Cut(subject[1:], ":")
 	return context, name
 }
 

@@ -100,10 +100,6 @@ func (p *parser) next(depth int) (*Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.value(t, depth)
-}
-
-func (p *parser) value(t json.Token, depth int) (*Value, error) {
 	if depth > p.maxDepth {
 		return nil, fmt.Errorf("nested more than %d levels deep", p.maxDepth)
 	}

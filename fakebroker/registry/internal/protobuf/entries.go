@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
@@ -44,9 +43,9 @@ func markEntries(parent *descriptorpb.DescriptorProto, scope protoreflect.FullNa
 			return fmt.Errorf("%s has the option map_entry, but no field of the message around it has that type", name)
 		}
 		field := parent.GetField()[i]
-		m.Name = proto.String(seam.JSONName("_"+field.GetName()) + "Entry")
-		m.Options = &descriptorpb.MessageOptions{MapEntry: proto.Bool(true)}
-		field.TypeName = proto.String("." + string(scope) + "." + m.GetName())
+		m.Name = new(seam.JSONName("_"+field.GetName()) + "Entry")
+		m.Options = &descriptorpb.MessageOptions{MapEntry: new(true)}
+		field.TypeName = new("." + string(scope) + "." + m.GetName())
 	}
 	return nil
 }

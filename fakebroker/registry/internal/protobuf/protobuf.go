@@ -104,14 +104,14 @@ func dependencies(f linker.File, seen []linker.File) []linker.File {
 // explain rewrites a compiler error into the form "line N, column N: ...", as for the other schema types.
 func explain(err error) error {
 	if at, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
-		where := ""
-		if name := at.GetPosition().Filename; name != self {
-			where = "the referenced schema " + name + ": "
+		pos, where := at.GetPosition(), ""
+		if pos.Filename != self {
+			where = "the referenced schema " + pos.Filename + ": "
 		}
-		if at.GetPosition().Line == 0 {
+		if pos.Line == 0 {
 			return fmt.Errorf("%s%w", where, at.Unwrap())
 		}
-		return fmt.Errorf("%sline %d, column %d: %w", where, at.GetPosition().Line, at.GetPosition().Col, at.Unwrap())
+		return fmt.Errorf("%sline %d, column %d: %w", where, pos.Line, pos.Col, at.Unwrap())
 	}
 	return err
 }

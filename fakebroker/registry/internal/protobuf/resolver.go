@@ -2,7 +2,6 @@ package protobuf
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -79,11 +78,7 @@ func (r *resolver) link() (linker.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result, ok := linked[0].(linker.Result)
-	if !ok {
-		return nil, errors.New("the compiler returned no descriptor")
-	}
-	return result, nil
+	return linked[0].(linker.Result), nil // the compiler has linked it itself
 }
 
 // FindFileByPath implements protocompile.Resolver.
@@ -119,7 +114,7 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 			return protocompile.SearchResult{AST: f.Tree}, nil
 		}
 		d = f.Descriptor
-		d.Name = proto.String(file.Name)
+		d.Name = new(file.Name)
 		nameFields(d.GetExtension(), d.GetMessageType())
 	}
 	return protocompile.SearchResult{Proto: d}, checkEntries(d.GetMessageType())
@@ -129,7 +124,7 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 func nameFields(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
 	for _, f := range fields {
 		if f.JsonName == nil {
-			f.JsonName = proto.String(seam.JSONName(f.GetName()))
+			f.JsonName = new(seam.JSONName(f.GetName()))
 		}
 	}
 	for _, m := range messages {

@@ -81,10 +81,10 @@ func (v *Message) Name() string { return string(v.descriptor.FullName()) }
 
 // Known returns the fields that the schema has as JSON. omitted names the others, such as "field 3 of shop.Line".
 func (v *Message) Known(payload []byte) (text []byte, omitted string, err error) {
-	if err := seam.CheckValues(payload, v.descriptor, &anyTypes{Resolver: v.schema.types}); err != nil {
+	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.schema.types}
+	if err := seam.CheckValues(payload, v.descriptor, types); err != nil {
 		return nil, "", err
 	}
-	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.schema.types}
 	if err := (proto.UnmarshalOptions{Resolver: v.schema.types}).Unmarshal(payload, m); err != nil {
 		return nil, "", err
 	}
