@@ -50,7 +50,7 @@ func describe(file protoreflect.FileDescriptor, done map[string]format.File) (fo
 	}
 	d := protodesc.ToFileDescriptorProto(file)
 	d.SourceCodeInfo = nil
-	fields := allFields(slices.Clip(d.GetExtension()), d.GetMessageType())
+	fields := printer.AllFields(d.GetExtension(), d.GetMessageType())
 	for _, field := range fields {
 		// protoc adds these names. A registry may print them as options, which the .proto file does not have.
 		if field.GetJsonName() == printer.JSONName(field.GetName()) {
@@ -126,13 +126,4 @@ func toBase64(d *descriptorpb.FileDescriptorProto) (string, error) {
 		return "", fmt.Errorf("the descriptor of %s: %w", d.GetName(), err)
 	}
 	return base64.StdEncoding.EncodeToString(b), nil
-}
-
-// allFields appends the fields and extensions of messages, at any depth.
-func allFields(fields []*descriptorpb.FieldDescriptorProto,
-	messages []*descriptorpb.DescriptorProto) []*descriptorpb.FieldDescriptorProto {
-	for _, m := range messages {
-		fields = append(fields, allFields(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())...)
-	}
-	return fields
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/bufbuild/protocompile/walk"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/descriptorpb"
 )
 
 // names holds the full names of all symbols that a file can see. It finds the text that refers to a symbol from a scope.
@@ -68,9 +67,6 @@ func parent(name string) string {
 func (n names) short(full, scope, package_ string) string {
 	full = strings.TrimPrefix(full, ".")
 	if rest, ours := strings.CutPrefix(full, package_+"."); ours || package_ == "" {
-		if package_ == "" {
-			rest = full
-		}
 		for at := len(rest); at > 0; {
 			at = max(strings.LastIndexByte(rest[:at], '.'), 0)
 			if name := strings.TrimPrefix(rest[at:], "."); n.means(name, scope, full) {
@@ -98,13 +94,5 @@ func (n names) means(name, scope, full string) bool {
 	}
 }
 
-var scalars = map[descriptorpb.FieldDescriptorProto_Type]string{
-	descriptorpb.FieldDescriptorProto_TYPE_DOUBLE: "double", descriptorpb.FieldDescriptorProto_TYPE_FLOAT: "float",
-	descriptorpb.FieldDescriptorProto_TYPE_INT64: "int64", descriptorpb.FieldDescriptorProto_TYPE_UINT64: "uint64",
-	descriptorpb.FieldDescriptorProto_TYPE_INT32: "int32", descriptorpb.FieldDescriptorProto_TYPE_UINT32: "uint32",
-	descriptorpb.FieldDescriptorProto_TYPE_FIXED64: "fixed64", descriptorpb.FieldDescriptorProto_TYPE_FIXED32: "fixed32",
-	descriptorpb.FieldDescriptorProto_TYPE_SFIXED64: "sfixed64", descriptorpb.FieldDescriptorProto_TYPE_SFIXED32: "sfixed32",
-	descriptorpb.FieldDescriptorProto_TYPE_SINT64: "sint64", descriptorpb.FieldDescriptorProto_TYPE_SINT32: "sint32",
-	descriptorpb.FieldDescriptorProto_TYPE_BOOL: "bool", descriptorpb.FieldDescriptorProto_TYPE_STRING: "string",
-	descriptorpb.FieldDescriptorProto_TYPE_BYTES: "bytes",
-}
+var scalars = []string{"double", "float", "int32", "int64", "uint32", "uint64", "sint32", "sint64",
+	"fixed32", "fixed64", "sfixed32", "sfixed64", "bool", "string", "bytes"}

@@ -29,13 +29,7 @@ func (p *printer) options(m proto.Message, scope string) (out []string) {
 		if (name == "map_entry" && !r.Get(f).Bool()) || name == "uninterpreted_option" {
 			continue
 		}
-		if f.IsList() {
-			for i := range r.Get(f).List().Len() {
-				out = append(out, name+" = "+p.value(f, r.Get(f).List().Get(i)))
-			}
-			continue
-		}
-		out = append(out, name+" = "+p.value(f, r.Get(f)))
+		out = append(out, p.assignments(name+" = ", f, r.Get(f))...)
 	}
 
 	for unknown := r.GetUnknown(); len(unknown) > 0; {
@@ -56,6 +50,17 @@ func set(m protoreflect.Message) (out []protoreflect.FieldDescriptor) {
 		return true
 	})
 	slices.SortFunc(out, func(a, b protoreflect.FieldDescriptor) int { return int(a.Number() - b.Number()) })
+	return out
+}
+
+// assignments prints the value of a field after a prefix. A list has one assignment for each item.
+func (p *printer) assignments(prefix string, f protoreflect.FieldDescriptor, v protoreflect.Value) (out []string) {
+	if !f.IsList() {
+		return []string{prefix + p.value(f, v)}
+	}
+	for i := range v.List().Len() {
+		out = append(out, prefix+p.value(f, v.List().Get(i)))
+	}
 	return out
 }
 
@@ -94,8 +99,7 @@ func (p *printer) literal(m protoreflect.Message) string {
 		if f.IsExtension() {
 			name = "[" + string(f.FullName()) + "]"
 		}
-		switch {
-		case f.IsMap():
+		if f.IsMap() {
 			var entries []string
 			m.Get(f).Map().Range(func(k protoreflect.MapKey, v protoreflect.Value) bool {
 				entry := "key: " + p.value(f.MapKey(), k.Value()) + ",\nvalue: " + p.value(f.MapValue(), v) + "\n"
@@ -104,12 +108,8 @@ func (p *printer) literal(m protoreflect.Message) string {
 			})
 			slices.Sort(entries)
 			lines = append(lines, entries...)
-		case f.IsList():
-			for i := range m.Get(f).List().Len() {
-				lines = append(lines, name+": "+p.value(f, m.Get(f).List().Get(i)))
-			}
-		default:
-			lines = append(lines, name+": "+p.value(f, m.Get(f)))
+		} else {
+			lines = append(lines, p.assignments(name+": ", f, m.Get(f))...)
 		}
 	}
 	if len(lines) == 0 {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
@@ -37,29 +38,28 @@ type Style struct {
 func Print(file protoreflect.FileDescriptor, d *descriptorpb.FileDescriptorProto, style Style) string {
 	p := printer{d, names{}, map[string]bool{}, map[*descriptorpb.DescriptorProto]bool{}, style}
 	p.names.add(file, map[string]bool{})
-	f := p.file
-	p.findGroups(f.GetExtension(), f.GetMessageType())
+	p.findGroups()
 	var head strings.Builder
-	switch f.GetSyntax() {
+	switch d.GetSyntax() {
 	case "editions":
-		fmt.Fprintf(&head, "edition = %q;\n", strings.TrimPrefix(f.GetEdition().String(), "EDITION_"))
+		fmt.Fprintf(&head, "edition = %q;\n", strings.TrimPrefix(d.GetEdition().String(), "EDITION_"))
 	case "", "proto2":
 		if !p.Normal && !p.Java {
 			head.WriteString("syntax = \"proto2\";\n")
 		}
 	default:
-		fmt.Fprintf(&head, "syntax = %q;\n", f.GetSyntax())
+		fmt.Fprintf(&head, "syntax = %q;\n", d.GetSyntax())
 	}
-	if f.Package != nil {
-		fmt.Fprintf(&head, "package %s;\n", f.GetPackage())
+	if d.Package != nil {
+		fmt.Fprintf(&head, "package %s;\n", d.GetPackage())
 	}
 	var services []string
-	for _, svc := range f.GetService() {
+	for _, svc := range d.GetService() {
 		services = append(services, p.service(svc))
 	}
-	return head.String() + body("\n", p.imports(), statements(p.options(f.GetOptions(), f.GetPackage())),
-		p.types(f.GetMessageType(), f.GetEnumType(), f.GetPackage()),
-		p.extensions(f.GetExtension(), f.GetMessageType(), f.GetPackage()), strings.Join(services, ""))
+	return head.String() + body("\n", p.imports(), p.statements(d.GetOptions(), d.GetPackage()),
+		p.types(d.GetMessageType(), d.GetEnumType(), d.GetPackage()),
+		p.extensions(d.GetExtension(), d.GetMessageType(), d.GetPackage()), strings.Join(services, ""))
 }
 
 // body joins the sections that are not empty, each after the text before.
@@ -78,9 +78,10 @@ func block(head string, sections ...string) string {
 	return head + " {" + indent(body("\n", sections...)) + "}\n"
 }
 
-func statements(list []string) string {
+// statements prints the options of an element, each as a statement.
+func (p *printer) statements(options proto.Message, scope string) string {
 	var out strings.Builder
-	for _, o := range list {
+	for _, o := range p.options(options, scope) {
 		out.WriteString("option " + o + ";\n")
 	}
 	return out.String()
@@ -89,10 +90,9 @@ func statements(list []string) string {
 func (p *printer) imports() (out string) {
 	var plain, public []string
 	for i, name := range p.file.GetDependency() {
-		switch {
-		case slices.Contains(p.file.GetPublicDependency(), int32(i)):
+		if slices.Contains(p.file.GetPublicDependency(), int32(i)) {
 			public = append(public, fmt.Sprintf("import public %q;\n", name))
-		default:
+		} else {
 			plain = append(plain, fmt.Sprintf("import %q;\n", name))
 		}
 	}
@@ -162,10 +162,10 @@ func (p *printer) message(head string, m *descriptorpb.DescriptorProto, scope st
 	}
 	for _, i := range order {
 		o := m.GetOneofDecl()[i]
-		options := statements(p.options(o.GetOptions(), scope))
+		options := p.statements(o.GetOptions(), scope)
 		choices.WriteString(block("oneof "+o.GetName(), options, strings.Join(members[i], "")))
 	}
-	return block(head, p.reserved(m), statements(p.options(m.GetOptions(), outer)), plain.String(), choices.String(),
+	return block(head, p.reserved(m), p.statements(m.GetOptions(), outer), plain.String(), choices.String(),
 		p.ranges(m, outer), p.extensions(m.GetExtension(), m.GetNestedType(), scope),
 		p.types(m.GetNestedType(), m.GetEnumType(), scope))
 }
@@ -190,22 +190,23 @@ func span(from, to int32) string {
 }
 
 func (p *printer) reserved(m *descriptorpb.DescriptorProto) string {
-	var numbers, words []string
+	var numbers []string
 	for _, r := range m.GetReservedRange() {
 		numbers = append(numbers, span(r.GetStart(), r.GetEnd()-1))
 	}
-	for _, name := range m.GetReservedName() {
-		words = append(words, p.reservedName(name))
-	}
-	return p.reservations(numbers) + p.reservations(words)
+	return p.reservations(numbers) + p.reservedNames(m.GetReservedName())
 }
 
-// reservedName prints a reserved name. Editions have no quotes around it.
-func (p *printer) reservedName(name string) string {
-	if p.file.GetSyntax() == "editions" {
-		return name
+// reservedNames prints the names that a message or an enum reserves. Editions have no quotes around them.
+func (p *printer) reservedNames(names []string) string {
+	var words []string
+	for _, name := range names {
+		if p.file.GetSyntax() != "editions" {
+			name = p.quote(name)
+		}
+		words = append(words, name)
 	}
-	return p.quote(name)
+	return p.reservations(words)
 }
 
 func (p *printer) reservations(of []string) string {
@@ -245,7 +246,7 @@ func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested map[string]
 	}
 	switch n := nested[f.GetTypeName()]; {
 	case n.GetOptions().GetMapEntry() && !p.blocks[n]:
-		label, kind = "", "map<"+scalars[n.GetField()[0].GetType()]+", "+p.kind(n.GetField()[1], scope)+">"
+		label, kind = "", "map<"+p.kind(n.GetField()[0], scope)+", "+p.kind(n.GetField()[1], scope)+">"
 	case n != nil && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP && p.proto2():
 		return p.message(fmt.Sprintf("%sgroup %s = %d%s", label, n.GetName(), f.GetNumber(), bracketed(all)), n, scope)
 	}
@@ -261,14 +262,12 @@ func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested map[string]
 func (p *printer) proto2() bool { return p.file.GetSyntax() == "" || p.file.GetSyntax() == "proto2" }
 
 func (p *printer) kind(f *descriptorpb.FieldDescriptorProto, scope string) string {
-	if s := scalars[f.GetType()]; s != "" {
+	if s := protoreflect.Kind(f.GetType()).String(); slices.Contains(scalars, s) {
 		return s
 	}
 	name := p.typeName(f.GetTypeName(), scope)
-	for _, scalar := range scalars {
-		if name == scalar {
-			return f.GetTypeName()
-		}
+	if slices.Contains(scalars, name) {
+		return f.GetTypeName()
 	}
 	return name
 }
@@ -281,15 +280,22 @@ func (p *printer) typeName(full, scope string) string {
 }
 
 // findGroups fills p.groups. In proto2 a field can define its message, as in "optional group Result = 1 { ... }".
-func (p *printer) findGroups(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
-	for _, f := range fields {
+func (p *printer) findGroups() {
+	for _, f := range AllFields(p.file.GetExtension(), p.file.GetMessageType()) {
 		if p.proto2() && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP {
 			p.groups[strings.TrimPrefix(f.GetTypeName(), ".")] = true
 		}
 	}
+}
+
+// AllFields returns fields, and after them the fields and extensions of messages, at any depth.
+func AllFields(fields []*descriptorpb.FieldDescriptorProto,
+	messages []*descriptorpb.DescriptorProto) []*descriptorpb.FieldDescriptorProto {
+	fields = slices.Clip(fields)
 	for _, m := range messages {
-		p.findGroups(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())
+		fields = append(fields, AllFields(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())...)
 	}
+	return fields
 }
 
 func (p *printer) defaultValue(f *descriptorpb.FieldDescriptorProto) string {
@@ -321,16 +327,13 @@ func JSONName(name string) string {
 }
 
 func (p *printer) enum(e *descriptorpb.EnumDescriptorProto, scope string) string {
-	var numbers, words []string
+	var numbers []string
 	for _, r := range e.GetReservedRange() {
 		if r.GetEnd() == math.MaxInt32 {
 			numbers = append(numbers, fmt.Sprintf("%d to max", r.GetStart()))
 		} else {
 			numbers = append(numbers, strings.Replace(span(r.GetStart(), r.GetEnd()), "max", fmt.Sprint(r.GetEnd()), 1))
 		}
-	}
-	for _, name := range e.GetReservedName() {
-		words = append(words, p.reservedName(name))
 	}
 	values := e.GetValue()
 	if p.Normal {
@@ -343,11 +346,11 @@ func (p *printer) enum(e *descriptorpb.EnumDescriptorProto, scope string) string
 		}
 	}
 	var constants strings.Builder
-	constants.WriteString(statements(p.options(e.GetOptions(), scope)))
+	constants.WriteString(p.statements(e.GetOptions(), scope))
 	for _, v := range values {
 		fmt.Fprintf(&constants, "%s = %d%s;\n", v.GetName(), v.GetNumber(), bracketed(p.options(v.GetOptions(), scope)))
 	}
-	return block("enum "+e.GetName(), p.reservations(numbers)+p.reservations(words)+constants.String())
+	return block("enum "+e.GetName(), p.reservations(numbers)+p.reservedNames(e.GetReservedName())+constants.String())
 }
 
 func (p *printer) extensions(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto,
@@ -381,11 +384,11 @@ func (p *printer) service(s *descriptorpb.ServiceDescriptorProto) string {
 	for _, m := range s.GetMethod() {
 		fmt.Fprintf(&calls, "rpc %s (%s) returns (%s)", m.GetName(),
 			argument(m.GetClientStreaming(), m.GetInputType()), argument(m.GetServerStreaming(), m.GetOutputType()))
-		if o := statements(p.options(m.GetOptions(), scope)); o != "" {
+		if o := p.statements(m.GetOptions(), scope); o != "" {
 			calls.WriteString(" {\n" + indent(o) + "}\n")
 		} else {
 			calls.WriteString(";\n")
 		}
 	}
-	return block("service "+s.GetName(), statements(p.options(s.GetOptions(), p.file.GetPackage())), calls.String())
+	return block("service "+s.GetName(), p.statements(s.GetOptions(), p.file.GetPackage()), calls.String())
 }
