@@ -107,8 +107,7 @@ func (r *Registry) leave(address string) {
 
 func (r *Registry) attempt(ctx context.Context, to endpoint, method, path string, payload []byte, response any) *Error {
 	if p := to.pause.Load(); p.left() > 0 {
-		again := p.refusal
-		return &again
+		return new(p.refusal)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
@@ -169,25 +168,21 @@ func refusal(address string, status int, body []byte, secrets []string) *Error {
 }
 
 // redirects returns the check of redirects. No other host or port gets the login, or the program's own headers, which
-// may be secrets.
+// may be secrets. It refuses a redirect that would turn a POST into a GET, or send credentials without TLS.
 func redirects(own []string) func(*http.Request, []*http.Request) error {
 	return func(q *http.Request, via []*http.Request) error {
-		if q.URL.Host != via[0].URL.Host {
+		first := via[0]
+		if q.URL.Host != first.URL.Host {
 			q.Header.Del("Authorization")
 			for _, name := range own {
 				q.Header.Del(name)
 			}
 		}
-		return checkRedirect(q, via)
-	}
-}
 
-// checkRedirect refuses a redirect that would turn a POST into a GET, or send credentials without TLS.
-func checkRedirect(q *http.Request, via []*http.Request) error {
-	first := via[0]
-	losesTLS := first.URL.Scheme == "https" && q.URL.Scheme != "https"
-	if len(via) >= 10 || q.Method != first.Method || losesTLS {
-		return http.ErrUseLastResponse
+		losesTLS := first.URL.Scheme == "https" && q.URL.Scheme != "https"
+		if len(via) >= 10 || q.Method != first.Method || losesTLS {
+			return http.ErrUseLastResponse
+		}
+		return nil
 	}
-	return nil
 }

@@ -160,9 +160,7 @@ func suitScalar(b *Type, v reflect.Value) int {
 		return suitKinds(b, "float", "double")
 	case kind == reflect.Float64:
 		return suitKinds(b, "double")
-	case v.CanInt() && v.Type().Size() <= 4:
-		return suitKinds(b, "int", "long")
-	case v.CanUint() && v.Type().Size() <= 2:
+	case v.CanInt() && v.Type().Size() <= 4, v.CanUint() && v.Type().Size() <= 2:
 		return suitKinds(b, "int", "long")
 	case v.CanInt() || v.CanUint():
 		return suitKinds(b, "long", "int")
@@ -193,5 +191,7 @@ func (e Encoder) ranks(dst []int, union *Type, v reflect.Value) []int {
 	return dst
 }
 
-// isText reports whether a struct can also be written as a string.
-func isText(v reflect.Value) bool { return reflect.PointerTo(v.Type()).Implements(textType) }
+// hasFields reports whether a value can only be a record or a map. A struct with MarshalText can also be a string.
+func hasFields(v reflect.Value) bool {
+	return isMap(v) || isRow(v) || (isPlainStruct(v) && !reflect.PointerTo(v.Type()).Implements(textType))
+}

@@ -202,7 +202,7 @@ func (e Encoder) union(dst []byte, t *Type, v reflect.Value, depth int) ([]byte,
 	if isNil && t.branch("null") >= 0 {
 		return appendLong(dst, int64(t.branch("null"))), nil
 	}
-	isContainer := isMap(v) || isRow(v) || (isPlainStruct(v) && !isText(v))
+	isContainer := hasFields(v)
 	if e.failed == nil && isContainer && t.choices() > 1 {
 		e.failed = map[attempt]error{}
 	}

@@ -129,8 +129,7 @@ func (e Encoder) prefersSpare(own, spare *Type, v reflect.Value) bool {
 // meansSpare keeps an event with a bad or a missing field from becoming an event of another type, and a number from
 // being rounded.
 func (e Encoder) meansSpare(own, spare *Type, v reflect.Value) bool {
-	hasFields := isMap(v) || isRow(v) || (isPlainStruct(v) && !isText(v))
-	if !hasFields {
+	if !hasFields(v) {
 		return !mayRound(spare, v)
 	}
 	if i, content := spare.unwrap(v); i >= 0 {

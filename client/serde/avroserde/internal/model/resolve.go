@@ -249,9 +249,9 @@ func (r *resolver) toUnion(s *step) {
 }
 
 func (r *resolver) fromUnion(s *step) {
-	options := s.to.branches
+	options := s.to.options()
 	if s.to.kind != "union" {
-		options, s.convert = []*Type{s.to}, convertUnion
+		s.convert = convertUnion
 	}
 	for i, branch := range s.from.branches {
 		j := bestBranch(branch, options)
