@@ -1,6 +1,9 @@
 package machine
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Aborted is one aborted transaction in a fetch response. It covers the producer's records from FirstOffset up to its
 // next abort marker.
@@ -26,15 +29,7 @@ func NewAbortedFilter(list []Aborted) AbortedFilter {
 	return AbortedFilter{pending: list}
 }
 
-func byFirstOffset(a, b Aborted) int {
-	switch {
-	case a.FirstOffset < b.FirstOffset:
-		return -1
-	case a.FirstOffset > b.FirstOffset:
-		return 1
-	}
-	return 0
-}
+func byFirstOffset(a, b Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) }
 
 // Batch reports whether to skip a producer's data batch that ends at lastOffset. transactional is the batch's
 // attribute: batches outside a transaction are never skipped.

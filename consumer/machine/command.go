@@ -143,8 +143,6 @@ func (f *Fetcher) close(eff *Effects) {
 	}
 	for p := range f.parts.all {
 		p.void(eff)
-	}
-	for p := range f.parts.all {
 		if f.topics[p.Topic] > 0 {
 			delete(f.topics, p.Topic)
 			eff.Untrack = append(eff.Untrack, p.Topic)
@@ -188,9 +186,9 @@ func (f *Fetcher) Of(tp TopicPartition) Known {
 	if p == nil {
 		return Known{Leader: -1, Source: -1, Start: -1, End: -1, HighWatermark: -1}
 	}
-	k := Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID,
-		Failing: p.failing, Err: p.lastErr, HighWatermark: max(p.watermark, p.end), HighWatermarkAt: p.confirmedAt()}
-	k.Source = p.leader
+	k := Known{Leader: p.leader, Source: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes,
+		TopicID: p.topicID, Failing: p.failing, Err: p.lastErr,
+		HighWatermark: max(p.watermark, p.end), HighWatermarkAt: p.confirmedAt()}
 	if p.preferred >= 0 {
 		k.Source = p.preferred
 	}

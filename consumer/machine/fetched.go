@@ -117,7 +117,7 @@ func (f *Fetcher) fetchRefused(now time.Time, b *broker, code errcode.Code, eff 
 	} else {
 		eff.Refresh = true
 	}
-	eff.Notices = append(eff.Notices, Notice{Kind: kind, Broker: b.id, Old: Position{-1, -1}, New: Position{-1, -1},
+	eff.Notices = append(eff.Notices, Notice{Kind: kind, Broker: b.id, Old: nowhere, New: nowhere,
 		Reason: "the fetch session starts anew", Err: code})
 	f.failing(now, b, code)
 }
@@ -134,7 +134,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	}
 	eff.Refresh = true
 	f.updateBackoff(now, b.id, ev.Err)
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, Broker: b.id, Old: Position{-1, -1}, New: Position{-1, -1},
+	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, Broker: b.id, Old: nowhere, New: nowhere,
 		Reason: "no response to a fetch", Err: ev.Err})
 	f.failing(now, b, ev.Err)
 	for p := range f.parts.all {
@@ -240,10 +240,10 @@ func (f *Fetcher) standstillAt(p *partition) time.Time {
 // standstill reports a blocking transaction, once until the last stable offset moves.
 func (p *partition) standstill(now time.Time, eff *Effects) {
 	p.standingReported = true
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeStandstill, TopicPartition: p.TopicPartition, Broker: p.leader,
+	p.notify(Notice{Kind: NoticeStandstill, Broker: p.leader,
 		Old: Position{p.lastStable, -1}, New: Position{p.highWatermark, -1},
 		Reason: fmt.Sprintf("an open transaction has kept the last stable offset at %d for %s; %d offsets after it cannot be read", p.lastStable,
-			now.Sub(p.standing).Round(time.Millisecond), p.highWatermark-p.lastStable)})
+			now.Sub(p.standing).Round(time.Millisecond), p.highWatermark-p.lastStable)}, eff)
 }
 
 // deliver queues a chunk for the application, and advances the fetch position past it.
@@ -252,9 +252,9 @@ func (f *Fetcher) deliver(p *partition, part *FetchedPart, eff *Effects) {
 	p.adjustAppetite(len(part.Records))
 	p.bufferedBytes += len(part.Records)
 	p.bufferedChunks++
-	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Chunk: &Chunk{
+	p.deliver(Delivery{Chunk: &Chunk{
 		From: p.next, Next: part.Next, Records: part.Records, Aborted: part.Aborted, HighWatermark: part.HighWatermark,
-		LastStable: part.LastStable, LogStart: part.LogStart, TopicID: p.topicID, Owner: part.Owner}})
+		LastStable: part.LastStable, LogStart: part.LogStart, TopicID: p.topicID, Owner: part.Owner}}, eff)
 	p.next, p.foundIn = part.Next, -1
 }
 

@@ -304,22 +304,3 @@ func (b *broker) fetchEnded() {
 	b.inFlight, b.wasSlow = false, b.arriving
 	b.arriving, b.abandoned = false, false
 }
-
-func less(a, b TopicPartition) bool {
-	if a.Topic != b.Topic {
-		return a.Topic < b.Topic
-	}
-	return a.Partition < b.Partition
-}
-
-func sortBy[T any](s []T, before func(a, b T) bool) {
-	slices.SortFunc(s, func(a, b T) int {
-		switch {
-		case before(a, b):
-			return -1
-		case before(b, a):
-			return 1
-		}
-		return 0
-	})
-}

@@ -48,7 +48,7 @@ type EpochEnd struct {
 }
 
 // with adds a partition to a lookup. A nil receiver starts a new one.
-func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
+func (l *Lookup) with(p *partition, now time.Time) *Lookup {
 	if l == nil {
 		l = &Lookup{}
 	}
@@ -111,18 +111,13 @@ func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 		p.where = Latest // no record has such a late timestamp, so start at the end
 		return
 	}
-	old := p.next
-	first := !p.started
-	why := p.why
-	where := p.where
-	p.moveTo(Position{found.Offset, -1}, eff) // ListOffsets does not return the previous record's epoch
-	p.foundIn = found.Epoch
-	kind := NoticeReset
-	if first {
+	old, kind := p.next, NoticeReset
+	if !p.started {
 		kind = NoticeStarted
 	}
-	eff.Notices = append(eff.Notices, Notice{Kind: kind, TopicPartition: p.TopicPartition, Broker: p.leader, Old: old, New: p.next,
-		Where: where, Reason: why})
+	p.moveTo(Position{found.Offset, -1}, eff) // ListOffsets does not return the previous record's epoch
+	p.foundIn = found.Epoch
+	p.notify(Notice{Kind: kind, Broker: p.leader, Old: old, New: p.next, Where: p.where, Reason: p.why}, eff)
 }
 
 var errOlderLeader = errors.New("the leader has an older epoch than the position")
@@ -164,7 +159,7 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 	}
 	to := Position{min(end.End, p.next.Offset), end.Epoch}
 	if end.End < 0 || end.Epoch < 0 {
-		to = Position{-1, -1}
+		to = nowhere
 	}
 	seen := end.Consumed
 	deliveredSurvives := seen.Offset >= 0 && seen.Offset <= to.Offset && seen.Epoch <= to.Epoch
@@ -179,8 +174,8 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 		err.From = p.next
 	}
 	p.void(eff)
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeTruncated, TopicPartition: p.TopicPartition, Broker: p.leader, Old: err.From,
-		New: to, Reason: "the log was truncated below the position", Err: err})
+	p.notify(Notice{Kind: NoticeTruncated, Broker: p.leader, Old: err.From,
+		New: to, Reason: "the log was truncated below the position", Err: err}, eff)
 	switch {
 	case f.cfg.Reset == Fail:
 		f.halt(p, err, eff)

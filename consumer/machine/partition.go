@@ -113,7 +113,7 @@ type partition struct {
 }
 
 func newPartition(tp TopicPartition) *partition {
-	return &partition{TopicPartition: tp, leader: -1, leaderEpoch: -1, preferred: -1, next: Position{-1, -1}, foundIn: -1,
+	return &partition{TopicPartition: tp, leader: -1, leaderEpoch: -1, preferred: -1, next: nowhere, foundIn: -1,
 		end: -1, watermark: -1, highWatermark: -1, lastStable: -1, logStart: -1, brokenAt: -1, lastFetch: -1}
 }
 
@@ -143,6 +143,18 @@ func (p *partition) void(eff *Effects) {
 	eff.Voided = append(eff.Voided, Voided{p.TopicPartition, p.generation})
 }
 
+// notify reports an event of the partition.
+func (p *partition) notify(n Notice, eff *Effects) {
+	n.TopicPartition = p.TopicPartition
+	eff.Notices = append(eff.Notices, n)
+}
+
+// deliver queues something for the application, in the partition's current generation.
+func (p *partition) deliver(d Delivery, eff *Effects) {
+	d.TopicPartition, d.Generation = p.TopicPartition, p.generation
+	eff.Deliver = append(eff.Deliver, d)
+}
+
 // clearFailures clears the partition's failure state after a success.
 func (p *partition) clearFailures() {
 	p.attempts = 0
@@ -168,7 +180,7 @@ func (p *partition) moveTo(pos Position, eff *Effects) {
 	p.state = fetching
 	p.started = true
 	p.preferred = -1
-	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Moved: &pos, TopicID: p.topicID})
+	p.deliver(Delivery{Moved: &pos, TopicID: p.topicID}, eff)
 }
 
 // How long to look for a newer leader before a position counts as invalid.
@@ -208,10 +220,9 @@ func (f *Fetcher) halt(p *partition, err error, eff *Effects) {
 	p.state = halted
 	p.busy = false
 	p.lastErr = err
-	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation,
-		Failure: &Failure{Broker: p.lastFetch, Attempts: p.attempts + 1, Halted: true, Err: err}})
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeHalted, TopicPartition: p.TopicPartition, Broker: p.lastFetch,
-		Old: p.next, New: Position{-1, -1}, Reason: "waits for a seek", Err: err})
+	p.deliver(Delivery{Failure: &Failure{Broker: p.lastFetch, Attempts: p.attempts + 1, Halted: true, Err: err}}, eff)
+	p.notify(Notice{Kind: NoticeHalted, Broker: p.lastFetch,
+		Old: p.next, New: nowhere, Reason: "waits for a seek", Err: err}, eff)
 	p.attempts = 0
 	p.failing = time.Time{}
 }
@@ -226,8 +237,8 @@ func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, re
 	p.retryAt = now.Add(f.backoff.After(p.attempts+1, &f.rand))
 	p.attempts++
 	p.lastErr = err
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, TopicPartition: p.TopicPartition, Broker: broker,
-		Old: p.next, New: Position{-1, -1}, Reason: "will be tried again", Err: err})
+	p.notify(Notice{Kind: NoticeRetrying, Broker: broker,
+		Old: p.next, New: nowhere, Reason: "will be tried again", Err: err}, eff)
 	if reportNow && p.reported.IsZero() {
 		f.report(p, now, broker, eff)
 	}
@@ -236,8 +247,8 @@ func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, re
 // report passes a lasting failure to the application. The partition is still retried.
 func (f *Fetcher) report(p *partition, now time.Time, broker int32, eff *Effects) {
 	p.reported = now
-	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation,
-		Failure: &Failure{Broker: broker, Attempts: p.attempts, Elapsed: now.Sub(p.failing), Err: p.lastErr}})
+	p.deliver(Delivery{Failure: &Failure{Broker: broker, Attempts: p.attempts, Elapsed: now.Sub(p.failing),
+		Err: p.lastErr}}, eff)
 }
 
 // reportAt returns when to report p's failures to the application, or zero if it is not failing.

@@ -130,11 +130,11 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *rou
 		r.pending++
 	case p.state == resolving:
 		r.pending++
-		r.offsets = r.offsets.with(f, p, now)
+		r.offsets = r.offsets.with(p, now)
 		r.offsets.Broker = from
 	case p.state == validating:
 		r.pending++
-		r.epochs = r.epochs.with(f, p, now)
+		r.epochs = r.epochs.with(p, now)
 		r.epochs.Broker = from
 		r.epochs.Epochs = true
 	case p.paused:

@@ -29,8 +29,8 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 		return
 	}
 	p.preferred, p.preferredTill = to, now.Add(f.cfg.ReplicaExpiry)
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeReplica, TopicPartition: p.TopicPartition, Broker: to,
-		Old: p.next, New: p.next, Reason: "the leader prefers this replica"})
+	p.notify(Notice{Kind: NoticeReplica, Broker: to,
+		Old: p.next, New: p.next, Reason: "the leader prefers this replica"}, eff)
 }
 
 // avoidReplica goes back to the leader, because the preferred replica has failed.
@@ -51,6 +51,6 @@ func (p *partition) dropPreferred(eff *Effects) {
 		return
 	}
 	p.preferred = -1
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeReplica, TopicPartition: p.TopicPartition, Broker: -1,
-		Old: p.next, New: p.next, Reason: "fetching from the leader again"})
+	p.notify(Notice{Kind: NoticeReplica, Broker: -1,
+		Old: p.next, New: p.next, Reason: "fetching from the leader again"}, eff)
 }

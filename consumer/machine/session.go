@@ -2,6 +2,7 @@ package machine
 
 import (
 	"math"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -61,7 +62,7 @@ func newSession() *session {
 // partitions.
 func (s *session) next(want []FetchPart) (id, epoch int32, send []FetchPart, forget []Forgotten) {
 	byID := usesIDs(want)
-	if byID != s.byID && s.epoch != epochInitial {
+	if byID != s.byID {
 		s.epoch = epochInitial // a session cannot switch between topic names and ids
 	}
 	s.byID = byID
@@ -106,7 +107,7 @@ func leftovers(m map[TopicPartition]FetchPart) []Forgotten {
 	for tp, p := range m {
 		out = append(out, Forgotten{tp, p.TopicID})
 	}
-	sortBy(out, func(a, b Forgotten) bool { return less(a.TopicPartition, b.TopicPartition) })
+	slices.SortFunc(out, func(a, b Forgotten) int { return a.Compare(b.TopicPartition) })
 	return out
 }
 

@@ -65,8 +65,8 @@ func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 // replaced handles a topic that has a new id: it halts the partition, or with Adopt reads the new topic.
 func (f *Fetcher) replaced(p *partition, id wire.UUID, eff *Effects) {
 	err := &ReplacedError{Topic: p.Topic, Old: p.topicID, New: id, Position: p.next}
-	eff.Notices = append(eff.Notices, Notice{Kind: NoticeReplaced, TopicPartition: p.TopicPartition, Broker: -1,
-		Old: p.next, New: Position{-1, -1}, Reason: fmt.Sprintf("topic id was %s and is %s", err.Old, err.New), Err: err})
+	p.notify(Notice{Kind: NoticeReplaced, Broker: -1, Old: p.next, New: nowhere,
+		Reason: fmt.Sprintf("topic id was %s and is %s", err.Old, err.New), Err: err}, eff)
 	if !f.cfg.Adopt {
 		f.halt(p, err, eff)
 		return

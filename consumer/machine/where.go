@@ -18,6 +18,9 @@ type Position struct {
 	Epoch  int32
 }
 
+// nowhere is the unknown position.
+var nowhere = Position{-1, -1}
+
 // whereKind says how a Where finds its offset.
 type whereKind uint8
 

@@ -30,7 +30,6 @@ type Work[T any] struct {
 	ready    oldest      // the runnable record of each queue; the oldest goes first, so that the frontier keeps up
 	frontier Position
 	running  int
-	failed   int
 	bytes    int    // of all tasks
 	started  uint64 // one more than the highest sequence that was ever taken
 	backlog  Backlog
@@ -141,9 +140,7 @@ const maxSpare = 2048
 func (w *Work[T]) newQueue(as keyQueue) *keyQueue {
 	n := len(w.spare)
 	if n == 0 {
-		q := new(keyQueue)
-		*q = as
-		return q
+		return new(as)
 	}
 	l := w.spare[n-1]
 	w.spare = w.spare[:n-1]
@@ -256,7 +253,6 @@ func (w *Work[T]) Fail(seq uint64) {
 	if t := w.task(seq); t != nil && t.state == running {
 		t.state = failed
 		w.running--
-		w.failed++
 	}
 }
 
@@ -264,7 +260,6 @@ func (w *Work[T]) Fail(seq uint64) {
 func (w *Work[T]) Again(seq uint64) {
 	if t := w.task(seq); t != nil && t.state == failed {
 		t.state = offered
-		w.failed--
 		w.backlog.Offered++
 		t.queue.next = seq
 		w.admit(t.queue)
@@ -299,7 +294,7 @@ func (w *Work[T]) Drain() {
 // Restart drops all records after a seek. Running records are ignored when they finish. The frontier is unknown (-1)
 // until a new record is finished.
 func (w *Work[T]) Restart() {
-	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: Position{-1, -1}}
+	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: nowhere}
 }
 
 // Pass advances the frontier over offsets without records for the application, such as transaction markers. It does
