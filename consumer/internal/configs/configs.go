@@ -1,4 +1,5 @@
-// Package configs reads a few configs of a topic or a broker, without linking package admin, and parses durations.
+// Package configs reads a few configs of a topic, a broker or a group, without linking package admin.
+// It also parses durations.
 package configs
 
 import (
@@ -14,6 +15,7 @@ import (
 const (
 	topicResource  = 2
 	brokerResource = 4
+	groupResource  = 32
 )
 
 // OfTopic returns configs of a topic. If the broker refuses, the error is an errcode.Code.
@@ -24,6 +26,11 @@ func OfTopic(ctx context.Context, cl *client.Client, topic string, keys ...strin
 // OfBroker is OfTopic for a broker.
 func OfBroker(ctx context.Context, cl *client.Client, id int32, keys ...string) (map[string]string, error) {
 	return describe(ctx, cl, client.Broker(id), brokerResource, strconv.Itoa(int(id)), keys)
+}
+
+// OfGroup is OfTopic for a group.
+func OfGroup(ctx context.Context, cl *client.Client, group string, keys ...string) (map[string]string, error) {
+	return describe(ctx, cl, client.Coordinator(client.GroupCoordinator, group), groupResource, group, keys)
 }
 
 func describe(ctx context.Context, cl *client.Client, to client.Target, kind int8, name string,

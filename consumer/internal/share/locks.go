@@ -8,10 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/configs"
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // watchLocks schedules keepLocks for at, unless it is scheduled earlier already. c.mu is held.
@@ -111,23 +110,10 @@ func (c *Consumer) notRenewed(acquisitions []*Acquisition, refusal error) {
 
 // groupConfig returns a config of the share group, or "" if it cannot be read.
 func (c *Consumer) groupConfig(key string) string {
-	const groupResource = 32
 	ctx, cancel := context.WithTimeout(c.ctx, 5*time.Second)
 	defer cancel()
-	req := &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{{ResourceType: groupResource,
-		ResourceName: c.cfg.Group, ConfigurationKeys: []string{key}}}}
-	resp, err := c.cfg.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, c.cfg.Group), req)
-	if err != nil {
-		return ""
-	}
-	for _, r := range resp.(*message.DescribeConfigsResponse).Results {
-		for _, config := range r.Configs {
-			if config.Name == key && config.Value != nil {
-				return *config.Value
-			}
-		}
-	}
-	return ""
+	values, _ := configs.OfGroup(ctx, c.cfg.Client, c.cfg.Group, key)
+	return values[key]
 }
 
 // followDeliveryLimit looks up share.delivery.count.limit now and then. If it may not be read, the default stands.
