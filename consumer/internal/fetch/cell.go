@@ -27,11 +27,13 @@ type Cell struct {
 	err     error   // why it is halted
 }
 
+// nowhere is the unknown position.
+var nowhere = machine.Position{Offset: -1, Epoch: -1}
+
 func newCell(tp machine.TopicPartition) *Cell {
 	c := &Cell{TopicPartition: tp}
-	c.offset.Store(-1)
-	c.epoch.Store(-1)
-	c.firstInProgress.Store(-1)
+	c.setPosition(nowhere)
+	c.MarkDone()
 	return c
 }
 

@@ -35,10 +35,10 @@ func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 		batch, rest, err := record.Next(c.rest)
 		if err != nil {
 			c.rest, c.opened = nil, -1
-			return false, fmt.Errorf("%w: %w", machine.ErrCorrupt, err)
+			return false, wrap(err)
 		}
 		c.rest, c.opened = rest, -1
-		if h, modern := header(batch); modern {
+		if h, err := record.ParseHeader(batch); err == nil { // not with the old formats, magic 0 and 1
 			c.opened = h.NextOffset()
 			skip, err := c.skip(batch, h, from)
 			if err != nil {
@@ -76,12 +76,6 @@ func (c *cursor) skip(batch []byte, h record.BatchHeader, from int64) (bool, err
 		return true, c.check(batch)
 	}
 	return h.NextOffset() <= from, nil // a response may begin below the requested offset
-}
-
-// header parses the header of a batch. It returns false for the old formats, magic 0 and 1.
-func header(batch []byte) (record.BatchHeader, bool) {
-	h, err := record.ParseHeader(batch)
-	return h, err == nil
 }
 
 // check verifies the CRC of a batch that is skipped, because its header decides which other batches are skipped.

@@ -1,7 +1,9 @@
 package fetch
 
 import (
+	"cmp"
 	"math/bits"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,7 +23,7 @@ const (
 // these buffers. It is safe for concurrent use.
 type pool struct {
 	mu     sync.Mutex
-	idle   [][]byte
+	idle   [][]byte  // the smallest first
 	usedAt time.Time // time of the last call of get
 }
 
@@ -29,18 +31,13 @@ type pool struct {
 func (p *pool) get(n int) []byte {
 	p.mu.Lock()
 	p.usedAt = time.Now()
-	best := -1
-	for i, b := range p.idle {
-		if cap(b) >= n && (best < 0 || cap(b) < cap(p.idle[best])) {
-			best = i
-		}
-	}
+	best := slices.IndexFunc(p.idle, func(b []byte) bool { return cap(b) >= n })
 	if best < 0 {
 		p.mu.Unlock()
 		return make([]byte, n, bufferSize(n))
 	}
 	b := p.idle[best]
-	p.remove(best)
+	p.idle = slices.Delete(p.idle, best, best+1)
 	p.mu.Unlock()
 	return b[:n]
 }
@@ -56,31 +53,17 @@ func (p *pool) put(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = append(p.idle, b)
-	if len(p.idle) <= maxIdle {
-		return
+	slices.SortFunc(p.idle, func(a, b []byte) int { return cmp.Compare(cap(a), cap(b)) })
+	if len(p.idle) > maxIdle {
+		p.idle = slices.Delete(p.idle, 0, 1)
 	}
-	smallest := 0
-	for i, b := range p.idle {
-		if cap(b) < cap(p.idle[smallest]) {
-			smallest = i
-		}
-	}
-	p.remove(smallest)
 }
 
 // trim drops the idle buffers if get was not called for idleFor: responses have become small, or reading has stopped.
 func (p *pool) trim(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.idle) > 0 && now.Sub(p.usedAt) > idleFor {
+	if now.Sub(p.usedAt) > idleFor {
 		p.idle = nil
 	}
-}
-
-// remove deletes p.idle[i]. p.mu is held.
-func (p *pool) remove(i int) {
-	last := len(p.idle) - 1
-	p.idle[i] = p.idle[last]
-	p.idle[last] = nil
-	p.idle = p.idle[:last]
 }

@@ -12,51 +12,49 @@ import (
 // scan returns the prefix of b that consists of whole batches, and the position after it. It reads only batch headers.
 // A partial batch at the end is no error. err says why the rest cannot be split into batches.
 func scan(b []byte) (whole []byte, next machine.Position, err error) {
-	rest := b
-	next = machine.Position{Offset: -1, Epoch: -1}
-	for len(rest) > 0 {
-		size, magic, err := record.Peek(rest)
-		if errors.Is(err, record.ErrPartial) || (err == nil && size > len(rest)) {
+	n, next := 0, nowhere
+	for n < len(b) {
+		size, magic, err := record.Peek(b[n:])
+		if errors.Is(err, record.ErrPartial) || (err == nil && size > len(b)-n) {
 			break
 		}
 		if err != nil {
-			return b[:len(b)-len(rest)], next, err
+			return b[:n], next, err
 		}
-		batchEnd, epoch, err := batchEnd(rest[:size], magic)
-		if err == nil && batchEnd <= next.Offset {
-			err = fmt.Errorf("%w: offset %d after offset %d", record.ErrCorrupt, batchEnd-1, next.Offset-1)
+		end, err := batchEnd(b[n:n+size], magic)
+		if err == nil && end.Offset <= next.Offset {
+			err = fmt.Errorf("%w: offset %d after offset %d", record.ErrCorrupt, end.Offset-1, next.Offset-1)
 		}
 		if err != nil {
-			return b[:len(b)-len(rest)], next, err
+			return b[:n], next, err
 		}
-		next = machine.Position{Offset: batchEnd, Epoch: epoch}
-		rest = rest[size:]
+		n, next = n+size, end
 	}
-	return b[:len(b)-len(rest)], next, nil
+	return b[:n], next, nil
 }
 
 // batchEnd returns the offset after a batch, and its leader epoch. It uses the batch's last offset, which compaction
 // does not change.
-func batchEnd(batch []byte, magic int8) (int64, int32, error) {
+func batchEnd(batch []byte, magic int8) (machine.Position, error) {
 	if magic < 2 {
 		// The outer message of a compressed set has the offset of the last one inside.
 		offset := int64(binary.BigEndian.Uint64(batch))
 		if offset < 0 {
-			return 0, -1, fmt.Errorf("%w: offset %d", record.ErrCorrupt, offset)
+			return nowhere, fmt.Errorf("%w: offset %d", record.ErrCorrupt, offset)
 		}
-		return offset + 1, -1, nil
+		return machine.Position{Offset: offset + 1, Epoch: -1}, nil
 	}
 	h, err := record.ParseHeader(batch)
 	if err != nil {
 		if errors.Is(err, record.ErrPartial) {
 			err = fmt.Errorf("%w: %d bytes are less than a header", record.ErrCorrupt, len(batch))
 		}
-		return 0, -1, err
+		return nowhere, err
 	}
 	if h.BaseOffset < 0 || h.LastOffsetDelta < 0 || h.NextOffset() < 0 {
-		return 0, -1, fmt.Errorf("%w: base offset %d, last offset delta %d", record.ErrCorrupt, h.BaseOffset, h.LastOffsetDelta)
+		return nowhere, fmt.Errorf("%w: base offset %d, last offset delta %d", record.ErrCorrupt, h.BaseOffset, h.LastOffsetDelta)
 	}
-	return h.NextOffset(), h.PartitionLeaderEpoch, nil
+	return machine.Position{Offset: h.NextOffset(), Epoch: h.PartitionLeaderEpoch}, nil
 }
 
 // secondBaseOffset returns the base offset of the second batch in b, or -1 if there is none.

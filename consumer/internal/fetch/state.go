@@ -18,11 +18,9 @@ type Info struct {
 
 // Position is the position of a partition; ok is false if it is not read.
 func (d *Driver) Position(tp machine.TopicPartition) (p machine.Position, ok bool) {
-	d.mu.Lock()
-	c := d.cells[tp]
-	d.mu.Unlock()
+	c := d.Cell(tp)
 	if c == nil {
-		return machine.Position{Offset: -1, Epoch: -1}, false
+		return nowhere, false
 	}
 	return c.Position(), true
 }
@@ -59,5 +57,5 @@ func (d *Driver) consumed(topic string, partition int32, id wire.UUID) machine.P
 	if c := d.cells[machine.TopicPartition{Topic: topic, Partition: partition}]; c != nil {
 		return c.Position()
 	}
-	return machine.Position{Offset: -1, Epoch: -1}
+	return nowhere
 }
