@@ -59,11 +59,7 @@ func (b Batch) Records() iter.Seq[Record] {
 			out.Key, out.Value = it.KeyValue()
 			out.Timestamp, out.Headers = out.rest(&it)
 			if len(b.state.interceptor) > 0 {
-				p := out.Record
-				for _, f := range b.state.interceptor {
-					f(&p)
-				}
-				if !yield(p) {
+				if !yield(intercepted(b.state.interceptor, out.Record)) {
 					return
 				}
 			} else if !yield(out.Record) {

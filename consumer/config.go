@@ -180,14 +180,10 @@ func (c *Config) fitsPartitionBytes() bool {
 // subscribes reports whether the consumer reads whole topics.
 func (c *Config) subscribes() bool { return len(c.Topics) > 0 || c.Pattern != "" }
 
-// names returns the topics in Topics and Assigned, sorted.
-func (c *Config) names() []string {
-	names := slices.Clone(c.Topics)
-	for _, a := range c.Assigned {
-		names = append(names, a.Topic)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+// names reports whether a topic is in Topics or Assigned.
+func (c *Config) names(topic string) bool {
+	return slices.Contains(c.Topics, topic) ||
+		slices.ContainsFunc(c.Assigned, func(a Assignment) bool { return a.Topic == topic })
 }
 
 // subscription returns Topics, Pattern and Except as a subscription. They must be valid.

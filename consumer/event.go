@@ -102,8 +102,7 @@ func (c *Consumer) notice(n machine.Notice) {
 	e := Event{Kind: EventKind(n.Kind), TopicPartition: n.TopicPartition, Broker: n.Broker, Old: Position(n.Old), New: Position(n.New), Where: Where{n.Where},
 		Reason: n.Reason, Err: publicError(n.Err)}
 	if n.Open != nil {
-		open := OpenTransaction(*n.Open)
-		e.Open = &open
+		e.Open = new(OpenTransaction(*n.Open))
 	}
 	var code errcode.Code
 	errors.As(e.Err, &code)
@@ -161,9 +160,4 @@ func (e *Event) text() string {
 		s += ": " + e.Err.Error()
 	}
 	return strings.TrimPrefix(s, ": ")
-}
-
-// note reports an event, in order with all others. It does not block.
-func (c *Consumer) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
-	c.driver.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere, Reason: reason, Err: err})
 }

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,21 +52,25 @@ func fetchKeys() seam.Table[Config] {
 
 // groupKeys returns the properties of consumer groups and share groups.
 func groupKeys() seam.Table[Config] {
-	ofGroup := func(key, def, doc string, field func(*GroupConfig) any) seam.Property[Config] {
-		return seam.Property[Config]{Key: key, Default: def, Doc: doc, Field: func(c *Config) any { return field(&c.Group) }}
-	}
 	return seam.Table[Config]{
 		{Key: "group.id", Default: "(null)", Option: "Group", Field: func(c *Config) any { return &c.Group.ID },
 			Doc: "the group to join; with Assign, the group that only stores the offsets"},
-		ofGroup("group.instance.id", "(null)", "name of a static member", func(g *GroupConfig) any { return &g.InstanceID }),
+		{Key: "group.instance.id", Default: "(null)", Field: func(c *Config) any { return &c.Group.InstanceID },
+			Doc: "name of a static member"},
 		{Key: "group.protocol", Default: "classic", Doc: "the rebalance protocol: classic or consumer (KIP-848)", Differs: "auto: consumer where the cluster has it and partition.assignment.strategy is not set, else classic",
 			Option: "GroupProtocol", Apply: applyWord("group.protocol", func(c *Config) *string { return &c.Group.Protocol }, "classic", "consumer", "auto")},
-		ofGroup("group.remote.assignor", "(null)", "the coordinator's assignor", func(g *GroupConfig) any { return &g.RemoteAssignor }),
+		{Key: "group.remote.assignor", Default: "(null)", Field: func(c *Config) any { return &c.Group.RemoteAssignor },
+			Doc: "the coordinator's assignor"},
 		{Key: "partition.assignment.strategy", Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
 			Doc: "the members' assignors (classic)", Differs: "not set means Kafka's two and leaves group.protocol its choice; set, it means classic unless group.protocol says otherwise", Option: "Assignors", Apply: applyAssignors},
-		ofGroup("session.timeout.ms", "45000", "a silent member is dropped after it", func(g *GroupConfig) any { return &g.SessionTimeout }),
-		ofGroup("heartbeat.interval.ms", "3000", "between heartbeats", func(g *GroupConfig) any { return &g.HeartbeatInterval }),
-		ofGroup("max.poll.interval.ms", "300000", "how long one record, or the records of one Poll, may take; see StallPolicy", func(g *GroupConfig) any { return &g.MaxPollInterval }),
+		{Key: "session.timeout.ms", Default: "45000", Field: func(c *Config) any { return &c.Group.SessionTimeout },
+			Doc: "a silent member is dropped after it"},
+		{Key: "heartbeat.interval.ms", Default: "3000",
+			Field: func(c *Config) any { return &c.Group.HeartbeatInterval },
+			Doc:   "between heartbeats"},
+		{Key: "max.poll.interval.ms", Default: "300000",
+			Field: func(c *Config) any { return &c.Group.MaxPollInterval },
+			Doc:   "how long one record, or the records of one Poll, may take; see StallPolicy"},
 		{Key: "enable.auto.commit", Default: "true", Option: "ManualCommit",
 			Field: func(c *Config) any { return &c.Group.AutoCommit },
 			Doc:   "commit finished records periodically, in a rebalance and at Close; ManualCommit sets it to false"},
@@ -118,23 +123,25 @@ func applyIsolation(c *Config, value string) error {
 }
 
 func applyReset(c *Config, value string) error {
-	switch lower := strings.ToLower(value); {
-	case lower == "earliest", lower == "smallest", lower == "beginning": // the further names are librdkafka's
+	const byDuration = "by_duration:"
+	switch lower := strings.ToLower(value); lower {
+	case "earliest", "smallest", "beginning": // the further names are librdkafka's
 		c.From = Earliest
-	case lower == "latest", lower == "largest", lower == "end":
+	case "latest", "largest", "end":
 		c.From = Latest
-	case lower == "none", lower == "error":
+	case "none", "error":
 		c.From = Fail
-	case lower == "nearest":
+	case "nearest":
 		c.From = Nearest
-	case strings.HasPrefix(lower, "by_duration:"):
-		d, err := configs.ParseDuration(value[len("by_duration:"):])
+	default:
+		if !strings.HasPrefix(lower, byDuration) {
+			return fmt.Errorf("is one of latest, earliest, none, nearest, by_duration:PnDTnHnMn.nS")
+		}
+		d, err := configs.ParseDuration(value[len(byDuration):])
 		if err != nil {
 			return err
 		}
 		c.From = ByDuration(d)
-	default:
-		return fmt.Errorf("is one of latest, earliest, none, nearest, by_duration:PnDTnHnMn.nS")
 	}
 	return nil
 }
@@ -183,13 +190,8 @@ func applyAssignors(c *Config, value string) error {
 	var names []string
 	for word := range strings.SplitSeq(value, ",") {
 		word = strings.TrimPrefix(strings.TrimSpace(word), "class ")
-		name, ok := assignors[strings.TrimPrefix(word, "org.apache.kafka.clients.consumer.")]
-		for _, own := range assignors {
-			if word == own {
-				name, ok = own, true
-			}
-		}
-		if !ok {
+		name := cmp.Or(assignors[strings.TrimPrefix(word, "org.apache.kafka.clients.consumer.")], word)
+		if assignorNamed(name) == nil {
 			return fmt.Errorf("%q is not an assignor: RangeAssignor, RoundRobinAssignor, StickyAssignor, CooperativeStickyAssignor", word)
 		}
 		names = append(names, name)

@@ -207,7 +207,7 @@ func (b *buffer) warnHeldBack(now time.Time, why func(first machine.Job[Record])
 		h.why = progress.At(b.TopicPartition, h.since, "handler", fmt.Errorf("%w: %w", held, err))
 	}
 	if now.Sub(h.since) >= heldBackAfter && h.warning.Due(now, heldBackAgain) {
-		b.p.c.note(machine.NoticeHeldBack, b.TopicPartition, text, err)
+		b.p.c.driver.Note(machine.NoticeHeldBack, b.TopicPartition, text, err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -119,7 +120,7 @@ func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err
 // open creates the consumer. It assigns the partitions manually, so it never waits for a rebalance, not even after a
 // crash.
 func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (err error) {
-	if err := (Assignment{TopicPartition: TopicPartition{Topic: topic}}).valid(); err != nil {
+	if err := validTopic(topic); err != nil {
 		return fmt.Errorf("the dead-letter topic %w", err)
 	}
 	r.c, err = New(cl, Group(r.group), From(Earliest), Isolation(ReadCommitted), UntilEnd(), ManualCommit(),
@@ -129,11 +130,11 @@ func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (er
 	}
 	ctx, cancel := r.c.withAPITimeout(ctx)
 	defer cancel()
-	topics := []string{topic}
+	names := []string{topic}
 	if r.to != "" {
-		topics = append(topics, r.to) // check that it exists: a broker could auto-create a mistyped name
+		names = append(names, r.to) // check that it exists: a broker could auto-create a mistyped name
 	}
-	found, err := r.c.describe(ctx, topics...)
+	found, err := topics.Describe(ctx, cl, listing(names))
 	for p := int32(0); p < found[topic].Partitions && err == nil; p++ {
 		err = r.c.Add(Assignment{TopicPartition: TopicPartition{Topic: topic, Partition: p}})
 	}

@@ -14,7 +14,7 @@ import (
 // records of such a topic are skipped. deadLetter is the dead-letter topic, or "".
 func (c *Consumer) ownLetters(retries []retry.Topic, deadLetter string) func(topic string) bool {
 	log := c.cl.Logger().With("group", c.cfg.groupName())
-	if slices.Contains(c.cfg.names(), deadLetter) && !c.cfg.UntilEnd {
+	if c.cfg.names(deadLetter) && !c.cfg.UntilEnd {
 		log.Warn("kafka consumer: the dead-letter topic is also an input, so a bad record goes round for ever",
 			"topic", deadLetter)
 	}
@@ -42,7 +42,8 @@ func byPattern(c *Consumer, topic string) bool {
 // reportOutage reports that another system is down, or with a nil error that it is back.
 func (c *Consumer) reportOutage(tp TopicPartition, age time.Duration, err error) {
 	if err != nil {
-		c.note(machine.NoticeOutage, tp, fmt.Sprintf("down for %s; no attempt is counted", age.Round(time.Second)), err)
+		text := fmt.Sprintf("down for %s; no attempt is counted", age.Round(time.Second))
+		c.driver.Note(machine.NoticeOutage, tp, text, err)
 		return
 	}
 
@@ -50,5 +51,5 @@ func (c *Consumer) reportOutage(tp TopicPartition, age time.Duration, err error)
 	if r := c.retries.Load(); r != nil {
 		r.monitor.progress.KeepAlive()
 	}
-	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
+	c.driver.Note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }

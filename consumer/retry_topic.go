@@ -50,11 +50,6 @@ func (o *RunOptions) stageOf(topic string) int {
 	return slices.IndexFunc(o.retries(), func(t retry.Topic) bool { return t.Name == topic })
 }
 
-// retryLetter builds the record for a retry topic, with its due time and stage in headers.
-func (e *engine) retryLetter(j *job, topic string, stage int, due time.Time) producer.Record {
-	return letter.Retry(e.deadLetter(j, topic), stage, due)
-}
-
 // wakeTime returns when a record of a retry topic is scheduled.
 func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
 	f := letter.FailureOf(r.Headers)
@@ -102,8 +97,9 @@ func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (som
 				"; give each group its own retry topics", "topic", trackerOf(j).Topic, "group", e.owner.cfg.Group.ID,
 				"other", j.Foreign)
 		case left > 0:
+			topic := retry.TopicFor(e.run.retries(), left).Name
 			leaving = append(leaving, j)
-			letters = append(letters, e.retryLetter(j, retry.TopicFor(e.run.retries(), left).Name, j.Stage, j.Due))
+			letters = append(letters, letter.Retry(e.deadLetter(j, topic), j.Stage, j.Due))
 		case j.Raw:
 			j.Record, j.Raw = e.owner.intercept(j.Record), false
 		}

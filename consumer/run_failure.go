@@ -80,7 +80,8 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		case retry.RetryAt:
 			j.Stage, retried = d.Stage, append(retried, j)
 		case retry.ToRetryTopic:
-			leaving, letters = append(leaving, j), append(letters, e.retryLetter(j, d.Topic, d.Stage, time.Now().Add(d.Wait)))
+			leaving = append(leaving, j)
+			letters = append(letters, letter.Retry(e.deadLetter(j, d.Topic), d.Stage, time.Now().Add(d.Wait)))
 			if d.Late {
 				seam.Warn(e.c.cl, 1, "kafka consumer: RetryAfter is shorter than the delay of each RetryTopic, so the retry "+
 					"may be late; add a topic with a shorter delay, or raise Attempts and RetryBackoffMax",
@@ -105,7 +106,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 				"group", e.owner.cfg.Group.ID, "topic", j.Record.Topic, "partition", j.Record.Partition,
 				"offset", j.Record.Offset, "attempts", j.Attempts, "dead_letter_topic", topic, "error", j.Err)
 			text := fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.Record.Offset, j.Attempts, topic)
-			e.owner.note(machine.NoticeDeadLetter, j.Record.TopicPartition(), text, j.Err)
+			e.owner.driver.Note(machine.NoticeDeadLetter, j.Record.TopicPartition(), text, j.Err)
 		default:
 			e.noteFailed(j, 1, "and waits in topic "+topic)
 		}
@@ -119,7 +120,7 @@ func (e *engine) noteFailed(j *job, n int, more string) {
 	if n > 1 {
 		text += fmt.Sprintf(", with %d more records", n-1)
 	}
-	e.owner.note(machine.NoticeFailed, j.Record.TopicPartition(), text, j.Err)
+	e.owner.driver.Note(machine.NoticeFailed, j.Record.TopicPartition(), text, j.Err)
 }
 
 func (e *engine) deadLetter(j *job, topic string) producer.Record {

@@ -151,7 +151,7 @@ func (e *engine) giveBack(j *job, err error, o *outcome) {
 	}
 
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", r.Offset, share.Count(l), fate)
-	e.c.note(machine.NoticeFailed, r.TopicPartition(), text, d.Err)
+	e.c.driver.Note(machine.NoticeFailed, r.TopicPartition(), text, d.Err)
 	seam.Warn(e.c.cl, 1, "kafka consumer: a handler has failed in a share group", "group", e.c.cfg.ShareGroup,
 		"topic", r.Topic, "partition", r.Partition, "text", text, "error", d.Err)
 }

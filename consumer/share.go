@@ -44,7 +44,7 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
 		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
 		Paused: &c.pausedAll, GaveUp: c.reportGivenUp, Accepted: c.retrier.Succeeded, WaitedUntil: c.retrier.WaitedUntil,
-		Note: c.note, Refused: answerError,
+		Note: c.driver.Note, Refused: answerError,
 		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
 		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {
 			return &CorruptError{tp, offset, next, cause}

@@ -53,7 +53,7 @@ func (e *StallError) Unwrap() error { return ErrStalled }
 func reportStall(c *Consumer, s Stall) error {
 	cfg := &c.cfg.Group
 	c.stalledAt.Store(new(time.Now().Add(-s.For)))
-	c.note(machine.NoticeStalled, s.TopicPartition, s.String(), nil)
+	c.driver.Note(machine.NoticeStalled, s.TopicPartition, s.String(), nil)
 	if cfg.OnStall != nil {
 		goroutine.Isolate(func() { cfg.OnStall(s) })
 	}

@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -76,8 +75,3 @@ func (c *Consumer) Membership() Membership {
 }
 
 func listing(names []string) *topics.Subscription { return &topics.Subscription{Topics: names} }
-
-// describe returns the id and partition count of topics.
-func (c *Consumer) describe(ctx context.Context, names ...string) (map[string]topics.Snapshot, error) {
-	return topics.Describe(ctx, c.cl, listing(names))
-}

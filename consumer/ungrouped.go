@@ -108,7 +108,7 @@ func (following) manual() error { return errWholeTopics }
 
 func (s following) subscribe(to *topics.Subscription) error {
 	for _, t := range to.Topics {
-		if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil {
+		if err := validTopic(t); err != nil {
 			return fmt.Errorf("consumer: topic %q %w", t, err)
 		}
 	}

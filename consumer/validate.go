@@ -75,7 +75,7 @@ func (c *Config) validateTopics(v *validator) {
 	}
 	v.check(c.Pattern == "" || c.DiscoverEvery > 0, "DiscoverEvery", c.DiscoverEvery.String(), "must be positive")
 	for _, t := range c.Topics {
-		v.err("Topics", t, Assignment{TopicPartition: TopicPartition{Topic: t}}.valid())
+		v.err("Topics", t, validTopic(t))
 	}
 	_, err := regexp.Compile(c.Pattern)
 	v.err("Pattern", c.Pattern, err)
@@ -133,7 +133,7 @@ func (v *validator) check(ok bool, key, value, reason string) {
 
 func (v *validator) err(key, value string, err error) {
 	if err != nil {
-		v.errs = append(v.errs, &client.FieldError{Key: key, Value: value, Reason: err.Error()})
+		v.check(false, key, value, err.Error())
 	}
 }
 
@@ -142,13 +142,21 @@ func (v *validator) size(key string, n, least int) {
 }
 
 func (a Assignment) valid() error {
-	switch {
-	case a.Topic == "":
-		return errors.New("has no topic name")
-	case !wire.ValidTopicName(a.Topic):
-		return errors.New("is not a legal topic name: up to 249 of [a-zA-Z0-9._-]")
-	case a.Partition < 0:
+	if err := validTopic(a.Topic); err != nil {
+		return err
+	}
+	if a.Partition < 0 {
 		return errors.New("has a negative partition")
 	}
 	return a.Start.ValidStart()
+}
+
+func validTopic(name string) error {
+	switch {
+	case name == "":
+		return errors.New("has no topic name")
+	case !wire.ValidTopicName(name):
+		return errors.New("is not a legal topic name: up to 249 of [a-zA-Z0-9._-]")
+	}
+	return nil
 }

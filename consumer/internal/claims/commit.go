@@ -113,13 +113,7 @@ func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 		return err
 	}
 
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for tp, o := range offsets {
-		if cl := g.claims[tp]; cl != nil {
-			cl.loop.committed = o.At
-		}
-	}
+	g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.loop.committed = o.At })
 	g.changed.Notify()
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -84,12 +83,6 @@ func New(cfg Config) *Group {
 
 // Manual reports whether the application assigns the partitions.
 func (g *Group) Manual() bool { return g.standalone != nil }
-
-// Note reports an event of the membership to observers, the logger and OnEvent.
-func (g *Group) Note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
-	g.Config.Driver.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere,
-		Reason: reason, Err: err})
-}
 
 // sorted lists the claims by topic and partition. g.mu is held.
 func (g *Group) sorted() []*Claim {

@@ -39,7 +39,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 
 	claims := g.assign(a.Added, held)
 	for _, tp := range a.Added {
-		g.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
+		g.Config.Driver.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}
 	if f := g.Config.OnAssigned; f != nil {
 		callBack(&g.Config, "OnAssigned", func() { f(g.ctx, a.Added) })
@@ -84,7 +84,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 	g := l.g
 	lost := g.endLost(parts, cause)
 	for _, tp := range lost {
-		g.Note(machine.NoticeLost, tp, "records in progress are not committed", cause)
+		g.Config.Driver.Note(machine.NoticeLost, tp, "records in progress are not committed", cause)
 	}
 	if len(lost) > 0 {
 		seam.Warn(g.Config.Client, 0, "kafka consumer: partitions are lost; records in progress will be processed again",
@@ -130,7 +130,7 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 // notifyRevoked reports revoked partitions: as events, in the log, and to OnRevoked.
 func (g *Group) notifyRevoked(parts []TopicPartition) {
 	for _, tp := range parts {
-		g.Note(machine.NoticeRevoked, tp, "", nil)
+		g.Config.Driver.Note(machine.NoticeRevoked, tp, "", nil)
 	}
 	if len(parts) > 0 {
 		g.Config.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.Config.ID, "partitions", topics.Format(parts))

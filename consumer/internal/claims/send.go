@@ -109,7 +109,7 @@ func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error) {
 func (g *Group) reportFailure(offsets map[TopicPartition]Offset, err error) {
 	for tp, o := range offsets {
 		if err != nil {
-			g.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
+			g.Config.Driver.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
 		}
 	}
 }

@@ -262,11 +262,11 @@ func (cl *Claim) settle() {
 // Rewind seeks back to the committed offsets after an aborted transaction.
 func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	g := x.g
-	if ctx.Err() != nil {
-		return g.WrapError("going back to the committed offsets", context.Cause(ctx))
+	err := context.Cause(ctx)
+	if err == nil {
+		err = x.awaitSeeks(ctx)
 	}
-
-	if err := x.awaitSeeks(ctx); err != nil {
+	if err != nil {
 		return g.WrapError("going back to the committed offsets", err)
 	}
 	var sent []TopicPartition
@@ -285,7 +285,6 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(g.ctx, cancel)()
-		var err error
 		have, err = g.Committed(ctx, sent)
 		if err != nil && g.ctx.Err() == nil {
 			return g.WrapError("finding the committed offsets after an aborted transaction", err)
@@ -294,11 +293,10 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tp, cl := range g.claims {
-		if cl.Cell == nil {
-			continue
+	for _, cl := range g.claims {
+		if cl.Cell != nil {
+			cl.takeBack(cl.rewound(have))
 		}
-		cl.takeBack(cl.rewound(have[tp], have))
 	}
 	x.broken = nil
 	g.changed.Notify()
@@ -333,9 +331,10 @@ func (cl *Claim) takeBack(to position) {
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
 // offset has changed. It changes when the commit succeeded but its response was lost. g.mu is held.
-func (cl *Claim) rewound(o Offset, have map[TopicPartition]Offset) position {
+func (cl *Claim) rewound(have map[TopicPartition]Offset) position {
 	to := cl.txnSpan().from
-	if _, ok := have[cl.TopicPartition]; !ok {
+	o, ok := have[cl.TopicPartition]
+	if !ok {
 		return to
 	}
 	at := positionOf(o)

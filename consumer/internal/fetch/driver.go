@@ -141,7 +141,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		}
 	case machine.Sought:
 		if c := d.cells[ev.TopicPartition]; c != nil {
-			c.setPosition(machine.Position{Offset: -1, Epoch: -1}) // unknown until the machine reports the new one
+			c.setPosition(nowhere) // unknown until the machine reports the new one
 			c.err = nil
 		}
 	case machine.Paused:
@@ -158,8 +158,11 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		ready = d.markReplacedEnds()
 	}
 	eff := d.machine.Step(time.Now(), ev)
-	if len(eff.Voided) > 0 {
-		d.void(eff.Voided)
+	for _, v := range eff.Voided { // drop obsolete data at once, to free its memory
+		if c := d.cells[v.TopicPartition]; c != nil {
+			c.void(v.Generation)
+			d.dropItems(c, func(it *item) bool { return c.stale(it.Generation) })
+		}
 	}
 	for _, n := range eff.Notices {
 		if replaced, ok := n.Err.(*machine.ReplacedError); ok && n.Kind == machine.NoticeReplaced {
@@ -196,16 +199,6 @@ func (d *Driver) queueEffects(eff *machine.Effects) bool {
 	t.Refresh = t.Refresh || eff.Refresh
 	t.Wake = t.Wake || eff.Wake
 	return t.Wake || t.Refresh || len(t.Notices)+len(t.Track)+len(t.Untrack)+len(t.Leaders)+len(t.Lookups)+len(t.Fetches) > 0
-}
-
-// void starts new generations of partitions, and drops their queued data at once to free its memory.
-func (d *Driver) void(list []machine.Voided) {
-	for _, v := range list {
-		if c := d.cells[v.TopicPartition]; c != nil {
-			c.void(v.Generation)
-			d.dropItems(c, func(it *item) bool { return c.stale(it.Generation) })
-		}
-	}
 }
 
 // dropItems drops a partition's queued items for which goes returns true.
@@ -322,6 +315,12 @@ func (d *Driver) Notify(n machine.Notice) {
 	d.todo.Notices = append(d.todo.Notices, n)
 	d.mu.Unlock()
 	signal(d.changed)
+}
+
+// Note is Notify for an event that concerns no broker and no position. It does not block.
+func (d *Driver) Note(kind machine.NoticeKind, tp machine.TopicPartition, reason string, err error) {
+	d.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere,
+		Reason: reason, Err: err})
 }
 
 // report pops the next error that Report has queued. That of Fail comes last.

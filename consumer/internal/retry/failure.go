@@ -2,6 +2,7 @@ package retry
 
 import (
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -42,12 +43,8 @@ func IsDown(err error) bool {
 		if u, ok := err.(interface{ Unavailable() bool }); ok && u.Unavailable() {
 			return true
 		}
-		if joined, ok := err.(interface{ Unwrap() []error }); ok {
-			for _, one := range joined.Unwrap() {
-				if IsDown(one) {
-					return true
-				}
-			}
+		if joined, ok := err.(interface{ Unwrap() []error }); ok && slices.ContainsFunc(joined.Unwrap(), IsDown) {
+			return true
 		}
 	}
 	return false

@@ -19,12 +19,11 @@ const newTopicGrace = 3 * time.Second
 // Describe returns the id and partition count of each subscribed topic. It waits up to newTopicGrace for topics that
 // do not exist.
 func Describe(ctx context.Context, cl *client.Client, s *Subscription) (map[string]Snapshot, error) {
-	if len(s.Topics) == 0 && s.Pattern == nil {
-		return nil, nil
-	}
 	names := s.Topics
 	if s.Pattern != nil {
 		names = nil
+	} else if len(names) == 0 {
+		return nil, nil
 	}
 	for began := time.Now(); ; {
 		all, err := list(ctx, cl, names)

@@ -153,7 +153,7 @@ var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer":
 
 // largeTypes are the exceptions to maxMethods. Add none, and raise none.
 var largeTypes = map[string]int{
-	"consumer/internal/claims.Group":              105,
+	"consumer/internal/claims.Group":              104,
 	"consumer/internal/fetch.Driver":              66,
 	"fakebroker/console.view":                     90,
 	"fakebroker/internal/group.Machine":           63,
