@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -82,7 +83,7 @@ func (c *classic) advance(now time.Time, eff *Effects) {
 	}
 	free := c.revoking == nil && !c.leaving
 	if c.phase == stable && c.rejoinReason != "" && free {
-		c.phase, c.Member.reason = unjoined, c.rejoinReason
+		c.phase, c.reason = unjoined, c.rejoinReason
 		c.begin(now)
 	}
 	if c.readyToJoin() {
@@ -127,10 +128,7 @@ func (c *classic) join(now time.Time, eff *Effects) {
 	req.ProtocolType = protocolType
 	req.SessionTimeoutMs, req.RebalanceTimeoutMs = millis(c.cfg.Session), millis(c.cfg.Rebalance)
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
-	reason := c.rejoinReason
-	if reason == "" {
-		reason = c.Member.reason
-	}
+	reason := cmp.Or(c.rejoinReason, c.reason)
 	reason = reason[:min(len(reason), 255)] // the broker keeps no more
 	req.Reason = &reason
 	for _, a := range c.cfg.Assignors {
@@ -144,7 +142,7 @@ func (c *classic) join(now time.Time, eff *Effects) {
 	c.phase = joining
 	c.rejoinReason = ""
 	c.leader = nil
-	c.Member.send(now, &Request{kind: kindJoin, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
+	c.send(now, &Request{kind: kindJoin, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
 // subscriptionVersion returns version 0 if the member's assignors need no field of a later one. A leader of kafka-go
@@ -160,16 +158,15 @@ func (c *classic) subscriptionVersion() int16 {
 // sync sends SyncGroup. The leader passes the assignments of all members.
 func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssignment, eff *Effects) {
 	req := message.NewSyncGroupRequest()
-	protocol, name := protocolType, c.assignor
 	req.GroupId = c.cfg.GroupID
 	req.MemberId = c.generation.MemberID
 	req.GenerationId = c.generation.ID
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
-	req.ProtocolType = &protocol
-	req.ProtocolName = &name
+	req.ProtocolType = new(protocolType)
+	req.ProtocolName = new(c.assignor)
 	req.Assignments = assignments
 	c.phase = syncing
-	c.Member.send(now, &Request{kind: kindSync, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
+	c.send(now, &Request{kind: kindSync, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
 // heartbeat sends a heartbeat if one is due. Heartbeats continue during a rebalance: they prove that the member is still in
@@ -185,7 +182,7 @@ func (c *classic) heartbeat(now time.Time, eff *Effects) {
 	req.GenerationId = c.generation.ID
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
 	c.nextHeartbeat = now.Add(c.cfg.Heartbeat)
-	c.Member.send(now, &Request{kind: kindHeartbeat, Body: req, Timeout: c.cfg.heartbeatTimeout()}, eff)
+	c.send(now, &Request{kind: kindHeartbeat, Body: req, Timeout: c.cfg.heartbeatTimeout()}, eff)
 }
 
 // sendsHeartbeats reports whether the member sends heartbeats, which it does while it has a generation.
@@ -195,20 +192,14 @@ func (c *classic) sendsHeartbeats() bool { return c.generation.ID != NoGeneratio
 func (c *Config) heartbeatTimeout() time.Duration { return max(c.Session/3, time.Millisecond) }
 
 func (c *classic) due(earliest func(time.Time)) {
-	later := func(t time.Time) { // not before the backoff ends
-		if t.Before(c.retryAt) {
-			t = c.retryAt
-		}
-		earliest(t)
-	}
 	if c.sendsHeartbeats() && c.inFlight[kindHeartbeat] == nil {
-		later(c.nextHeartbeat)
+		earliest(c.afterBackoff(c.nextHeartbeat))
 	}
 	if c.readyToJoin() && c.inFlight[kindJoin] == nil {
 		earliest(c.retryAt)
 	}
 	if c.phase == assigning {
-		later(c.leader.until)
+		earliest(c.afterBackoff(c.leader.until))
 	}
 	if c.awaitsSecond() {
 		earliest(c.leader.secondBy)
@@ -271,6 +262,14 @@ func optional(s string) *string {
 		return nil
 	}
 	return &s
+}
+
+// orEmpty is the inverse of optional.
+func orEmpty(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
 }
 
 // millis converts a duration to the protocol's int32 milliseconds.

@@ -37,10 +37,7 @@ func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effe
 			c.end(c.refused("JoinGroup", fmt.Errorf("member %q: %w", r.MemberId, err), ""), ErrLost, eff)
 			return
 		}
-		s.MemberID = r.MemberId
-		if r.GroupInstanceId != nil {
-			s.InstanceID = *r.GroupInstanceId
-		}
+		s.MemberID, s.InstanceID = r.MemberId, orEmpty(r.GroupInstanceId)
 		l.racks = l.racks || s.Rack != ""
 		l.members = append(l.members, s)
 		for _, t := range s.Topics {
@@ -81,7 +78,7 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 	}
 	result, err := c.cfg.Assignors[i].Assign(topics, l.members)
 	if err != nil {
-		c.phase, c.Member.reason = unjoined, fmt.Sprintf("assignor %q failed: %v", c.assignor, err)
+		c.phase, c.reason = unjoined, fmt.Sprintf("assignor %q failed: %v", c.assignor, err)
 		c.retry(now)
 		return
 	}

@@ -27,16 +27,13 @@ func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.Join
 	switch code := errcode.Code(resp.ErrorCode); code {
 	case errcode.None:
 	case errcode.MemberIdRequired: // join again at once, with this id
-		c.generation.MemberID, c.Member.reason = resp.MemberId, "member id given"
+		c.generation.MemberID, c.reason = resp.MemberId, "member id given"
 		return
 	case errcode.UnknownMemberId:
 		if c.generation.ID == NoGeneration { // it forgot an id that it had just issued; back off in case that repeats
 			c.retry(now)
 		}
-		c.forget(now, "the coordinator does not know the member", eff)
-		return
-	case errcode.IllegalGeneration:
-		c.lose(ErrLost, "illegal generation", eff)
+		c.onError(now, req, code, eff)
 		return
 	case errcode.RebalanceInProgress:
 		c.retry(now)
@@ -46,7 +43,7 @@ func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.Join
 		return
 	}
 	c.resetBackoff()
-	c.Member.reason = "all members have joined"
+	c.reason = "all members have joined"
 	c.generation.ID, c.generation.MemberID = resp.GenerationId, resp.MemberId
 	c.heard(now) // the coordinator starts the session when it responds
 	c.nextHeartbeat = now.Add(c.cfg.Heartbeat)
@@ -54,10 +51,7 @@ func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.Join
 		return // a leaving follower needs no assignment
 	}
 	// A leaving leader still assigns. Until it does, the whole group waits, and its own last commit is rejected.
-	c.assignor = ""
-	if resp.ProtocolName != nil {
-		c.assignor = *resp.ProtocolName
-	}
+	c.assignor = orEmpty(resp.ProtocolName)
 	if resp.Leader == resp.MemberId {
 		c.lead(now, resp, eff)
 		return
@@ -76,13 +70,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 			c.retry(now)
 		}
 		c.refusedSync = c.generation.ID
-		c.Member.reason = "another rebalance began"
-		return
-	case errcode.UnknownMemberId:
-		c.forget(now, "the coordinator does not know the member", eff)
-		return
-	case errcode.IllegalGeneration:
-		c.lose(ErrLost, "illegal generation", eff)
+		c.reason = "another rebalance began"
 		return
 	default:
 		c.onError(now, req, code, eff)
@@ -99,7 +87,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	if c.leaving {
 		return
 	}
-	c.phase, c.Member.reason = stable, "assignment received"
+	c.phase, c.reason = stable, "assignment received"
 	c.last, c.lastGeneration = target, c.generation.ID
 	c.finish(now, eff)
 	if gone := without(c.owned, target); len(gone) > 0 {
@@ -124,21 +112,16 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 		return // sent in an earlier generation
 	}
 	switch code {
-	case errcode.None:
+	case errcode.None, errcode.RebalanceInProgress:
 		c.resetBackoff()
 		c.heard(req.sent)
-	case errcode.RebalanceInProgress:
-		c.resetBackoff()
-		c.heard(req.sent)
-		if c.phase == stable && c.rejoinReason == "" {
+		if code == errcode.RebalanceInProgress && c.phase == stable && c.rejoinReason == "" {
 			c.rejoinReason = "the group rebalances"
 		}
 	case errcode.IllegalGeneration:
 		if c.phase != joining { // otherwise the JoinGroup response with the new generation is on its way
-			c.lose(ErrLost, "illegal generation", eff)
+			c.onError(now, req, code, eff)
 		}
-	case errcode.UnknownMemberId:
-		c.forget(now, "the coordinator does not know the member", eff)
 	default:
 		c.onError(now, req, code, eff)
 	}
@@ -151,16 +134,17 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 // join would fence. So it keeps asking with its own id: the session of a dead process expires, and frees the instance id.
 func (c *classic) onError(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	idMayBeLost := c.doubtedID != "" && c.doubtedID == c.generation.MemberID
-	if code == errcode.FencedInstanceId && idMayBeLost && c.awaitInstanceID(now, c.cfg.Session+c.cfg.Heartbeat, eff) {
+	switch {
+	case code == errcode.UnknownMemberId:
+		c.lose(ErrLost, "the coordinator does not know the member", eff)
+		c.generation.MemberID = ""
+		c.begin(now)
+	case code == errcode.IllegalGeneration:
+		c.lose(ErrLost, "illegal generation", eff)
+	case code == errcode.FencedInstanceId && idMayBeLost &&
+		c.awaitInstanceID(now, c.cfg.Session+c.cfg.Heartbeat, eff):
 		c.lose(ErrLost, "waiting for the session of another member with this group.instance.id to expire", eff)
-		return
+	default:
+		c.handleCommonError(now, req, code, nil, eff)
 	}
-	c.handleCommonError(now, req, code, nil, eff)
-}
-
-// forget drops the partitions, the generation and the member id, and starts a rebalance.
-func (c *classic) forget(now time.Time, reason string, eff *Effects) {
-	c.lose(ErrLost, reason, eff)
-	c.generation.MemberID = ""
-	c.begin(now)
 }

@@ -89,7 +89,7 @@ func (c *consumer) reconcile(now time.Time, eff *Effects) {
 		c.assign(want, eff)
 	}
 	if len(missing) == 0 {
-		c.waiting, c.Member.reason = false, "assignment reached"
+		c.waiting, c.reason = false, "assignment reached"
 		c.finish(now, eff)
 	}
 	c.now = c.now || !slices.Equal(c.owned, c.acknowledged)
@@ -148,10 +148,10 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 		r.Timeout = c.cfg.heartbeatTimeout()
 		c.now = false
 		c.nextHeartbeat = now.Add(c.interval)
-		c.Member.send(now, r, eff)
+		c.send(now, r, eff)
 		return
 	}
-	r := &Request{kind: kindHeartbeat, MinVersion: 1, Timeout: c.cfg.heartbeatTimeout(), full: c.full}
+	r := &Request{kind: kindHeartbeat, MinVersion: 1, Timeout: c.cfg.heartbeatTimeout()}
 	body := message.NewConsumerGroupHeartbeatRequest()
 	body.GroupId = c.cfg.GroupID
 	body.MemberId = c.generation.MemberID
@@ -176,7 +176,7 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 	c.changed = false
 	c.now = false
 	c.nextHeartbeat = now.Add(c.interval)
-	c.Member.send(now, r, eff)
+	c.send(now, r, eff)
 }
 
 // withIDs converts partitions for a heartbeat request. The result is never nil.
@@ -213,18 +213,18 @@ func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effect
 	case errcode.UnknownMemberId, errcode.FencedMemberEpoch:
 		c.lose(ErrLost, code.Name(), eff)
 		c.retry(now)
+		return
 	case errcode.UnreleasedInstanceId:
 		// Two sessions: a coordinator may load the group again between two attempts, which no response shows.
-		if !c.awaitInstanceID(now, max(2*c.cfg.Session, maxBrokerSession)+c.interval, eff) {
-			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
+		if c.awaitInstanceID(now, max(2*c.cfg.Session, maxBrokerSession)+c.interval, eff) {
+			return
 		}
 	case errcode.UnsupportedVersion, errcode.GroupIdNotFound, errcode.InconsistentGroupProtocol:
-		if !c.fallBack() {
-			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
+		if c.fallBack() {
+			return
 		}
-	default:
-		c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 	}
+	c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 }
 
 // onLeaveBeforeRejoin handles the response to the leave that precedes a rejoin. It ignores fatal errors, since the join will report
@@ -242,16 +242,15 @@ func (c *consumer) onLeaveBeforeRejoin(now time.Time, req *Request, code errcode
 func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGroupHeartbeatResponse) {
 	c.resetBackoff()
 	if req.generation.ID == NoGeneration {
-		c.heard(req.sent)
 		c.target = nil
 		c.waiting = true
 		c.fresh = true
-		c.Member.reason = "joined"
+		c.reason = "joined"
 	}
 	c.heard(req.sent)
 	c.generation.ID = r.MemberEpoch
-	if r.HeartbeatIntervalMs > 0 && c.interval != time.Duration(r.HeartbeatIntervalMs)*time.Millisecond {
-		c.interval = time.Duration(r.HeartbeatIntervalMs) * time.Millisecond
+	if interval := time.Duration(r.HeartbeatIntervalMs) * time.Millisecond; interval > 0 && interval != c.interval {
+		c.interval = interval
 		c.nextHeartbeat = req.sent.Add(c.interval)
 	}
 	if req.owned != nil {
@@ -265,25 +264,19 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 			}
 		}
 		slices.SortFunc(c.target, func(a, b idPartition) int { return cmp.Or(a.id.Compare(b.id), cmp.Compare(a.partition, b.partition)) })
-		c.waiting, c.Member.reason = true, "assignment received"
+		c.waiting, c.reason = true, "assignment received"
 		c.findAt = time.Time{}
 	}
 	c.now = c.now || !slices.Equal(c.owned, c.acknowledged) || c.changed
 }
 
 func (c *consumer) due(earliest func(time.Time)) {
-	later := func(t time.Time) {
-		if t.Before(c.retryAt) {
-			t = c.retryAt
-		}
-		earliest(t)
-	}
 	mayJoin := !c.leaving && c.resolved
 	if c.inFlight[kindHeartbeat] == nil && (c.generation.ID != NoGeneration || mayJoin) {
 		if c.now {
 			earliest(c.retryAt)
 		} else {
-			later(c.nextHeartbeat)
+			earliest(c.afterBackoff(c.nextHeartbeat))
 		}
 	}
 	free := c.revoking == nil && !c.leaving

@@ -23,6 +23,14 @@ func (m *Member) retry(now time.Time) {
 	m.retryAt = now.Add(m.backoff.After(m.failures, &m.rand))
 }
 
+// afterBackoff returns t, or the end of the backoff if that is later.
+func (m *Member) afterBackoff(t time.Time) time.Time {
+	if t.Before(m.retryAt) {
+		return m.retryAt
+	}
+	return t
+}
+
 // resetBackoff resets the backoff after a success.
 func (m *Member) resetBackoff() { m.failures, m.retryAt = 0, time.Time{} }
 
@@ -85,10 +93,6 @@ func (m *Member) handleCommonError(now time.Time, req *Request, code errcode.Cod
 	case code.Retriable() || code == errcode.UnknownServerError: // throttled, a broker in trouble
 		m.retry(now)
 	default:
-		said := ""
-		if text != nil {
-			said = *text
-		}
-		m.end(m.refused(req.Body.Key().String(), code, said), ErrLost, eff)
+		m.end(m.refused(req.Body.Key().String(), code, orEmpty(text)), ErrLost, eff)
 	}
 }

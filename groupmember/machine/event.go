@@ -139,7 +139,6 @@ type Request struct {
 	sent         time.Time
 	generation   Generation
 	owned        []TopicPartition // the partitions that a KIP-848 heartbeat acknowledged; nil if it had no list
-	full         bool             // it had all fields
 	beforeRejoin bool             // it leaves the group before a rejoin
 }
 

@@ -66,11 +66,9 @@ func (m *Member) stall(now time.Time, eff *Effects) {
 	}
 	req := m.rules.leaveRequest(m.cfg.InstanceID != "" && !m.rules.blocksRebalance()) // a static member stays, since its return starts no rebalance
 	if req != nil && m.coordinator >= 0 {
-		m.inFlight = [kinds]*Request{}
 		m.send(now, req, eff)
-		m.inFlight[kindLeave] = nil // do not wait for the response
 	}
-	m.inFlight = [kinds]*Request{}
+	m.inFlight = [kinds]*Request{} // do not wait for any response
 	m.lose(ErrStalled, "nothing was processed within max.poll.interval.ms", eff)
 	m.stalled = true
 	if m.generation.Protocol == Classic {

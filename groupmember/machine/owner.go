@@ -41,9 +41,7 @@ func (m *Member) lose(cause error, reason string, eff *Effects) {
 	}
 	if len(lost) > 0 {
 		eff.Lost = append(eff.Lost, Loss{Parts: lost, Cause: cause})
-		if eff.Revoke != nil { // revoked in this same step: the loss replaces that
-			eff.Revoke = nil
-		}
+		eff.Revoke = nil // the loss replaces a revocation of this same step
 	}
 	m.owned = nil
 	m.revoking = nil

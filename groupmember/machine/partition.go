@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -11,9 +10,7 @@ import (
 type TopicPartition = client.TopicPartition
 
 // ComparePartitions orders by topic, then by partition.
-func ComparePartitions(a, b TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
+func ComparePartitions(a, b TopicPartition) int { return a.Compare(b) }
 
 // sorted returns a sorted copy of list, without duplicates.
 func sorted(list []TopicPartition) []TopicPartition {

@@ -26,9 +26,7 @@ func AppendSubscription(dst []byte, s Subscription) []byte {
 
 func appendSubscription(dst []byte, version int16, s Subscription) []byte {
 	m := message.ConsumerProtocolSubscription{Topics: slices.Sorted(slices.Values(s.Topics)), UserData: s.UserData, GenerationId: s.Generation}
-	if s.Rack != "" {
-		m.RackId = &s.Rack
-	}
+	m.RackId = optional(s.Rack)
 	for _, g := range byTopic(s.Owned) {
 		m.OwnedPartitions = append(m.OwnedPartitions, message.ConsumerProtocolSubscriptionTopicPartition{Topic: g.Topic, Partitions: g.Partitions})
 	}
@@ -58,10 +56,7 @@ func ParseSubscription(b []byte) (Subscription, error) {
 			return Subscription{}, fmt.Errorf("subscription of version %d: %w", version, err)
 		}
 	}
-	s := Subscription{Topics: m.Topics, UserData: m.UserData, Generation: m.GenerationId}
-	if m.RackId != nil {
-		s.Rack = *m.RackId
-	}
+	s := Subscription{Topics: m.Topics, UserData: m.UserData, Generation: m.GenerationId, Rack: orEmpty(m.RackId)}
 	for _, o := range m.OwnedPartitions {
 		for _, p := range o.Partitions {
 			s.Owned = append(s.Owned, TopicPartition{Topic: o.Topic, Partition: p})
