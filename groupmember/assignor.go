@@ -70,10 +70,10 @@ func (a builtinAssignor) Assign(topics []TopicRacks, members []Subscription) (ma
 	return a.Assignor.Assign(ts, ms)
 }
 
-// customAssignor adapts an application's Assignor to machine.Assignor.
-type customAssignor struct{ Assignor }
+// machineAssignor adapts an Assignor to machine.Assignor.
+type machineAssignor struct{ Assignor }
 
-func (a customAssignor) Assign(topics []machine.TopicRacks, members []machine.Subscription) (map[string][]TopicPartition, error) {
+func (a machineAssignor) Assign(topics []machine.TopicRacks, members []machine.Subscription) (map[string][]TopicPartition, error) {
 	ts, ms := make([]TopicRacks, len(topics)), make([]Subscription, len(members))
 	for i, t := range topics {
 		ts[i] = TopicRacks(t)
@@ -88,11 +88,7 @@ func (a customAssignor) Assign(topics []machine.TopicRacks, members []machine.Su
 func assignors(list []Assignor) []machine.Assignor {
 	out := make([]machine.Assignor, len(list))
 	for i, a := range list {
-		if own, ok := a.(builtinAssignor); ok {
-			out[i] = own.Assignor
-		} else {
-			out[i] = customAssignor{a}
-		}
+		out[i] = machineAssignor{a}
 	}
 	return out
 }

@@ -92,7 +92,7 @@ func (m *Member) commitPending() {
 		for _, tp := range slices.SortedFunc(maps.Keys(c.offsets), machine.ComparePartitions) {
 			switch {
 			case c.claims[tp] == nil:
-				errs = append(errs, m.commitError(tp, 0, ErrNotOwned))
+				errs = append(errs, commitError(tp, 0, ErrNotOwned))
 			case failed[c.claims[tp]] != nil:
 				errs = append(errs, failed[c.claims[tp]])
 			}
@@ -132,10 +132,10 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 		for _, held := range inOrder(rest) {
 			switch {
 			case m.claims[held.TopicPartition] != held:
-				failed[held] = m.commitError(held.TopicPartition, attempt, m.notOwnedError(last))
+				failed[held] = commitError(held.TopicPartition, attempt, m.notOwnedError(last))
 				delete(rest, held)
 			case m.replaced(held.Topic, rest[held].topic):
-				failed[held] = m.commitError(held.TopicPartition, attempt, fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))
+				failed[held] = commitError(held.TopicPartition, attempt, fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))
 				delete(rest, held)
 			}
 		}
@@ -146,7 +146,7 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 		again, err := m.commitOnce(ctx, generation, rest, failed, attempt)
 		if err != nil {
 			for _, held := range inOrder(rest) {
-				failed[held] = m.commitError(held.TopicPartition, attempt, err)
+				failed[held] = commitError(held.TopicPartition, attempt, err)
 			}
 			break
 		}
@@ -181,7 +181,7 @@ func (m *Member) notOwnedError(last error) error {
 
 // inOrder returns the claims sorted by partition, so that requests do not depend on memory addresses.
 func inOrder(rest map[*claim]Offset) []*claim {
-	return slices.SortedFunc(maps.Keys(rest), func(a, b *claim) int { return machine.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+	return slices.SortedFunc(maps.Keys(rest), func(a, b *claim) int { return a.Compare(b.TopicPartition) })
 }
 
 // commitOnce sends one OffsetCommit. It removes from rest the partitions that succeeded or failed permanently. again is
@@ -203,7 +203,7 @@ func (m *Member) commitOnce(ctx context.Context, g machine.Generation, rest map[
 			again = err
 			continue
 		case err != nil:
-			failed[held] = m.commitError(held.TopicPartition, attempt, err)
+			failed[held] = commitError(held.TopicPartition, attempt, err)
 		}
 		delete(rest, held)
 	}
@@ -217,23 +217,18 @@ func overtaken(err error) bool {
 
 // pause waits for the retry backoff, or until the membership changes.
 func (m *Member) pause(ctx context.Context, changed <-chan struct{}) {
-	timer := time.NewTimer(m.cl.Config().RetryBackoff)
-	defer timer.Stop()
 	select {
 	case <-changed:
-	case <-timer.C:
+	case <-time.After(m.cl.Config().RetryBackoff):
 	case <-ctx.Done():
 	}
 }
 
-func (m *Member) commitError(tp TopicPartition, attempts int, err error) error {
-	e := &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempts, Err: err}
-	if op := (*client.OpError)(nil); errors.As(err, &op) && op.Op == e.Op {
-		e.Broker = op.Broker
-		e.Attempts = op.Attempts
-		e.Elapsed = op.Elapsed
-		e.Hint = op.Hint
-		e.Err = op.Err
+func commitError(tp TopicPartition, attempts int, err error) error {
+	e := &client.OpError{Op: "OffsetCommit", Attempts: attempts, Err: err}
+	if op, ok := errors.AsType[*client.OpError](err); ok && op.Op == e.Op {
+		*e = *op
 	}
+	e.Topic, e.Partition = tp.Topic, tp.Partition
 	return e
 }

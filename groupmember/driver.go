@@ -1,6 +1,7 @@
 package groupmember
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,12 +96,8 @@ func (m *Member) notifyListener(f func(RebalanceListener)) {
 // finish ends the member. m.mu is held.
 func (m *Member) finish(err error) {
 	err = publicError(err)
-	m.ended, m.err = true, err
-	cause := err
-	if cause == nil {
-		cause = ErrClosed
-	}
-	m.cancel(cause)
+	m.ended = true
+	m.cancel(cmp.Or(err, ErrClosed))
 	if m.cfg.OnEnd != nil {
 		m.callbacks.Post(func() { m.cfg.OnEnd(err) })
 	}

@@ -47,7 +47,6 @@ type Member struct {
 	looking    bool
 	byID       []string // topics tracked because an assignment named their ids
 	ended      bool
-	err        error  // with ended: the final error
 	leaving    bool   // close was called
 	leavesWith int    // number of partitions owned at that time
 	leaveErr   error  // set if close timed out before the group was left
@@ -172,34 +171,25 @@ func (m *Member) Await(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("groupmember: group %q: not waited for (%s): %w", m.cfg.GroupID, m.State(), context.Cause(ctx))
 	}
-	for {
-		m.mu.Lock()
-		introduced := m.introduced
-		ended, err := m.ended, m.err
-		changed := m.changed.Next()
-		m.mu.Unlock()
-		switch {
-		case ended && err != nil:
-			return err
-		case ended:
-			return ErrClosed
-		case introduced:
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("groupmember: group %q: no assignment yet (%s): %w", m.cfg.GroupID, m.State(),
-				m.explain(context.Cause(ctx)))
-		}
+	var gaveUp error
+	m.mu.Lock()
+	for gaveUp == nil && !m.ended && !m.introduced {
+		gaveUp = m.changed.Wait(ctx, &m.mu)
 	}
+	ended := context.Cause(m.ctx)
+	m.mu.Unlock()
+	if gaveUp != nil {
+		return fmt.Errorf("groupmember: group %q: no assignment yet (%s): %w", m.cfg.GroupID, m.State(),
+			m.explain(gaveUp))
+	}
+	return ended
 }
 
 // State returns what the member is doing, in one word.
 func (m *Member) State() State {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return stateOf(m.machine.State())
+	return State(m.machine.State().String())
 }
 
 // Generation returns the current membership. Its ID is -1 while there is none.
@@ -256,7 +246,7 @@ func (m *Member) SubscribePattern(re2 string) error {
 	classic := m.machine.Generation().Protocol == machine.Classic
 	m.mu.Unlock()
 	if classic {
-		m.discoverSoon()
+		signal(m.look)
 		signal(m.wake) // starts the discovery goroutine if it is not running
 		return nil
 	}

@@ -13,8 +13,6 @@ type State string
 // StateStable is the state of a member that has its assignment.
 const StateStable State = "Stable"
 
-func stateOf(s machine.State) State { return State(s.String()) }
-
 // GroupProtocol is the rebalance protocol of a consumer group (group.protocol).
 type GroupProtocol string
 

@@ -88,14 +88,12 @@ func (m *StreamsMember) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 // ErrLost, ErrFenced or ErrClosed. The group gets the task back when f has returned. So finish what you have begun, commit with
 // another context, and return.
 func (t *Task) Go(f func(ctx context.Context)) {
-	t.hold()
+	t.m.h.change(func() { t.holds++ })
 	go func() { // ends with f, whose context ends with the task
 		defer t.release()
 		f(t.ctx)
 	}()
 }
-
-func (t *Task) hold() { t.m.h.change(func() { t.holds++ }) }
 
 func (t *Task) release() { t.m.h.change(func() { t.holds--; t.m.reconcile() }) }
 

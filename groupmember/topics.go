@@ -109,21 +109,16 @@ func (m *Member) found(name string) {
 
 // discover looks for topics that match the pattern, for the classic protocol.
 func (m *Member) discover() {
-	timer := time.NewTimer(m.cfg.DiscoverEvery)
-	defer timer.Stop()
 	for {
 		m.discoverOnce()
-		timer.Reset(m.cfg.DiscoverEvery)
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-m.look:
-		case <-timer.C:
+		case <-time.After(m.cfg.DiscoverEvery):
 		}
 	}
 }
-
-func (m *Member) discoverSoon() { signal(m.look) }
 
 func (m *Member) discoverOnce() {
 	m.mu.Lock()

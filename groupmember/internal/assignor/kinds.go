@@ -3,23 +3,16 @@ package assignor
 import "github.com/ottla-kafka/ottla/groupmember/machine"
 
 // Range is Kafka's RangeAssignor.
-type Range struct{}
+type Range struct{ eager }
 
 // RoundRobin is Kafka's RoundRobinAssignor.
-type RoundRobin struct{}
+type RoundRobin struct{ eager }
 
 // Sticky is Kafka's StickyAssignor.
-type Sticky struct{}
+type Sticky struct{ eager }
 
 // CooperativeSticky is Kafka's CooperativeStickyAssignor.
 type CooperativeSticky struct{}
-
-var (
-	_ machine.Assignor = Range{}
-	_ machine.Assignor = RoundRobin{}
-	_ machine.Assignor = Sticky{}
-	_ machine.Assignor = CooperativeSticky{}
-)
 
 // Name is "range".
 func (Range) Name() string { return "range" }
@@ -33,20 +26,14 @@ func (Sticky) Name() string { return "sticky" }
 // Name is "cooperative-sticky".
 func (CooperativeSticky) Name() string { return "cooperative-sticky" }
 
-// Cooperative is false.
-func (Range) Cooperative() bool { return false }
-
-// Cooperative is false.
-func (RoundRobin) Cooperative() bool { return false }
-
-// Cooperative is false.
-func (Sticky) Cooperative() bool { return false }
-
 // Cooperative is true.
 func (CooperativeSticky) Cooperative() bool { return true }
 
-// UserData is nothing.
-func (Range) UserData([]machine.TopicPartition, int32) []byte { return nil }
+// eager has the defaults of an assignor whose members give up all partitions in each rebalance.
+type eager struct{}
+
+// Cooperative is false.
+func (eager) Cooperative() bool { return false }
 
 // UserData is nothing.
-func (RoundRobin) UserData([]machine.TopicPartition, int32) []byte { return nil }
+func (eager) UserData([]machine.TopicPartition, int32) []byte { return nil }

@@ -18,15 +18,8 @@ type (
 func ordered(members []subscription) []subscription {
 	out := slices.Clone(members)
 	slices.SortFunc(out, func(a, b subscription) int {
-		switch {
-		case a.InstanceID != "" && b.InstanceID != "":
-			return cmp.Or(cmp.Compare(a.InstanceID, b.InstanceID), cmp.Compare(a.MemberID, b.MemberID))
-		case a.InstanceID != "":
-			return -1
-		case b.InstanceID != "":
-			return 1
-		}
-		return cmp.Compare(a.MemberID, b.MemberID)
+		return cmp.Or(trueFirst(a.InstanceID != "", b.InstanceID != ""),
+			cmp.Compare(a.InstanceID, b.InstanceID), cmp.Compare(a.MemberID, b.MemberID))
 	})
 	return out
 }
@@ -54,25 +47,20 @@ func racksMatter(members []subscription, topics ...topicRacks) bool {
 	for _, t := range topics {
 		for _, racks := range t.Racks {
 			for _, r := range racks {
-				if r != "" {
-					all[r] = true
-				}
+				all[r] = true
 			}
 		}
 	}
-	if !slices.ContainsFunc(members, func(m subscription) bool { return m.Rack != "" && all[m.Rack] }) {
+	delete(all, "")
+	if !slices.ContainsFunc(members, func(m subscription) bool { return all[m.Rack] }) {
 		return false
 	}
 	for _, t := range topics {
 		for _, racks := range t.Racks {
-			own := map[string]bool{}
-			for _, r := range racks {
-				if r != "" {
-					own[r] = true
+			for r := range all {
+				if !slices.Contains(racks, r) {
+					return true
 				}
-			}
-			if len(own) != len(all) {
-				return true
 			}
 		}
 	}

@@ -54,10 +54,7 @@ func newSolver(topics []topicRacks, members []subscription) *solver {
 		}
 	}
 	s.nearby = racksMatter(members, topics...)
-	s.previous, s.owner = make([][]int, len(s.parts)), make([]int, len(s.parts))
-	for p := range s.owner {
-		s.owner[p] = -1
-	}
+	s.previous, s.owner = make([][]int, len(s.parts)), slices.Repeat([]int{-1}, len(s.parts))
 	return s
 }
 

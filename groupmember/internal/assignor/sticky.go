@@ -42,8 +42,7 @@ func (Sticky) UserData(last []partition, generation int32) []byte {
 	if generation < 0 {
 		return nil
 	}
-	last = slices.Clone(last)
-	slices.SortFunc(last, machine.ComparePartitions)
+	last = slices.SortedFunc(slices.Values(last), partition.Compare)
 	var topics [][]partition
 	for i, tp := range last {
 		if i == 0 || last[i-1].Topic != tp.Topic {
@@ -69,9 +68,6 @@ func (CooperativeSticky) UserData(_ []partition, generation int32) []byte {
 // parseStickyUserData reads versions 0 (without generation) and 1. What cannot be read counts as nothing: the member
 // then just has no claim.
 func parseStickyUserData(b []byte) ([]partition, int32) {
-	if len(b) == 0 {
-		return nil, -1
-	}
 	r := wire.NewReader(b)
 	var out []partition
 	for n := r.Int32(); n > 0 && r.Err() == nil; n-- {
