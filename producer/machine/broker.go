@@ -69,17 +69,13 @@ func (b *broker) activate(p *Partition) {
 	}
 }
 
+// deactivate removes a partition from active. The last one takes its place.
 func (b *broker) deactivate(p *Partition) {
 	if !p.active {
 		return
 	}
 	p.active = false
-	b.remove(p.activeAt)
-}
-
-// remove deletes active[i]. It does not keep the order.
-func (b *broker) remove(i int) {
-	last := len(b.active) - 1
+	i, last := p.activeAt, len(b.active)-1
 	b.active[i] = b.active[last]
 	b.active[i].activeAt = i
 	b.active[last] = nil

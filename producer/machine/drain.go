@@ -58,8 +58,7 @@ func (m *Machine) scanPartitions(now time.Time, b *broker) (due bool) {
 			m.finishRecovery(p) // may fail the last batches
 		}
 		if !p.busy() {
-			p.active = false
-			b.remove(i)
+			b.deactivate(p)
 			continue
 		}
 
@@ -154,8 +153,7 @@ func (m *Machine) sealOpenBatches(now time.Time, b *broker) bool {
 		if !p.urgent && !m.skipLinger(b, p) && now.Before(p.opened.Add(m.cfg.Linger/2)) {
 			continue
 		}
-		p.sealing = true
-		m.eff.Seal = append(m.eff.Seal, p)
+		p.seal(&m.eff)
 	}
 	return len(m.eff.Seal) > n
 }
@@ -164,8 +162,7 @@ func (m *Machine) sealOpenBatches(now time.Time, b *broker) bool {
 func (b *broker) sealAll(eff *Effects) {
 	for _, p := range b.active {
 		if !p.opened.IsZero() && !p.sealing {
-			p.sealing = true
-			eff.Seal = append(eff.Seal, p)
+			p.seal(eff)
 		}
 	}
 }
@@ -259,8 +256,7 @@ func (m *Machine) drainLeaderless(now time.Time) {
 	for i := 0; i < len(b.active); {
 		p := b.active[i]
 		if !p.busy() {
-			p.active = false
-			b.remove(i)
+			b.deactivate(p)
 			continue
 		}
 		i++

@@ -60,21 +60,17 @@ func (e *Effects) hasPartial() bool {
 }
 
 func (e *Effects) reset() {
-	clear(e.Seal)
-	clear(e.Prepare)
-	clear(e.Split)
-	clear(e.Verdicts)
-	clear(e.Send)
-	clear(e.Bumped)
-	clear(e.Release)
-	clear(e.Discard)
-	clear(e.Enlist)
-	clear(e.Doomed)
 	*e = Effects{
-		Seal: e.Seal[:0], Prepare: e.Prepare[:0], Split: e.Split[:0],
-		Verdicts: e.Verdicts[:0], Send: e.Send[:0], Bumped: e.Bumped[:0],
-		Release: e.Release[:0], Discard: e.Discard[:0], Enlist: e.Enlist[:0], Doomed: e.Doomed[:0],
+		Seal: emptied(e.Seal), Prepare: emptied(e.Prepare), Split: emptied(e.Split),
+		Verdicts: emptied(e.Verdicts), Send: emptied(e.Send), Bumped: emptied(e.Bumped),
+		Release: emptied(e.Release), Discard: emptied(e.Discard), Enlist: emptied(e.Enlist), Doomed: emptied(e.Doomed),
 	}
+}
+
+// emptied returns a list without its elements, for reuse. It no longer refers to them.
+func emptied[T any](list []T) []T {
+	clear(list)
+	return list[:0]
 }
 
 // Outcome says whether a completed batch is in the log.

@@ -28,7 +28,7 @@ func (m *Machine) expire(now time.Time) {
 
 			v := Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()}
 			if !b.hasYoungRecords(now, &m.cfg) {
-				m.abandonBatch(p, b, v)
+				m.abandonBatch(b, v)
 				continue
 			}
 			if !b.rewriting { // or else Prepared or Divided calls watchAge
@@ -50,8 +50,7 @@ func (m *Machine) expire(now time.Time) {
 		if at := p.opened.Add(m.cfg.DeliveryTimeout); now.Before(at) {
 			next = earlier(next, at)
 		} else {
-			p.sealing = true
-			m.eff.Seal = append(m.eff.Seal, p)
+			p.seal(&m.eff)
 			next = now // onGathered queues it, and the following Step expires it
 		}
 	})
@@ -65,31 +64,17 @@ func (m *Machine) watchAge(b *Batch) {
 
 // abandonBatch fails a batch in any state. A batch in flight completes at once, but its buffer is kept until the
 // request ends.
-func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
+func (m *Machine) abandonBatch(b *Batch, v Verdict) {
 	if b.state == inFlight {
 		b.noteDoubt()
+		b.part.inFlight--
 	}
-	v.Outcome = NotWritten
-	if b.maybeWritten {
-		v.Outcome = Unknown
-	}
-
-	switch {
-	case m.cfg.Transactional:
-		m.failTransaction(b, &v)
-	case b.sequenced && m.cfg.Idempotent:
-		p.gap = true
-	}
-
-	if b.state == inFlight {
-		p.inFlight--
-	}
-	b.resolve(v)
+	m.resolveFailed(b, v)
 }
 
 // onWithdrawn handles the removal of records from a waiting batch. If the batch already had a sequence, the later
 // sequences are now wrong, which counts as a gap.
-func (m *Machine) onWithdrawn(now time.Time, e *Event) {
+func (m *Machine) onWithdrawn(e *Event) {
 	b := e.Batch
 	p := b.part
 	b.rewriting = false // after a Partial result
@@ -111,13 +96,13 @@ func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 }
 
 // onAborted fails all queued batches. Open batches fail once the driver has sealed them.
-func (m *Machine) onAborted(now time.Time, e *Event) {
+func (m *Machine) onAborted(e *Event) {
 	m.abort = e.Err
 	m.touchAll()
 	m.eachPartition(func(p *Partition) {
 		for _, b := range p.queue {
 			if b.state != resolved {
-				m.abandonBatch(p, b, Verdict{Err: b.abortedBy(e.Err)})
+				m.abandonBatch(b, Verdict{Err: b.abortedBy(e.Err)})
 			}
 		}
 		m.deliver(p)

@@ -73,34 +73,57 @@ var never = time.Unix(math.MaxInt32, 0)
 // Never reports whether t stands for "no deadline".
 func Never(t time.Time) bool { return !t.Before(never) }
 
-// handlers has the function for each kind of event. A handler marks the brokers that it affects as dirty, and Step then
-// builds their requests.
-var handlers = [...]func(*Machine, time.Time, *Event){
-	Tick:               (*Machine).onTick,
-	Gathered:           (*Machine).onGathered,
-	Prepared:           (*Machine).onPrepared,
-	Replied:            (*Machine).onReplied,
-	LeaderChanged:      (*Machine).onLeaderChanged,
-	ProducerIDReceived: (*Machine).onProducerID,
-	Divided:            (*Machine).onDivided,
-	Withdrawn:          (*Machine).onWithdrawn,
-	Hurried:            (*Machine).onHurried,
-	Relaxed:            (*Machine).onRelaxed,
-	Pressed:            (*Machine).onPressed,
-	Eased:              (*Machine).onEased,
-	Aborted:            (*Machine).onAborted,
-	Begun:              (*Machine).onBegun,
-	Enlisted:           (*Machine).onEnlisted,
-	Dropped:            (*Machine).onDropped,
-	TopicReplaced:      (*Machine).onTopicReplaced,
-	Closing:            (*Machine).onClosing,
+// take applies one event. That marks the brokers that it affects as dirty, and Step then builds their requests.
+func (m *Machine) take(now time.Time, e *Event) {
+	switch e.Kind {
+	case Tick:
+	case Gathered:
+		m.onGathered(now, e)
+	case Prepared:
+		m.onPrepared(e)
+	case Replied:
+		m.onReplied(now, e)
+	case LeaderChanged:
+		m.onLeaderChanged(e)
+	case ProducerIDReceived:
+		m.onProducerID(now, e)
+	case Divided:
+		m.onDivided(e)
+	case Withdrawn:
+		m.onWithdrawn(e)
+	case Hurried:
+		m.flushes++
+		m.touchAll()
+	case Relaxed:
+		m.flushes--
+	case Pressed:
+		m.memoryWaiters++
+		m.touchAll()
+	case Eased:
+		m.memoryWaiters--
+	case Aborted:
+		m.onAborted(e)
+	case Begun:
+		m.onBegun(e)
+	case Enlisted:
+		m.onEnlisted(e)
+	case Dropped:
+		m.onDropped(e)
+	case TopicReplaced:
+		m.onTopicReplaced(e)
+	case Closing:
+		m.closing = true
+		m.touchAll()
+	default:
+		panic("machine: unknown kind of event")
+	}
 }
 
 // Step applies the events in order and returns the effects. The driver must carry them out before the next Step.
 func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 	m.eff.reset()
 	for i := range events {
-		handlers[events[i].Kind](m, now, &events[i])
+		m.take(now, &events[i])
 	}
 
 	if !now.Before(m.expireAt) && !m.eff.hasPartial() {
@@ -126,8 +149,8 @@ func (m *Machine) Deadline() time.Time {
 	for _, b := range m.brokers {
 		d = earlier(d, b.wakeAt)
 	}
-	if m.idState == idNone {
-		d = earlier(d, m.idRetryAtOrNever())
+	if m.idState == idNone && !m.idRetryAt.IsZero() {
+		d = earlier(d, m.idRetryAt)
 	}
 	return d
 }
@@ -156,8 +179,6 @@ func earlier(a, b time.Time) time.Time {
 	}
 	return a
 }
-
-func (m *Machine) onTick(time.Time, *Event) {}
 
 // onGathered queues the batches that the driver has sealed, and records the age of the open batch.
 func (m *Machine) onGathered(now time.Time, e *Event) {
@@ -211,7 +232,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 }
 
 // onPrepared makes a compressed batch ready to send.
-func (m *Machine) onPrepared(now time.Time, e *Event) {
+func (m *Machine) onPrepared(e *Event) {
 	b := e.Batch
 	b.rewriting = false
 	m.watchAge(b)
@@ -225,27 +246,6 @@ func (m *Machine) onPrepared(now time.Time, e *Event) {
 	}
 }
 
-// onHurried and onRelaxed count the flushes in progress, which suspend linger.ms.
-func (m *Machine) onHurried(time.Time, *Event) {
-	m.flushes++
-	m.touchAll()
-}
-
-func (m *Machine) onRelaxed(time.Time, *Event) { m.flushes-- }
-
-// onPressed and onEased count the callers that wait for buffer memory.
-func (m *Machine) onPressed(time.Time, *Event) {
-	m.memoryWaiters++
-	m.touchAll()
-}
-
-func (m *Machine) onEased(time.Time, *Event) { m.memoryWaiters-- }
-
-func (m *Machine) onClosing(time.Time, *Event) {
-	m.closing = true
-	m.touchAll()
-}
-
 func (m *Machine) touchAll() {
 	for _, b := range m.brokers {
 		b.dirty = true
@@ -255,7 +255,7 @@ func (m *Machine) touchAll() {
 
 // onLeaderChanged moves the partition to its new leader. Requests in flight to the old leader continue until they get a
 // response or fail.
-func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
+func (m *Machine) onLeaderChanged(e *Event) {
 	p := e.Partition
 	if p.broker != nil && (e.LeaderEpoch >= 0 && e.LeaderEpoch < p.leaderEpoch) {
 		return // stale: a newer leader epoch is already known
@@ -281,7 +281,7 @@ func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 
 // onTopicReplaced resets the state that belonged to the deleted topic. The new log has its own leader epochs and no
 // producer state. It accepts any sequence, so an acknowledged batch proves nothing about earlier ones.
-func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
+func (m *Machine) onTopicReplaced(e *Event) {
 	p := e.Partition
 	p.leaderEpoch = -1
 	p.failures = 0

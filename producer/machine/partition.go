@@ -81,6 +81,12 @@ func (p *Partition) Each(f func(*Batch)) {
 
 func (p *Partition) busy() bool { return len(p.queue) > 0 || !p.opened.IsZero() }
 
+// seal asks the driver to seal the open batch.
+func (p *Partition) seal(eff *Effects) {
+	p.sealing = true
+	eff.Seal = append(eff.Seal, p)
+}
+
 // rememberedBatches is how many batches a broker remembers per producer and partition, to detect duplicates. A retry of
 // a batch in doubt is recognized only within that window. So only this many batches from the head of the queue may be
 // sent, acknowledged ones included.

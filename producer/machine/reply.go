@@ -242,20 +242,25 @@ func (b *Batch) retryWithoutCounting() {
 	b.part.counted = true
 }
 
-// fail resolves a batch with an error.
+// fail resolves a batch whose attempt has ended with an error.
 func (m *Machine) fail(b *Batch, v Verdict) {
+	if m.cfg.Transactional || (b.sequenced && m.cfg.Idempotent) {
+		b.part.recovering = true
+	}
+	m.resolveFailed(b, v)
+}
+
+// resolveFailed resolves a batch with an error. That fails its transaction, or leaves a gap in the sequences.
+func (m *Machine) resolveFailed(b *Batch, v Verdict) {
 	v.Outcome = NotWritten
 	if b.maybeWritten {
 		v.Outcome = Unknown
 	}
-	p := b.part
 	switch {
 	case m.cfg.Transactional:
-		p.recovering = true
 		m.failTransaction(b, &v)
 	case b.sequenced && m.cfg.Idempotent:
-		p.gap = true
-		p.recovering = true
+		b.part.gap = true
 	}
 	b.resolve(v)
 }
@@ -293,7 +298,7 @@ func (b *Batch) release(eff *Effects) {
 }
 
 // onDivided replaces a batch by its pieces, which take over its range of sequence numbers.
-func (m *Machine) onDivided(now time.Time, e *Event) {
+func (m *Machine) onDivided(e *Event) {
 	b, p := e.Batch, e.Batch.part
 	b.rewriting = false
 	if b.state != splitting { // it failed while it was being split, so the pieces are not needed

@@ -44,13 +44,6 @@ func (m *Machine) retryProducerID(now time.Time) {
 	}
 }
 
-func (m *Machine) idRetryAtOrNever() time.Time {
-	if m.idRetryAt.IsZero() {
-		return never
-	}
-	return m.idRetryAt
-}
-
 // onProducerID stores the producer id. After a fatal error it fails the batches that wait for one.
 func (m *Machine) onProducerID(now time.Time, e *Event) {
 	m.touchAll()
@@ -79,9 +72,8 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 		}
 		m.deliver(p)
 		if !p.opened.IsZero() && !p.sealing {
-			p.sealing = true
 			p.failNext = e.Err
-			m.eff.Seal = append(m.eff.Seal, p)
+			p.seal(&m.eff)
 		}
 	})
 }
@@ -147,7 +139,7 @@ func (m *Machine) finishRecovery(p *Partition) {
 	}
 
 	for b := p.overtaken(); b != nil; b = p.overtaken() { // in a new epoch it would be written out of order
-		m.abandonBatch(p, b, Verdict{Err: b.abortedBy(errOvertaken)})
+		m.abandonBatch(b, Verdict{Err: b.abortedBy(errOvertaken)})
 	}
 	m.deliver(p)
 	m.bumpEpoch(p)

@@ -34,7 +34,7 @@ type transaction struct {
 const concurrentBackoff = 10 * time.Millisecond
 
 // onBegun opens a transaction.
-func (m *Machine) onBegun(now time.Time, e *Event) {
+func (m *Machine) onBegun(e *Event) {
 	m.txn = transaction{serial: m.txn.serial + 1, implicit: e.Implicit}
 	m.idState = idReady
 	m.producerID = e.ID
@@ -52,7 +52,7 @@ func (m *Machine) enlist(p *Partition) {
 	m.eff.Enlist = append(m.eff.Enlist, p)
 }
 
-func (m *Machine) onEnlisted(now time.Time, e *Event) {
+func (m *Machine) onEnlisted(e *Event) {
 	e.Partition.enlisted = m.txn.serial
 	if b := e.Partition.broker; b != nil {
 		b.dirty = true
@@ -177,7 +177,7 @@ func (e *DoomedError) Unwrap() error {
 	return e.Err
 }
 
-func (m *Machine) onDropped(now time.Time, e *Event) {
+func (m *Machine) onDropped(e *Event) {
 	if m.txn.failure == nil {
 		m.markAbortable(e.Err, nil)
 	}
@@ -195,7 +195,7 @@ func (m *Machine) markAbortable(cause error, failing *Batch) {
 			if b.maybeWritten && !m.txn.implicit { // a late request could start a hanging transaction
 				continue
 			}
-			m.abandonBatch(p, b, Verdict{Err: cause})
+			m.abandonBatch(b, Verdict{Err: cause})
 		}
 		m.deliver(p)
 	})
