@@ -23,7 +23,7 @@ type batchResult struct {
 
 // completeBatch stores the final result in the batch, updates the metrics, and queues the callbacks.
 func (l *loop) completeBatch(v *machine.Verdict) {
-	b := v.Batch.Owner.(*batch)
+	b := batchOf(v.Batch)
 	p := l.p
 	b.completed = true
 	if len(b.Dropped) > 0 {

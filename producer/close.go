@@ -104,12 +104,10 @@ func (p *Producer) awaitCallbacks(ctx context.Context) bool {
 		return false
 	case <-ctx.Done():
 	}
-	late := time.NewTimer(callbackGrace)
-	defer late.Stop()
 	select {
 	case <-p.callbacks.gone:
 		return false
-	case <-late.C:
+	case <-time.After(callbackGrace):
 		return true
 	}
 }

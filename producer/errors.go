@@ -52,7 +52,7 @@ func (e *RecordError) Error() string {
 		s += ": another record of the same batch was refused"
 	}
 	if e.Message != "" {
-		s += fmt.Sprintf(": %s", e.Message)
+		s += ": " + e.Message
 	}
 	return s
 }

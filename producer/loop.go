@@ -19,14 +19,11 @@ type loop struct {
 	p *Producer
 	m *machine.Machine // only for the goroutine that runs the loop
 
-	mu         sync.Mutex
-	running    bool
-	controls   []func()
-	changed    []*part // partitions with a newly opened or sealed batch
-	replies    []*request
-	compressed []*batch // batches whose compression has finished
-	deadline   time.Time
-	asleep     time.Time // when the producer's goroutine will wake up by itself
+	mu      sync.Mutex
+	running bool
+	inbox
+	deadline time.Time
+	asleep   time.Time // when the producer's goroutine will wake up by itself
 
 	begun atomic.Pointer[machine.Event] // a transaction that has begun, until the machine is told
 
@@ -56,9 +53,9 @@ type loop struct {
 // inbox is the work of one iteration of the loop.
 type inbox struct {
 	controls   []func()
-	changed    []*part
+	changed    []*part // partitions with a newly opened or sealed batch
 	replies    []*request
-	compressed []*batch
+	compressed []*batch // batches whose compression has finished
 }
 
 func newLoop(p *Producer, m *machine.Machine) *loop {
@@ -144,10 +141,9 @@ func (l *loop) run(own bool) {
 			return
 		}
 
-		l.doing.controls, l.controls = l.controls, l.doing.controls[:0]
-		l.doing.changed, l.changed = l.changed, l.doing.changed[:0]
-		l.doing.replies, l.replies = l.replies, l.doing.replies[:0]
-		l.doing.compressed, l.compressed = l.compressed, l.doing.compressed[:0]
+		done := l.doing
+		l.doing = l.inbox
+		l.inbox = inbox{done.controls[:0], done.changed[:0], done.replies[:0], done.compressed[:0]}
 		l.mu.Unlock()
 		l.processInbox()
 	}
@@ -262,16 +258,16 @@ func (l *loop) step() {
 		l.countReturning(eff.Verdicts, now)
 		l.seal(eff.Seal, now)
 		for _, mb := range eff.Prepare {
-			l.p.compressPool.add(mb.Owner.(*batch))
+			l.p.compressPool.add(batchOf(mb))
 		}
 		for _, mb := range eff.Split {
-			l.extra = append(l.extra, l.divide(mb.Owner.(*batch)))
+			l.extra = append(l.extra, l.divide(batchOf(mb)))
 		}
 		for _, mb := range eff.Release {
-			l.release(mb.Owner.(*batch))
+			l.release(batchOf(mb))
 		}
 		for _, mb := range eff.Discard {
-			l.discard(mb.Owner.(*batch))
+			l.discard(batchOf(mb))
 		}
 
 		if l.p.txnID != nil {
@@ -311,7 +307,7 @@ const maxHold = 500 * time.Microsecond
 func (l *loop) countReturning(results []machine.Verdict, now time.Time) {
 	n := 0
 	for i := range results {
-		b := results[i].Batch.Owner.(*batch)
+		b := batchOf(results[i].Batch)
 		if results[i].Outcome != machine.Acked || b.Async > 0 {
 			return
 		}
@@ -321,7 +317,7 @@ func (l *loop) countReturning(results []machine.Verdict, now time.Time) {
 		return
 	}
 	for i := range results {
-		for _, w := range results[i].Batch.Owner.(*batch).Waiters {
+		for _, w := range batchOf(results[i].Batch).Waiters {
 			if w.Send.withdrawn {
 				n--
 			} else {

@@ -62,8 +62,7 @@ func (l *loop) updateTopic(t *topic) {
 		kp := &known.Partitions[i]
 		pt := parts[kp.ID]
 		if l.p.rack != "" {
-			rack := top.Brokers[kp.Leader].Rack
-			pt.rack.Store(&rack)
+			pt.rack.Store(new(top.Brokers[kp.Leader].Rack))
 		}
 		l.setLeader(pt, kp.Leader, kp.LeaderEpoch)
 	}

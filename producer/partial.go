@@ -18,7 +18,7 @@ func (l *loop) failRecords(v *machine.Verdict, now time.Time) machine.Event {
 
 // expireRecords fails the records of a batch that have had their delivery.timeout.ms.
 func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
-	b := v.Batch.Owner.(*batch)
+	b := batchOf(v.Batch)
 	young := b.FirstAddedAfter(now.Add(-l.p.cfg.DeliveryTimeout))
 
 	old := l.takeEntries(b, func(i int) bool { return i < young }) // only for the callbacks
@@ -53,7 +53,7 @@ func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
 // refuseRecords takes the records that the broker has named out of a batch. Their entries stay. The next attempt
 // follows at once, so the batch is rebuilt now.
 func (l *loop) refuseRecords(v *machine.Verdict) machine.Event {
-	b := v.Batch.Owner.(*batch)
+	b := batchOf(v.Batch)
 	errs, _ := l.p.buildErrors(b, v)
 	entries := b.EntryOfEachRecord()
 	isNamed := func(i int) bool { return errs[int32(i)] != nil }

@@ -76,3 +76,6 @@ type Ack struct {
 	// Timestamp is that of the record. If the topic has message.timestamp.type=LogAppendTime, it is the broker's.
 	Timestamp time.Time
 }
+
+// noAck is the Ack of a record whose place is unknown.
+func noAck(topic string) Ack { return Ack{Topic: topic, Partition: -1, Offset: -1} }

@@ -66,7 +66,7 @@ func (l *loop) send(mr *machine.Request) {
 	for _, mb := range mr.Batches {
 		t := topicOf(mb)
 		mixed = mixed || t != first
-		b := mb.Owner.(*batch)
+		b := batchOf(mb)
 		l.rebuild(b)
 		b.topicID = *t.id.Load()
 		if b.topicID.IsZero() {
@@ -87,7 +87,9 @@ func (l *loop) send(mr *machine.Request) {
 	seam.Issue(p.cl, mr.Broker, seam.Produce, &r.call)
 }
 
-func topicOf(mb *machine.Batch) *topic { return mb.Owner.(*batch).part.topic }
+func batchOf(mb *machine.Batch) *batch { return mb.Owner.(*batch) }
+
+func topicOf(mb *machine.Batch) *topic { return batchOf(mb).part.topic }
 
 // appendTo encodes the body of a Produce request. It refers to the batches instead of copying them. It runs on the
 // connection's goroutine, and computes their checksums there.
@@ -123,7 +125,7 @@ func (r *request) appendTo(v *seam.Vec, version int16) error {
 		}
 		switch {
 		case version >= idVersion:
-			v.B = wire.AppendUUID(v.B, batches[i].Owner.(*batch).topicID)
+			v.B = wire.AppendUUID(v.B, batchOf(batches[i]).topicID)
 		case flexible:
 			v.B = wire.AppendCompactString(v.B, t.name)
 		default:
@@ -131,7 +133,7 @@ func (r *request) appendTo(v *seam.Vec, version int16) error {
 		}
 		v.B = appendLen(v.B, flexible, end-i)
 		for ; i < end; i++ {
-			b := batches[i].Owner.(*batch)
+			b := batchOf(batches[i])
 			bytes := b.bytes(r.p.txnID != nil)
 			v.B = wire.AppendInt32(v.B, b.part.index)
 			if flexible {
@@ -246,7 +248,7 @@ func (r *request) decode(s *response) {
 	}
 	for i, mb := range m.Batches {
 		m.Results[i] = machine.Result{Missing: true, BaseOffset: -1, AppendTime: -1}
-		mb.Owner.(*batch).part.slot = i
+		batchOf(mb).part.slot = i
 	}
 	s.hints = s.hints[:0]
 	for i := range s.msg.Responses {
@@ -262,16 +264,17 @@ func (r *request) decode(s *response) {
 				continue
 			}
 			at := parts[pr.Index].slot
-			if at >= len(m.Batches) || m.Batches[at].Owner.(*batch).part != parts[pr.Index] {
+			if at >= len(m.Batches) || batchOf(m.Batches[at]).part != parts[pr.Index] {
 				continue // the request did not have this partition
 			}
+			b := batchOf(m.Batches[at])
 			m.Results[at] = resultOf(pr)
-			if b := m.Batches[at].Owner.(*batch); tooLarge(m.Results[at].Code) && b.m.Count > 1 {
+			if tooLarge(m.Results[at].Code) && b.m.Count > 1 {
 				r.p.sizes.Refused(&t.limit, b.plainSize, time.Now())
 			}
 			if now := pr.CurrentLeader; now.LeaderId >= 0 {
 				s.hints = append(s.hints,
-					seam.LeaderHint{TopicID: m.Batches[at].Owner.(*batch).topicID, Partition: pr.Index, Leader: now.LeaderId, Epoch: now.LeaderEpoch})
+					seam.LeaderHint{TopicID: b.topicID, Partition: pr.Index, Leader: now.LeaderId, Epoch: now.LeaderEpoch})
 			}
 		}
 	}
@@ -294,7 +297,7 @@ func (r *request) topic(tr *message.TopicProduceResponse) *topic {
 		last = t
 		matches := t.name == tr.Name
 		if r.reply.Version >= idVersion {
-			matches = mb.Owner.(*batch).topicID == tr.TopicId
+			matches = batchOf(mb).topicID == tr.TopicId
 		}
 		if matches {
 			return t

@@ -86,7 +86,7 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 	s := submission{done: w.call, w: w, txn: txn, wait: true}
 	if err := p.admit(ctx, &r, &s); err != nil {
 		p.waiters.Put(w)
-		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
+		return noAck(r.Topic), err
 	}
 	if w.await(ctx) {
 		ack, err := w.ack, w.err
@@ -105,7 +105,7 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		s.x = nil // OnEnd runs when the batch completes
 	}
 	p.reject(&r, &s, err)
-	return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
+	return noAck(r.Topic), err
 }
 
 // SendAll sends every record of the sequence, waits for the results, and returns how many records were acknowledged.

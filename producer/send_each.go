@@ -80,7 +80,7 @@ func (c *collector) submit(ctx context.Context, r *Record, s *submission, err er
 	}
 	if err != nil {
 		c.p.reject(r, s, err)
-		s.done(Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err)
+		s.done(noAck(r.Topic), err)
 	}
 	c.buffered = c.buffered || err == nil
 }
@@ -106,7 +106,7 @@ func (p *Producer) newCollector(records []Record) *collector {
 	c.p = p
 	c.endHurry = func() {}
 	for i, r := range records {
-		c.results[i] = Result{Ack{Topic: r.Topic, Partition: -1, Offset: -1}, errNoResult}
+		c.results[i] = Result{noAck(r.Topic), errNoResult}
 	}
 	return c
 }

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -232,7 +233,7 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 	}
 	n := int(partitionCount(known))
 	if n > len(parts) {
-		parts = append([]*part(nil), parts...)
+		parts = slices.Clone(parts)
 		for len(parts) < n {
 			// updateTopic sets the leader and the rack.
 			pt := &part{topic: t, index: int32(len(parts)), p: p, leader: -1, epoch: -1}
@@ -242,7 +243,6 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 		}
 		t.parts.Store(&parts)
 	}
-	id := known.ID
 	count := int32(n)
 	if view := t.view.Load(); view != nil && !replaced {
 		count = max(count, view.Partitions)
@@ -254,7 +254,7 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 		}
 	}
 	t.view.Store(view)
-	t.id.Store(&id)
+	t.id.Store(new(known.ID))
 	if t.sticky.Load() == nil {
 		t.nextSticky(p, nil)
 	}

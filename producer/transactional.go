@@ -11,10 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// transactional is seam.Transactional, where its methods are described.
-type transactional struct {
-	p *Producer
-}
+// transactional is seam.Transactional, where its methods are described. Warm, Partitions and Config are the
+// producer's own.
+type transactional struct{ *Producer }
 
 func init() {
 	hooks.NewTransactional = func(cl *client.Client, cfg any, id string, h hooks.Hooks) (any, error) {
@@ -26,15 +25,15 @@ func init() {
 		if err != nil {
 			return nil, err
 		}
-		return &transactional{p: p}, nil
+		return &transactional{p}, nil
 	}
 }
 
 func (t *transactional) Begin(txn uint64, id int64, epoch int16, implicit bool) {
-	l := t.p.loop
+	l := t.loop
 	l.begun.Store(&machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit}) // before openTxn admits records
 	l.control(func() { l.takeBegun(&l.events) })
-	t.p.openTxn.Store(txn)
+	t.openTxn.Store(txn)
 }
 
 // takeBegun appends the Begun event of a new transaction to events, if one is pending.
@@ -46,9 +45,9 @@ func (l *loop) takeBegun(events *[]machine.Event) {
 }
 
 func (t *transactional) Enlisted(parts []client.TopicPartition) {
-	l := t.p.loop
+	l := t.loop
 	l.control(func() {
-		topics := *t.p.topics.Load()
+		topics := *t.topics.Load()
 		for _, tp := range parts {
 			pt := (*topics[tp.Topic].parts.Load())[tp.Partition] // exists: Hooks.Enlist named it
 			l.event(machine.Event{Kind: machine.Enlisted, Partition: pt.m})
@@ -56,54 +55,43 @@ func (t *transactional) Enlisted(parts []client.TopicPartition) {
 	})
 }
 
-func (t *transactional) Seal() { t.p.openTxn.Store(0) }
+func (t *transactional) Seal() { t.openTxn.Store(0) }
 
-func (t *transactional) Unseal(txn uint64) { t.p.openTxn.Store(txn) }
+func (t *transactional) Unseal(txn uint64) { t.openTxn.Store(txn) }
 
 func (t *transactional) Drop(cause error) {
-	t.p.openTxn.Store(0)
-	l := t.p.loop
+	t.openTxn.Store(0)
+	l := t.loop
 	l.control(func() { l.event(machine.Event{Kind: machine.Dropped, Err: cause}) })
 }
 
 func (t *transactional) Flush(then func()) {
-	p := t.p
-	p.awaitAppends()
-	end := p.loop.raise(&p.loop.flushing)
+	t.awaitAppends()
+	end := t.loop.raise(&t.loop.flushing)
 	f := &place{reached: func() {
 		end()
 		then()
 	}}
-	p.loop.control(func() { p.unfinished.insert(f, &p.unfinished.end) }) // the caller may hold a lock that then needs
+	t.loop.control(func() { t.unfinished.insert(f, &t.unfinished.end) }) // the caller may hold a lock that then needs
 }
 
 func (t *transactional) Submit(ctx context.Context, txn uint64, r Record, done func(Ack, error)) error {
-	return t.p.submit(ctx, &r, done, txn)
+	return t.submit(ctx, &r, done, txn)
 }
 
 func (t *transactional) Send(ctx context.Context, txn uint64, r Record) (Ack, error) {
-	return t.p.send(ctx, r, txn)
+	return t.send(ctx, r, txn)
 }
 
 func (t *transactional) SendAll(ctx context.Context, txn uint64, records iter.Seq[Record]) (acked int, err error) {
-	return t.p.sendAll(ctx, records, txn)
+	return t.sendAll(ctx, records, txn)
 }
 
-func (t *transactional) FlushWait(ctx context.Context) error { return t.p.Flush(ctx) }
-
-func (t *transactional) Warm(ctx context.Context, topics ...string) error {
-	return t.p.Warm(ctx, topics...)
-}
-
-func (t *transactional) Partitions(ctx context.Context, topic string) (int32, error) {
-	return t.p.Partitions(ctx, topic)
-}
-
-func (t *transactional) Config() Config { return t.p.Config() }
+func (t *transactional) FlushWait(ctx context.Context) error { return t.Producer.Flush(ctx) }
 
 func (t *transactional) Close(ctx context.Context) error {
 	t.Seal()
-	return t.p.Shutdown(ctx)
+	return t.Shutdown(ctx)
 }
 
 // boundVersions limits the Produce version to match the transaction protocol. From version 12 on, leaders add their

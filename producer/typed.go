@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"time"
 )
 
 // Encoder is a serializer: it turns a Go value into the key or value of a record. It appends the bytes to dst and
@@ -69,7 +68,7 @@ func NewTyped[K, V any](p Sender, topic string, key Encoder[K], value Encoder[V]
 func (t *Typed[K, V]) Send(ctx context.Context, key K, value V, headers ...Header) (Ack, error) {
 	r, err := t.Record(key, value, headers...)
 	if err != nil {
-		return Ack{Topic: t.topic, Partition: -1, Offset: -1}, err
+		return noAck(t.topic), err
 	}
 	return t.p.Send(ctx, r)
 }
@@ -85,7 +84,7 @@ func (t *Typed[K, V]) Submit(ctx context.Context, key K, value V, done func(Ack,
 
 // Record returns the encoded record without sending it, for example to choose its partition or timestamp.
 func (t *Typed[K, V]) Record(key K, value V, headers ...Header) (Record, error) {
-	r := Record{Topic: t.topic, Headers: headers, Timestamp: time.Time{}}
+	r := Record{Topic: t.topic, Headers: headers}
 	k, null, err := t.key(nil, key)
 	if err != nil {
 		return r, notWritten(fmt.Errorf("encoding the key for %s: %w", t.topic, err))

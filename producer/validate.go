@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 )
@@ -14,16 +14,16 @@ import (
 // It also lowers a RequestTimeout of 30 s, the default, to fit into a DeliveryTimeout that you have set.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
-	bad := func(key, value, format string, args ...any) {
-		errs = append(errs, &client.FieldError{Key: key, Value: value, Reason: fmt.Sprintf(format, args...)})
+	bad := func(key string, value any, format string, args ...any) {
+		errs = append(errs, &client.FieldError{Key: key, Value: fmt.Sprint(value), Reason: fmt.Sprintf(format, args...)})
 	}
 	c.reconcile(bad)
 	c.validateSizes(bad)
 	c.validateTimes(bad)
 	if !slices.Contains(codecs, c.Compression) {
-		bad("compression.type", string(c.Compression), "must be none, gzip, snappy, lz4 or zstd")
+		bad("compression.type", c.Compression, "must be none, gzip, snappy, lz4 or zstd")
 	} else if err := c.Compression.checkLevel(c.CompressionLevel); err != nil && c.CompressionLevel != 0 {
-		bad("compression."+string(c.Compression)+".level", strconv.Itoa(c.CompressionLevel), "%v", err)
+		bad("compression."+string(c.Compression)+".level", c.CompressionLevel, "%v", err)
 	}
 	for _, in := range c.Interceptors {
 		if in == nil {
@@ -36,7 +36,7 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-type reportFunc func(key, value, format string, args ...any)
+type reportFunc func(key string, value any, format string, args ...any)
 
 // reconcile handles settings that conflict with idempotence, as Kafka does. They are errors if idempotence was enabled
 // explicitly. Otherwise they disable it.
@@ -44,9 +44,9 @@ func (c *Config) reconcile(bad reportFunc) {
 	switch c.Acks {
 	case AcksAll, AcksNone, AcksLeader:
 	default:
-		bad("acks", strconv.Itoa(int(c.Acks)), "must be all (-1), 1 or 0")
+		bad("acks", int(c.Acks), "must be all (-1), 1 or 0")
 	}
-	conflict := func(key, value, need string) {
+	conflict := func(key string, value any, need string) {
 		if c.idempotenceExplicit {
 			bad(key, value, "idempotence needs %s; set it, or enable.idempotence=false", need)
 		} else {
@@ -57,56 +57,51 @@ func (c *Config) reconcile(bad reportFunc) {
 		return
 	}
 	if c.Acks != AcksAll {
-		conflict("acks", c.Acks.String(), "acks=all")
+		conflict("acks", c.Acks, "acks=all")
 	}
 	if c.Retries == 0 {
 		conflict("retries", "0", "retries above 0")
 	}
 	if c.MaxInFlight > 5 {
-		conflict("max.in.flight.requests.per.connection", strconv.Itoa(c.MaxInFlight), "5 or less, the number of batches a broker remembers")
+		conflict("max.in.flight.requests.per.connection", c.MaxInFlight, "5 or less, the number of batches a broker remembers")
 	}
 }
 
 func (c *Config) validateSizes(bad reportFunc) {
 	if c.Retries < 0 {
-		bad("retries", strconv.Itoa(c.Retries), "must not be negative")
+		bad("retries", c.Retries, "must not be negative")
 	}
 	if c.MaxInFlight < 1 {
-		bad("max.in.flight.requests.per.connection", strconv.Itoa(c.MaxInFlight), "must be at least 1")
+		bad("max.in.flight.requests.per.connection", c.MaxInFlight, "must be at least 1")
 	}
 	if c.BatchSize < 0 {
-		bad("batch.size", strconv.Itoa(c.BatchSize), "must not be negative; 0 puts every record in a batch of its own")
+		bad("batch.size", c.BatchSize, "must not be negative; 0 puts every record in a batch of its own")
 	}
 	if c.MaxRequestSize < 0 {
-		bad("max.request.size", strconv.Itoa(c.MaxRequestSize), "must not be negative")
+		bad("max.request.size", c.MaxRequestSize, "must not be negative")
 	}
 	if c.BufferMemory < 0 {
-		bad("buffer.memory", strconv.FormatInt(c.BufferMemory, 10), "must not be negative")
+		bad("buffer.memory", c.BufferMemory, "must not be negative")
 	}
 }
 
 func (c *Config) validateTimes(bad reportFunc) {
-	for _, d := range []struct {
-		key     string
-		nanos   int64
-		printed string
-	}{
-		{"linger.ms", int64(c.Linger), c.Linger.String()},
-		{"max.block.ms", int64(c.MaxBlock), c.MaxBlock.String()},
-		{"delivery.timeout.ms", int64(c.DeliveryTimeout), c.DeliveryTimeout.String()},
-		{"request.timeout.ms", int64(c.RequestTimeout), c.RequestTimeout.String()},
-		{"retry.backoff.ms", int64(c.RetryBackoff), c.RetryBackoff.String()},
-		{"partitioner.availability.timeout.ms", int64(c.AvailabilityTimeout), c.AvailabilityTimeout.String()},
-	} {
-		if d.nanos < 0 {
-			bad(d.key, d.printed, "must not be negative")
+	notNegative := func(key string, d time.Duration) {
+		if d < 0 {
+			bad(key, d, "must not be negative")
 		}
 	}
+	notNegative("linger.ms", c.Linger)
+	notNegative("max.block.ms", c.MaxBlock)
+	notNegative("delivery.timeout.ms", c.DeliveryTimeout)
+	notNegative("request.timeout.ms", c.RequestTimeout)
+	notNegative("retry.backoff.ms", c.RetryBackoff)
+	notNegative("partitioner.availability.timeout.ms", c.AvailabilityTimeout)
 	if c.RequestTimeout == 0 {
 		bad("request.timeout.ms", "0s", "must be more than zero")
 	}
 	if c.RetryBackoffMax < c.RetryBackoff {
-		bad("retry.backoff.max.ms", c.RetryBackoffMax.String(), "must be at least retry.backoff.ms, which is %s", c.RetryBackoff)
+		bad("retry.backoff.max.ms", c.RetryBackoffMax, "must be at least retry.backoff.ms, which is %s", c.RetryBackoff)
 	}
 
 	switch least := c.Linger + c.RequestTimeout; {
@@ -116,7 +111,7 @@ func (c *Config) validateTimes(bad reportFunc) {
 	case c.RequestTimeout == defaultRequestTimeout && c.DeliveryTimeout > c.Linger:
 		c.RequestTimeout = c.DeliveryTimeout - c.Linger
 	default:
-		bad("delivery.timeout.ms", c.DeliveryTimeout.String(),
+		bad("delivery.timeout.ms", c.DeliveryTimeout,
 			"must be at least linger.ms + request.timeout.ms, which is %s + %s", c.Linger, c.RequestTimeout)
 	}
 }

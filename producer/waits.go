@@ -55,7 +55,7 @@ func (r *request) noteAttempts() {
 		if err == nil {
 			err = r.resultError(i)
 		}
-		switch pt := mb.Owner.(*batch).part; {
+		switch pt := batchOf(mb).part; {
 		case err == nil:
 		case r.m.Err != nil || r.m.Results[i].Code.Retriable():
 			pt.trouble.note(time.Now(), err)
@@ -76,7 +76,7 @@ func (r *request) resultError(i int) error {
 	if res.Complaint != nil && res.Complaint.Message != "" {
 		err = fmt.Errorf("%w: %s", res.Code, res.Complaint.Message)
 	}
-	pt := r.m.Batches[i].Owner.(*batch).part
+	pt := batchOf(r.m.Batches[i]).part
 	return &client.OpError{Op: "Produce", Topic: pt.topic.name, Partition: pt.index,
 		Broker: r.p.cl.BrokerName(r.m.Broker), Err: err}
 }
