@@ -112,7 +112,7 @@ const (
 // comments and blank lines are free, and a move to a subpackage gains nothing. A change that needs more raises the
 // limit, in a commit that says why.
 var treeTokens = map[string]int{
-	"admin":               41860,
+	"admin":               41170,
 	"client":              98950,
 	"client/otelkafka":    4980,
 	"client/promkafka":    2880,
@@ -125,9 +125,9 @@ var treeTokens = map[string]int{
 	"fakebroker/registry": 59150,
 	"groupmember":         36400,
 	"producer":            49070,
-	"txn":                 44410,
+	"txn":                 43540,
 	"txn/stream":          91410,
-	"wire":                61340,
+	"wire":                60270,
 }
 
 // testDirectories hold tests and their helpers, which do not count for treeTokens.
@@ -140,7 +140,7 @@ var longLines = map[string]int{
 	"client/serde": 90,
 	"consumer":     193,
 	"examples":     60,
-	"fakebroker":   1964,
+	"fakebroker":   1882,
 	"groupmember":  185,
 	"producer":     90,
 	"txn":          325,
