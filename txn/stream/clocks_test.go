@@ -22,6 +22,7 @@ type till struct {
 	wholeSeconds bool
 	ahead        time.Duration // the clock of a host that writes one other order each second
 	slow         time.Duration // how much longer the producer of the orders takes
+	noKeys       bool
 	options      []stream.Option
 }
 
@@ -44,7 +45,10 @@ func (s till) app() *stream.App {
 func (s till) sell(c *cluster, orders int, half func()) {
 	random := rand.New(rand.NewPCG(1, 62))
 	write := func(after, delay, ahead time.Duration, id, state string) {
-		key := fmt.Sprint(random.IntN(1000))
+		var key any = fmt.Sprint(random.IntN(1000))
+		if s.noKeys {
+			key = nil
+		}
 		time.AfterFunc(after+delay, func() {
 			at := time.Now().Add(ahead - delay)
 			c.sendAt("in", key, id+" "+state+" "+at.Format(time.RFC3339), at)
@@ -119,11 +123,12 @@ func TestNoPaidOrderStaysUnpaid(t *testing.T) {
 		},
 	}
 	for name, s := range map[string]till{
-		"exact times":      {},
-		"whole seconds":    {wholeSeconds: true},
-		"a host 2s ahead":  {ahead: 2 * time.Second},
-		"a host 30s ahead": {ahead: 30 * time.Second},
-		"a slow producer":  {slow: time.Second, options: []stream.Option{stream.Grace(2 * time.Second)}},
+		"exact times":       {},
+		"whole seconds":     {wholeSeconds: true},
+		"a host 2s ahead":   {ahead: 2 * time.Second},
+		"a host 30s ahead":  {ahead: 30 * time.Second},
+		"a slow producer":   {slow: time.Second, options: []stream.Option{stream.Grace(2 * time.Second)}},
+		"slow, and no keys": {slow: time.Second, noKeys: true, options: []stream.Option{stream.Grace(2 * time.Second)}},
 	} {
 		for lifeName, life := range lives {
 			t.Run(name+"/"+lifeName, func(t *testing.T) {
@@ -476,6 +481,25 @@ func TestGraceSortsASingleInputBeforeTimers(t *testing.T) {
 			require.Zero(t, outOfOrder(app))
 		})
 	}
+}
+
+func TestGraceSortsRecordsWithoutKeys(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(describe(func(in *stream.Stream[string, string]) {
+			in.Delay("none", func(r text) time.Time { return r.Time }).To("out")
+		}, stream.Grace(5*time.Second)))
+		time.Sleep(5 * time.Second)
+		for _, age := range []time.Duration{time.Second, 0, 2 * time.Second} {
+			c.sendAt("in", nil, age.String(), time.Now().Add(-age))
+		}
+		time.Sleep(20 * time.Second)
+
+		var ages []string
+		for _, r := range c.read("out") {
+			ages = append(ages, string(r.Value))
+		}
+		require.Equal(t, []string{"2s", "1s", "0s"}, ages)
+	})
 }
 
 func TestIdleClosesNoWindowWithinGrace(t *testing.T) {

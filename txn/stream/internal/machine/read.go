@@ -140,6 +140,9 @@ func (st *StageTask) enqueue(in *Input) {
 		e.Size += len(h.Key) + len(h.Value)
 	}
 	e.Key ^= maphash.Bytes(keySeed, r.Key)
+	if in.hasNoPredecessor(&r.Record) {
+		e.Key = uint64(r.Offset)
+	}
 	if !st.task.overtakes() {
 		e.Key = 0
 	}

@@ -3,6 +3,7 @@ package machine
 import (
 	"encoding/binary"
 
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -40,10 +41,19 @@ func (st *StageTask) appendTurn(b []byte, time, floor int64) []byte {
 // origin returns a hash of what fixes the order of the head: its key. In an input topic it is the whole partition,
 // unless Grace says that records may be written later than others which they precede.
 func (in *Input) origin() int64 {
-	if in.feed.Writer == nil && in.task.layout.Plan.Grace == 0 {
+	r := &in.head().Record
+	switch {
+	case in.feed.Writer == nil && in.task.layout.Plan.Grace == 0:
 		return int64(hash.CRC32C([]byte(in.Topic)) ^ uint32(in.Partition))
+	case in.hasNoPredecessor(r):
+		return r.Offset
 	}
-	return int64(hash.CRC32C(in.head().Key))
+	return int64(hash.CRC32C(r.Key))
+}
+
+// hasNoPredecessor reports whether only its time orders a record. Records without a key do not share one.
+func (in *Input) hasNoPredecessor(r *consumer.Record) bool {
+	return r.Key == nil && in.feed.Writer == nil && in.task.layout.Plan.Grace > 0
 }
 
 // readTurn moves the header into the other fields. It returns false if the writer does not sort, or is no task.
