@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,5 +94,24 @@ func TestATaskThatWaitsForTheClusterIsHealthy(t *testing.T) {
 		health := p.cl.Health(t.Context())
 		require.Empty(t, health.Problems)
 		require.NotEmpty(t, health.Waits)
+	})
+}
+
+// The group notices the kill only after 45 s.
+func TestTheWaitForAKilledTaskIsReported(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		killed, survivor := c.run(foldAfterEach(1)), c.run(foldAfterEach(1))
+		time.Sleep(20 * time.Second)
+		killed.kill()
+		for i := range 35 {
+			c.send("in", fmt.Sprint(i), fmt.Sprint(i))
+			time.Sleep(time.Second)
+		}
+		require.Contains(t, fmt.Sprint(survivor.cl.Health(t.Context()).Waits), "have no worker")
+		require.NotEmpty(t, c.log.Lines("level=WARN", "have no worker"))
+
+		time.Sleep(30 * time.Second)
+		require.Len(t, c.read("out"), 35)
+		require.Empty(t, survivor.cl.Health(t.Context()).Waits)
 	})
 }

@@ -96,8 +96,12 @@ func (st *StageTask) want(now int64) {
 	}
 }
 
-// problemAfter is how long a task may wait before Problems reports it.
-const problemAfter = 60_000
+const (
+	// StillAfter is how long a task may stand still before that is reported. The group notices a killed member later.
+	StillAfter = 20_000
+	// quietAfter is how long an operator's inputs may have no records before its results count as held back.
+	quietAfter = 60_000
+)
 
 // ChosenDelay returns how long a record may wait because of Grace. That is no problem.
 func (p *Plan) ChosenDelay() int64 { return p.Grace * int64(len(p.Stages)) }
@@ -121,15 +125,15 @@ func (in *Input) watch(now int64) {
 
 // Problem is something that keeps a task from sending results.
 type Problem struct {
-	Kind string // the same for as long as the problem lasts
-	Text string
-	Once bool // it may be intended, so one warning is enough
+	Kind  string // the same for as long as the problem lasts
+	Text  string
+	Since int64 // zero if it may be intended, so that one warning is enough
 }
 
-// Problems returns what the task has been waiting for since a minute or more. Call it after Plan.
+// Problems returns what the task has long been waiting for. Call it after Plan.
 func (t *Task) Problems(now int64) (list []Problem) {
 	for _, in := range t.Inputs {
-		if in.stuck.since > now-problemAfter-t.layout.Plan.ChosenDelay() {
+		if in.stuck.since > now-StillAfter-t.layout.Plan.ChosenDelay() {
 			continue
 		}
 		why := "its leader does not respond, or a transaction is open in it"
@@ -137,21 +141,21 @@ func (t *Task) Problems(now int64) (list []Problem) {
 			why = fmt.Sprintf("the tasks %v have a backlog, wait for a retry, are being restored, or have no worker",
 				in.lagging())
 		}
-		list = append(list, Problem{Kind: in.TopicPartition.String(),
+		list = append(list, Problem{Kind: in.TopicPartition.String(), Since: in.stuck.since,
 			Text: fmt.Sprintf("records, windows or timers wait until %s is caught up: %s", in.TopicPartition, why)})
 	}
 
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
 			active := func(in *Input) bool {
-				return in.lastFetchedAt > now-problemAfter || in.readAt < now-problemAfter
+				return in.lastFetchedAt > now-quietAfter || in.readAt < now-quietAfter
 			}
 			_, wall := s.wallDelay()
 			exempt := wall || s.Silent || s.Table.store.MaxAge > 0
-			if exempt || s.next()+s.Delay > now-problemAfter || slices.ContainsFunc(s.Clock.inputs, active) {
+			if exempt || s.next()+s.Delay > now-quietAfter || slices.ContainsFunc(s.Clock.inputs, active) {
 				continue
 			}
-			list = append(list, Problem{Kind: s.Node.Label, Once: true, Text: fmt.Sprintf("%s keeps results back, because no "+
+			list = append(list, Problem{Kind: s.Node.Label, Text: fmt.Sprintf("%s keeps results back, because no "+
 				"newer record moves its time past %s. Set Windows.Idle to send them by the clock", s.Node.Label, timeText(s.next()+s.Delay))})
 		}
 	}

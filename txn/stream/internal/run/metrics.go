@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
 // metrics lists the tasks of this Run for client.Metrics.
@@ -30,12 +31,10 @@ func (i *instance) wait(w client.Wait) client.Wait {
 	return w
 }
 
-// stillAfter is how long a task with work may go without a commit before that is a wait.
-const stillAfter = 20 * time.Second
-
-// patience is stillAfter plus the delays that the program has chosen. The instance must have its layout.
+// patience is how long a task with work may go without a commit before that is a wait. It includes the delays that
+// the program has chosen. The instance must have its layout.
 func (i *instance) patience() time.Duration {
-	return stillAfter + i.CommitEvery + time.Duration(i.layout.Plan.ChosenDelay())*time.Millisecond
+	return i.CommitEvery + time.Duration(machine.StillAfter+i.layout.Plan.ChosenDelay())*time.Millisecond
 }
 
 // waits lists the start of this Run, and its tasks that do not move. A restore moves for as long as it reads.

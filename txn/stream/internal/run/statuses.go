@@ -176,13 +176,13 @@ func (w *worker) checkProblems(t *task, now int64) {
 		return
 	}
 	t.checkedAt = now
-	t.problem = nil
+	t.problem = client.Wait{}
 
 	for _, p := range t.core.Problems(now) {
-		if !p.Once {
-			t.problem = errors.New(p.Text)
-		} else {
+		if p.Since == 0 {
 			w.warnOnce(t, p.Kind, p.Text)
+		} else {
+			t.problem = client.Wait{Since: time.UnixMilli(p.Since), Cause: "slow", Err: errors.New(p.Text)}
 		}
 	}
 }
@@ -203,7 +203,7 @@ func (t *task) wait(now time.Time) client.Wait {
 	case now.Before(t.retryAt):
 		return client.Wait{Cause: "chosen", Err: t.failure}
 	}
-	return client.Wait{Cause: "slow", Err: t.problem}
+	return t.problem
 }
 
 // warn logs a warning about the application, at most once a minute.

@@ -36,7 +36,7 @@ type task struct {
 	refreshedAt int64     // when all offsets were last committed
 
 	checkedAt int64 // see checkProblems
-	problem   error
+	problem   client.Wait
 	warned    []string
 }
 
