@@ -6,8 +6,8 @@ import "github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 // an inner or a left join. It skips null values. A change of the table sends no result.
 //
 // Both sides must be co-partitioned: they need the same number of partitions, and the same partitioner. Run checks that.
-// Their records are taken in the order of their times, so a record sees the row as it was then. Grace waits for
-// rows that come late. For a table that all tasks need, see Global.
+// Their records are taken in the order of their times, so a record sees the row as it was then, or one with the same
+// time. Grace waits for rows that come late. For a table that all tasks need, see Global.
 func Join[K comparable, V, T, R any](s *Stream[K, V], t *Table[K, T], f func(V, *T) (R, bool)) *Stream[K, R] {
 	s.app.check(f != nil, "Join with %s: the function is nil", t.store.Name)
 	out := newStream[K, R](s.app, after("Join with "+t.store.Name, s.node, t.node))
