@@ -129,22 +129,10 @@ func (c *classicGroup) rejoinCause(x *classicMember, protocols []protocol, req *
 	case c.protocolType != consumerProtocol || before == nil || after == nil:
 	case !slices.Equal(sortedStrings(before.Topics), sortedStrings(after.Topics)):
 		e.Cause = SubscriptionChanged
-	case c.state == Stable && !sameCounts(c.counts, c.partitionCounts(c.subscription())):
+	case c.state == Stable && !maps.Equal(c.counts, c.partitionCounts(c.subscription())):
 		e.Cause = PartitionsChanged
 	}
 	return e
-}
-
-func sameCounts(a, b map[string]int) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for k, n := range a {
-		if b[k] != n {
-			return false
-		}
-	}
-	return true
 }
 
 // javaUUID formats a UUID as Java does. Classic member ids end with it.

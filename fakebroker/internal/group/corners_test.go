@@ -60,3 +60,14 @@ func TestLeavingSaysWhatIsNotThere(t *testing.T) {
 	b.classic("g", 1)
 	require.Equal(t, "Group g is not a consumer group.", *b.consumerHeartbeat(heartbeatRequest("g", "x", -1)).ErrorMessage)
 }
+
+func TestRejoinAfterAMissingTopicGaveWayToAnotherIsAChangeOfPartitions(t *testing.T) {
+	b := newBench(t, nil)
+	id := b.classic("g", 1)[0]
+	c := b.m.protocolOf("g").(*classicGroup)
+	require.Len(t, c.counts, 1)
+	c.counts = map[string]int{"missing": 0} // as if a static member had come back with another subscription
+
+	x := c.member(id)
+	require.Equal(t, PartitionsChanged, c.rejoinCause(x, x.protocols, joinRequest("g", id)).Cause)
+}
