@@ -23,33 +23,13 @@ type resolvedRegex struct {
 	at      int64    // ms
 }
 
-// regexCache keeps compiled patterns; it is bounded.
-type regexCache struct {
-	compiled map[string]*regexp.Regexp
-}
-
-const regexCacheSize = 256
-
-func (r *regexCache) get(pattern string) *regexp.Regexp {
-	if re := r.compiled[pattern]; re != nil {
-		return re
-	}
-	re, bad := compileRegex(pattern)
-	if bad != nil {
-		return nil // an invalid pattern in an old log matches nothing
-	}
-	if len(r.compiled) >= regexCacheSize || r.compiled == nil {
-		r.compiled = make(map[string]*regexp.Regexp)
-	}
-	r.compiled[pattern] = re
-	return re
-}
-
-// compileRegex compiles a pattern that must match whole topic names. Apache Kafka uses RE2 syntax, as Go does.
-func compileRegex(pattern string) (*regexp.Regexp, *refusal) {
-	_, err := regexp.Compile(pattern)
+// compileRegex returns a function that reports whether a pattern matches a whole topic name. Apache Kafka uses RE2
+// syntax, as Go does.
+func compileRegex(pattern string) (matches func(topic string) bool, bad *refusal) {
+	re, err := regexp.Compile(pattern)
 	if err == nil {
-		return regexp.MustCompile(`\A(?:` + pattern + `)\z`), nil
+		re.Longest() // and no anchors around the pattern, which an open \Q would quote
+		return func(topic string) bool { return re.FindString(topic) == topic }, nil
 	}
 	text := err.Error()
 	if se, ok := errors.AsType[*syntax.Error](err); ok {
@@ -95,9 +75,9 @@ func (c *consumerGroup) resolveRegexes(now time.Time, out *coordinator.Result) {
 	for _, pattern := range slices.Sorted(maps.Keys(c.patterns)) {
 		matched := []string{}
 		sees := c.g.history.sees[pattern]
-		if re := c.m.regex.get(pattern); re != nil {
+		if matches, bad := compileRegex(pattern); bad == nil { // an invalid pattern in an old log matches nothing
 			for _, name := range c.m.env.Image.TopicNames() {
-				if re.MatchString(name) && (sees == nil || sees(name)) {
+				if matches(name) && (sees == nil || sees(name)) {
 					matched = append(matched, name)
 				}
 			}

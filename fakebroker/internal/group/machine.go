@@ -34,7 +34,6 @@ type Machine struct {
 	txns   map[int64]map[string]bool // by producer id: the groups with offsets in its open transaction
 	timers timers
 	loaded bool
-	regex  regexCache
 	hashes topicHashes
 	empty  []*group // candidates for sweep
 }
