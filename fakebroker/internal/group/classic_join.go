@@ -176,7 +176,7 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 		refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownMemberId, out)
 	case c.state == PreparingRebalance, c.state == Stable && c.leader == member.id, !member.sameProtocols(j.protocols):
 		j.updateMember(now, member, out)
-	default: // it missed the last JoinGroup response
+	default: // nothing has changed: the member gets the response of the current generation again
 		c.restartSession(now, member)
 		out.Reply(j.r.Ticket, c.joinResponse(member))
 	}
