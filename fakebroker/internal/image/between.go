@@ -34,7 +34,6 @@ func Between(from, to *Image) *Delta {
 			}
 		}
 	}
-	d.featuresSeen = !maps.Equal(from.features, to.features)
 	d.security.aclsSeen = !reflect.DeepEqual(from.StoredACLs(), to.StoredACLs())
 	d.security.quotasSeen = from.quotas.Len()+to.quotas.Len() > 0
 	return d

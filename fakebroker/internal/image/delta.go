@@ -33,7 +33,6 @@ type Delta struct {
 	changedTopics  map[wire.UUID]bool
 	changedConfigs map[config.Resource]bool
 	changedBrokers map[int32]bool
-	featuresSeen   bool
 }
 
 // NewDelta starts a delta on top of base.
@@ -184,6 +183,3 @@ func (d *Delta) Configs() []config.Resource {
 
 // Brokers returns the ids of the brokers whose registration changed, ascending.
 func (d *Delta) Brokers() []int32 { return slices.Sorted(maps.Keys(d.changedBrokers)) }
-
-// FeaturesChanged reports whether a finalised feature level changed.
-func (d *Delta) FeaturesChanged() bool { return d.ownFeatures || d.featuresSeen }

@@ -7,16 +7,11 @@
 // controller and every broker run the same Delta.Apply on the same records, so their images are equal at equal offsets:
 //
 //	Image at offset n ──NewDelta──► Delta ──Apply(record)*──► Delta.Image() = Image at offset n+k
-//	      └── unchanged, shared                     └── what changed: topics, configs, brokers, features
+//	      └── unchanged, shared                     └── what changed: topics, configs, brokers, ACLs, quotas
 //
 // Loader does this for a stream of records, with metadata transactions. Image.Records turns an image back into the
 // records of a snapshot.
 //
 // Large maps are persistent (package timeline), and a topic is copied when it first changes in a delta. So the cost of
 // a record hardly grows with the size of the image.
-//
-// # Order of publishing
-//
-// A broker applies a new image in stages: first configs and features, then its partitions, then its coordinators. The
-// metadata cache that serves clients comes last, so a client never learns of a leader that is not ready.
 package image

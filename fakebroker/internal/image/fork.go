@@ -17,7 +17,6 @@ func (d *Delta) fork() *Delta {
 	for r := range f.changedConfigs {
 		f.changedConfigs[r] = false
 	}
-	f.featuresSeen = d.FeaturesChanged()
 	f.security.aclsSeen, f.security.quotasSeen = d.ACLsChanged(), d.QuotasChanged()
 	return f
 }

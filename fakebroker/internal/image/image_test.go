@@ -67,7 +67,6 @@ func TestADeltaLeavesItsBaseAsItWas(t *testing.T) {
 	require.Equal(t, int32(1), next.Topic("topic-1").Partition(1).PartitionEpoch)
 	require.Equal(t, map[string]string{"cleanup.policy": "compact"}, next.Configs(config.Resource{Type: config.TopicResource, Name: "topic-1"}))
 	require.Same(t, base.Topic("topic-1").Partition(0), next.Topic("topic-1").Partition(0))
-	require.True(t, d.FeaturesChanged())
 	changes := d.Topics()
 	require.Len(t, changes, 2)
 	require.Equal(t, []int32{1, 2}, changes[0].Partitions())
@@ -185,16 +184,6 @@ func TestNamesThatDifferInDotAndUnderscoreOnlyAreSimilar(t *testing.T) {
 	require.Equal(t, []string{"a_b"}, img.Similar("a.b"))
 }
 
-func TestPublishersAreNotifiedInOrderOfTheirStages(t *testing.T) {
-	var p Publishers
-	var notified []Stage
-	for _, s := range []Stage{StageCache, StageReplicas, StageConfigs, StageCoordinators} {
-		p.Add(s, PublisherFunc(func(*Delta, *Image) { notified = append(notified, s) }))
-	}
-	p.Publish(NewDelta(Empty()), Empty())
-	require.Equal(t, []Stage{StageConfigs, StageReplicas, StageCoordinators, StageCache}, notified)
-}
-
 func ExampleDelta() {
 	base := Empty()
 	d := NewDelta(base)
@@ -211,16 +200,6 @@ func ExampleDelta() {
 	// Output:
 	// topic-1 [0 1]
 	// 0 1
-}
-
-func ExamplePublishers() {
-	var p Publishers
-	p.Add(StageCache, PublisherFunc(func(*Delta, *Image) { fmt.Println("clients hear of it") }))
-	p.Add(StageReplicas, PublisherFunc(func(*Delta, *Image) { fmt.Println("partitions are there") }))
-	p.Publish(NewDelta(Empty()), Empty())
-	// Output:
-	// partitions are there
-	// clients hear of it
 }
 
 func BenchmarkApplyThousandPartitions(b *testing.B) {
@@ -263,6 +242,6 @@ func TestBetweenAnyTwoImagesThereIsADelta(t *testing.T) {
 	require.Equal(t, []int32{0}, changes[1].Partitions())
 	require.Len(t, d.Configs(), 1)
 	require.Equal(t, "b", d.Configs()[0].Name)
-	require.False(t, d.FeaturesChanged() || d.ACLsChanged() || d.QuotasChanged())
+	require.False(t, d.ACLsChanged() || d.QuotasChanged())
 	require.Empty(t, Between(now, now).Topics())
 }

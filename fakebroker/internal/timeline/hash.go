@@ -24,9 +24,6 @@ func UUID[K ~[16]byte](k K) uint64 {
 	return mix(hi ^ mix(lo))
 }
 
-// Int32 hashes broker ids, partition numbers and other small numbers.
-func Int32[K ~int32](k K) uint64 { return mix(uint64(uint32(k))) }
-
 // mix is the finaliser of splitmix64: every input bit reaches every output bit.
 func mix(h uint64) uint64 {
 	h ^= h >> 30

@@ -13,7 +13,7 @@ import (
 // levels occur, and checks that older versions keep their content.
 func TestMapBehavesAsABuiltinMap(t *testing.T) {
 	hashes := map[string]func(int32) uint64{
-		"good":  Int32[int32],
+		"good":  func(k int32) uint64 { return mix(uint64(k)) },
 		"same":  func(int32) uint64 { return 7 },
 		"few":   func(k int32) uint64 { return uint64(k % 5) },
 		"upper": func(k int32) uint64 { return uint64(k) << 58 },
@@ -112,7 +112,7 @@ func BenchmarkEditThousandStrings(b *testing.B) {
 }
 
 func BenchmarkSetOneInAHundredThousand(b *testing.B) {
-	e := NewMap[int32, int](Int32).Edit()
+	e := NewMap[int32, int](func(k int32) uint64 { return mix(uint64(k)) }).Edit()
 	for i := range int32(100_000) {
 		e.Set(i, 1)
 	}
