@@ -11,12 +11,7 @@ import (
 )
 
 func (d *Delta) setBroker(id int32, b *Broker) {
-	if !d.ownBrokers {
-		d.img.brokers, d.ownBrokers = maps.Clone(d.img.brokers), true
-	}
-	if d.changedBrokers == nil {
-		d.changedBrokers = make(map[int32]bool)
-	}
+	d.img.brokers = maps.Clone(d.img.brokers)
 	d.changedBrokers[id] = true
 	if b == nil {
 		delete(d.img.brokers, id)
@@ -101,9 +96,7 @@ func (d *Delta) unregisterBroker(r *logrecord.UnregisterBrokerRecord) error {
 }
 
 func (d *Delta) setController(id int32, c *Controller) {
-	if !d.ownControllers {
-		d.img.controllers, d.ownControllers = maps.Clone(d.img.controllers), true
-	}
+	d.img.controllers = maps.Clone(d.img.controllers)
 	if c == nil {
 		delete(d.img.controllers, id)
 		return

@@ -7,18 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 
-func (d *Delta) editConfigs() {
-	if d.configs == nil {
-		d.configs = d.img.configs.Edit()
-	}
-	if d.changedConfigs == nil {
-		d.changedConfigs = make(map[config.Resource]bool)
-	}
-}
-
 // config sets one config, or removes it when the value is null. The map of a resource is copied once per delta.
 func (d *Delta) config(r *logrecord.ConfigRecord) error {
-	d.editConfigs()
 	resource := config.Resource{Type: config.ResourceType(r.ResourceType), Name: r.ResourceName}
 	values, _ := d.configs.Get(resource)
 	if !d.changedConfigs[resource] {
@@ -42,7 +32,6 @@ func (d *Delta) config(r *logrecord.ConfigRecord) error {
 }
 
 func (d *Delta) removeConfigs(r config.Resource) {
-	d.editConfigs()
 	if d.configs.Delete(r) {
 		d.changedConfigs[r] = true
 	}
@@ -50,9 +39,7 @@ func (d *Delta) removeConfigs(r config.Resource) {
 
 // featureLevel finalizes a feature level. Level 0 removes the feature; metadata.version is never 0.
 func (d *Delta) featureLevel(r *logrecord.FeatureLevelRecord) error {
-	if !d.ownFeatures {
-		d.img.features, d.ownFeatures = maps.Clone(d.img.features), true
-	}
+	d.img.features = maps.Clone(d.img.features)
 	if r.FeatureLevel == 0 {
 		delete(d.img.features, r.Name)
 		return nil

@@ -15,17 +15,7 @@ const (
 	noRecoveryChange int8  = -1
 )
 
-func (d *Delta) editTopics() {
-	if d.topics == nil {
-		d.topics, d.names = d.img.topics.Edit(), d.img.names.Edit()
-	}
-	if d.changedTopics == nil {
-		d.changedTopics = make(map[wire.UUID]bool)
-	}
-}
-
 func (d *Delta) setTopic(t *Topic) {
-	d.editTopics()
 	d.topics.Set(t.ID, t)
 	d.names.Set(t.Name, t)
 	d.changedTopics[t.ID] = true
@@ -33,7 +23,6 @@ func (d *Delta) setTopic(t *Topic) {
 
 // own returns a topic that this delta may write into: a copy, made when the topic first changes.
 func (d *Delta) own(id wire.UUID) (*Topic, error) {
-	d.editTopics()
 	t, ok := d.topics.Get(id)
 	if !ok {
 		return nil, fmt.Errorf("no topic with id %s", id)
@@ -46,7 +35,6 @@ func (d *Delta) own(id wire.UUID) (*Topic, error) {
 }
 
 func (d *Delta) topic(r *logrecord.TopicRecord) error {
-	d.editTopics()
 	if old, ok := d.names.Get(r.Name); ok {
 		return fmt.Errorf("topic %q is there already, with id %s", r.Name, old.ID)
 	}
@@ -76,9 +64,6 @@ func (d *Delta) removeTopic(r *logrecord.RemoveTopicRecord) error {
 func (d *Delta) setSimilar(name string, there bool) {
 	if !hasCollisionChars(name) {
 		return
-	}
-	if d.similar == nil {
-		d.similar = d.img.similar.Edit()
 	}
 	key := unified(name)
 	old, _ := d.similar.Get(key)
@@ -178,7 +163,6 @@ func (p *Partition) Merge(r *logrecord.PartitionChangeRecord) *Partition {
 
 // clearElr forgets the eligible replicas of one topic, or of all when no name is given.
 func (d *Delta) clearElr(r *logrecord.ClearElrRecord) error {
-	d.editTopics()
 	if r.TopicName != "" {
 		t, ok := d.names.Get(r.TopicName)
 		if !ok {

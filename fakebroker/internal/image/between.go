@@ -3,15 +3,13 @@ package image
 import (
 	"maps"
 	"reflect"
-
-	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Between returns a read-only delta between any two images. It serves for the first image that a broker publishes, and
 // for one loaded from a snapshot. Anything reloaded from a snapshot counts as changed, even if it is equal.
 func Between(from, to *Image) *Delta {
-	d := &Delta{base: from, img: to, changedTopics: make(map[wire.UUID]bool), changedConfigs: make(map[config.Resource]bool), changedBrokers: make(map[int32]bool)}
+	d := NewDelta(to)
+	d.base = from
 	for id, t := range to.topics.All() {
 		if from.TopicByID(id) != t {
 			d.changedTopics[id] = true
@@ -34,7 +32,7 @@ func Between(from, to *Image) *Delta {
 			}
 		}
 	}
-	d.security.aclsSeen = !reflect.DeepEqual(from.StoredACLs(), to.StoredACLs())
-	d.security.quotasSeen = from.quotas.Len()+to.quotas.Len() > 0
+	d.aclsChanged = !reflect.DeepEqual(from.StoredACLs(), to.StoredACLs())
+	d.quotasChanged = from.quotas.Len()+to.quotas.Len() > 0
 	return d
 }

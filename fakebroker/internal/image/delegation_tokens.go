@@ -22,22 +22,3 @@ func (i *Image) Tokens() []*logrecord.DelegationTokenRecord {
 	slices.SortFunc(all, func(a, b *logrecord.DelegationTokenRecord) int { return strings.Compare(a.TokenId, b.TokenId) })
 	return all
 }
-
-// token adds a delegation token, or changes its expiry.
-func (d *Delta) token(r *logrecord.DelegationTokenRecord) error {
-	d.editTokens()
-	d.security.tokens.Set(r.TokenId, r)
-	return nil
-}
-
-func (d *Delta) removeToken(r *logrecord.RemoveDelegationTokenRecord) error {
-	d.editTokens()
-	d.security.tokens.Delete(r.TokenId)
-	return nil
-}
-
-func (d *Delta) editTokens() {
-	if d.security.tokens == nil {
-		d.security.tokens = d.img.tokens.Edit()
-	}
-}

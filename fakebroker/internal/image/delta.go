@@ -8,8 +8,11 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/quota"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/timeline"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
 // Delta builds the next image from a base: Apply adds records, and Image returns the result. It copies what it changes
@@ -22,23 +25,38 @@ type Delta struct {
 	names   timeline.Edit[string, *Topic]
 	configs timeline.Edit[config.Resource, map[string]string]
 	similar timeline.Edit[string, []string]
+	acls    timeline.Edit[wire.UUID, acl.ACL]
+	scram   timeline.Edit[ScramKey, *scram.Credential]
+	quotas  timeline.Edit[quota.Entity, map[string]float64]
+	tokens  timeline.Edit[string, *logrecord.DelegationTokenRecord]
 	hosts   hostEdit
-
-	security securityEdit
-
-	// Which parts of img are this delta's own copies and may be written to; all others are still shared.
-	ownBrokers, ownControllers, ownFeatures bool
 
 	// What changed since base. The value says whether the Topic, or the resource's map, is this delta's own copy.
 	changedTopics  map[wire.UUID]bool
 	changedConfigs map[config.Resource]bool
 	changedBrokers map[int32]bool
+
+	aclsChanged, quotasChanged bool
 }
 
-// NewDelta starts a delta on top of base.
+// NewDelta starts a delta on top of base. An edit copies nothing before its first change.
 func NewDelta(base *Image) *Delta {
-	img := *base
-	return &Delta{base: base, img: &img}
+	return &Delta{
+		base:    base,
+		img:     new(*base),
+		topics:  base.topics.Edit(),
+		names:   base.names.Edit(),
+		configs: base.configs.Edit(),
+		similar: base.similar.Edit(),
+		acls:    base.acls.Edit(),
+		scram:   base.scram.Edit(),
+		quotas:  base.quotas.Edit(),
+		tokens:  base.tokens.Edit(),
+
+		changedTopics:  map[wire.UUID]bool{},
+		changedConfigs: map[config.Resource]bool{},
+		changedBrokers: map[int32]bool{},
+	}
 }
 
 // Base returns the image that the delta started from.
@@ -104,27 +122,27 @@ func (d *Delta) apply(rec logrecord.Record) error {
 	case *logrecord.ClientQuotaRecord:
 		return d.setQuota(r)
 	case *logrecord.DelegationTokenRecord:
-		return d.token(r)
+		d.tokens.Set(r.TokenId, r) // a new token, or a new expiry time
+		return nil
 	case *logrecord.RemoveDelegationTokenRecord:
-		return d.removeToken(r)
+		d.tokens.Delete(r.TokenId)
+		return nil
 	}
 	return fmt.Errorf("type %d is not applied", rec.APIKey())
 }
 
 // Image ends the delta: the image with all records applied.
 func (d *Delta) Image() *Image {
-	if d.topics != nil {
-		d.img.topics, d.img.names = d.topics.Map(), d.names.Map()
-	}
-	if d.configs != nil {
-		d.img.configs = d.configs.Map()
-	}
-	if d.similar != nil {
-		d.img.similar = d.similar.Map()
-	}
-	d.hosts.finish(d.img)
-	d.security.finish(d.img)
-	return d.img
+	i := d.img
+	i.topics, i.names = d.topics.Map(), d.names.Map()
+	i.similar = d.similar.Map()
+	i.configs = d.configs.Map()
+	i.acls = d.acls.Map()
+	i.scram = d.scram.Map()
+	i.quotas = d.quotas.Map()
+	i.tokens = d.tokens.Map()
+	d.hosts.finish(i)
+	return i
 }
 
 // TopicChange is one topic that differs between base and result. Old is nil for a created topic, New for a deleted one.
