@@ -15,10 +15,7 @@ func (i *Image) Token(id string) *logrecord.DelegationTokenRecord {
 
 // Tokens returns the delegation tokens by their ids.
 func (i *Image) Tokens() []*logrecord.DelegationTokenRecord {
-	all := make([]*logrecord.DelegationTokenRecord, 0, i.tokens.Len())
-	for _, t := range i.tokens.All() {
-		all = append(all, t)
-	}
-	slices.SortFunc(all, func(a, b *logrecord.DelegationTokenRecord) int { return strings.Compare(a.TokenId, b.TokenId) })
-	return all
+	return slices.SortedFunc(valuesOf(i.tokens), func(a, b *logrecord.DelegationTokenRecord) int {
+		return strings.Compare(a.TokenId, b.TokenId)
+	})
 }

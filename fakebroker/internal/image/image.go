@@ -3,8 +3,6 @@ package image
 import (
 	"cmp"
 	"iter"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
@@ -79,13 +77,7 @@ func (i *Image) Features() (levels map[string]int16, epoch int64) { return i.fea
 func (i *Image) Broker(id int32) *Broker { return i.brokers[id] }
 
 // Brokers returns all registered brokers, fenced ones too, by id.
-func (i *Image) Brokers() []*Broker {
-	all := make([]*Broker, 0, len(i.brokers))
-	for _, id := range slices.Sorted(maps.Keys(i.brokers)) {
-		all = append(all, i.brokers[id])
-	}
-	return all
-}
+func (i *Image) Brokers() []*Broker { return byNodeID(i.brokers) }
 
 // Alive reports whether a broker is registered and not fenced. Metadata responses list only such brokers, and count
 // replicas on others as offline.
@@ -98,13 +90,7 @@ func (i *Image) Alive(id int32) bool {
 func (i *Image) Controller(id int32) *Controller { return i.controllers[id] }
 
 // Controllers returns all registered controllers by id.
-func (i *Image) Controllers() []*Controller {
-	all := make([]*Controller, 0, len(i.controllers))
-	for _, id := range slices.Sorted(maps.Keys(i.controllers)) {
-		all = append(all, i.controllers[id])
-	}
-	return all
-}
+func (i *Image) Controllers() []*Controller { return byNodeID(i.controllers) }
 
 // Topic returns a topic by name, nil when there is none.
 func (i *Image) Topic(name string) *Topic {
@@ -122,25 +108,10 @@ func (i *Image) TopicByID(id wire.UUID) *Topic {
 func (i *Image) TopicCount() int { return i.topics.Len() }
 
 // Topics walks all topics in an order that depends on their names alone (not the alphabet's; see TopicNames).
-func (i *Image) Topics() iter.Seq[*Topic] {
-	return func(yield func(*Topic) bool) {
-		for _, t := range i.names.All() {
-			if !yield(t) {
-				return
-			}
-		}
-	}
-}
+func (i *Image) Topics() iter.Seq[*Topic] { return valuesOf(i.names) }
 
 // TopicNames returns the names of all topics in alphabetical order.
-func (i *Image) TopicNames() []string {
-	names := make([]string, 0, i.names.Len())
-	for n := range i.names.All() {
-		names = append(names, n)
-	}
-	slices.Sort(names)
-	return names
-}
+func (i *Image) TopicNames() []string { return sortedKeys(i.names, strings.Compare) }
 
 // Similar returns the topics whose names equal name once every '.' is taken for '_', name itself included; nil when name
 // has neither.
@@ -163,14 +134,7 @@ func (i *Image) Configs(r config.Resource) map[string]string {
 }
 
 // ConfigResources returns the resources that have configs, by type and name.
-func (i *Image) ConfigResources() []config.Resource {
-	all := make([]config.Resource, 0, i.configs.Len())
-	for r := range i.configs.All() {
-		all = append(all, r)
-	}
-	slices.SortFunc(all, compareResources)
-	return all
-}
+func (i *Image) ConfigResources() []config.Resource { return sortedKeys(i.configs, compareResources) }
 
 func compareResources(a, b config.Resource) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))

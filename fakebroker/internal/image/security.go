@@ -34,16 +34,8 @@ func hashEntity(e quota.Entity) uint64 {
 	return h
 }
 
-// ACLs walks the ACLs in the order of their ids.
-func (i *Image) ACLs() iter.Seq[acl.ACL] {
-	return func(yield func(acl.ACL) bool) {
-		for _, a := range i.acls.All() {
-			if !yield(a) {
-				return
-			}
-		}
-	}
-}
+// ACLs walks the ACLs in an order that depends on their ids alone.
+func (i *Image) ACLs() iter.Seq[acl.ACL] { return valuesOf(i.acls) }
 
 // StoredACLs returns all ACLs, by resource, principal and operation.
 func (i *Image) StoredACLs() []StoredACL {
@@ -65,14 +57,9 @@ func (i *Image) Scram(k ScramKey) *scram.Credential {
 
 // ScramKeys returns the credentials that exist, by user and mechanism.
 func (i *Image) ScramKeys() []ScramKey {
-	all := make([]ScramKey, 0, i.scram.Len())
-	for k := range i.scram.All() {
-		all = append(all, k)
-	}
-	slices.SortFunc(all, func(a, b ScramKey) int {
+	return sortedKeys(i.scram, func(a, b ScramKey) int {
 		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Mechanism, b.Mechanism))
 	})
-	return all
 }
 
 // Quotas returns the quotas of an entity by key, such as producer_byte_rate; nil when it has none.
@@ -82,11 +69,4 @@ func (i *Image) Quotas(e quota.Entity) map[string]float64 {
 }
 
 // QuotaEntities returns the entities that have quotas, sorted.
-func (i *Image) QuotaEntities() []quota.Entity {
-	all := make([]quota.Entity, 0, i.quotas.Len())
-	for e := range i.quotas.All() {
-		all = append(all, e)
-	}
-	slices.SortFunc(all, quota.Compare)
-	return all
-}
+func (i *Image) QuotaEntities() []quota.Entity { return sortedKeys(i.quotas, quota.Compare) }
