@@ -45,23 +45,15 @@ func (d *Definition) Lookup(name string) (*Key, bool) {
 // The tables are read once, when first needed: an embedded broker that starts within milliseconds should not pay for
 // definitions at init. OnceValue keeps no goroutine and no timer.
 var (
-	topicKeys         = sync.OnceValue(func() *Definition { return mustLoad("topic") })
-	brokerKeys        = sync.OnceValue(func() *Definition { return mustLoad("broker") })
-	groupKeys         = sync.OnceValue(func() *Definition { return mustLoad("group") })
-	clientMetricsKeys = sync.OnceValue(func() *Definition { return mustLoad("client-metrics") })
+	// TopicKeys are the configs of a topic.
+	TopicKeys = lazyDefinition("topic")
+	// BrokerKeys are the configs of a broker or controller: server properties and dynamic configs.
+	BrokerKeys = lazyDefinition("broker")
+	// GroupKeys are the configs of a group.
+	GroupKeys = lazyDefinition("group")
+	// ClientMetricsKeys are the configs of a client metrics subscription.
+	ClientMetricsKeys = lazyDefinition("client-metrics")
 )
-
-// TopicKeys are the configs of a topic.
-func TopicKeys() *Definition { return topicKeys() }
-
-// BrokerKeys are the configs of a broker or controller: server properties and dynamic configs.
-func BrokerKeys() *Definition { return brokerKeys() }
-
-// GroupKeys are the configs of a group.
-func GroupKeys() *Definition { return groupKeys() }
-
-// ClientMetricsKeys are the configs of a client metrics subscription.
-func ClientMetricsKeys() *Definition { return clientMetricsKeys() }
 
 // KeysOf returns the definitions for a kind of resource; nil for loggers and unknown kinds, which have none.
 func KeysOf(t ResourceType) *Definition {
@@ -78,30 +70,21 @@ func KeysOf(t ResourceType) *Definition {
 	return nil
 }
 
-// mustLoad reads an embedded table. It panics on a bad line, which any test would find.
-func mustLoad(kind string) *Definition {
-	d, err := load(kind)
-	if err != nil {
-		panic("config: data/" + kind + ".tsv: " + err.Error())
-	}
-	return d
-}
-
-func load(kind string) (*Definition, error) {
-	rows, err := readTable("data/" + kind + ".tsv")
-	if err != nil {
-		return nil, err
-	}
-	d := &Definition{Kind: kind, keys: make([]*Key, 0, len(rows)), by: make(map[string]*Key, len(rows))}
-	for _, row := range rows {
-		k, err := newKey(row)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", row.cell("name"), err)
+// lazyDefinition returns the reader of an embedded table. That panics on a bad line, which any test would find.
+func lazyDefinition(kind string) func() *Definition {
+	return sync.OnceValue(func() *Definition {
+		rows := readTable("data/" + kind + ".tsv")
+		d := &Definition{Kind: kind, by: make(map[string]*Key, len(rows))}
+		for _, row := range rows {
+			k, err := newKey(row)
+			if err != nil {
+				panic(fmt.Sprintf("config: data/%s.tsv: %s: %v", kind, row.cell("name"), err))
+			}
+			d.keys = append(d.keys, k) // the tables are sorted by name
+			d.by[k.Name] = k
 		}
-		d.keys = append(d.keys, k) // the tables are sorted by name
-		d.by[k.Name] = k
-	}
-	return d, nil
+		return d
+	})
 }
 
 func newKey(row row) (*Key, error) {
@@ -142,11 +125,11 @@ func (r row) cell(column string) string {
 	return ""
 }
 
-// readTable returns the rows of a tab separated file.
-func readTable(name string) ([]row, error) {
+// readTable returns the rows of an embedded, tab separated file. It panics if that is missing or malformed.
+func readTable(name string) []row {
 	b, err := tables.ReadFile(name)
 	if err != nil {
-		return nil, err
+		panic(err)
 	}
 	lines := strings.Split(strings.TrimRight(string(b), "\n"), "\n")
 	columns := strings.Split(lines[0], "\t")
@@ -154,11 +137,11 @@ func readTable(name string) ([]row, error) {
 	for _, line := range lines[1:] {
 		cells := strings.Split(line, "\t")
 		if len(cells) != len(columns) {
-			return nil, fmt.Errorf("line %q has %d cells, want %d", line, len(cells), len(columns))
+			panic(fmt.Sprintf("config: %s: line %q has %d cells, want %d", name, line, len(cells), len(columns)))
 		}
 		rows = append(rows, row{columns, cells})
 	}
-	return rows, nil
+	return rows
 }
 
 // Sensitive reports whether the value must never be shown: passwords.

@@ -2,15 +2,7 @@ package config
 
 import "slices"
 
-// The group configs that have only one limit, with the broker config that sets it.
-var (
-	groupMaximums = map[string]string{
-		"streams.num.standby.replicas": "group.streams.max.standby.replicas",
-		"streams.num.warmup.replicas":  "group.streams.max.warmup.replicas",
-	}
-	groupMinimums = map[string]string{"streams.task.offset.interval.ms": "group.streams.min.task.offset.interval.ms"}
-	groupKinds    = []string{"consumer.", "share.", "streams."}
-)
+var groupKinds = []string{"consumer.", "share.", "streams."}
 
 // fitGroup checks the limits that groupLimits does not have. The overrides must have been parsed without an error.
 func (l *Layers) fitGroup(overrides map[string]string) error {
@@ -18,15 +10,15 @@ func (l *Layers) fitGroup(overrides map[string]string) error {
 		text, ok := overrides[name]
 		return atoi(text), ok
 	}
-	for _, name := range []string{"streams.num.standby.replicas", "streams.num.warmup.replicas"} {
-		if v, ok := value(name); ok && v > l.Int(groupMaximums[name]) {
-			return refusef("%s must be less than or equal to %d", name, l.Int(groupMaximums[name]))
+	for _, replicas := range []string{"standby.replicas", "warmup.replicas"} {
+		name, most := "streams.num."+replicas, l.Int("group.streams.max."+replicas)
+		if v, ok := value(name); ok && v > most {
+			return refusef("%s must be less than or equal to %d", name, most)
 		}
 	}
-	for name, limit := range groupMinimums {
-		if v, ok := value(name); ok && v < l.Int(limit) {
-			return refusef("%s must be greater than or equal to %d", name, l.Int(limit))
-		}
+	least := l.Int("group.streams.min.task.offset.interval.ms")
+	if v, ok := value("streams.task.offset.interval.ms"); ok && v < least {
+		return refusef("streams.task.offset.interval.ms must be greater than or equal to %d", least)
 	}
 	if name, ok := overrides["streams.assignor.name"]; ok && !slices.Contains(l.List("group.streams.assignors"), name) {
 		return refusef("streams.assignor.name '%s' is not a registered task assignor. Registered assignors are: %v.", name, l.List("group.streams.assignors"))

@@ -15,12 +15,8 @@ type synonym struct {
 // topicSynonyms has the broker synonyms of each topic config in order of precedence, from data/topic_synonyms.tsv. The
 // table's last column shows what the value 2 becomes, so the factor is half of it (log.retention.hours: 7200000 ms).
 var topicSynonyms = sync.OnceValue(func() map[string][]synonym {
-	rows, err := readTable("data/topic_synonyms.tsv")
-	if err != nil {
-		panic("config: " + err.Error())
-	}
 	m := make(map[string][]synonym)
-	for _, row := range rows {
+	for _, row := range readTable("data/topic_synonyms.tsv") {
 		two, err := strconv.ParseInt(row.cell("conversionOf2"), 10, 64)
 		if err != nil || two%2 != 0 {
 			panic("config: topic_synonyms.tsv: conversion of " + row.cell("brokerConfig"))

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -175,25 +176,9 @@ func parseValidator(text string) (validator, error) {
 }
 
 func parseRange(m []string) (validator, error) {
-	b := between{}
-	var err error
-	b.min, err = strconv.ParseFloat(m[1], 64)
-	if err != nil {
-		return nil, err
-	}
-	if m[2] != "" {
-		b.hasMax = true
-		b.max, err = strconv.ParseFloat(m[2], 64)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if m[3] != "" {
-		b.hasAlt = true
-		b.alt, err = strconv.ParseFloat(m[3], 64)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return b, nil
+	low, errLow := strconv.ParseFloat(m[1], 64)
+	high, errHigh := strconv.ParseFloat(cmp.Or(m[2], "0"), 64)
+	alt, errAlt := strconv.ParseFloat(cmp.Or(m[3], "0"), 64)
+	b := between{min: low, max: high, hasMax: m[2] != "", alt: alt, hasAlt: m[3] != ""}
+	return b, cmp.Or(errLow, errHigh, errAlt)
 }
