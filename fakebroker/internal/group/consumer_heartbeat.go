@@ -255,11 +255,11 @@ func (a *memberUpdate) dropRegex(regex string, out *coordinator.Result) {
 // reader returns a function that reports whether x subscribes to a topic id.
 func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 	read := make(map[wire.UUID]bool)
-	ch.reads(x, func(name string) {
+	for _, name := range ch.reads(x) {
 		if t := ch.m.env.Image.Topic(name); t != nil {
 			read[t.ID] = true
 		}
-	})
+	}
 	return func(id wire.UUID) bool { return read[id] }
 }
 

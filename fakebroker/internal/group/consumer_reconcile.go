@@ -97,8 +97,6 @@ func (r *reconciliation) unsubscribed() bool {
 func (r *reconciliation) next() *consumerMember {
 	kept := make(parts)
 	revoking := make(parts)
-	added := make(parts)
-	unreleased := false
 	for topic, partitions := range r.member.assigned {
 		want := r.wanted(topic)
 		for partition, since := range partitions {
@@ -109,35 +107,27 @@ func (r *reconciliation) next() *consumerMember {
 			}
 		}
 	}
-	for topic := range r.target {
-		for partition := range r.wanted(topic) {
-			if _, ok := r.member.assigned[topic][partition]; ok {
-				continue
-			}
-			if r.c.ownedByOther(topic, partition, append(r.gone, r.member.id)...) {
-				unreleased = true
-				continue
-			}
-			added.put(topic, partition, r.targetEpoch)
-		}
-	}
+
 	x := *r.member
+	x.assigned = kept
 	if len(revoking) > 0 && r.owns(revoking) {
 		x.state = memberUnrevoked
-		x.assigned = kept
 		x.revoking = revoking
 		return &x
 	}
-	for topic, partitions := range added {
-		for partition, since := range partitions {
-			kept.put(topic, partition, since)
-		}
-	}
+
 	x.state = memberStable
-	x.assigned = kept
 	x.revoking = nil
-	if unreleased {
-		x.state = memberUnreleased
+	for topic := range r.target {
+		for partition := range r.wanted(topic) {
+			switch _, has := r.member.assigned[topic][partition]; {
+			case has:
+			case r.c.ownedByOther(topic, partition, append(r.gone, x.id)...):
+				x.state = memberUnreleased
+			default:
+				x.assigned.put(topic, partition, r.targetEpoch)
+			}
+		}
 	}
 	if x.epoch != r.targetEpoch {
 		x.previous, x.epoch = x.epoch, r.targetEpoch

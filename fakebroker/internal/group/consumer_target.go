@@ -20,7 +20,7 @@ type change struct {
 	updated     *consumerMember                // a new member, or the new version of an existing one
 	gone        []string                       // members that leave, or that updated replaces
 	moved       string                         // the static member whose target updated inherits
-	regexes     map[string]*resolvedRegex      // after the change; nil if unchanged
+	regexes     map[string]*resolvedRegex      // after the change
 	epoch       int32                          // of the group, after the change
 	hash        int64                          // after the change
 	target      map[string]assignor.Partitions // after the change
@@ -28,41 +28,16 @@ type change struct {
 }
 
 func (c *consumerGroup) newChange() *change {
-	return &change{m: c.m, id: c.g.id, c: c, epoch: c.epoch, hash: c.hash, target: c.target, targetEpoch: c.targetEpoch}
+	return &change{m: c.m, id: c.g.id, c: c, regexes: c.regexes, epoch: c.epoch, hash: c.hash,
+		target: c.target, targetEpoch: c.targetEpoch}
 }
 
-// reads calls f with each topic that a member reads after the change.
-func (ch *change) reads(x *consumerMember, f func(topic string)) {
-	for _, t := range x.topics {
-		f(t)
+// reads returns the topics that a member reads after the change. A topic may occur twice.
+func (ch *change) reads(x *consumerMember) []string {
+	if r := ch.regexes[x.regex]; r != nil && x.regex != "" {
+		return slices.Concat(x.topics, r.topics)
 	}
-	if x.regex == "" {
-		return
-	}
-	all := ch.regexes
-	if all == nil {
-		all = ch.c.regexes
-	}
-	if r := all[x.regex]; r != nil {
-		for _, t := range r.topics {
-			f(t)
-		}
-	}
-}
-
-// topics returns the existing topics that the members subscribe to.
-func (ch *change) topics(members []*consumerMember) map[string]*image.Topic {
-	topics := make(map[string]*image.Topic)
-	for _, x := range members {
-		ch.reads(x, func(name string) {
-			if _, ok := topics[name]; !ok {
-				if t := ch.m.env.Image.Topic(name); t != nil {
-					topics[name] = t
-				}
-			}
-		})
-	}
-	return topics
+	return x.topics
 }
 
 // subscriptions returns the subscribed topics and patterns after the change. It visits only the members that change.
@@ -88,7 +63,7 @@ func (ch *change) subscriptions() (topics, patterns tally) {
 func (ch *change) rehash() bool {
 	topics, patterns := ch.subscriptions()
 	for pattern := range patterns {
-		ch.reads(&consumerMember{regex: pattern}, func(name string) { topics.add(1, name) })
+		topics.add(1, ch.reads(&consumerMember{regex: pattern})...)
 	}
 	hash := ch.m.hashOf(topics)
 	differs := hash != ch.hash
@@ -115,21 +90,9 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 		return
 	}
 	members := ch.c.after(ch.updated, ch.gone)
-	topics := ch.topics(members)
-	spec := &assignor.Spec{Topics: make(map[wire.UUID]int32, len(topics))}
-	for _, t := range topics {
-		spec.Topics[t.ID] = int32(len(t.Partitions))
-	}
+	spec := &assignor.Spec{Topics: make(map[wire.UUID]int32)}
 	for _, x := range members {
-		a := assignor.Member{ID: x.id, Instance: x.instance, Current: ch.targetOf(x.id)}
-		seen := make(map[string]bool)
-		ch.reads(x, func(name string) {
-			if t := topics[name]; t != nil && !seen[name] {
-				seen[name] = true
-				a.Topics = append(a.Topics, t.ID)
-			}
-		})
-		spec.Members = append(spec.Members, a)
+		ch.c.addToSpec(spec, x.core(), ch.reads(x), ch.targetOf(x.id))
 	}
 	assign, _ := assignor.Named(ch.c.preferredAssignor(members))
 	ch.target = assign(spec)
@@ -141,6 +104,18 @@ func (ch *change) assign(now time.Time, out *coordinator.Result) {
 	}
 	ch.targetEpoch = ch.epoch
 	recordTargetEpoch(ch.id, ch.epoch, now.UnixMilli(), out)
+}
+
+// addToSpec adds a member to an assignor's input, with those of its topics that exist.
+func (c groupContext) addToSpec(spec *assignor.Spec, x *memberCore, topics []string, current assignor.Partitions) {
+	member := assignor.Member{ID: x.id, Instance: x.instance, Current: current}
+	for _, name := range topics {
+		if t := c.m.env.Image.Topic(name); t != nil {
+			spec.Topics[t.ID] = t.Count()
+			member.Topics = append(member.Topics, t.ID)
+		}
+	}
+	spec.Members = append(spec.Members, member)
 }
 
 // targetOf returns a member's previous target assignment, which the assignor starts from.

@@ -224,18 +224,9 @@ func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
 		return
 	}
 	spec := &assignor.Spec{Topics: make(map[wire.UUID]int32)}
-	for _, t := range c.topics() {
-		spec.Topics[t.ID] = int32(len(t.Partitions))
-	}
 	members := c.s.after(c.updated, c.gone)
 	for _, x := range members {
-		a := assignor.Member{ID: x.id, Current: c.s.target[x.id]}
-		for _, name := range x.topics {
-			if t := c.m.env.Image.Topic(name); t != nil {
-				a.Topics = append(a.Topics, t.ID)
-			}
-		}
-		spec.Members = append(spec.Members, a)
+		c.s.addToSpec(spec, x.core(), x.topics, c.s.target[x.id])
 	}
 	c.target = assignor.Simple(spec, c.s.stateMetadata.ready())
 	for _, x := range members {

@@ -70,14 +70,7 @@ func (s taskSet) remove(t taskID) {
 // same compares tasks and epochs.
 func (s taskSet) same(o taskSet) bool { return maps.EqualFunc(s, o, maps.Equal) }
 
-func (t *tasks) same(o *tasks) bool {
-	for r := range t {
-		if !t[r].same(o[r]) {
-			return false
-		}
-	}
-	return true
-}
+func (t *tasks) same(o *tasks) bool { return slices.EqualFunc(t[:], o[:], taskSet.same) }
 
 func (t *tasks) empty() bool {
 	return len(t[activeTask]) == 0 && len(t[standbyTask]) == 0 && len(t[warmupTask]) == 0

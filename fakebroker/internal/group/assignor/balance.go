@@ -1,6 +1,7 @@
 package assignor
 
 import (
+	"maps"
 	"math"
 	"slices"
 )
@@ -14,38 +15,23 @@ func balance(s *Spec) map[string]Partitions {
 	// Topics with few subscribers have the fewest options, so they go first.
 	slices.SortStableFunc(w.free, func(x, y topicPartition) int { return len(w.subscribers[x.topic]) - len(w.subscribers[y.topic]) })
 	for _, tp := range w.free {
-		if to := w.least(tp.topic); to >= 0 {
-			w.held[to] = append(w.held[to], tp)
-		}
+		least := slices.MinFunc(w.subscribers[tp.topic], func(i, j int) int { return len(w.held[i]) - len(w.held[j]) })
+		w.held[least] = append(w.held[least], tp)
 	}
 	for w.improve() {
 	}
 	return w.result()
 }
 
-func (w *work) least(topic int) int {
-	best := -1
-	for _, i := range w.subscribers[topic] {
-		if best < 0 || len(w.held[i]) < len(w.held[best]) {
-			best = i
-		}
-	}
-	return best
-}
-
 // improve finds one path that evens out the load, and applies it. Each success lowers the sum of the squared loads, so
 // the loop ends.
 func (w *work) improve() bool {
 	byLoad := make(map[int][]int)
-	var loads []int
 	for _, i := range w.order {
 		n := len(w.held[i])
-		if byLoad[n] == nil {
-			loads = append(loads, n)
-		}
 		byLoad[n] = append(byLoad[n], i)
 	}
-	slices.Sort(loads)
+	loads := slices.Sorted(maps.Keys(byLoad))
 	for _, n := range slices.Backward(loads) {
 		if path := w.findPath(byLoad[n], n); path != nil {
 			w.applyPath(path)
