@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -72,10 +73,7 @@ type classicGroup struct {
 }
 
 // A protocol is one assignor that a member supports, with the member's metadata for it.
-type protocol struct {
-	name     string
-	metadata []byte
-}
+type protocol = logrecord.ClassicProtocol
 
 // A classicMember is a member of a classic group.
 type classicMember struct {
@@ -185,7 +183,7 @@ func (c *classicGroup) supports(protocolType string, names []protocol) bool {
 	if c.state == Empty || len(c.members) == 0 {
 		return protocolType != "" && len(names) > 0
 	}
-	return protocolType == c.protocolType && slices.ContainsFunc(names, func(p protocol) bool { return c.allSupport(p.name) })
+	return protocolType == c.protocolType && slices.ContainsFunc(names, func(p protocol) bool { return c.allSupport(p.Name) })
 }
 
 // allSupport reports whether every member supports a protocol.
@@ -204,8 +202,8 @@ func (c *classicGroup) selectProtocol() string {
 	votes := make(map[string]int)
 	for _, m := range c.members {
 		for _, p := range m.protocols {
-			if c.allSupport(p.name) {
-				votes[p.name]++
+			if c.allSupport(p.Name) {
+				votes[p.Name]++
 				break
 			}
 		}
@@ -232,15 +230,17 @@ func javaBefore(a, b string) bool {
 // metadata returns the member's metadata for a protocol, or nil if it does not support it.
 func (m *classicMember) metadata(name string) []byte {
 	for i := range m.protocols {
-		if m.protocols[i].name == name {
-			return m.protocols[i].metadata
+		if m.protocols[i].Name == name {
+			return m.protocols[i].Metadata
 		}
 	}
 	return nil
 }
 
-func (m *classicMember) sameProtocols(p []protocol) bool {
-	return slices.EqualFunc(m.protocols, p, func(a, b protocol) bool { return a.name == b.name && string(a.metadata) == string(b.metadata) })
+func sameProtocols(a, b []protocol) bool {
+	return slices.EqualFunc(a, b, func(p, q protocol) bool {
+		return p.Name == q.Name && bytes.Equal(p.Metadata, q.Metadata)
+	})
 }
 
 func (c *classicGroup) currentState() State { return c.state }

@@ -87,7 +87,7 @@ func protocolsOf(req *message.JoinGroupRequest) []protocol {
 	all := make([]protocol, len(req.Protocols))
 	for i := range req.Protocols {
 		// Copy, because the request aliases the connection's buffer.
-		all[i] = protocol{name: req.Protocols[i].Name, metadata: append([]byte{}, req.Protocols[i].Metadata...)}
+		all[i] = protocol{Name: req.Protocols[i].Name, Metadata: append([]byte{}, req.Protocols[i].Metadata...)}
 	}
 	return all
 }
@@ -174,7 +174,8 @@ func (j *classicJoin) joinKnown(now time.Time, out *coordinator.Result) {
 	switch {
 	case c.state == Empty:
 		refuseJoin(j.r.Ticket, j.req.MemberId, errcode.UnknownMemberId, out)
-	case c.state == PreparingRebalance, c.state == Stable && c.leader == member.id, !member.sameProtocols(j.protocols):
+	case c.state == PreparingRebalance, c.state == Stable && c.leader == member.id,
+		!sameProtocols(member.protocols, j.protocols):
 		j.updateMember(now, member, out)
 	default: // nothing has changed: the member gets the response of the current generation again
 		c.restartSession(now, member)

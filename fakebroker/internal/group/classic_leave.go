@@ -53,7 +53,7 @@ func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdent
 			continue
 		}
 		x := c.member(id)
-		c.detachMember(x, errcode.UnknownMemberId, out)
+		c.detachMember(x, out)
 		e := leaving(x.id, x.instance, members[i].Reason)
 		if why != nil {
 			c.note(now, c.generation, *why)
@@ -80,7 +80,8 @@ func (c *classicGroup) evict(now time.Time, member string, cause Cause, out *coo
 	if x == nil {
 		return false
 	}
-	c.removeMember(now, x, errcode.UnknownMemberId, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
+	c.detachMember(x, out)
+	c.rebalanceAfterLeave(now, Event{Cause: cause, Member: x.id, Instance: deref(x.instance)}, out)
 	return true
 }
 
@@ -89,7 +90,7 @@ func (c *classicGroup) evictAll(now time.Time, why Event, out *coordinator.Resul
 		return false
 	}
 	for _, x := range slices.Clone(c.members) {
-		c.detachMember(x, errcode.UnknownMemberId, out)
+		c.detachMember(x, out)
 	}
 	c.rebalanceAfterLeave(now, why, out)
 	return true

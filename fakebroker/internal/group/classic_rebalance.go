@@ -128,23 +128,17 @@ func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
 	why := Event{Cause: SyncTimeout}
 	for _, x := range slices.Clone(c.members) {
 		if c.unsynced[x.id] {
-			c.detachMember(x, errcode.UnknownMemberId, out)
+			c.detachMember(x, out)
 			why.Member, why.Instance = x.id, deref(x.instance)
 		}
 	}
 	c.rebalance(now, why, out)
 }
 
-// removeMember removes a member and starts a rebalance.
-func (c *classicGroup) removeMember(now time.Time, x *classicMember, code errcode.Code, why Event, out *coordinator.Result) {
-	c.detachMember(x, code, out)
-	c.rebalanceAfterLeave(now, why, out)
-}
-
-// detachMember removes a member without a rebalance. Its waiting requests fail with code.
-func (c *classicGroup) detachMember(x *classicMember, code errcode.Code, out *coordinator.Result) {
-	refuseJoin(x.joining, "", code, out)
-	refuseSync(x.syncing, code, out)
+// detachMember removes a member without a rebalance. Its waiting requests get UNKNOWN_MEMBER_ID.
+func (c *classicGroup) detachMember(x *classicMember, out *coordinator.Result) {
+	refuseJoin(x.joining, "", errcode.UnknownMemberId, out)
+	refuseSync(x.syncing, errcode.UnknownMemberId, out)
 	x.joining, x.syncing = coordinator.NoTicket, coordinator.NoTicket
 	c.remove(x.id)
 	c.stopTimer(sessionTimer, x.id)
@@ -177,7 +171,7 @@ func (c *classicGroup) onTimer(now time.Time, key timerKey, out *coordinator.Res
 		if x == nil || waiting {
 			return // a member with a waiting request is alive; the response restarts its session
 		}
-		c.removeMember(now, x, errcode.UnknownMemberId, Event{Cause: SessionTimeout, Member: x.id, Instance: deref(x.instance)}, out)
+		c.evict(now, x.id, SessionTimeout, out)
 	}
 }
 

@@ -60,7 +60,7 @@ func (c *classicGroup) replayMember(r *logrecord.MemberMetadata, protocolName st
 	}
 	x.assignment = bytes.Clone(r.Assignment)
 	if len(x.protocols) == 0 || !c.m.loaded {
-		x.protocols = []protocol{{name: protocolName, metadata: append([]byte{}, r.Subscription...)}}
+		x.protocols = []protocol{{Name: protocolName, Metadata: append([]byte{}, r.Subscription...)}}
 	}
 	return x
 }
@@ -121,8 +121,8 @@ func (c *classicGroup) rejoinCause(x *classicMember, protocols []protocol, req *
 	before, ok := parseSubscription(x.metadata(c.protocol))
 	var after *message.ConsumerProtocolSubscription
 	for i := range protocols {
-		if protocols[i].name == c.protocol && ok {
-			after, ok = parseSubscription(protocols[i].metadata)
+		if protocols[i].Name == c.protocol && ok {
+			after, ok = parseSubscription(protocols[i].Metadata)
 		}
 	}
 	switch {

@@ -173,15 +173,15 @@ func TestTheProtocolWithTheMostVotesThatAllSupportIsChosen(t *testing.T) {
 	for i, names := range [][]string{{"a", "b"}, {"b", "a"}, {"b", "a", "c"}} {
 		x := &classicMember{id: member(i)}
 		for _, n := range names {
-			x.protocols = append(x.protocols, protocol{n, []byte{}})
+			x.protocols = append(x.protocols, protocol{Name: n, Metadata: []byte{}})
 		}
 		c.add(x)
 	}
 	require.Equal(t, "b", c.selectProtocol())
 	c.protocolType, c.state = "consumer", Stable
-	require.False(t, c.supports("consumer", []protocol{{name: "c"}}))
-	require.True(t, c.supports("consumer", []protocol{{name: "a"}}))
-	require.False(t, c.supports("connect", []protocol{{name: "a"}}))
+	require.False(t, c.supports("consumer", []protocol{{Name: "c"}}))
+	require.True(t, c.supports("consumer", []protocol{{Name: "a"}}))
+	require.False(t, c.supports("connect", []protocol{{Name: "a"}}))
 }
 
 // TestResponsesInEveryState sends every request in every state. A missing case would panic.

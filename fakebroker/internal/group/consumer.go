@@ -93,7 +93,7 @@ func (x *consumerMember) patterns() []string {
 
 // supports reports whether a classic member has the protocol with this name.
 func (x *consumerMember) supports(name string) bool {
-	named := func(p logrecord.ClassicProtocol) bool { return p.Name == name }
+	named := func(p protocol) bool { return p.Name == name }
 	return slices.ContainsFunc(x.classic.SupportedProtocols, named)
 }
 

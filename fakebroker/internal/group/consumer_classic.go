@@ -78,10 +78,8 @@ func applyJoin(x *consumerMember, r coordinator.Request, req *message.JoinGroupR
 	x.topics = sortedStrings(s.Topics)
 	x.regex = ""
 	x.assignor = nil
-	x.classic = &logrecord.ClassicMemberMetadata{SessionTimeoutMs: req.SessionTimeoutMs}
-	for _, p := range protocolsOf(req) {
-		x.classic.SupportedProtocols = append(x.classic.SupportedProtocols, logrecord.ClassicProtocol{Name: p.name, Metadata: p.metadata})
-	}
+	x.classic = &logrecord.ClassicMemberMetadata{SessionTimeoutMs: req.SessionTimeoutMs,
+		SupportedProtocols: protocolsOf(req)}
 }
 
 func ownedByName(img *image.Image, s *message.ConsumerProtocolSubscription) ownedParts {
@@ -104,9 +102,7 @@ func sameClassic(a, b *consumerMember) bool {
 		return a.classic == b.classic
 	}
 	return a.classic.SessionTimeoutMs == b.classic.SessionTimeoutMs &&
-		slices.EqualFunc(a.classic.SupportedProtocols, b.classic.SupportedProtocols, func(x, y logrecord.ClassicProtocol) bool {
-			return x.Name == y.Name && string(x.Metadata) == string(y.Metadata)
-		})
+		sameProtocols(a.classic.SupportedProtocols, b.classic.SupportedProtocols)
 }
 
 // classicMember looks up a member that uses the classic protocol, and checks its instance id and generation.

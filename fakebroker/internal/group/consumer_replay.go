@@ -105,7 +105,7 @@ func copyClassic(v *logrecord.ClassicMemberMetadata) *logrecord.ClassicMemberMet
 	}
 	c := &logrecord.ClassicMemberMetadata{SessionTimeoutMs: v.SessionTimeoutMs}
 	for _, p := range v.SupportedProtocols {
-		c.SupportedProtocols = append(c.SupportedProtocols, logrecord.ClassicProtocol{Name: p.Name, Metadata: append([]byte{}, p.Metadata...)})
+		c.SupportedProtocols = append(c.SupportedProtocols, protocol{Name: p.Name, Metadata: append([]byte{}, p.Metadata...)})
 	}
 	return c
 }

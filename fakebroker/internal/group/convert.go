@@ -74,7 +74,7 @@ func cannotUpgrade(group, why string) *refusal {
 func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 	name := c.protocol
 	if x.metadata(name) == nil && len(x.protocols) > 0 {
-		name = x.protocols[0].name
+		name = x.protocols[0].Name
 	}
 	s, ok := parseSubscription(x.metadata(name))
 	if !ok {
@@ -86,12 +86,11 @@ func (c *classicGroup) convertMember(x *classicMember) (*consumerMember, bool) {
 		assigned: make(parts), classic: &logrecord.ClassicMemberMetadata{SessionTimeoutMs: x.sessionMs}}
 	// The selected protocol goes first, because the member continues with it.
 	for _, p := range x.protocols {
-		converted := logrecord.ClassicProtocol{Name: p.name, Metadata: p.metadata}
-		if p.name == name {
-			member.classic.SupportedProtocols = slices.Insert(member.classic.SupportedProtocols, 0, converted)
+		if p.Name == name {
+			member.classic.SupportedProtocols = slices.Insert(member.classic.SupportedProtocols, 0, p)
 			continue
 		}
-		member.classic.SupportedProtocols = append(member.classic.SupportedProtocols, converted)
+		member.classic.SupportedProtocols = append(member.classic.SupportedProtocols, p)
 	}
 	if len(x.assignment) == 0 {
 		return member, true // no assignment yet: the next target includes it
@@ -186,10 +185,7 @@ func (c *consumerGroup) downgrade(gone []string, why Event, out *coordinator.Res
 		classic := c.g.protocol.(*classicGroup)
 		for _, x := range left {
 			member := classic.member(x.id)
-			member.protocols = nil
-			for _, p := range x.classic.SupportedProtocols {
-				member.protocols = append(member.protocols, protocol{p.Name, p.Metadata})
-			}
+			member.protocols = x.classic.SupportedProtocols
 			for _, kind := range []timerKind{revokeTimer, rejoinTimer, conversionSync} {
 				c.stopTimer(kind, x.id) // or they would fire after a quick upgrade
 			}

@@ -16,7 +16,7 @@ func TestOfEquallyManyVotesTheFirstInJavasHashTableWins(t *testing.T) {
 	vote := func(names ...string) *classicMember {
 		m := &classicMember{}
 		for _, name := range names {
-			m.protocols = append(m.protocols, protocol{name, []byte{0}})
+			m.protocols = append(m.protocols, protocol{Name: name, Metadata: []byte{0}})
 		}
 		return m
 	}

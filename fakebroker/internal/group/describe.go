@@ -51,7 +51,7 @@ func (c *classicGroup) inspect(v *View) {
 			member.State = "syncing"
 		}
 		if len(x.protocols) > 0 && c.protocolType == consumerProtocol {
-			if s, ok := parseSubscription(x.protocols[0].metadata); ok {
+			if s, ok := parseSubscription(x.protocols[0].Metadata); ok {
 				member.Topics = sortedStrings(s.Topics)
 			}
 			if a, ok := parseAssignment(x.assignment); ok {
