@@ -3,21 +3,20 @@ package group
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // heartbeat handles Heartbeat. It keeps the session alive, and returns REBALANCE_IN_PROGRESS when the member must
 // rejoin.
-func (m *Machine) heartbeat(now time.Time, r coordinator.Request, req *message.HeartbeatRequest, out *coordinator.Result) {
+func (m *Machine) heartbeat(now time.Time, req *message.HeartbeatRequest) *message.HeartbeatResponse {
 	code := errcode.UnknownMemberId
 	if req.GroupId == "" {
 		code = errcode.InvalidGroupId
 	} else if p, ok := m.protocolOf(req.GroupId).(classicAPI); ok {
 		code = p.heartbeatClassic(now, req)
 	}
-	out.Reply(r.Ticket, &message.HeartbeatResponse{ErrorCode: int16(code)})
+	return &message.HeartbeatResponse{ErrorCode: int16(code)}
 }
 
 func (c *classicGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRequest) errcode.Code {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -14,13 +13,12 @@ import (
 // message.ConsumerGroupDescribeResponseDescribedGroup.
 type DescribeConsumer struct{ Group string }
 
-func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, out *coordinator.Result) {
+func (m *Machine) describeConsumer(req DescribeConsumer) message.ConsumerGroupDescribeResponseDescribedGroup {
 	d := message.ConsumerGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: operationsOmitted}
 	c, bad := findGroup[*consumerGroup](m, req.Group, consumerType)
 	if bad != nil {
 		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
-		out.Reply(r.Ticket, d)
-		return
+		return d
 	}
 	d.GroupState = string(c.currentState())
 	d.GroupEpoch = c.epoch
@@ -37,7 +35,7 @@ func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, 
 		member.TargetAssignment.TopicPartitions = c.describeParts(c.target[x.id])
 		d.Members = append(d.Members, member)
 	}
-	out.Reply(r.Ticket, d)
+	return d
 }
 
 // owns returns the member's assigned partitions together with those that it is still revoking.

@@ -9,7 +9,7 @@ import (
 type Delete struct{ Groups []string }
 
 // delete removes groups without members, with their offsets.
-func (m *Machine) delete(r coordinator.Request, req Delete, out *coordinator.Result) {
+func (m *Machine) delete(req Delete, out *coordinator.Result) []errcode.Code {
 	out.Divisible = true // safe to write in parts: the client's retry deletes the rest
 	codes := make([]errcode.Code, len(req.Groups))
 	seen := make(map[string]bool)
@@ -30,5 +30,5 @@ func (m *Machine) delete(r coordinator.Request, req Delete, out *coordinator.Res
 		g.protocol.tombstones(out)
 		m.changed(id, out)
 	}
-	out.Reply(r.Ticket, codes)
+	return codes
 }

@@ -13,15 +13,14 @@ type Describe struct{ Group string }
 
 // describe handles DescribeGroups, which covers only classic groups. Any other group is Dead, with GROUP_ID_NOT_FOUND
 // from version 6 on.
-func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator.Result) {
+func (m *Machine) describe(version int16, req Describe) message.DescribeGroupsResponseDescribedGroup {
 	d := message.DescribeGroupsResponseDescribedGroup{GroupId: req.Group, GroupState: string(Dead), AuthorizedOperations: operationsOmitted}
 	c, bad := findGroup[*classicGroup](m, req.Group, classicType)
 	if bad != nil {
-		if r.Version >= 6 {
+		if version >= 6 {
 			d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
 		}
-		out.Reply(r.Ticket, d)
-		return
+		return d
 	}
 	d.GroupState, d.ProtocolType = string(c.state), c.protocolType
 	if c.state == Stable {
@@ -35,7 +34,7 @@ func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator
 		member.MemberAssignment = append([]byte{}, x.assignment...)
 		d.Members = append(d.Members, member)
 	}
-	out.Reply(r.Ticket, d)
+	return d
 }
 
 func (c *classicGroup) inspect(v *View) {

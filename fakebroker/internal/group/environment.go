@@ -120,8 +120,3 @@ func (c groupContext) override(groupType string, s consumerSettings) consumerSet
 	number("assignment.interval", func(v int64) { s.assignmentInterval = millis(v) })
 	return s
 }
-
-// hasPartition reports whether a partition exists.
-func hasPartition(t *image.Topic, index int32) bool {
-	return t != nil && t.Partition(index) != nil
-}

@@ -65,12 +65,11 @@ type Offset struct {
 	CommittedAt time.Time
 }
 
-func (m *Machine) inspect(r coordinator.Request, req Inspect, out *coordinator.Result) {
+func (m *Machine) inspect(req Inspect) *View {
 	v := &View{ID: req.Group, State: Dead}
 	g := m.groups[req.Group]
 	if g == nil {
-		out.Reply(r.Ticket, v)
-		return
+		return v
 	}
 	v.State, v.History = g.protocol.currentState(), slices.Clone(g.history.events)
 	for _, topic := range g.offsets.topics() {
@@ -81,7 +80,7 @@ func (m *Machine) inspect(r coordinator.Request, req Inspect, out *coordinator.R
 	}
 	v.Type, v.ProtocolType = g.protocol.types()
 	g.protocol.inspect(v)
-	out.Reply(r.Ticket, v)
+	return v
 }
 
 // nameOf returns a topic's name, or its id as text if the topic was deleted.
@@ -101,14 +100,13 @@ func sortPartitions(list []TopicPartition) { slices.SortFunc(list, TopicPartitio
 // ForceRebalance starts a rebalance, for tests. The response is an errcode.Code.
 type ForceRebalance struct{ Group string }
 
-func (m *Machine) force(now time.Time, r coordinator.Request, req ForceRebalance, out *coordinator.Result) {
+func (m *Machine) force(now time.Time, req ForceRebalance, out *coordinator.Result) errcode.Code {
 	p := m.protocolOf(req.Group)
 	if state := p.currentState(); state == Dead || state == Empty {
-		out.Reply(r.Ticket, errcode.GroupIdNotFound)
-		return
+		return errcode.GroupIdNotFound
 	}
 	p.forceRebalance(now, Event{Cause: Forced}, out)
-	out.Reply(r.Ticket, errcode.None)
+	return errcode.None
 }
 
 // FenceMember removes a member, given by member id or instance id, for tests. The response is an errcode.Code.
@@ -117,13 +115,13 @@ type FenceMember struct{ Group, Member string }
 // ExpireSession removes a member as if its session had expired. The response is an errcode.Code.
 type ExpireSession struct{ Group, Member string }
 
-func (m *Machine) evictMember(now time.Time, r coordinator.Request, id, member string, cause Cause, out *coordinator.Result) {
+func (m *Machine) evictMember(now time.Time, id, member string, cause Cause, out *coordinator.Result) errcode.Code {
 	switch g := m.groups[id]; {
 	case g == nil:
-		out.Reply(r.Ticket, errcode.GroupIdNotFound)
+		return errcode.GroupIdNotFound
 	case g.protocol.evict(now, member, cause, out):
-		out.Reply(r.Ticket, errcode.None)
+		return errcode.None
 	default:
-		out.Reply(r.Ticket, errcode.UnknownMemberId)
+		return errcode.UnknownMemberId
 	}
 }

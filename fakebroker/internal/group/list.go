@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -16,7 +15,7 @@ const (
 )
 
 // list handles ListGroups for this partition. Filters ignore case, and an empty filter matches all groups.
-func (m *Machine) list(r coordinator.Request, req *message.ListGroupsRequest, out *coordinator.Result) {
+func (m *Machine) list(req *message.ListGroupsRequest) *message.ListGroupsResponse {
 	resp := &message.ListGroupsResponse{Groups: []message.ListedGroup{}}
 	for _, g := range m.sorted() {
 		if g.dead() {
@@ -28,7 +27,7 @@ func (m *Machine) list(r coordinator.Request, req *message.ListGroupsRequest, ou
 			resp.Groups = append(resp.Groups, l)
 		}
 	}
-	out.Reply(r.Ticket, resp)
+	return resp
 }
 
 func passes(filter []string, value string) bool {

@@ -71,7 +71,7 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 		m.sync(now, r, b, out)
 		m.changed(b.GroupId, out)
 	case *message.HeartbeatRequest:
-		m.heartbeat(now, r, b, out)
+		out.Reply(r.Ticket, m.heartbeat(now, b))
 	case *message.LeaveGroupRequest:
 		m.leave(now, r, b, out)
 		m.changed(b.GroupId, out)
@@ -82,9 +82,9 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 		m.commitInTransaction(now, r, b, out)
 		m.changed(b.Request.GroupId, out)
 	case FetchOffsets:
-		m.fetchOffsets(r, b, out)
+		out.Reply(r.Ticket, m.fetchOffsets(r.Version, b))
 	case *message.OffsetDeleteRequest:
-		m.deleteOffsets(r, b, out)
+		out.Reply(r.Ticket, m.deleteOffsets(b, out))
 		m.changed(b.GroupId, out)
 	case *message.ConsumerGroupHeartbeatRequest:
 		m.consumerHeartbeat(now, r, b, out)
@@ -99,17 +99,17 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	case ShareDone:
 		m.shareDone(r, b, out)
 	case SharedTopics:
-		m.sharedTopics(r, b, out)
+		out.Reply(r.Ticket, m.sharedTopics(b))
 	case *message.AlterShareGroupOffsetsRequest:
-		m.alterShareOffsets(now, r, b, out)
+		out.Reply(r.Ticket, m.alterShareOffsets(now, b, out))
 		m.changed(b.GroupId, out)
 	case *message.DeleteShareGroupOffsetsRequest:
-		m.deleteShareOffsets(r, b, out)
+		out.Reply(r.Ticket, m.deleteShareOffsets(b, out))
 		m.changed(b.GroupId, out)
 	case ForgetShare:
-		m.forgetShare(r, b, out)
+		out.Reply(r.Ticket, m.forgetShare(b, out))
 	case DescribeShare:
-		m.describeShare(r, b, out)
+		out.Reply(r.Ticket, m.describeShare(b))
 	case *message.StreamsGroupHeartbeatRequest:
 		m.streamsHeartbeat(now, r, b, out)
 		if len(out.Records) > 0 {
@@ -118,30 +118,30 @@ func (m *Machine) Handle(now time.Time, r coordinator.Request, out *coordinator.
 	case *message.StreamsGroupTopologyDescriptionUpdateRequest:
 		m.describeTopology(r, b, out)
 	case *message.ListGroupsRequest:
-		m.list(r, b, out)
+		out.Reply(r.Ticket, m.list(b))
 	case Describe:
-		m.describe(r, b, out)
+		out.Reply(r.Ticket, m.describe(r.Version, b))
 	case DescribeConsumer:
-		m.describeConsumer(r, b, out)
+		out.Reply(r.Ticket, m.describeConsumer(b))
 	case DescribeStreams:
-		m.describeStreams(r, b, out)
+		out.Reply(r.Ticket, m.describeStreams(b))
 	case Delete:
-		m.delete(r, b, out)
+		out.Reply(r.Ticket, m.delete(b, out))
 	case Environment:
 		m.setEnvironment(now, b, out)
 		out.Reply(r.Ticket, nil)
 	case Departed:
 		m.departed(now, out)
 	case Inspect:
-		m.inspect(r, b, out)
+		out.Reply(r.Ticket, m.inspect(b))
 	case ForceRebalance:
-		m.force(now, r, b, out)
+		out.Reply(r.Ticket, m.force(now, b, out))
 		m.changed(b.Group, out)
 	case FenceMember:
-		m.evictMember(now, r, b.Group, b.Member, MemberFenced, out)
+		out.Reply(r.Ticket, m.evictMember(now, b.Group, b.Member, MemberFenced, out))
 		m.changed(b.Group, out)
 	case ExpireSession:
-		m.evictMember(now, r, b.Group, b.Member, SessionTimeout, out)
+		out.Reply(r.Ticket, m.evictMember(now, b.Group, b.Member, SessionTimeout, out))
 		m.changed(b.Group, out)
 	default:
 		panic(fmt.Sprintf("group: %T is no request for a group coordinator", r.Body))

@@ -41,7 +41,7 @@ func (m *Machine) commit(now time.Time, req *offsetCommit, out *coordinator.Resu
 			switch {
 			case known == nil && req.byID:
 				bad = append(bad, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(errcode.UnknownTopicId)})
-			case !hasPartition(known, p.PartitionIndex):
+			case known.Partition(p.PartitionIndex) == nil:
 				bad = append(bad, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex, ErrorCode: int16(errcode.UnknownTopicOrPartition)})
 			default:
 				topicResp.Partitions = append(topicResp.Partitions, message.OffsetCommitResponsePartition{PartitionIndex: p.PartitionIndex})

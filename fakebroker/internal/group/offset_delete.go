@@ -10,7 +10,8 @@ import (
 
 // deleteOffsets handles OffsetDelete. Offsets of subscribed topics cannot be deleted. If a group has members and their
 // subscriptions are unknown, none can.
-func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDeleteRequest, out *coordinator.Result) {
+func (m *Machine) deleteOffsets(req *message.OffsetDeleteRequest,
+	out *coordinator.Result) *message.OffsetDeleteResponse {
 	resp := &message.OffsetDeleteResponse{Topics: []message.OffsetDeleteResponseTopic{}}
 	g := m.groups[req.GroupId]
 	code := mayDeleteOffsets(g)
@@ -19,8 +20,7 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 	}
 	if code != errcode.None {
 		resp.ErrorCode = int16(code)
-		out.Reply(r.Ticket, resp)
-		return
+		return resp
 	}
 	for i := range req.Topics {
 		t := &req.Topics[i]
@@ -30,7 +30,7 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 		for _, p := range t.Partitions {
 			code := errcode.None
 			switch {
-			case !hasPartition(known, p.PartitionIndex):
+			case known.Partition(p.PartitionIndex) == nil:
 				code = errcode.UnknownTopicOrPartition
 			case subscribed:
 				code = errcode.GroupSubscribedToTopic
@@ -48,7 +48,7 @@ func (m *Machine) deleteOffsets(r coordinator.Request, req *message.OffsetDelete
 		}
 		resp.Topics = append(resp.Topics, topicResp)
 	}
-	out.Reply(r.Ticket, resp)
+	return resp
 }
 
 func mayDeleteOffsets(g *group) errcode.Code {

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -14,26 +13,24 @@ type FetchOffsets struct {
 	RequireStable bool
 }
 
-func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coordinator.Result) {
+func (m *Machine) fetchOffsets(version int16, req FetchOffsets) message.OffsetFetchResponseGroup {
 	q := &req.Group
 	resp := message.OffsetFetchResponseGroup{GroupId: q.GroupId, Topics: []message.OffsetFetchResponseTopics{}}
 	g := m.groups[q.GroupId]
 	if code := m.protocolOf(q.GroupId).validateFetch(q.MemberId, q.MemberEpoch); code != errcode.None {
 		resp.ErrorCode = int16(code)
-		out.Reply(r.Ticket, resp)
-		return
+		return resp
 	}
 	if q.Topics == nil {
-		resp.Topics = m.allOffsets(g, req.RequireStable, r.Version)
-		out.Reply(r.Ticket, resp)
-		return
+		resp.Topics = m.allOffsets(g, req.RequireStable, version)
+		return resp
 	}
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		topicResp := message.OffsetFetchResponseTopics{Name: t.Name, TopicId: t.TopicId, Partitions: make([]message.OffsetFetchResponsePartitions, 0, len(t.PartitionIndexes))}
 		name, id := t.Name, t.TopicId
 		code := errcode.None
-		if r.Version >= 10 {
+		if version >= 10 {
 			if known := m.env.Image.TopicByID(id); known != nil {
 				name = known.Name
 			} else {
@@ -47,7 +44,7 @@ func (m *Machine) fetchOffsets(r coordinator.Request, req FetchOffsets, out *coo
 		}
 		resp.Topics = append(resp.Topics, topicResp)
 	}
-	out.Reply(r.Ticket, resp)
+	return resp
 }
 
 // fetched returns the result for one partition. The offset is -1 if none is committed, or if it belongs to a deleted

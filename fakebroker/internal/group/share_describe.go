@@ -3,7 +3,6 @@ package group
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -11,13 +10,12 @@ import (
 // message.ShareGroupDescribeResponseDescribedGroup.
 type DescribeShare struct{ Group string }
 
-func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *coordinator.Result) {
+func (m *Machine) describeShare(req DescribeShare) message.ShareGroupDescribeResponseDescribedGroup {
 	d := message.ShareGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: operationsOmitted}
 	s, bad := findGroup[*shareGroup](m, req.Group, shareType)
 	if bad != nil {
 		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
-		out.Reply(r.Ticket, d)
-		return
+		return d
 	}
 	d.GroupState = string(s.currentState())
 	d.GroupEpoch = s.epoch
@@ -33,7 +31,7 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 		}
 		d.Members = append(d.Members, member)
 	}
-	out.Reply(r.Ticket, d)
+	return d
 }
 
 func (s *shareGroup) inspect(v *View) {

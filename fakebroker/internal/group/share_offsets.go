@@ -14,14 +14,14 @@ import (
 // empty if the group does not exist.
 type SharedTopics struct{ Group string }
 
-func (m *Machine) sharedTopics(r coordinator.Request, req SharedTopics, out *coordinator.Result) {
+func (m *Machine) sharedTopics(req SharedTopics) map[wire.UUID][]int32 {
 	all := make(map[wire.UUID][]int32)
 	if s, ok := m.protocolOf(req.Group).(*shareGroup); ok {
 		for t, p := range s.stateMetadata.initialized {
 			all[t] = slices.Clone(p)
 		}
 	}
-	out.Reply(r.Ticket, all)
+	return all
 }
 
 // A ShareAlteration is the result of an AlterShareGroupOffsetsRequest. The caller executes Order and puts each
@@ -41,7 +41,8 @@ func (m *Machine) emptyShare(id string) (*shareGroup, *refusal) {
 }
 
 // alterShareOffsets sets new start offsets. It creates the group if it does not exist.
-func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *message.AlterShareGroupOffsetsRequest, out *coordinator.Result) {
+func (m *Machine) alterShareOffsets(now time.Time, req *message.AlterShareGroupOffsetsRequest,
+	out *coordinator.Result) ShareAlteration {
 	resp := message.NewAlterShareGroupOffsetsResponse()
 	s, bad := m.emptyShare(req.GroupId)
 	if bad != nil && m.groups[req.GroupId] == nil {
@@ -49,8 +50,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 	}
 	if bad != nil {
 		resp.ErrorCode, resp.ErrorMessage = int16(bad.code), &bad.text
-		out.Reply(r.Ticket, ShareAlteration{Response: resp})
-		return
+		return ShareAlteration{Response: resp}
 	}
 	order := &ShareOrder{Group: req.GroupId, Epoch: s.epoch}
 	for i := range req.Topics {
@@ -58,7 +58,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 		topicResp := message.AlterShareGroupOffsetsResponseTopic{TopicName: req.Topics[i].TopicName}
 		for _, p := range req.Topics[i].Partitions {
 			result := message.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex}
-			if hasPartition(t, p.PartitionIndex) {
+			if t.Partition(p.PartitionIndex) != nil {
 				order.Make = append(order.Make, SharePartition{t.ID, p.PartitionIndex, p.StartOffset})
 			} else {
 				result.ErrorCode, result.ErrorMessage = int16(errcode.UnknownTopicOrPartition), new(errcode.UnknownTopicOrPartition.Text())
@@ -75,7 +75,7 @@ func (m *Machine) alterShareOffsets(now time.Time, r coordinator.Request, req *m
 	} else {
 		s.recordInitializing(now, order.Make, out)
 	}
-	out.Reply(r.Ticket, ShareAlteration{Response: resp, Order: order})
+	return ShareAlteration{Response: resp, Order: order}
 }
 
 // A ShareDeletion is the result of a DeleteShareGroupOffsetsRequest. The caller treats it like a ShareAlteration.
@@ -85,13 +85,13 @@ type ShareDeletion struct {
 }
 
 // deleteShareOffsets handles DeleteShareGroupOffsets.
-func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteShareGroupOffsetsRequest, out *coordinator.Result) {
+func (m *Machine) deleteShareOffsets(req *message.DeleteShareGroupOffsetsRequest,
+	out *coordinator.Result) ShareDeletion {
 	resp := message.NewDeleteShareGroupOffsetsResponse()
 	s, bad := m.emptyShare(req.GroupId)
 	if bad != nil {
 		resp.ErrorCode, resp.ErrorMessage = int16(bad.code), &bad.text
-		out.Reply(r.Ticket, ShareDeletion{Response: resp})
-		return
+		return ShareDeletion{Response: resp}
 	}
 	var topics []wire.UUID
 	for i := range req.Topics {
@@ -108,18 +108,17 @@ func (m *Machine) deleteShareOffsets(r coordinator.Request, req *message.DeleteS
 		}
 		resp.Responses = append(resp.Responses, topicResp)
 	}
-	out.Reply(r.Ticket, ShareDeletion{Response: resp, Order: s.deleteShared(topics, out)})
+	return ShareDeletion{Response: resp, Order: s.deleteShared(topics, out)}
 }
 
 // ForgetShare prepares the deletion of an empty share group. The response is the *ShareOrder that deletes all its
 // partition state, or nil if there is none.
 type ForgetShare struct{ Group string }
 
-func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coordinator.Result) {
+func (m *Machine) forgetShare(req ForgetShare, out *coordinator.Result) *ShareOrder {
 	s, bad := m.emptyShare(req.Group)
 	if bad != nil {
-		out.Reply(r.Ticket, (*ShareOrder)(nil))
-		return
+		return nil
 	}
 	topics := sortedTopics(s.stateMetadata.initialized)
 	for _, t := range append(sortedTopics(s.stateMetadata.initializing), sortedTopics(s.stateMetadata.deleting)...) {
@@ -127,7 +126,7 @@ func (m *Machine) forgetShare(r coordinator.Request, req ForgetShare, out *coord
 			topics = append(topics, t)
 		}
 	}
-	out.Reply(r.Ticket, s.deleteShared(topics, out))
+	return s.deleteShared(topics, out)
 }
 
 // deleteShared records topics as deleting, and returns the order to delete their state, or nil.

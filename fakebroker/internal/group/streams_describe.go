@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -26,13 +25,12 @@ const (
 	graphAvailable int8 = 3
 )
 
-func (m *Machine) describeStreams(r coordinator.Request, req DescribeStreams, out *coordinator.Result) {
+func (m *Machine) describeStreams(req DescribeStreams) message.StreamsGroupDescribeResponseDescribedGroup {
 	d := message.StreamsGroupDescribeResponseDescribedGroup{GroupId: req.Group, AuthorizedOperations: operationsOmitted}
 	s, bad := findGroup[*streamsGroup](m, req.Group, streamsType)
 	if bad != nil {
 		d.ErrorCode, d.ErrorMessage = int16(bad.code), &bad.text
-		out.Reply(r.Ticket, d)
-		return
+		return d
 	}
 	d.GroupState = string(s.currentState())
 	d.GroupEpoch = s.epoch
@@ -48,7 +46,7 @@ func (m *Machine) describeStreams(r coordinator.Request, req DescribeStreams, ou
 			d.TopologyDescription, d.TopologyDescriptionStatus = t.graph, graphAvailable
 		}
 	}
-	out.Reply(r.Ticket, d)
+	return d
 }
 
 // describeTopology converts the topology for the response. Once it can run, internal topics have their real partition

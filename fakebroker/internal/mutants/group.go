@@ -16,7 +16,7 @@ var group = []mutant{
 	define("offsets visible early",
 		before(putPending, `if $on { g.offsets.put(k.Topic, k.Partition, newCommitted(offset, v)) }`)),
 	// OffsetFetch ignores RequireStable (KIP-447).
-	define("stable not required", after(`req FetchOffsets, out *coordinator.Result) {`,
+	define("stable not required", after(`req FetchOffsets) message.OffsetFetchResponseGroup {`,
 		` if $on { req.RequireStable = false }`)),
 	// TxnOffsetCommit accepts any member and any generation.
 	define("generation unchecked", after(`.validateCommit(now, req, commits)`,
