@@ -3,7 +3,6 @@ package api
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // groupFeature enables the consumer protocol of KIP-848. It is on by default.
@@ -15,5 +14,5 @@ func handleConsumerGroupHeartbeat(b *Broker, r *request.Request) {
 		r.RespondError(errcode.UnsupportedVersion)
 		return
 	}
-	handleByGroup(b, r, r.Body.(*message.ConsumerGroupHeartbeatRequest).GroupId)
+	handleByGroup(b, r)
 }

@@ -1,5 +1,5 @@
-// Package api has the handler of each Kafka API, in a file that is named after it. A Broker serves broker listeners,
-// and a Controller serves controller listeners. Handlers that both have take a Node.
+// Package api has the handler of each Kafka API, in a file that is named after it unless it only passes the request on.
+// A Broker serves broker listeners, and a Controller serves controller listeners. Handlers that both have take a Node.
 //
 // A handler validates a request, calls the part that does the work, and builds the response in the request's version.
 // Package authz has checked the permissions before, except where its table says otherwise. Handlers run under the rules

@@ -44,5 +44,5 @@ func handleStreamsTopologyDescription(b *Broker, r *request.Request) {
 		r.RespondError(errcode.UnsupportedVersion)
 		return
 	}
-	handleByGroup(b, r, r.Body.(*message.StreamsGroupTopologyDescriptionUpdateRequest).GroupId)
+	handleByGroup(b, r)
 }

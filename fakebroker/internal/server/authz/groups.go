@@ -14,12 +14,14 @@ import (
 // authorizeGroup requires READ on the group for the requests of its members, and DESCRIBE on the topics that they
 // subscribe to.
 func authorizeGroup(_ *checker, r *request.Request, next func()) {
-	id, topics := membership(r.Body)
+	id, _ := r.Member()
 	if !r.MayGroup(acl.Read, id) {
 		r.RespondError(errcode.GroupAuthorizationFailed)
 		return
 	}
-	_, denied := request.Split(topics, func(t *string) bool { return r.May(acl.Describe, acl.TopicType, *t) })
+	_, denied := request.Split(subscription(r.Body), func(t *string) bool {
+		return r.May(acl.Describe, acl.TopicType, *t)
+	})
 	if len(denied) > 0 {
 		r.RespondError(errcode.TopicAuthorizationFailed)
 		return
@@ -27,30 +29,20 @@ func authorizeGroup(_ *checker, r *request.Request, next func()) {
 	next()
 }
 
-// membership returns the group of a member's request, and the topics of its subscription or topology.
-func membership(req message.Request) (group string, topics []string) {
+// subscription returns the topics of a member's subscription or topology.
+func subscription(req message.Request) []string {
 	switch req := req.(type) {
-	case *message.JoinGroupRequest:
-		group = req.GroupId
-	case *message.SyncGroupRequest:
-		group = req.GroupId
-	case *message.HeartbeatRequest:
-		group = req.GroupId
-	case *message.LeaveGroupRequest:
-		group = req.GroupId
-	case *message.StreamsGroupTopologyDescriptionUpdateRequest:
-		group = req.GroupId
 	case *message.ConsumerGroupHeartbeatRequest:
-		group, topics = req.GroupId, req.SubscribedTopicNames
+		return req.SubscribedTopicNames
 	case *message.ShareGroupHeartbeatRequest:
-		group, topics = req.GroupId, req.SubscribedTopicNames
+		return req.SubscribedTopicNames
 	case *message.StreamsGroupHeartbeatRequest:
-		group, topics = req.GroupId, request.StreamsTopics(req)
-		if request.CheckStreamsTopics(topics) != "" {
-			topics = nil // the handler rejects the topology
+		// The handler rejects an invalid topology.
+		if topics := request.StreamsTopics(req); request.CheckStreamsTopics(topics) == "" {
+			return topics
 		}
 	}
-	return group, topics
+	return nil
 }
 
 // authorizeFindCoordinator requires DESCRIBE on the group or the transactional id.

@@ -16,23 +16,37 @@ type memberConnections struct {
 	peers map[string]*network.Peer // by member id
 }
 
-// NoteMember remembers the connection of a request that keeps a member in its group.
-func (r *Request) NoteMember() {
-	var id string
+// Member returns the group that a request of a member or about its offsets names. id is the member's id if the request
+// keeps it in the group. Both are empty for other APIs.
+func (r *Request) Member() (group, id string) {
 	switch req := r.Body.(type) {
 	case *message.JoinGroupRequest:
-		id = req.MemberId
+		return req.GroupId, req.MemberId
 	case *message.SyncGroupRequest:
-		id = req.MemberId
+		return req.GroupId, req.MemberId
 	case *message.HeartbeatRequest:
-		id = req.MemberId
+		return req.GroupId, req.MemberId
 	case *message.ConsumerGroupHeartbeatRequest:
-		id = req.MemberId
+		return req.GroupId, req.MemberId
 	case *message.ShareGroupHeartbeatRequest:
-		id = req.MemberId
+		return req.GroupId, req.MemberId
 	case *message.StreamsGroupHeartbeatRequest:
-		id = req.MemberId
+		return req.GroupId, req.MemberId
+	case *message.LeaveGroupRequest:
+		return req.GroupId, ""
+	case *message.StreamsGroupTopologyDescriptionUpdateRequest:
+		return req.GroupId, ""
+	case *message.OffsetCommitRequest:
+		return req.GroupId, ""
+	case *message.OffsetDeleteRequest:
+		return req.GroupId, ""
 	}
+	return "", ""
+}
+
+// NoteMember remembers the connection of a request that keeps a member in its group.
+func (r *Request) NoteMember() {
+	_, id := r.Member()
 	m := r.session.members
 	if id == "" || m == nil { // a late request has no connection
 		return
