@@ -50,12 +50,10 @@ func describedACL(a image.StoredACL) message.AclDescription {
 		PermissionType: int8(a.Permission)}
 }
 
-func handleCreateAcls(b *Node, r *request.Request) {
+func handleChangeAcls(b *Node, r *request.Request) {
 	if !b.Secured {
 		r.Respond(errresp.ForController(r.Body, r.Version, errcode.SecurityDisabled, new(noAuthorizer)))
 		return
 	}
 	handleByController(b, r)
 }
-
-func handleDeleteAcls(b *Node, r *request.Request) { handleCreateAcls(b, r) }

@@ -5,6 +5,6 @@
 // Package authz has checked the permissions before, except where its table says otherwise. Handlers run under the rules
 // of request.Handler. A transactional Produce request that has to wait for its coordinator gets a goroutine of its own.
 //
-// To add an API, write its handler, and add it to a table in table_*.go and to the table of package authz. For fault
+// To add an API, write its handler, and add it to a table in table*.go and to the table of package authz. For fault
 // rules to reject it, add it to a table of package errresp too.
 package api
