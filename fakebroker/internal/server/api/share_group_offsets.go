@@ -7,7 +7,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
@@ -146,7 +145,7 @@ func handleAlterShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.AlterShareGroupOffsetsRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(errresp.ForController(req, r.Version, code, new(code.Text())))
+			r.RespondErrorText(code)
 			return
 		}
 		a := response.(group.ShareAlteration)
@@ -177,7 +176,7 @@ func handleDeleteShareGroupOffsets(b *Broker, r *request.Request) {
 	req := r.Body.(*message.DeleteShareGroupOffsetsRequest)
 	b.submitToGroup(r, req.GroupId, req, func(response any, code errcode.Code) {
 		if code != errcode.None {
-			r.Respond(errresp.ForController(req, r.Version, code, new(code.Text())))
+			r.RespondErrorText(code)
 			return
 		}
 		d := response.(group.ShareDeletion)

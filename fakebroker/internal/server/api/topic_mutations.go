@@ -21,28 +21,18 @@ func handleMutation(b *Node, r *request.Request) {
 		return
 	}
 	may := func(partitions int) bool { return r.MayMutate(partitions, r.Version >= strictSince[r.Key]) }
-	img, code := b.Image(), int16(errcode.ThrottlingQuotaExceeded)
-	left, over := 0, 0
-	var rows func(message.Response)
+	forward := func() { handleByController(b, r) }
+	const code = errcode.ThrottlingQuotaExceeded
+	img := b.Image()
 	switch req := r.Body.(type) {
 	case *message.CreateTopicsRequest:
-		allowed, refused := request.Split(req.Topics, func(t *message.CreatableTopic) bool {
+		allowed := func(t *message.CreatableTopic) bool {
 			return req.ValidateOnly || img.Topic(t.Name) != nil || controller.ValidateTopicName(t.Name) != "" ||
 				may(b.partitionsOf(t))
-		})
-		req.Topics = allowed
-		left = len(allowed)
-		over = len(refused)
-		rows = func(resp message.Response) {
-			for _, topic := range refused {
-				t := message.CreatableTopicResult{}
-				t.SetDefaults()
-				t.Name = topic.Name
-				t.ErrorCode = code
-				t.ErrorMessage = nil
-				resp.(*message.CreateTopicsResponse).Topics = append(resp.(*message.CreateTopicsResponse).Topics, t)
-			}
 		}
+		request.Filter(r, &req.Topics, allowed, code, forward, func(resp, refused *message.CreateTopicsResponse) {
+			resp.Topics = append(resp.Topics, refused.Topics...)
+		})
 	case *message.DeleteTopicsRequest:
 		topicOf := func(name *string, id wire.UUID) *image.Topic {
 			if name != nil {
@@ -62,33 +52,25 @@ func handleMutation(b *Node, r *request.Request) {
 		}
 		req.Topics = topics
 		req.TopicNames = names
-		left = len(topics) + len(names)
-		over = len(refused)
-		rows = func(resp message.Response) {
+		r.Amend(func(resp message.Response) {
+			deleted := resp.(*message.DeleteTopicsResponse)
 			for _, topic := range refused {
 				t := topicOf(topic.Name, topic.TopicId)
-				resp.(*message.DeleteTopicsResponse).Responses = append(resp.(*message.DeleteTopicsResponse).Responses,
-					message.DeletableTopicResult{Name: &t.Name, TopicId: t.ID, ErrorCode: code})
+				deleted.Responses = append(deleted.Responses,
+					message.DeletableTopicResult{Name: &t.Name, TopicId: t.ID, ErrorCode: int16(code)})
 			}
-		}
+		})
+		r.Continue(len(topics)+len(names), len(refused), forward)
 	case *message.CreatePartitionsRequest:
-		allowed, refused := request.Split(req.Topics, func(t *message.CreatePartitionsTopic) bool {
+		allowed := func(t *message.CreatePartitionsTopic) bool {
 			there := img.Topic(t.Name)
 			return req.ValidateOnly || there == nil || int(t.Count) <= len(there.Partitions) ||
 				may(int(t.Count)-len(there.Partitions))
-		})
-		req.Topics = allowed
-		left = len(allowed)
-		over = len(refused)
-		rows = func(resp message.Response) {
-			for _, topic := range refused {
-				resp.(*message.CreatePartitionsResponse).Results = append(resp.(*message.CreatePartitionsResponse).Results,
-					message.CreatePartitionsTopicResult{Name: topic.Name, ErrorCode: code})
-			}
 		}
+		request.Filter(r, &req.Topics, allowed, code, forward, func(resp, refused *message.CreatePartitionsResponse) {
+			resp.Results = append(resp.Results, refused.Results...)
+		})
 	}
-	r.Amend(rows)
-	r.Continue(left, over, func() { handleByController(b, r) })
 }
 
 // partitionsOf returns how many partitions a new topic gets.

@@ -94,16 +94,14 @@ func authorizeOffsetCommit(c *checker, r *request.Request, next func()) {
 		return
 	}
 	may := mayTopics(r, acl.Read)
-	denied := keep(&req.Topics, func(t *message.OffsetCommitRequestTopic) bool {
+	allowed := func(t *message.OffsetCommitRequestTopic) bool {
 		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)
 		return !known || may(name)
-	})
-	errors := errresp.ForGroup(&message.OffsetCommitRequest{Topics: denied}, r.Version,
-		errcode.TopicAuthorizationFailed).(*message.OffsetCommitResponse)
-	amend(r, func(committed *message.OffsetCommitResponse) {
-		committed.Topics = append(errors.Topics, committed.Topics...)
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+	}
+	request.Filter(r, &req.Topics, allowed, errcode.TopicAuthorizationFailed, next,
+		func(committed, denied *message.OffsetCommitResponse) {
+			committed.Topics = append(denied.Topics, committed.Topics...)
+		})
 }
 
 // authorizeOffsetFetch requires DESCRIBE on each group and each topic. A request for all topics gets only those that
@@ -230,17 +228,13 @@ func authorizeListGroups(_ *checker, r *request.Request, next func()) {
 
 func authorizeDescribeGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeGroupsRequest)
-	denied := keep(&req.Groups, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
-	errors := errresp.ForGroup(&message.DescribeGroupsRequest{Groups: denied}, 0,
-		errcode.GroupAuthorizationFailed).(*message.DescribeGroupsResponse)
-	amend(r, func(described *message.DescribeGroupsResponse) {
+	filterGroups(r, &req.Groups, acl.Describe, next, func(described, denied *message.DescribeGroupsResponse) {
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
-		described.Groups = append(errors.Groups, described.Groups...)
+		described.Groups = append(denied.Groups, described.Groups...)
 	})
-	r.Continue(len(req.Groups), len(denied), next)
 }
 
 const hiddenTopics = "The group has described topic(s) that the client is not authorized to describe."
@@ -249,10 +243,7 @@ const hiddenTopics = "The group has described topic(s) that the client is not au
 // client may not describe.
 func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ConsumerGroupDescribeRequest)
-	denied := keep(&req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
-	errors := errresp.ForGroup(&message.ConsumerGroupDescribeRequest{GroupIds: denied}, 0,
-		errcode.GroupAuthorizationFailed).(*message.ConsumerGroupDescribeResponse)
-	amend(r, func(described *message.ConsumerGroupDescribeResponse) {
+	filterGroups(r, &req.GroupIds, acl.Describe, next, func(described, denied *message.ConsumerGroupDescribeResponse) {
 		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
@@ -262,9 +253,8 @@ func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func())
 			}
 			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
-		described.Groups = append(errors.Groups, described.Groups...)
+		described.Groups = append(denied.Groups, described.Groups...)
 	})
-	r.Continue(len(req.GroupIds), len(denied), next)
 }
 
 // assignedTopics returns the topics in the current and target assignments of a group's members.
@@ -283,12 +273,14 @@ func assignedTopics(g *message.ConsumerGroupDescribeResponseDescribedGroup) []st
 
 func authorizeDeleteGroups(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteGroupsRequest)
-	denied := keep(&req.GroupsNames, func(id *string) bool { return r.MayGroup(acl.Delete, *id) })
-	amend(r, func(deleted *message.DeleteGroupsResponse) {
-		for _, id := range denied {
-			deleted.Results = append(deleted.Results,
-				message.DeletableGroupResult{GroupId: id, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
-		}
+	filterGroups(r, &req.GroupsNames, acl.Delete, next, func(deleted, denied *message.DeleteGroupsResponse) {
+		deleted.Results = append(deleted.Results, denied.Results...)
 	})
-	r.Continue(len(req.GroupsNames), len(denied), next)
+}
+
+// filterGroups is request.Filter for a list of group ids, each of which requires an operation.
+func filterGroups[R message.Response](r *request.Request, ids *[]string, o acl.Operation, next func(),
+	merge func(resp, denied R)) {
+	may := func(id *string) bool { return r.MayGroup(o, *id) }
+	request.Filter(r, ids, may, errcode.GroupAuthorizationFailed, next, merge)
 }

@@ -14,10 +14,7 @@ import (
 // client may not describe.
 func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ShareGroupDescribeRequest)
-	denied := keep(&req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
-	errors := errresp.ForGroup(&message.ShareGroupDescribeRequest{GroupIds: denied}, 0,
-		errcode.GroupAuthorizationFailed).(*message.ShareGroupDescribeResponse)
-	amend(r, func(described *message.ShareGroupDescribeResponse) {
+	filterGroups(r, &req.GroupIds, acl.Describe, next, func(described, denied *message.ShareGroupDescribeResponse) {
 		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
@@ -29,9 +26,8 @@ func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 			}
 			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
-		described.Groups = append(errors.Groups, described.Groups...)
+		described.Groups = append(denied.Groups, described.Groups...)
 	})
-	r.Continue(len(req.GroupIds), len(denied), next)
 }
 
 // authorizeShareSession requires READ on the group for ShareFetch and ShareAcknowledge. The handlers check the topics,

@@ -4,7 +4,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/acl"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -12,10 +11,7 @@ import (
 // client may not describe.
 func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.StreamsGroupDescribeRequest)
-	denied := keep(&req.GroupIds, func(id *string) bool { return r.MayGroup(acl.Describe, *id) })
-	errors := errresp.ForGroup(&message.StreamsGroupDescribeRequest{GroupIds: denied}, 0,
-		errcode.GroupAuthorizationFailed).(*message.StreamsGroupDescribeResponse)
-	amend(r, func(described *message.StreamsGroupDescribeResponse) {
+	filterGroups(r, &req.GroupIds, acl.Describe, next, func(described, denied *message.StreamsGroupDescribeResponse) {
 		may := mayTopics(r, acl.Describe)
 		for i := range described.Groups {
 			g := &described.Groups[i]
@@ -25,9 +21,8 @@ func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) 
 			}
 			g.AuthorizedOperations = r.AuthorizedOperations(g.AuthorizedOperations, acl.GroupType, g.GroupId)
 		}
-		described.Groups = append(errors.Groups, described.Groups...)
+		described.Groups = append(denied.Groups, described.Groups...)
 	})
-	r.Continue(len(req.GroupIds), len(denied), next)
 }
 
 // describedTopics returns all topics of a topology.

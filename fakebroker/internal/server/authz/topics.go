@@ -212,12 +212,9 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 func authorizeCreatePartitions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.CreatePartitionsRequest)
 	alter := mayTopics(r, acl.Alter)
-	denied := keep(&req.Topics, func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) })
-	amend(r, func(created *message.CreatePartitionsResponse) {
-		for _, d := range denied {
-			created.Results = append(created.Results, message.CreatePartitionsTopicResult{Name: d.Name,
-				ErrorCode: topicDenied})
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+	allowed := func(t *message.CreatePartitionsTopic) bool { return alter(t.Name) }
+	request.Filter(r, &req.Topics, allowed, errcode.TopicAuthorizationFailed, next,
+		func(created, denied *message.CreatePartitionsResponse) {
+			created.Results = append(created.Results, denied.Results...)
+		})
 }

@@ -96,16 +96,14 @@ func authorizeTxnOffsetCommit(c *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.TxnOffsetCommitRequest)
 	authorizeTransaction(r, req.TransactionalId, &req.GroupId, func() {
 		may := mayTopics(r, acl.Read)
-		denied := keep(&req.Topics, func(t *message.TxnOffsetCommitRequestTopic) bool {
+		allowed := func(t *message.TxnOffsetCommitRequestTopic) bool {
 			name, known := c.TopicName(r.Version >= 6, t.Name, t.TopicId)
 			return !known || may(name)
-		})
-		errors := errresp.For(&message.TxnOffsetCommitRequest{Topics: denied}, 0,
-			errcode.TopicAuthorizationFailed).(*message.TxnOffsetCommitResponse)
-		amend(r, func(committed *message.TxnOffsetCommitResponse) {
-			committed.Topics = append(errors.Topics, committed.Topics...)
-		})
-		r.Continue(len(req.Topics), len(denied), next)
+		}
+		request.Filter(r, &req.Topics, allowed, errcode.TopicAuthorizationFailed, next,
+			func(committed, denied *message.TxnOffsetCommitResponse) {
+				committed.Topics = append(denied.Topics, committed.Topics...)
+			})
 	})
 }
 
@@ -122,21 +120,17 @@ func authorizeWriteTxnMarkers(_ *checker, r *request.Request, next func()) {
 // not describe.
 func authorizeDescribeTransactions(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeTransactionsRequest)
-	denied := keep(&req.TransactionalIds, func(id *string) bool {
-		return r.MayTransact(acl.Describe, *id)
-	})
-	errors := errresp.For(&message.DescribeTransactionsRequest{TransactionalIds: denied}, 0,
-		errcode.TransactionalIdAuthorizationFailed).(*message.DescribeTransactionsResponse)
-	amend(r, func(described *message.DescribeTransactionsResponse) {
-		for i := range described.TransactionStates {
-			t := &described.TransactionStates[i]
-			t.Topics = slices.DeleteFunc(t.Topics, func(topic message.DescribeTransactionsResponseTopicData) bool {
-				return !r.Authorize(acl.Describe, acl.TopicType, topic.Topic, authorizer.Noted)
-			})
-		}
-		described.TransactionStates = append(errors.TransactionStates, described.TransactionStates...)
-	})
-	r.Continue(len(req.TransactionalIds), len(denied), next)
+	allowed := func(id *string) bool { return r.MayTransact(acl.Describe, *id) }
+	request.Filter(r, &req.TransactionalIds, allowed, errcode.TransactionalIdAuthorizationFailed, next,
+		func(described, denied *message.DescribeTransactionsResponse) {
+			for i := range described.TransactionStates {
+				t := &described.TransactionStates[i]
+				t.Topics = slices.DeleteFunc(t.Topics, func(topic message.DescribeTransactionsResponseTopicData) bool {
+					return !r.Authorize(acl.Describe, acl.TopicType, topic.Topic, authorizer.Noted)
+				})
+			}
+			described.TransactionStates = append(denied.TransactionStates, described.TransactionStates...)
+		})
 }
 
 // authorizeListTransactions omits the transactional ids that the client may not describe.

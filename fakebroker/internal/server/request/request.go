@@ -121,12 +121,19 @@ func (r *Request) Reject(code errcode.Code) {
 
 // RespondError responds with an error code and no message, to a request of a client that has failed as a whole. The API
 // must be one that errresp.For knows.
-func (r *Request) RespondError(code errcode.Code) {
-	resp := errresp.ForGroup(r.Body, r.Version, code) // first, because For has barer responses for streams groups
-	if resp == nil {
-		resp = errresp.For(r.Body, r.Version, code)
+func (r *Request) RespondError(code errcode.Code) { r.Respond(r.errorResponse(code)) }
+
+func (r *Request) errorResponse(code errcode.Code) message.Response {
+	// ForGroup comes first, because For has barer responses for streams groups.
+	if resp := errresp.ForGroup(r.Body, r.Version, code); resp != nil {
+		return resp
 	}
-	r.Respond(resp)
+	return errresp.For(r.Body, r.Version, code)
+}
+
+// RespondErrorText responds with a top-level error code and its standard message.
+func (r *Request) RespondErrorText(code errcode.Code) {
+	r.Respond(errresp.ForController(r.Body, r.Version, code, new(code.Text())))
 }
 
 // Amend has f change the response before it is sent. Functions run in the reverse order of their Amend calls.

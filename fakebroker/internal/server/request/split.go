@@ -1,6 +1,9 @@
 package request
 
-import "github.com/ottla-kafka/ottla/wire/message"
+import (
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
 
 // Split divides items into those that may accepts and the rest. If it accepts all, items itself is returned.
 func Split[T any](items []T, may func(*T) bool) (allowed, refused []T) {
@@ -26,4 +29,17 @@ func (r *Request) Continue(left, refused int, next func()) {
 		return
 	}
 	next()
+}
+
+// Filter reduces items, which is a list of r's body, to those that may accepts, and continues with next. Before the
+// response is sent, merge gets it, and the response that RespondError would give to the other items.
+func Filter[T any, R message.Response](r *Request, items *[]T, may func(*T) bool, code errcode.Code, next func(),
+	merge func(resp, failed R)) {
+	allowed, refused := Split(*items, may)
+	*items = refused
+	failed := r.errorResponse(code).(R)
+	*items = allowed
+
+	r.Amend(func(resp message.Response) { merge(resp.(R), failed) })
+	r.Continue(len(allowed), len(refused), next)
 }

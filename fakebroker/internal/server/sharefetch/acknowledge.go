@@ -16,26 +16,22 @@ import (
 func (s *Manager) HandleAcknowledge(r *request.Request) {
 	req := r.Body.(*message.ShareAcknowledgeRequest)
 	resp := message.NewShareAcknowledgeResponse()
-	refuse := func(code errcode.Code) {
-		resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
-		r.Respond(resp)
-	}
 	if isEmpty(req.GroupId) || isEmpty(req.MemberId) {
-		refuse(errcode.InvalidRequest)
+		r.RespondErrorText(errcode.InvalidRequest)
 		return
 	}
 	if s.meta.Image().Feature(cluster.ShareFeature) < 1 {
-		refuse(errcode.UnsupportedVersion)
+		r.RespondErrorText(errcode.UnsupportedVersion)
 		return
 	}
 	if req.ShareSessionEpoch == firstShareEpoch {
-		refuse(errcode.InvalidShareSessionEpoch) // only ShareFetch opens a session
+		r.RespondErrorText(errcode.InvalidShareSessionEpoch) // only ShareFetch opens a session
 		return
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
 	x, code := s.next(who, req.ShareSessionEpoch)
 	if code != errcode.None {
-		refuse(code)
+		r.RespondErrorText(code)
 		return
 	}
 	type place struct{ topic, partition int }

@@ -27,7 +27,7 @@ func (s *Manager) HandleFetch(r *request.Request) {
 	f := &shareFetch{all: s, r: r, req: req, maxWait: time.Duration(req.MaxWaitMs) * time.Millisecond,
 		results: make(map[sharedKey]*message.ShareFetchResponsePartitionData)}
 	if code := f.begin(); code != errcode.None {
-		f.refuse(code)
+		r.RespondErrorText(code)
 		return
 	}
 	f.acknowledge(func() {
@@ -119,12 +119,6 @@ func (f *shareFetch) begin() errcode.Code {
 		f.parts = slices.Concat(f.x.parts[first:], f.x.parts[:first])
 	}
 	return errcode.None
-}
-
-func (f *shareFetch) refuse(code errcode.Code) {
-	resp := message.NewShareFetchResponse()
-	resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
-	f.r.Respond(resp)
 }
 
 // result returns the response entry of a partition, and creates it if necessary.
