@@ -12,7 +12,9 @@ import (
 // AwaitTopic waits until a topic exists and all its partitions have leaders, and all brokers know it.
 func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 	if !k.settings.several() {
-		return atBroker(ctx, k.brokers[0], func(ctx context.Context, b *server.Broker) error { return b.AwaitTopic(ctx, name) })
+		return atBroker(ctx, k.brokers[0], func(ctx context.Context, b *server.Broker) error {
+			return b.Replicas().AwaitTopic(ctx, name)
+		})
 	}
 	err := k.await(ctx, func() bool { return k.knownEverywhere(name) })
 	if err != nil {
@@ -66,7 +68,9 @@ func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
 // AwaitRecords waits until consumers can read all records of a partition below an offset. AwaitRecords(ctx, "orders", 0,
 // 100) waits for the records 0 to 99. The topic need not exist yet.
 func (k *Cluster) AwaitRecords(ctx context.Context, topic string, partition int32, offset int64) error {
-	return atPartition(ctx, k, topic, partition, func(ctx context.Context, b *server.Broker) error { return b.AwaitOffset(ctx, topic, partition, offset) })
+	return atPartition(ctx, k, topic, partition, func(ctx context.Context, b *server.Broker) error {
+		return b.Replicas().AwaitOffset(ctx, topic, partition, offset)
+	})
 }
 
 // AwaitRequests waits until the brokers together have responded to n requests of this API since they started.

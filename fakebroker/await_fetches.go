@@ -108,7 +108,7 @@ func hasPosition(k *Cluster, g *Group, r reader, consumers int) (started bool) {
 			consumers -= s.Readers(r.Topic, r.Partition, r.clientID, rebalanced)
 		} else if t := s.Image().Topic(r.Topic); t != nil {
 			key := share.Key{Group: g.ID, Topic: t.ID, Partition: r.Partition}
-			s.LookAtShare(key, func(p *sharepartition.Partition) { started = p.Start() >= 0 })
+			s.ShareFetch().LookAtShare(key, func(p *sharepartition.Partition) { started = p.Start() >= 0 })
 		}
 	})
 	return started || consumers <= 0

@@ -125,6 +125,7 @@ func emptyTopic(ctx context.Context, k *Cluster, t *image.Topic) error {
 		if raised == nil {
 			return nil
 		}
-		return errors.Join(storage.SyncLogStarts(raised...), s.Roll(ctx, t.Name), s.ApplyRetention(ctx, t.Name))
+		return errors.Join(storage.SyncLogStarts(raised...), s.Replicas().Roll(ctx, t.Name),
+			s.Replicas().ApplyRetention(ctx, t.Name))
 	})
 }

@@ -129,7 +129,7 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 	for {
 		seen := make(map[*server.Broker]int64)
 		found, err := fromDisk(ctx, func() ([]record.Record, error) {
-			eachServer(k, nil, func(b *server.Broker) { seen[b] = b.Extent(topic) })
+			eachServer(k, nil, func(b *server.Broker) { seen[b] = b.Replicas().Extent(topic) })
 			return k.ledRecords(topic)
 		})
 		if err == nil {
@@ -137,7 +137,9 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 			if len(all) >= n {
 				return all, nil
 			}
-			err = race(ctx, k, func(ctx context.Context, b *server.Broker) error { return b.AwaitGrowth(ctx, topic, seen[b]) })
+			err = race(ctx, k, func(ctx context.Context, b *server.Broker) error {
+				return b.Replicas().AwaitGrowth(ctx, topic, seen[b])
+			})
 		}
 		if err != nil {
 			return all, fmt.Errorf("fakebroker: topic %s has %d of %d records: %w", topic, len(all), n, err)

@@ -8,5 +8,5 @@ import "github.com/ottla-kafka/ottla/fakebroker/internal/server"
 //
 // Connections without SASL stay open. ExpireLogins does nothing if the broker is stopped.
 func (k *Cluster) ExpireLogins() {
-	eachServer(k, nil, func(b *server.Broker) { b.ExpireLogins() })
+	eachServer(k, nil, func(b *server.Broker) { b.Requests().ExpireLogins() })
 }

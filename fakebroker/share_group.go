@@ -96,7 +96,9 @@ func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error
 	slices.SortFunc(g.Partitions, func(a, b SharePartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	eachServer(k, nil, func(b *server.Broker) { g.LostLetters = append(g.LostLetters, b.LostLetters(id)...) })
+	eachServer(k, nil, func(b *server.Broker) {
+		g.LostLetters = append(g.LostLetters, b.ShareFetch().LostLetters(id)...)
+	})
 	return g, nil
 }
 
@@ -106,7 +108,7 @@ func (k *Cluster) sharePartition(ctx context.Context, topic string, key share.Ke
 	var ranges []sharepartition.Range
 	look, led := func(s *sharepartition.Partition) { p.Start, ranges = s.Start(), s.Ranges() }, false
 	err := atPartition(ctx, k, topic, key.Partition, func(_ context.Context, b *server.Broker) error {
-		led = b.LookAtShare(key, look)
+		led = b.ShareFetch().LookAtShare(key, look)
 		return nil
 	})
 	if err == nil && !led {
@@ -132,7 +134,7 @@ func (k *Cluster) awaitShare(ctx context.Context, key share.Key, check func(*sha
 // records go to the next member that fetches. The previous holders get an error when they acknowledge or renew them.
 func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
 	return atAll(ctx, k, func(_ context.Context, b *server.Broker) error {
-		b.ExpireLocks(group)
+		b.ShareFetch().ExpireLocks(group)
 		return nil
 	})
 }

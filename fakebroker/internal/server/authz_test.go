@@ -283,7 +283,7 @@ func (s *spied) replay(c recordedCase) {
 		}
 		require.Equal(s.t, questions(step.Asked, false), questions(checks, false), "step %d: everything that is asked", n)
 		if c.Key == wire.KeyStreamsGroupHeartbeat && slices.Contains(step.Asked, authzCheck{"CREATE CLUSTER kafka-cluster", true, false}) {
-			require.NoError(s.t, s.broker.AwaitTopic(s.t.Context(), "st-rep")) // created after the response
+			require.NoError(s.t, s.broker.Replicas().AwaitTopic(s.t.Context(), "st-rep")) // created after the response
 		}
 		if step.Answer == nil {
 			continue // Kafka sent no response

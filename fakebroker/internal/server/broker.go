@@ -139,11 +139,14 @@ func (b *Broker) Storage() *storage.Manager { return b.storage }
 // Metrics returns the counters of requests.
 func (b *Broker) Metrics() *request.Metrics { return b.requests.Metrics() }
 
-// ExpireLogins ends all SASL sessions. The next request on such a connection closes it.
-func (b *Broker) ExpireLogins() { b.requests.ExpireLogins() }
-
 // Requests returns the part of the broker that knows the connections of clients, and their requests.
 func (b *Broker) Requests() *request.Server { return b.requests }
+
+// Replicas returns the partitions of this broker, to wait for them and to maintain their logs.
+func (b *Broker) Replicas() *replicas.Manager { return b.replicas }
+
+// ShareFetch returns the share partitions that this broker leads.
+func (b *Broker) ShareFetch() *sharefetch.Manager { return b.shareFetch }
 
 // Propose sends a request to the active controller and waits for the response; see cluster.Membership.Propose.
 func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Response, error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -42,8 +41,8 @@ func (b *Broker) Groups(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	var ids []string
-	for _, partition := range slices.Sorted(maps.Keys(replies)) {
-		if list, ok := replies[partition].Response.(*message.ListGroupsResponse); ok {
+	for _, a := range replies {
+		if list, ok := a.Response.(*message.ListGroupsResponse); ok {
 			for _, g := range list.Groups {
 				ids = append(ids, g.GroupId)
 			}
@@ -171,14 +170,3 @@ func (b *Broker) AwaitShare(ctx context.Context, key share.Key, check func(*shar
 	}, check)
 	return err
 }
-
-// LookAtShare calls look with a share partition that this broker leads. It reports false if no member reads it here.
-func (b *Broker) LookAtShare(key share.Key, look func(*sharepartition.Partition)) bool {
-	return b.shareFetch.LookAtShare(key, look)
-}
-
-// ExpireLocks ends the acquisition locks that this broker has granted to a share group.
-func (b *Broker) ExpireLocks(id string) { b.shareFetch.ExpireLocks(id) }
-
-// LostLetters returns why dead letters of a share group were not written.
-func (b *Broker) LostLetters(id string) []error { return b.shareFetch.LostLetters(id) }

@@ -64,34 +64,3 @@ func (b *Broker) Readers(topic string, index int32, clientID string, after time.
 	}
 	return p.Readers.Count(clientID, after, p.Log.LogStartOffset())
 }
-
-// Extent returns the sum of the high watermarks of a topic's replicas on this broker.
-func (b *Broker) Extent(topic string) int64 { return b.replicas.Extent(topic) }
-
-// AwaitTopic waits until a topic exists and each of its partitions has a leader.
-func (b *Broker) AwaitTopic(ctx context.Context, name string) error {
-	return b.replicas.AwaitTopic(ctx, name)
-}
-
-// AwaitOffset waits until the high watermark of a partition has reached an offset.
-func (b *Broker) AwaitOffset(ctx context.Context, topic string, index int32, offset int64) error {
-	return b.replicas.AwaitOffset(ctx, topic, index, offset)
-}
-
-// AwaitGrowth waits until Extent is greater than seen.
-func (b *Broker) AwaitGrowth(ctx context.Context, topic string, seen int64) error {
-	return b.replicas.AwaitGrowth(ctx, topic, seen)
-}
-
-// Roll starts a new segment in each partition of a topic.
-func (b *Broker) Roll(ctx context.Context, topic string) error { return b.replicas.Roll(ctx, topic) }
-
-// Compact compacts each partition of a topic up to its last stable offset.
-func (b *Broker) Compact(ctx context.Context, topic string) error {
-	return b.replicas.Compact(ctx, topic)
-}
-
-// ApplyRetention deletes the expired segments of a topic now.
-func (b *Broker) ApplyRetention(ctx context.Context, topic string) error {
-	return b.replicas.ApplyRetention(ctx, topic)
-}

@@ -14,7 +14,7 @@ import (
 // replicas. It returns the offset after the batch, and the high watermark.
 func (m *Manager) AppendInEpoch(topic string, index, epoch int32, now time.Time,
 	write func(*storage.Log) (storage.AppendInfo, error)) (next, highWatermark int64, err error) {
-	p, code := m.Hosted(m.table.named(topic), index)
+	p, code := m.Hosted(m.Topic(topic), index)
 	if code != errcode.None {
 		return 0, 0, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
 	}
@@ -37,7 +37,7 @@ func fencedError(topic string, index, epoch, current int32) error {
 
 // LeaderInEpoch returns a partition if this broker leads it in exactly this leader epoch.
 func (m *Manager) LeaderInEpoch(topic string, index, epoch int32) (*Partition, error) {
-	p, code := m.Leader(m.table.named(topic), index, -1)
+	p, code := m.Leader(m.Topic(topic), index, -1)
 	if code != errcode.None {
 		return nil, fmt.Errorf("coordinator of %s-%d: %w", topic, index, code)
 	}

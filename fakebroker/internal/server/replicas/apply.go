@@ -45,7 +45,7 @@ func (m *Manager) Published(img *image.Image, changes []image.TopicChange) {
 // ApplyConfigs gives the logs of some topics the configs that an image has for them.
 func (m *Manager) ApplyConfigs(img *image.Image, topics []string) {
 	for _, name := range topics {
-		if t := m.table.named(name); t != nil {
+		if t := m.Topic(name); t != nil {
 			m.configureTopic(t, m.topicConfig(img, name))
 		}
 	}
@@ -97,7 +97,7 @@ func (m *Manager) configureTopic(t *Topic, cfg *topicConfig) {
 // applyTopic creates the new partitions of a topic and updates the changed ones. It reports whether it deleted logs
 // whose replicas have moved to other brokers.
 func (m *Manager) applyTopic(img *image.Image, now *image.Topic, changed []int32, at time.Time) (deleted bool) {
-	t := m.table.named(now.Name)
+	t := m.Topic(now.Name)
 	if t == nil || t.ID != now.ID {
 		t = newTopic(now.Name, now.ID, m.topicConfig(img, now.Name))
 	}
@@ -119,7 +119,7 @@ func (m *Manager) applyTopic(img *image.Image, now *image.Topic, changed []int32
 			m.applyPartition(t, i, want, at)
 		}
 	}
-	m.table.put(t)
+	m.putTopic(t)
 	if len(stranded) > 0 {
 		m.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so it is unknown which replica has all records",
 			"topic", t.Name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
@@ -162,11 +162,11 @@ func (m *Manager) newPartition(t *Topic, index int32, want *image.Partition, at 
 }
 
 func (m *Manager) deleteTopic(gone *image.Topic, now time.Time) {
-	t := m.table.named(gone.Name)
+	t := m.Topic(gone.Name)
 	if t == nil || t.ID != gone.ID {
 		return
 	}
-	m.table.remove(t)
+	m.removeTopic(t)
 	for _, p := range t.partitions {
 		if p == nil {
 			continue

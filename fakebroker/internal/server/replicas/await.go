@@ -30,7 +30,7 @@ func (m *Manager) AwaitOffset(ctx context.Context, topic string, index int32, of
 	if err := m.AwaitTopic(ctx, topic); err != nil {
 		return err
 	}
-	p := m.table.named(topic).Partition(index)
+	p := m.Topic(topic).Partition(index)
 	if p == nil || p.Log == nil {
 		return fmt.Errorf("await records: this broker has no partition %s-%d", topic, index)
 	}
@@ -62,7 +62,7 @@ func (m *Manager) Extent(topic string) (sum int64) {
 
 // localReplicas returns the replicas of a topic that have a log on this broker.
 func (m *Manager) localReplicas(topic string) (all []*replica.Partition) {
-	for _, p := range m.table.named(topic).all() {
+	for _, p := range m.Topic(topic).all() {
 		if p != nil && p.Log != nil {
 			all = append(all, p.Replica)
 		}
@@ -72,7 +72,7 @@ func (m *Manager) localReplicas(topic string) (all []*replica.Partition) {
 
 // Log returns the log of a partition, if this broker has a replica.
 func (m *Manager) Log(topic string, index int32) (*storage.Log, bool) {
-	p := m.table.named(topic).Partition(index)
+	p := m.Topic(topic).Partition(index)
 	if p == nil || p.Log == nil {
 		return nil, false
 	}

@@ -51,7 +51,7 @@ func (m *Manager) ApplyRetention(ctx context.Context, topic string) error {
 }
 
 func (m *Manager) eachLog(ctx context.Context, topic string, f func(*storage.Log) error) error {
-	t := m.table.named(topic)
+	t := m.Topic(topic)
 	if t == nil {
 		return fmt.Errorf("topic %q: %w", topic, errcode.UnknownTopicOrPartition)
 	}

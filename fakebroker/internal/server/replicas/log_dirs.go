@@ -37,7 +37,7 @@ func (m *Manager) logDirFailed(dir string, err error) {
 	if m.member == nil { // before LoadLogs there are no partitions, and no registration to correct
 		return
 	}
-	for _, p := range m.table.hosted() {
+	for _, p := range m.hostedPartitions() {
 		if p.Log.LogDir() == dir {
 			p.offline.Store(true)
 			p.Replica.Offline()
@@ -136,7 +136,7 @@ func (m *Manager) AssignLogDirs(img *image.Image, topics []*image.Topic) {
 
 // misplaced returns the partitions of a topic that are in log dir d, although the metadata names another.
 func (m *Manager) misplaced(t *image.Topic, d storage.DirState) (moved []message.AssignReplicasToDirsRequestPartitionData) {
-	mine := m.table.identified(t.ID)
+	mine := m.TopicByID(t.ID)
 	for _, want := range t.Partitions {
 		if want == nil {
 			continue

@@ -61,7 +61,8 @@ type Manager struct {
 	member  *cluster.Membership
 	storage *storage.Manager
 
-	table         *partitionTable
+	*partitionTable
+
 	defaultConfig atomic.Pointer[cachedConfig]
 	replication   *replication
 	pendingLogs   pendingLogs
@@ -72,7 +73,7 @@ type Manager struct {
 
 // New returns a manager that has not touched the disk yet.
 func New(o Options) *Manager {
-	return &Manager{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, table: newPartitionTable(),
+	return &Manager{opts: o, meta: o.Metadata, tasks: o.Tasks, log: o.Logger, partitionTable: newPartitionTable(),
 		waiting: purgatory.New[*replica.Partition](), awaiting: purgatory.New[string]()}
 }
 
@@ -116,12 +117,6 @@ func (m *Manager) CloseFetchers() {
 	}
 }
 
-// Topic returns a topic by name, or nil.
-func (m *Manager) Topic(name string) *Topic { return m.table.named(name) }
-
-// TopicByID returns a topic by id, or nil.
-func (m *Manager) TopicByID(id wire.UUID) *Topic { return m.table.identified(id) }
-
 // Find returns the topic that a request gives by name or by id, or else the error code for the response.
 func (m *Manager) Find(byID bool, name string, id wire.UUID) (*Topic, errcode.Code) {
 	if byID {
@@ -135,9 +130,6 @@ func (m *Manager) Find(byID bool, name string, id wire.UUID) (*Topic, errcode.Co
 	}
 	return nil, errcode.UnknownTopicOrPartition
 }
-
-// TopicNames returns the names of all topics, sorted.
-func (m *Manager) TopicNames() []string { return m.table.names() }
 
 // Watch puts an operation into the purgatory. It is tried again when one of the keys is woken.
 func (m *Manager) Watch(op *purgatory.Operation, timeout time.Duration, keys ...*replica.Partition) {

@@ -85,28 +85,31 @@ func newPartitionTable() *partitionTable {
 	return &partitionTable{byName: make(map[string]*Topic), byID: make(map[wire.UUID]*Topic)}
 }
 
-func (t *partitionTable) named(name string) *Topic {
+// Topic returns the topic with a name, or nil.
+func (t *partitionTable) Topic(name string) *Topic {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.byName[name]
 }
 
-func (t *partitionTable) identified(id wire.UUID) *Topic {
+// TopicByID returns the topic with an id, or nil.
+func (t *partitionTable) TopicByID(id wire.UUID) *Topic {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.byID[id]
 }
 
-func (t *partitionTable) names() []string {
+// TopicNames returns the names of all topics, sorted.
+func (t *partitionTable) TopicNames() []string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return slices.Sorted(maps.Keys(t.byName))
 }
 
-// hosted returns the partitions that have a log on this broker, by topic name and index.
-func (t *partitionTable) hosted() (all []*Partition) {
-	for _, name := range t.names() {
-		for _, p := range t.named(name).all() { // the topic may have been deleted meanwhile
+// hostedPartitions returns the partitions that have a log on this broker, by topic name and index.
+func (t *partitionTable) hostedPartitions() (all []*Partition) {
+	for _, name := range t.TopicNames() {
+		for _, p := range t.Topic(name).all() { // the topic may have been deleted meanwhile
 			if p != nil && p.Log != nil {
 				all = append(all, p)
 			}
@@ -115,13 +118,13 @@ func (t *partitionTable) hosted() (all []*Partition) {
 	return all
 }
 
-func (t *partitionTable) put(tp *Topic) {
+func (t *partitionTable) putTopic(tp *Topic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.byName[tp.Name], t.byID[tp.ID] = tp, tp
 }
 
-func (t *partitionTable) remove(tp *Topic) {
+func (t *partitionTable) removeTopic(tp *Topic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.byName, tp.Name)

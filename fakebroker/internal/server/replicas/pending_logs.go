@@ -27,14 +27,14 @@ func (m *Manager) retryPendingLogs() {
 	m.pendingLogs.count.Store(0)
 	defer m.replication.follow(time.Now())
 	for _, tp := range tried {
-		t, want := m.table.named(tp.Topic), m.meta.Image().Topic(tp.Topic).Partition(tp.Partition)
+		t, want := m.Topic(tp.Topic), m.meta.Image().Topic(tp.Topic).Partition(tp.Partition)
 		if old := t.Partition(tp.Partition); old == nil || old.Log != nil || want == nil {
 			continue // the topic was deleted meanwhile
 		}
 		t = t.grown(len(t.partitions))
 		t.partitions[tp.Partition] = nil
 		m.applyPartition(t, tp.Partition, want, time.Now())
-		m.table.put(t)
+		m.putTopic(t)
 		if t.partitions[tp.Partition].Log == nil || want.Leader != m.meta.NodeID {
 			continue
 		}

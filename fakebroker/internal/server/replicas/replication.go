@@ -49,9 +49,9 @@ func newReplication(m *Manager) *replication {
 	r.sent = newThrottle(m, leading)
 	fetched := newThrottle(m, following)
 	r.options.Machine.Throttled = func(k machine.Key) bool {
-		return fetched.holds(m.table.identified(k.Topic), k.Index)
+		return fetched.holds(m.TopicByID(k.Topic), k.Index)
 	}
-	r.options.Copied = func(k machine.Key, bytes int) { fetched.count(m.table.identified(k.Topic), k.Index, bytes) }
+	r.options.Copied = func(k machine.Key, bytes int) { fetched.count(m.TopicByID(k.Topic), k.Index, bytes) }
 	switch selector := c.String("replica.selector.class"); selector {
 	case "":
 	case "org.apache.kafka.common.replica.RackAwareReplicaSelector":
@@ -95,7 +95,7 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 	}
 	gone := make(map[int32][]*replica.Partition)
 	for _, c := range changes {
-		t := r.m.table.named(c.Name())
+		t := r.m.Topic(c.Name())
 		for i, p := range t.all() {
 			if p == nil || p.source == image.NoLeader {
 				continue
@@ -116,7 +116,7 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 // releaseFailed removes the partitions of failed log dirs from their fetchers.
 func (r *replication) releaseFailed() {
 	now := time.Now()
-	for _, p := range r.m.table.hosted() {
+	for _, p := range r.m.hostedPartitions() {
 		if p.source != image.NoLeader && p.offline.Load() {
 			r.fetchers[p.source].Leave(now, p.Replica)
 			p.source = image.NoLeader
@@ -160,7 +160,7 @@ func (r *replication) watch() {
 	for {
 		select {
 		case now := <-every.C:
-			for _, p := range r.m.table.hosted() {
+			for _, p := range r.m.hostedPartitions() {
 				p.Replica.Tick(now)
 			}
 		case <-r.m.tasks.Stopping():

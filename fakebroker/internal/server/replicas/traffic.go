@@ -25,7 +25,7 @@ func (t *Topic) CountFetched(bytes int64) { t.traffic.bytesOut.Add(bytes) }
 func (m *Manager) ReportTraffic(p *prometheus.Page) {
 	const name = "kafka_server_brokertopicmetrics_"
 	for known := range m.meta.Image().Topics() {
-		if t := m.table.named(known.Name); t != nil {
+		if t := m.Topic(known.Name); t != nil {
 			labels := []string{"topic", t.Name, "broker", m.meta.NodeName()}
 			p.Counter(name+"messagesin_total", "Records that producers have written.",
 				float64(t.traffic.recordsIn.Load()), labels...)
