@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -52,9 +52,10 @@ type outboundQuorum struct{ n *Node }
 
 // Send implements raft.Transport.
 func (t outboundQuorum) Send(to machine.Node, req message.Request, timeout time.Duration, done func(message.Response, error)) {
-	server.Replicas{Channel: t.n.replicas}.Send(to, req, timeout, func(resp message.Response, err error) {
+	addr := address(to.Endpoint)
+	t.n.replicas.Send(channel.Node{ID: to.ID, Addr: addr}, req, timeout, func(resp message.Response, err error) {
 		if ofOtherCluster(resp) {
-			t.n.refusedByOtherCluster(address(to.Endpoint))
+			t.n.refusedByOtherCluster(addr)
 		}
 		done(resp, err)
 	})

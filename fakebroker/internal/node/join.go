@@ -62,7 +62,7 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 			n.warnOfEven(len(q.Voters()))
 			n.warnOfNoJoin(q.Voters())
 		}
-		toController.Active = server.Active(q.Leader, q.Voters)
+		toController.Active = func() (channel.Node, bool) { return activeController(q) }
 		toController.Channel = n.controllerChannelOptions()
 		toController.Pause = retryBackoff
 	}
@@ -203,4 +203,15 @@ func (n *Node) closeChannels() {
 	if toController := n.controllerChannel.Load(); toController != nil {
 		_ = toController.Close()
 	}
+}
+
+// activeController finds the address of the quorum's leader among the voters.
+func activeController(q *raft.Node) (channel.Node, bool) {
+	id := q.Leader().LeaderID
+	for _, v := range q.Voters() {
+		if v.ID == id && len(v.Endpoints) > 0 {
+			return channel.Node{ID: id, Addr: address(v.Endpoints[0])}, true
+		}
+	}
+	return channel.Node{}, false
 }
