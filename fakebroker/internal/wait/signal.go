@@ -1,11 +1,8 @@
 package wait
 
-import (
-	"context"
-	"sync"
-)
+import "sync"
 
-// A Signal wakes all goroutines that wait for a change. It is like a sync.Cond that works with contexts and select.
+// A Signal wakes all goroutines that wait for a change. It is like a sync.Cond that works with select.
 // The zero value is ready, and safe for concurrent use.
 type Signal struct {
 	mu   sync.Mutex
@@ -31,18 +28,4 @@ func (s *Signal) Next() <-chan struct{} {
 		s.next = make(chan struct{})
 	}
 	return s.next
-}
-
-// Wait waits for the next Notify, and returns the cause if ctx ends first. The caller holds the state's lock. Wait
-// releases it, and locks it again before it returns.
-func (s *Signal) Wait(ctx context.Context, held sync.Locker) error {
-	next := s.Next()
-	held.Unlock()
-	defer held.Lock()
-	select {
-	case <-next:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

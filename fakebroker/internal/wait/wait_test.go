@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
@@ -79,9 +78,9 @@ func TestNotifyWakesThoseThatWaitAndNoLaterOne(t *testing.T) {
 		woken := 0
 		for range 3 {
 			waiters.Go(func() {
+				<-s.Next()
 				mu.Lock()
 				defer mu.Unlock()
-				assert.NoError(t, s.Wait(t.Context(), &mu))
 				woken++
 			})
 		}
@@ -92,12 +91,6 @@ func TestNotifyWakesThoseThatWaitAndNoLaterOne(t *testing.T) {
 		waiters.Wait()
 		<-early
 		require.Equal(t, 3, woken)
-
-		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, errEnded)
-		defer cancel()
-		mu.Lock()
-		require.ErrorIs(t, s.Wait(ctx, &mu), errEnded)
-		require.False(t, mu.TryLock(), "Wait returns with the lock")
 	})
 }
 
