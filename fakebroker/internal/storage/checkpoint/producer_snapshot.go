@@ -28,7 +28,7 @@ import (
 // markers) has last sequence and last offset -1. -1 also stands for "no open
 // transaction" and "no coordinator".
 
-// ProducerSnapshotEntry is what a snapshot holds about one producer. Its fields are in the file's order.
+// ProducerSnapshotEntry is what a snapshot holds about one producer.
 type ProducerSnapshotEntry struct {
 	ProducerID            int64
 	ProducerEpoch         int16
@@ -64,7 +64,17 @@ func AppendProducerSnapshot(dst []byte, entries []ProducerSnapshotEntry) []byte 
 	dst = binary.BigEndian.AppendUint16(dst, snapshotVersion)
 	dst = binary.BigEndian.AppendUint32(dst, 0)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(entries)))
-	dst, _ = binary.Append(dst, binary.BigEndian, entries) // fails only for a type without a fixed size
+	for i := range entries {
+		e := &entries[i]
+		dst = binary.BigEndian.AppendUint64(dst, uint64(e.ProducerID))
+		dst = binary.BigEndian.AppendUint16(dst, uint16(e.ProducerEpoch))
+		dst = binary.BigEndian.AppendUint32(dst, uint32(e.LastSequence))
+		dst = binary.BigEndian.AppendUint64(dst, uint64(e.LastOffset))
+		dst = binary.BigEndian.AppendUint32(dst, uint32(e.OffsetDelta))
+		dst = binary.BigEndian.AppendUint64(dst, uint64(e.Timestamp))
+		dst = binary.BigEndian.AppendUint32(dst, uint32(e.CoordinatorEpoch))
+		dst = binary.BigEndian.AppendUint64(dst, uint64(e.CurrentTxnFirstOffset))
+	}
 	crc := hash.CRC32C(dst[start+6:])
 	binary.BigEndian.PutUint32(dst[start+2:], crc)
 	return dst
@@ -86,6 +96,18 @@ func ParseProducerSnapshot(b []byte) ([]ProducerSnapshotEntry, error) {
 		return nil, fmt.Errorf("%w: %d entries need %d bytes, there are %d", ErrCorruptSnapshot, n, want, len(b))
 	}
 	entries := make([]ProducerSnapshotEntry, n)
-	_, _ = binary.Decode(b[snapshotHeaderSize:], binary.BigEndian, entries) // the length was checked
+	for i := range entries {
+		e := b[snapshotHeaderSize+i*snapshotEntrySize:]
+		entries[i] = ProducerSnapshotEntry{
+			ProducerID:            int64(binary.BigEndian.Uint64(e)),
+			ProducerEpoch:         int16(binary.BigEndian.Uint16(e[8:])),
+			LastSequence:          int32(binary.BigEndian.Uint32(e[10:])),
+			LastOffset:            int64(binary.BigEndian.Uint64(e[14:])),
+			OffsetDelta:           int32(binary.BigEndian.Uint32(e[22:])),
+			Timestamp:             int64(binary.BigEndian.Uint64(e[26:])),
+			CoordinatorEpoch:      int32(binary.BigEndian.Uint32(e[34:])),
+			CurrentTxnFirstOffset: int64(binary.BigEndian.Uint64(e[38:])),
+		}
+	}
 	return entries, nil
 }
