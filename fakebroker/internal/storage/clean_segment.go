@@ -18,14 +18,12 @@ type compacted struct {
 	since int // bytes since the last index entry
 }
 
-func newCompacted(l *Log, dir string, base int64, now time.Time) (*compacted, error) {
-	fs := l.fs
-	f, err := fs.Open(segmentFile(dir, base, logSuffix)+cleanedSuffix, vfs.Create|vfs.Truncated)
+func newCompacted(l *Log, base int64, now time.Time) (*compacted, error) {
+	s, err := l.openSegment(base, logSuffix+cleanedSuffix, vfs.Create|vfs.Truncated, now)
 	if err != nil {
 		return nil, err
 	}
-	c := &compacted{segment: &segment{place: l.place(base), log: newHandle(f), config: &l.config, created: millis(now)}, x: newSegmentIndex(l.place(base))}
-	return c, nil
+	return &compacted{segment: s, x: newSegmentIndex(s.place)}, nil
 }
 
 // append writes whole batches.
@@ -84,7 +82,7 @@ func (c *compacted) finish(l *Log, old []*segment, aborts bool) error {
 // replace compacts segments into one. end is the offset after them.
 func (p *pass) replace(old []*segment, end int64) error {
 	p.uncommitted = end > p.highWatermark
-	c, err := newCompacted(p.log, old[0].dir, old[0].base, p.at)
+	c, err := newCompacted(p.log, old[0].base, p.at)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -151,4 +152,26 @@ func TestCheckpointsThatTheLogContradictsAreNotBelieved(t *testing.T) {
 	damaged[len(damaged)-1] ^= 1
 	files[second] = string(damaged)
 	require.Less(t, open(0, end+1000, false).LogEndOffset(), end, "the log is scanned as if there were no recovery point")
+}
+
+func TestRebuiltIndexOfANewSegmentKeepsTheIndexInterval(t *testing.T) {
+	fs := plant(t, nil)
+	cfg := DefaultLogConfig()
+	cfg.IndexIntervalBytes = 1
+	l := openTest(t, fs, cfg)
+	for range 10 {
+		appendOK(t, l, batchOf("a"))
+	}
+	require.NoError(t, l.Flush(t0))
+	name := l.active().file(indexSuffix)
+	want, err := vfs.ReadFile(fs, name)
+	require.NoError(t, err)
+	require.Len(t, want, 9*offsetEntrySize)
+
+	require.NoError(t, fs.Remove(name))
+	readBatches(t, l, 5, 100, BoundLogEnd) // notices the loss
+	require.NoError(t, l.repairIndexes())
+	got, err := vfs.ReadFile(fs, name)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }

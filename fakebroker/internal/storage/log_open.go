@@ -130,11 +130,10 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 		return false, err
 	}
 	for _, base := range bases {
-		s, err := openSegment(l.place(base), now)
+		s, err := l.openSegment(base, logSuffix, vfs.ReadWrite, now)
 		if err != nil {
 			return false, err
 		}
-		s.config = &l.config
 		l.segments = append(l.segments, s)
 	}
 	if len(l.segments) == 0 {

@@ -21,7 +21,7 @@ type segment struct {
 	size atomic.Int64
 	idx  atomic.Pointer[segmentIndex] // loaded on first use
 
-	config *atomic.Pointer[LogConfig] // for indexes that are rebuilt; nil: the defaults
+	config *atomic.Pointer[LogConfig] // for indexes that are rebuilt
 
 	created    int64 // ms; rolling counts from here if there are no timestamps
 	firstTime  int64 // largest timestamp of the first batch, see rollingBase
@@ -61,13 +61,11 @@ func (l *Log) place(base int64) place {
 // createSegment creates an empty segment. Its .log exists at once. Its index files appear with the first batch, or in
 // memory with the first flush.
 func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
-	at := l.place(base)
-	f, err := at.fs.Open(at.file(logSuffix), vfs.Create|vfs.Truncated) // a crash may have left something
+	s, err := l.openSegment(base, logSuffix, vfs.Create|vfs.Truncated, now) // a crash may have left something
 	if err != nil {
 		return nil, err
 	}
-	s := &segment{place: at, log: newHandle(f), created: now.UnixMilli()}
-	s.idx.Store(newSegmentIndex(at))
+	s.idx.Store(newSegmentIndex(s.place))
 	if err := s.reserve(l.config.Load().preallocated()); err != nil {
 		s.log.release()
 		return nil, err
@@ -75,13 +73,14 @@ func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 	return s, nil
 }
 
-// openSegment opens an existing segment, and reads nothing yet.
-func openSegment(at place, now time.Time) (*segment, error) {
-	f, err := at.fs.Open(at.file(logSuffix), vfs.ReadWrite)
+// openSegment opens the file with a segment's batches, whose name ends with suffix. It reads nothing yet.
+func (l *Log) openSegment(base int64, suffix string, flag vfs.Flag, now time.Time) (*segment, error) {
+	at := l.place(base)
+	f, err := at.fs.Open(at.file(suffix), flag)
 	if err != nil {
 		return nil, err
 	}
-	s := &segment{place: at, log: newHandle(f), created: now.UnixMilli()}
+	s := &segment{place: at, log: newHandle(f), config: &l.config, created: now.UnixMilli()}
 	s.size.Store(f.Size())
 	return s, nil
 }
@@ -127,10 +126,7 @@ func (s *segment) rebuildIndex() (*segmentIndex, error) {
 	x := newSegmentIndex(s.place)
 	x.unverified.Store(true)
 	x.damaged.Store(true)
-	interval := DefaultLogConfig().IndexIntervalBytes
-	if s.config != nil {
-		interval = s.config.Load().IndexIntervalBytes
-	}
+	interval := s.config.Load().IndexIntervalBytes
 	c := s.cursorAt(0)
 	defer c.release()
 	since := 0
