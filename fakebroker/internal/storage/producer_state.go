@@ -340,11 +340,13 @@ func (s *producerState) reset(offset int64) {
 // producers lists the state for DescribeProducers, by producer id.
 func (s *producerState) producers() []ActiveProducer {
 	out := make([]ActiveProducer, 0, len(s.entries))
-	for _, e := range s.snapshot() {
+	for id, e := range s.entries {
+		last, _ := e.last()
 		out = append(out, ActiveProducer{
-			ProducerID: e.ProducerID, ProducerEpoch: e.ProducerEpoch, LastSequence: e.LastSequence,
-			LastTimestamp: e.Timestamp, CoordinatorEpoch: e.CoordinatorEpoch, TxnStartOffset: e.CurrentTxnFirstOffset,
+			ProducerID: id, ProducerEpoch: e.epoch, LastSequence: last.lastSeq, LastTimestamp: e.lastTimestamp,
+			CoordinatorEpoch: e.coordinatorEpoch, TxnStartOffset: e.txnFirst,
 		})
 	}
+	slices.SortFunc(out, func(a, b ActiveProducer) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
 	return out
 }
