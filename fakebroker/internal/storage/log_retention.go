@@ -21,8 +21,11 @@ func (l *Log) DeleteOldSegments(now time.Time) (int, error) {
 			return err
 		}
 		n, err := l.deletable(now)
-		if err != nil || n == 0 {
+		if err != nil {
 			return l.failWrite("retention", err)
+		}
+		if n == 0 {
+			return nil
 		}
 		if err := l.deleteFirst(n, now); err != nil {
 			return l.failWrite("retention", err)
