@@ -91,7 +91,7 @@ func (f *DiskFault) matches(op vfs.Op) bool {
 // diskOpOf returns the kind of a call. It is DiskAny for one that no other kind selects, such as a rename.
 func diskOpOf(op vfs.Op) DiskOp {
 	switch op.Kind {
-	case vfs.OpAppend, vfs.OpWriteAt, vfs.OpMkdir:
+	case vfs.OpAppend, vfs.OpMkdir:
 		return DiskWrite
 	case vfs.OpOpen:
 		if op.Flag&vfs.Create != 0 {

@@ -59,10 +59,11 @@ func TestDamagedBatchIsReportedAndTheRestCanBeRead(t *testing.T) {
 	for range 3 {
 		appendOK(t, l, batchOf("a"))
 	}
-	f, err := fs.Open(segmentFile("logs/orders-0", 1, logSuffix), vfs.ReadWrite)
+	name := segmentFile("logs/orders-0", 1, logSuffix)
+	batch, err := vfs.ReadFile(fs, name)
 	require.NoError(t, err)
-	_, err = f.WriteAt([]byte{9}, 16) // the magic
-	require.NoError(t, err)
+	batch[16] = 9 // the magic
+	require.NoError(t, vfs.WriteFile(fs, name, batch))
 	_, err = l.Read(1, 100, BoundLogEnd, true)
 	require.ErrorIs(t, err, errcode.CorruptMessage)
 	for _, from := range []int64{0, 2} {

@@ -16,9 +16,6 @@ func TestCloneAndOriginalGoTheirOwnWays(t *testing.T) {
 		"append": func(t *testing.T, fs *MemFS, letter string) {
 			write(t, fs, letter, func(f File, b []byte) { _, _ = f.Append(b) })
 		},
-		"overwrite": func(t *testing.T, fs *MemFS, letter string) {
-			write(t, fs, letter, func(f File, b []byte) { _, _ = f.WriteAt(b, 700) })
-		},
 		"truncate and append": func(t *testing.T, fs *MemFS, letter string) {
 			write(t, fs, letter, func(f File, b []byte) { _ = f.Truncate(1_001); _, _ = f.Append(b) })
 		},

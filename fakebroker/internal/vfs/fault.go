@@ -20,13 +20,12 @@ const (
 	OpLock
 	OpRead
 	OpAppend
-	OpWriteAt
 	OpTruncate
 	OpSync
 	numOps
 )
 
-var opNames = [numOps]string{"open", "rename", "remove", "list", "mkdir", "syncdir", "lock", "read", "append", "writeat", "truncate", "sync"}
+var opNames = [numOps]string{"open", "rename", "remove", "list", "mkdir", "syncdir", "lock", "read", "append", "truncate", "sync"}
 
 // String returns the name of the call, in lower case.
 func (k OpKind) String() string { return opNames[k] }
@@ -203,13 +202,6 @@ func (f *faultFile) Append(p []byte) (int, error) {
 		return 0, err
 	}
 	return f.File.Append(p)
-}
-
-func (f *faultFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.fs.intercept(Op{Kind: OpWriteAt, Name: f.name, Off: off, Len: len(p)}); err != nil {
-		return 0, err
-	}
-	return f.File.WriteAt(p, off)
 }
 
 func (f *faultFile) Truncate(size int64) error {

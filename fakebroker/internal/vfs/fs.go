@@ -72,8 +72,6 @@ type File interface {
 	// Append writes p at the end of the file. The data is not durable before Sync. After an error any prefix of p may
 	// have been written: the caller should Truncate to the last known size or stop using the file. See IsFull.
 	Append(p []byte) (int, error)
-	// WriteAt overwrites bytes, and extends the file if needed.
-	WriteAt(p []byte, off int64) (int, error)
 	// Truncate shortens the file, or extends it with zeros. Slices that were returned earlier do not change.
 	Truncate(size int64) error
 	// Reserve preallocates the file: it extends it with zeros up to size. For this File, Size does not change and

@@ -22,7 +22,7 @@ const (
 const prepareFrom = 512 << 10
 
 // block is a run of bytes at a fixed place of the file. Bytes within len(data)
-// are never written again (truncation and WriteAt put a new block in its
+// are never written again (truncation puts a new block in its
 // place), so slices of them may be handed out.
 type block struct {
 	off  int64
@@ -153,26 +153,6 @@ func (n *inode) grow(want int) {
 	n.blocks = append(n.blocks, block{off: n.size, data: data})
 }
 
-// writeAt replaces the blocks that it touches, so that readers of the old
-// bytes keep them.
-func (n *inode) writeAt(p []byte, off int64) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.beginChange()
-	if off > n.size {
-		n.extend(off)
-	}
-	for len(p) > 0 && off < n.size {
-		b := &n.blocks[n.find(off)]
-		data := append(make([]byte, 0, cap(b.data)), b.data...)
-		k := copy(data[off-b.off:], p)
-		b.data = data
-		p, off = p[k:], off+int64(k)
-	}
-	n.appendLocked(p)
-	n.account()
-}
-
 func (n *inode) truncate(size int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -250,14 +230,6 @@ func (m *memFile) Append(p []byte) (int, error) {
 		return 0, err
 	}
 	m.n.append(p, m.reserves.Load())
-	return len(p), nil
-}
-
-func (m *memFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := m.check(true); err != nil {
-		return 0, err
-	}
-	m.n.writeAt(p, off)
 	return len(p), nil
 }
 

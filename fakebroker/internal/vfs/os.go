@@ -138,14 +138,6 @@ func (o *osFile) Append(p []byte) (int, error) {
 	return n, err
 }
 
-func (o *osFile) WriteAt(p []byte, off int64) (int, error) {
-	n, err := o.f.WriteAt(p, off)
-	if end := off + int64(n); end > o.size.Load() {
-		o.size.Store(end)
-	}
-	return n, err
-}
-
 func (o *osFile) Truncate(size int64) error {
 	if err := o.f.Truncate(size); err != nil {
 		return err

@@ -258,16 +258,6 @@ func (f *processFile) Append(b []byte) (int, error) {
 	return f.File.Append(b)
 }
 
-// WriteAt implements File.
-func (f *processFile) WriteAt(b []byte, off int64) (int, error) {
-	p := f.held.process
-	if err := p.enter("write", f.name); err != nil {
-		return 0, err
-	}
-	defer p.leave()
-	return f.File.WriteAt(b, off)
-}
-
 // Truncate implements File.
 func (f *processFile) Truncate(size int64) error {
 	p := f.held.process

@@ -30,8 +30,6 @@ func TestKilledProcessWritesNothingMore(t *testing.T) {
 			p.Kill(func() { t.Error("killed twice") })
 			_, err = f.Append([]byte(" late"))
 			require.ErrorIs(t, err, ErrKilled)
-			_, err = f.WriteAt([]byte("x"), 0)
-			require.ErrorIs(t, err, ErrKilled)
 			for _, err := range []error{f.Truncate(0), f.Sync(), p.Rename(in("log"), in("gone")), p.Remove(in("log")), p.RemoveAll(dir),
 				p.MkdirAll(in("new")), p.SyncDir(dir), WriteFile(p, in("other"), nil)} {
 				require.ErrorIs(t, err, ErrKilled)

@@ -41,13 +41,12 @@ func TestFilesGrowAreCutAndOverwritten(t *testing.T) {
 		require.NoError(t, f.Truncate(5))
 		_, err = f.Append([]byte("!"))
 		require.NoError(t, err)
-		_, err = f.WriteAt([]byte("J"), 0)
+		require.NoError(t, f.Truncate(8))
+		_, err = f.Append([]byte("xyz"))
 		require.NoError(t, err)
-		_, err = f.WriteAt([]byte("xyz"), 8)
-		require.NoError(t, err)
-		require.Equal(t, "Jello!\x00\x00xyz", content(t, fs, "a"))
+		require.Equal(t, "hello!\x00\x00xyz", content(t, fs, "a"))
 		require.NoError(t, f.Truncate(13))
-		require.Equal(t, "Jello!\x00\x00xyz\x00\x00", content(t, fs, "a"))
+		require.Equal(t, "hello!\x00\x00xyz\x00\x00", content(t, fs, "a"))
 
 		p := make([]byte, 4)
 		n, err := f.ReadAt(p, 11)
@@ -157,12 +156,6 @@ func TestMemFileEqualsAByteSlice(t *testing.T) {
 				n := rnd.IntN(len(plain) + 10)
 				require.NoError(t, f.Truncate(int64(n)))
 				plain = append(plain, make([]byte, max(0, n-len(plain)))...)[:n]
-			case 1:
-				at := rnd.IntN(len(plain) + 10)
-				_, err := f.WriteAt(p, int64(at))
-				require.NoError(t, err)
-				plain = append(plain, make([]byte, max(0, at+len(p)-len(plain)))...)
-				copy(plain[at:], p)
 			default:
 				_, err := f.Append(p)
 				require.NoError(t, err)

@@ -137,10 +137,10 @@ func TestIndexThatDoesNotFitItsLogIsFound(t *testing.T) {
 	}
 	for _, suffix := range []string{".index", ".timeindex"} {
 		name := "00000000000000000000" + suffix
-		f, err := fs.Open(name, vfs.ReadWrite)
+		index, err := vfs.ReadFile(fs, name)
 		require.NoError(t, err)
-		_, err = f.WriteAt([]byte{0x7}, 7)
-		require.NoError(t, err)
+		index[7] = 0x7
+		require.NoError(t, vfs.WriteFile(fs, name, index))
 		require.ErrorContains(t, File(io.Discard, fs, name, Options{Verify: true}), "does not fit its log")
 	}
 }
