@@ -27,7 +27,7 @@ func (OSFS) Open(name string, flag Flag) (File, error) {
 	if flag&Truncated != 0 {
 		mode |= os.O_TRUNC
 	}
-	f, err := openFile(name, mode)
+	f, err := openFiles.open(name, mode)
 	if err != nil {
 		return nil, err
 	}
@@ -43,17 +43,17 @@ func (OSFS) Open(name string, flag Flag) (File, error) {
 }
 
 // Rename implements FS.
-func (OSFS) Rename(oldName, newName string) error { return rename(oldName, newName) }
+func (OSFS) Rename(oldName, newName string) error { return openFiles.rename(oldName, newName) }
 
 // Remove implements FS.
-func (OSFS) Remove(name string) error { return remove(name) }
+func (OSFS) Remove(name string) error { return openFiles.remove(name) }
 
 // RemoveAll implements FS.
-func (OSFS) RemoveAll(name string) error { return removeAll(name) }
+func (OSFS) RemoveAll(name string) error { return openFiles.removeAll(name) }
 
 // List implements FS.
 func (OSFS) List(dir string) ([]Info, error) {
-	entries, err := readDir(dir)
+	entries, err := openFiles.readDir(dir)
 	if err != nil {
 		return nil, err
 	}

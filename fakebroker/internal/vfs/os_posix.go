@@ -19,20 +19,8 @@ var fullCodes = []error{syscall.ENOSPC, syscall.EDQUOT}
 // openFiles has all files that this process has opened through OSFS. They may take half of its descriptors.
 var openFiles = &pool{budget: func() int { return int(max(1, min(descriptorLimit()/2, math.MaxInt32))) }}
 
-func openFile(name string, mode int) (systemFile, error) { return openFiles.open(name, mode) }
-func rename(oldName, newName string) error               { return openFiles.rename(oldName, newName) }
-func remove(name string) error                           { return openFiles.remove(name, os.Remove) }
-func removeAll(name string) error                        { return openFiles.remove(name, os.RemoveAll) }
-func link(oldName, newName string) error                 { return os.Link(oldName, newName) }
-func closeIdle(dir string)                               { openFiles.closeIdle(dir) }
-
-func readDir(dir string) (entries []os.DirEntry, err error) {
-	err = openFiles.withDescriptor(func() error {
-		entries, err = os.ReadDir(dir)
-		return err
-	})
-	return entries, err
-}
+func link(oldName, newName string) error { return os.Link(oldName, newName) }
+func closeIdle(dir string)               { openFiles.closeIdle(dir) }
 
 func syncDir(dir string) error { return syncOpenedDir(dir, (*os.File).Sync) }
 

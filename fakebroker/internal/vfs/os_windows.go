@@ -22,12 +22,6 @@ var fullCodes = []error{syscall.ENOSPC, syscall.EDQUOT,
 // openFiles has all files that this process has opened through OSFS.
 var openFiles = newReopener(windowsCalls{})
 
-func openFile(name string, mode int) (systemFile, error) { return openFiles.open(name, mode) }
-func rename(oldName, newName string) error               { return openFiles.rename(oldName, newName) }
-func remove(name string) error                           { return openFiles.remove(name) }
-func removeAll(name string) error                        { return openFiles.removeAll(name) }
-func readDir(dir string) ([]os.DirEntry, error)          { return openFiles.readDir(dir) }
-
 // Windows has no low limit of open files, so none are closed early or set aside.
 func closeIdle(string)             {}
 func descriptorLimit() int64       { return unlimited }

@@ -197,8 +197,18 @@ func (p *pool) rename(oldName, newName string) error {
 	return nil
 }
 
-// remove deletes name with call, which is os.Remove or os.RemoveAll.
-func (p *pool) remove(name string, call func(string) error) error {
+func (p *pool) readDir(dir string) (entries []os.DirEntry, err error) {
+	err = p.withDescriptor(func() error {
+		entries, err = os.ReadDir(dir)
+		return err
+	})
+	return entries, err
+}
+
+func (p *pool) remove(name string) error    { return p.removeWith(name, os.Remove) }
+func (p *pool) removeAll(name string) error { return p.removeWith(name, os.RemoveAll) }
+
+func (p *pool) removeWith(name string, call func(string) error) error {
 	whole := absolute(name)
 	defer p.hold(whole)()
 	if err := p.withDescriptor(func() error { return call(name) }); err != nil {

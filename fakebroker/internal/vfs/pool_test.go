@@ -61,7 +61,7 @@ func TestFilesWithoutADescriptorFollowTheirNames(t *testing.T) {
 	require.Zero(t, p.held.Len())
 	require.NoError(t, p.rename(at("a"), at("c")))
 	require.NoError(t, p.rename(at("replacing"), at("replaced")))
-	require.NoError(t, p.remove(at("b"), os.RemoveAll))
+	require.NoError(t, p.removeAll(at("b")))
 	other := open("a/moved")
 	_, err := other.WriteAt([]byte("another"), 0)
 	require.NoError(t, err)
