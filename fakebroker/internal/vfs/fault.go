@@ -103,21 +103,19 @@ func (f *FaultFS) Rename(oldName, newName string) error {
 	return f.under.Rename(oldName, newName)
 }
 
-// Remove implements FS.
-func (f *FaultFS) Remove(name string) error {
-	if err := f.intercept(Op{Kind: OpRemove, Name: name}); err != nil {
+// change makes a call that changes one name of the FS, unless the fault refuses it.
+func (f *FaultFS) change(kind OpKind, name string, call func(string) error) error {
+	if err := f.intercept(Op{Kind: kind, Name: name}); err != nil {
 		return err
 	}
-	return f.under.Remove(name)
+	return call(name)
 }
 
+// Remove implements FS.
+func (f *FaultFS) Remove(name string) error { return f.change(OpRemove, name, f.under.Remove) }
+
 // RemoveAll implements FS.
-func (f *FaultFS) RemoveAll(name string) error {
-	if err := f.intercept(Op{Kind: OpRemove, Name: name}); err != nil {
-		return err
-	}
-	return f.under.RemoveAll(name)
-}
+func (f *FaultFS) RemoveAll(name string) error { return f.change(OpRemove, name, f.under.RemoveAll) }
 
 // List implements FS.
 func (f *FaultFS) List(dir string) ([]Info, error) {
@@ -136,20 +134,10 @@ func (f *FaultFS) Stat(name string) (Info, error) {
 }
 
 // Mkdir implements FS.
-func (f *FaultFS) Mkdir(dir string) error {
-	if err := f.intercept(Op{Kind: OpMkdir, Name: dir}); err != nil {
-		return err
-	}
-	return f.under.Mkdir(dir)
-}
+func (f *FaultFS) Mkdir(dir string) error { return f.change(OpMkdir, dir, f.under.Mkdir) }
 
 // MkdirAll implements FS.
-func (f *FaultFS) MkdirAll(dir string) error {
-	if err := f.intercept(Op{Kind: OpMkdir, Name: dir}); err != nil {
-		return err
-	}
-	return f.under.MkdirAll(dir)
-}
+func (f *FaultFS) MkdirAll(dir string) error { return f.change(OpMkdir, dir, f.under.MkdirAll) }
 
 // SyncDir implements FS.
 func (f *FaultFS) SyncDir(dir string) error {
