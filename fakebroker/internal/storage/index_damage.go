@@ -97,8 +97,8 @@ func (l *Log) verifiedTxns(p *published, i int) (*segmentIndex, error) {
 		return nil, err
 	}
 	if x.unverified.Load() {
-		l.verifyLock <- struct{}{}
-		defer func() { <-l.verifyLock }()
+		l.verifyLock.acquire()
+		defer l.verifyLock.release()
 		if x.unverified.Load() {
 			end := p.segmentEnd(i)
 			have, err := l.abortedIn(p, i)

@@ -16,9 +16,8 @@ import (
 // Log is the log of one partition. It is safe for concurrent use.
 //
 // Appends, truncation, roll and retention run one at a time on the caller's goroutine. They hold writeLock, also during
-// disk I/O. That lock is a channel of one element, because testing/synctest cannot advance time while a goroutine waits
-// for a mutex. Flushes have a lock of their own and do not block appends. Reads copy the published state under mu,
-// which is never held during I/O.
+// disk I/O. Flushes have a lock of their own and do not block appends. Reads copy the published state under mu, which
+// is never held during I/O.
 //
 // These rules hold for an open and usable log while writeLock is free. A truncation breaks the first three for a
 // moment, because it lowers the end first.
@@ -46,11 +45,11 @@ type Log struct {
 	config       atomic.Pointer[LogConfig]
 	unopened     atomic.Pointer[lazyOpen] // non-nil until the files are opened: log_lazy_open.go
 
-	// These channels are locks. Take several in this order.
-	cleanLock  chan struct{}
-	flushLock  chan struct{}
-	writeLock  chan struct{}
-	verifyLock chan struct{} // taken alone, or after the others
+	// Take several of these locks in this order.
+	cleanLock  ioLock
+	flushLock  ioLock
+	writeLock  ioLock
+	verifyLock ioLock // taken alone, or after the others
 
 	topicIDPending atomic.Bool  // partition.metadata must be written before the first record
 	uncleanable    atomic.Bool  // compaction found a damaged batch, and skips the log until it is reopened
@@ -336,11 +335,11 @@ func (l *Log) usable() error {
 
 // write runs f under writeLock, unless the log is unusable.
 func (l *Log) write(f func() error) error {
-	l.writeLock <- struct{}{}
+	l.writeLock.acquire()
 	start, end := l.start, l.end // they change only under writeLock
 	defer func() {
 		moved := l.start != start || l.end < end
-		<-l.writeLock
+		l.writeLock.release()
 		l.queueTick()
 		if moved {
 			l.notifyMoved()
@@ -354,8 +353,8 @@ func (l *Log) write(f func() error) error {
 
 // exclusive runs f under flushLock and writeLock. Use it to change data that is already written.
 func (l *Log) exclusive(f func() error) error {
-	l.flushLock <- struct{}{}
-	defer func() { <-l.flushLock }()
+	l.flushLock.acquire()
+	defer l.flushLock.release()
 	return l.write(f)
 }
 

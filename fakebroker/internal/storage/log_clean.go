@@ -56,8 +56,8 @@ func (l *Log) Compact(ctx context.Context, c CleanerConfig, now time.Time) error
 func (l *Log) clean(ctx context.Context, c CleanerConfig, t *throttle.Cleaner,
 	now time.Time) (more bool, err error) {
 	l.ensureOpen()
-	l.cleanLock <- struct{}{}
-	defer func() { <-l.cleanLock }()
+	l.cleanLock.acquire()
+	defer l.cleanLock.release()
 	if !l.config.Load().CleanupCompact {
 		return false, refuse(errcode.PolicyViolation, "%s cannot be compacted: its cleanup.policy does not contain compact", l.partition)
 	}
@@ -118,9 +118,9 @@ func (l *Log) cleanFailed(err error) error {
 // may be reading.
 func (l *Log) withAllLocks(f func() error) error {
 	l.halts.Add(1)
-	l.cleanLock <- struct{}{}
+	l.cleanLock.acquire()
 	l.halts.Add(-1)
-	defer func() { <-l.cleanLock }()
+	defer l.cleanLock.release()
 	return l.exclusive(f)
 }
 

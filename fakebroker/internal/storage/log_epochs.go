@@ -68,8 +68,8 @@ func (l *Log) saveEpochs() error {
 	if !l.epochsFile.outdated() {
 		return nil
 	}
-	l.epochsFile.lock <- struct{}{}
-	defer func() { <-l.epochsFile.lock }()
+	l.epochsFile.lock.acquire()
+	defer l.epochsFile.lock.release()
 	if !l.epochsFile.outdated() {
 		return nil // another goroutine has written it meanwhile
 	}
@@ -88,10 +88,10 @@ func (l *Log) saveEpochs() error {
 
 // epochsFile tracks whether leader-epoch-checkpoint is up to date.
 type epochsFile struct {
-	lock     chan struct{} // a lock, held while the file is written
-	changes  atomic.Int64  // number of changes of the leader epochs, counted under Log.mu
-	written  atomic.Int64  // number of those changes that the file has
-	optional atomic.Bool   // the log began without the file and still has one segment
+	lock     ioLock       // held while the file is written
+	changes  atomic.Int64 // number of changes of the leader epochs, counted under Log.mu
+	written  atomic.Int64 // number of those changes that the file has
+	optional atomic.Bool  // the log began without the file and still has one segment
 }
 
 func (f *epochsFile) outdate()       { f.changes.Add(1) }

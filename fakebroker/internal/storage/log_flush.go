@@ -14,8 +14,8 @@ func (l *Log) Flush(now time.Time) error {
 	if l.unopened.Load() != nil {
 		return l.usable()
 	}
-	l.flushLock <- struct{}{}
-	defer func() { <-l.flushLock }()
+	l.flushLock.acquire()
+	defer l.flushLock.release()
 	if err := l.flush(now, false); !vfs.IsFull(err) {
 		return err
 	}
@@ -178,8 +178,8 @@ func (l *Log) flushAll(now time.Time) error {
 // releaseFiles drops the log's references to its files. A fetch response that holds a region of a file keeps that file
 // open.
 func (l *Log) releaseFiles() {
-	l.writeLock <- struct{}{}
-	defer func() { <-l.writeLock }()
+	l.writeLock.acquire()
+	defer l.writeLock.release()
 	if l.released {
 		return
 	}

@@ -55,8 +55,8 @@ func (l *Log) ensureOpen() {
 	if l.unopened.Load() == nil {
 		return
 	}
-	l.writeLock <- struct{}{}
-	defer func() { <-l.writeLock }()
+	l.writeLock.acquire()
+	defer l.writeLock.release()
 	s := l.unopened.Load()
 	if s == nil || l.usable() != nil {
 		return
@@ -131,8 +131,8 @@ func (l *Log) finishUnopened(reason error) bool {
 	if l.unopened.Load() == nil {
 		return false
 	}
-	l.writeLock <- struct{}{}
-	defer func() { <-l.writeLock }()
+	l.writeLock.acquire()
+	defer l.writeLock.release()
 	if l.unopened.Load() == nil {
 		return false
 	}

@@ -75,8 +75,8 @@ func newLog(opts LogOptions) *Log {
 	l := &Log{
 		fs: opts.FS, partition: opts.Partition, logger: opts.Logger, codecs: opts.codecs,
 		expirationMs: opts.ProducerIDExpirationMs, jitter: opts.Jitter, failed: opts.OnFailure,
-		cleanLock: make(chan struct{}, 1), flushLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1), verifyLock: make(chan struct{}, 1),
-		epochsFile: epochsFile{lock: make(chan struct{}, 1)},
+		cleanLock: newIOLock(), flushLock: newIOLock(), writeLock: newIOLock(), verifyLock: newIOLock(),
+		epochsFile: epochsFile{lock: newIOLock()},
 		producers:  newProducerState(opts.Partition),
 	}
 	l.producers.beforeReset = opts.beforeReset

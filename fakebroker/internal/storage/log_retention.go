@@ -192,8 +192,8 @@ func (l *Log) tick(now time.Time, retention, expire, flush bool) error {
 
 // flushIfDue flushes finished segments always, and the active one after flush.ms.
 func (l *Log) flushIfDue(now time.Time) error {
-	l.flushLock <- struct{}{}
-	defer func() { <-l.flushLock }()
+	l.flushLock.acquire()
+	defer l.flushLock.release()
 	due := millis(now)-l.lastFlush >= l.config.Load().FlushMs
 	if err := l.flush(now, !due); err != nil {
 		return err // also if the disk is full: the next tick retries

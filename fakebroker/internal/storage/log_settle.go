@@ -100,8 +100,8 @@ func (l *Log) Settle(now time.Time) error {
 	if l.unopened.Load() != nil {
 		return l.usable()
 	}
-	l.flushLock <- struct{}{}
-	defer func() { <-l.flushLock }()
+	l.flushLock.acquire()
+	defer l.flushLock.release()
 	err := l.write(func() error {
 		if x := l.active().idx.Load(); x != nil {
 			x.complete()

@@ -32,8 +32,8 @@ var errSwapPending = errors.New("storage: the compacted segment has no name yet"
 
 // swap replaces the old segments with a compacted one. Its disk I/O blocks flushes, but not appends.
 func (l *Log) swap(old []*segment, s *segment) error {
-	l.flushLock <- struct{}{}
-	defer func() { <-l.flushLock }()
+	l.flushLock.acquire()
+	defer l.flushLock.release()
 	p := l.view()
 	if p.ended != nil {
 		return p.ended
@@ -59,8 +59,8 @@ func (l *Log) swap(old []*segment, s *segment) error {
 		}
 		return err
 	}
-	l.writeLock <- struct{}{}
-	defer func() { <-l.writeLock }()
+	l.writeLock.acquire()
+	defer l.writeLock.release()
 	return l.publishSwap()
 }
 

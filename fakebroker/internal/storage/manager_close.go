@@ -28,8 +28,8 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 	var all error
 	clean := make([]bool, len(m.dirs))
 	for i, d := range m.dirs {
-		d.schedule.busy <- struct{}{}
-		defer func() { <-d.schedule.busy }()
+		d.schedule.busy.acquire()
+		defer d.schedule.busy.release()
 		failed := m.dirFailed(d)
 		err := m.closeLogs(d, now)
 		if failed != nil {

@@ -41,7 +41,7 @@ type logDir struct {
 	pendingDeletes []deletedDir
 	cleaning       int // logs that are being compacted
 
-	receiving chan struct{} // a lock, held while a log is moved here
+	receiving ioLock // held while a log is moved here
 
 	schedule schedule
 	// written is the content of each checkpoint file, to skip writes that change nothing. It is guarded by
@@ -64,7 +64,7 @@ type misuse struct{ error }
 func (m *Manager) takeDir(path string, now time.Time) error {
 	first := len(m.dirs) == 0
 	d := &logDir{path: path, previousEpoch: checkpoint.UnknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
-		receiving: make(chan struct{}, 1), schedule: newSchedule(&m.opts, now)}
+		receiving: newIOLock(), schedule: newSchedule(&m.opts, now)}
 	err := m.openDir(d)
 	newBroker := err == nil && d.blank && (first || m.dirs[0].blank)
 	if newBroker {

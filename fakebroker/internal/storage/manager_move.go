@@ -83,8 +83,8 @@ func (m *Manager) move(c *mover, now time.Time) {
 	defer m.moves.Done()
 	defer close(c.done)
 	defer c.stop()
-	c.to.receiving <- struct{}{}
-	defer func() { <-c.to.receiving }()
+	c.to.receiving.acquire()
+	defer c.to.receiving.release()
 	from, p := m.dir(c.log.LogDir()), c.log.partition
 	old, err := c.run(m.logOptions(c.to, "", p, c.log.TopicID(), c.log.Config()), now)
 	m.mu.Lock()

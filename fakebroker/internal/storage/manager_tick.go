@@ -40,7 +40,7 @@ func (c *periodicTask) due(now int64) bool {
 // schedule holds the timers of one log dir. Each log dir has its own, so that a slow disk delays no other. busy is its
 // lock.
 type schedule struct {
-	busy                                                                                    chan struct{}
+	busy                                                                                    ioLock
 	retention, producers, recovery, starts, watermarks, flush, removal, cleaning, idleFiles periodicTask
 }
 
@@ -52,7 +52,7 @@ func newSchedule(o *ManagerOptions, now time.Time) schedule {
 		return periodicTask{every: every, next: millis(now) + every}
 	}
 	return schedule{
-		busy:       make(chan struct{}, 1),
+		busy:       newIOLock(),
 		retention:  plan(o.RetentionCheckMs, defaultRetentionCheckMs),
 		producers:  plan(o.ProducerCheckMs, defaultProducerCheckMs),
 		recovery:   plan(o.RecoveryCheckpointMs, defaultRecoveryCheckpointMs),
@@ -88,8 +88,8 @@ func (m *Manager) Tick(now time.Time) {
 // call waits for the first.
 func (m *Manager) TickDir(dir int, now time.Time) {
 	d := m.dirs[dir]
-	d.schedule.busy <- struct{}{}
-	defer func() { <-d.schedule.busy }()
+	d.schedule.busy.acquire()
+	defer d.schedule.busy.release()
 	s, ms := &d.schedule, millis(now)
 	if m.dirFailed(d) != nil {
 		s.skipDue(ms)
@@ -140,8 +140,8 @@ func (o *ManagerOptions) shown(now time.Time) time.Time {
 // Deadline returns when TickDir has something to do next in a log dir.
 func (m *Manager) Deadline(dir int) time.Time {
 	s := &m.dirs[dir].schedule
-	s.busy <- struct{}{}
-	defer func() { <-s.busy }()
+	s.busy.acquire()
+	defer s.busy.release()
 	next := int64(math.MaxInt64)
 	for _, c := range s.tasks() {
 		next = min(next, c.next)
@@ -183,8 +183,8 @@ func (m *Manager) Checkpoint() {
 
 // checkpointAll writes all checkpoint files of a log dir, once no tick runs there.
 func (m *Manager) checkpointAll(d *logDir) error {
-	d.schedule.busy <- struct{}{}
-	defer func() { <-d.schedule.busy }()
+	d.schedule.busy.acquire()
+	defer d.schedule.busy.release()
 	return m.checkpoint(d, true, true, true, true)
 }
 
@@ -224,8 +224,8 @@ func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bo
 // dir now.
 func (m *Manager) checkpointDir(dir string) error {
 	d := m.dir(dir)
-	d.schedule.busy <- struct{}{}
-	defer func() { <-d.schedule.busy }()
+	d.schedule.busy.acquire()
+	defer d.schedule.busy.release()
 	err := m.writeCheckpoint(d, checkpoint.RecoveryPointFile, (*Log).recoveryPointEntry)
 	if err == nil {
 		err = m.writeStarts(d)

@@ -98,8 +98,8 @@ func (r *reclaimer) prepareTrim(l *Log) bool {
 
 // trim rewrites the first segment without the batches below the log start offset.
 func (r *reclaimer) trim(l *Log) {
-	l.cleanLock <- struct{}{}
-	defer func() { <-l.cleanLock }()
+	l.cleanLock.acquire()
+	defer l.cleanLock.release()
 	err := l.exclusive(l.finishSwap)
 	v := l.view()
 	if err != nil || len(v.segments) < 2 || v.recoveryPoint < v.segments[1].base {
@@ -116,8 +116,8 @@ func (r *reclaimer) trim(l *Log) {
 // younger than min.compaction.lag.ms. more is true if it had to stop earlier.
 func (r *reclaimer) compact(l *Log) (more bool) {
 	l.ensureOpen()
-	l.cleanLock <- struct{}{}
-	defer func() { <-l.cleanLock }()
+	l.cleanLock.acquire()
+	defer l.cleanLock.release()
 	if l.exclusive(l.finishSwap) != nil {
 		return false
 	}
