@@ -73,7 +73,7 @@ func (p *pass) run() error {
 		old, weights = old[n:], weights[n:]
 	}
 	p.log.noteHeld(p.held, p.needed, p.at)
-	p.log.logger.Info("log compacted", "partition", p.log.partition.String(), "upTo", p.mapped, "keys", p.keys.Len(),
+	p.log.partitionLogger().Info("log compacted", "upTo", p.mapped, "keys", p.keys.Len(),
 		"bytes", p.before, "left", p.after)
 	return nil
 }

@@ -113,7 +113,7 @@ func (l *Log) verifiedTxns(p *published, i int) (*segmentIndex, error) {
 					return nil, err
 				}
 				if changed && !l.config.Load().CleanupCompact { // compaction may leave obsolete entries in the file
-					l.logger.Warn("the transaction index did not fit the log and was rebuilt", "partition", l.partition.String(), "segment", s.base)
+					l.partitionLogger().Warn("the transaction index did not fit the log and was rebuilt", "segment", s.base)
 				}
 			}
 		}
@@ -203,6 +203,6 @@ func (l *Log) repairSegment(s *segment) error {
 		return l.readFailed("rebuild of the indexes", err)
 	}
 	s.idx.Store(x)
-	l.logger.Warn("the index files of a segment did not fit its log and were rebuilt", "partition", l.partition.String(), "segment", s.base)
+	l.partitionLogger().Warn("the index files of a segment did not fit its log and were rebuilt", "segment", s.base)
 	return l.postpone("index", x.save(true))
 }

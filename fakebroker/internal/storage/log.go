@@ -365,9 +365,9 @@ func (l *Log) fail(op string, err error) error {
 	e := storageError(op+" of "+l.partition.String()+" in "+l.Dir(), err)
 	switch first := l.finish(e); {
 	case first && vfs.IsOutOfFiles(err):
-		l.logger.Error("the partition is offline until the next start: "+vfs.Lack(err), "partition", l.partition.String(), "op", op, "err", err)
+		l.partitionLogger().Error("the partition is offline until the next start: "+vfs.Lack(err), "op", op, "err", err)
 	case first:
-		l.logger.Error("disk error, the log is given up", "partition", l.partition.String(), "op", op, "err", err)
+		l.partitionLogger().Error("disk error, the log is given up", "op", op, "err", err)
 		if l.failed != nil {
 			l.failed(l.LogDir(), err)
 		}
@@ -402,3 +402,6 @@ func (l *Log) publish(segments []*segment, end, activeSize int64) {
 
 // millis returns t as a Kafka timestamp.
 func millis(t time.Time) int64 { return t.UnixMilli() }
+
+// partitionLogger returns a logger that names the partition. It is made for each line, because most logs write none.
+func (l *Log) partitionLogger() *slog.Logger { return l.logger.With("partition", l.partition.String()) }

@@ -109,7 +109,7 @@ func (l *Log) cleanFailed(err error) error {
 		err = l.readFailed("compaction", err)
 	}
 	if !l.uncleanable.Swap(true) {
-		l.logger.Warn("log cannot be compacted", "partition", l.partition.String(), "err", err)
+		l.partitionLogger().Warn("log cannot be compacted", "err", err)
 	}
 	return err
 }

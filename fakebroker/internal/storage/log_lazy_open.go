@@ -68,11 +68,11 @@ func (l *Log) ensureOpen() {
 		time.Sleep(openBackoff)
 	}
 	if err == nil && s.opts.Clean && opened.end != s.opts.RecoveryPoint {
-		l.logger.Warn("the log does not end where it did when it was closed", "partition", l.partition.String(),
+		l.partitionLogger().Warn("the log does not end where it did when it was closed",
 			"end", opened.end, "was", s.opts.RecoveryPoint)
 	}
 	if err != nil {
-		l.logger.Error("the log cannot be opened; its partition is offline until the next start", "partition", l.partition.String(), "dir", l.Dir(), "err", err)
+		l.partitionLogger().Error("the log cannot be opened; its partition is offline until the next start", "dir", l.Dir(), "err", err)
 		l.finish(storageError("the log of "+l.partition.String()+" in "+l.Dir()+" cannot be opened", err))
 		if l.failed != nil && !isLogError(err) {
 			l.failed(l.LogDir(), err)

@@ -329,7 +329,7 @@ func (l *Log) checkTopicID(opts *LogOptions, fresh bool) error {
 				if want.IsZero() {
 					return err
 				}
-				l.logger.Warn("the topic id is unreadable and written anew", "partition", l.partition.String(), "id", want, "err", err)
+				l.partitionLogger().Warn("the topic id is unreadable and written anew", "id", want, "err", err)
 			}
 		}
 		l.unsyncedID = opts.RecoveryPoint == 0 && !opts.Clean

@@ -169,8 +169,8 @@ func (l *Log) noteHeld(held int, needed int64, now time.Time) {
 	case l.heldSince.IsZero():
 		l.heldSince = now
 	case now.Sub(l.heldSince) >= heldTooLong:
-		l.logger.Warn("compaction keeps expired tombstones and markers for a follower that does not catch up; repair that broker, stop it, or reassign the partition",
-			"partition", l.partition.String(), "followerOffset", needed, "batches", held, "since", l.heldSince)
+		l.partitionLogger().Warn("compaction keeps expired tombstones and markers for a follower that does not catch up; repair that broker, stop it, or reassign the partition",
+			"followerOffset", needed, "batches", held, "since", l.heldSince)
 		l.heldSince = now
 	}
 }

@@ -50,7 +50,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	l.start = max(opts.LogStartOffset, l.segments[0].base)
 	if l.start > l.end && opts.Clean && opts.RecoveryPoint == l.end {
 		// The log ends where it ended at shutdown, so the checkpoint is wrong and the log is right.
-		l.logger.Warn("log start offset is after the log end and not believed", "partition", l.partition.String(), "start", l.start, "end", l.end)
+		l.partitionLogger().Warn("log start offset is after the log end and not believed", "start", l.start, "end", l.end)
 		l.start = l.segments[0].base
 	}
 	if l.start > l.end {
@@ -89,7 +89,7 @@ func (l *Log) loadEpochs() error {
 	}
 	entries, err := checkpoint.ParseEpochs(b)
 	if err != nil {
-		l.logger.Warn("leader epochs are unreadable, the batches have them too", "partition", l.partition.String(), "err", err)
+		l.partitionLogger().Warn("leader epochs are unreadable, the batches have them too", "err", err)
 		l.epochsFile.outdate()
 		return nil
 	}
@@ -179,7 +179,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 // dropFrom deletes segment i and all later ones. truncated is the number of bytes removed from the segment before it,
 // for the warning.
 func (l *Log) dropFrom(i int, truncated int64) error {
-	l.logger.Warn("log was truncated", "partition", l.partition.String(), "segment", l.segments[i-1].base, "bytes", truncated, "later segments", len(l.segments)-i)
+	l.partitionLogger().Warn("log was truncated", "segment", l.segments[i-1].base, "bytes", truncated, "later segments", len(l.segments)-i)
 	if err := l.removeSegments(l.segments[i:]); err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 			r.pos = pos
 			preallocated = (next == noOffset || next == floor) && s.unwritten(pos)
 			if !preallocated {
-				l.logger.Warn("first bad byte", "partition", l.partition.String(), "segment", s.base, "err", err)
+				l.partitionLogger().Warn("first bad byte", "segment", s.base, "err", err)
 			}
 			break
 		}
@@ -293,7 +293,7 @@ func (l *Log) restoreSnapshot(offset int64, now time.Time) (bool, error) {
 		return false, err
 	}
 	if err != nil {
-		l.logger.Warn("producer snapshot is unusable", "partition", l.partition.String(), "offset", offset, "err", err)
+		l.partitionLogger().Warn("producer snapshot is unusable", "offset", offset, "err", err)
 		return false, l.removeSnapshot(offset)
 	}
 	l.resetProducers(offset, now, entries)

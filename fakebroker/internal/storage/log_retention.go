@@ -112,7 +112,7 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 		}
 		names = append(names, snapshot+deletedSuffix)
 		s.log.release()
-		l.logger.Info("segment deleted", "partition", l.partition.String(), "base", s.base, "bytes", s.size.Load())
+		l.partitionLogger().Info("segment deleted", "base", s.base, "bytes", s.size.Load())
 	}
 	l.pendingDeletes = append(l.pendingDeletes, deletedFiles{due: millis(now) + l.config.Load().FileDeleteDelayMs, names: names})
 	l.pendingDeleteCount.Store(int64(len(l.pendingDeletes)))

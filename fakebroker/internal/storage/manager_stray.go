@@ -32,11 +32,7 @@ func (m *Manager) foreign(dir string, id wire.UUID) bool {
 // SetAside is like Delete, but keeps the directory as a stray.
 func (m *Manager) SetAside(p TopicPartition) error {
 	return m.retire(p, strayDirSuffix, func(_ *logDir, _ *Log, path string) {
-		if m.dropStray(p, path) {
-			return
-		}
-		m.opts.Logger.Warn("a replica was moved or deleted while this broker was away, and is set aside; remove the directory if its records are not needed",
-			"partition", p.String(), "dir", path)
+		m.dropStray(p, path, "a replica was moved or deleted while this broker was away, and is set aside; remove the directory if its records are not needed")
 	})
 }
 
@@ -50,9 +46,7 @@ func (m *Manager) setAsideAs(dir string, p TopicPartition, why string) error {
 	if err := m.opts.FS.Rename(dir, path); err != nil {
 		return err
 	}
-	if !m.dropStray(p, path) {
-		m.opts.Logger.Warn(why, "partition", p.String(), "dir", path)
-	}
+	m.dropStray(p, path, why)
 	return m.opts.FS.SyncDir(vfs.Dir(dir))
 }
 

@@ -67,11 +67,11 @@ func (m *Manager) RecheckMemory() {
 	}
 }
 
-// dropStray removes a stray log in memory, because no operator could remove it later.
-func (m *Manager) dropStray(p TopicPartition, path string) (dropped bool) {
+// dropStray removes a stray log in memory, because no operator could remove it later. Any other stays, with a warning.
+func (m *Manager) dropStray(p TopicPartition, path, warning string) {
 	if m.quota == nil || m.opts.FS.RemoveAll(path) != nil {
-		return false
+		m.opts.Logger.Warn(warning, "partition", p.String(), "dir", path)
+		return
 	}
 	m.opts.Logger.Info("a replica in memory was moved or deleted while this broker was away, and is removed", "partition", p.String())
-	return true
 }
