@@ -48,7 +48,7 @@ var services = []service{
 }
 
 func eventHubs(p *Profile) {
-	maps.Copy(p.Versions, map[wire.Key]int16{
+	maps.Copy(p.Versions, versions{
 		wire.KeyProduce: 7, wire.KeyFetch: 6, wire.KeyListOffsets: 7, wire.KeyMetadata: 5, wire.KeyOffsetCommit: 8, wire.KeyOffsetFetch: 8,
 	})
 	p.HangsUpAtNewVersion = true
