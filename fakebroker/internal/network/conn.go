@@ -140,21 +140,13 @@ func (c *Conn) exchanges() error {
 		x.response = nil
 		x.Tag = nil
 		x.resume = nil
-		if x.Throttle > 0 {
-			now, err = c.mute(x.Throttle)
-			if err != nil {
-				return err
+		if x.Throttle > 0 { // read nothing from the connection for that long (KIP-219)
+			if !wait.Pause(c.stopped, x.Throttle) {
+				return errClosing
 			}
+			now = time.Now()
 		}
 	}
-}
-
-// mute reads nothing from the connection for d (KIP-219), and returns the time afterwards.
-func (c *Conn) mute(d time.Duration) (time.Time, error) {
-	if !wait.Pause(c.stopped, d) {
-		return time.Time{}, errClosing
-	}
-	return time.Now(), nil
 }
 
 // exchange handles one request, writes its response, and returns the time afterwards. After an error another goroutine

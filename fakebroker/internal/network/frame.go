@@ -36,20 +36,13 @@ type frameReader struct {
 	stop       <-chan struct{}
 }
 
-// A FrameError reports an invalid frame size. The connection must be closed.
-type FrameError struct {
-	Size, Max int32
-	Limit     string // name of the config that sets Max
-	Hint      string
-}
-
-// Error names the size, the limit and its config.
-func (e *FrameError) Error() string {
-	s := fmt.Sprintf("frame of %d bytes announced, the limit is %d (%s)", e.Size, e.Max, e.Limit)
-	if e.Hint != "" {
-		s += ": " + e.Hint
+// badSize returns the error for an invalid frame size, which head begins with. The connection must be closed.
+func (f *frameReader) badSize(size int32, head []byte) error {
+	text := fmt.Sprintf("frame of %d bytes announced, the limit is %d (%s)", size, f.max, f.limit)
+	if protocol := hint(head[:4]); protocol != "" {
+		text += ": " + protocol
 	}
-	return s
+	return errors.New(text)
 }
 
 // next returns the next frame without its size prefix. The frame is valid until the next call. io.EOF means that the
@@ -67,7 +60,7 @@ func (f *frameReader) next() ([]byte, error) {
 	head := f.buf[f.start:]
 	size := int32(binary.BigEndian.Uint32(head))
 	if size < 0 || size > f.max {
-		return nil, &FrameError{Size: size, Max: f.max, Limit: f.limit, Hint: hint(head[:4])}
+		return nil, f.badSize(size, head)
 	}
 	need := 4 + int(size)
 	for f.end-f.start < need {

@@ -180,7 +180,7 @@ func (s *SocketServer) Disconnect() {
 	s.abortAll()
 }
 
-// abortAll closes the connections in order of arrival, so that a seeded test run is repeatable. f.mu must be held.
+// abortAll closes the connections in order of arrival, so that a seeded test run is repeatable. s.mu must be held.
 func (s *SocketServer) abortAll() {
 	all := slices.SortedFunc(maps.Keys(s.conns), func(a, b *Conn) int { return cmp.Compare(s.conns[a], s.conns[b]) })
 	for _, c := range all {
