@@ -37,66 +37,47 @@ func (f *facts) checkCircles() {
 	}
 }
 
-// components returns the strongly connected components that have more than one node, each in ascending order.
-func components(after [][]int) [][]int {
-	type frame struct{ node, next int }
+// components returns the strongly connected components that have more than one node, each in ascending order. It is
+// Tarjan's algorithm.
+func components(after [][]int) (found [][]int) {
 	var (
-		found   [][]int
 		stack   []int
 		index   = make([]int, len(after)) // 0: not visited
 		low     = make([]int, len(after))
 		on      = make([]bool, len(after))
 		visited = 0
-		frames  []frame
+		visit   func(n int)
 	)
-	enter := func(n int) frame {
+	visit = func(n int) {
 		visited++
-		index[n] = visited
-		low[n] = visited
-		on[n] = true
+		index[n], low[n] = visited, visited
+		at := len(stack)
 		stack = append(stack, n)
-		return frame{n, 0}
-	}
-	takeFromHere := func(n int) {
-		at := len(stack) - 1
-		for stack[at] != n {
-			at--
+		on[n] = true
+		for _, m := range after[n] {
+			if index[m] == 0 {
+				visit(m)
+				low[n] = min(low[n], low[m])
+			} else if on[m] {
+				low[n] = min(low[n], index[m])
+			}
 		}
-		if c := stack[at:]; len(c) > 1 {
-			found = append(found, slices.Sorted(slices.Values(c)))
+		if low[n] < index[n] {
+			return
 		}
-		for _, m := range stack[at:] {
+
+		component := stack[at:]
+		stack = stack[:at]
+		for _, m := range component {
 			on[m] = false
 		}
-		stack = stack[:at]
+		if len(component) > 1 {
+			found = append(found, slices.Sorted(slices.Values(component)))
+		}
 	}
 	for root := range after {
-		if index[root] != 0 {
-			continue
-		}
-		frames = append(frames[:0], enter(root))
-		for len(frames) > 0 {
-			top := &frames[len(frames)-1]
-			n := top.node
-			if top.next < len(after[n]) {
-				m := after[n][top.next]
-				top.next++
-				switch {
-				case index[m] == 0:
-					frames = append(frames, enter(m))
-				case on[m]:
-					low[n] = min(low[n], index[m])
-				}
-				continue
-			}
-			if low[n] == index[n] {
-				takeFromHere(n)
-			}
-			frames = frames[:len(frames)-1]
-			if len(frames) > 0 {
-				above := frames[len(frames)-1].node
-				low[above] = min(low[above], low[n])
-			}
+		if index[root] == 0 {
+			visit(root)
 		}
 	}
 	return found
