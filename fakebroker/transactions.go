@@ -62,14 +62,7 @@ func TransactionIs(state TransactionState) TransactionCheck {
 
 // TransactionHas checks that the open transaction includes a partition.
 func TransactionHas(topic string, partition int32) TransactionCheck {
-	return func(t *Transaction) bool {
-		for _, p := range t.Partitions {
-			if p.Topic == topic && p.Partition == partition {
-				return true
-			}
-		}
-		return false
-	}
+	return func(t *Transaction) bool { return slices.Contains(t.Partitions, TopicPartition{topic, partition}) }
 }
 
 // TransactionCommits checks that at least n transactions were committed since the broker started. Consumers can read their
