@@ -19,7 +19,7 @@ type compacted struct {
 }
 
 func newCompacted(l *Log, base int64, now time.Time) (*compacted, error) {
-	s, err := l.openSegment(base, logSuffix+cleanedSuffix, vfs.Create|vfs.Truncated, now)
+	s, err := openSegment(l, base, logSuffix+cleanedSuffix, vfs.Create|vfs.Truncated, now)
 	if err != nil {
 		return nil, err
 	}

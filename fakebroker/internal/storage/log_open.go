@@ -130,7 +130,7 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 		return false, err
 	}
 	for _, base := range bases {
-		s, err := l.openSegment(base, logSuffix, vfs.ReadWrite, now)
+		s, err := openSegment(l, base, logSuffix, vfs.ReadWrite, now)
 		if err != nil {
 			return false, err
 		}

@@ -61,7 +61,7 @@ func (l *Log) place(base int64) place {
 // createSegment creates an empty segment. Its .log exists at once. Its index files appear with the first batch, or in
 // memory with the first flush.
 func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
-	s, err := l.openSegment(base, logSuffix, vfs.Create|vfs.Truncated, now) // a crash may have left something
+	s, err := openSegment(l, base, logSuffix, vfs.Create|vfs.Truncated, now) // a crash may have left something
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 }
 
 // openSegment opens the file with a segment's batches, whose name ends with suffix. It reads nothing yet.
-func (l *Log) openSegment(base int64, suffix string, flag vfs.Flag, now time.Time) (*segment, error) {
+func openSegment(l *Log, base int64, suffix string, flag vfs.Flag, now time.Time) (*segment, error) {
 	at := l.place(base)
 	f, err := at.fs.Open(at.file(suffix), flag)
 	if err != nil {
