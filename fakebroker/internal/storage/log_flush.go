@@ -122,8 +122,22 @@ func (l *Log) syncAll(now time.Time) error {
 	if err := unlessFull(l.prepareStop(now), &full); err != nil {
 		return err
 	}
-	if err := l.flushAll(now); err != nil {
+	if err := l.active().releaseUnused(); err != nil {
+		return l.failWrite("close", err)
+	}
+	if err := l.flush(now, false); err != nil {
 		return err
+	}
+
+	err := l.active().sync() // flush skips the files of an empty active segment
+	if err == nil {
+		err = l.saveEpochs()
+	}
+	if err == nil {
+		err = l.syncNames(l.dir)
+	}
+	if err != nil {
+		return l.failWrite("close", err)
 	}
 	return full
 }
@@ -155,24 +169,6 @@ func (l *Log) prepareStop(now time.Time) error {
 		l.epochsFile.outdate()
 	}
 	return l.failWrite("close", full)
-}
-
-// flushAll is like flush, but also writes the files of an empty active segment.
-func (l *Log) flushAll(now time.Time) error {
-	if err := l.active().releaseUnused(); err != nil {
-		return l.failWrite("close", err)
-	}
-	if err := l.flush(now, false); err != nil {
-		return err
-	}
-	err := l.active().sync()
-	if err == nil {
-		err = l.saveEpochs()
-	}
-	if err == nil {
-		err = l.syncNames(l.dir)
-	}
-	return l.failWrite("close", err)
 }
 
 // releaseFiles drops the log's references to its files. A fetch response that holds a region of a file keeps that file
