@@ -162,10 +162,10 @@ func (c *Connection) Prepare(io Streams) (*Session, error) {
 		return nil, c.propertiesError(err)
 	}
 	for _, read := range c.read {
-		read.profile.warnIfPublic(io.Err)
+		read.profile.warnIfPublic(io)
 	}
 	if c.Logger == nil { // otherwise the client has logged them
-		warnOfUnusedSettings(io.Err, s.Client.Config())
+		s.warnOfUnusedSettings()
 	}
 
 	s.Admin = admin.New(s.Client)

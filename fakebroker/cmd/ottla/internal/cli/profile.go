@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -169,12 +168,12 @@ func (p *Profile) Delete() error {
 }
 
 // warnIfPublic warns if other users can read the file. Windows has no such mode bits. p may be nil.
-func (p *Profile) warnIfPublic(w io.Writer) {
+func (p *Profile) warnIfPublic(io Streams) {
 	if p == nil || runtime.GOOS == "windows" {
 		return
 	}
 	if info, err := os.Stat(p.File); err == nil && info.Mode().Perm()&0o077 != 0 {
-		fmt.Fprintf(w, "ottla: profile %s is not private, and may hold secrets: run chmod 600 %s\n",
+		io.Notef("profile %s is not private, and may hold secrets: run chmod 600 %s",
 			p.Name, ShellWord(p.File))
 	}
 }

@@ -29,6 +29,12 @@ type Streams struct {
 	Transport http.RoundTripper
 }
 
+// Printf prints a result to Out.
+func (s Streams) Printf(format string, args ...any) { fmt.Fprintf(s.Out, format, args...) }
+
+// Println prints a line of a result to Out.
+func (s Streams) Println(args ...any) { fmt.Fprintln(s.Out, args...) }
+
 // Notef prints a line for the user to Err.
 func (s Streams) Notef(format string, args ...any) {
 	fmt.Fprintf(s.Err, "ottla: "+format+"\n", args...)

@@ -1,10 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"io"
-
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
@@ -13,10 +9,11 @@ var unusedSetting = lazy.Regexp(`ignored|left out|does not encrypt|only that cou
 
 // warnOfUnusedSettings prints the client's warnings about properties that have no effect. Commands discard the client's
 // log, and its advice for services would be noise at every call.
-func warnOfUnusedSettings(w io.Writer, cfg client.Config) {
+func (s *Session) warnOfUnusedSettings() {
+	cfg := s.Client.Config()
 	for _, line := range cfg.Lint() {
 		if unusedSetting().MatchString(line) {
-			fmt.Fprintf(w, "ottla: %s\n", WithoutGo(line))
+			s.Notef("%s", WithoutGo(line))
 		}
 	}
 }

@@ -2,7 +2,6 @@ package complete
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -41,7 +40,7 @@ func Print(ctx context.Context, std cli.Streams, root *kong.Node, shell, line st
 		if shell == "bash" {
 			candidate = l.forBash(candidate)
 		}
-		fmt.Fprintln(std.Out, candidate)
+		std.Println(candidate)
 	}
 }
 

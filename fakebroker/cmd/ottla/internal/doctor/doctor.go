@@ -85,7 +85,7 @@ func (v *checker) report(f finding) error {
 		if failed {
 			word = "WRONG"
 		}
-		fmt.Fprintf(v.Out, "%-6s %-12s %s\n", word, f.step, cli.CellText(f.found))
+		v.Printf("%-6s %-12s %s\n", word, f.step, cli.CellText(f.found))
 	}
 	if !failed {
 		return nil

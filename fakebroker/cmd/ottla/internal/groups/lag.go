@@ -116,9 +116,9 @@ const clearScreen = "\x1b[H\x1b[2J"
 // printHeading begins a screen with the time and the totals. It drops what would not fit into 80 columns.
 func printHeading(io cli.Streams, t *cli.Table, groups []groupLag) {
 	fmt.Fprint(cli.Unescaped(io.Out), clearScreen)
-	fmt.Fprintln(io.Out, time.Now().UTC().Format(time.RFC3339))
+	io.Println(time.Now().UTC().Format(time.RFC3339))
 	for _, g := range groups {
-		fmt.Fprintf(io.Out, "group %s: lag %s\n", cli.CellText(g.ID), cli.CellText(cli.CountCell(g.total)))
+		io.Printf("group %s: lag %s\n", cli.CellText(g.ID), cli.CellText(cli.CountCell(g.total)))
 	}
 	t.Drop("time", "host", "member_id")
 	if len(groups) == 1 {
@@ -143,7 +143,7 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 		if c.Output == "table" && cli.IsTerminal(s.Out) {
 			printHeading(s.Streams, t, groups)
 		} else if c.Output == "table" && previous != nil {
-			fmt.Fprintln(s.Out)
+			s.Println()
 		}
 		if err := t.Print(s.Out, c.Output); err != nil {
 			return err

@@ -66,7 +66,7 @@ func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		var all acl.Rules
 		for _, r := range on {
-			fmt.Fprintf(io.Out, "Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), formatEntries(r.rules))
+			io.Printf("Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), formatEntries(r.rules))
 			all = append(all, r.rules...)
 		}
 		_, err := s.Admin.CreateACLs(ctx, all...)
@@ -194,7 +194,7 @@ func (c *ACLsCmd) list(ctx context.Context, s *cli.Session, on []resourceACLs) e
 		printACLs(s.Streams, all)
 	}
 	for _, who := range c.Principal {
-		fmt.Fprintf(s.Out, "ACLs for principal `%s`\n", who)
+		s.Printf("ACLs for principal `%s`\n", who)
 		printACLs(s.Streams, slices.DeleteFunc(slices.Clone(all), func(a acl.ACL) bool { return a.Principal != who }))
 	}
 	return nil
@@ -218,7 +218,7 @@ func (c *ACLsCmd) remove(ctx context.Context, s *cli.Session, on []resourceACLs)
 		if len(r.rules) > 0 {
 			what = "remove ACLs: \n " + formatEntries(r.rules) + " from"
 		}
-		fmt.Fprintf(s.Out, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
+		s.Printf("Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
 		if reply, _ := replies.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(reply), "y") {
 			return nil
 		}
@@ -235,7 +235,7 @@ func printACLs(io cli.Streams, all acl.Rules) {
 		for n < len(all) && all[n].Resource == all[0].Resource {
 			n++
 		}
-		fmt.Fprintf(io.Out, "Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), formatEntries(all[:n]))
+		io.Printf("Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), formatEntries(all[:n]))
 		all = all[n:]
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -60,7 +59,7 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 			if _, err := s.Admin.DeleteClientMetrics(ctx, *c.Name); err != nil {
 				return err
 			}
-			fmt.Fprintf(io.Out, "Deleted client metrics config for %s.\n", *c.Name)
+			io.Printf("Deleted client metrics config for %s.\n", *c.Name)
 			return nil
 		}
 		all, err := s.Admin.ListConfigResources(ctx, admin.ClientMetricsResource)
@@ -72,23 +71,23 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		if c.List {
 			for _, r := range all {
-				fmt.Fprintln(io.Out, r.Name)
+				io.Println(r.Name)
 			}
 			if len(all) == 0 {
-				fmt.Fprintln(io.Out)
+				io.Println()
 			}
 			return nil
 		}
 		if c.Name != nil && len(all) == 0 {
-			fmt.Fprintf(io.Out, "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", *c.Name)
+			io.Printf("The client metric resource %s doesn't exist and doesn't have dynamic config.\n", *c.Name)
 			return nil
 		}
 		rows, err := s.Admin.DescribeConfigs(ctx, all...)
 		for _, r := range rows {
-			fmt.Fprintf(io.Out, "Client metrics configs for %s are:\n", r.Resource.Name)
+			io.Printf("Client metrics configs for %s are:\n", r.Resource.Name)
 			for _, e := range r.Entries {
 				value, _ := r.Get(e.Name)
-				fmt.Fprintf(io.Out, "  %s=%s\n", e.Name, value)
+				io.Printf("  %s=%s\n", e.Name, value)
 			}
 		}
 		return err
@@ -121,6 +120,6 @@ func (c *ClientMetricsCmd) alter(ctx context.Context, s *cli.Session) error {
 	if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "Altered client metrics config for %s.\n", name)
+	s.Printf("Altered client metrics config for %s.\n", name)
 	return nil
 }

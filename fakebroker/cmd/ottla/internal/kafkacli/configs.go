@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -116,9 +115,9 @@ func (c *ConfigsCmd) Run(ctx context.Context, io cli.Streams, line *kong.Context
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		if c.Describe {
-			return describeConfigs(ctx, io.Out, s, on)
+			return describeConfigs(ctx, s, on)
 		}
-		return c.alter(ctx, io.Out, s, on, set, passwords)
+		return c.alter(ctx, s, on, set, passwords)
 	})
 }
 
@@ -136,7 +135,7 @@ func quotaEntity(on []configEntity) (q admin.QuotaEntity) {
 	return q
 }
 
-func (c *ConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
+func (c *ConfigsCmd) alter(ctx context.Context, s *cli.Session, on []configEntity, set map[string]float64, passwords []scramPassword) error {
 	change := admin.QuotaChange{Entity: quotaEntity(on), Set: set}
 	req := message.NewAlterUserScramCredentialsRequest()
 	for _, key := range c.DeleteConfig {
@@ -171,9 +170,9 @@ func (c *ConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, o
 		}
 	}
 	if on[0].name == admin.DefaultQuota {
-		fmt.Fprintf(out, "Completed updating default config for %s in the cluster.\n", on[0].kind)
+		s.Printf("Completed updating default config for %s in the cluster.\n", on[0].kind)
 	} else {
-		fmt.Fprintf(out, "Completed updating config for %s %s.\n", configEntities[on[0].kind].one, on[0].name)
+		s.Printf("Completed updating config for %s %s.\n", configEntities[on[0].kind].one, on[0].name)
 	}
 	return nil
 }
@@ -192,7 +191,7 @@ func alterScram(ctx context.Context, s *cli.Session, req *message.AlterUserScram
 }
 
 // describeConfigs prints the quotas of all entities of these types and names, and the mechanisms of users.
-func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []configEntity) error {
+func describeConfigs(ctx context.Context, s *cli.Session, on []configEntity) error {
 	rows, err := s.Admin.DescribeQuotas(ctx, quotaEntity(on))
 	if err != nil {
 		return err
@@ -222,7 +221,7 @@ func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []co
 			}
 			quotas = append(quotas, key+"="+text)
 		}
-		fmt.Fprintf(out, "Quota configs for %s are %s\n", strings.Join(components, ", "), strings.Join(quotas, ", "))
+		s.Printf("Quota configs for %s are %s\n", strings.Join(components, ", "), strings.Join(quotas, ", "))
 	}
 	if len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota {
 		return nil
@@ -238,7 +237,7 @@ func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []co
 			credentials = append(credentials, fmt.Sprintf("%s=iterations=%d", m, u.Iterations[i]))
 		}
 		if len(credentials) > 0 {
-			fmt.Fprintf(out, "SCRAM credential configs for user-principal '%s' are %s\n", u.Name, strings.Join(credentials, ", "))
+			s.Printf("SCRAM credential configs for user-principal '%s' are %s\n", u.Name, strings.Join(credentials, ", "))
 		}
 	}
 	if errors.Is(err, errcode.ResourceNotFound) {

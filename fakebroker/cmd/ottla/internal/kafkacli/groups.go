@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,9 +40,9 @@ type kafkaGroups struct {
 	Execute  bool   `xor:"do" help:"Move the offsets."`
 	Export   bool   `help:"Print the new offsets as CSV."`
 
-	kind     admin.GroupType
-	s        *cli.Session
-	out, err io.Writer
+	// Set by run.
+	*cli.Session `kong:"-"`
+	kind         admin.GroupType
 }
 
 // optionalWord is a flag whose value may be left out.
@@ -76,9 +75,7 @@ func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.Group
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)
 		defer cancel()
 		c.kind = kind
-		c.s = s
-		c.out = std.Out
-		c.err = std.Err
+		c.Session = s
 		if c.List {
 			return c.list(ctx)
 		}
@@ -100,12 +97,12 @@ func (c *kafkaGroups) list(ctx context.Context) error {
 		return err
 	}
 
-	groups, err := c.s.Admin.ListGroups(ctx, admin.GroupFilter{States: states, Types: []admin.GroupType{c.kind}})
+	groups, err := c.Admin.ListGroups(ctx, admin.GroupFilter{States: states, Types: []admin.GroupType{c.kind}})
 	var rows [][]any
 	for _, g := range groups {
 		rows = append(rows, []any{g.ID, g.State})
 		if !c.State.set {
-			fmt.Fprintln(c.out, g.ID)
+			c.Println(g.ID)
 		}
 	}
 	if c.State.set {
@@ -118,7 +115,7 @@ func (c *kafkaGroups) list(ctx context.Context) error {
 func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 	names := slices.Sorted(slices.Values(c.Group))
 	if c.AllGroups {
-		all, err := c.s.Admin.ListGroups(ctx, admin.GroupFilter{Types: []admin.GroupType{c.kind}})
+		all, err := c.Admin.ListGroups(ctx, admin.GroupFilter{Types: []admin.GroupType{c.kind}})
 		if err != nil {
 			return nil, err
 		}
@@ -126,12 +123,12 @@ func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 			names = append(names, g.ID)
 		}
 	}
-	groups, _ := c.s.Admin.DescribeGroups(ctx, names...) // each row has its own error
+	groups, _ := c.Admin.DescribeGroups(ctx, names...) // each row has its own error
 	for _, g := range groups {
 		switch {
 		case errors.Is(g.Err, errcode.GroupIdNotFound) && c.ResetOffsets && c.kind == admin.ShareGroup:
 		case g.Err != nil:
-			return nil, c.s.GroupError(ctx, g.ID, g.Err)
+			return nil, c.GroupError(ctx, g.ID, g.Err)
 		case g.Type != c.kind:
 			return nil, fmt.Errorf("group %s is of type %s, and this command is for type %s: 'ottla groups' takes every type", g.ID, g.Type, c.kind)
 		}
@@ -146,12 +143,13 @@ func (c *kafkaGroups) describeEach(ctx context.Context, groups []admin.Group,
 	type printed struct{ out, err strings.Builder }
 	texts, errs := cli.SideBySide(groups, func(g admin.Group) (*printed, error) {
 		own, text := *c, new(printed)
-		own.out, own.err = &text.out, &text.err
+		own.Session = new(*c.Session)
+		own.Out, own.Err = &text.out, &text.err
 		return text, describe(&own, ctx, g)
 	})
 	for _, text := range texts {
-		fmt.Fprint(c.out, text.out.String())
-		fmt.Fprint(c.err, text.err.String())
+		fmt.Fprint(c.Out, text.out.String())
+		fmt.Fprint(c.Err, text.err.String())
 	}
 	return errors.Join(errs...)
 }
@@ -159,11 +157,11 @@ func (c *kafkaGroups) describeEach(ctx context.Context, groups []admin.Group,
 // delete deletes groups, and returns their names as Apache Kafka's tools list them.
 func (c *kafkaGroups) delete(ctx context.Context, all []admin.Group) (string, error) {
 	names := groups.IDs(all)
-	if _, err := c.s.Admin.DeleteGroups(ctx, names...); err != nil {
+	if _, err := c.Admin.DeleteGroups(ctx, names...); err != nil {
 		return "", err
 	}
 	list := "'" + strings.Join(names, "', '") + "'"
-	fmt.Fprintf(c.out, "Deletion of requested %s groups (%s) was successful.\n", strings.ToLower(string(c.kind)), list)
+	c.Printf("Deletion of requested %s groups (%s) was successful.\n", strings.ToLower(string(c.kind)), list)
 	return list, nil
 }
 
@@ -188,7 +186,7 @@ func (c *kafkaGroups) table(heads string, rows [][]any) {
 		}
 	}
 	for _, line := range lines {
-		fmt.Fprintln(c.out, strings.TrimRight(line, " "))
+		c.Println(strings.TrimRight(line, " "))
 	}
 }
 

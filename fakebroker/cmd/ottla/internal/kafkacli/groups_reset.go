@@ -24,7 +24,7 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 	for _, plan := range plans {
 		plan.Share = c.kind == admin.ShareGroup
 		if c.Execute {
-			if _, err := plan.Execute(ctx, c.s.Admin); err != nil {
+			if _, err := plan.Execute(ctx, c.Admin); err != nil {
 				return err
 			}
 		}
@@ -37,29 +37,29 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 		}
 	}
 	if c.Export {
-		_, err := fmt.Fprint(c.out, file.String())
+		_, err := fmt.Fprint(c.Out, file.String())
 		return err
 	}
-	fmt.Fprintln(c.out)
+	c.Println()
 	c.table(heads, rows)
 	return nil
 }
 
 // plan returns a plan for each group. All are made before one is executed, so that a mistake changes nothing.
 func (c *kafkaGroups) plan(ctx context.Context, all []admin.Group, topics []string) ([]admin.ResetPlan, error) {
-	partitions, err := c.s.ResolvePartitions(ctx, topics)
+	partitions, err := c.ResolvePartitions(ctx, topics)
 	if err != nil {
 		return nil, err
 	}
 	if c.FromFile != "" {
-		return groups.PlanFromFile(ctx, c.s, nil, c.FromFile, groups.IDs(all))
+		return groups.PlanFromFile(ctx, c.Session, nil, c.FromFile, groups.IDs(all))
 	}
 	to, err := c.Where(time.Now())
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
 	plans, errs := cli.SideBySide(all, func(g admin.Group) (admin.ResetPlan, error) {
-		return c.s.Admin.PlanReset(ctx, g.ID, to, partitions...)
+		return c.Admin.PlanReset(ctx, g.ID, to, partitions...)
 	})
 	return plans, cmp.Or(errs...)
 }

@@ -96,7 +96,7 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 		})
 		fmt.Fprintf(std.Err, "Processed a total of %d messages\n", n)
 		if c.EnableSystestEvents {
-			fmt.Fprintln(std.Out, "shutdown_complete")
+			std.Println("shutdown_complete")
 		}
 		if err == io.EOF {
 			return nil

@@ -34,32 +34,32 @@ func (c *ShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 }
 
 func (c *ShareGroupsCmd) deleteOffsets(ctx context.Context) error {
-	deleted, err := c.s.Admin.DeleteShareGroupOffsets(ctx, c.Group[0], c.Topic...)
+	deleted, err := c.Admin.DeleteShareGroupOffsets(ctx, c.Group[0], c.Topic...)
 	var rows [][]any
 	for _, d := range deleted {
 		rows = append(rows, []any{d.Topic, statusText(d.Err)})
 	}
-	fmt.Fprintln(c.out)
+	c.Println()
 	c.table("TOPIC:15|STATUS", rows)
 	return err
 }
 
 func (c *kafkaGroups) describeShareGroup(ctx context.Context, g admin.Group) error {
 	var rows [][]any
-	fmt.Fprintln(c.out)
+	c.Println()
 	switch {
 	case c.State.set:
 		c.table("GROUP:15|COORDINATOR (ID):25|STATE:15|+GROUP-EPOCH:12|+ASSIGNMENT-EPOCH:17|#MEMBERS",
 			[][]any{{g.ID, fmt.Sprintf("%s  (%d)", g.Coordinator.Addr(), g.Coordinator.ID), g.State, g.Epoch, g.TargetEpoch, len(g.Members)}})
 	case c.Members && len(g.Members) == 0:
-		fmt.Fprintf(c.err, "Share group '%s' has no active members.\n", g.ID)
+		fmt.Fprintf(c.Err, "Share group '%s' has no active members.\n", g.ID)
 	case c.Members:
 		for _, m := range g.Members {
 			rows = append(rows, []any{g.ID, m.ID, m.Host, m.ClientID, len(m.Assigned), m.Epoch, sharedText(m.Assigned)})
 		}
 		c.table("GROUP:15|CONSUMER-ID:15|HOST:15|CLIENT-ID:15|#PARTITIONS:12|+MEMBER-EPOCH:13|ASSIGNMENT", rows)
 	default:
-		offsets, err := c.s.Admin.ListShareGroupOffsets(ctx, g.ID)
+		offsets, err := c.Admin.ListShareGroupOffsets(ctx, g.ID)
 		if err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (c *kafkaGroups) describeShareGroup(ctx context.Context, g admin.Group) err
 			rows = append(rows, []any{g.ID, o.Topic, o.Partition, cli.NilIfNegative(o.LeaderEpoch), cli.NilIfNegative(o.Start), cli.NilIfNegative(o.Lag)})
 		}
 		if len(rows) == 0 {
-			fmt.Fprintf(c.out, "Share group '%s' has no offset information.\n", g.ID)
+			c.Printf("Share group '%s' has no offset information.\n", g.ID)
 			return nil
 		}
 		c.table("GROUP:15|TOPIC:15|PARTITION:10|+LEADER-EPOCH:13|START-OFFSET:13|LAG", rows)

@@ -17,12 +17,12 @@ func (c *kafkaGroups) describeStreamsGroup(ctx context.Context, g admin.Group) e
 	switch {
 	case c.State.set:
 		if len(g.Members) == 0 {
-			fmt.Fprintf(c.out, "\nError: Streams group '%s' has no active members.\n", g.ID)
+			c.Printf("\nError: Streams group '%s' has no active members.\n", g.ID)
 		}
 		c.table("GROUP:15|COORDINATOR (ID):25|ASSIGNOR:15|STATE:25|+GROUP-EPOCH:15|+TARGET-ASSIGNMENT-EPOCH:25|#MEMBERS",
 			[][]any{{g.ID, fmt.Sprintf("%s (%d)", g.Coordinator.Addr(), g.Coordinator.ID), g.Assignor, g.State, g.Epoch, g.TargetEpoch, len(g.Members)}})
 	case len(g.Members) == 0:
-		fmt.Fprintf(c.err, "ottla: group %[1]s has no members: 'ottla groups lag %[1]s' shows its offsets\n", g.ID)
+		c.Notef("group %[1]s has no members: 'ottla groups lag %[1]s' shows its offsets", g.ID)
 	case !c.Members:
 		return c.offsets(ctx, g.ID)
 	default:
@@ -57,7 +57,7 @@ func tasksText(role string, tasks []admin.Task) (text string) {
 
 // offsets prints the lag. Without a committed offset, all records of the partition count as lag.
 func (c *kafkaGroups) offsets(ctx context.Context, group string) error {
-	lags, err := c.s.Admin.Lag(ctx, group)
+	lags, err := c.Admin.Lag(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (c *kafkaGroups) offsets(ctx context.Context, group string) error {
 			unread = append(unread, p.TopicPartition)
 		}
 	}
-	starts, err := c.s.Admin.ListOffsets(ctx, admin.Earliest, unread...)
+	starts, err := c.Admin.ListOffsets(ctx, admin.Earliest, unread...)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ type topologyNode = message.StreamsGroupDescribeResponseTopologyDescriptionNode
 // topology prints the topology description that a member has sent to the broker (KIP-1331).
 func (c *kafkaGroups) topology(ctx context.Context, g admin.Group) error {
 	req := &message.StreamsGroupDescribeRequest{GroupIds: []string{g.ID}, IncludeTopologyDescription: true}
-	resp, err := c.s.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, g.ID), req)
+	resp, err := c.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, g.ID), req)
 	if err != nil {
 		return err
 	}
@@ -96,13 +96,13 @@ func (c *kafkaGroups) topology(ctx context.Context, g admin.Group) error {
 		return fmt.Errorf("the broker has no description of the topology of group %s: see its group.streams.topology.description.plugin.class", g.ID)
 	}
 	d := groups[0].TopologyDescription
-	fmt.Fprintln(c.out, "Topologies:")
+	c.Println("Topologies:")
 	for _, part := range d.Subtopologies {
-		fmt.Fprintf(c.out, "   Sub-topology: %s\n", part.SubtopologyId)
+		c.Printf("   Sub-topology: %s\n", part.SubtopologyId)
 		c.nodes(part.Nodes)
 	}
 	for i, store := range d.GlobalStores {
-		fmt.Fprintf(c.out, "   Sub-topology: %d for global store (will not generate tasks)\n", len(d.Subtopologies)+i)
+		c.Printf("   Sub-topology: %d for global store (will not generate tasks)\n", len(d.Subtopologies)+i)
 		c.nodes([]topologyNode{store.Source, store.Processor})
 	}
 	return nil
@@ -121,12 +121,12 @@ func (c *kafkaGroups) nodes(all []topologyNode) {
 		to, from := "      --> "+cmp.Or(list(n.Successors), "none")+"\n", "      <-- "+cmp.Or(list(before), "none")+"\n"
 		switch n.NodeType {
 		case source:
-			fmt.Fprintf(c.out, "    Source: %s (topics: [%s])\n%s", n.Name, list(n.SourceTopics), to)
+			c.Printf("    Source: %s (topics: [%s])\n%s", n.Name, list(n.SourceTopics), to)
 		case sink:
-			fmt.Fprintf(c.out, "    Sink: %s (topic: %s)\n%s", n.Name, *cmp.Or(n.SinkTopic, new("null")), from)
+			c.Printf("    Sink: %s (topic: %s)\n%s", n.Name, *cmp.Or(n.SinkTopic, new("null")), from)
 		default:
-			fmt.Fprintf(c.out, "    Processor: %s (stores: [%s])\n%s%s", n.Name, list(n.Stores), to, from)
+			c.Printf("    Processor: %s (stores: [%s])\n%s%s", n.Name, list(n.Stores), to, from)
 		}
 	}
-	fmt.Fprintln(c.out)
+	c.Println()
 }

@@ -31,15 +31,15 @@ func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 			var names string
 			names, err = c.delete(ctx, groups)
 			if err == nil && len(toDelete) > 0 {
-				_, err = c.s.Admin.DeleteTopics(ctx, toDelete...)
+				_, err = c.Admin.DeleteTopics(ctx, toDelete...)
 				if err == nil {
-					fmt.Fprintf(c.out, "Deletion of associated internal topics of the streams groups (%s) was successful.\n", names)
+					c.Printf("Deletion of associated internal topics of the streams groups (%s) was successful.\n", names)
 				}
 			}
 		case c.ResetOffsets:
 			err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET")
 			if err == nil && c.Execute && len(toDelete) > 0 {
-				_, err = c.s.Admin.DeleteTopics(ctx, toDelete...)
+				_, err = c.Admin.DeleteTopics(ctx, toDelete...)
 			}
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx, c.Group[0])
@@ -64,7 +64,7 @@ func (c *StreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, e
 				if strings.HasPrefix(name, g.ID+"-") && internalName().MatchString(name) {
 					all = append(all, name)
 				} else if c.DeleteAllInternalTopics {
-					fmt.Fprintf(c.err, "ottla: topic %s stays: its name is not that of an internal topic of group %s\n", name, g.ID)
+					c.Notef("topic %s stays: its name is not that of an internal topic of group %s", name, g.ID)
 				}
 			}
 		}
@@ -81,10 +81,10 @@ func (c *StreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, e
 }
 
 func (c *StreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) error {
-	partitions, err := c.s.ResolvePartitions(ctx, c.InputTopic)
+	partitions, err := c.ResolvePartitions(ctx, c.InputTopic)
 	if c.AllInputTopics {
 		var committed []admin.GroupOffset
-		committed, err = c.s.Admin.ListGroupOffsetsNow(ctx, group)
+		committed, err = c.Admin.ListGroupOffsetsNow(ctx, group)
 		for _, o := range committed {
 			partitions = append(partitions, o.TopicPartition)
 		}
@@ -92,9 +92,9 @@ func (c *StreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) erro
 	if err != nil {
 		return err
 	}
-	deleted, err := c.s.Admin.DeleteGroupOffsets(ctx, group, partitions...)
+	deleted, err := c.Admin.DeleteGroupOffsets(ctx, group, partitions...)
 	if err == nil {
-		fmt.Fprintf(c.out, "Request succeeded for deleting offsets from group %s.\n\n", group)
+		c.Printf("Request succeeded for deleting offsets from group %s.\n\n", group)
 	}
 	var rows [][]any
 	for _, d := range deleted {

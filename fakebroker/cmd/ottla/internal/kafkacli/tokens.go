@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -54,25 +53,25 @@ func (c *TokensCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		switch {
 		case c.Create:
-			return c.create(ctx, io.Out, s)
+			return c.create(ctx, s)
 		case c.Describe:
-			return c.describe(ctx, io.Out, s)
+			return c.describe(ctx, s)
 		case c.Renew:
 			resp, err := s.Client.Request(ctx, client.Controller(), &message.RenewDelegationTokenRequest{Hmac: hmac, RenewPeriodMs: c.RenewTime})
 			if err == nil {
-				fmt.Fprintf(io.Out, "Completed renew operation. New expiry date : %s\n", formatMinute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
+				io.Printf("Completed renew operation. New expiry date : %s\n", formatMinute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
 			}
 			return err
 		}
 		resp, err := s.Client.Request(ctx, client.Controller(), &message.ExpireDelegationTokenRequest{Hmac: hmac, ExpiryTimePeriodMs: c.ExpiryTime})
 		if err == nil {
-			fmt.Fprintf(io.Out, "Completed expire operation. New expiry date : %s\n", formatMinute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
+			io.Printf("Completed expire operation. New expiry date : %s\n", formatMinute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
 		}
 		return err
 	})
 }
 
-func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) error {
+func (c *TokensCmd) create(ctx context.Context, s *cli.Session) error {
 	req := message.NewCreateDelegationTokenRequest()
 	req.MaxLifetimeMs = c.MaxLifeTime
 	for _, p := range c.Renewer {
@@ -85,19 +84,19 @@ func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) e
 		req.OwnerPrincipalType, req.OwnerPrincipalName = &kind, &name
 		to = to.Versions(3, 0) // older versions would create the token for the caller
 	}
-	fmt.Fprintf(out, "Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(c.Renewer), c.MaxLifeTime)
+	s.Printf("Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(c.Renewer), c.MaxLifeTime)
 	resp, err := s.Client.Request(ctx, to, req)
 	if err != nil {
 		return err
 	}
 	r := resp.(*message.CreateDelegationTokenResponse)
-	fmt.Fprintf(out, "Created delegation token with tokenId : %s\n", r.TokenId)
-	tokenTable(out, []any{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
+	s.Printf("Created delegation token with tokenId : %s\n", r.TokenId)
+	tokenTable(s, []any{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
 		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer), formatMinute(r.IssueTimestampMs), formatMinute(r.ExpiryTimestampMs), formatMinute(r.MaxTimestampMs)})
 	return nil
 }
 
-func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session) error {
+func (c *TokensCmd) describe(ctx context.Context, s *cli.Session) error {
 	req := message.NewDescribeDelegationTokenRequest()
 	req.Owners = nil // nil means all tokens that the caller may see
 	text := "Calling describe token operation for current user."
@@ -111,7 +110,7 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 		return err
 	}
 	tokens := resp.(*message.DescribeDelegationTokenResponse).Tokens
-	fmt.Fprintf(out, "%s\nTotal number of tokens : %d", text, len(tokens)) // tokenTable ends this line
+	s.Printf("%s\nTotal number of tokens : %d", text, len(tokens)) // tokenTable ends this line
 	var rows [][]any
 	for _, t := range tokens {
 		var renewers []string
@@ -121,14 +120,14 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 		rows = append(rows, []any{t.TokenId, base64.StdEncoding.EncodeToString(t.Hmac), t.PrincipalType + ":" + t.PrincipalName,
 			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers), formatMinute(t.IssueTimestamp), formatMinute(t.ExpiryTimestamp), formatMinute(t.MaxTimestamp)})
 	}
-	tokenTable(out, rows...)
+	tokenTable(s, rows...)
 	return nil
 }
 
 // tokenTable prints tokens as Kafka's tool does, with an empty line before each row.
-func tokenTable(out io.Writer, rows ...[]any) {
+func tokenTable(s *cli.Session, rows ...[]any) {
 	for _, row := range append([][]any{{"TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"}}, rows...) {
-		fmt.Fprintf(out, "\n%-15s %-30s %-15s %-15s %-25s %-15s %-15s %-15s\n", row...)
+		s.Printf("\n%-15s %-30s %-15s %-15s %-25s %-15s %-15s %-15s\n", row...)
 	}
 }
 

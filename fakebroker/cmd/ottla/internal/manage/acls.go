@@ -79,7 +79,7 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 		rules, err := s.Admin.DescribeACLs(ctx, filter)
 		if c.Commands {
 			for _, command := range rules.Commands() {
-				fmt.Fprintln(io.Out, command)
+				io.Println(command)
 			}
 			return err
 		}

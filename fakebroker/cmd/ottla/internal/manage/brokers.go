@@ -126,6 +126,6 @@ func (c *brokersUnregisterCmd) RunConnected(ctx context.Context, s *cli.Session)
 	if err := s.Admin.UnregisterBroker(ctx, c.ID); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "broker %d is unregistered\n", c.ID)
+	s.Printf("broker %d is unregistered\n", c.ID)
 	return nil
 }

@@ -114,7 +114,7 @@ func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := s.Admin.AddVoter(ctx, r.Voter); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Out, "node %d is a voter: %s\n", c.ID, describeTolerance(len(q.Voters)+1))
+		io.Printf("node %d is a voter: %s\n", c.ID, describeTolerance(len(q.Voters)+1))
 		return nil
 	})
 }
@@ -147,7 +147,7 @@ func (c *removeVoterCmd) RunConnected(ctx context.Context, s *cli.Session) error
 	if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "node %d is no voter any more: %s\n", c.ID, describeTolerance(len(q.Voters)-1))
+	s.Printf("node %d is no voter any more: %s\n", c.ID, describeTolerance(len(q.Voters)-1))
 	s.Notef("start node %d only with --join and the other controllers: "+
 		"without it, an empty data directory founds a second cluster", c.ID)
 	return nil

@@ -165,7 +165,7 @@ func (j *copyJob) write(ctx context.Context, list []admin.TopicPartition, topic 
 		defer at.bar.Done()
 		return j.readRanges(reading, ranges, submit)
 	})
-	ending, release := withGracePeriod(ctx, j.from.Err)
+	ending, release := withGracePeriod(ctx, j.from)
 	closed := p.Shutdown(ending)
 	release()
 

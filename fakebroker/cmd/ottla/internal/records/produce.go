@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -91,7 +90,7 @@ func (c *ProduceCmd) write(ctx context.Context, s *cli.Session, inputs *inputs, 
 		}
 		return to.submit(ctx, rec, func(a producer.Ack, err error) { t.addResult(a, err, at) })
 	})
-	ending, release := withGracePeriod(ctx, s.Err)
+	ending, release := withGracePeriod(ctx, s)
 	closed := to.end(ending, failed != nil)
 	release()
 	if closed != nil && to.atomic {
@@ -137,7 +136,7 @@ var InterruptGrace = 5 * time.Second
 
 // withGracePeriod returns a context that ends InterruptGrace after ctx, so that records in flight can still be acknowledged.
 // The caller must call release.
-func withGracePeriod(ctx context.Context, stderr io.Writer) (ending context.Context, release func()) {
+func withGracePeriod(ctx context.Context, s *cli.Session) (ending context.Context, release func()) {
 	ending, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() { // ends with release, which waits for it
@@ -145,7 +144,7 @@ func withGracePeriod(ctx context.Context, stderr io.Writer) (ending context.Cont
 		if wait.Sleep(ending, InterruptGrace/5) != nil {
 			return
 		}
-		fmt.Fprintf(stderr, "ottla: interrupted, waiting up to %v for the records that are not acknowledged yet\n", InterruptGrace)
+		s.Notef("interrupted, waiting up to %v for the records that are not acknowledged yet", InterruptGrace)
 		if wait.Sleep(ending, InterruptGrace-InterruptGrace/5) == nil {
 			end(context.Cause(ctx))
 		}

@@ -3,7 +3,6 @@ package schemas
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -27,7 +26,7 @@ func (c *checkCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.withRegistry(io, func(r *serde.Registry) error {
 		refused := 0
 		for _, f := range files {
-			accepted, err := c.check(ctx, r, f, io.Out)
+			accepted, err := c.check(ctx, r, f, io)
 			if err != nil {
 				return f.explain(err)
 			}
@@ -42,7 +41,7 @@ func (c *checkCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *checkCmd) check(ctx context.Context, r *serde.Registry, f schemaFile, out io.Writer) (accepted bool, err error) {
+func (c *checkCmd) check(ctx context.Context, r *serde.Registry, f schemaFile, io cli.Streams) (accepted bool, err error) {
 	_, err = r.Versions(ctx, f.Subject)
 	isNew := hasCode(err, subjectNotFound)
 	if err != nil && !isNew {
@@ -58,20 +57,20 @@ func (c *checkCmd) check(ctx context.Context, r *serde.Registry, f schemaFile, o
 	name, subject := text.Escape(f.name), text.Escape(f.Subject)
 	switch {
 	case len(problems) > 0:
-		fmt.Fprintf(out, "REFUSED %s: %s\n", name, subject)
+		io.Printf("REFUSED %s: %s\n", name, subject)
 		for _, p := range problems {
-			fmt.Fprintf(out, "        %s\n", text.Escape(p))
+			io.Printf("        %s\n", text.Escape(p))
 		}
 	case isNew:
-		fmt.Fprintf(out, "new     %s: the subject %s does not exist yet, so nothing was compared\n", name, subject)
+		io.Printf("new     %s: the subject %s does not exist yet, so nothing was compared\n", name, subject)
 	default:
-		fmt.Fprintf(out, "ok      %s: %s accepts it\n", name, subject)
+		io.Printf("ok      %s: %s accepts it\n", name, subject)
 		draft := seam.Version{Type: string(f.Type), Schema: f.Text}
 		for _, ref := range f.References {
 			draft.References = append(draft.References, seam.Reference(ref))
 		}
 		for _, warning := range seam.Wrap(r).Warnings(ctx, f.Subject, draft) {
-			fmt.Fprintf(out, "        warning: %s\n", text.Escape(warning))
+			io.Printf("        warning: %s\n", text.Escape(warning))
 		}
 	}
 	return len(problems) == 0, nil

@@ -127,7 +127,7 @@ func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, er
 		return nil, err
 	}
 	if warning := tools.Warning(); warning != "" {
-		fmt.Fprintln(io.Err, "ottla: "+warning)
+		io.Notef("%s", warning)
 	}
 	slow := time.AfterFunc(3*time.Second, func() {
 		io.Notef("compiling the tests; the first time also the standard library, about a minute")

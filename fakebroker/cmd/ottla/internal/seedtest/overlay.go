@@ -2,7 +2,6 @@ package seedtest
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -30,10 +29,10 @@ func (c *Cmd) writeOverlay(ctx context.Context, io cli.Streams) error {
 		return cli.Usagef("--write-overlay: %w", err)
 	}
 	if root := tools.Alias(); root != "" {
-		fmt.Fprintf(io.Out, "The go command takes no overlay for a Go that it has downloaded. Use this path to it:\n\n"+
+		io.Printf("The go command takes no overlay for a Go that it has downloaded. Use this path to it:\n\n"+
 			"    GOROOT=%s\n    PATH begins with %s\n\n", root, filepath.Join(root, "bin"))
 	}
-	fmt.Fprintf(io.Out, "Run your tests with the overlay, and write it again when you change your Go:\n\n"+
+	io.Printf("Run your tests with the overlay, and write it again when you change your Go:\n\n"+
 		"    go test -overlay %q ./...\n", file)
 	return nil
 }

@@ -18,8 +18,8 @@ import (
 
 // Report runs tests with many seeds, and prints the failures and a summary.
 type Report struct {
+	cli.Streams
 	cmd   *Cmd
-	io    cli.Streams
 	began time.Time
 
 	runs, all uint64
@@ -30,7 +30,7 @@ type Report struct {
 
 // NewReport returns a report of runs that start now.
 func NewReport(c *Cmd, io cli.Streams) *Report {
-	return &Report{cmd: c, io: io, began: time.Now(), progress: cli.NewProgress(io.Err, progressSteps)}
+	return &Report{Streams: io, cmd: c, began: time.Now(), progress: cli.NewProgress(io.Err, progressSteps)}
 }
 
 // seedFailure is a failed test, with the first seed that failed and the number of further ones.
@@ -106,10 +106,10 @@ func explainWait(io cli.Streams, t seeds.Test, r seeds.Result) {
 	}
 	switch {
 	case t.MutexWait == 0:
-		fmt.Fprintln(io.Out, "This run did not wait for a mutex to be unlocked from outside the bubble. "+
+		io.Println("This run did not wait for a mutex to be unlocked from outside the bubble. " +
 			"If your test needs that, set --mutex-wait to 5s or more.")
 	case r.WaitedInVain:
-		fmt.Fprintf(io.Out, "The bubble waited %v for a mutex that it holds itself, and then let virtual time pass. "+
+		io.Printf("The bubble waited %v for a mutex that it holds itself, and then let virtual time pass. "+
 			"If a goroutine outside is to unlock that mutex, raise --mutex-wait.\n", t.MutexWait)
 	}
 }
@@ -130,9 +130,9 @@ const progressSteps = 10_000
 
 // describe prints a failure, runs its seed again to see whether it repeats, and prints the command for that.
 func (s *Report) describe(ctx context.Context, f *seedFailure) {
-	fmt.Fprintf(s.io.Out, "--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, Excerpt(f.Output))
+	s.Printf("--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, Excerpt(f.Output))
 	if f.more > 0 {
-		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
+		s.Printf("%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
 	repeated, again, err := runAgain(ctx, f.Run)
 	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, packageArg(f.Test.Package.Dir), f.Test.Name)
@@ -143,22 +143,22 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 		command += " -- " + strings.Join(s.cmd.GoTest, " ")
 	}
 	if f.Stuck {
-		fmt.Fprintln(s.io.Out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
+		s.Println("A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
 	}
-	explainWait(s.io, f.Test, f.Result)
+	explainWait(s.Streams, f.Test, f.Result)
 	switch {
 	case err != nil:
 	case !f.Bubble:
-		fmt.Fprintf(s.io.Out, "This test has no testing/synctest bubble: the seed changes nothing. Use go test.\n\n")
+		s.Printf("This test has no testing/synctest bubble: the seed changes nothing. Use go test.\n\n")
 		return
 	case again.Same(f.Result):
-		fmt.Fprintf(s.io.Out, "The seed repeats it. To see everything:\n")
+		s.Printf("The seed repeats it. To see everything:\n")
 	case again.Failed:
-		fmt.Fprintf(s.io.Out, "The same seed fails again, but not in the same way. To see everything:\n")
+		s.Printf("The same seed fails again, but not in the same way. To see everything:\n")
 	default:
-		fmt.Fprintf(s.io.Out, "The same seed passed when it ran again: something outside the bubble plays a part, such as real time or the network. To try again:\n")
+		s.Printf("The same seed passed when it ran again: something outside the bubble plays a part, such as real time or the network. To try again:\n")
 	}
-	fmt.Fprintf(s.io.Out, "\n    %s\n\n", command)
+	s.Printf("\n    %s\n\n", command)
 }
 
 // runAgain repeats a failed run, and returns the test as it has run. It leaves out a wait that was in vain, if the
@@ -193,15 +193,15 @@ func (s *Report) printSummary(seeded int) error {
 		if more := len(s.unseeded) - 5; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		fmt.Fprintf(s.io.Out, "%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", cli.Count(len(s.unseeded), "test"), names)
+		s.Printf("%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", cli.Count(len(s.unseeded), "test"), names)
 	}
 	took := time.Since(s.began)
-	fmt.Fprintf(s.io.Out, "%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"), cli.Count(seeded+len(s.unseeded), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
+	s.Printf("%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"), cli.Count(seeded+len(s.unseeded), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
 	if len(s.failures) == 0 {
-		fmt.Fprintln(s.io.Out, "all passed")
+		s.Println("all passed")
 		return nil
 	}
-	fmt.Fprintf(s.io.Out, "%s failed\n", cli.Count(len(s.failures), "test"))
+	s.Printf("%s failed\n", cli.Count(len(s.failures), "test"))
 	return errors.New("tests failed")
 }
 

@@ -60,7 +60,7 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 		defer pages.Close()
 		srv := newServer(pages, log)
 		defer context.AfterFunc(ctx, func() { srv.Close() })()
-		fmt.Fprintf(io.Out, "ready console=%s\n", address) // the one line that scripts wait for
+		io.Printf("ready console=%s\n", address) // the one line that scripts wait for
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("console: %w", err)
 		}

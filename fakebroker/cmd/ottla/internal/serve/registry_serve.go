@@ -54,7 +54,7 @@ func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 		ended := make(chan error, 1)
 		go func() { ended <- srv.Serve(l) }() // Shutdown ends it
 		// The one line that scripts wait for.
-		fmt.Fprintf(io.Out, "ready registry=http://%s\n", l.Addr())
+		io.Printf("ready registry=http://%s\n", l.Addr())
 		select {
 		case err = <-ended:
 			err = fmt.Errorf("registry serve: %w", err)

@@ -152,7 +152,7 @@ func (c *Cmd) advice(err error) string {
 
 // options turns flags into broker options; its errors are usage errors.
 func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
-	if err := c.loadProperties(io.Err); err != nil {
+	if err := c.loadProperties(io); err != nil {
 		return nil, err
 	}
 	listen, err := c.listen()
@@ -165,7 +165,7 @@ func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	if c.Brokers < 1 {
 		return nil, fmt.Errorf("--brokers %d: expected at least 1", c.Brokers)
 	}
-	c.fitReplication(io.Err)
+	c.fitReplication(io)
 	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
 	if c.Data != nil {
 		dirs := strings.Split(*c.Data, ",")

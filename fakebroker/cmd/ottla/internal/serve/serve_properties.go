@@ -3,7 +3,6 @@ package serve
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"net"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
 	_ "github.com/ottla-kafka/ottla/fakebroker/gssapi" // for listeners with Kerberos
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
@@ -53,7 +53,7 @@ func (c *Cmd) read() (all map[string]string, warnings []string, err error) {
 }
 
 // loadProperties sets c.properties, with the logins of a JAAS file. It prints the warnings.
-func (c *Cmd) loadProperties(stderr io.Writer) (err error) {
+func (c *Cmd) loadProperties(io cli.Streams) (err error) {
 	var warnings []string
 	c.properties, warnings, err = c.read()
 	if err != nil {
@@ -80,7 +80,7 @@ func (c *Cmd) loadProperties(stderr io.Writer) (err error) {
 	}
 	if os.Getenv(ChildEnv) == "" { // otherwise the parent has printed them
 		for _, w := range warnings {
-			fmt.Fprintf(stderr, "ottla: %s\n", w)
+			io.Notef("%s", w)
 		}
 	}
 	return err

@@ -1,9 +1,9 @@
 package serve
 
 import (
-	"fmt"
-	"io"
 	"strconv"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // replicaCounts are the configs with which nothing works in a cluster that has fewer brokers.
@@ -15,7 +15,7 @@ var replicaCounts = []string{
 
 // fitReplication warns of replicaCounts above the number of brokers. 'ottla dev' also lowers them, because its
 // settings often come from one service of a larger cluster.
-func (c *Cmd) fitReplication(stderr io.Writer) {
+func (c *Cmd) fitReplication(io cli.Streams) {
 	if c.isClusterNode() {
 		return
 	}
@@ -24,10 +24,10 @@ func (c *Cmd) fitReplication(stderr io.Writer) {
 		switch {
 		case err != nil || n <= c.Brokers: // the broker reports a wrong value
 		case c.dev == nil:
-			fmt.Fprintf(stderr, "ottla: %s=%d is more than --brokers %d, so requests that depend on it may "+
-				"never succeed: lower it\n", key, n, c.Brokers)
+			io.Notef("%s=%d is more than --brokers %d, so requests that depend on it may "+
+				"never succeed: lower it", key, n, c.Brokers)
 		default:
-			fmt.Fprintf(stderr, "ottla: %s is lowered from %d to %d, the number of brokers\n",
+			io.Notef("%s is lowered from %d to %d, the number of brokers",
 				c.dev.Setup.Source(key), n, c.Brokers)
 			c.properties[key] = strconv.Itoa(c.Brokers)
 			c.Config[key] = c.properties[key] // for the nodes of --procs

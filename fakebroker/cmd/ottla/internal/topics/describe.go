@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -115,7 +114,7 @@ func printTopic(io cli.Streams, t admin.Topic, configs map[string]string) {
 	for _, k := range sortedKeys(configs) {
 		words = append(words, k+"="+configs[k])
 	}
-	fmt.Fprintf(io.Out, "topic %s  id %s  partitions %d  replicas %d  configs %s\n", t.Name, t.ID, len(t.Partitions), t.Replicas(), cli.CellText(strings.Join(words, " ")))
+	io.Printf("topic %s  id %s  partitions %d  replicas %d  configs %s\n", t.Name, t.ID, len(t.Partitions), t.Replicas(), cli.CellText(strings.Join(words, " ")))
 }
 
 // configsOf returns the configs that are set on the topic itself, and a table that also has the inherited ones.
