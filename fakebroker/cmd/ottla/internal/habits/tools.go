@@ -38,26 +38,25 @@ func toolHint(tool string, args []string) string {
 		return fmt.Sprintf("%s is not built in: use %s", tool, command)
 	}
 	call := parseCall(args)
-	var words []string
 	switch m := consoleTool().FindStringSubmatch(tool); {
 	case tool == "kafka-topics":
-		words = call.topics()
+		call.topics()
 	case tool == "kafka-consumer-groups" && call.has("--delete-offsets"):
 		return "kafka-consumer-groups is not built in, and no command deletes single offsets of a consumer group: " +
 			"'ottla groups delete GROUP' deletes all of them"
 	case tool == "kafka-consumer-groups":
-		words = call.groups()
+		call.groups()
 	case m != nil && m[2] == "producer":
-		words = call.produce(m[1] != "")
+		call.produce(m[1] != "")
 	case m != nil:
-		words = call.consume(m[1] != "")
+		call.consume(m[1] != "")
 	default:
 		return ""
 	}
 	var lost []string
 	for _, f := range call.flags {
 		if name, ok := commonFlags[f.name]; ok {
-			words = append(words, name, hideSecret(f.value))
+			call.say(name, hideSecret(f.value))
 		} else {
 			key, _, _ := strings.Cut(f.value, "=")
 			if !strings.HasSuffix(f.name, "property") {
@@ -66,6 +65,7 @@ func toolHint(tool string, args []string) string {
 			lost = append(lost, strings.TrimSpace(f.name+" "+key))
 		}
 	}
+	words := call.words
 	for i, word := range words {
 		words[i] = cli.ShellWord(word)
 	}
@@ -92,8 +92,11 @@ var secretProperty = lazy.Regexp(`(?is)^([^=]*(sasl|ssl|auth|password|secret|req
 
 func hideSecret(value string) string { return secretProperty().ReplaceAllString(value, "${1}...") }
 
-// call holds the flags of a tool's command line that are not translated yet.
-type call struct{ flags []flag }
+// call is a tool's command line during its translation.
+type call struct {
+	flags []flag   // not translated yet
+	words []string // the translation so far
+}
 
 type flag struct{ name, value string }
 
@@ -123,26 +126,30 @@ func (c *call) take(name string) (values []string) {
 
 func (c *call) has(name string) bool { return c.take(name) != nil }
 
-// names returns the values of a flag that becomes an argument, or a placeholder.
-func (c *call) names(name, placeholder string) []string {
-	if values := c.take(name); values != nil {
-		return values
+// say adds words to the translation.
+func (c *call) say(words ...string) { c.words = append(c.words, words...) }
+
+// command says a command, and the values of the flag --NOUN as its arguments. Without that flag it says a placeholder.
+func (c *call) command(name, noun string) {
+	values := c.take("--" + noun)
+	if values == nil {
+		values = []string{strings.ToUpper(noun)}
 	}
-	return []string{placeholder}
+	c.say(strings.Fields(name)...)
+	c.say(values...)
 }
 
 // carry translates flags. Each is "--name", or "--theirs:--ours" if its name differs here.
-func (c *call) carry(flags ...string) (words []string) {
+func (c *call) carry(flags ...string) {
 	for _, f := range flags {
 		theirs, ours, _ := strings.Cut(f, ":")
 		for _, value := range c.take(theirs) {
-			words = append(words, cmp.Or(ours, theirs))
+			c.say(cmp.Or(ours, theirs))
 			if value != "" {
-				words = append(words, value)
+				c.say(value)
 			}
 		}
 	}
-	return words
 }
 
 // property removes a property of a console tool's reader or formatter, and returns its value.
@@ -158,34 +165,39 @@ func (c *call) property(key string) (value string) {
 	return value
 }
 
-func (c *call) topics() []string {
+func (c *call) topics() {
 	switch {
 	case c.has("--create"):
-		return slices.Concat([]string{"topics", "create"}, c.names("--topic", "TOPIC"),
-			c.carry("--partitions", "--replication-factor", "--config", "--if-not-exists"))
+		c.command("topics create", "topic")
+		c.carry("--partitions", "--replication-factor", "--config", "--if-not-exists")
 	case c.has("--alter"):
-		return slices.Concat([]string{"topics", "alter"}, c.names("--topic", "TOPIC"),
-			c.carry("--partitions", "--config", "--delete-config"))
+		c.command("topics alter", "topic")
+		c.carry("--partitions", "--config", "--delete-config")
 	case c.has("--delete"):
-		return slices.Concat([]string{"topics", "delete"}, c.names("--topic", "TOPIC"), []string{"--yes"})
+		c.command("topics delete", "topic")
+		c.say("--yes")
 	case c.has("--describe"):
-		return slices.Concat([]string{"topics", "describe"}, c.take("--topic"),
-			c.carry("--under-replicated-partitions:--under-replicated", "--unavailable-partitions:--unavailable"))
+		c.say("topics", "describe")
+		c.say(c.take("--topic")...)
+		c.carry("--under-replicated-partitions:--under-replicated", "--unavailable-partitions:--unavailable")
+	default:
+		c.take("--list")
+		c.say("topics", "list")
+		c.carry("--exclude-internal")
 	}
-	c.take("--list")
-	return append([]string{"topics", "list"}, c.carry("--exclude-internal")...)
 }
 
-func (c *call) groups() []string {
+func (c *call) groups() {
 	switch {
 	case c.has("--reset-offsets"):
 		c.take("--all-topics")
 		c.take("--dry-run")
-		return slices.Concat([]string{"groups", "reset-offsets"}, c.names("--group", "GROUP"), c.carry("--topic",
-			"--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration",
-			"--shift-by", "--to-offset", "--from-file", "--execute"))
+		c.command("groups reset-offsets", "group")
+		c.carry("--topic", "--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration",
+			"--shift-by", "--to-offset", "--from-file", "--execute")
 	case c.has("--delete"):
-		return slices.Concat([]string{"groups", "delete"}, c.names("--group", "GROUP"), []string{"--yes"})
+		c.command("groups delete", "group")
+		c.say("--yes")
 	case c.has("--describe"):
 		view := "lag"
 		if c.has("--members") {
@@ -195,56 +207,60 @@ func (c *call) groups() []string {
 		}
 		c.take("--offsets")
 		c.take("--all-groups")
-		return append([]string{"groups", view}, c.take("--group")...)
-	}
-	c.take("--list")
-	words := []string{"groups", "list"}
-	for _, name := range []string{"--state", "--type"} { // without a value they add a column, which is always there
-		if value := strings.Join(c.take(name), ","); value != "" {
-			words = append(words, name, value)
+		c.say("groups", view)
+		c.say(c.take("--group")...)
+	default:
+		c.take("--list")
+		c.say("groups", "list")
+		// Without a value these add a column, which is always there.
+		for _, name := range []string{"--state", "--type"} {
+			if value := strings.Join(c.take(name), ","); value != "" {
+				c.say(name, value)
+			}
 		}
 	}
-	return words
 }
 
-func (c *call) produce(withSchema bool) []string {
-	words := append([]string{"produce"}, c.names("--topic", "TOPIC")...)
+func (c *call) produce(withSchema bool) {
+	c.command("produce", "topic")
 	separator, hasKey := cmp.Or(c.property("key.separator"), `\t`), c.property("parse.key") == "true"
 	if hasKey {
-		words = append(words, "-k", separator)
+		c.say("-k", separator)
 	}
 	if withSchema {
-		words = append(words, c.schema("value")...)
+		c.schema("value")
 		if hasKey && c.property("key.serializer") == "" {
-			words = append(words, c.schema("key")...)
+			c.schema("key")
 		}
-		words = append(words, c.registry()...)
+		c.registry()
 	}
 	for _, codec := range c.take("--compression-codec") {
-		words = append(words, "-z", cmp.Or(codec, "gzip"))
+		c.say("-z", cmp.Or(codec, "gzip"))
 	}
-	return append(words, c.carry("--request-required-acks:--acks")...)
+	c.carry("--request-required-acks:--acks")
 }
 
-func (c *call) schema(side string) []string {
+func (c *call) schema(side string) {
 	if id := c.property(side + ".schema.id"); id != "" {
-		return []string{"--" + side + "-schema-id", id}
+		c.say("--"+side+"-schema-id", id)
+	} else {
+		c.say("--"+side+"-schema", "latest")
 	}
-	return []string{"--" + side + "-schema", "latest"}
 }
 
-func (c *call) registry() []string {
+func (c *call) registry() {
 	if url := c.property("schema.registry.url"); strings.Contains(url, "@") {
-		return []string{"-r", "URL"} // it has a password
+		c.say("-r", "URL") // it has a password
 	} else if url != "" {
-		return []string{"-r", url}
+		c.say("-r", url)
 	}
-	return nil
 }
 
-func (c *call) consume(withSchema bool) []string {
-	words := slices.Concat([]string{"consume"}, c.names("--topic", "TOPIC"), c.carry("--from-beginning", "--group:-g",
-		"--max-messages:-n", "--partition:-p", "--offset:-o", "--isolation-level:--isolation"))
+func (c *call) consume(withSchema bool) {
+	c.command("consume", "topic")
+	c.carry("--from-beginning", "--group:-g", "--max-messages:-n", "--partition:-p", "--offset:-o",
+		"--isolation-level:--isolation")
+
 	var fields []string
 	for _, f := range [][2]string{
 		{"timestamp", "%T"}, {"partition", "%p"}, {"offset", "%o"}, {"headers", "%h"}, {"key", "%k"},
@@ -258,10 +274,10 @@ func (c *call) consume(withSchema bool) []string {
 	}
 	separator := strings.ReplaceAll(cmp.Or(c.property("key.separator"), `\t`), "%", "%%")
 	if format := strings.Join(fields, separator); format != "%s" {
-		words = append(words, "-f", format+`\n`)
+		c.say("-f", format+`\n`)
 	}
 	if withSchema {
-		words = slices.Concat(words, []string{"--decode"}, c.registry())
+		c.say("--decode")
+		c.registry()
 	}
-	return words
 }
