@@ -17,17 +17,18 @@ type announcement struct {
 }
 
 // announce reports that everything accepts requests: with the text, or with --json as one line of JSON.
-func (c *Cmd) announce(out io.Writer, text string, addrs []string, page *metricsPage) {
+func (c *Cmd) announce(out io.Writer, text string, addrs []string) {
 	if !c.JSON {
 		_, _ = io.WriteString(out, text)
 		return
 	}
-	a := announcement{Bootstrap: strings.Join(addrs, ","), Control: c.control.url, ControlToken: c.control.newToken}
-	if page.listener != nil {
-		a.Metrics = "http://" + reachable(page.listener.Addr().String()) + "/metrics"
+	a := announcement{Bootstrap: strings.Join(addrs, ","), Control: c.control.reachableURL(),
+		ControlToken: c.control.newToken}
+	if c.metrics.listeners != nil {
+		a.Metrics = c.metrics.reachableURL() + "/metrics"
 	}
-	if c.dev != nil && !c.dev.NoRegistry {
-		a.Registry = "http://" + reachable(c.dev.registry.listeners[0].Addr().String())
+	if c.dev != nil {
+		a.Registry = c.dev.registry.reachableURL()
 	}
 	if c.dev != nil && !c.dev.NoConsole {
 		a.Console = c.dev.consoleURL()

@@ -3,7 +3,6 @@ package serve
 import (
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -32,10 +31,9 @@ type runnerFlags struct {
 
 // controlSite is the HTTP server of the control API.
 type controlSite struct {
+	site
 	api      *control.API // nil without --control
-	server   *http.Server
-	url      string
-	newToken string // empty unless the command has made one up
+	newToken string       // empty unless the command has made one up
 	board    *switchboard.Board
 }
 
@@ -45,22 +43,21 @@ func (c *Cmd) serveControl(log *slog.Logger) error {
 	if addr == "" || err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("--control: %w", err))
-	}
 	s := &c.control
-	if c.ControlToken == "" && !hostguard.IsLocal(l.Addr().String()) {
+	if err := s.listenFor("--control", addr); err != nil {
+		return err
+	}
+
+	if c.ControlToken == "" && !hostguard.IsLocal(s.addr()) {
 		s.newToken = rand.Text()
 		c.ControlToken = s.newToken
 	}
-	s.api, s.url = control.New(c.ControlToken), "http://"+reachable(l.Addr().String())
-	s.server = newServer(s.api, log)
-	go func() { // close ends it
-		if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	s.api = control.New(c.ControlToken)
+	s.serve(newServer(s.api, log), func(err error) {
+		if !errors.Is(err, http.ErrServerClosed) {
 			log.Error("the control API has stopped", "error", err)
 		}
-	}()
+	})
 	return nil
 }
 
@@ -115,9 +112,7 @@ func (c *Cmd) attachControl(k *fakebroker.Cluster, board *switchboard.Board, ser
 
 // close ends all calls, and the starts of brokers. It may be called again.
 func (s *controlSite) close() {
-	if s.server != nil {
-		_ = s.server.Close()
-	}
+	s.site.close()
 	if s.board != nil {
 		s.api.Close()
 		s.board.Close()
@@ -131,7 +126,7 @@ func (s *controlSite) ready() string {
 	case s.api == nil:
 		return ""
 	case s.newToken == "":
-		return " control=" + s.url
+		return " control=" + s.reachableURL()
 	}
-	return " control=" + s.url + " control.token=" + s.newToken
+	return " control=" + s.reachableURL() + " control.token=" + s.newToken
 }

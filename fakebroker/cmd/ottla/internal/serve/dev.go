@@ -94,7 +94,8 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 
 // overlap returns an error if this command has given the port of a broker to another of its parts.
 func (c *DevCmd) overlap() error {
-	for _, addr := range slices.Concat(c.registry.addrs, c.console.addrs, []string{c.Metrics, c.control.url}) {
+	others := slices.Concat(c.registry.addrs, c.console.addrs, []string{c.Metrics, c.control.reachableURL()})
+	for _, addr := range others {
 		_, port := cli.SplitPort(strings.TrimPrefix(addr, "http://"))
 		if last := c.Port + c.Brokers - 1; c.Port > 0 && c.Port <= port && port <= last {
 			return cli.Usagef("port %d is used twice: the brokers listen on the ports %d to %d, so give the "+

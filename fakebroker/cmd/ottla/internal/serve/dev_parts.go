@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/url"
 	"strings"
 	"text/tabwriter"
@@ -18,7 +19,7 @@ import (
 )
 
 // runServices runs the registry and the console for a cluster, until ctx ends.
-func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers, page *metricsPage) error {
+func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers) error {
 	if len(k.addrs) == 0 {
 		return cli.Usagef("registry and console need a broker: run a controller alone with 'ottla serve'")
 	}
@@ -38,9 +39,15 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers,
 	metrics := metricsHandler(func(ctx context.Context, w io.Writer) error {
 		return errors.Join(k.metrics(ctx, w), state.writeMetrics(w))
 	})
+	serve := func(at *site, part http.Handler) {
+		mux := http.NewServeMux()
+		mux.Handle("/", part)
+		mux.Handle("GET /metrics", metrics)
+		at.serve(newServer(mux, log), end)
+	}
 	opts := []console.Option{console.Faults(k.whole), console.Bootstrap(localName(k.addrs[0])), console.Token(c.Token), console.Logger(log)}
 	if !c.NoRegistry {
-		c.registry.serve(state, metrics, log, end)
+		serve(&c.registry, state)
 		opts = append(opts, console.Registry(c.registry.url()))
 	}
 	var board *switchboard.Board
@@ -50,17 +57,17 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers,
 			return err
 		}
 		defer pages.Close()
-		c.console.serve(pages, metrics, log, end)
+		serve(&c.console, pages)
 		board = switchboard.OfConsole(pages)
 	}
 	c.attachControl(k.whole, board, state)
 	defer c.control.close()
-	page.serve(metrics)
+	c.serveMetrics(metrics)
 	if c.Container {
 		go c.reportHealth(k) // Run ends it
 	}
 	log.Info("Transitioning from RECOVERY to RUNNING") // Apache Kafka's words, for which testcontainers waits
-	c.announce(std.Out, c.summary(k.addrs, page), k.addrs, page)
+	c.announce(std.Out, c.summary(k.addrs), k.addrs)
 	end(k.watch(running))
 	if ctx.Err() != nil {
 		return nil
@@ -70,7 +77,7 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers,
 
 // summary lists the addresses of Kafka, the registry and the console. Scripts can wait for its last line, which begins
 // with Data.
-func (c *DevCmd) summary(addrs []string, page *metricsPage) string {
+func (c *DevCmd) summary(addrs []string) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 45, 0, 2, ' ', 0)
 	row := func(part, where, hint string) { fmt.Fprintf(w, "%-11s%s\t%s\n", part, where, hint) }
@@ -82,17 +89,17 @@ func (c *DevCmd) summary(addrs []string, page *metricsPage) string {
 	switch {
 	case !c.NoConsole:
 		row("Console", c.consoleURL(), "metrics: /metrics")
-	case !c.NoRegistry && page.listener == nil:
+	case !c.NoRegistry && c.metrics.listeners == nil:
 		row("Metrics", c.registry.url()+"/metrics", "for Prometheus")
 	}
-	if page.listener != nil {
-		row("Metrics", "http://"+localName(page.listener.Addr().String())+"/metrics", "for Prometheus")
+	if c.metrics.listeners != nil {
+		row("Metrics", c.metrics.url()+"/metrics", "for Prometheus")
 	}
 	switch {
 	case c.control.newToken != "":
-		row("Control", c.control.url, "Authorization: Bearer "+c.control.newToken)
+		row("Control", c.control.reachableURL(), "Authorization: Bearer "+c.control.newToken)
 	case c.control.api != nil:
-		row("Control", c.control.url, "routes: /openapi.json")
+		row("Control", c.control.reachableURL(), "routes: /openapi.json")
 	}
 	switch {
 	case c.dataDirs != "":

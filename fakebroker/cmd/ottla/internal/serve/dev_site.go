@@ -1,13 +1,17 @@
 package serve
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// site is an HTTP server of 'ottla dev': the registry or the console. Without addresses it is turned off.
+// site is an HTTP server beside the brokers: the registry, the console, the metrics or the control API. Without
+// addresses it is turned off.
 type site struct {
 	addrs     []string
 	listeners []net.Listener
@@ -26,14 +30,20 @@ func (s *site) listen() error {
 	return nil
 }
 
+// listenFor binds the one address of a flag.
+func (s *site) listenFor(flag, addr string) error {
+	s.addrs = []string{addr}
+	if err := s.listen(); err != nil {
+		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%s: %w", flag, err))
+	}
+	return nil
+}
+
 // serve handles requests until close. It calls ended when a listener stops.
-func (s *site) serve(part, metrics http.Handler, log *slog.Logger, ended func(error)) {
-	mux := http.NewServeMux()
-	mux.Handle("/", part)
-	mux.Handle("GET /metrics", metrics)
-	s.server = newServer(mux, log)
+func (s *site) serve(server *http.Server, ended func(error)) {
+	s.server = server
 	for _, l := range s.listeners {
-		go func() { ended(s.server.Serve(l)) }() // close ends it
+		go func() { ended(server.Serve(l)) }() // close ends it
 	}
 }
 
@@ -46,7 +56,19 @@ func (s *site) close() {
 	}
 }
 
-func (s *site) url() string { return "http://" + localName(s.listeners[0].Addr().String()) }
+// addr returns the first address that is bound. The site must be on.
+func (s *site) addr() string { return s.listeners[0].Addr().String() }
+
+// url returns the address for a person. The site must be on.
+func (s *site) url() string { return "http://" + localName(s.addr()) }
+
+// reachableURL returns the address for a program, or "" if the site is turned off.
+func (s *site) reachableURL() string {
+	if s.listeners == nil {
+		return ""
+	}
+	return "http://" + reachable(s.addr())
+}
 
 // localName writes an address as people type it on this machine.
 func localName(addr string) string {

@@ -46,7 +46,8 @@ type Cmd struct {
 	Metrics  string `placeholder:"HOST:PORT" help:"Serve metrics for Prometheus at http://HOST:PORT/metrics."`
 	LogLevel string `default:"notice" enum:"debug,info,notice,warn,error" help:"Log to stderr from this level on: debug, info, notice, warn or error."`
 
-	dev *DevCmd // nil unless this is a part of 'ottla dev'
+	metrics site    // off with --procs: there each node has its own
+	dev     *DevCmd // nil unless this is a part of 'ottla dev'
 }
 
 // closeTimeout is how long a clean stop may go without progress. After it, the next start recovers the logs as after a
@@ -74,11 +75,10 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Procs {
 		return c.runProcs(ctx, io)
 	}
-	page, err := listenMetrics(c.Metrics)
-	if err != nil {
+	if err := c.listenMetrics(); err != nil {
 		return err
 	}
-	defer page.close()
+	defer c.metrics.close()
 	cluster, err := c.start(ctx, opts)
 	if err != nil {
 		return cli.WithExitCode(startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err)))
@@ -87,17 +87,17 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 		c.Security.explain(io.Err)
 	}
 	if c.dev != nil {
-		return errors.Join(c.dev.runServices(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
+		return errors.Join(c.dev.runServices(ctx, io, c.dev.brokersOf(cluster)), closeCluster(cluster, io))
 	}
 	// Scripts wait for the ready line, so it is printed only when the listeners accept requests.
-	page.serve(metricsHandler(cluster.WriteMetrics))
+	c.serveMetrics(metricsHandler(cluster.WriteMetrics))
 	whole := cluster
 	if c.isClusterNode() {
 		whole = nil
 	}
 	c.attachControl(whole, nil, nil)
-	line := "ready " + c.addresses(cluster) + c.Security.ready() + page.ready() + c.control.ready() + "\n"
-	c.announce(io.Out, line, cluster.Addrs(), page)
+	line := "ready " + c.addresses(cluster) + c.Security.ready() + c.metricsReady() + c.control.ready() + "\n"
+	c.announce(io.Out, line, cluster.Addrs())
 	if whole != nil && c.Control != "" { // the API can stop all brokers and start them again
 		<-ctx.Done()
 	}

@@ -3,7 +3,6 @@ package serve
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,50 +13,30 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
 )
 
-// metricsPage serves the metrics of a broker to Prometheus.
-type metricsPage struct {
-	listener net.Listener // nil without --metrics
-	server   http.Server
-}
-
 // listenMetrics binds the address before the broker starts, so a port in use fails at once.
-func listenMetrics(addr string) (*metricsPage, error) {
-	if addr == "" {
-		return &metricsPage{}, nil
+func (c *Cmd) listenMetrics() error {
+	if c.Metrics == "" {
+		return nil
 	}
-	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return nil, cli.Usagef("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", addr)
+	if _, _, err := net.SplitHostPort(c.Metrics); err != nil {
+		return cli.Usagef("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", c.Metrics)
 	}
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return nil, cli.WithExitCode(cli.ExitConnect, fmt.Errorf("--metrics: %w", err))
-	}
-	return &metricsPage{listener: l}, nil
+	return c.metrics.listenFor("--metrics", c.Metrics)
 }
 
-// ready returns the part of the ready line with the URL of the metrics.
-func (m *metricsPage) ready() string {
-	if m.listener == nil {
+// metricsReady returns the part of the ready line with the URL of the metrics.
+func (c *Cmd) metricsReady() string {
+	if c.metrics.listeners == nil {
 		return ""
 	}
-	return fmt.Sprintf(" metrics=http://%s/metrics", m.listener.Addr())
+	return " metrics=http://" + c.metrics.addr() + "/metrics"
 }
 
-// serve handles requests until close.
-func (m *metricsPage) serve(metrics http.Handler) {
-	if m.listener == nil {
-		return
-	}
+// serveMetrics serves Prometheus at the address of --metrics, if this process listens there.
+func (c *Cmd) serveMetrics(metrics http.Handler) {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
-	m.server = http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	go m.server.Serve(m.listener) // close ends it, and Serve closes the listener after any error
-}
-
-func (m *metricsPage) close() {
-	if m.listener != nil {
-		_, _ = m.server.Close(), m.listener.Close()
-	}
+	c.metrics.serve(&http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}, func(error) {})
 }
 
 // metricsHandler responds with the text of write, or with status 503 while all brokers are stopped. The metrics name

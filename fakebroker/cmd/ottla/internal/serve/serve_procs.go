@@ -75,11 +75,11 @@ func (c *Cmd) runProcs(ctx context.Context, io cli.Streams) (err error) {
 	}
 	c.explain(io.Err)
 	if c.dev != nil {
-		return c.dev.runServices(ctx, io, c.brokersIn(nodes, addrs), &metricsPage{})
+		return c.dev.runServices(ctx, io, c.brokersIn(nodes, addrs))
 	}
 	c.attachControl(nil, nil, nil)
 	line := "ready bootstrap=" + strings.Join(addrs, ",") + " pids=" + nodes.pids() + c.Security.ready()
-	c.announce(io.Out, line+c.control.ready()+"\n", addrs, &metricsPage{})
+	c.announce(io.Out, line+c.control.ready()+"\n", addrs)
 	nodes.watch(ctx)
 	return nil
 }
