@@ -55,6 +55,14 @@ func GroupNames(ctx context.Context, adm *admin.Admin) ([]string, error) {
 	return names, err
 }
 
+// ConfigNames lists the configs of a resource.
+func ConfigNames(r admin.ResourceConfigs) (names []string) {
+	for _, e := range r.Entries {
+		names = append(names, e.Name)
+	}
+	return names
+}
+
 // TopicError replaces UNKNOWN_TOPIC_OR_PARTITION by an error that suggests a similar topic. Other errors stay.
 func (s *Session) TopicError(ctx context.Context, topic string, err error) error {
 	if !errors.Is(err, errcode.UnknownTopicOrPartition) {

@@ -24,7 +24,10 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	groups, failed := describeGroups(ctx, s, c.Groups)
 	errs, names := []error{failed}, IDs(groups)
 
-	offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) { return countOffsets(ctx, s, g) })
+	offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) {
+		committed, err := committedOffsets(ctx, s, g)
+		return len(committed), err
+	})
 	errs = append(errs, uncounted...)
 	deleted := map[string]bool{}
 	if c.Yes && len(names) > 0 {
@@ -47,14 +50,4 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		s.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
 	}
 	return cmp.Or(cli.JoinErrors(errs), err)
-}
-
-// countOffsets counts the partitions in which a group has an offset.
-func countOffsets(ctx context.Context, s *cli.Session, g admin.Group) (int, error) {
-	if g.Type == admin.ShareGroup {
-		rows, err := s.Admin.ListShareGroupOffsets(ctx, g.ID)
-		return len(rows), err
-	}
-	rows, err := s.Admin.ListGroupOffsetsNow(ctx, g.ID)
-	return len(rows), err
 }

@@ -19,7 +19,11 @@ type offsetsCmd struct {
 // RunConnected prints TOPIC,PARTITION,OFFSET for each partition. After an error it prints nothing, so that no file is
 // partial.
 func (c *offsetsCmd) RunConnected(ctx context.Context, s *cli.Session) error {
-	offsets, err := c.committed(ctx, s)
+	groups, err := describeGroups(ctx, s, []string{c.Group})
+	if err != nil {
+		return err
+	}
+	offsets, err := committedOffsets(ctx, s, groups[0])
 	if err != nil {
 		return err
 	}
@@ -36,15 +40,12 @@ func (c *offsetsCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	return err
 }
 
-func (c *offsetsCmd) committed(ctx context.Context, s *cli.Session) (all []admin.GroupOffset, err error) {
-	groups, err := describeGroups(ctx, s, []string{c.Group})
-	if err != nil {
-		return nil, err
+// committedOffsets returns the offsets of a group. Those of a share group are its start offsets.
+func committedOffsets(ctx context.Context, s *cli.Session, g admin.Group) (all []admin.GroupOffset, err error) {
+	if g.Type != admin.ShareGroup {
+		return s.Admin.ListGroupOffsetsNow(ctx, g.ID)
 	}
-	if groups[0].Type != admin.ShareGroup {
-		return s.Admin.ListGroupOffsetsNow(ctx, c.Group)
-	}
-	starts, err := s.Admin.ListShareGroupOffsets(ctx, c.Group)
+	starts, err := s.Admin.ListShareGroupOffsets(ctx, g.ID)
 	for _, o := range starts {
 		all = append(all, admin.GroupOffset{TopicPartition: o.TopicPartition, Offset: o.Start})
 	}

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"maps"
@@ -23,9 +22,7 @@ func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, name str
 		if len(offsets) == 0 {
 			return nil, cli.Usagef("--from-file: %s has no offsets of group %s", name, group)
 		}
-		partitions := slices.SortedFunc(maps.Keys(offsets), func(a, b admin.TopicPartition) int {
-			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-		})
+		partitions := slices.SortedFunc(maps.Keys(offsets), admin.TopicPartition.Compare)
 		plan, err := s.Admin.PlanReset(ctx, group, admin.Latest, partitions...)
 		if err != nil {
 			return nil, err

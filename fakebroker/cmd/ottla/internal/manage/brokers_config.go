@@ -95,17 +95,10 @@ func describeBrokerConfigs(ctx context.Context, s *cli.Session, broker *int32) (
 	return slices.DeleteFunc(rows, func(r admin.ResourceConfigs) bool { return r.Err != nil }), err
 }
 
-func configNames(r admin.ResourceConfigs) (names []string) {
-	for _, e := range r.Entries {
-		names = append(names, e.Name)
-	}
-	return names
-}
-
 func (c *brokersConfigCmd) show(io cli.Streams, keys []string, described []admin.ResourceConfigs) error {
 	for _, key := range keys {
 		if !slices.ContainsFunc(described, func(r admin.ResourceConfigs) bool { _, ok := r.Entry(key); return ok }) {
-			return cli.NotFound("broker config", key, configNames(described[0]), "see 'ottla brokers config --all'", nil)
+			return cli.NotFound("broker config", key, cli.ConfigNames(described[0]), "see 'ottla brokers config --all'", nil)
 		}
 	}
 	t := cli.NewTable("broker", "config", "value", "source", "read_only")
@@ -145,7 +138,7 @@ func (c *brokersConfigCmd) change(ctx context.Context, s *cli.Session, broker *i
 		entry, isKnown := known.Entry(key)
 		isKnown = isKnown || slices.Contains(dynamicOnly, key)
 		if !isKnown && value != "" && !strings.HasPrefix(key, "listener.name.") {
-			names := append(configNames(known), dynamicOnly...)
+			names := append(cli.ConfigNames(known), dynamicOnly...)
 			if config.Distance(key, cli.Nearest(key, names), maxTypos+1) <= maxTypos {
 				return cli.NotFound("broker config", key, names, "nothing was changed", nil)
 			}

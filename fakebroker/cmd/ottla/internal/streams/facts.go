@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	clusterfacts "github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -113,11 +114,7 @@ func (f *facts) readGroup(ctx context.Context, s *cli.Session) error {
 
 // checkUnwritten tells the tasks topic of an application, which never gets a record, from a user's topic of that name.
 func checkUnwritten(ctx context.Context, s *cli.Session, t admin.Topic) error {
-	var partitions []admin.TopicPartition
-	for _, p := range t.Partitions {
-		partitions = append(partitions, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
-	}
-	ends, err := s.Admin.ListOffsets(ctx, admin.Latest, partitions...)
+	ends, err := s.Admin.ListOffsets(ctx, admin.Latest, clusterfacts.Partitions(t)...)
 	if err == nil && slices.ContainsFunc(ends, func(end admin.Offset) bool { return end.Offset > 0 }) {
 		return fmt.Errorf("the topic %q has had records, so it is not the tasks topic of a stream application", t.Name)
 	}

@@ -79,10 +79,7 @@ func (c *alterCmd) checkConfigsExist(ctx context.Context, s *cli.Session) error 
 	if err != nil {
 		return s.TopicError(ctx, c.Topic, err)
 	}
-	var names []string
-	for _, e := range rows[0].Entries {
-		names = append(names, e.Name)
-	}
+	names := cli.ConfigNames(rows[0])
 	for _, k := range c.DeleteConfig {
 		if !slices.Contains(names, k) {
 			return cli.NotFound("topic configuration", k, names, "", errcode.InvalidConfig)
