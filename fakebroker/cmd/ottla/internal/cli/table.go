@@ -21,6 +21,12 @@ type OutputFlag struct {
 	Output string `short:"o" default:"table" enum:"table,json,jsonl" help:"Print a table, json (one array) or jsonl (one object per line)."`
 }
 
+// TableCmd holds the flags of a command that connects to a cluster and prints a Table.
+type TableCmd struct {
+	Connection
+	OutputFlag
+}
+
 // Show prints the rows that a command has got. It returns the error of the command's work, or else that of printing.
 func (f OutputFlag) Show(io Streams, t *Table, failed error) error {
 	return cmp.Or(failed, t.Print(io.Out, f.Output))

@@ -15,8 +15,7 @@ import (
 
 // Cmd connects step by step and says what is wrong.
 type Cmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Config string   `placeholder:"FILE" help:"The same as --command-config."`
 	Read   []string `placeholder:"TOPIC" help:"Also check that you may read this topic (may be repeated)."`
 	Write  []string `placeholder:"TOPIC" help:"Also check that you may write to this topic (may be repeated)."`

@@ -11,8 +11,7 @@ import (
 
 // configCmd shows and changes the configs of a group.
 type configCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Group string   `arg:"" help:"Group name. The group need not exist yet."`
 	Set   []string `arg:"" optional:"" name:"key=value" help:"Configs to set, such as share.auto.offset.reset=earliest. KEY= resets one to its default."`
 }

@@ -13,8 +13,7 @@ import (
 
 // deleteCmd deletes groups, after it has shown their members and offsets.
 type deleteCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Groups []string `arg:"" name:"group" help:"Group names."`
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }

@@ -8,8 +8,7 @@ import (
 
 // describeCmd prints a row for each group.
 type describeCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	groupNames
 }
 

@@ -16,8 +16,7 @@ import (
 
 // lagCmd prints a row for each partition of a group's topics that has a commit, a member or records.
 type lagCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	groupNames
 	Topic    []string      `short:"t" placeholder:"NAME" help:"Show only these topics."`
 	Time     bool          `help:"Also show the lag in seconds: the age of the oldest record that waits. It reads that record."`

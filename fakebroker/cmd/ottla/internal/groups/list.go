@@ -10,8 +10,7 @@ import (
 
 // listCmd prints a row for each group.
 type listCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	State    []string `placeholder:"STATE" help:"Show only groups in one of these states, such as Stable or Empty."`
 	Type     []string `placeholder:"TYPE" help:"Show only groups of these types: Classic, Consumer, Share, Streams."`
 	Protocol []string `placeholder:"NAME" help:"Show only groups of these protocol types, such as consumer or connect."`

@@ -9,8 +9,7 @@ import (
 
 // membersCmd prints a row for each member.
 type membersCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	groupNames
 }
 

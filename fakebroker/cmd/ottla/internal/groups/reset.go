@@ -17,8 +17,7 @@ import (
 
 // resetCmd moves the committed offsets of a group.
 type resetCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
 	ResetTarget

@@ -53,8 +53,7 @@ func aclTable(rules acl.Rules) *cli.Table {
 
 // aclsListCmd prints a row for each ACL.
 type aclsListCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Resource  string `arg:"" optional:"" help:"Show only ACLs that apply to this resource: topic:NAME, group:ID, transactional-id:ID or cluster."`
 	Principal string `placeholder:"NAME" help:"Show only ACLs of this principal, such as User:alice or alice."`
 	Commands  bool   `help:"Print commands for Apache Kafka's kafka-acls that create the same ACLs."`
@@ -89,8 +88,7 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 
 // aclsSetCmd creates ACLs.
 type aclsSetCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Principal  string `arg:"" help:"Principal, such as User:alice or alice. User:* is every user."`
 	Operations string `arg:"" help:"Operations, such as read or read,write. all is every operation."`
 	Resource   string `arg:"" help:"${resource}"`
@@ -134,8 +132,7 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 
 // aclsDeleteCmd deletes ACLs, after it has shown them.
 type aclsDeleteCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Principal string `arg:"" help:"Delete ACLs of this principal, such as User:alice or alice."`
 	Resource  string `arg:"" optional:"" help:"Delete only ACLs with exactly this resource, such as topic:orders or topic:orders-*."`
 	Operation string `help:"Delete only ACLs with this operation."`
@@ -177,8 +174,7 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 
 // aclsCheckCmd evaluates the ACLs for one principal, operation and resource.
 type aclsCheckCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Principal string `arg:"" help:"Principal, such as User:alice or alice."`
 	Operation string `arg:"" help:"Operation, such as read."`
 	Resource  string `arg:"" help:"topic:NAME, group:ID, transactional-id:ID or cluster."`

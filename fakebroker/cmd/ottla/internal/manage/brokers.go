@@ -19,10 +19,7 @@ type BrokersCmd struct {
 	Unregister brokersUnregisterCmd `cmd:"" help:"Remove a stopped broker permanently, so that new topics get no replicas on it."`
 }
 
-type brokersListCmd struct {
-	cli.Connection
-	cli.OutputFlag
-}
+type brokersListCmd struct{ cli.TableCmd }
 
 // RunConnected prints the brokers by id.
 func (c *brokersListCmd) RunConnected(ctx context.Context, s *cli.Session) error {

@@ -21,8 +21,7 @@ type ClientMetricsCmd struct {
 
 // clientMetricsListCmd prints a row for each subscription.
 type clientMetricsListCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Names []string `arg:"" optional:"" name:"name" help:"Names of subscriptions. Default: all."`
 }
 
@@ -48,8 +47,7 @@ func printClientMetrics(ctx context.Context, s *cli.Session, form string, names 
 
 // clientMetricsSetCmd sets a subscription.
 type clientMetricsSetCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Name     string            `arg:"" help:"Name of the subscription."`
 	Metrics  []string          `required:"" placeholder:"PREFIX,..." help:"Prefixes of metric names, such as org.apache.kafka.producer. or '*' for all."`
 	Interval time.Duration     `default:"5m" help:"Time from one push to the next, from 100ms to 1h."`
@@ -67,8 +65,7 @@ func (c *clientMetricsSetCmd) RunConnected(ctx context.Context, s *cli.Session) 
 
 // clientMetricsDeleteCmd deletes subscriptions.
 type clientMetricsDeleteCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Names []string `arg:"" name:"name" help:"Names of subscriptions."`
 }
 

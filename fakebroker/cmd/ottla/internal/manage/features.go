@@ -17,10 +17,7 @@ type FeaturesCmd struct {
 	Set  featuresSetCmd  `cmd:"" help:"Raise or lower levels. Some cannot be lowered again."`
 }
 
-type featuresListCmd struct {
-	cli.Connection
-	cli.OutputFlag
-}
+type featuresListCmd struct{ cli.TableCmd }
 
 // RunConnected prints the features by name.
 func (c *featuresListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
@@ -33,8 +30,7 @@ func (c *featuresListCmd) RunConnected(ctx context.Context, s *cli.Session) erro
 }
 
 type featuresSetCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Levels  []string `arg:"" name:"feature=level" help:"Such as kraft.version=1."`
 	Execute bool     `short:"y" aliases:"yes" help:"Make the change. Without this flag, the cluster only checks it."`
 }

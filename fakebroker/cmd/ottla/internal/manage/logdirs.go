@@ -17,8 +17,7 @@ type LogDirsCmd struct {
 
 // logDirsDescribeCmd prints a row for each replica in a log dir, and one for a log dir without any.
 type logDirsDescribeCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topics []string `arg:"" optional:"" name:"topic" placeholder:"NAME" help:"Show only these topics."`
 	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Show only this broker."`
 }
@@ -55,8 +54,7 @@ func (c *logDirsDescribeCmd) add(t *cli.Table, d admin.LogDir) {
 
 // logDirsMoveCmd moves replicas between the log dirs of one broker.
 type logDirsMoveCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Partitions []string `arg:"" name:"partition" placeholder:"NAME:P[,P...]" help:"Partitions, such as orders:0,3."`
 	To         string   `required:"" placeholder:"PATH" help:"The log dir to move them to, as 'ottla log-dirs describe' names it."`
 	Broker     int32    `name:"broker-id" required:"" placeholder:"ID" help:"The broker."`

@@ -14,8 +14,7 @@ type ProducersCmd struct {
 
 // producersDescribeCmd prints a row for each producer of a partition.
 type producersDescribeCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topics []string `arg:"" name:"topic" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders or orders:0,3."`
 	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Query this broker instead of the leaders."`
 	Open   bool     `help:"Show only producers with an open transaction."`

@@ -32,10 +32,7 @@ func describeQuorum(ctx context.Context, s *cli.Session) (admin.Quorum, error) {
 	return q, err
 }
 
-type quorumDescribeCmd struct {
-	cli.Connection
-	cli.OutputFlag
-}
+type quorumDescribeCmd struct{ cli.TableCmd }
 
 // RunConnected prints the state of the quorum as one row.
 func (c *quorumDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) error {

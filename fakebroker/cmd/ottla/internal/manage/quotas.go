@@ -31,8 +31,7 @@ func (e entity) admin() admin.QuotaEntity {
 
 // quotasListCmd prints a row for each quota.
 type quotasListCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	entity
 }
 
@@ -54,8 +53,7 @@ func printQuotas(ctx context.Context, s *cli.Session, form string, filter admin.
 
 // quotasChange is what set and delete share.
 type quotasChange struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	entity
 }
 

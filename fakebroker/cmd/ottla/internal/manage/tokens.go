@@ -34,8 +34,7 @@ func formatSecond(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // tokensListCmd prints a row for each token, without its password.
 type tokensListCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Owner []string `sep:"none" placeholder:"USER" help:"Only tokens of this user (may be repeated)."`
 }
 
@@ -54,8 +53,7 @@ func principals(names []string) (all []string) {
 
 // tokensCreateCmd creates a token.
 type tokensCreateCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Owner   string   `placeholder:"USER" help:"Owner of the token. Default: the authenticated user."`
 	Renewer []string `sep:"none" placeholder:"USER" help:"A user who may renew the token, besides its owner (may be repeated)."`
 	Life    string   `placeholder:"DURATION" help:"Maximum lifetime including renewals, such as 36h or 7d. Default: the broker's limit."`
@@ -96,8 +94,7 @@ func parseLifetime(flag, text string) (time.Duration, error) {
 
 // tokensRenewCmd renews tokens.
 type tokensRenewCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
 	For    string   `placeholder:"DURATION" help:"New expiry time, counted from now, such as 24h. Default: the broker's delegation.token.expiry.time.ms."`
 }
@@ -147,8 +144,7 @@ func findTokens(ctx context.Context, s *cli.Session, ids []string) ([]admin.Toke
 
 // tokensExpireCmd expires tokens, after it has shown them.
 type tokensExpireCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
 	Yes    bool     `short:"y" aliases:"execute" help:"Expire them. Without this flag, the command only shows them."`
 }

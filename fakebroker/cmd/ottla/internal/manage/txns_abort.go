@@ -16,8 +16,7 @@ import (
 // txnsAbortCmd aborts transactions. With a transactional id the coordinator does it. Otherwise the command writes an
 // abort marker directly to a partition.
 type txnsAbortCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	searchFlags
 	IDs              []string `arg:"" optional:"" name:"transactional-id" help:"Abort the open transactions of these ids, and fence their producers."`
 	Hanging          bool     `xor:"what" help:"Abort all transactions that 'ottla txns hanging' finds with the same flags."`

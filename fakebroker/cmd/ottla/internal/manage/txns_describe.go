@@ -9,8 +9,7 @@ import (
 
 // txnsDescribeCmd prints a row for each transactional id.
 type txnsDescribeCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	IDs []string `arg:"" optional:"" name:"transactional-id" help:"Transactional ids. Default: all."`
 }
 

@@ -9,8 +9,7 @@ import (
 
 // txnsHangingCmd prints a row for each hanging transaction on a partition.
 type txnsHangingCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	searchFlags
 }
 

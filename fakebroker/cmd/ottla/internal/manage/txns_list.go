@@ -10,8 +10,7 @@ import (
 
 // txnsListCmd prints a row for each transactional id.
 type txnsListCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	State      []string `placeholder:"STATE" help:"Show only ids in one of these states, such as Ongoing or PrepareCommit."`
 	ProducerID []int64  `name:"producer-id" placeholder:"N" help:"Show only ids with these producer ids."`
 	LongerThan string   `aliases:"duration-filter" placeholder:"DURATION" help:"Show only transactions that have been open for longer, such as 90s or PT5M."`

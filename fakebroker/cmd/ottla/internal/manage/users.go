@@ -28,8 +28,7 @@ type UsersCmd struct {
 
 // usersListCmd prints a row for each user.
 type usersListCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Users []string `arg:"" optional:"" name:"user" help:"User names. Default: all."`
 }
 
@@ -114,8 +113,7 @@ func readPassword(std cli.Streams) (string, error) {
 
 // usersDeleteCmd deletes users, after it has shown them.
 type usersDeleteCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Users []string `arg:"" name:"user" help:"User names."`
 	Yes   bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }

@@ -15,8 +15,7 @@ import (
 
 // ProduceCmd writes lines, or records in JSON, to a topic.
 type ProduceCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topic         string   `arg:"" optional:"" help:"Topic to write to. It must exist."`
 	Files         []string `arg:"" optional:"" name:"file" help:"Files to read. Default: stdin, also written as -."`
 	TopicFlag     string   `name:"topic" short:"t" hidden:""` // as kcat and kafka-console-producer take it

@@ -15,8 +15,7 @@ import (
 
 // RedriveCmd sends the records of a dead letter queue (DLQ) back to their topics.
 type RedriveCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topic    string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
 	To       string `placeholder:"TOPIC" help:"Send the records to this retry topic of the group that failed on them. Other groups then do not get them twice."`
 	Group    string `short:"g" placeholder:"ID" help:"Consumer group that stores the progress, so that the next run continues there (default: TOPIC-redrive)."`

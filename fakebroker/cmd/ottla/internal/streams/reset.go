@@ -18,8 +18,7 @@ type Cmd struct {
 
 // resetCmd deletes the internal topics and the group of an application.
 type resetCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Application string   `arg:"" help:"The name that the program gives to stream.New."`
 	DeleteTopic []string `placeholder:"NAME" help:"Also delete this changelog or repartition topic, whose owner is not known (may be repeated)."`
 	KeepTopic   []string `placeholder:"NAME" help:"Keep this topic, although it is named like an internal one (may be repeated)."`

@@ -16,8 +16,7 @@ import (
 
 // createCmd creates topics with the same settings.
 type createCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topics      []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions  int               `short:"p" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition (default: the broker's default.replication.factor)."`

@@ -14,8 +14,7 @@ import (
 
 // deleteCmd deletes topics, after it has shown how much they hold.
 type deleteCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topics []string `arg:"" name:"topic" help:"Topic names."`
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }

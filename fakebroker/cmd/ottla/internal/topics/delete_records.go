@@ -16,8 +16,7 @@ import (
 
 // deleteRecordsCmd moves the log start offset of partitions forward.
 type deleteRecordsCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Partitions   []string `arg:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders or orders:0,3."`
 	BeforeOffset *int64   `xor:"before" aliases:"offset" placeholder:"OFFSET" help:"Delete the records before this offset. The record at OFFSET stays."`
 	Before       string   `xor:"before" placeholder:"TIME" help:"Delete the records before the first one at TIME or later, such as 2026-01-31T09:00Z, or -7d for a week ago."`

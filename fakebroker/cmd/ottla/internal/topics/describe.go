@@ -14,8 +14,7 @@ import (
 
 // describeCmd shows the partitions and configs of topics.
 type describeCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Topics          []string `arg:"" optional:"" name:"topic" help:"Topic names. Default: all topics."`
 	UnderReplicated bool     `help:"Show only partitions with replicas that are out of sync."`
 	Unavailable     bool     `help:"Show only partitions without a leader."`

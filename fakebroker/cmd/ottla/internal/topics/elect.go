@@ -13,8 +13,7 @@ import (
 
 // electCmd elects leaders.
 type electCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3. Default: all."`
 	Unclean    bool     `help:"Elect an out-of-sync replica for partitions without a leader. Records that it lacks are lost."`
 	Execute    bool     `short:"y" aliases:"yes" help:"Run the election. Without this flag, the command only shows the partitions that need one."`

@@ -8,8 +8,7 @@ import (
 
 // listCmd prints a row for each topic.
 type listCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	ExcludeInternal bool `help:"Skip internal topics, such as __consumer_offsets."`
 }
 

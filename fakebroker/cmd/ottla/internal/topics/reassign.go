@@ -15,8 +15,7 @@ import (
 
 // reassignCmd moves partitions between brokers.
 type reassignCmd struct {
-	cli.Connection
-	cli.OutputFlag
+	cli.TableCmd
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3."`
 	To         []int32  `placeholder:"ID" xor:"to" help:"The brokers that get the replicas. The first one is the preferred leader."`
 	FromFile   string   `xor:"to" placeholder:"FILE" help:"Move as the JSON of kafka-reassign-partitions says. - is stdin."`
