@@ -70,12 +70,7 @@ func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
 	}
 	publish := func(next *State, events ...Event) {
 		w.update(func(s *State) {
-			s.Since = next.Since
-			s.At = next.At
-			s.ClusterID = next.ClusterID
-			s.Brokers = next.Brokers
-			s.Topics = next.Topics
-			s.source = next.source
+			s.Layout = next.Layout
 			s.Problem, s.Events = "", remember(s.Events, events...)
 		})
 	}
@@ -96,7 +91,7 @@ func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
 // layout builds the brokers and topics from a Metadata response, with the offsets of the previous poll.
 func layout(old *State, meta *message.MetadataResponse, now time.Time) *State {
 	text := func(s *string) string { return *cmp.Or(s, new(string)) }
-	s := &State{Since: old.Since, At: now, ClusterID: text(meta.ClusterId), source: old.source}
+	s := &State{Layout: Layout{Since: old.Since, At: now, ClusterID: text(meta.ClusterId), source: old.source}}
 	if now.Sub(old.At) > Window {
 		s.Since = now
 	}

@@ -12,17 +12,22 @@ import (
 
 // State is a snapshot of a cluster. It is immutable, with everything in it. Lists are sorted by name or id.
 type State struct {
+	Layout
+	Groups   []*Group
+	Subjects []seam.Version // the newest version of each, without its text
+	Quorum   Quorum
+	Events   []Event // the oldest first
+
+	// Why the last poll of each kind has failed. The result of the poll before it is kept.
+	Problem, GroupsProblem, RegistryProblem string
+}
+
+// Layout is the part of a State that one poll of the topics replaces.
+type Layout struct {
 	Since, At time.Time // the first and the last successful poll of topics since the last long gap
 	ClusterID string
 	Brokers   []Broker
 	Topics    []*Topic
-	Groups    []*Group
-	Subjects  []seam.Version // the newest version of each, without its text
-	Quorum    Quorum
-	Events    []Event // the oldest first
-
-	// Why the last poll of each kind has failed. The result of the poll before it is kept.
-	Problem, GroupsProblem, RegistryProblem string
 
 	source *int32 // the broker to request metadata from
 }
