@@ -36,8 +36,7 @@ func (b Broker) Addr() string { return net.JoinHostPort(b.Host, strconv.Itoa(int
 // DescribeCluster returns the id and the brokers of the cluster, including fenced brokers.
 func (a *Admin) DescribeCluster(ctx context.Context) (Cluster, error) {
 	req := message.NewDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	resp, err := request[*message.DescribeClusterResponse](ctx, a, client.AnyBroker(), describeCluster{req})
+	resp, err := request[*message.DescribeClusterResponse](ctx, a, client.AnyBroker(), adapt(req, adaptDescribeCluster))
 	if unsupported(err) {
 		return a.clusterFromMetadata(ctx)
 	}

@@ -114,11 +114,11 @@ func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]R
 	errs := a.rounds(ctx, len(resources), throttled, func(ctx context.Context, left []int, errs []error) {
 		a.atTargets(resources, left, func(target client.Target, some []int) {
 			req := message.NewDescribeConfigsRequest()
-			req.IncludeSynonyms, req.IncludeDocumentation = true, true
+			req.IncludeSynonyms = true
 			for _, i := range some {
 				req.Resources = append(req.Resources, message.DescribeConfigsResource{ResourceType: int8(resources[i].Type), ResourceName: resources[i].Name})
 			}
-			resp, err := request[*message.DescribeConfigsResponse](ctx, a, target, describeConfigs{req})
+			resp, err := request[*message.DescribeConfigsResponse](ctx, a, target, adapt(req, adaptDescribeConfigs))
 			if err != nil {
 				setAll(errs, some, err)
 				return

@@ -88,7 +88,7 @@ func (a *Admin) groupsOf(ctx context.Context, broker int32, filter GroupFilter) 
 	for _, t := range filter.Types {
 		req.TypesFilter = append(req.TypesFilter, string(t))
 	}
-	resp, err := once[*message.ListGroupsResponse](ctx, a, broker, 0, listGroups{req})
+	resp, err := once[*message.ListGroupsResponse](ctx, a, broker, 0, adapt(req, adaptListGroups))
 	if err != nil {
 		return nil, err
 	}

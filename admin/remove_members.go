@@ -61,7 +61,7 @@ func (a *Admin) RemoveMembers(ctx context.Context, group, reason string, members
 		req.Members = append(req.Members, id)
 	}
 	rows, errs := make([]RemovedMember, len(members)), make([]error, len(members))
-	resp, err := request[*message.LeaveGroupResponse](ctx, a, coordinatorOf(group), leaveGroup{req})
+	resp, err := request[*message.LeaveGroupResponse](ctx, a, coordinatorOf(group), adapt(req, adaptLeaveGroup))
 	for i, m := range members {
 		if err != nil {
 			errs[i] = err

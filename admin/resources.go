@@ -83,7 +83,8 @@ func (a *Admin) ListConfigResources(ctx context.Context, kinds ...ResourceType) 
 	for _, k := range kinds {
 		req.ResourceTypes = append(req.ResourceTypes, int8(k))
 	}
-	resp, err := request[*message.ListConfigResourcesResponse](ctx, a, client.AnyBroker(), listConfigResources{req})
+	resp, err := request[*message.ListConfigResourcesResponse](ctx, a, client.AnyBroker(),
+		adapt(req, adaptListConfigResources))
 	if err != nil {
 		return nil, err
 	}

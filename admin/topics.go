@@ -55,7 +55,7 @@ func (a *Admin) createTopics(ctx context.Context, topics []NewTopic, validateOnl
 		for _, i := range left {
 			req.Topics = append(req.Topics, topics[i].creatable())
 		}
-		resp, err := request[*message.CreateTopicsResponse](ctx, a, client.Controller(), createTopics{req})
+		resp, err := request[*message.CreateTopicsResponse](ctx, a, client.Controller(), adapt(req, adaptCreateTopics))
 		if err != nil {
 			setAll(errs, left, err)
 			return
@@ -123,7 +123,7 @@ func (a *Admin) DeleteTopics(ctx context.Context, names ...string) ([]DeletedTop
 			req.Topics = append(req.Topics, message.DeleteTopicState{Name: new(names[i])})
 		}
 		req.TopicNames = at(names, left)
-		resp, err := request[*message.DeleteTopicsResponse](ctx, a, client.Controller(), deleteTopics{req})
+		resp, err := request[*message.DeleteTopicsResponse](ctx, a, client.Controller(), adapt(req, adaptDeleteTopics))
 		if err != nil {
 			setAll(errs, left, err)
 			return

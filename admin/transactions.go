@@ -76,7 +76,7 @@ func (a *Admin) transactionsOf(ctx context.Context, broker int32, filter Transac
 	if filter.Pattern != "" {
 		req.TransactionalIdPattern = &filter.Pattern
 	}
-	resp, err := once[*message.ListTransactionsResponse](ctx, a, broker, 0, listTransactions{req})
+	resp, err := once[*message.ListTransactionsResponse](ctx, a, broker, 0, adapt(req, adaptListTransactions))
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // The requests below have fields that older versions lack, and the version is known only when a request is written. So
-// each type drops such a field if that is harmless, and fails if the broker would then do something else.
+// each function drops such a field if that is harmless, and fails if the broker would then do something else.
 
 // firstRelease has the first Kafka release that supports an API, or a version of it. It lists only those after 2.1.
 var firstRelease = map[wire.Key]map[int16]string{
@@ -37,122 +37,115 @@ func tooOld(err error, key wire.Key, least int16) error {
 	return err
 }
 
-// createTopics lets the broker choose the numbers of partitions and replicas, from version 4 on (KIP-464).
-type createTopics struct{ *message.CreateTopicsRequest }
+// adapted is a request that is written by a function.
+type adapted struct {
+	message.Request
+	appendTo func(dst []byte, version int16) ([]byte, error)
+}
 
-func (r createTopics) AppendTo(dst []byte, version int16) ([]byte, error) {
+func (r adapted) AppendTo(dst []byte, version int16) ([]byte, error) { return r.appendTo(dst, version) }
+
+// adapt lets change fit req to each version. change gets a shallow copy, because a retry may go to another broker.
+func adapt[T any, P interface {
+	*T
+	message.Request
+}](req P, change func(r P, version int16) error) adapted {
+	return adapted{req, func(dst []byte, version int16) ([]byte, error) {
+		fitted := P(new(*req))
+		if err := change(fitted, version); err != nil {
+			return dst, err
+		}
+		return fitted.AppendTo(dst, version)
+	}}
+}
+
+// adaptCreateTopics lets the broker choose the numbers of partitions and replicas, from version 4 on (KIP-464).
+func adaptCreateTopics(r *message.CreateTopicsRequest, version int16) error {
 	if version < 4 {
 		for _, t := range r.Topics {
 			if len(t.Assignments) == 0 && (t.NumPartitions == -1 || t.ReplicationFactor == -1) {
-				return dst, fmt.Errorf("%w that leaves Partitions or Replicas to the broker: name both for topic %q, brokers before 2.4 have no default for created topics",
+				return fmt.Errorf("%w that leaves Partitions or Replicas to the broker: name both for topic %q, brokers before 2.4 have no default for created topics",
 					client.ErrUnsupportedVersion, t.Name)
 			}
 		}
 	}
-	return r.CreateTopicsRequest.AppendTo(dst, version)
+	return nil
 }
 
-// deleteTopics uses the field for topic names that the version has.
-type deleteTopics struct{ *message.DeleteTopicsRequest }
-
-func (r deleteTopics) AppendTo(dst []byte, version int16) ([]byte, error) {
-	old := *r.DeleteTopicsRequest
+// adaptDeleteTopics uses the field for topic names that the version has.
+func adaptDeleteTopics(r *message.DeleteTopicsRequest, version int16) error {
 	if version < 6 {
-		old.Topics = nil
+		r.Topics = nil
 	}
-	return old.AppendTo(dst, version)
+	return nil
 }
 
-// describeConfigs asks for documentation from version 3 on (brokers from 2.6).
-type describeConfigs struct {
-	*message.DescribeConfigsRequest
+// adaptDescribeConfigs asks for documentation from version 3 on (brokers from 2.6).
+func adaptDescribeConfigs(r *message.DescribeConfigsRequest, version int16) error {
+	r.IncludeDocumentation = version >= 3
+	return nil
 }
 
-func (r describeConfigs) AppendTo(dst []byte, version int16) ([]byte, error) {
-	old := *r.DescribeConfigsRequest
-	old.IncludeDocumentation = old.IncludeDocumentation && version >= 3
-	return old.AppendTo(dst, version)
-}
-
-// listConfigResources falls back to version 0, which lists only client metrics and has no filter (before KIP-1142).
-type listConfigResources struct {
-	*message.ListConfigResourcesRequest
-}
-
-func (r listConfigResources) AppendTo(dst []byte, version int16) ([]byte, error) {
-	old := *r.ListConfigResourcesRequest
+// adaptListConfigResources falls back to version 0, which lists only client metrics and has no filter (before
+// KIP-1142).
+func adaptListConfigResources(r *message.ListConfigResourcesRequest, version int16) error {
 	if version < 1 {
-		if !slices.Equal(old.ResourceTypes, []int8{int8(ClientMetricsResource)}) {
-			return dst, fmt.Errorf("%w for other kinds than %s, which needs brokers from 4.1 on", client.ErrUnsupportedVersion, ClientMetricsResource)
+		if !slices.Equal(r.ResourceTypes, []int8{int8(ClientMetricsResource)}) {
+			return fmt.Errorf("%w for other kinds than %s, which needs brokers from 4.1 on", client.ErrUnsupportedVersion, ClientMetricsResource)
 		}
-		old.ResourceTypes = nil
+		r.ResourceTypes = nil
 	}
-	return old.AppendTo(dst, version)
+	return nil
 }
 
-// describeCluster asks for fenced brokers from version 2 on (brokers from 4.0).
-type describeCluster struct {
-	*message.DescribeClusterRequest
+// adaptDescribeCluster asks for fenced brokers from version 2 on (brokers from 4.0).
+func adaptDescribeCluster(r *message.DescribeClusterRequest, version int16) error {
+	r.IncludeFencedBrokers = version >= 2
+	return nil
 }
 
-func (r describeCluster) AppendTo(dst []byte, version int16) ([]byte, error) {
-	old := *r.DescribeClusterRequest
-	old.IncludeFencedBrokers = old.IncludeFencedBrokers && version >= 2
-	return old.AppendTo(dst, version)
-}
-
-// listGroups leaves out filters that a version lacks. Before version 5 all groups are classic ones, so a filter for types
-// may be left out if it includes them. Before version 4 states are unknown.
-type listGroups struct{ *message.ListGroupsRequest }
-
-func (r listGroups) AppendTo(dst []byte, version int16) ([]byte, error) {
-	old := *r.ListGroupsRequest
-	if version < 4 && len(old.StatesFilter) > 0 {
-		return dst, fmt.Errorf("%w that filters by state, which needs brokers from 2.6 on", client.ErrUnsupportedVersion)
+// adaptListGroups leaves out filters that a version lacks. Before version 5 all groups are classic ones, so a filter
+// for types may be left out if it includes them. Before version 4 states are unknown.
+func adaptListGroups(r *message.ListGroupsRequest, version int16) error {
+	if version < 4 && len(r.StatesFilter) > 0 {
+		return fmt.Errorf("%w that filters by state, which needs brokers from 2.6 on", client.ErrUnsupportedVersion)
 	}
-	if version < 5 && len(old.TypesFilter) > 0 {
-		if !slices.Contains(old.TypesFilter, string(ClassicGroup)) {
-			return dst, fmt.Errorf("%w that filters by type, which needs brokers from 3.8 on", client.ErrUnsupportedVersion)
+	if version < 5 && len(r.TypesFilter) > 0 {
+		if !slices.Contains(r.TypesFilter, string(ClassicGroup)) {
+			return fmt.Errorf("%w that filters by type, which needs brokers from 3.8 on", client.ErrUnsupportedVersion)
 		}
-		old.TypesFilter = nil
+		r.TypesFilter = nil
 	}
-	return old.AppendTo(dst, version)
+	return nil
 }
 
-// listTransactions fails if the version lacks a filter, because the list would be too long. Durations need version 1
-// (brokers from 3.8), patterns version 2 (brokers from 4.1).
-type listTransactions struct {
-	*message.ListTransactionsRequest
-}
-
-func (r listTransactions) AppendTo(dst []byte, version int16) ([]byte, error) {
+// adaptListTransactions fails if the version lacks a filter, because the list would be too long. Durations need
+// version 1 (brokers from 3.8), patterns version 2 (brokers from 4.1).
+func adaptListTransactions(r *message.ListTransactionsRequest, version int16) error {
 	if version < 1 && r.DurationFilter >= 0 {
-		return dst, fmt.Errorf("%w that filters by duration, which needs brokers from 3.8 on", client.ErrUnsupportedVersion)
+		return fmt.Errorf("%w that filters by duration, which needs brokers from 3.8 on", client.ErrUnsupportedVersion)
 	}
 	if version < 2 && r.TransactionalIdPattern != nil {
-		return dst, fmt.Errorf("%w that filters by pattern, which needs brokers from 4.1 on", client.ErrUnsupportedVersion)
+		return fmt.Errorf("%w that filters by pattern, which needs brokers from 4.1 on", client.ErrUnsupportedVersion)
 	}
-	return r.ListTransactionsRequest.AppendTo(dst, version)
+	return nil
 }
 
-// leaveGroup removes one member by its id before version 3 (brokers before 2.4), which has no list of members.
-type leaveGroup struct{ *message.LeaveGroupRequest }
-
-func (r leaveGroup) AppendTo(dst []byte, version int16) ([]byte, error) {
-	old := *r.LeaveGroupRequest
-	old.Members = slices.Clone(old.Members)
-	for i := range old.Members {
-		if version < 5 {
-			old.Members[i].Reason = nil
+// adaptLeaveGroup removes one member by its id before version 3 (brokers before 2.4), which has no list of members.
+func adaptLeaveGroup(r *message.LeaveGroupRequest, version int16) error {
+	if version < 5 {
+		r.Members = slices.Clone(r.Members)
+		for i := range r.Members {
+			r.Members[i].Reason = nil
 		}
 	}
 	if version < 3 {
-		if len(old.Members) != 1 || old.Members[0].GroupInstanceId != nil {
-			return dst, fmt.Errorf("%w for several members or by instance id, which needs brokers from 2.4 on: remove one at a time, by member id", client.ErrUnsupportedVersion)
+		if len(r.Members) != 1 || r.Members[0].GroupInstanceId != nil {
+			return fmt.Errorf("%w for several members or by instance id, which needs brokers from 2.4 on: remove one at a time, by member id", client.ErrUnsupportedVersion)
 		}
-		old.MemberId, old.Members = old.Members[0].MemberId, nil
+		r.MemberId, r.Members = r.Members[0].MemberId, nil
 	}
-	return old.AppendTo(dst, version)
+	return nil
 }
 
 // Versions of OffsetFetch.
@@ -162,27 +155,21 @@ const (
 	lastOffsetFetchByName   = 9 // later ones return topic ids in place of names
 )
 
-// offsetFetch requests all offsets of its groups. An old version takes only one group.
-type offsetFetch struct{ *message.OffsetFetchRequest }
-
-func fetchAllOffsets(groups []string) offsetFetch {
-	req := message.NewOffsetFetchRequest()
-	for _, group := range groups {
-		req.Groups = append(req.Groups, message.OffsetFetchRequestGroup{GroupId: group, MemberEpoch: -1})
-	}
-	return offsetFetch{req}
-}
-
-func (r offsetFetch) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if version >= firstBatchedOffsetFetch {
-		return r.OffsetFetchRequest.AppendTo(dst, version)
-	}
-	if len(r.Groups) > 1 {
-		return dst, fmt.Errorf("%w for several groups, which needs brokers from 3.0 on", client.ErrUnsupportedVersion)
-	}
-	old := message.NewOffsetFetchRequest()
-	old.GroupId, old.Topics = r.Groups[0].GroupId, nil
-	return old.AppendTo(dst, version)
+// fetchAllOffsets requests all offsets of the groups. An old version takes only one group.
+func fetchAllOffsets(groups []string) message.Request {
+	return adapt(message.NewOffsetFetchRequest(), func(r *message.OffsetFetchRequest, version int16) error {
+		switch {
+		case version >= firstBatchedOffsetFetch:
+			for _, group := range groups {
+				r.Groups = append(r.Groups, message.OffsetFetchRequestGroup{GroupId: group, MemberEpoch: -1})
+			}
+		case len(groups) > 1:
+			return fmt.Errorf("%w for several groups, which needs brokers from 3.0 on", client.ErrUnsupportedVersion)
+		default:
+			r.GroupId, r.Topics = groups[0], nil
+		}
+		return nil
+	})
 }
 
 // fetchedGroups returns the groups in a response of any version. first is the first group of the request.
