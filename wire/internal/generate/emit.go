@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"go/format"
 	"strings"
 )
 
@@ -18,12 +17,14 @@ func (p *printer) line(format string, args ...any) {
 	p.WriteByte('\n')
 }
 
-func (p *printer) formatted() ([]byte, error) {
-	out, err := format.Source(p.Bytes())
-	if err != nil {
-		return nil, fmt.Errorf("%w in:\n%s", err, p.String())
+// newPrinter begins a file of a package. source continues generatedMark.
+func newPrinter(pkg, source string) *printer {
+	p := &printer{}
+	p.line("%s%s; DO NOT EDIT.\n\npackage %s", generatedMark, source, pkg)
+	if pkg != "wire" {
+		p.line("\nimport %q", "github.com/ottla-kafka/ottla/wire")
 	}
-	return out, nil
+	return p
 }
 
 // condition returns a Go expression for "version is in v", assuming that it is in domain. It may be the constant "true"
@@ -87,29 +88,29 @@ func (p *printer) block(cond string, body, otherwise func()) {
 }
 
 // domain are the versions in which the field is written and read.
-func (f *field) domain(m *message) versions { return f.in.and(m.valid) }
+func (f *field) domain() versions { return f.in.and(f.message.valid) }
 
 // flexibleIn returns a Go expression for whether the field has the compact form: a constant, or the local variable
 // flexible.
-func (f *field) flexibleIn(m *message) string {
+func (f *field) flexibleIn() string {
 	if f.inflexible {
 		return "false"
 	}
-	if c := condition(m.flexible, f.domain(m)); c == "true" || c == "false" {
+	if c := condition(f.message.flexible, f.domain()); c == "true" || c == "false" {
 		return c
 	}
 	return "flexible"
 }
 
 // nullableIn returns a Go expression for whether the field may be null in the current version.
-func (f *field) nullableIn(m *message) string { return condition(f.nullable, f.domain(m)) }
+func (f *field) nullableIn() string { return condition(f.nullable, f.domain()) }
 
 // canBeNull reports whether the field is nullable in any version, so that its Go type must be able to hold null.
-func (f *field) canBeNull(m *message) bool { return f.nullableIn(m) != "false" }
+func (f *field) canBeNull() bool { return f.nullableIn() != "false" }
 
 // isPointer reports whether the Go type is a pointer, as of nullable strings and structs.
-func (f *field) isPointer(m *message) bool {
-	return f.canBeNull(m) && !f.array && (f.typ == "string" || f.structure != nil)
+func (f *field) isPointer() bool {
+	return f.canBeNull() && !f.array && (f.typ == "string" || f.structure != nil)
 }
 
 // hasTags reports whether the struct can carry tagged fields in some version.
@@ -128,11 +129,11 @@ func (f *field) elemType() string {
 	return f.typ
 }
 
-func (f *field) goType(m *message) string {
+func (f *field) goType() string {
 	switch {
 	case f.array:
 		return "[]" + f.elemType()
-	case f.isPointer(m):
+	case f.isPointer():
 		return "*" + f.elemType()
 	default:
 		return f.elemType()
@@ -150,13 +151,8 @@ func method(typ string) string {
 func capitalized(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // emitFile generates the Go file for one schema file.
-func emitFile(pkg, file string, messages []*message) ([]byte, error) {
-	p := &printer{}
-	p.line("%s from schema/%s.txt; DO NOT EDIT.", generatedMark, file)
-	p.line("")
-	p.line("package %s", pkg)
-	p.line("")
-	p.line("import %q", "github.com/ottla-kafka/ottla/wire")
+func emitFile(pkg, file string, messages []*message) *printer {
+	p := newPrinter(pkg, " from schema/"+file+".txt")
 	for _, m := range messages {
 		p.topLevel(m)
 		for _, s := range m.allStructs() {
@@ -171,7 +167,7 @@ func emitFile(pkg, file string, messages []*message) ([]byte, error) {
 			}
 		}
 	}
-	return p.formatted()
+	return p
 }
 
 // topLevel prints the declarations that only a message has, and not its nested structs.

@@ -7,15 +7,6 @@ import (
 	"strings"
 )
 
-func (p *printer) head(pkg string, imports bool) {
-	p.line("%s; DO NOT EDIT.", generatedMark)
-	p.line("")
-	p.line("package %s", pkg)
-	if imports {
-		p.line("\nimport %q", "github.com/ottla-kafka/ottla/wire")
-	}
-}
-
 // selected returns the messages for which keep is true, sorted by key and name.
 func selected(messages []*message, keep func(*message) bool) []*message {
 	some := slices.DeleteFunc(slices.Clone(messages), func(m *message) bool { return !keep(m) })
@@ -52,9 +43,8 @@ func (p *printer) byName(messages []*message) {
 	p.line("}\n}")
 }
 
-func emitMessageRegistry(messages []*message) ([]byte, error) {
-	p := &printer{}
-	p.head("message", true)
+func emitMessageRegistry(messages []*message) *printer {
+	p := newPrinter("message", "")
 	for _, kind := range []string{"request", "response"} {
 		name := capitalized(kind)
 		p.line("\n// New%s returns the %s of an API with defaults; nil when this module does not have the API.",
@@ -63,12 +53,11 @@ func emitMessageRegistry(messages []*message) ([]byte, error) {
 		p.newSwitch("k", byKind(messages, kind, ""), func(m *message) string { return "wire.Key" + apiName(m) })
 	}
 	p.byName(messages)
-	return p.formatted()
+	return p
 }
 
-func emitRecordRegistry(messages []*message) ([]byte, error) {
-	p := &printer{}
-	p.head("logrecord", true)
+func emitRecordRegistry(messages []*message) *printer {
+	p := newPrinter("logrecord", "")
 	p.line("\n// NewMetadataRecord returns the metadata record of a type with defaults; nil for an unknown type.")
 	p.line("func NewMetadataRecord(apiKey int16) Record {")
 	number := func(m *message) string { return fmt.Sprint(m.key) }
@@ -80,7 +69,7 @@ func emitRecordRegistry(messages []*message) ([]byte, error) {
 		}
 	}
 	p.byName(messages)
-	return p.formatted()
+	return p
 }
 
 // requestsByKey returns all requests sorted by key, including those of removed APIs.
@@ -88,9 +77,8 @@ func requestsByKey(messages []*message) []*message {
 	return selected(messages, func(m *message) bool { return m.kind == "request" })
 }
 
-func emitAPIs(messages []*message) ([]byte, error) {
-	p := &printer{}
-	p.head("wire", false)
+func emitAPIs(messages []*message) *printer {
+	p := newPrinter("wire", "")
 	requests := requestsByKey(messages)
 	p.line("\n// The API keys of Apache Kafka 4.4. Those without versions were removed in Kafka 4; their numbers stay taken.")
 	p.line("const (")
@@ -116,7 +104,7 @@ func emitAPIs(messages []*message) ([]byte, error) {
 		p.line("Key%s: {%s},", apiName(m), words)
 	}
 	p.line("}")
-	return p.formatted()
+	return p
 }
 
 func stable(m *message) int16 {

@@ -13,9 +13,7 @@ func (p *printer) structType(s *structure) {
 	p.line("")
 	switch {
 	case s.where == "":
-		for _, l := range messageDoc(m) {
-			p.line("// %s", l)
-		}
+		p.line("// %s", messageDoc(m))
 	case s.common:
 		p.line("// %s is a struct of %s.", s.goName, m.name)
 	default:
@@ -23,7 +21,7 @@ func (p *printer) structType(s *structure) {
 	}
 	p.line("type %s struct {", s.goName)
 	for _, f := range s.fields {
-		p.line("%s %s `kafka:%q`%s", f.goName, f.goType(m), f.structTag(m), f.comment())
+		p.line("%s %s `kafka:%q`%s", f.goName, f.goType(), f.structTag(), f.comment())
 	}
 	if s.hasTags() {
 		p.line("UnknownTags wire.Tags // tagged fields that the definition does not have")
@@ -31,7 +29,7 @@ func (p *printer) structType(s *structure) {
 	p.line("}")
 }
 
-func messageDoc(m *message) []string {
+func messageDoc(m *message) string {
 	what := map[string]string{"request": "the request of API %d", "response": "the response of API %d",
 		"metadata": "the metadata record of type %d", "coordinator-key": "the key of record type %d in the " + m.source + " log",
 		"coordinator-value": "the value of record type %d in the " + m.source + " log",
@@ -47,13 +45,13 @@ func messageDoc(m *message) []string {
 	if m.unstable {
 		unstable = " The last version is not stable yet."
 	}
-	return []string{fmt.Sprintf("%s is %s, versions %s, %s.%s", m.name, what, m.valid, flexible, unstable)}
+	return fmt.Sprintf("%s is %s, versions %s, %s.%s", m.name, what, m.valid, flexible, unstable)
 }
 
 // structTag returns a field's versions, followed by nullable, tag and name=X where they apply.
-func (f *field) structTag(m *message) string {
+func (f *field) structTag() string {
 	words := []string{f.in.String()}
-	if f.canBeNull(m) {
+	if f.canBeNull() {
 		words = append(words, "nullable")
 	}
 	if f.tagged {
@@ -72,7 +70,7 @@ func (f *field) comment() string {
 		words = append(words, f.entity)
 	}
 	isZero := f.def == "0" || f.def == "false" || f.def == ""
-	if f.hasDefault && !isZero {
+	if !isZero {
 		words = append(words, "default "+f.def)
 	}
 	if len(words) == 0 {
@@ -82,11 +80,11 @@ func (f *field) comment() string {
 }
 
 // defaultIsZero reports whether the default is Go's zero value.
-func (f *field) defaultIsZero(m *message) bool {
+func (f *field) defaultIsZero() bool {
 	switch {
-	case f.hasDefault && f.def == "null":
+	case f.def == "null":
 		return true
-	case f.canBeNull(m):
+	case f.canBeNull():
 		return false
 	case f.structure != nil && !f.array:
 		return f.structure.defaultsAreZero()
@@ -97,7 +95,7 @@ func (f *field) defaultIsZero(m *message) bool {
 
 func (s *structure) defaultsAreZero() bool {
 	for _, f := range s.fields {
-		if !f.defaultIsZero(s.message) {
+		if !f.defaultIsZero() {
 			return false
 		}
 	}
@@ -118,7 +116,7 @@ func zeroOf(typ string) string {
 
 // scalarDefault returns the default of a bool, number, string or uuid as a Go expression.
 func (f *field) scalarDefault() string {
-	if !f.hasDefault || f.def == "null" {
+	if f.def == "" || f.def == "null" {
 		return zeroOf(f.typ)
 	}
 	if f.typ == "string" {
@@ -128,18 +126,18 @@ func (f *field) scalarDefault() string {
 }
 
 // defaultValue is the default as a Go expression; structs that are not pointers have none.
-func (f *field) defaultValue(m *message) string {
+func (f *field) defaultValue() string {
 	switch {
-	case f.hasDefault && f.def == "null":
+	case f.def == "null":
 		return "nil"
 	case f.array || f.isBytes():
-		if f.canBeNull(m) {
-			return f.goType(m) + "{}"
+		if f.canBeNull() {
+			return f.goType() + "{}"
 		}
 		return "nil"
-	case f.isPointer(m) && f.structure != nil:
+	case f.isPointer() && f.structure != nil:
 		return "new(" + f.elemType() + ")"
-	case f.isPointer(m):
+	case f.isPointer():
 		return "new(" + f.scalarDefault() + ")"
 	default:
 		return f.scalarDefault()
@@ -148,20 +146,19 @@ func (f *field) defaultValue(m *message) string {
 
 // setDefaults prints the method SetDefaults.
 func (p *printer) setDefaults(s *structure) {
-	m := s.message
 	p.line("\n// SetDefaults sets every field to its default.")
 	p.line("func (m *%s) SetDefaults() {", s.goName)
 	var values []string
 	for _, f := range s.fields {
-		hasLiteral := f.structure == nil || f.array || f.isPointer(m)
-		if !f.defaultIsZero(m) && hasLiteral {
-			values = append(values, f.goName+": "+f.defaultValue(m))
+		hasLiteral := f.structure == nil || f.array || f.isPointer()
+		if !f.defaultIsZero() && hasLiteral {
+			values = append(values, f.goName+": "+f.defaultValue())
 		}
 	}
 	p.line("*m = %s{%s}", s.goName, strings.Join(values, ", "))
 	for _, f := range s.fields {
-		hasDefaults := f.structure != nil && !f.array && !f.defaultIsZero(m)
-		if hasDefaults && (!f.isPointer(m) || !f.structure.defaultsAreZero()) {
+		hasDefaults := f.structure != nil && !f.array && !f.defaultIsZero()
+		if hasDefaults && (!f.isPointer() || !f.structure.defaultsAreZero()) {
 			p.line("m.%s.SetDefaults()", f.goName)
 		}
 	}
@@ -169,21 +166,21 @@ func (p *printer) setDefaults(s *structure) {
 }
 
 // differs returns a Go expression that is true if the field differs from its default.
-func (f *field) differs(m *message) string {
+func (f *field) differs() string {
 	x := "m." + f.goName
 	switch {
-	case f.hasDefault && f.def == "null":
+	case f.def == "null":
 		return x + " != nil"
 	case f.array || f.isBytes():
-		if f.canBeNull(m) {
+		if f.canBeNull() {
 			return fmt.Sprintf("(%s == nil || len(%s) > 0)", x, x)
 		}
 		return fmt.Sprintf("len(%s) > 0", x)
-	case f.structure != nil && f.isPointer(m):
+	case f.structure != nil && f.isPointer():
 		return fmt.Sprintf("(%s == nil || !%s.isDefault())", x, x)
 	case f.structure != nil:
 		return fmt.Sprintf("!%s.isDefault()", x)
-	case f.isPointer(m):
+	case f.isPointer():
 		return fmt.Sprintf("(%s == nil || *%s != %s)", x, x, f.scalarDefault())
 	case f.typ == "uuid":
 		return fmt.Sprintf("!%s.IsZero()", x)
@@ -201,7 +198,7 @@ func (p *printer) isDefault(s *structure) {
 	p.line("\nfunc (m *%s) isDefault() bool {", s.goName)
 	var same []string
 	for _, f := range s.fields {
-		same = append(same, f.differs(s.message))
+		same = append(same, f.differs())
 	}
 	if s.hasTags() {
 		same = append(same, "len(m.UnknownTags) > 0")

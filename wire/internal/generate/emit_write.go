@@ -22,7 +22,7 @@ func (p *printer) write(s *structure) {
 		var lacking func()
 		if !f.ignorable && in != "true" {
 			lacking = func() {
-				p.line("if %s {\nw.Unsupported(%q)\n}", f.differs(m), s.goName+"."+f.goName)
+				p.line("if %s {\nw.Unsupported(%q)\n}", f.differs(), s.goName+"."+f.goName)
 			}
 		}
 		switch {
@@ -39,22 +39,22 @@ func (p *printer) write(s *structure) {
 }
 
 func (p *printer) writeTags(s *structure) {
-	m, tags := s.message, s.knownTags()
+	tags := s.knownTags()
 	if len(tags) == 0 {
 		p.line("w.TagCount(0, m.UnknownTags)\nw.Tags(m.UnknownTags)")
 		return
 	}
-	domain := m.flexibleVersions()
+	domain := s.message.flexibleVersions()
 	p.line("known := 0")
 	for _, f := range tags {
-		p.block(and(condition(f.in, domain), f.differs(m)), func() { p.line("known++") }, nil)
+		p.block(and(condition(f.in, domain), f.differs()), func() { p.line("known++") }, nil)
 	}
 	p.line("w.TagCount(known, m.UnknownTags)")
 	p.line("unknown := m.UnknownTags")
 	for _, f := range tags {
 		p.block(condition(f.in, domain), func() {
 			p.line("unknown = w.TagsBefore(unknown, %d)", f.tag)
-			p.line("if %s {\nstart := w.BeginTag(%d)", f.differs(m), f.tag)
+			p.line("if %s {\nstart := w.BeginTag(%d)", f.differs(), f.tag)
 			p.writeField(s, f)
 			p.line("w.EndTag(start)\n}")
 		}, nil)
@@ -76,11 +76,10 @@ func and(a, b string) string {
 
 // writeField prints the code that encodes a field, for versions that have it.
 func (p *printer) writeField(s *structure, f *field) {
-	m := s.message
 	x := "m." + f.goName
-	flexible := f.flexibleIn(m)
-	nullable := f.nullableIn(m)
-	if f.canBeNull(m) && nullable != "true" { // the Go value can be nil, but not every version allows null
+	flexible := f.flexibleIn()
+	nullable := f.nullableIn()
+	if f.canBeNull() && nullable != "true" { // the Go value can be nil, but not every version allows null
 		p.line("if %s == nil && %s {\nw.Null(%q)\nreturn\n}", x, paren(not(nullable)), s.goName+"."+f.goName)
 	}
 	switch {
@@ -89,13 +88,13 @@ func (p *printer) writeField(s *structure, f *field) {
 		p.line("for i := range %s {\n%s[i].write(w, version)\n}", x, x)
 	case f.array:
 		p.line("w.%ss(%s, %s, %s)", method(f.typ), flexible, nullable, x)
-	case f.structure != nil && f.isPointer(m):
+	case f.structure != nil && f.isPointer():
 		p.line("if w.%s(%s != nil) {\n%s.write(w, version)\n}", f.nullMarker(), x, x)
 	case f.structure != nil:
 		p.line("%s.write(w, version)", x)
 	case f.isBytes():
 		p.line("w.Bytes(%s, %s, %s)", flexible, nullable, x)
-	case f.isPointer(m):
+	case f.isPointer():
 		p.line("w.NullableString(%s, %s)", flexible, x)
 	case f.typ == "string":
 		p.line("w.String(%s, %s)", flexible, x)

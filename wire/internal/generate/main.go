@@ -11,6 +11,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"go/format"
 	"os"
 	"path/filepath"
 	"slices"
@@ -96,33 +97,28 @@ func loadPackage(dir string) ([]*message, error) {
 
 // generate builds every file in memory. The names are relative to the directory wire, with slashes.
 func generate(set schemas) (map[string][]byte, error) {
-	files := map[string][]byte{}
-	for _, pkg := range []struct {
-		name     string
-		messages []*message
-	}{{"message", set.message}, {"logrecord", set.logrecord}} {
+	printed := map[string]*printer{
+		"apis.go":                                 emitAPIs(set.message),
+		packageDirs["message"] + "/registry.go":   emitMessageRegistry(set.message),
+		packageDirs["logrecord"] + "/registry.go": emitRecordRegistry(set.logrecord),
+	}
+	for pkg, all := range map[string][]*message{"message": set.message, "logrecord": set.logrecord} {
 		byFile := map[string][]*message{}
-		for _, m := range pkg.messages {
+		for _, m := range all {
 			if !m.valid.empty() {
 				byFile[m.file] = append(byFile[m.file], m)
 			}
 		}
 		for file, messages := range byFile {
-			content, err := emitFile(pkg.name, file, messages)
-			if err != nil {
-				return nil, fmt.Errorf("%s/%s: %w", pkg.name, file, err)
-			}
-			files[packageDirs[pkg.name]+"/"+file+".go"] = content
+			printed[packageDirs[pkg]+"/"+file+".go"] = emitFile(pkg, file, messages)
 		}
 	}
-	for name, emit := range map[string]func() ([]byte, error){
-		packageDirs["message"] + "/registry.go":   func() ([]byte, error) { return emitMessageRegistry(set.message) },
-		packageDirs["logrecord"] + "/registry.go": func() ([]byte, error) { return emitRecordRegistry(set.logrecord) },
-		"apis.go": func() ([]byte, error) { return emitAPIs(set.message) },
-	} {
-		content, err := emit()
+
+	files := map[string][]byte{}
+	for name, p := range printed {
+		content, err := format.Source(p.Bytes())
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, fmt.Errorf("%s: %w in:\n%s", name, err, p)
 		}
 		files[name] = content
 	}

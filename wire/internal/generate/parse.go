@@ -117,6 +117,7 @@ func (p *parser) member(depth int, words []string) error {
 	if err != nil {
 		return err
 	}
+	f.message = m
 	s := p.stack[depth-1]
 	s.fields = append(s.fields, f)
 	p.last = f
@@ -162,7 +163,7 @@ func (f *field) word(w string) (err error) {
 	case w[0] == '@':
 		f.entity = w[1:]
 	case w[0] == '=':
-		f.hasDefault, f.def = true, w[1:]
+		f.def = w[1:]
 	case strings.HasPrefix(w, "as:"):
 		f.goName = w[3:]
 	case strings.HasPrefix(w, "tag"):

@@ -23,13 +23,10 @@ func resolve(messages []*message) error {
 	}
 	used := map[string]bool{}
 	for _, m := range messages {
-		m.root.goName = m.name
 		for _, s := range m.allStructs() {
-			if s != m.root {
-				s.goName = s.name
-				if count[s.name] > 1 {
-					s.goName = m.name + s.name
-				}
+			s.goName = s.name
+			if s != m.root && count[s.name] > 1 {
+				s.goName = m.name + s.name
 			}
 			if used[s.goName] {
 				return fmt.Errorf("two structs want the Go name %s", s.goName)
@@ -58,14 +55,14 @@ func (m *message) resolve() error {
 			if s == m.root && clashes {
 				return fmt.Errorf("field %s has the name of a method, give it another one with as:NAME", f.name)
 			}
-			if f.structure == nil && !scalars[f.typ] {
+			if f.structure == nil && scalars[f.typ] == 0 {
 				f.structure = common[f.typ]
 				if f.structure == nil {
 					return fmt.Errorf("field %s.%s: no struct %s", s.name, f.name, f.typ)
 				}
 			}
 			if f.tagged {
-				if tags[f.tag] || !m.flexible.contains(f.in.and(m.valid)) {
+				if tags[f.tag] || !m.flexible.contains(f.domain()) {
 					return fmt.Errorf("field %s.%s: tag %d", s.name, f.name, f.tag)
 				}
 				tags[f.tag] = true
@@ -112,7 +109,7 @@ func markDefaultChecks(s *structure) {
 func (s *structure) knownTags() []*field {
 	var tags []*field
 	for _, f := range s.fields {
-		if f.tagged && !f.in.and(s.message.valid).empty() {
+		if f.tagged && !f.domain().empty() {
 			tags = append(tags, f)
 		}
 	}
@@ -143,21 +140,20 @@ func (f *field) minSize(version int16, flexible bool) int {
 	switch {
 	case flexible && hasLength:
 		return 1
-	case f.array || f.isBytes():
+	case f.array:
 		return 4
 	case f.structure != nil && f.nullable.has(version):
 		return 1
 	case f.structure != nil:
 		return f.structure.minSize(version)
 	}
-	return map[string]int{"bool": 1, "int8": 1, "int16": 2, "uint16": 2, "int32": 4, "uint32": 4, "int64": 8,
-		"float64": 8, "uuid": 16, "string": 2}[f.typ]
+	return scalars[f.typ]
 }
 
 // minElem is the least size of an element of an array of structs, over the versions that have the array.
-func (f *field) minElem(m *message) int {
+func (f *field) minElem() int {
 	least := -1
-	for v := f.in.and(m.valid); v.min <= v.max; v.min++ {
+	for v := f.domain(); v.min <= v.max; v.min++ {
 		if n := f.structure.minSize(v.min); least < 0 || n < least {
 			least = n
 		}

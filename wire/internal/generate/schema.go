@@ -98,6 +98,7 @@ type structure struct {
 
 // field is one field of a struct.
 type field struct {
+	message    *message
 	name       string // as in the schema
 	goName     string
 	typ        string // of the element, for arrays
@@ -107,8 +108,7 @@ type field struct {
 	nullable   versions
 	tagged     bool
 	tag        uint32
-	hasDefault bool
-	def        string
+	def        string // the default; "" if it is the zero of the type
 	ignorable  bool
 	inflexible bool // keeps the old encoding in flexible versions
 	entity     string
@@ -117,7 +117,8 @@ type field struct {
 // jsonName is the name in the JSON form of messages.
 func (f *field) jsonName() string { return strings.ToLower(f.name[:1]) + f.name[1:] }
 
-var scalars = map[string]bool{"bool": true, "int8": true, "int16": true, "uint16": true, "int32": true, "uint32": true,
-	"int64": true, "float64": true, "string": true, "uuid": true, "bytes": true, "records": true}
+// scalars has the types that are no structs, with their least size in a version that is not flexible.
+var scalars = map[string]int{"bool": 1, "int8": 1, "int16": 2, "uint16": 2, "int32": 4, "uint32": 4, "int64": 8,
+	"float64": 8, "uuid": 16, "string": 2, "bytes": 4, "records": 4}
 
 func (f *field) isBytes() bool { return !f.array && (f.typ == "bytes" || f.typ == "records") }
