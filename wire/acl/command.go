@@ -17,25 +17,20 @@ func (r Rules) String() string { return strings.Join(r.Commands(), "\n") }
 // Commands returns the commands that add the rules to a cluster, for Apache Kafka's tool kafka-acls. Set $BOOTSTRAP to the address
 // of a broker. Rules that differ only in the operation share a command.
 func (r Rules) Commands() []string {
-	rules := slices.Clone(r)
-	slices.SortFunc(rules, Compare)
-	rules = slices.Compact(rules)
+	var targets []ACL // the rules without their operations
+	operations := map[ACL][]string{}
+	for _, a := range slices.Compact(slices.SortedFunc(slices.Values(r), Compare)) {
+		name := word(a.Operation.String())
+		a.Operation = 0
+		if operations[a] == nil {
+			targets = append(targets, a)
+		}
+		operations[a] = append(operations[a], "--operation", name)
+	}
+
 	var commands []string
-	done := make([]bool, len(rules))
-	for i, a := range rules {
-		if done[i] {
-			continue
-		}
-		operations := []string{"--operation", word(a.Operation.String())}
-		for j := i + 1; j < len(rules); j++ {
-			same := rules[j]
-			same.Operation = a.Operation
-			if same == a && !done[j] {
-				done[j] = true
-				operations = append(operations, "--operation", word(rules[j].Operation.String()))
-			}
-		}
-		commands = append(commands, a.command(operations))
+	for _, a := range targets {
+		commands = append(commands, a.command(operations[a]))
 	}
 	return commands
 }
