@@ -137,11 +137,7 @@ func parseLz4Header(src []byte, legacy bool) (lz4Header, error) {
 // than the decompression.
 func (d *Decompressor) appendLz4(dst, src []byte, b bound, legacy bool) ([]byte, error) {
 	if cap(dst) > 0 {
-		out, err := appendLz4Frame(dst, src, b, legacy)
-		if err != nil {
-			return dst, err
-		}
-		return out, nil
+		return appendLz4Frame(dst, src, b, legacy)
 	}
 	// The size is unknown, so decompress into scratch memory and copy the result to a slice of the right size.
 	scratch := d.Borrow()

@@ -147,7 +147,7 @@ func ReadControls(batch []byte) (BatchHeader, []ControlRecord, error) {
 		return h, nil, err
 	}
 	if !h.Control() {
-		return h, nil, &RecordError{Offset: h.BaseOffset, Index: -1, Err: invalidf("no control batch")}
+		return h, nil, it.fail(-1, "no control batch")
 	}
 	var records []ControlRecord
 	for r := range it.All() {
@@ -169,7 +169,7 @@ func ReadControl(batch []byte) (h BatchHeader, t ControlType, value []byte, err 
 		return h, ControlUnknown, nil, err
 	}
 	if !h.Control() {
-		return h, ControlUnknown, nil, &RecordError{Offset: h.BaseOffset, Index: -1, Err: invalidf("no control batch")}
+		return h, ControlUnknown, nil, it.fail(-1, "no control batch")
 	}
 	r, ok := it.Next()
 	if !ok {

@@ -31,8 +31,7 @@ func Peek(b []byte) (size int, magic int8, err error) {
 	}
 	magic = int8(b[offMagic])
 	if magic < 0 || magic > 2 {
-		return 0, 0, corruptf("magic %d at offset %d, known are 0, 1 and 2", magic,
-			offsetOf(b))
+		return 0, 0, corruptf("magic %d at offset %d, known are 0, 1 and 2", magic, offsetOf(b))
 	}
 	return LogOverhead + int(length), magic, nil
 }
@@ -66,15 +65,13 @@ func Validate(batch []byte) error {
 		return err
 	}
 	if size != len(batch) {
-		return corruptf("batch at offset %d says it has %d bytes, there are %d",
-			offsetOf(batch), size, len(batch))
+		return corruptf("batch at offset %d says it has %d bytes, there are %d", offsetOf(batch), size, len(batch))
 	}
 	if magic < 2 {
 		return validateLegacy(batch, magic)
 	}
 	if size < HeaderSize {
-		return corruptf("batch at offset %d has %d bytes, less than a header (%d)",
-			offsetOf(batch), size, HeaderSize)
+		return corruptf("batch at offset %d has %d bytes, less than a header (%d)", offsetOf(batch), size, HeaderSize)
 	}
 	if want, got := binary.BigEndian.Uint32(batch[offCRC:]), Checksum(batch); want != got {
 		return corruptf("batch at offset %d, %d bytes: CRC-32C is %08x, header says %08x",
