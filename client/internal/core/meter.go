@@ -26,9 +26,9 @@ type Meter struct {
 	rebalancesMu sync.Mutex
 	rebalances   [60]rebalanceMinute
 
-	lag      sources[Lag]
-	tasks    sources[StreamTask]
-	problems sources[string]
+	lag      Sources[Lag]
+	tasks    Sources[StreamTask]
+	problems Sources[string]
 
 	topicsMu sync.RWMutex
 	topics   map[[2]string]*TopicMeter // by topic and group
@@ -114,33 +114,34 @@ func (m *Meter) LastHour() (n int64) {
 }
 
 // LagFrom registers a consumer's lag function for client.Metrics, until stop is called.
-func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return addSource(&m.lag, lag) }
+func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return AddSource(&m.lag, lag) }
 
 // Lags returns the lag of all consumers, oldest consumer first. It holds no lock while it calls them.
-func (m *Meter) Lags() []Lag { return collect(&m.lag) }
+func (m *Meter) Lags() []Lag { return Collect(&m.lag) }
 
 // TasksFrom registers a function that lists the tasks of a stream application for client.Metrics, until stop is called.
-func (m *Meter) TasksFrom(tasks func() []StreamTask) (stop func()) { return addSource(&m.tasks, tasks) }
+func (m *Meter) TasksFrom(tasks func() []StreamTask) (stop func()) { return AddSource(&m.tasks, tasks) }
 
 // Tasks returns the results of all functions from TasksFrom.
-func (m *Meter) Tasks() []StreamTask { return collect(&m.tasks) }
+func (m *Meter) Tasks() []StreamTask { return Collect(&m.tasks) }
 
 // ProblemsFrom registers a function that reports problems for client.Health, until stop is called.
 func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) {
-	return addSource(&m.problems, problems)
+	return AddSource(&m.problems, problems)
 }
 
 // Problems returns the results of all functions from ProblemsFrom.
-func (m *Meter) Problems() []string { return collect(&m.problems) }
+func (m *Meter) Problems() []string { return Collect(&m.problems) }
 
-// sources is a set of functions whose results are concatenated. It has no methods, because Go would compile them
+// Sources is a set of functions whose results are concatenated. It has no methods, because Go would compile them
 // again in each package that names a Client.
-type sources[T any] struct {
+type Sources[T any] struct {
 	mu   sync.Mutex
 	list []*func() []T
 }
 
-func addSource[T any](s *sources[T], f func() []T) (stop func()) {
+// AddSource adds f to s, until stop is called.
+func AddSource[T any](s *Sources[T], f func() []T) (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.list = append(s.list, &f)
@@ -151,7 +152,8 @@ func addSource[T any](s *sources[T], f func() []T) (stop func()) {
 	}
 }
 
-func collect[T any](s *sources[T]) (all []T) {
+// Collect calls the functions of s, without its lock.
+func Collect[T any](s *Sources[T]) (all []T) {
 	s.mu.Lock()
 	list := slices.Clone(s.list)
 	s.mu.Unlock()

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
 )
 
 // Wait is client.Wait, which documents it.
@@ -45,9 +47,10 @@ type Table struct {
 	// Classify sets the Cause and the Hint of a wait from its error, unless they are set.
 	Classify func(*Wait)
 
+	sources core.Sources[Wait]
+
 	mu        sync.Mutex
 	work      map[*Work]Wait
-	sources   []*func() []Wait
 	firstSeen map[dated]sighting // of the waits whose source does not know when they began
 	listings  int
 }
@@ -74,15 +77,7 @@ type dated struct {
 
 // AddSource adds the waits that source returns, until stop is called. source must not block.
 func (t *Table) AddSource(source func() []Wait) (stop func()) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.sources = append(t.sources, &source)
-
-	return func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.sources = slices.DeleteFunc(t.sources, func(s *func() []Wait) bool { return s == &source })
-	}
+	return core.AddSource(&t.sources, source)
 }
 
 // List returns the waits that have lasted for listAfter, oldest first.
@@ -90,12 +85,9 @@ func (t *Table) List(now time.Time) []Wait {
 	all := t.Connections()
 	t.mu.Lock()
 	all = slices.AppendSeq(all, maps.Values(t.work))
-	sources := slices.Clone(t.sources)
 	t.mu.Unlock()
 
-	for _, source := range sources {
-		all = append(all, (*source)()...)
-	}
+	all = append(all, core.Collect(&t.sources)...)
 	t.date(all, now)
 	all = slices.DeleteFunc(all, func(w Wait) bool { return now.Sub(w.Since) < listAfter })
 	slices.SortFunc(all, compare)
