@@ -125,41 +125,41 @@ func parseLogin(entry string) (module string, options map[string]string, err err
 
 // entry returns the login module and a copy of its options: from sasl.jaas.config, librdkafka's keys or a JAAS file.
 // The module is empty if none of them is set.
-func (j *javaLogin) entry(c *Config) (module string, options map[string]string, problem FieldError) {
+func (j *javaLogin) entry(c *Config) (module string, options map[string]string) {
 	if file := j.jaasFileFor(c); file != "" {
 		module, options, err := readClientEntry(file, j.mechanism)
 		if err != nil {
-			problem = FieldError{Key: jaasFileKey, Reason: err.Error()}
+			j.wrong(jaasFileKey, "%v", err)
 		}
-		return module, options, problem
+		return module, options
 	}
 	if j.options != nil {
 		options = maps.Clone(j.options())
 	}
 	if j.loose == nil {
-		return j.module, options, problem
+		return j.module, options
 	}
 	loose := maps.Clone(j.loose())
 	for name, value := range loose {
 		if j.module != "" && options[name] != value {
-			return "", nil, FieldError{Key: "sasl.jaas.config",
-				Reason: "differs from librdkafka's keys for the same login, such as sasl.username; remove one of them"}
+			j.wrong("sasl.jaas.config",
+				"differs from librdkafka's keys for the same login, such as sasl.username; remove one of them")
+			return "", nil
 		}
 	}
 	module = cmp.Or(j.module, moduleOf(j.mechanism))
 	switch {
 	case j.module != "", module == bearerModule: // librdkafka ignores a user name for tokens, too
-		return j.module, options, problem
+		return j.module, options
 	case module == kerberosModule, module == "" && loose["username"]+loose["password"] == "":
 		loose["useKeyTab"], loose["useTicketCache"] = "true", "true" // the cache counts only without a keytab
-		return kerberosModule, loose, problem
+		return kerberosModule, loose
 	case loose["username"] == "" || loose["password"] == "":
-		problem = FieldError{Key: "sasl.username", Reason: "and sasl.password are both required"}
+		j.wrong("sasl.username", "and sasl.password are both required")
 	case module == "":
-		problem = FieldError{Key: "sasl.mechanism",
-			Reason: "is required with sasl.username; set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"}
+		j.wrong("sasl.mechanism", "is required with sasl.username; set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 	}
-	return module, loose, problem
+	return module, loose
 }
 
 // finish makes the mechanism when a map of properties has been read.
@@ -168,9 +168,8 @@ func (j *javaLogin) finish(c *Config) {
 	if j.refused {
 		return
 	}
-	module, options, problem := j.entry(c)
-	j.conflict = problem
-	if problem.Key != "" || j.mechanism+module == "" {
+	module, options := j.entry(c)
+	if j.conflict.Key != "" || j.mechanism+module == "" {
 		return // the address of a token alone does not ask for a login
 	}
 	name := j.mechanism
@@ -183,34 +182,43 @@ func (j *javaLogin) finish(c *Config) {
 	if setByOption && !j.hasCredentials(module, options) {
 		return // the option SASL has the credentials
 	}
-	c.SASL, j.made = nil, true
-	wrong := func(key, format string, args ...any) {
-		j.conflict = FieldError{Key: key, Reason: fmt.Sprintf(format, args...)}
-	}
+	j.made = true
+	c.SASL = j.mechanismFor(name, module, options)
+}
+
+// mechanismFor makes the mechanism of a name from the options of a login module. It returns nil after a conflict.
+func (j *javaLogin) mechanismFor(name, module string, options map[string]string) sasl.Mechanism {
+	credentials := sasl.User(options["username"], options["password"])
 	switch {
 	case name == "":
-		wrong("sasl.mechanism", "is required with ScramLoginModule; set it to SCRAM-SHA-256 or SCRAM-SHA-512")
+		return j.wrong("sasl.mechanism", "is required with ScramLoginModule; set it to SCRAM-SHA-256 or SCRAM-SHA-512")
 	case module == "" && (name == "PLAIN" || moduleOf(name) == scramModule):
-		wrong("sasl.jaas.config", `is required with sasl.mechanism=%s; `+
+		return j.wrong("sasl.jaas.config", `is required with sasl.mechanism=%s; `+
 			`set it to %s required username="..." password="...";`, name, moduleOf(name))
 	case module != "" && module != moduleOf(name):
-		wrong("sasl.jaas.config", "has the wrong login module for sasl.mechanism=%s; use %s", name, moduleOf(name))
+		return j.wrong("sasl.jaas.config", "has the wrong login module for sasl.mechanism=%s; use %s",
+			name, moduleOf(name))
 	case name == "PLAIN":
-		c.SASL = sasl.Plain(sasl.User(options["username"], options["password"]))
+		return sasl.Plain(credentials)
 	case name == "OAUTHBEARER":
-		c.SASL = j.bearer(options, wrong)
+		return j.bearer(options)
 	case name == "GSSAPI":
-		c.SASL = j.kerberos(options, wrong)
-	default:
-		credentials := sasl.User(options["username"], options["password"])
-		if strings.EqualFold(options["tokenauth"], "true") {
-			credentials = sasl.DelegationToken(options["username"], options["password"])
-		}
-		c.SASL = sasl.SCRAM512(credentials)
-		if name == "SCRAM-SHA-256" {
-			c.SASL = sasl.SCRAM256(credentials)
-		}
+		return j.kerberos(options)
 	}
+
+	if strings.EqualFold(options["tokenauth"], "true") {
+		credentials = sasl.DelegationToken(options["username"], options["password"])
+	}
+	if name == "SCRAM-SHA-256" {
+		return sasl.SCRAM256(credentials)
+	}
+	return sasl.SCRAM512(credentials)
+}
+
+// wrong records a conflict, and returns no mechanism.
+func (j *javaLogin) wrong(key, format string, args ...any) sasl.Mechanism {
+	j.conflict = FieldError{Key: key, Reason: fmt.Sprintf(format, args...)}
+	return nil
 }
 
 // hasCredentials reports whether the properties say who logs in, not only how.
@@ -227,10 +235,9 @@ func missingImport(pkg string) string {
 }
 
 // kerberos makes the mechanism GSSAPI from the options of Krb5LoginModule.
-func (j *javaLogin) kerberos(options map[string]string, wrong func(key, format string, args ...any)) sasl.Mechanism {
+func (j *javaLogin) kerberos(options map[string]string) sasl.Mechanism {
 	if logins.GSSAPI == nil {
-		wrong("sasl.mechanism", "GSSAPI %s", missingImport("gssapi"))
-		return nil
+		return j.wrong("sasl.mechanism", "GSSAPI %s", missingImport("gssapi"))
 	}
 	on := func(name string) bool { return strings.EqualFold(options[name], "true") }
 	k := logins.Kerberos{Service: cmp.Or(j.service, options["serviceName"]), Principal: options["principal"],
@@ -241,16 +248,13 @@ func (j *javaLogin) kerberos(options map[string]string, wrong func(key, format s
 	}
 	switch {
 	case k.Service == "":
-		wrong("sasl.kerberos.service.name", "is required with sasl.mechanism=GSSAPI; it is the first part of the broker's principal, mostly kafka")
-		return nil
+		return j.wrong("sasl.kerberos.service.name", "is required with sasl.mechanism=GSSAPI; it is the first part of the broker's principal, mostly kafka")
 	case k.KeyTab == "" && !k.UseCache:
-		wrong("sasl.jaas.config", "must be %s required useKeyTab=true keyTab=\"FILE\" principal=\"NAME@REALM\"; or have useTicketCache=true", kerberosModule)
-		return nil
+		return j.wrong("sasl.jaas.config", "must be %s required useKeyTab=true keyTab=\"FILE\" principal=\"NAME@REALM\"; or have useTicketCache=true", kerberosModule)
 	}
 	m, err := logins.GSSAPI(k)
 	if err != nil {
-		wrong("sasl.jaas.config", "%v", err)
-		return nil
+		return j.wrong("sasl.jaas.config", "%v", err)
 	}
 	return m
 }

@@ -20,12 +20,11 @@ import (
 )
 
 // bearer makes the mechanism OAUTHBEARER. The token comes from a file or an identity provider, or is made up for tests.
-func (j *javaLogin) bearer(options map[string]string, wrong func(key, format string, args ...any)) sasl.Mechanism {
+func (j *javaLogin) bearer(options map[string]string) sasl.Mechanism {
 	o := *j.settings()
 	claims, life, err := takeOptions(&o, options)
 	if err != nil {
-		wrong("sasl.jaas.config", "%v", err)
-		return nil
+		return j.wrong("sasl.jaas.config", "%v", err)
 	}
 	file, isFile, err := tokenFile(o.URL)
 	var source func(context.Context) (sasl.Token, error)
@@ -33,33 +32,26 @@ func (j *javaLogin) bearer(options map[string]string, wrong func(key, format str
 	case o.URL == "" && claims != nil:
 		source = sasl.UnsecuredToken(claims, life)
 	case o.URL == "":
-		wrong("sasl.oauthbearer.token.endpoint.url", "is required with sasl.mechanism=OAUTHBEARER; set it to the identity provider's address, or to a file with the token, as in file:///run/secrets/token")
-		return nil
+		return j.wrong("sasl.oauthbearer.token.endpoint.url", "is required with sasl.mechanism=OAUTHBEARER; set it to the identity provider's address, or to a file with the token, as in file:///run/secrets/token")
 	case err != nil:
-		wrong("sasl.oauthbearer.token.endpoint.url", "%v", err)
-		return nil
+		return j.wrong("sasl.oauthbearer.token.endpoint.url", "%v", err)
 	case isFile:
 		source = sasl.TokenFile(file)
 	case logins.Tokens == nil:
-		wrong("sasl.oauthbearer.token.endpoint.url", "%s", missingImport("oidc"))
-		return nil
+		return j.wrong("sasl.oauthbearer.token.endpoint.url", "%s", missingImport("oidc"))
 	default:
 		source, err = logins.Tokens(o)
 		if err != nil {
-			wrong("sasl.oauthbearer.token.endpoint.url", "%v", err)
-			return nil
+			return j.wrong("sasl.oauthbearer.token.endpoint.url", "%v", err)
 		}
 	}
-	return sasl.Bearer(extended(source, o.Extensions), o.Refresh)
-}
 
-// extended adds extensions to the tokens of a source.
-func extended(source func(context.Context) (sasl.Token, error), extensions map[string]string) func(context.Context) (sasl.Token, error) {
-	return func(ctx context.Context) (sasl.Token, error) {
+	extended := func(ctx context.Context) (sasl.Token, error) {
 		t, err := source(ctx)
-		t.Extensions = extensions
+		t.Extensions = o.Extensions
 		return t, err
 	}
+	return sasl.Bearer(extended, o.Refresh)
 }
 
 // tokenFile returns the file of a URL with the scheme file.
