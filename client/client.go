@@ -78,11 +78,11 @@ func New(opts ...Option) (*Client, error) {
 	c.waits.init(c)
 	c.tls = func() *tls.Config { return cfg.TLS }
 	if cfg.Security.UsesTLS() && cfg.TLS == nil {
-		files, err := watchTLS(&cfg.SSL, c.log)
+		current, err := watchTLS(&cfg.SSL, c.log)
 		if err != nil {
 			return nil, err
 		}
-		c.tls = files.config
+		c.tls = current
 	}
 	c.writeLimit = min(cfg.WriteTimeout, cfg.RequestTimeout)
 	seed := cfg.Seed

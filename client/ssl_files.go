@@ -12,29 +12,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/keystore"
 )
 
-// tlsFiles has the TLS configuration that SSLConfig describes, and reads the files again when they have changed. A file that cannot be
-// used leaves the old configuration in use, and is warned about once.
-type tlsFiles struct {
-	*keystore.Watched
-	log *slog.Logger
-}
-
-func watchTLS(ssl *SSLConfig, log *slog.Logger) (*tlsFiles, error) {
+// watchTLS returns the source of the TLS configuration for the next connection. It reads the files again when they have
+// changed. A file that cannot be used leaves the old configuration in use, and is warned about once.
+func watchTLS(ssl *SSLConfig, log *slog.Logger) (func() *tls.Config, error) {
 	w, err := keystore.Watch(ssl.Build, ssl.TruststoreLocation, ssl.KeystoreLocation, ssl.KeyLocation,
 		ssl.CertificateLocation)
-	return &tlsFiles{w, log}, err
-}
-
-// config returns the configuration for the next connection.
-func (f *tlsFiles) config() *tls.Config {
-	conf, again, err := f.Current()
-	switch {
-	case err != nil:
-		f.log.Warn("kafka: a changed file of the TLS configuration cannot be used; new connections use what was read before", "key", sslKey(err), "error", oneLine(err.Error(), 300))
-	case again:
-		f.log.Info("kafka: read the files of the TLS configuration again")
-	}
-	return conf
+	return func() *tls.Config {
+		conf, again, err := w.Current()
+		switch {
+		case err != nil:
+			log.Warn("kafka: a changed file of the TLS configuration cannot be used; new connections use what was read before", "key", sslKey(err), "error", oneLine(err.Error(), 300))
+		case again:
+			log.Info("kafka: read the files of the TLS configuration again")
+		}
+		return conf
+	}, err
 }
 
 // expiryNotice is how long before a certificate expires the warnings begin.

@@ -94,26 +94,26 @@ func (t *telemetry) pushLast(ctx context.Context) {
 
 // step sends the request that is due. The caller holds t.turn.
 func (t *telemetry) step(ctx context.Context, last bool) {
-	broker, to, ok := t.broker()
+	to, ok := t.broker()
 	if !ok {
 		t.machine.Postponed(time.Now())
 		return
 	}
 	if t.machine.Pushing() {
-		t.push(ctx, broker, to, last)
+		t.push(ctx, to, last)
 		return
 	}
-	subscription := new(message.GetTelemetrySubscriptionsResponse)
-	resp, err := t.c.attempt(ctx, broker, to, &message.GetTelemetrySubscriptionsRequest{ClientInstanceId: t.machine.Subscription().ClientInstanceId})
+	req := &message.GetTelemetrySubscriptionsRequest{ClientInstanceId: t.machine.Subscription().ClientInstanceId}
+	resp, err := t.c.attempt(ctx, to.broker, to, req)
+	subscription, _ := resp.(*message.GetTelemetrySubscriptionsResponse)
 	if err == nil {
-		subscription = resp.(*message.GetTelemetrySubscriptionsResponse)
 		t.instance.Store(&subscription.ClientInstanceId)
 	}
 	t.machine.Asked(time.Now(), subscription, err)
 	t.report("subscription", err)
 }
 
-func (t *telemetry) push(ctx context.Context, broker int32, to Target, last bool) {
+func (t *telemetry) push(ctx context.Context, to Target, last bool) {
 	now := time.Now()
 	entry := t.collect(now)
 	req := &message.PushTelemetryRequest{Terminating: last}
@@ -121,7 +121,7 @@ func (t *telemetry) push(ctx context.Context, broker int32, to Target, last bool
 	req.ClientInstanceId, req.SubscriptionId = s.ClientInstanceId, s.SubscriptionId
 	codec := codecOf(s.AcceptedCompressionTypes)
 	req.CompressionType, req.Metrics = int8(codec), t.encode(entry, s, codec)
-	_, err := t.c.attempt(ctx, broker, to, req)
+	_, err := t.c.attempt(ctx, to.broker, to, req)
 	refused := errors.As(err, new(errcode.Code))
 	if !refused { // without a response the push may have succeeded, so do not report its deltas twice
 		t.totals = entry.totals
@@ -173,19 +173,20 @@ func codecOf(accepted []int8) compress.Codec {
 
 // broker finds an open connection for telemetry. It avoids fetch and group connections, where a broker may hold a
 // request for long.
-func (t *telemetry) broker() (broker int32, to Target, ok bool) {
-	best := linkKey{purpose: core.Purposes}
+func (t *telemetry) broker() (best Target, ok bool) {
+	best.purpose = core.Purposes
 	for _, l := range t.c.allLinks() {
 		l.mu.Lock()
-		up, key := l.conn != nil && takesMetrics(l.conn.versions), linkKey{l.broker, l.purpose}
+		up := l.conn != nil && takesMetrics(l.conn.versions)
+		to := Target{kind: toBroker, purpose: l.purpose, broker: l.broker}
 		l.mu.Unlock()
-		quick := key.purpose == core.Metadata || key.purpose == core.Produce || key.purpose == core.Transactions
-		better := key.purpose < best.purpose || (key.purpose == best.purpose && key.broker < best.broker)
+		quick := to.purpose == core.Metadata || to.purpose == core.Produce || to.purpose == core.Transactions
+		better := to.purpose < best.purpose || (to.purpose == best.purpose && to.broker < best.broker)
 		if up && quick && better {
-			best, ok = key, true
+			best, ok = to, true
 		}
 	}
-	return best.broker, Target{kind: toBroker, purpose: best.purpose, broker: best.broker}, ok
+	return best, ok
 }
 
 func (t *telemetry) report(what string, err error) {

@@ -51,9 +51,9 @@ func New(c Config) (sasl.Mechanism, error) {
 		return nil, fmt.Errorf("the configuration of Kerberos cannot be read: %w", err)
 	}
 	file := p.describe(files)
-	m := &mechanism{Config: c, conf: conf, confFile: file, dial: c.Dialer, fetchLock: make(chan struct{}, 1), services: map[string]ticket{}}
-	if m.dial == nil {
-		m.dial = new(net.Dialer).DialContext
+	m := &mechanism{Config: c, conf: conf, confFile: file, fetchLock: make(chan struct{}, 1), services: map[string]ticket{}}
+	if m.Dialer == nil {
+		m.Dialer = new(net.Dialer).DialContext
 	}
 	name, realm, _ := strings.Cut(c.Principal, "@")
 	realm = cmp.Or(realm, conf.LibDefaults.DefaultRealm)
@@ -135,7 +135,6 @@ type mechanism struct {
 	Config
 	conf      *config.Config
 	confFile  string
-	dial      func(ctx context.Context, network, addr string) (net.Conn, error)
 	fetchLock chan struct{} // a lock held while tickets are fetched, so that concurrent logins fetch them once
 
 	mu       sync.Mutex

@@ -72,7 +72,7 @@ func (m *mechanism) send(ctx context.Context, realm string, request []byte) ([]b
 func (m *mechanism) sendToKDC(ctx context.Context, addr string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
 	defer cancel()
-	nc, err := m.dial(ctx, "tcp", addr)
+	nc, err := m.Dialer(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
