@@ -75,7 +75,7 @@ func (f *fit) compare(goType reflect.Type, field string, schemas ...*jsonschema.
 	if len(all) == 0 {
 		return
 	}
-	p := place{all[0], pointee(goType), field}
+	p := place{all[0], format.Pointee(goType), field}
 	takes := jsonTypes(p.goType)
 	if takes == nil || f.seen[p] {
 		return
@@ -215,7 +215,7 @@ func jsonFields(t reflect.Type) map[string]reflect.StructField {
 	structs := []reflect.Type{t}
 	for i := 0; i < len(structs); i++ {
 		for field := range structs[i].Fields() {
-			tag, inner := field.Tag.Get("json"), pointee(field.Type)
+			tag, inner := field.Tag.Get("json"), format.Pointee(field.Type)
 			name, _, _ := strings.Cut(tag, ",")
 			_, hidden := fields[cmp.Or(name, field.Name)]
 			switch {
@@ -230,13 +230,4 @@ func jsonFields(t reflect.Type) map[string]reflect.StructField {
 		}
 	}
 	return fields
-}
-
-func pointee(t reflect.Type) reflect.Type {
-	for range 10 { // a pointer may lead to itself
-		if t.Kind() == reflect.Pointer {
-			t = t.Elem()
-		}
-	}
-	return t
 }

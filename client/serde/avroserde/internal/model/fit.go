@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/twmb/avro"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // Fit compares a schema with a Go type, by walking both.
@@ -46,11 +48,7 @@ func (f *Fit) warn(format string, args ...any) string {
 
 // step returns a step whose refusal is set if no value of t fits.
 func (f *Fit) step(t *Type, goType reflect.Type, place string) *step {
-	for range 10 { // a pointer may lead to itself
-		if goType.Kind() == reflect.Pointer {
-			goType = goType.Elem()
-		}
-	}
+	goType = format.Pointee(goType)
 	if s := f.known[binding{t, goType}]; s != nil {
 		return s
 	}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // Schema is a parsed schema.
@@ -31,7 +33,7 @@ func Parse(schema string, imports []string) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := spread(root, (*Type).parts, isAmbiguous, func(t *Type) { t.ambiguous = true })
+	all := format.Spread(root, (*Type).parts, isAmbiguous, func(t *Type) { t.ambiguous = true })
 	if i := slices.IndexFunc(all, func(t *Type) bool { return t.kind == "" }); i >= 0 {
 		return nil, fmt.Errorf("unknown type %q", all[i].name)
 	}

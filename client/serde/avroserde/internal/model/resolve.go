@@ -59,7 +59,7 @@ func newResolution(root *step) *Resolution {
 		return slices.DeleteFunc(slices.Clone(s.parts), func(part *step) bool { return part == nil })
 	}
 	converts := func(s *step) bool { return s.convert != nil }
-	return &Resolution{spread(root, parts, converts, func(s *step) { s.differs = true })}
+	return &Resolution{format.Spread(root, parts, converts, func(s *step) { s.differs = true })}
 }
 
 // Same reports whether each payload stays as it is.

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/twmb/avro"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // member is a field of a Go struct, as the library maps it.
@@ -148,6 +150,6 @@ func holds(t reflect.Type, kind reflect.Kind) (found bool) {
 		return all
 	}
 	hasKind := func(t reflect.Type) bool { return t.Kind() == kind }
-	spread(t, parts, hasKind, func(reflect.Type) { found = true })
+	format.Spread(t, parts, hasKind, func(reflect.Type) { found = true })
 	return found
 }

@@ -104,24 +104,3 @@ func (t *Type) choices() int {
 	}
 	return len(t.branches)
 }
-
-// spread marks each node of a graph from which a chosen node can be reached. It returns all nodes, the root first.
-func spread[N comparable](root N, parts func(N) []N, chosen func(N) bool, mark func(N)) []N {
-	all := []N{root}
-	parents := map[N][]N{root: nil}
-	for i := 0; i < len(all); i++ {
-		for _, part := range parts(all[i]) {
-			if _, known := parents[part]; !known {
-				all = append(all, part)
-			}
-			parents[part] = append(parents[part], all[i])
-		}
-	}
-	todo := slices.DeleteFunc(slices.Clone(all), func(n N) bool { return !chosen(n) })
-	for i := 0; i < len(todo); i++ {
-		mark(todo[i])
-		todo = append(todo, parents[todo[i]]...)
-		delete(parents, todo[i])
-	}
-	return all
-}

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // This file and loosen.go keep released programs working, whose values do not fit their own schema. That use of
@@ -30,7 +32,7 @@ func (p *Resolution) widen(spare spares) *Schema {
 	}
 	root, copies := p.steps[0].from, map[*Type]*Type{}
 	grows := func(t *Type) bool { return added[t] != nil || (spare != nil && len(t.parts()) > 0) }
-	spread(root, (*Type).parts, grows, func(t *Type) { copies[t] = new(*t) })
+	format.Spread(root, (*Type).parts, grows, func(t *Type) { copies[t] = new(*t) })
 	wide := func(t *Type) *Type { return cmp.Or(copies[t], t) }
 	for t, c := range copies {
 		c.narrow, c.ambiguous = t, true
