@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // formatSince has the draft that defines each format. In an earlier draft the name means nothing.
@@ -20,31 +22,20 @@ var formatSince = map[string]int{
 // A removed check counts neither as passed nor as failed. So keywords such as "not" and "oneOf" are relaxed too, if
 // they depend on it. The schema then allows every value that it allowed with any result of those checks.
 func relax(root *jsonschema.Schema, reading bool) {
-	all, users := graph(root)
+	dependencies := func(s *jsonschema.Schema) []*jsonschema.Schema {
+		if s.DynamicRef != nil || s.RecursiveRef != nil { // it may lead to any schema, as the root does
+			return append(parts(s), root)
+		}
+		return parts(s)
+	}
+	loosen := func(s *jsonschema.Schema) bool { return removeChecks(s, reading) }
 	unsure := map[*jsonschema.Schema]bool{}
-	var todo []*jsonschema.Schema
-	for _, s := range all {
-		if removeChecks(s, reading) {
-			todo = append(todo, s)
-		}
-	}
-	if len(todo) > 0 { // a dynamic reference may lead to any schema
-		todo = append(todo, slices.DeleteFunc(all, isStatic)...)
-	}
-	for len(todo) > 0 {
-		s := todo[len(todo)-1]
-		todo = todo[:len(todo)-1]
-		if !unsure[s] {
-			unsure[s] = true
-			todo = append(todo, users[s]...)
-		}
-	}
+	format.Spread(root, dependencies, loosen, func(s *jsonschema.Schema) { unsure[s] = true })
+
 	for s := range unsure {
 		removeNegations(s, func(part *jsonschema.Schema) bool { return unsure[part] })
 	}
 }
-
-func isStatic(s *jsonschema.Schema) bool { return s.DynamicRef == nil && s.RecursiveRef == nil }
 
 // removeChecks reports whether it has removed any.
 func removeChecks(s *jsonschema.Schema, reading bool) (removed bool) {
@@ -93,21 +84,6 @@ func removeNegations(s *jsonschema.Schema, unsure func(*jsonschema.Schema) bool)
 			*rest = &anything
 		}
 	}
-}
-
-// graph returns root and all schemas below it, and for each the schemas that have it as a part.
-func graph(root *jsonschema.Schema) (all []*jsonschema.Schema, users map[*jsonschema.Schema][]*jsonschema.Schema) {
-	all = []*jsonschema.Schema{root}
-	users = map[*jsonschema.Schema][]*jsonschema.Schema{}
-	for i := 0; i < len(all); i++ {
-		for _, part := range parts(all[i]) {
-			if part != root && users[part] == nil {
-				all = append(all, part)
-			}
-			users[part] = append(users[part], all[i])
-		}
-	}
-	return all, users
 }
 
 func parts(s *jsonschema.Schema) []*jsonschema.Schema {
