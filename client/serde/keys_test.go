@@ -9,6 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/keypage"
 )
 
+var keys = (&java{config: &config{}}).keys()
+
 func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }
 
 // Users store such pages beside their own tests, so the page's text must stay.

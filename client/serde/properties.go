@@ -33,6 +33,7 @@ const (
 func Properties(properties map[string]string) RegistryOption {
 	return func(c *config) {
 		j := &java{config: c}
+		keys := j.keys()
 		own, ssl := map[string]string{}, map[string]string{}
 		var unknown []string
 		for _, key := range slices.Sorted(maps.Keys(properties)) {
@@ -182,25 +183,29 @@ func (j *java) applyTLS(ssl map[string]string) {
 	}
 }
 
-func strategyKey(key string, field func(*java) *SubjectStrategy) property.Property[java] {
+func strategyKey(key string, field *SubjectStrategy) property.Property[java] {
 	return property.Property[java]{Key: key, Default: "TopicNameStrategy", Option: "Subject",
 		Doc: "TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, with or without its Java package",
-		Apply: func(j *java, value string) error {
+		Apply: func(_ *java, value string) error {
 			strategy := map[string]SubjectStrategy{"TopicNameStrategy": TopicNameStrategy, "RecordNameStrategy": RecordNameStrategy,
 				"TopicRecordNameStrategy": TopicRecordNameStrategy}[strings.TrimPrefix(value, "io.confluent.kafka.serializers.subject.")]
 			if strategy == nil {
 				return errors.New("must be TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy; " +
 					"pass a function of your own to serde.Subject")
 			}
-			*field(j) = strategy
+			*field = strategy
 			return nil
 		}}
 }
 
-var keys = slices.Concat(connectionKeys(), serializerKeys())
+// keys returns the table of all keys. Its entries set the fields of j.
+func (j *java) keys() property.Table[java] {
+	return slices.Concat(j.connectionKeys(), j.serializerKeys())
+}
 
-func fieldKey(key, def, option, doc string, field func(*java) any) property.Property[java] {
-	return property.Property[java]{Key: key, Default: def, Option: option, Doc: doc, Field: field}
+func fieldKey(key, def, option, doc string, field any) property.Property[java] {
+	return property.Property[java]{Key: key, Default: def, Option: option, Doc: doc,
+		Field: func(*java) any { return field }}
 }
 
 func differing(p property.Property[java], how string) property.Property[java] {
@@ -208,42 +213,41 @@ func differing(p property.Property[java], how string) property.Property[java] {
 	return p
 }
 
-func connectionKeys() property.Table[java] {
+func (j *java) connectionKeys() property.Table[java] {
 	const paused = "a consumer pauses and tries again, so a decoder should not block for long"
 	return property.Table[java]{
-		fieldKey("schema.registry.url", "(required)", "URL", "addresses of the registry, with commas", func(j *java) any { return &j.urls }),
-		fieldKey("schema.registry.url.randomize", "false", "Properties", "begin at a random address",
-			func(j *java) any { return &j.randomURL }),
-		fieldKey("basic.auth.credentials.source", "URL", "BasicAuth", "URL or USER_INFO; without it, basic.auth.user.info is used if it is set", func(j *java) any { return &j.basicSource }),
-		fieldKey("basic.auth.user.info", "", "BasicAuth", "USER:PASSWORD", func(j *java) any { return &j.userInfo }),
-		fieldKey("bearer.auth.credentials.source", "", "Bearer", "STATIC_TOKEN or OAUTHBEARER", func(j *java) any { return &j.bearerSource }),
-		fieldKey("bearer.auth.token", "", "Bearer", "the token for STATIC_TOKEN", func(j *java) any { return &j.token }),
-		fieldKey("bearer.auth.issuer.endpoint.url", "", "Bearer", "the identity provider's token endpoint", func(j *java) any { return &j.provider.Endpoint }),
-		fieldKey("bearer.auth.client.id", "", "Bearer", "the program's name at the identity provider", func(j *java) any { return &j.provider.ClientID }),
-		fieldKey("bearer.auth.client.secret", "", "Bearer", "its password there", func(j *java) any { return &j.provider.ClientSecret }),
-		fieldKey("bearer.auth.scope", "", "Bearer", "what the token is for", func(j *java) any { return &j.provider.Scope }),
-		fieldKey("bearer.auth.logical.cluster", "", "Bearer", "the registry's id in Confluent Cloud", func(j *java) any { return &j.cluster }),
-		fieldKey("bearer.auth.identity.pool.id", "", "Bearer", "the identity pool in Confluent Cloud", func(j *java) any { return &j.pool }),
-		fieldKey("proxy.host", "", "Transport", "an HTTP proxy; without it, HTTPS_PROXY and HTTP_PROXY apply", func(j *java) any { return &j.proxyHost }),
-		fieldKey("proxy.port", "", "Transport", "its port", func(j *java) any { return &j.proxyPort }),
-		differing(fieldKey("http.read.timeout.ms", "60000", "Timeout", "limit of one attempt", func(j *java) any { return &j.timeout }), "10000: "+paused),
-		differing(fieldKey("http.connect.timeout.ms", "60000", "Properties", "limit of connecting", func(j *java) any { return &j.connectTimeout }), "10000: "+paused),
-		fieldKey("max.retries", "3", "Retries", "how often a request is repeated", func(j *java) any { return &j.retries }),
-		differing(fieldKey("retries.wait.ms", "1000", "Properties", "first wait before a retry; it doubles", func(j *java) any { return &j.backoff }), "100: "+paused),
-		fieldKey("retries.max.wait.ms", "20000", "Properties", "the most that this wait grows to", func(j *java) any { return &j.backoffMax }),
+		fieldKey("schema.registry.url", "(required)", "URL", "addresses of the registry, with commas", &j.urls),
+		fieldKey("schema.registry.url.randomize", "false", "Properties", "begin at a random address", &j.randomURL),
+		fieldKey("basic.auth.credentials.source", "URL", "BasicAuth", "URL or USER_INFO; without it, basic.auth.user.info is used if it is set", &j.basicSource),
+		fieldKey("basic.auth.user.info", "", "BasicAuth", "USER:PASSWORD", &j.userInfo),
+		fieldKey("bearer.auth.credentials.source", "", "Bearer", "STATIC_TOKEN or OAUTHBEARER", &j.bearerSource),
+		fieldKey("bearer.auth.token", "", "Bearer", "the token for STATIC_TOKEN", &j.token),
+		fieldKey("bearer.auth.issuer.endpoint.url", "", "Bearer", "the identity provider's token endpoint", &j.provider.Endpoint),
+		fieldKey("bearer.auth.client.id", "", "Bearer", "the program's name at the identity provider", &j.provider.ClientID),
+		fieldKey("bearer.auth.client.secret", "", "Bearer", "its password there", &j.provider.ClientSecret),
+		fieldKey("bearer.auth.scope", "", "Bearer", "what the token is for", &j.provider.Scope),
+		fieldKey("bearer.auth.logical.cluster", "", "Bearer", "the registry's id in Confluent Cloud", &j.cluster),
+		fieldKey("bearer.auth.identity.pool.id", "", "Bearer", "the identity pool in Confluent Cloud", &j.pool),
+		fieldKey("proxy.host", "", "Transport", "an HTTP proxy; without it, HTTPS_PROXY and HTTP_PROXY apply", &j.proxyHost),
+		fieldKey("proxy.port", "", "Transport", "its port", &j.proxyPort),
+		differing(fieldKey("http.read.timeout.ms", "60000", "Timeout", "limit of one attempt", &j.timeout), "10000: "+paused),
+		differing(fieldKey("http.connect.timeout.ms", "60000", "Properties", "limit of connecting", &j.connectTimeout), "10000: "+paused),
+		fieldKey("max.retries", "3", "Retries", "how often a request is repeated", &j.retries),
+		differing(fieldKey("retries.wait.ms", "1000", "Properties", "first wait before a retry; it doubles", &j.backoff), "100: "+paused),
+		fieldKey("retries.max.wait.ms", "20000", "Properties", "the most that this wait grows to", &j.backoffMax),
 	}
 }
 
-func serializerKeys() property.Table[java] {
+func (j *java) serializerKeys() property.Table[java] {
 	t := property.Table[java]{
-		fieldKey("auto.register.schemas", "true", "AutoRegister", "register the schema; false looks it up", func(j *java) any { return &j.defaults.register }),
-		fieldKey("use.latest.version", "false", "UseLatest", "write with the latest version of the subject", func(j *java) any { return &j.defaults.options.UseLatest }),
-		fieldKey("normalize.schemas", "false", "Normalize", "the registry ignores layout and order", func(j *java) any { return &j.defaults.normalize }),
-		differing(fieldKey("json.fail.invalid.schema", "false", "Validate", "check JSON against its schema", func(j *java) any { return &j.defaults.options.Validate }),
+		fieldKey("auto.register.schemas", "true", "AutoRegister", "register the schema; false looks it up", &j.defaults.register),
+		fieldKey("use.latest.version", "false", "UseLatest", "write with the latest version of the subject", &j.defaults.options.UseLatest),
+		fieldKey("normalize.schemas", "false", "Normalize", "the registry ignores layout and order", &j.defaults.normalize),
+		differing(fieldKey("json.fail.invalid.schema", "false", "Validate", "check JSON against its schema", &j.defaults.options.Validate),
 			"true: nothing else keeps a Go struct and its schema in step"),
-		strategyKey("key.subject.name.strategy", func(j *java) *SubjectStrategy { return &j.defaults.keySubject }),
-		strategyKey("value.subject.name.strategy", func(j *java) *SubjectStrategy { return &j.defaults.valueSubject }),
-		fieldKey("max.schemas.per.subject", "1000", "Properties", "how many schemas a Serde keeps for reading", func(j *java) any { return &j.cacheSize }),
+		strategyKey("key.subject.name.strategy", &j.defaults.keySubject),
+		strategyKey("value.subject.name.strategy", &j.defaults.valueSubject),
+		fieldKey("max.schemas.per.subject", "1000", "Properties", "how many schemas a Serde keeps for reading", &j.cacheSize),
 	}
 	ignore := func(key, reason string) {
 		t = append(t, property.Property[java]{Key: key, Option: "Properties", Doc: "accepted without effect: " + reason,
