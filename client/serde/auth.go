@@ -1,12 +1,14 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -43,15 +45,10 @@ func (r *Registry) parseEndpoints(c *config) error {
 			}
 			return fmt.Errorf("%q is no URL: write http://HOST:PORT or https://HOST:PORT", text)
 		}
-		authorize := basicAuth(u.User)
-		if c.basic != nil {
-			authorize = basicAuth(c.basic)
-		} else if c.bearer != nil {
-			authorize = r.bearerAuth(c.bearer)
-		}
+		authorize := r.authorizer(c, cmp.Or(c.basic, u.User))
 		u.User = nil
 		r.endpoints = append(r.endpoints, endpoint{url: strings.TrimRight(u.String(), "/"),
-			authorize: withHeaders(c.headers, authorize), pause: new(atomic.Pointer[pause])})
+			authorize: authorize, pause: new(atomic.Pointer[pause])})
 	}
 	if c.randomURL {
 		r.current.Store(rand.Int32N(int32(len(r.endpoints))))
@@ -59,59 +56,56 @@ func (r *Registry) parseEndpoints(c *config) error {
 	return nil
 }
 
-// withHeaders adds the program's own headers before the credentials. Their values may be secrets too.
-func withHeaders(headers map[string]string, next authorizer) authorizer {
-	return func(q *http.Request) ([]string, error) {
-		var secrets []string
-		for name, value := range headers {
+// authorizer adds the program's own headers, whose values may be secrets too. Then it adds a bearer token, or else the
+// login of user, which may be nil.
+func (r *Registry) authorizer(c *config, user *url.Userinfo) authorizer {
+	return func(q *http.Request) (secrets []string, err error) {
+		for name, value := range c.headers {
 			q.Header.Set(name, value)
 			secrets = append(secrets, value)
 		}
-		more, err := next(q)
-		return append(more, secrets...), err
-	}
-}
 
-func basicAuth(user *url.Userinfo) authorizer {
-	return func(q *http.Request) ([]string, error) {
+		if c.bearer != nil {
+			token, err := r.addToken(q, c.bearer)
+			return slices.Insert(secrets, 0, token), err
+		}
 		if user == nil {
-			return nil, nil
+			return secrets, nil
 		}
 		password, _ := user.Password()
 		q.SetBasicAuth(user.Username(), password)
-		return []string{strings.TrimPrefix(q.Header.Get("Authorization"), "Basic "), password}, nil
+		return slices.Insert(secrets, 0, strings.TrimPrefix(q.Header.Get("Authorization"), "Basic "), password), nil
 	}
 }
 
-func (r *Registry) bearerAuth(source func(context.Context) (sasl.Token, error)) authorizer {
-	return func(q *http.Request) ([]string, error) {
-		t, err := r.token.get(q.Context(), struct{}{}, func() (sasl.Token, time.Time, error) {
-			t, err := source(q.Context())
-			if err == nil && t.Value == "" {
-				err = errors.New("the source returned an empty token")
-			}
-			if err != nil {
-				return t, time.Time{}, err
-			}
-			until := time.Now().Add(keepToken)
-			for _, expires := range []time.Time{t.Expires, jwt.Read(string(t.Value)).Expires} {
-				if last := expires.Add(-tokenMargin); !expires.IsZero() && last.Before(until) {
-					until = last
-				}
-			}
-			return t, until, nil
-		})
+// addToken adds a bearer token to a request, and returns it.
+func (r *Registry) addToken(q *http.Request, source func(context.Context) (sasl.Token, error)) (string, error) {
+	t, err := r.token.get(q.Context(), struct{}{}, func() (sasl.Token, time.Time, error) {
+		t, err := source(q.Context())
+		if err == nil && t.Value == "" {
+			err = errors.New("the source returned an empty token")
+		}
 		if err != nil {
-			return nil, fmt.Errorf("getting a bearer token: %w", err)
+			return t, time.Time{}, err
 		}
-		q.Header.Set("Authorization", "Bearer "+string(t.Value))
-		for extension, header := range map[string]string{"logicalCluster": "Target-Sr-Cluster", "identityPoolId": "Confluent-Identity-Pool-Id"} {
-			if value := t.Extensions[extension]; value != "" {
-				q.Header.Set(header, value)
+		until := time.Now().Add(keepToken)
+		for _, expires := range []time.Time{t.Expires, jwt.Read(string(t.Value)).Expires} {
+			if last := expires.Add(-tokenMargin); !expires.IsZero() && last.Before(until) {
+				until = last
 			}
 		}
-		return []string{string(t.Value)}, nil
+		return t, until, nil
+	})
+	if err != nil {
+		return "", fmt.Errorf("getting a bearer token: %w", err)
 	}
+	q.Header.Set("Authorization", "Bearer "+string(t.Value))
+	for extension, header := range map[string]string{"logicalCluster": "Target-Sr-Cluster", "identityPoolId": "Confluent-Identity-Pool-Id"} {
+		if value := t.Extensions[extension]; value != "" {
+			q.Header.Set(header, value)
+		}
+	}
+	return string(t.Value), nil
 }
 
 // redact removes credentials that a server has repeated in its message.

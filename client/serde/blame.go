@@ -166,7 +166,7 @@ func (s *Serde[T]) hasWitness(ctx context.Context, topic string) bool {
 	slices.SortFunc(all, func(a, b *reader[T]) int { return strings.Compare(b.bytes, a.bytes) }) // the newest first
 	all = slices.Compact(all)
 	for _, r := range all[:min(len(all), maxWitnesses)] {
-		_, err := s.registry.schema(ctx, "GET", r.path, nil)
+		_, err := s.registry.schema(ctx, r.path)
 		if err == nil || isUnavailable(err) {
 			return err == nil
 		}

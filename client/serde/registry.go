@@ -189,12 +189,12 @@ func (r *Registry) lookup(ctx context.Context, subject string, s Schema, query s
 
 // Version returns a version of a subject: a number from 1, or Latest.
 func (r *Registry) Version(ctx context.Context, subject string, version int) (Schema, error) {
-	return r.schema(ctx, "GET", versionPath(subject, version), nil)
+	return r.schema(ctx, versionPath(subject, version))
 }
 
 // ByID returns the schema with an id.
 func (r *Registry) ByID(ctx context.Context, id int) (Schema, error) {
-	s, err := r.schema(ctx, "GET", "/schemas/ids/"+strconv.Itoa(id), nil)
+	s, err := r.schema(ctx, "/schemas/ids/"+strconv.Itoa(id))
 	if err == nil {
 		s.ID = id
 	}
@@ -202,8 +202,8 @@ func (r *Registry) ByID(ctx context.Context, id int) (Schema, error) {
 }
 
 // schema makes a request whose response is one schema.
-func (r *Registry) schema(ctx context.Context, method, path string, body any) (Schema, error) {
-	s, err := r.stored(ctx, method, path, body)
+func (r *Registry) schema(ctx context.Context, path string) (Schema, error) {
+	s, err := r.stored(ctx, "GET", path, nil)
 	return s.Schema, err
 }
 
@@ -346,7 +346,7 @@ func (r *Registry) Imports(ctx context.Context, s Schema) ([]Import, error) {
 			if ref.Version != Latest {
 				path += "?deleted=true" // old records outlive the versions that they use
 			}
-			to, err := r.schema(ctx, "GET", path, nil)
+			to, err := r.schema(ctx, path)
 			if err != nil {
 				return fmt.Errorf("the reference '%s': %w", ref.Name, err)
 			}
