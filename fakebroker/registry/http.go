@@ -39,7 +39,7 @@ func (r *Registry) mux() http.Handler {
 		"GET /subjects/{name}/versions/{version}/schema":       r.versionSchema,
 		"GET /subjects/{name}/versions/{version}/referencedby": r.referencedBy,
 		"GET /schemas":                                           r.listSchemas,
-		"GET /schemas/types":                                     func(*query) (any, error) { return []string{"JSON", "PROTOBUF", "AVRO"}, nil },
+		"GET /schemas/types":                                     func(*query) (any, error) { return schemaTypes, nil },
 		"GET /schemas/ids/{id}":                                  r.byID,
 		"GET /schemas/ids/{id}/schema":                           r.schemaByID,
 		"GET /schemas/ids/{id}/subjects":                         r.subjectsByID,

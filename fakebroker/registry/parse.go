@@ -14,26 +14,22 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// format parses the schemas of one type. strict is set for new schemas. Stored ones are parsed without it, because
-// another registry may have accepted more.
-type format func(text string, imports []schema.Import, strict bool) (schema.Schema, error)
+var schemaTypes = []string{"JSON", "PROTOBUF", "AVRO"}
 
-var formats = map[string]format{
-	"AVRO": func(text string, imports []schema.Import, strict bool) (schema.Schema, error) {
-		if strict {
-			return avro.Parse(text, imports)
-		}
+// parseText parses a schema of one of the schemaTypes. strict is set for new schemas. Stored ones are parsed without
+// it, because another registry may have accepted more.
+func parseText(kind, text string, imports []schema.Import, strict bool) (schema.Schema, error) {
+	switch {
+	case kind == "AVRO" && strict:
+		return avro.Parse(text, imports)
+	case kind == "AVRO":
 		return avro.Stored(text, imports)
-	},
-	"JSON": func(text string, imports []schema.Import, strict bool) (schema.Schema, error) {
-		if strict {
-			return jsonschema.ParseNew(text, imports)
-		}
+	case kind == "JSON" && strict:
+		return jsonschema.ParseNew(text, imports)
+	case kind == "JSON":
 		return jsonschema.Parse(text, imports)
-	},
-	"PROTOBUF": func(text string, imports []schema.Import, _ bool) (schema.Schema, error) {
-		return protobuf.Parse(text, imports)
-	},
+	}
+	return protobuf.Parse(text, imports)
 }
 
 // Limits of a schema, and of those that it refers to, directly or not.
@@ -53,8 +49,7 @@ func versionKey(subject string, version int) string {
 
 // parse parses the schema of an entry, with the schemas that it refers to.
 func (r *Registry) parse(e *catalog.Entry, strict bool) (schema.Schema, error) {
-	read := formats[e.Type]
-	if read == nil {
+	if !slices.Contains(schemaTypes, e.Type) {
 		return nil, fail(invalidSchema, "Invalid schema type %s: use AVRO, JSON or PROTOBUF", e.Type)
 	}
 	c := collector{catalog: r.catalog, kind: e.Type, seen: map[string]bool{}}
@@ -64,7 +59,7 @@ func (r *Registry) parse(e *catalog.Entry, strict bool) (schema.Schema, error) {
 	err := c.collect(e, 0)
 	if err == nil {
 		var s schema.Schema
-		s, err = read(strings.TrimPrefix(e.Schema, byteOrderMark), c.imports, strict)
+		s, err = parseText(e.Type, strings.TrimPrefix(e.Schema, byteOrderMark), c.imports, strict)
 		if err == nil {
 			return s, nil
 		}
