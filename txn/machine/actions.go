@@ -51,8 +51,7 @@ var coordinatorActions = map[errcode.Code]action{
 	errcode.TransactionalIdAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
 }
 
-// actions has each request's own error codes, which win over coordinatorActions. Other codes are retried if Kafka calls
-// them retriable, and else get the request's entry in defaultActions.
+// actions has each request's own error codes, which win over coordinatorActions. See classify for all other codes.
 var actions = [apiCount]map[errcode.Code]action{
 	initProducerID: {
 		errcode.ClusterAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
@@ -115,19 +114,6 @@ var actions = [apiCount]map[errcode.Code]action{
 	},
 }
 
-// defaultActions has each request's action for non-retriable codes that actions does not list.
-var defaultActions = [apiCount]action{
-	initProducerID: fatal,
-	addPartitions:  abortable,
-	addOffsets:     fatal,
-	commitOffsets:  fatal,
-	endTxn:         fatal,
-	describe:       fatal,
-	produce:        bump,
-	findTxn:        fatal,
-	findGroup:      fatal,
-}
-
 func classify(a api, c errcode.Code) action {
 	if c == errcode.None {
 		return success
@@ -138,10 +124,16 @@ func classify(a api, c errcode.Code) action {
 	if v, ok := coordinatorActions[c]; ok && a <= endTxn {
 		return v
 	}
-	if c.Retriable() && a != produce {
+
+	switch {
+	case a == produce: // the producer has made its retries already
+		return bump
+	case c.Retriable():
 		return retry
+	case a == addPartitions:
+		return abortable
 	}
-	return defaultActions[a]
+	return fatal
 }
 
 // errorFor returns the Error for a response with an error code. cause is the code, or wraps it.
