@@ -78,10 +78,7 @@ func (s *Session) shutDown(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Timeout, fmt.Errorf("transaction.timeout.ms (%s) has passed", s.cfg.Timeout))
 	defer cancel()
 	s.step(machine.AbortAsked{Cause: s.fail("Close", Fenced, ErrClosed)})
-	err := s.await(ctx, func() bool {
-		st := s.m.State()
-		return st != machine.Committing && st != machine.Aborting
-	})
+	err := s.await(ctx, func() bool { return !s.isIn(machine.Committing, machine.Aborting) })
 	if err != nil {
 		s.mu.Lock()
 		inDoubt := s.m.InDoubt()

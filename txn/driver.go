@@ -32,9 +32,7 @@ func (s *Session) stepLocked(events ...machine.Event) {
 	s.apply(&eff)
 	s.todo = append(s.todo, eff)
 
-	state := s.m.State()
-	awaited := state == machine.Initializing || state == machine.Committing || state == machine.Aborting
-	if err := s.m.Trouble(); awaited || (err != nil && !s.ended()) {
+	if err := s.m.Trouble(); s.busy() || (err != nil && !s.ended()) {
 		s.work.Waiting(err)
 	} else {
 		s.work.Moved()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -141,7 +142,15 @@ func (s *Session) await(ctx context.Context, ready func() bool) error {
 }
 
 // ended reports whether the session has failed for good or was closed. s.mu is held.
-func (s *Session) ended() bool { return s.m.State() == machine.Over || s.m.State() == machine.Closed }
+func (s *Session) ended() bool { return s.isIn(machine.Over, machine.Closed) }
+
+// isIn reports whether the machine is in one of some states. s.mu is held.
+func (s *Session) isIn(states ...machine.State) bool { return slices.Contains(states, s.m.State()) }
+
+// busy reports whether the machine waits for a producer epoch, or for the end of a transaction. s.mu is held.
+func (s *Session) busy() bool {
+	return s.isIn(machine.Initializing, machine.Committing, machine.Aborting)
+}
 
 // interrupted returns the cause of ctx, with the error of the last attempt.
 func (s *Session) interrupted(ctx context.Context) error {
@@ -162,13 +171,7 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 		return nil, s.fail("Begin", Abortable, context.Cause(ctx))
 	}
 	for {
-		err := s.await(ctx, func() bool {
-			switch s.m.State() {
-			case machine.Ready, machine.InTransaction, machine.Doomed, machine.Over, machine.Closed:
-				return true
-			}
-			return false
-		})
+		err := s.await(ctx, func() bool { return !s.busy() })
 		if err != nil {
 			s.intakes.void(err)
 			return nil, s.failed("Begin", Abortable, fmt.Errorf("waiting for the last transaction to end: %w", err))
@@ -182,7 +185,7 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 		}
 		level, _, _ := s.cl.Feature("transaction.version")
 		s.mu.Lock()
-		if st := s.m.State(); st == machine.InTransaction || st == machine.Doomed {
+		if s.isIn(machine.InTransaction, machine.Doomed) {
 			s.unlock()
 			return nil, s.failed("Begin", Abortable, fmt.Errorf("%w; Commit or Abort it", ErrOpen))
 		}

@@ -349,7 +349,7 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 		out, _, over := tx.ending()
 		switch out {
 		case machine.Open:
-			return s.tx != tx || (s.m.State() != machine.Committing && s.m.State() != machine.Aborting)
+			return s.tx != tx || !s.isIn(machine.Committing, machine.Aborting)
 		case machine.InDoubt:
 			return over || s.ended()
 		}
