@@ -9,7 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // deliverer is the sink of Deliveries and PollDeliveries in a consumer group. It has no goroutine: a call that finds no
@@ -22,7 +21,6 @@ type deliverer struct {
 	calls       int           // together they hold the consumer's reader
 	leaveReader func()
 
-	shared    streak.Shared[Record]
 	order     deliveryOrder
 	open      int                // bytes of all trackers that are delivered, and not yet behind their frontier
 	crowded   bool               // a tracker waits for those bytes to shrink
@@ -33,7 +31,7 @@ type deliverer struct {
 }
 
 func newDeliverer(c *Consumer) *deliverer {
-	d := &deliverer{gate: make(chan struct{}, 1), shared: streak.Shared[Record]{Describe: describeRecord}}
+	d := &deliverer{gate: make(chan struct{}, 1)}
 	d.init(context.Background(), c, d)
 	return d
 }
@@ -158,11 +156,10 @@ func (d *deliverer) room(batch *fetch.Reading) int {
 	return 1
 }
 
-func (d *deliverer) track(b buffer, done position) tracker {
+func (d *deliverer) track(b buffer) tracker {
 	t := &deliveryTracker{buffer: b, d: d, releases: map[uint64]release{}}
 	t.maxRecords, t.maxBytes = cmp.Or(d.c.cfg.MaxUnacknowledged, defaultUnacknowledged), d.c.cfg.MaxPartitionBytes
 	t.inFresh.tracker, t.inReleased.tracker = t, t
-	t.work = streak.NewWork(done, false, &d.shared)
 	return t
 }
 

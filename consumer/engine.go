@@ -7,7 +7,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // engine is the state of one call of Run or RunBatches. It is the driver of its queue: workers take the records from
@@ -26,7 +25,8 @@ type engine struct {
 	workers map[*worker]struct{} // those that have taken a record
 	fresh   int                  // the others
 
-	streaks streaks
+	streakTimer    *time.Timer // calls checkStreaks
+	streakTimerSet bool
 }
 
 type (
@@ -52,7 +52,6 @@ func originOf(j *job) origin { return j.From.Claim.(origin) }
 func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	e := &engine{plan: p, delayed: c.cfg.retriesOf != nil, workers: map[*worker]struct{}{}}
 	e.init(ctx, c, e)
-	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
 
 	cfg := dispatch.Config[Record]{Describe: describeRecord, Outage: c.retrier}
 	if e.batch != nil {

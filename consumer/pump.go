@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // A pump takes records from the fetch reader, and adds them to a buffer for each claim. Its sink hands them out from
@@ -32,6 +33,8 @@ type pump struct {
 
 	mu       sync.Mutex
 	trackers map[TopicPartition]tracker // those that are not closed
+	shared   streak.Shared[Record]      // by the works of all buffers
+	serial   bool                       // the records of a partition are processed one by one, whatever their keys
 	stopping bool
 	failure  error         // of a handler
 	longest  time.Duration // of the handler calls that have succeeded; see hangsAfter
@@ -40,7 +43,7 @@ type pump struct {
 // A sink is the way of reading that a pump serves. The pump's mutex is held in its methods.
 type sink interface {
 	// track makes the tracker of a claim, around its buffer.
-	track(b buffer, done position) tracker
+	track(b buffer) tracker
 	// findStall runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
 	findStall(w *claims.StallWatch, now time.Time) (*claims.Stall, string)
 }
@@ -58,6 +61,7 @@ var (
 func (p *pump) init(ctx context.Context, c *Consumer, s sink) {
 	p.c, p.sink = c, s
 	p.ctx, p.trackers = ctx, map[TopicPartition]tracker{}
+	p.shared.Describe = describeRecord
 	p.live, p.end = context.WithCancelCause(ctx)
 }
 
@@ -84,7 +88,7 @@ func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
 	if p.stopping {
 		return nil
 	}
-	t := p.sink.track(buffer{Claim: cl, p: p}, done)
+	t := p.sink.track(buffer{Claim: cl, p: p, work: streak.NewWork(done, p.serial, &p.shared)})
 	p.trackers[cl.TopicPartition] = t
 	return t
 }

@@ -25,7 +25,7 @@ func (e *engine) spawn(now time.Time) {
 	}
 	e.c.driver.SetBusy(n > e.fresh || e.c.retrier.InOutage())
 	if len(e.queue.Watched()) > 0 {
-		e.streaks.setTimer()
+		e.watchStreaks()
 	}
 
 	if at := e.queue.Alarm(); !at.Equal(e.alarmAt) {
@@ -66,7 +66,7 @@ func (e *engine) stopWorkers(err error) error {
 	if e.alarm != nil {
 		e.alarm.Stop()
 	}
-	e.streaks.cutAll(time.Now())
+	e.cutStreaks(time.Now())
 	return err
 }
 

@@ -34,10 +34,9 @@ const (
 	drainLimit = 20 * time.Second // leaves Close the time to commit
 )
 
-func (e *engine) track(b buffer, done position) tracker {
+func (e *engine) track(b buffer) tracker {
 	t := &runTracker{buffer: b, e: e}
 	t.maxRecords, t.maxBytes = e.bufferLimits()
-	t.work = streak.NewWork(done, false, &e.streaks.shared)
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
 	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
 	return t
@@ -80,7 +79,7 @@ func (t *runTracker) changed(now time.Time) {
 func (t *runTracker) wake() {
 	now := time.Now()
 	if !t.e.open() {
-		t.e.streaks.cutAll(now)
+		t.e.cutStreaks(now)
 		t.Group.Wake()
 	}
 	t.e.releaseResumed(now)

@@ -52,7 +52,7 @@ func (e *engine) handle(ctx context.Context, u *unit, call []job, o *outcome) {
 // has left it.
 func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record, err error) {
 	if u.Streak != nil {
-		return nil, e.streaks.run(ctx, u.Streak, &call[0])
+		return nil, e.runStreak(ctx, u.Streak, &call[0])
 	}
 	if e.batch == nil {
 		return nil, e.each(withAttempt(ctx, call[0].Attempts+1), call[0].Record)
@@ -94,7 +94,7 @@ func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
 		originOf(&call[i]).returned(now, &call[i], o)
 	}
 	if o.Down != nil {
-		e.streaks.cutAll(now)
+		e.cutStreaks(now)
 	}
 	e.queue.Requeue(now, u, len(call), &o.Summary)
 	e.spawn(now)

@@ -8,7 +8,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -16,7 +15,6 @@ import (
 type server struct {
 	pump
 	handle func(context.Context, *Claim) error
-	shared streak.Shared[Record]
 }
 
 const (
@@ -25,7 +23,7 @@ const (
 )
 
 func serve(ctx context.Context, c *Consumer, handle func(context.Context, *Claim) error) error {
-	s := &server{handle: handle, shared: streak.Shared[Record]{Describe: describeRecord}}
+	s := &server{pump: pump{serial: true}, handle: handle}
 	s.init(ctx, c, s)
 	defer s.end(nil)
 	leave, err := s.install(s.live, readMode{})
@@ -52,9 +50,8 @@ func (s *server) passOn(f *fetch.Failed) error {
 	return nil
 }
 
-func (s *server) track(b buffer, done position) tracker {
+func (s *server) track(b buffer) tracker {
 	t := &serveTracker{buffer: b, s: s, more: make(chan struct{}, 1)}
-	t.work = streak.NewWork(done, true, &s.shared)
 	t.maxRecords, t.maxBytes = serveBuffer, s.c.driver.Share()
 	t.handling, t.cancelHandling = context.WithCancelCause(s.ctx)
 	s.c.driver.SetReaders(len(s.trackers) + 1)
