@@ -98,7 +98,7 @@ func tableConfig(topic string, opts []Option) (Config, error) {
 	const whole = "cannot be set: a table has all committed records of its topic, in each process"
 	v.check(cfg.Group.ID == "" && cfg.ShareGroup == "", "group.id", cfg.Group.ID+cfg.ShareGroup, whole)
 	v.check(!cfg.subscribes() && cfg.Assigned == nil && len(cfg.unassigned) == 0, "Topics, Pattern, Assign", "", whole)
-	v.check(cfg.From == Earliest, "auto.offset.reset", cfg.From.String(), whole)
+	v.check(cfg.From == Earliest, "auto.offset.reset", cfg.From, whole)
 	v.check(cfg.Isolation == ReadCommitted, "isolation.level", "read_uncommitted", whole)
 	v.check(!cfg.UntilEnd, "UntilEnd", "true", "cannot be set: close the table if it is not to follow its topic")
 	v.check(!cfg.ReuseMemory, "ReuseMemory", "true", "cannot be set: decoders may keep what they get")

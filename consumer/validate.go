@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -21,28 +22,28 @@ func (c *Config) Validate() error {
 	v.size("max.poll.records", c.MaxPollRecords, 1)
 	v.size("MaxUnacknowledged", c.MaxUnacknowledged, 0) // zero is the default
 	v.size("max.decompressed.batch.bytes", c.MaxDecompressed, 1)
-	v.check(c.MaxWait >= 0 && c.MaxWait.Milliseconds() <= math.MaxInt32, "fetch.max.wait.ms", c.MaxWait.String(), "must be from 0 to 2147483647 ms")
-	v.check(c.Standstill >= 0, "Standstill", c.Standstill.String(), "must not be negative; zero turns the warning off")
-	v.check(c.APITimeout >= 0, "default.api.timeout.ms", c.APITimeout.String(), "must not be negative")
-	v.check(c.Isolation == ReadCommitted || c.Isolation == ReadUncommitted, "isolation.level", strconv.Itoa(int(c.Isolation)), "is read_committed or read_uncommitted")
-	v.err("auto.offset.reset", c.From.String(), c.validFrom())
+	v.check(c.MaxWait >= 0 && c.MaxWait.Milliseconds() <= math.MaxInt32, "fetch.max.wait.ms", c.MaxWait, "must be from 0 to 2147483647 ms")
+	v.check(c.Standstill >= 0, "Standstill", c.Standstill, "must not be negative; zero turns the warning off")
+	v.check(c.APITimeout >= 0, "default.api.timeout.ms", c.APITimeout, "must not be negative")
+	v.check(c.Isolation == ReadCommitted || c.Isolation == ReadUncommitted, "isolation.level", int(c.Isolation), "is read_committed or read_uncommitted")
+	v.err("auto.offset.reset", c.From, c.validFrom())
 	seen := map[TopicPartition]bool{}
 	for _, a := range c.Assigned {
-		v.err("Assigned", a.String(), a.valid())
-		v.check(!seen[a.TopicPartition], "Assigned", a.String(), "is assigned twice")
+		v.err("Assigned", a, a.valid())
+		v.check(!seen[a.TopicPartition], "Assigned", a, "is assigned twice")
 		seen[a.TopicPartition] = true
 	}
 	for i, f := range c.Middleware {
-		v.check(f != nil, "Config.Middleware", strconv.Itoa(i), "is a nil function")
+		v.check(f != nil, "Config.Middleware", i, "is a nil function")
 	}
 	for i, f := range c.BatchMiddleware {
-		v.check(f != nil, "Config.BatchMiddleware", strconv.Itoa(i), "is a nil function")
+		v.check(f != nil, "Config.BatchMiddleware", i, "is a nil function")
 	}
 	for i, f := range c.OnCommit {
-		v.check(f != nil, "Config.OnCommit", strconv.Itoa(i), "is a nil function")
+		v.check(f != nil, "Config.OnCommit", i, "is a nil function")
 	}
 	for i, f := range c.Interceptors {
-		v.check(f != nil, "interceptor.classes", strconv.Itoa(i), "is a nil interceptor")
+		v.check(f != nil, "interceptor.classes", i, "is a nil interceptor")
 	}
 	for _, topic := range c.unassigned {
 		v.check(false, "Assigned", topic, "is assigned without a partition: name the partitions, or use Topics to read all of them")
@@ -73,7 +74,7 @@ func (c *Config) validateTopics(v *validator) {
 		_, err := regexp.Compile(re2)
 		v.err("Except", re2, err)
 	}
-	v.check(c.Pattern == "" || c.DiscoverEvery > 0, "DiscoverEvery", c.DiscoverEvery.String(), "must be positive")
+	v.check(c.Pattern == "" || c.DiscoverEvery > 0, "DiscoverEvery", c.DiscoverEvery, "must be positive")
 	for _, t := range c.Topics {
 		v.err("Topics", t, validTopic(t))
 	}
@@ -91,7 +92,7 @@ func (c *Config) validateShare(v *validator) {
 	v.check(c.Group.InstanceID == "", "group.instance.id", c.Group.InstanceID, "cannot be combined with ShareGroup: its members are all alike")
 	v.check(len(c.Topics) > 0 && c.Pattern == "", "Topics", "",
 		"must be set with ShareGroup, which takes neither Pattern nor Assign")
-	v.check(c.From == d.From, "auto.offset.reset", c.From.String(), "cannot be combined with ShareGroup: set the config share.auto.offset.reset of the group")
+	v.check(c.From == d.From, "auto.offset.reset", c.From, "cannot be combined with ShareGroup: set the config share.auto.offset.reset of the group")
 	v.check(c.Isolation == d.Isolation, "isolation.level", "read_committed", "cannot be combined with ShareGroup: set the config share.isolation.level of the group")
 	v.check(!c.UntilEnd, "UntilEnd", "true", "cannot be combined with ShareGroup: a queue has no end")
 	g := &c.Group
@@ -110,11 +111,11 @@ func (c *Config) validateShare(v *validator) {
 
 func (g *GroupConfig) validate(v *validator) {
 	v.check(g.Protocol == "classic" || g.Protocol == "consumer" || g.Protocol == "auto", "group.protocol", g.Protocol, "is classic, consumer or auto")
-	v.check(g.AutoCommitInterval >= 0, "auto.commit.interval.ms", g.AutoCommitInterval.String(), "must not be negative")
-	v.check(g.MaxPollInterval > 0, "max.poll.interval.ms", g.MaxPollInterval.String(), "must be positive")
-	v.check(g.DrainTimeout >= 0 && g.DrainTimeout < g.MaxPollInterval, "DrainTimeout", g.DrainTimeout.String(),
+	v.check(g.AutoCommitInterval >= 0, "auto.commit.interval.ms", g.AutoCommitInterval, "must not be negative")
+	v.check(g.MaxPollInterval > 0, "max.poll.interval.ms", g.MaxPollInterval, "must be positive")
+	v.check(g.DrainTimeout >= 0 && g.DrainTimeout < g.MaxPollInterval, "DrainTimeout", g.DrainTimeout,
 		"must be less than max.poll.interval.ms ("+g.MaxPollInterval.String()+"), or the group gives the partitions away before they are committed")
-	v.check((g.HeartbeatInterval > 0 && g.HeartbeatInterval < g.SessionTimeout) || g.ID == "", "heartbeat.interval.ms", g.HeartbeatInterval.String(),
+	v.check((g.HeartbeatInterval > 0 && g.HeartbeatInterval < g.SessionTimeout) || g.ID == "", "heartbeat.interval.ms", g.HeartbeatInterval,
 		"must be positive and less than session.timeout.ms ("+g.SessionTimeout.String()+")")
 	v.check(g.InstanceID == "" || g.ID != "", "group.instance.id", g.InstanceID, "needs group.id")
 	for _, name := range g.Assignors {
@@ -125,20 +126,20 @@ func (g *GroupConfig) validate(v *validator) {
 // validator collects the errors of Validate.
 type validator struct{ errs []error }
 
-func (v *validator) check(ok bool, key, value, reason string) {
+func (v *validator) check(ok bool, key string, value any, reason string) {
 	if !ok {
-		v.errs = append(v.errs, &client.FieldError{Key: key, Value: value, Reason: reason})
+		v.errs = append(v.errs, &client.FieldError{Key: key, Value: fmt.Sprint(value), Reason: reason})
 	}
 }
 
-func (v *validator) err(key, value string, err error) {
+func (v *validator) err(key string, value any, err error) {
 	if err != nil {
 		v.check(false, key, value, err.Error())
 	}
 }
 
 func (v *validator) size(key string, n, least int) {
-	v.check(n >= least && n <= math.MaxInt32, key, strconv.Itoa(n), "must be from "+strconv.Itoa(least)+" to 2147483647")
+	v.check(n >= least && n <= math.MaxInt32, key, n, "must be from "+strconv.Itoa(least)+" to 2147483647")
 }
 
 func (a Assignment) valid() error {
