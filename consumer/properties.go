@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -22,67 +21,61 @@ func Properties(properties map[string]string) Option {
 	}
 }
 
-var keys = slices.Concat(fetchKeys(), groupKeys(), seam.Table[Config]{
+var keys = seam.Table[Config]{
+	// Fetching.
+	{Key: "fetch.min.bytes", Default: "1", Doc: "data that a broker waits for before it responds", Field: func(c *Config) any { return &c.MinBytes }},
+	{Key: "fetch.max.wait.ms", Default: "500", Doc: "how long it waits at most", Field: func(c *Config) any { return &c.MaxWait }},
+	{Key: "fetch.max.bytes", Default: "52428800", Option: "MaxBytes", Apply: applySize(MaxBytes),
+		Doc: "size of one fetch response; if unset, less on a thin link"},
+	{Key: "max.partition.fetch.bytes", Default: "1048576",
+		Option: "MaxPartitionBytes", Apply: applySize(MaxPartitionBytes),
+		Doc: "size of one partition in one fetch response; if unset, more on a long link and less on a thin one"},
+	{Key: "max.poll.records", Default: "500", Doc: "the most records that Poll returns if n is not positive", Field: func(c *Config) any { return &c.MaxPollRecords }},
+	{Key: "default.api.timeout.ms", Default: "60000", Doc: "limit of calls without a deadline; how long a partition may fail silently", Field: func(c *Config) any { return &c.APITimeout }},
+	{Key: "client.rack", Default: "", Doc: "where the consumer runs, for the nearest replica", Field: func(c *Config) any { return &c.Rack }},
+	{Key: "check.crcs", Default: "true", Doc: "verify checksums", Field: func(c *Config) any { return &c.CheckCRC }},
+	{Key: "isolation.level", Default: "read_uncommitted", Doc: "whether aborted transactions are seen", Option: "Isolation", Apply: applyIsolation},
+	{Key: "auto.offset.reset", Default: "latest", Doc: "where to start without a committed offset, or when the offset is out of range", Option: "From", Apply: applyReset},
+	{Key: "key.deserializer", Default: "(required)", Doc: "how Any decodes keys", Differs: "bytes: a consumer returns bytes unless you wrap it with Any or NewTyped", Option: "Any",
+		Apply: applyFormat(func(c *Config) *format { return &c.keyFormat })},
+	{Key: "value.deserializer", Default: "(required)", Doc: "how Any decodes values", Differs: "bytes: a consumer returns bytes unless you wrap it with Any or NewTyped", Option: "Any",
+		Apply: applyFormat(func(c *Config) *format { return &c.valueFormat })},
+	{Key: "max.decompressed.batch.bytes", Default: "67108864", Doc: "what one batch may decompress to; not a key of Kafka's", Field: func(c *Config) any { return &c.MaxDecompressed }},
+
+	// Consumer groups and share groups.
+	{Key: "group.id", Default: "(null)", Option: "Group", Field: func(c *Config) any { return &c.Group.ID },
+		Doc: "the group to join; with Assign, the group that only stores the offsets"},
+	{Key: "group.instance.id", Default: "(null)", Field: func(c *Config) any { return &c.Group.InstanceID },
+		Doc: "name of a static member"},
+	{Key: "group.protocol", Default: "classic", Doc: "the rebalance protocol: classic or consumer (KIP-848)", Differs: "auto: consumer where the cluster has it and partition.assignment.strategy is not set, else classic",
+		Option: "GroupProtocol", Apply: applyWord("group.protocol", func(c *Config) *string { return &c.Group.Protocol }, "classic", "consumer", "auto")},
+	{Key: "group.remote.assignor", Default: "(null)", Field: func(c *Config) any { return &c.Group.RemoteAssignor },
+		Doc: "the coordinator's assignor"},
+	{Key: "partition.assignment.strategy", Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
+		Doc: "the members' assignors (classic)", Differs: "not set means Kafka's two and leaves group.protocol its choice; set, it means classic unless group.protocol says otherwise", Option: "Assignors", Apply: applyAssignors},
+	{Key: "session.timeout.ms", Default: "45000", Field: func(c *Config) any { return &c.Group.SessionTimeout },
+		Doc: "a silent member is dropped after it"},
+	{Key: "heartbeat.interval.ms", Default: "3000",
+		Field: func(c *Config) any { return &c.Group.HeartbeatInterval },
+		Doc:   "between heartbeats"},
+	{Key: "max.poll.interval.ms", Default: "300000",
+		Field: func(c *Config) any { return &c.Group.MaxPollInterval },
+		Doc:   "how long one record, or the records of one Poll, may take; see StallPolicy"},
+	{Key: "enable.auto.commit", Default: "true", Option: "ManualCommit",
+		Field: func(c *Config) any { return &c.Group.AutoCommit },
+		Doc:   "commit finished records periodically, in a rebalance and at Close; ManualCommit sets it to false"},
+	{Key: "auto.commit.interval.ms", Default: "5000", Option: "AutoCommit",
+		Field: func(c *Config) any { return &c.Group.AutoCommitInterval },
+		Doc:   "time between automatic commits"},
+	{Key: "exclude.internal.topics", Default: "true", Doc: "patterns do not match internal topics", Field: func(c *Config) any { return &c.ExcludeInternal }},
+	{Key: "share.acquire.mode", Default: "BATCH_OPTIMIZED", Doc: "whether a share consumer gets whole batches, or no more records than it requests (record_limit)", Differs: "auto: whole batches only while the application is fast",
+		Option: "Config.Group.AcquireMode", Apply: applyWord("share.acquire.mode", func(c *Config) *string { return &c.Group.AcquireMode }, "batch_optimized", "record_limit", "auto")},
+	{Key: "share.acknowledgement.mode", Default: "implicit", Doc: "whether the loops of a share consumer accept records by themselves", Differs: "auto: implicit in Records, explicit in Deliveries",
+		Option: "Config.Group.AcknowledgementMode", Apply: applyWord("share.acknowledgement.mode", func(c *Config) *string { return &c.Group.AcknowledgementMode }, "implicit", "explicit", "auto")},
+
+	// Only for Java.
 	{Key: "interceptor.classes", Default: "", Refuse: "names Java classes; use consumer.Intercept with a function"},
 	{Key: "internal.throw.on.fetch.stable.offset.unsupported", Default: "false", Refuse: "is internal to Kafka Streams"},
-})
-
-func fetchKeys() seam.Table[Config] {
-	return seam.Table[Config]{
-		{Key: "fetch.min.bytes", Default: "1", Doc: "data that a broker waits for before it responds", Field: func(c *Config) any { return &c.MinBytes }},
-		{Key: "fetch.max.wait.ms", Default: "500", Doc: "how long it waits at most", Field: func(c *Config) any { return &c.MaxWait }},
-		{Key: "fetch.max.bytes", Default: "52428800", Option: "MaxBytes", Apply: applySize(MaxBytes),
-			Doc: "size of one fetch response; if unset, less on a thin link"},
-		{Key: "max.partition.fetch.bytes", Default: "1048576",
-			Option: "MaxPartitionBytes", Apply: applySize(MaxPartitionBytes),
-			Doc: "size of one partition in one fetch response; if unset, more on a long link and less on a thin one"},
-		{Key: "max.poll.records", Default: "500", Doc: "the most records that Poll returns if n is not positive", Field: func(c *Config) any { return &c.MaxPollRecords }},
-		{Key: "default.api.timeout.ms", Default: "60000", Doc: "limit of calls without a deadline; how long a partition may fail silently", Field: func(c *Config) any { return &c.APITimeout }},
-		{Key: "client.rack", Default: "", Doc: "where the consumer runs, for the nearest replica", Field: func(c *Config) any { return &c.Rack }},
-		{Key: "check.crcs", Default: "true", Doc: "verify checksums", Field: func(c *Config) any { return &c.CheckCRC }},
-		{Key: "isolation.level", Default: "read_uncommitted", Doc: "whether aborted transactions are seen", Option: "Isolation", Apply: applyIsolation},
-		{Key: "auto.offset.reset", Default: "latest", Doc: "where to start without a committed offset, or when the offset is out of range", Option: "From", Apply: applyReset},
-		{Key: "key.deserializer", Default: "(required)", Doc: "how Any decodes keys", Differs: "bytes: a consumer returns bytes unless you wrap it with Any or NewTyped", Option: "Any",
-			Apply: applyFormat(func(c *Config) *format { return &c.keyFormat })},
-		{Key: "value.deserializer", Default: "(required)", Doc: "how Any decodes values", Differs: "bytes: a consumer returns bytes unless you wrap it with Any or NewTyped", Option: "Any",
-			Apply: applyFormat(func(c *Config) *format { return &c.valueFormat })},
-		{Key: "max.decompressed.batch.bytes", Default: "67108864", Doc: "what one batch may decompress to; not a key of Kafka's", Field: func(c *Config) any { return &c.MaxDecompressed }},
-	}
-}
-
-// groupKeys returns the properties of consumer groups and share groups.
-func groupKeys() seam.Table[Config] {
-	return seam.Table[Config]{
-		{Key: "group.id", Default: "(null)", Option: "Group", Field: func(c *Config) any { return &c.Group.ID },
-			Doc: "the group to join; with Assign, the group that only stores the offsets"},
-		{Key: "group.instance.id", Default: "(null)", Field: func(c *Config) any { return &c.Group.InstanceID },
-			Doc: "name of a static member"},
-		{Key: "group.protocol", Default: "classic", Doc: "the rebalance protocol: classic or consumer (KIP-848)", Differs: "auto: consumer where the cluster has it and partition.assignment.strategy is not set, else classic",
-			Option: "GroupProtocol", Apply: applyWord("group.protocol", func(c *Config) *string { return &c.Group.Protocol }, "classic", "consumer", "auto")},
-		{Key: "group.remote.assignor", Default: "(null)", Field: func(c *Config) any { return &c.Group.RemoteAssignor },
-			Doc: "the coordinator's assignor"},
-		{Key: "partition.assignment.strategy", Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
-			Doc: "the members' assignors (classic)", Differs: "not set means Kafka's two and leaves group.protocol its choice; set, it means classic unless group.protocol says otherwise", Option: "Assignors", Apply: applyAssignors},
-		{Key: "session.timeout.ms", Default: "45000", Field: func(c *Config) any { return &c.Group.SessionTimeout },
-			Doc: "a silent member is dropped after it"},
-		{Key: "heartbeat.interval.ms", Default: "3000",
-			Field: func(c *Config) any { return &c.Group.HeartbeatInterval },
-			Doc:   "between heartbeats"},
-		{Key: "max.poll.interval.ms", Default: "300000",
-			Field: func(c *Config) any { return &c.Group.MaxPollInterval },
-			Doc:   "how long one record, or the records of one Poll, may take; see StallPolicy"},
-		{Key: "enable.auto.commit", Default: "true", Option: "ManualCommit",
-			Field: func(c *Config) any { return &c.Group.AutoCommit },
-			Doc:   "commit finished records periodically, in a rebalance and at Close; ManualCommit sets it to false"},
-		{Key: "auto.commit.interval.ms", Default: "5000", Option: "AutoCommit",
-			Field: func(c *Config) any { return &c.Group.AutoCommitInterval },
-			Doc:   "time between automatic commits"},
-		{Key: "exclude.internal.topics", Default: "true", Doc: "patterns do not match internal topics", Field: func(c *Config) any { return &c.ExcludeInternal }},
-		{Key: "share.acquire.mode", Default: "BATCH_OPTIMIZED", Doc: "whether a share consumer gets whole batches, or no more records than it requests (record_limit)", Differs: "auto: whole batches only while the application is fast",
-			Option: "Config.Group.AcquireMode", Apply: applyWord("share.acquire.mode", func(c *Config) *string { return &c.Group.AcquireMode }, "batch_optimized", "record_limit", "auto")},
-		{Key: "share.acknowledgement.mode", Default: "implicit", Doc: "whether the loops of a share consumer accept records by themselves", Differs: "auto: implicit in Records, explicit in Deliveries",
-			Option: "Config.Group.AcknowledgementMode", Apply: applyWord("share.acknowledgement.mode", func(c *Config) *string { return &c.Group.AcknowledgementMode }, "implicit", "explicit", "auto")},
-	}
 }
 
 // applyWord returns a parser for a property with a fixed set of values. Like Kafka, it ignores case.
