@@ -31,11 +31,6 @@ const (
 	halted
 )
 
-// String names the state.
-func (s state) String() string {
-	return [...]string{"resolving", "validating", "fetching", "halted"}[s]
-}
-
 // partition is the fetcher's state of one partition. These rules hold between two steps:
 //
 //   - The fetcher's partitionList has it at slot.

@@ -102,8 +102,8 @@ func (g *Group) startTimers() {
 		every(max(g.Config.AutoCommitInterval, 10*time.Millisecond), g.autoCommit)
 	}
 	every(repeatEvery, func() { repeatQuietOffsets(g) })
-	watch := newStallWatch(g)
-	every(watch.every, watch.check)
+	watch := &StallWatch{g: g, Limit: g.Config.MaxPollInterval}
+	every(min(max(watch.Limit/20, time.Millisecond), 5*time.Second), watch.check)
 }
 
 // SetReadErr sets the error of the last Run or Serve, or of a stall. Health reports it until the next call that reads.

@@ -19,7 +19,6 @@ type Stall struct {
 type StallWatch struct {
 	g        *Group
 	Limit    time.Duration
-	every    time.Duration
 	seen     activity  // the loop's activity at the last check
 	since    time.Time // when seen last changed; zero while the loop waits for data
 	reported bool
@@ -27,11 +26,6 @@ type StallWatch struct {
 
 // activity is a fingerprint that changes whenever the reading loop makes progress.
 type activity struct{ ticks, held int64 }
-
-func newStallWatch(g *Group) *StallWatch {
-	limit := g.Config.MaxPollInterval
-	return &StallWatch{g: g, Limit: limit, every: min(max(limit/20, time.Millisecond), 5*time.Second)}
-}
 
 // check checks for a record that has been in progress for too long, and applies the StallPolicy.
 func (w *StallWatch) check() {
@@ -76,7 +70,7 @@ func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 	return s, g.readerID
 }
 
-// ForgetLoop makes the next call of loop begin anew.
+// ForgetLoop makes the next call of Loop begin anew.
 func (w *StallWatch) ForgetLoop() { w.since = time.Time{} }
 
 // onStall reports a stall, and leaves the group if the policy says so.

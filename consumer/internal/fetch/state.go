@@ -52,10 +52,6 @@ func (d *Driver) consumed(topic string, partition int32, id wire.UUID) machine.P
 			topic = t.Name
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if c := d.cells[machine.TopicPartition{Topic: topic, Partition: partition}]; c != nil {
-		return c.Position()
-	}
-	return nowhere
+	p, _ := d.Position(machine.TopicPartition{Topic: topic, Partition: partition})
+	return p
 }

@@ -77,12 +77,9 @@ func (s *session) exchange(req message.Request) {
 
 // noteFetches records the result of a fetch at each partition. One that the response leaves out has no error.
 func (s *session) noteFetches(sent time.Time, results []result, whole error) {
-	var failed map[*partition]error
+	failed := map[*partition]error{}
 	for _, r := range results {
 		if i, ok := s.find(r.id, r.index); ok && r.failed != nil {
-			if failed == nil {
-				failed = map[*partition]error{}
-			}
 			failed[s.parts[i]] = r.failed
 		}
 	}
