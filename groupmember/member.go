@@ -55,8 +55,8 @@ type Member struct {
 	held atomic.Int32 // requests in flight on connClass
 
 	// Owned by the run goroutine.
-	tracked       map[string]bool // topics
-	connClass     seam.Purpose    // the dedicated connection for JoinGroup and SyncGroup
+	tracked       []string     // topics
+	connClass     seam.Purpose // the dedicated connection for JoinGroup and SyncGroup
 	freeConnClass func()
 }
 
@@ -102,7 +102,7 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	}
 	m := &Member{
 		cfg: cfg, cl: cl, called: make(chan struct{}), wake: make(chan struct{}, 1), look: make(chan struct{}, 1),
-		machine: machine.New(cfg.machine(cl.Config())), claims: map[TopicPartition]*claim{}, tracked: map[string]bool{},
+		machine: machine.New(cfg.machine(cl.Config())), claims: map[TopicPartition]*claim{},
 		detach: func() {}, loss: new(atomic.Bool), place: newPlace(cl, cfg.GroupID),
 	}
 	if cfg.Pattern != "" {

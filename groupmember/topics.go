@@ -44,25 +44,14 @@ func (v view) Name(id wire.UUID) (string, bool) {
 // track makes the client keep the metadata of these topics, in place of the previous set. Topics that were found by id
 // are tracked separately.
 func (m *Member) track(topics []string) {
-	want := make(map[string]bool, len(topics))
-	for _, t := range topics {
-		want[t] = true
-		if !m.tracked[t] {
-			m.tracked[t] = true
-			seam.AddTopics(m.cl, t)
-		}
-	}
-	for t := range m.tracked {
-		if !want[t] {
-			delete(m.tracked, t)
-			seam.RemoveTopics(m.cl, t)
-		}
-	}
+	seam.AddTopics(m.cl, topics...) // first, so that the client never drops those that stay
+	seam.RemoveTopics(m.cl, m.tracked...)
+	m.tracked = topics
 }
 
 // untrack stops tracking all topics when the member ends.
 func (m *Member) untrack() {
-	m.track([]string{})
+	m.track(nil)
 	m.mu.Lock()
 	names := m.byID
 	m.byID = nil
