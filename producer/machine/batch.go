@@ -56,32 +56,37 @@ type Batch struct {
 	// Attempts counts the requests that carried it.
 	Attempts int
 
-	part      *Partition
-	pinned    bool    // sent in a transaction, so no record may be withdrawn
-	pipeline  *broker // of the latest attempt; during compression, the broker that waits for the batch
-	state     state
-	sequenced bool
-	// maybeWritten is set when an attempt may have reached the log without an acknowledgement. The batch is then "in
-	// doubt".
-	maybeWritten bool
+	history
+	part     *Partition
+	pipeline *broker // of the latest attempt; during compression, the broker that waits for the batch
+	state    state
 	// whole is set in the pieces of a batch that was split while it was in doubt.
-	whole    *splitInDoubt
-	refusals int // attempts that failed because of other records; they do not count against Config.Retries
+	whole *splitInDoubt
 	// probe is set once the batch has moved into a sequence gap; see probe.go. It is not split then, because a piece
 	// could look like a duplicate.
 	probe bool
-	// chained is set if the broker acknowledged this producer shortly before the batch was created. The broker then
-	// accepts no later batch unless it has this one.
-	chained bool
 	// completed is set when the batch has left the queue. Its buffer is released once it is not being compressed or
 	// split (rewriting), and no request in flight contains it (requestRefs).
 	completed   bool
 	rewriting   bool
 	requestRefs int
 	result      Verdict
-	lastCode    errcode.Code
-	lastErr     error
-	lastText    string // the broker's error message for lastCode
+}
+
+// history is what the attempts so far mean for the records of a batch. Its pieces inherit that when it is split.
+type history struct {
+	pinned    bool // sent in a transaction, so no record may be withdrawn
+	sequenced bool
+	// maybeWritten is set when an attempt may have reached the log without an acknowledgement. The batch is then "in
+	// doubt".
+	maybeWritten bool
+	// chained is set if the broker acknowledged this producer shortly before the batch was created. The broker then
+	// accepts no later batch unless it has this one.
+	chained  bool
+	refusals int // attempts that failed because of other records; they do not count against Config.Retries
+	lastCode errcode.Code
+	lastErr  error
+	lastText string // the broker's error message for lastCode
 }
 
 // Partition returns the partition of the batch. It is nil until the batch is passed to the machine.

@@ -250,7 +250,6 @@ func (m *Machine) touchAll() {
 	for _, b := range m.brokers {
 		b.dirty = true
 	}
-	m.leaderless.dirty = true
 }
 
 // onLeaderChanged moves the partition to its new leader. Requests in flight to the old leader continue until they get a

@@ -46,7 +46,7 @@ func (m *Machine) onPieceNotFound(now time.Time, b *Batch, res *Result) {
 		b.state = waiting
 		first.becomeProbe()
 	case first == b || first.awaitsLaterBatch():
-		m.fail(b, Verdict{Code: res.Code, Result: *res})
+		m.failWith(b, res)
 	default:
 		m.retry(now, b, res.Code, nil) // an earlier batch is being retried
 	}

@@ -81,7 +81,7 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 
 	switch {
 	case b.probe && res.Code == errcode.DuplicateSequenceNumber: // other records may have that sequence
-		m.fail(b, Verdict{Code: res.Code, Result: *res})
+		m.failWith(b, res)
 	case t&success != 0:
 		if res.Code == errcode.DuplicateSequenceNumber {
 			// An earlier attempt wrote the batch, and the broker no longer knows its offset.
@@ -116,7 +116,7 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 	case t&retriable != 0:
 		m.retry(now, b, res.Code, nil)
 	default:
-		m.fail(b, Verdict{Code: res.Code, Result: *res})
+		m.failWith(b, res)
 	}
 }
 
@@ -168,7 +168,7 @@ func (m *Machine) onBatchNotFound(now time.Time, b *Batch, res *Result) {
 	case later.result.Outcome == Acked && b.chained:
 		b.resolve(Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
 	default:
-		m.fail(b, Verdict{Code: res.Code, Result: *res})
+		m.failWith(b, res)
 	}
 }
 
@@ -181,7 +181,7 @@ func (m *Machine) onSequenceError(now time.Time, b *Batch, t trait, res *Result)
 	p := b.part
 	if res.Code != errcode.OutOfOrderSequenceNumber {
 		if b.maybeWritten {
-			m.fail(b, Verdict{Code: res.Code, Result: *res})
+			m.failWith(b, res)
 			return
 		}
 		p.renewID = p.renewID || t&needsNewID != 0
@@ -249,6 +249,9 @@ func (m *Machine) fail(b *Batch, v Verdict) {
 	}
 	m.resolveFailed(b, v)
 }
+
+// failWith is fail with the broker's result.
+func (m *Machine) failWith(b *Batch, res *Result) { m.fail(b, Verdict{Code: res.Code, Result: *res}) }
 
 // resolveFailed resolves a batch with an error. That fails its transaction, or leaves a gap in the sequences.
 func (m *Machine) resolveFailed(b *Batch, v Verdict) {
@@ -318,16 +321,10 @@ func (m *Machine) onDivided(e *Event) {
 		x.part = p
 		x.state = waiting
 		x.Attempts = b.Attempts
-		x.pinned = b.pinned
-		x.chained = b.chained
-		x.sequenced = b.sequenced
 		x.ProducerID = b.ProducerID
 		x.Epoch = b.Epoch
-		x.refusals = b.refusals
-		x.maybeWritten = b.maybeWritten
+		x.history = b.history
 		x.whole = whole
-		x.lastCode, x.lastErr = b.lastCode, b.lastErr
-		x.lastText = b.lastText
 		m.watchAge(x)
 		if b.sequenced {
 			x.BaseSequence = seq

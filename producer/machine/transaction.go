@@ -121,7 +121,7 @@ func (m *Machine) onTxnSequenceError(now time.Time, b *Batch, t trait, res *Resu
 		m.retry(now, b, res.Code, nil)
 		return
 	}
-	m.fail(b, Verdict{Code: res.Code, Result: *res})
+	m.failWith(b, res)
 }
 
 // retryIsPointless reports whether the transaction is aborting and does not need to know the batch's outcome.
