@@ -12,7 +12,7 @@ import (
 )
 
 // transactional is seam.Transactional, where its methods are described. Warm, Partitions and Config are the
-// producer's own.
+// producer's own. Its other methods that take records must not be added to that interface: they name no transaction.
 type transactional struct{ *Producer }
 
 func init() {
