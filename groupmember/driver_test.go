@@ -395,7 +395,7 @@ func TestBrokerRestartIsSurvived(t *testing.T) {
 
 func TestPatternFindsNewTopics(t *testing.T) {
 	bubble(t, func(t *testing.T, cl *client.Client, s *scripted, peer *wiretest.Peer) {
-		m, err := groupmember.Join(t.Context(), cl, groupmember.Group("g"), groupmember.Pattern("a|log-.*"))
+		m, err := groupmember.Join(t.Context(), cl, groupmember.Group("g"), groupmember.Pattern(`log-.*|\Qa`))
 		require.NoError(t, err)
 		require.Equal(t, []groupmember.TopicPartition{tp("a", 0), tp("a", 1)}, m.Assignment())
 		peer.SetTopic("log-1", 1, 1)

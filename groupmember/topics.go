@@ -140,4 +140,9 @@ func (m *Member) discoverOnce() {
 }
 
 // whole compiles re2 so that it must match a whole name. It panics if re2 is invalid.
-func whole(re2 string) *regexp.Regexp { return regexp.MustCompile("^(?:" + re2 + ")$") }
+func whole(re2 string) *regexp.Regexp {
+	if re, err := regexp.Compile("^(?:" + re2 + ")$"); err == nil {
+		return re
+	}
+	return regexp.MustCompile("^(?:" + re2 + `\E)$`) // an open \Q has quoted the end
+}

@@ -72,10 +72,7 @@ func parseSelectors(list string) (map[string]*regexp.Regexp, error) {
 		if !slices.Contains(MetricsSelectors, name) {
 			return nil, illegal(suggestName(name, MetricsSelectors))
 		}
-		if _, err := CompileJava(expr); err != nil {
-			return nil, illegal(err.Error())
-		}
-		re, err := regexp.Compile(`\A(?:` + expr + `)\z`)
+		re, err := CompileJavaWhole(expr)
 		if err != nil {
 			return nil, illegal(err.Error())
 		}

@@ -22,6 +22,17 @@ func CompileJava(expr string) (*regexp.Regexp, error) {
 	return re, err
 }
 
+// CompileJavaWhole is CompileJava for an expression that must match a whole text.
+func CompileJavaWhole(expr string) (*regexp.Regexp, error) {
+	if _, err := CompileJava(expr); err != nil {
+		return nil, err
+	}
+	if re, err := regexp.Compile(`\A(?:` + expr + `)\z`); err == nil {
+		return re, nil
+	}
+	return regexp.Compile(`\A(?:` + expr + `\E)\z`) // an open \Q has quoted the end
+}
+
 // findJavaOnly returns the position and name of the first construct that Go lacks or reads differently.
 func findJavaOnly(expr string) (at int, what string) {
 	inClass, quoted := false, false

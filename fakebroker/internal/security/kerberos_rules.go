@@ -70,10 +70,10 @@ func newKerberosRule(m []string) (r kerberosRule, err error) {
 		return r, errors.New("[ is followed by how many parts a principal has: 1 or 2")
 	}
 	if m[7] != "" {
-		if _, err = config.CompileJava(m[8]); err != nil {
+		r.match, err = config.CompileJavaWhole(m[8])
+		if err != nil {
 			return r, err
 		}
-		r.match = regexp.MustCompile(`\A(?:` + m[8] + `)\z`)
 	}
 	if m[9] != "" {
 		r.from, err = config.CompileJava(m[10])

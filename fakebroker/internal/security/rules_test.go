@@ -76,3 +76,14 @@ func FuzzRules(f *testing.F) {
 		}
 	})
 }
+
+func TestARuleMayEndInAnOpenQuote(t *testing.T) {
+	rules, err := ParseCertificateRules(`RULE:CN=(.*),\QOU=a.b/$1/`)
+	require.NoError(t, err)
+	name, err := rules.Name("CN=app,OU=a.b")
+	require.NoError(t, err)
+	require.Equal(t, "app", name)
+
+	_, err = ParseKerberosRules("REALM", []string{`RULE:[1:$1](\Qa.b)`})
+	require.NoError(t, err)
+}

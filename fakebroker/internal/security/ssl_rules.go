@@ -63,7 +63,10 @@ func newCertificateRule(expr, to, fold string) (r certificateRule, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.whole = regexp.MustCompile(`\A(?:` + expr + `)\z`)
+	r.whole, err = config.CompileJavaWhole(expr)
+	if err != nil {
+		return r, err
+	}
 	r.to, err = parseReplacement(to, r.inner, true)
 	return r, err
 }
