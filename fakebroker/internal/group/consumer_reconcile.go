@@ -120,11 +120,12 @@ func (r *reconciliation) next() *consumerMember {
 	x.revoking = nil
 	for topic := range r.target {
 		for partition := range r.wanted(topic) {
-			switch _, has := r.member.assigned[topic][partition]; {
-			case has:
-			case r.c.ownedByOther(topic, partition, append(r.gone, x.id)...):
+			if _, has := r.member.assigned[topic][partition]; has {
+				continue
+			}
+			if r.c.ownedByOther(topic, partition, append(r.gone, x.id)...) {
 				x.state = memberUnreleased
-			default:
+			} else {
 				x.assigned.put(topic, partition, r.targetEpoch)
 			}
 		}

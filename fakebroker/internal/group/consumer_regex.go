@@ -28,7 +28,8 @@ type resolvedRegex struct {
 func compileRegex(pattern string) (matches func(topic string) bool, bad *refusal) {
 	re, err := regexp.Compile(pattern)
 	if err == nil {
-		re.Longest() // and no anchors around the pattern, which an open \Q would quote
+		// Anchors around the pattern would not do: an open \Q quotes the closing one.
+		re.Longest()
 		return func(topic string) bool { return re.FindString(topic) == topic }, nil
 	}
 	text := err.Error()

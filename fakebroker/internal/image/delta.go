@@ -131,7 +131,8 @@ func (d *Delta) apply(rec logrecord.Record) error {
 	return fmt.Errorf("type %d is not applied", rec.APIKey())
 }
 
-// Image ends the delta: the image with all records applied.
+// Image ends the delta: the image with all records applied. Each call writes to that image, so a subscriber, which
+// shares it with other goroutines, must use the image that it gets with the delta.
 func (d *Delta) Image() *Image {
 	i := d.img
 	i.topics, i.names = d.topics.Map(), d.names.Map()
