@@ -101,12 +101,13 @@ func (x *consumerMember) supports(name string) bool {
 const firstEpoch = 1
 
 func newConsumerGroup(ctx groupContext) *consumerGroup {
-	return &consumerGroup{
-		roster:  newRoster[*consumerMember](ctx),
+	c := &consumerGroup{
 		target:  make(map[string]assignor.Partitions),
 		regexes: make(map[string]*resolvedRegex),
 		owners:  make(map[wire.UUID]map[int32]string),
 	}
+	c.roster = newRoster(ctx, c.removeMembers)
+	return c
 }
 
 // subscribed reports whether a member reads a topic, by name or by its resolved regular expression.

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -97,21 +96,4 @@ func (c *consumerGroup) onTimer(now time.Time, key timerKey, out *coordinator.Re
 	case key.kind == conversionSync:
 		c.evict(now, key.member, SyncTimeout, out)
 	}
-}
-
-func (c *consumerGroup) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
-	x := cmp.Or(c.members[member], c.members[c.static[member]])
-	if x == nil {
-		return false
-	}
-	c.removeMembers([]*consumerMember{x}, x.event(cause), out)
-	return true
-}
-
-func (c *consumerGroup) evictAll(_ time.Time, why Event, out *coordinator.Result) bool {
-	if len(c.members) == 0 {
-		return false
-	}
-	c.removeMembers(c.sorted(), why, out)
-	return true
 }

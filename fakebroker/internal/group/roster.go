@@ -1,10 +1,12 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -25,11 +27,16 @@ type roster[M rosterMember] struct {
 	static      map[string]string // instance id -> member id
 	targetEpoch int32             // the group epoch that the target assignment was computed for
 	targetAt    int64             // when it was computed, in ms; 0 allows a new one at once
+
+	remove removal[M]
 }
 
-func newRoster[M rosterMember](ctx groupContext) roster[M] {
+// A removal proposes the records with which members leave a group.
+type removal[M any] func(gone []M, why Event, out *coordinator.Result)
+
+func newRoster[M rosterMember](ctx groupContext, remove removal[M]) roster[M] {
 	return roster[M]{groupContext: ctx, epoch: firstEpoch, targetEpoch: firstEpoch,
-		members: make(map[string]M), static: make(map[string]string)}
+		members: make(map[string]M), static: make(map[string]string), remove: remove}
 }
 
 // put adds or replaces a member.
@@ -110,6 +117,24 @@ func (r *roster[M]) sender(id string, instance *string, joins bool) (old, replac
 			id, *instance, current)
 	}
 	return none, r.members[current], nil
+}
+
+func (r *roster[M]) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
+	var none M
+	x := cmp.Or(r.members[member], r.members[r.static[member]])
+	if x == none {
+		return false
+	}
+	r.remove([]M{x}, x.core().event(cause), out)
+	return true
+}
+
+func (r *roster[M]) evictAll(_ time.Time, why Event, out *coordinator.Result) bool {
+	if len(r.members) == 0 {
+		return false
+	}
+	r.remove(r.sorted(), why, out)
+	return true
 }
 
 // targetIsRecent reports whether the assignment interval delays the next target assignment.

@@ -36,7 +36,9 @@ type shareMember struct {
 func newShareMember(id string) *shareMember { return &shareMember{memberCore: memberCore{id: id}} }
 
 func newShareGroup(ctx groupContext) *shareGroup {
-	return &shareGroup{roster: newRoster[*shareMember](ctx), target: make(map[string]assignor.Partitions)}
+	s := &shareGroup{target: make(map[string]assignor.Partitions)}
+	s.roster = newRoster(ctx, s.removeMembers)
+	return s
 }
 
 func (s *shareGroup) currentState() State {

@@ -1,8 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -12,10 +10,11 @@ import (
 
 // leave removes a member. Its acquired records are released elsewhere, when its share session ends.
 func (s *shareGroup) leave(r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
-	if _, bad := s.find(req.MemberId, nil); bad != nil {
+	x, bad := s.find(req.MemberId, nil)
+	if bad != nil {
 		return bad
 	}
-	s.removeMembers([]string{req.MemberId}, MemberLeft, out)
+	s.removeMembers([]*shareMember{x}, x.event(MemberLeft), out)
 	resp := message.NewShareGroupHeartbeatResponse()
 	resp.MemberId, resp.MemberEpoch = &req.MemberId, leaveEpoch
 	out.Reply(r.Ticket, ShareHeartbeatResult{Response: resp})
@@ -23,11 +22,13 @@ func (s *shareGroup) leave(r coordinator.Request, req *message.ShareGroupHeartbe
 }
 
 // removeMembers removes members and bumps the group epoch.
-func (s *shareGroup) removeMembers(gone []string, why Cause, out *coordinator.Result) {
-	for _, member := range gone {
-		out.Tombstone(&logrecord.ShareGroupCurrentMemberAssignmentKey{GroupId: s.g.id, MemberId: member})
-		out.Tombstone(&logrecord.ShareGroupTargetAssignmentMemberKey{GroupId: s.g.id, MemberId: member})
-		out.Tombstone(&logrecord.ShareGroupMemberMetadataKey{GroupId: s.g.id, MemberId: member})
+func (s *shareGroup) removeMembers(members []*shareMember, why Event, out *coordinator.Result) {
+	var gone []string
+	for _, x := range members {
+		gone = append(gone, x.id)
+		out.Tombstone(&logrecord.ShareGroupCurrentMemberAssignmentKey{GroupId: s.g.id, MemberId: x.id})
+		out.Tombstone(&logrecord.ShareGroupTargetAssignmentMemberKey{GroupId: s.g.id, MemberId: x.id})
+		out.Tombstone(&logrecord.ShareGroupMemberMetadataKey{GroupId: s.g.id, MemberId: x.id})
 	}
 	c := shareChange{m: s.m, id: s.g.id, s: s, gone: gone, epoch: s.epoch + 1, hash: s.hash}
 	c.rehash()
@@ -38,16 +39,16 @@ func (s *shareGroup) removeMembers(gone []string, why Cause, out *coordinator.Re
 	out.Written = append(out.Written, func(now time.Time, _ *coordinator.Result) {
 		for _, member := range gone {
 			s.stopTimer(sessionTimer, member)
-			s.note(now, c.epoch, Event{Cause: why, Member: member})
+			s.note(now, c.epoch, Event{Cause: why.Cause, Member: member})
 		}
 	})
 }
 
 // onTimer removes a member whose session has expired.
-func (s *shareGroup) onTimer(_ time.Time, key timerKey, out *coordinator.Result) {
+func (s *shareGroup) onTimer(now time.Time, key timerKey, out *coordinator.Result) {
 	defer s.m.retryOnFailure(key, out)
-	if s.members[key.member] != nil && key.kind == sessionTimer {
-		s.removeMembers([]string{key.member}, SessionTimeout, out)
+	if key.kind == sessionTimer {
+		s.evict(now, key.member, SessionTimeout, out)
 	}
 }
 
@@ -57,20 +58,4 @@ func (s *shareGroup) onLoaded(now time.Time, _ *coordinator.Result) {
 	for _, x := range s.sorted() {
 		s.startTimer(now, sessionTimer, x.id, s.settings().session)
 	}
-}
-
-func (s *shareGroup) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
-	if s.members[member] == nil {
-		return false
-	}
-	s.removeMembers([]string{member}, cause, out)
-	return true
-}
-
-func (s *shareGroup) evictAll(_ time.Time, why Event, out *coordinator.Result) bool {
-	if len(s.members) == 0 {
-		return false
-	}
-	s.removeMembers(slices.Sorted(maps.Keys(s.members)), why.Cause, out)
-	return true
 }

@@ -63,13 +63,14 @@ type endpoint struct {
 }
 
 func newStreamsGroup(ctx groupContext) *streamsGroup {
-	return &streamsGroup{
-		roster:    newRoster[*streamsMember](ctx),
+	s := &streamsGroup{
 		validated: -1,
 		described: descriptions{stored: -1, failed: -1},
 		target:    make(map[string]tasks),
 		soft:      streamsSoft{stale: true, offsets: make(map[string]*taskOffsets)},
 	}
+	s.roster = newRoster(ctx, s.removeMembers)
+	return s
 }
 
 func newStreamsMember(id string) *streamsMember {

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
@@ -57,21 +56,4 @@ func (s *streamsGroup) removeMembers(gone []*streamsMember, why Event, out *coor
 		}
 		s.note(now, epoch, why)
 	})
-}
-
-func (s *streamsGroup) evict(_ time.Time, member string, cause Cause, out *coordinator.Result) bool {
-	x := cmp.Or(s.members[member], s.members[s.static[member]])
-	if x == nil {
-		return false
-	}
-	s.removeMembers([]*streamsMember{x}, x.event(cause), out)
-	return true
-}
-
-func (s *streamsGroup) evictAll(_ time.Time, why Event, out *coordinator.Result) bool {
-	if len(s.members) == 0 {
-		return false
-	}
-	s.removeMembers(s.sorted(), why, out)
-	return true
 }
