@@ -106,20 +106,10 @@ func (s *streamsGroup) ownedSince(x *streamsMember, c commit) (epoch int32, ok b
 	return epoch, ok
 }
 
-// tombstones proposes the records that delete the group.
+// tombstones proposes the records that delete the group, which must be empty.
 func (s *streamsGroup) tombstones(out *coordinator.Result) {
 	id := s.g.id
-	members := s.sorted()
-	for _, x := range members {
-		out.Tombstone(&logrecord.StreamsGroupCurrentMemberAssignmentKey{GroupId: id, MemberId: x.id})
-	}
-	for _, x := range members {
-		out.Tombstone(&logrecord.StreamsGroupTargetAssignmentMemberKey{GroupId: id, MemberId: x.id})
-	}
 	out.Tombstone(&logrecord.StreamsGroupTargetAssignmentMetadataKey{GroupId: id})
-	for _, x := range members {
-		out.Tombstone(&logrecord.StreamsGroupMemberMetadataKey{GroupId: id, MemberId: x.id})
-	}
 	out.Tombstone(&logrecord.StreamsGroupMetadataKey{GroupId: id})
 	out.Tombstone(&logrecord.StreamsGroupTopologyKey{GroupId: id})
 }
