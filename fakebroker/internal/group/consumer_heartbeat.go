@@ -134,7 +134,8 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 	resp.HeartbeatIntervalMs = c.settings().heartbeatMs
 	reassigned := old == nil || !sameParts(old.assigned, after.assigned)
 	if req.MemberEpoch == joinEpoch || full || reassigned {
-		resp.Assignment = responseAssignment(after.assigned)
+		resp.Assignment = &message.ConsumerGroupHeartbeatResponseAssignment{
+			TopicPartitions: appendPartitions([]topicEntry{}, listsOf(after.assigned))}
 	}
 	if upgraded, ok := c.g.protocol.(*classicGroup); ok {
 		for _, x := range upgraded.members { // upgrade has responded to these requests, even if the write fails
@@ -176,14 +177,6 @@ func applyHeartbeat(x *consumerMember, r coordinator.Request, req *message.Consu
 		x.regex = *req.SubscribedTopicRegex
 	}
 	return nil
-}
-
-func responseAssignment(p parts) *message.ConsumerGroupHeartbeatResponseAssignment {
-	a := &message.ConsumerGroupHeartbeatResponseAssignment{TopicPartitions: []message.ConsumerGroupHeartbeatResponseTopicPartitions{}}
-	for _, t := range recordParts(p) {
-		a.TopicPartitions = append(a.TopicPartitions, message.ConsumerGroupHeartbeatResponseTopicPartitions{TopicId: t.TopicId, Partitions: t.Partitions})
-	}
-	return a
 }
 
 // A memberUpdate processes one join or heartbeat for a consumer group, in either protocol. It updates the member's

@@ -205,9 +205,7 @@ func recordEpoch(id string, epoch int32, hash int64, out *coordinator.Result) {
 // recordTarget proposes one member's target assignment.
 func recordTarget(id, member string, t assignor.Partitions, out *coordinator.Result) {
 	v := &logrecord.ConsumerGroupTargetAssignmentMemberValue{}
-	for _, topic := range sortedTopics(t) {
-		v.TopicPartitions = append(v.TopicPartitions, logrecord.ConsumerGroupTargetAssignmentMemberValueTopicPartition{TopicId: topic, Partitions: t[topic]})
-	}
+	v.TopicPartitions = appendPartitions(v.TopicPartitions, t)
 	out.Record(&logrecord.ConsumerGroupTargetAssignmentMemberKey{GroupId: id, MemberId: member}, v, 0)
 }
 

@@ -104,10 +104,7 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 	resp.HeartbeatIntervalMs = s.settings().heartbeatMs
 	if req.MemberEpoch == joinEpoch || req.SubscribedTopicNames != nil || !sameTarget(before.assigned, after.assigned) {
 		resp.Assignment = &message.ShareGroupHeartbeatResponseAssignment{TopicPartitions: []message.ShareGroupHeartbeatResponseTopicPartitions{}}
-		for _, t := range sortedTopics(after.assigned) {
-			resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions,
-				message.ShareGroupHeartbeatResponseTopicPartitions{TopicId: t, Partitions: after.assigned[t]})
-		}
+		resp.Assignment.TopicPartitions = appendPartitions(resp.Assignment.TopicPartitions, after.assigned)
 	}
 	out.Reply(r.Ticket, ShareHeartbeatResult{Response: resp, Order: order})
 	s.finish(now, before, after, out)

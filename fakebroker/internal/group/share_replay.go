@@ -62,13 +62,7 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 			delete(s.target, k.MemberId)
 			return
 		}
-		t := make(assignor.Partitions, len(v.TopicPartitions))
-		for i := range v.TopicPartitions {
-			if p := v.TopicPartitions[i].Partitions; len(p) > 0 { // Apache Kafka also writes topics without partitions
-				t[v.TopicPartitions[i].TopicId] = slices.Sorted(slices.Values(p))
-			}
-		}
-		s.target[k.MemberId] = t
+		s.target[k.MemberId] = readShareAssignment(v.TopicPartitions)
 	case *logrecord.ShareGroupCurrentMemberAssignmentKey:
 		v, _ := value.(*logrecord.ShareGroupCurrentMemberAssignmentValue)
 		s.replayCurrent(k.MemberId, v)
@@ -93,12 +87,7 @@ func (s *shareGroup) replayCurrent(id string, v *logrecord.ShareGroupCurrentMemb
 	v = cmp.Or(v, &logrecord.ShareGroupCurrentMemberAssignmentValue{})
 	x.epoch = v.MemberEpoch
 	x.previous = v.PreviousMemberEpoch
-	x.assigned = make(assignor.Partitions, len(v.AssignedPartitions))
-	for _, t := range v.AssignedPartitions {
-		if len(t.Partitions) > 0 {
-			x.assigned[t.TopicId] = slices.Sorted(slices.Values(t.Partitions))
-		}
-	}
+	x.assigned = readShareAssignment(v.AssignedPartitions)
 	s.members[id] = &x
 }
 
@@ -113,9 +102,7 @@ func recordShareEpoch(id string, epoch int32, hash int64, out *coordinator.Resul
 
 func recordShareTarget(id, member string, t assignor.Partitions, out *coordinator.Result) {
 	v := &logrecord.ShareGroupTargetAssignmentMemberValue{}
-	for _, topic := range sortedTopics(t) {
-		v.TopicPartitions = append(v.TopicPartitions, logrecord.ShareGroupTargetAssignmentMemberValueTopicPartition{TopicId: topic, Partitions: t[topic]})
-	}
+	v.TopicPartitions = appendPartitions(v.TopicPartitions, t)
 	out.Record(&logrecord.ShareGroupTargetAssignmentMemberKey{GroupId: id, MemberId: member}, v, 0)
 }
 
@@ -126,8 +113,6 @@ func recordShareTargetEpoch(id string, epoch int32, at int64, out *coordinator.R
 
 func recordShareCurrent(id string, x *shareMember, out *coordinator.Result) {
 	v := &logrecord.ShareGroupCurrentMemberAssignmentValue{MemberEpoch: x.epoch, PreviousMemberEpoch: x.previous}
-	for _, topic := range sortedTopics(x.assigned) {
-		v.AssignedPartitions = append(v.AssignedPartitions, logrecord.ShareGroupCurrentMemberAssignmentValueTopicPartitions{TopicId: topic, Partitions: x.assigned[topic]})
-	}
+	v.AssignedPartitions = appendPartitions(v.AssignedPartitions, x.assigned)
 	out.Record(&logrecord.ShareGroupCurrentMemberAssignmentKey{GroupId: id, MemberId: x.id}, v, 0)
 }

@@ -91,9 +91,7 @@ func (s *streamsGroup) describeMember(x *streamsMember) message.StreamsGroupDesc
 	if e := x.endpoint; e != nil {
 		d.UserEndpoint = &message.StreamsGroupDescribeResponseEndpoint{Host: e.host, Port: e.port}
 	}
-	for _, key := range slices.Sorted(maps.Keys(x.tags)) {
-		d.ClientTags = append(d.ClientTags, message.StreamsGroupDescribeResponseKeyValue{Key: key, Value: x.tags[key]})
-	}
+	d.ClientTags = appendPairs(d.ClientTags, x.tags)
 	if o := s.soft.offsets[x.id]; o != nil {
 		d.TaskOffsets, d.TaskEndOffsets = describeOffsets(o.reached), describeOffsets(o.end)
 	}
@@ -101,13 +99,9 @@ func (s *streamsGroup) describeMember(x *streamsMember) message.StreamsGroupDesc
 }
 
 func describeTasks(t *tasks) message.StreamsGroupDescribeResponseAssignment {
-	list := func(s taskSet) (all []message.StreamsGroupDescribeResponseTaskIds) {
-		s.ids(func(subtopology string, partitions []int32) {
-			all = append(all, message.StreamsGroupDescribeResponseTaskIds{SubtopologyId: subtopology, Partitions: partitions})
-		})
-		return all
-	}
-	return message.StreamsGroupDescribeResponseAssignment{ActiveTasks: list(t[activeTask]), StandbyTasks: list(t[standbyTask]), WarmupTasks: list(t[warmupTask])}
+	var none []message.StreamsGroupDescribeResponseTaskIds
+	return message.StreamsGroupDescribeResponseAssignment{ActiveTasks: appendTasks(none, t[activeTask]),
+		StandbyTasks: appendTasks(none, t[standbyTask]), WarmupTasks: appendTasks(none, t[warmupTask])}
 }
 
 func describeOffsets(offsets map[string]map[int32]int64) (all []message.StreamsGroupDescribeResponseTaskOffset) {

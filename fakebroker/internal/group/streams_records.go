@@ -1,9 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
@@ -15,20 +12,15 @@ func recordStreamsMember(id string, x *streamsMember, out *coordinator.Result) {
 	if e := x.endpoint; e != nil {
 		v.UserEndpoint = &logrecord.StreamsGroupMemberMetadataValueEndpoint{Host: e.host, Port: e.port}
 	}
-	for _, key := range slices.Sorted(maps.Keys(x.tags)) {
-		v.ClientTags = append(v.ClientTags, logrecord.StreamsGroupMemberMetadataValueKeyValue{Key: key, Value: x.tags[key]})
-	}
+	v.ClientTags = appendPairs(v.ClientTags, x.tags)
 	out.Record(&logrecord.StreamsGroupMemberMetadataKey{GroupId: id, MemberId: x.id}, v, 0)
 }
 
 // recordStreams proposes a StreamsGroupMetadata record.
 func recordStreams(id string, epoch int32, hash int64, validated int32, configs map[string]string, d descriptions, out *coordinator.Result) {
 	v := &logrecord.StreamsGroupMetadataValue{Epoch: epoch, MetadataHash: hash, ValidatedTopologyEpoch: validated,
-		LastAssignmentConfigs:          []logrecord.LastAssignmentConfig{},
+		LastAssignmentConfigs:          appendPairs([]pairEntry{}, configs),
 		StoredDescriptionTopologyEpoch: d.stored, FailedDescriptionTopologyEpoch: d.failed}
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		v.LastAssignmentConfigs = append(v.LastAssignmentConfigs, logrecord.LastAssignmentConfig{Key: key, Value: configs[key]})
-	}
 	out.Record(&logrecord.StreamsGroupMetadataKey{GroupId: id}, v, 0)
 }
 
@@ -39,14 +31,10 @@ func recordTopology(id string, v *logrecord.StreamsGroupTopologyValue, out *coor
 
 // recordTasksTarget proposes one member's target assignment.
 func recordTasksTarget(id, member string, t *tasks, out *coordinator.Result) {
-	list := func(s taskSet) (all []logrecord.StreamsGroupTargetAssignmentMemberValueTaskIds) {
-		s.ids(func(subtopology string, partitions []int32) {
-			all = append(all, logrecord.StreamsGroupTargetAssignmentMemberValueTaskIds{SubtopologyId: subtopology, Partitions: partitions})
-		})
-		return all
-	}
+	var none []logrecord.StreamsGroupTargetAssignmentMemberValueTaskIds
 	out.Record(&logrecord.StreamsGroupTargetAssignmentMemberKey{GroupId: id, MemberId: member}, &logrecord.StreamsGroupTargetAssignmentMemberValue{
-		ActiveTasks: list(t[activeTask]), StandbyTasks: list(t[standbyTask]), WarmupTasks: list(t[warmupTask])}, 0)
+		ActiveTasks: appendTasks(none, t[activeTask]), StandbyTasks: appendTasks(none, t[standbyTask]),
+		WarmupTasks: appendTasks(none, t[warmupTask])}, 0)
 }
 
 // recordTasksTargetEpoch proposes the TargetAssignmentMetadata record, which completes a target assignment.

@@ -66,7 +66,7 @@ func (s *streamsGroup) replay(key, value logrecord.Record) {
 	case *logrecord.StreamsGroupTargetAssignmentMemberKey:
 		delete(s.target, k.MemberId)
 		if v, ok := value.(*logrecord.StreamsGroupTargetAssignmentMemberValue); ok {
-			s.target[k.MemberId] = replayTarget(v)
+			s.target[k.MemberId] = readTasks(v.ActiveTasks, v.StandbyTasks, v.WarmupTasks)
 		}
 	case *logrecord.StreamsGroupCurrentMemberAssignmentKey:
 		v, _ := value.(*logrecord.StreamsGroupCurrentMemberAssignmentValue)
@@ -154,17 +154,6 @@ func replayTasks(epoch int32, lists ...[]logrecord.StreamsGroupCurrentMemberAssi
 					}
 				}
 				t[r].put(taskID{list[i].SubtopologyId, p}, since)
-			}
-		}
-	}
-	return t
-}
-
-func replayTarget(v *logrecord.StreamsGroupTargetAssignmentMemberValue) (t tasks) {
-	for r, list := range [roles][]logrecord.StreamsGroupTargetAssignmentMemberValueTaskIds{v.ActiveTasks, v.StandbyTasks, v.WarmupTasks} {
-		for i := range list {
-			for _, p := range list[i].Partitions {
-				t[r].put(taskID{list[i].SubtopologyId, p}, 0)
 			}
 		}
 	}

@@ -21,9 +21,9 @@ func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsHeartbeatRes
 	resp.TaskOffsetIntervalMs, resp.AcceptableRecoveryLag = settings.offsetIntervalMs, settings.acceptableLag
 	joins, moved := b.req.MemberEpoch == joinEpoch, !b.before.assigned.same(&x.assigned)
 	if joins || moved {
-		resp.ActiveTasks = responseTasks(x.assigned[activeTask])
-		resp.StandbyTasks = responseTasks(x.assigned[standbyTask])
-		resp.WarmupTasks = responseTasks(x.assigned[warmupTask])
+		resp.ActiveTasks = appendTasks([]taskEntry{}, x.assigned[activeTask])
+		resp.StandbyTasks = appendTasks([]taskEntry{}, x.assigned[standbyTask])
+		resp.WarmupTasks = appendTasks([]taskEntry{}, x.assigned[warmupTask])
 	}
 	if !sameEndpoint(b.before.endpoint, x.endpoint) || (moved && x.endpoint != nil) {
 		soft.endpoints++
@@ -40,14 +40,6 @@ func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsHeartbeatRes
 	resp.Status = b.status()
 	resp.TopologyDescriptionRequired = b.wantsDescription(now)
 	return &StreamsHeartbeatResult{Response: resp, Missing: b.ch.plan.missing}
-}
-
-func responseTasks(s taskSet) []message.StreamsGroupHeartbeatResponseTaskIds {
-	list := []message.StreamsGroupHeartbeatResponseTaskIds{}
-	s.ids(func(subtopology string, partitions []int32) {
-		list = append(list, message.StreamsGroupHeartbeatResponseTaskIds{SubtopologyId: subtopology, Partitions: partitions})
-	})
-	return list
 }
 
 // status returns the problems to report to the member, with Apache Kafka's order and messages.

@@ -97,15 +97,7 @@ func ownedTasks(req *message.StreamsGroupHeartbeatRequest) *tasks {
 	if req.ActiveTasks == nil || req.StandbyTasks == nil || req.WarmupTasks == nil {
 		return nil
 	}
-	var owned tasks
-	for r, list := range [roles][]message.StreamsGroupHeartbeatRequestTaskIds{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
-		for i := range list {
-			for _, p := range list[i].Partitions {
-				owned[r].put(taskID{list[i].SubtopologyId, p}, 0)
-			}
-		}
-	}
-	return &owned
+	return new(readTasks(req.ActiveTasks, req.StandbyTasks, req.WarmupTasks))
 }
 
 // within reports whether o contains every task of t in the same role.
