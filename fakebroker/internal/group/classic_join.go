@@ -325,8 +325,9 @@ func deref(s *string) string {
 	return *s
 }
 
-func sameText(a, b *string) bool {
-	return (a == nil) == (b == nil) && deref(a) == deref(b)
+// sameValue reports whether two nullable fields are both null, or equal.
+func sameValue[T comparable](a, b *T) bool {
+	return a == b || (a != nil && b != nil && *a == *b)
 }
 
 // record proposes a GroupMetadata record with the group's current state.

@@ -179,10 +179,7 @@ func (c *classicGroup) onTimer(now time.Time, key timerKey, out *coordinator.Res
 func (c *classicGroup) partitionCounts(topics map[string]bool) map[string]int {
 	counts := make(map[string]int, len(topics))
 	for name := range topics {
-		counts[name] = 0
-		if t := c.m.env.Image.Topic(name); t != nil {
-			counts[name] = len(t.Partitions)
-		}
+		counts[name] = int(c.m.env.Image.Topic(name).Count())
 	}
 	return counts
 }

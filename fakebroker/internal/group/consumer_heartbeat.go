@@ -234,7 +234,7 @@ func (a *memberUpdate) resubscribed(before *consumerMember) bool {
 		before = &consumerMember{}
 	}
 	x := a.updated
-	return !slices.Equal(before.topics, x.topics) || !sameText(before.assignor, x.assignor) ||
+	return !slices.Equal(before.topics, x.topics) || !sameValue(before.assignor, x.assignor) ||
 		(before.regex != x.regex && (x.regex == "" || a.ch.c.regexes[x.regex] != nil))
 }
 
@@ -310,7 +310,7 @@ func (c *consumerGroup) watchRevocation(now time.Time, x *consumerMember) {
 
 func sameMember(a, b *consumerMember) bool {
 	return a.sameClient(b.core()) && slices.Equal(a.topics, b.topics) && a.regex == b.regex &&
-		sameText(a.assignor, b.assignor) && sameClassic(a, b)
+		sameValue(a.assignor, b.assignor) && sameClassic(a, b)
 }
 
 // merge appends the records, responses and callbacks of from to out.

@@ -33,7 +33,7 @@ func (x *memberCore) update(r coordinator.Request, instance, rack *string, rebal
 
 // sameClient compares the fields that update sets.
 func (x *memberCore) sameClient(y *memberCore) bool {
-	return sameText(x.instance, y.instance) && sameText(x.rack, y.rack) &&
+	return sameValue(x.instance, y.instance) && sameValue(x.rack, y.rack) &&
 		x.clientID == y.clientID && x.clientHost == y.clientHost && x.rebalanceMs == y.rebalanceMs
 }
 

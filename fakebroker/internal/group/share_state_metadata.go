@@ -32,14 +32,11 @@ func (s *shareStateMetadata) ready() assignor.Partitions {
 // unassigned reports whether an initialized partition of a subscribed topic is in no target assignment.
 func (c *shareChange) unassigned() bool {
 	s := c.s
-	given := make(map[wire.UUID]map[int32]bool)
+	given := make(parts)
 	for _, t := range s.target {
 		for topic, partitions := range t {
-			if given[topic] == nil {
-				given[topic] = make(map[int32]bool)
-			}
 			for _, p := range partitions {
-				given[topic][p] = true
+				given.put(topic, p, 0)
 			}
 		}
 	}
@@ -48,7 +45,7 @@ func (c *shareChange) unassigned() bool {
 			continue
 		}
 		for _, p := range partitions {
-			if !given[topic][p] {
+			if _, ok := given[topic][p]; !ok {
 				return true
 			}
 		}

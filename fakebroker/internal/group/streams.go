@@ -65,6 +65,7 @@ type endpoint struct {
 func newStreamsGroup(ctx groupContext) *streamsGroup {
 	s := &streamsGroup{
 		validated: -1,
+		holders:   make(holders),
 		described: descriptions{stored: -1, failed: -1},
 		target:    make(map[string]tasks),
 		soft:      streamsSoft{stale: true, offsets: make(map[string]*taskOffsets)},

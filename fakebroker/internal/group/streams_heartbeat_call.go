@@ -104,16 +104,12 @@ func (b *streamsHeartbeatCall) updateMember(time.Time) *refusal {
 }
 
 func sameStreamsMember(a, b *streamsMember) bool {
-	return a.sameClient(b.core()) && sameEndpoint(a.endpoint, b.endpoint) && sameAssignmentInputs(a, b)
+	return a.sameClient(b.core()) && sameValue(a.endpoint, b.endpoint) && sameAssignmentInputs(a, b)
 }
 
 // sameAssignmentInputs reports whether two members are equal in the fields that affect task assignment.
 func sameAssignmentInputs(a, b *streamsMember) bool {
-	return a.topologyEpoch == b.topologyEpoch && sameText(a.rack, b.rack) && a.process == b.process && maps.Equal(a.tags, b.tags)
-}
-
-func sameEndpoint(a, b *endpoint) bool {
-	return a == b || (a != nil && b != nil && *a == *b)
+	return a.topologyEpoch == b.topologyEpoch && sameValue(a.rack, b.rack) && a.process == b.process && maps.Equal(a.tags, b.tags)
 }
 
 // checkTopology compares the member's topology with the group's. The first topology becomes the group's and cannot be

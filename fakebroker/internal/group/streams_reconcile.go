@@ -115,12 +115,12 @@ func (r *taskReconciliation) sort() *taskStep {
 // taken reports whether the member cannot have t in that role yet. An active task must have no active owner, and no
 // other member of the same process may have the task.
 func (r *taskReconciliation) taken(as role, t taskID) bool {
-	if as == activeTask && r.s.holders.any(activeTask, t) {
+	if as == activeTask && len(r.s.holders[heldTask{activeTask, t}]) > 0 {
 		return true
 	}
 	for other := range roles {
 		own := other != as && r.member.assigned[other].has(t) && (as == standbyTask || other != activeTask)
-		if r.s.holders.at(r.member.process, other, t) && !own {
+		if r.s.holders[heldTask{other, t}][r.member.process] > 0 && !own {
 			return true
 		}
 	}

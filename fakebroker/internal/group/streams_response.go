@@ -25,7 +25,7 @@ func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsHeartbeatRes
 		resp.StandbyTasks = appendTasks([]taskEntry{}, x.assigned[standbyTask])
 		resp.WarmupTasks = appendTasks([]taskEntry{}, x.assigned[warmupTask])
 	}
-	if !sameEndpoint(b.before.endpoint, x.endpoint) || (moved && x.endpoint != nil) {
+	if !sameValue(b.before.endpoint, x.endpoint) || (moved && x.endpoint != nil) {
 		soft.endpoints++
 	}
 	if soft.endpoints != b.req.EndpointInformationEpoch {

@@ -110,34 +110,26 @@ func (t *tasks) within(o *tasks) bool {
 }
 
 // holders counts, for each role, task and process, the members that own the task or are still revoking it.
-type holders [roles]map[taskID]map[string]int
+type holders map[heldTask]tally
 
-func (h *holders) add(x *streamsMember, n int) {
+type heldTask struct {
+	role role
+	id   taskID
+}
+
+func (h holders) add(x *streamsMember, n int) {
 	for _, t := range []*tasks{&x.assigned, &x.revoking} {
-		for r := range t {
-			t[r].each(func(id taskID, _ int32) { h.count(role(r), id, x.process, n) })
+		for r := range roles {
+			t[r].each(func(id taskID, _ int32) { h.count(heldTask{r, id}, x.process, n) })
 		}
 	}
 }
 
-func (h *holders) count(r role, id taskID, process string, n int) {
-	if h[r] == nil {
-		h[r] = make(map[taskID]map[string]int)
-	}
-	if h[r][id] == nil {
-		h[r][id] = make(map[string]int)
-	}
-	h[r][id][process] += n
-	if h[r][id][process] <= 0 {
-		delete(h[r][id], process)
-		if len(h[r][id]) == 0 {
-			delete(h[r], id)
-		}
+func (h holders) count(t heldTask, process string, n int) {
+	processes := h[t]
+	processes.add(n, process)
+	h[t] = processes
+	if len(processes) == 0 {
+		delete(h, t)
 	}
 }
-
-// at reports whether a process has a task in a role.
-func (h *holders) at(process string, r role, id taskID) bool { return h[r][id][process] > 0 }
-
-// any reports whether any process has a task in a role.
-func (h *holders) any(r role, id taskID) bool { return len(h[r][id]) > 0 }

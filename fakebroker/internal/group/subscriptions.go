@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 )
 
-// A tally counts the members that subscribe to each topic or pattern, so that one member's change does not walk all others. The
-// zero value is empty.
+// A tally counts members by name, such as a topic or pattern that they subscribe to, so that one member's change does
+// not walk all others. The zero value is empty.
 type tally map[string]int
 
 func (t *tally) add(n int, names ...string) {
