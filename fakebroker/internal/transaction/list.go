@@ -32,10 +32,11 @@ func NewFilter(r *message.ListTransactionsRequest) (f Filter, unknown []string, 
 	}
 	if r.TransactionalIdPattern != nil && *r.TransactionalIdPattern != "" {
 		var err error
-		f.pattern, err = regexp.Compile("^(?:" + *r.TransactionalIdPattern + ")$")
+		f.pattern, err = regexp.Compile(*r.TransactionalIdPattern)
 		if err != nil {
 			return f, unknown, errcode.InvalidRegularExpression
 		}
+		f.pattern.Longest() // it must match the whole id; anchors around it could change how it is parsed
 	}
 	return f, unknown, errcode.None
 }
@@ -44,7 +45,7 @@ func (f *Filter) passes(t *txn, nowMs int64) bool {
 	return (len(f.producers) == 0 || slices.Contains(f.producers, t.producerID)) &&
 		(!f.byState || slices.Contains(f.states, t.state)) &&
 		(f.durationMs < 0 || nowMs-t.start > f.durationMs) &&
-		(f.pattern == nil || f.pattern.MatchString(t.id))
+		(f.pattern == nil || f.pattern.FindString(t.id) == t.id)
 }
 
 func (m *Machine) list(now time.Time, ticket coordinator.Ticket, f Filter, out *coordinator.Result) {
