@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // sessions is the active controller's soft state about brokers: each one's last heartbeat and metadata offset. It is in
@@ -81,7 +82,7 @@ func (s *sessions) deadline() (first time.Time) {
 		return first
 	}
 	for _, one := range s.brokers {
-		first = earlier(first, one.due())
+		first = wait.Earlier(first, one.due())
 	}
 	return first
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // Activate starts the periodic work of an active controller: fencing brokers whose sessions end, and leader elections.
@@ -30,13 +31,8 @@ func (c *Controller) EndSession(now time.Time, b *image.Broker) {
 }
 
 // Deadline is when Tick has something to do; zero is never. It changes with each call of another method.
-func (c *Controller) Deadline() time.Time { return earlier(c.sessions.deadline(), c.tasks.deadline()) }
-
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
+func (c *Controller) Deadline() time.Time {
+	return wait.Earlier(c.sessions.deadline(), c.tasks.deadline())
 }
 
 // Tick runs one piece of work that is due, if any. Call it until Deadline is after now. The result has no response.
@@ -95,7 +91,7 @@ func (all tasks) stop() {
 
 func (all tasks) deadline() (first time.Time) {
 	for i := range all {
-		first = earlier(first, all[i].next)
+		first = wait.Earlier(first, all[i].next)
 	}
 	return first
 }

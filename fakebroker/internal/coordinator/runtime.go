@@ -194,13 +194,8 @@ func (r *Runtime) end() {
 
 func (r *Runtime) deadline() (next time.Time) {
 	for _, s := range r.shards {
-		if !s.active {
-			continue
-		}
-		for _, t := range [...]time.Time{s.machine.Deadline(), s.expires} {
-			if !t.IsZero() && (next.IsZero() || t.Before(next)) {
-				next = t
-			}
+		if s.active {
+			next = wait.Earlier(next, wait.Earlier(s.machine.Deadline(), s.expires))
 		}
 	}
 	return next

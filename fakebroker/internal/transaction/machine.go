@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -132,11 +133,11 @@ func (m *Machine) Deadline() (next time.Time) {
 	if len(m.parked) > 0 {
 		next = m.parked[0].until
 	}
-	if m.open > 0 && (next.IsZero() || m.nextAbortCheck.Before(next)) {
-		next = m.nextAbortCheck
+	if m.open > 0 {
+		next = wait.Earlier(next, m.nextAbortCheck)
 	}
-	if len(m.txns) > 0 && (next.IsZero() || m.nextExpiryCheck.Before(next)) {
-		next = m.nextExpiryCheck
+	if len(m.txns) > 0 {
+		next = wait.Earlier(next, m.nextExpiryCheck)
 	}
 	return next
 }

@@ -1,6 +1,7 @@
 // Package wait has the small mechanisms of waiting that the broker's packages share.
 //
 //	Backoff        the wait before a retry
+//	Earlier        the first of two deadlines
 //	Sleep, Pause   a wait that ends with a context, or with a channel
 //	Signal         wakes all goroutines that wait for a change
 //	Every          limits how often a warning is logged
@@ -8,5 +9,5 @@
 //
 // The SDK has its own in client/seam/wait, because the broker shares no code with the client but wire.
 //
-// The package starts no goroutine. Pure machines may use Backoff and Every, which read no clock.
+// The package starts no goroutine. Pure machines may use Backoff, Earlier and Every, which read no clock.
 package wait

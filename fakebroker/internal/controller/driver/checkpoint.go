@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // checkpointIfDue writes a snapshot of the image after metadata.log.max.record.bytes.between.snapshots of new records,
@@ -129,9 +130,7 @@ func (d *Driver) deadline() (next time.Time) {
 		return next
 	}
 	for _, t := range []time.Time{d.checkpointDue(), d.noOpDue(), d.deferredDue(), d.beginAt, d.machine.Deadline()} {
-		if !t.IsZero() && (next.IsZero() || t.Before(next)) {
-			next = t
-		}
+		next = wait.Earlier(next, t)
 	}
 	return next
 }
