@@ -7,7 +7,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group/assignor"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -156,17 +155,6 @@ func (c *shareChange) subscriptions() tally {
 	for _, id := range changed {
 		if old := c.s.members[id]; old != nil {
 			topics.add(-1, old.topics...)
-		}
-	}
-	return topics
-}
-
-// topics returns the existing topics that the members subscribe to, sorted by name.
-func (c *shareChange) topics() []*image.Topic {
-	var topics []*image.Topic
-	for _, name := range slices.Sorted(maps.Keys(c.subscriptions())) {
-		if t := c.m.env.Image.Topic(name); t != nil {
-			topics = append(topics, t)
 		}
 	}
 	return topics

@@ -80,7 +80,11 @@ type ShareDone struct {
 func (c *shareChange) initialize(now time.Time, out *coordinator.Result) *ShareOrder {
 	retry := millis(c.m.env.Config.Int("group.share.initialize.retry.interval.ms"))
 	order := &ShareOrder{Group: c.id, Epoch: c.epoch}
-	for _, t := range c.topics() {
+	for _, name := range slices.Sorted(maps.Keys(c.subscriptions())) {
+		t := c.m.env.Image.Topic(name)
+		if t == nil {
+			continue
+		}
 		known := c.s.stateMetadata.initialized[t.ID]
 		if pending := c.s.stateMetadata.initializing[t.ID]; len(pending) > 0 && now.Sub(c.s.stateMetadata.requestedAt[t.ID]) < retry {
 			known = append(slices.Clone(known), pending...)
