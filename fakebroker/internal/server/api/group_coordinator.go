@@ -20,8 +20,8 @@ func (b *Broker) submitToGroup(r *request.Request, id string, body any, respond 
 // handleByGroup passes a request about one group to its coordinator unchanged. The coordinator responds to
 // SyncGroup when the leader's assignment is stored, and to OffsetCommit when the offsets are committed.
 func handleByGroup(b *Broker, r *request.Request) {
-	id, _ := r.Member()
-	b.submitToGroup(r, id, r.Body, func(response any, code errcode.Code) {
+	group, _ := r.Member()
+	b.submitToGroup(r, group, r.Body, func(response any, code errcode.Code) {
 		if code != errcode.None {
 			r.RespondError(code)
 			return

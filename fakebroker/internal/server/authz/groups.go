@@ -14,8 +14,8 @@ import (
 // authorizeGroup requires READ on the group for the requests of its members, and DESCRIBE on the topics that they
 // subscribe to.
 func authorizeGroup(_ *checker, r *request.Request, next func()) {
-	id, _ := r.Member()
-	if !r.MayGroup(acl.Read, id) {
+	group, _ := r.Member()
+	if !r.MayGroup(acl.Read, group) {
 		r.RespondError(errcode.GroupAuthorizationFailed)
 		return
 	}

@@ -33,6 +33,8 @@ func (r *Request) Continue(left, refused int, next func()) {
 
 // Filter reduces items, which is a list of r's body, to those that may accepts, and continues with next. Before the
 // response is sent, merge gets it, and the response that RespondError would give to the other items.
+//
+// items must point into r.Body: the error response is built from the body, while it briefly has only the refused items.
 func Filter[T any, R message.Response](r *Request, items *[]T, may func(*T) bool, code errcode.Code, next func(),
 	merge func(resp, failed R)) {
 	allowed, refused := Split(*items, may)
