@@ -176,6 +176,20 @@ func keep[T any](items *[]T, may func(*T) bool) (denied []T) {
 	return denied
 }
 
+// filterTopics reduces a list of a request to the topics on which the client may do an operation, and continues with
+// next. Before the response is sent, deny adds the errors of each other topic to it.
+func filterTopics[T any, R message.Response](r *request.Request, topics *[]T, o acl.Operation, name func(*T) string,
+	next func(), deny func(resp R, topic T)) {
+	may := mayTopics(r, o)
+	denied := keep(topics, func(t *T) bool { return may(name(t)) })
+	amend(r, func(resp R) {
+		for _, d := range denied {
+			deny(resp, d)
+		}
+	})
+	r.Continue(len(*topics), len(denied), next)
+}
+
 // amend is Request.Amend for a function that takes the response type of the API.
 func amend[R message.Response](r *request.Request, f func(R)) {
 	r.Amend(func(resp message.Response) { f(resp.(R)) })

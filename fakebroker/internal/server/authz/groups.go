@@ -195,22 +195,19 @@ func authorizeOffsetDelete(_ *checker, r *request.Request, next func()) {
 		r.RespondError(errcode.GroupAuthorizationFailed)
 		return
 	}
-	may := mayTopics(r, acl.Read)
-	denied := keep(&req.Topics, func(t *message.OffsetDeleteRequestTopic) bool { return may(t.Name) })
-	amend(r, func(deleted *message.OffsetDeleteResponse) {
-		if deleted.ErrorCode != 0 {
-			return
-		}
-		for _, d := range denied {
+	name := func(t *message.OffsetDeleteRequestTopic) string { return t.Name }
+	filterTopics(r, &req.Topics, acl.Read, name, next,
+		func(deleted *message.OffsetDeleteResponse, d message.OffsetDeleteRequestTopic) {
+			if deleted.ErrorCode != 0 {
+				return
+			}
 			t := message.OffsetDeleteResponseTopic{Name: d.Name}
 			for _, p := range d.Partitions {
 				t.Partitions = append(t.Partitions, message.OffsetDeleteResponsePartition{PartitionIndex: p.PartitionIndex,
 					ErrorCode: topicDenied})
 			}
 			deleted.Topics = append(deleted.Topics, t)
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }
 
 // authorizeListGroups lists all groups for a client that may describe the cluster, and otherwise only the groups that

@@ -12,10 +12,9 @@ const topicDenied = int16(errcode.TopicAuthorizationFailed)
 
 func authorizeListOffsets(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.ListOffsetsRequest)
-	may := mayTopics(r, acl.Describe)
-	denied := keep(&req.Topics, func(t *message.ListOffsetsTopic) bool { return may(t.Name) })
-	amend(r, func(listed *message.ListOffsetsResponse) {
-		for _, d := range denied {
+	name := func(t *message.ListOffsetsTopic) string { return t.Name }
+	filterTopics(r, &req.Topics, acl.Describe, name, next,
+		func(listed *message.ListOffsetsResponse, d message.ListOffsetsTopic) {
 			t := message.ListOffsetsTopicResponse{Name: d.Name}
 			for _, part := range d.Partitions {
 				p := message.ListOffsetsPartitionResponse{}
@@ -24,26 +23,21 @@ func authorizeListOffsets(_ *checker, r *request.Request, next func()) {
 				t.Partitions = append(t.Partitions, p)
 			}
 			listed.Topics = append(listed.Topics, t)
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }
 
 func authorizeDeleteRecords(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DeleteRecordsRequest)
-	may := mayTopics(r, acl.Delete)
-	denied := keep(&req.Topics, func(t *message.DeleteRecordsTopic) bool { return may(t.Name) })
-	amend(r, func(deleted *message.DeleteRecordsResponse) {
-		for _, d := range denied {
+	name := func(t *message.DeleteRecordsTopic) string { return t.Name }
+	filterTopics(r, &req.Topics, acl.Delete, name, next,
+		func(deleted *message.DeleteRecordsResponse, d message.DeleteRecordsTopic) {
 			t := message.DeleteRecordsTopicResult{Name: d.Name}
 			for _, p := range d.Partitions {
 				t.Partitions = append(t.Partitions, message.DeleteRecordsPartitionResult{PartitionIndex: p.PartitionIndex,
 					LowWatermark: -1, ErrorCode: topicDenied})
 			}
 			deleted.Topics = append(deleted.Topics, t)
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }
 
 // authorizeOffsetForLeaderEpoch requires CLUSTER_ACTION, as followers have it, or else DESCRIBE on each topic.
@@ -53,10 +47,9 @@ func authorizeOffsetForLeaderEpoch(_ *checker, r *request.Request, next func()) 
 		return
 	}
 	req := r.Body.(*message.OffsetForLeaderEpochRequest)
-	may := mayTopics(r, acl.Describe)
-	denied := keep(&req.Topics, func(t *message.OffsetForLeaderTopic) bool { return may(t.Topic) })
-	amend(r, func(ends *message.OffsetForLeaderEpochResponse) {
-		for _, d := range denied {
+	name := func(t *message.OffsetForLeaderTopic) string { return t.Topic }
+	filterTopics(r, &req.Topics, acl.Describe, name, next,
+		func(ends *message.OffsetForLeaderEpochResponse, d message.OffsetForLeaderTopic) {
 			t := message.OffsetForLeaderTopicResult{Topic: d.Topic}
 			for _, part := range d.Partitions {
 				p := message.OffsetForLeaderEpochResponseEpochEndOffset{}
@@ -65,26 +58,19 @@ func authorizeOffsetForLeaderEpoch(_ *checker, r *request.Request, next func()) 
 				t.Partitions = append(t.Partitions, p)
 			}
 			ends.Topics = append(ends.Topics, t)
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }
 
 func authorizeDescribeProducers(_ *checker, r *request.Request, next func()) {
 	req := r.Body.(*message.DescribeProducersRequest)
-	may := mayTopics(r, acl.Read)
-	denied := keep(&req.Topics, func(t *message.DescribeProducersRequestTopicRequest) bool {
-		return may(t.Name)
-	})
-	amend(r, func(described *message.DescribeProducersResponse) {
-		for _, d := range denied {
+	name := func(t *message.DescribeProducersRequestTopicRequest) string { return t.Name }
+	filterTopics(r, &req.Topics, acl.Read, name, next,
+		func(described *message.DescribeProducersResponse, d message.DescribeProducersRequestTopicRequest) {
 			t := message.TopicResponse{Name: d.Name}
 			for _, index := range d.PartitionIndexes {
 				t.Partitions = append(t.Partitions, message.PartitionResponse{PartitionIndex: index, ErrorCode: topicDenied,
 					ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 			}
 			described.Topics = append(described.Topics, t)
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }

@@ -93,12 +93,9 @@ func authorizeAlterShareGroupOffsets(c *checker, r *request.Request, next func()
 		r.Reject(errcode.GroupAuthorizationFailed)
 		return
 	}
-	may := mayTopics(r, acl.Read)
-	denied := keep(&req.Topics, func(t *message.AlterShareGroupOffsetsRequestTopic) bool {
-		return may(t.TopicName)
-	})
-	amend(r, func(altered *message.AlterShareGroupOffsetsResponse) {
-		for _, d := range denied {
+	name := func(t *message.AlterShareGroupOffsetsRequestTopic) string { return t.TopicName }
+	filterTopics(r, &req.Topics, acl.Read, name, next,
+		func(altered *message.AlterShareGroupOffsetsResponse, d message.AlterShareGroupOffsetsRequestTopic) {
 			t := message.AlterShareGroupOffsetsResponseTopic{TopicName: d.TopicName}
 			for _, p := range d.Partitions {
 				t.Partitions = append(t.Partitions, message.AlterShareGroupOffsetsResponsePartition{PartitionIndex: p.PartitionIndex,
@@ -106,9 +103,7 @@ func authorizeAlterShareGroupOffsets(c *checker, r *request.Request, next func()
 					ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
 			}
 			altered.Responses = append(altered.Responses, t)
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }
 
 func authorizeDeleteShareGroupOffsets(_ *checker, r *request.Request, next func()) {
@@ -117,16 +112,11 @@ func authorizeDeleteShareGroupOffsets(_ *checker, r *request.Request, next func(
 		r.Reject(errcode.GroupAuthorizationFailed)
 		return
 	}
-	may := mayTopics(r, acl.Read)
-	denied := keep(&req.Topics, func(t *message.DeleteShareGroupOffsetsRequestTopic) bool {
-		return may(t.TopicName)
-	})
-	amend(r, func(deleted *message.DeleteShareGroupOffsetsResponse) {
-		for _, d := range denied {
+	name := func(t *message.DeleteShareGroupOffsetsRequestTopic) string { return t.TopicName }
+	filterTopics(r, &req.Topics, acl.Read, name, next,
+		func(deleted *message.DeleteShareGroupOffsetsResponse, d message.DeleteShareGroupOffsetsRequestTopic) {
 			deleted.Responses = append(deleted.Responses, message.DeleteShareGroupOffsetsResponseTopic{TopicName: d.TopicName,
 				ErrorCode:    topicDenied,
 				ErrorMessage: errresp.AuthorizationText(errcode.TopicAuthorizationFailed)})
-		}
-	})
-	r.Continue(len(req.Topics), len(denied), next)
+		})
 }
