@@ -1,9 +1,6 @@
 package api
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
@@ -19,21 +16,10 @@ func handleListTransactions(b *Broker, r *request.Request) {
 		r.RespondError(code)
 		return
 	}
-	b.Transactions.Runtime.SubmitAll(coordinator.Request{Body: filter}, func(results map[int32]coordinator.Reply) {
-		resp := message.NewListTransactionsResponse()
-		resp.UnknownStateFilters = unknown
-		for _, partition := range slices.Sorted(maps.Keys(results)) {
-			a := results[partition]
-			if a.Code == errcode.NotCoordinator { // the partition has just moved, and its new leader lists it
-				continue
-			}
-			if a.Code != errcode.None {
-				r.RespondError(a.Code)
-				return
-			}
-			resp.TransactionStates = append(resp.TransactionStates,
-				a.Response.([]message.ListTransactionsResponseTransactionState)...)
-		}
-		r.Respond(resp)
+	resp := message.NewListTransactionsResponse()
+	resp.UnknownStateFilters = unknown
+	listAll(r, b.Transactions.Runtime, coordinator.Request{Body: filter}, resp, func(part any) {
+		resp.TransactionStates = append(resp.TransactionStates,
+			part.([]message.ListTransactionsResponseTransactionState)...)
 	})
 }
