@@ -27,11 +27,7 @@ func (b *Node) alterConfigs(r *request.Request, a alterRules) {
 		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType),
 			Name: req.Resources[i].ResourceName}
 	}
-	forward, join := splitResources(named, req.Resources, a,
-		func(r config.Resource, f *apiError) message.AlterConfigsResponseAlterConfigsResourceResponse {
-			return message.AlterConfigsResponseAlterConfigsResourceResponse{
-				ErrorCode: int16(f.code), ErrorMessage: f.message(), ResourceType: int8(r.Type), ResourceName: r.Name}
-		})
+	forward, join := splitResources[message.AlterConfigsResponseAlterConfigsResourceResponse](named, req.Resources, a)
 	respond := func(controlled []message.AlterConfigsResponseAlterConfigsResourceResponse) {
 		r.Respond(&message.AlterConfigsResponse{Responses: join(controlled)})
 	}

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // alterRules are the points in which brokers and controllers treat a request to alter configs differently.
@@ -18,10 +19,16 @@ const (
 	repeatedAtController = "Duplicate resource."
 )
 
+// An alterResult is the result for one resource. Both types have the same fields, so they convert.
+type alterResult interface {
+	message.AlterConfigsResponseAlterConfigsResourceResponse |
+		message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse
+}
+
 // splitResources runs the local checks of a request to alter configs, and returns the resources to forward to the
 // controller. join merges the controller's results with the local ones, in the order of the request.
-func splitResources[Resource, Row any](named []config.Resource, resources []Resource, a alterRules,
-	row func(config.Resource, *apiError) Row) (forward []Resource, join func(controlled []Row) []Row) {
+func splitResources[Row alterResult, Resource any](named []config.Resource, resources []Resource,
+	a alterRules) (forward []Resource, join func(controlled []Row) []Row) {
 	results := make([]*apiError, len(named))
 	rejectRepeated(named, results, a.repeated)
 	for i := range named {
@@ -38,7 +45,8 @@ func splitResources[Resource, Row any](named []config.Resource, resources []Reso
 				rows, controlled = append(rows, controlled[0]), controlled[1:]
 				continue
 			}
-			rows = append(rows, row(named[i], a))
+			rows = append(rows, Row(message.AlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(a.code),
+				ErrorMessage: a.message(), ResourceType: int8(named[i].Type), ResourceName: named[i].Name}))
 		}
 		return rows
 	}

@@ -43,11 +43,8 @@ func (b *Node) incrementalAlterConfigs(r *request.Request, a alterRules) {
 		named[i] = config.Resource{Type: config.ResourceType(req.Resources[i].ResourceType),
 			Name: req.Resources[i].ResourceName}
 	}
-	forward, join := splitResources(named, req.Resources, a,
-		func(r config.Resource, f *apiError) message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse {
-			return message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{
-				ErrorCode: int16(f.code), ErrorMessage: f.message(), ResourceType: int8(r.Type), ResourceName: r.Name}
-		})
+	forward, join := splitResources[message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse](named,
+		req.Resources, a)
 	respond := func(controlled []message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse) {
 		r.Respond(&message.IncrementalAlterConfigsResponse{Responses: join(controlled)})
 	}
