@@ -1,8 +1,6 @@
 package api
 
 import (
-	"slices"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -23,13 +21,9 @@ func handleAlterReplicaLogDirs(b *Broker, r *request.Request) {
 }
 
 func addMoveResult(resp *message.AlterReplicaLogDirsResponse, topic string, index int32, code errcode.Code) {
-	i := slices.IndexFunc(resp.Results, func(t message.AlterReplicaLogDirTopicResult) bool {
+	t := request.Entry(&resp.Results, func(t message.AlterReplicaLogDirTopicResult) bool {
 		return t.TopicName == topic
-	})
-	if i < 0 {
-		i = len(resp.Results)
-		resp.Results = append(resp.Results, message.AlterReplicaLogDirTopicResult{TopicName: topic})
-	}
-	resp.Results[i].Partitions = append(resp.Results[i].Partitions,
+	}, message.AlterReplicaLogDirTopicResult{TopicName: topic})
+	t.Partitions = append(t.Partitions,
 		message.AlterReplicaLogDirPartitionResult{PartitionIndex: index, ErrorCode: int16(code)})
 }

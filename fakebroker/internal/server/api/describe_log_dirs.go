@@ -36,11 +36,8 @@ func handleDescribeLogDirs(b *Broker, r *request.Request) {
 }
 
 func appendLog(d *message.DescribeLogDirsResult, l storage.LogInfo) {
-	i := slices.IndexFunc(d.Topics, func(t message.DescribeLogDirsTopic) bool { return t.Name == l.Partition.Topic })
-	if i < 0 {
-		i = len(d.Topics)
-		d.Topics = append(d.Topics, message.DescribeLogDirsTopic{Name: l.Partition.Topic})
-	}
-	d.Topics[i].Partitions = append(d.Topics[i].Partitions, message.DescribeLogDirsPartition{
+	t := request.Entry(&d.Topics, func(t message.DescribeLogDirsTopic) bool { return t.Name == l.Partition.Topic },
+		message.DescribeLogDirsTopic{Name: l.Partition.Topic})
+	t.Partitions = append(t.Partitions, message.DescribeLogDirsPartition{
 		PartitionIndex: l.Partition.Partition, PartitionSize: l.Size, OffsetLag: l.OffsetLag, IsFutureKey: l.Future})
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
@@ -198,12 +197,9 @@ func (q *verifier) sendOnce(v *verification) (concurrent bool) {
 		if v.results[t.at].guard == 0 {
 			continue
 		}
-		n := slices.IndexFunc(topics, func(a message.AddPartitionsToTxnTopic) bool { return a.Name == t.topic.Name })
-		if n < 0 {
-			n = len(topics)
-			topics = append(topics, message.AddPartitionsToTxnTopic{Name: t.topic.Name})
-		}
-		topics[n].Partitions = append(topics[n].Partitions, t.index)
+		topic := request.Entry(&topics, func(a message.AddPartitionsToTxnTopic) bool { return a.Name == t.topic.Name },
+			message.AddPartitionsToTxnTopic{Name: t.topic.Name})
+		topic.Partitions = append(topic.Partitions, t.index)
 	}
 	result := make(chan map[string]map[int32]errcode.Code, 1)
 	q.b.Transactions.Verify(q.transactionID, q.producerID, q.epoch, topics, !q.adds(), func(codes map[string]map[int32]errcode.Code) { result <- codes })

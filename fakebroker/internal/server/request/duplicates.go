@@ -1,6 +1,10 @@
 package request
 
-import "github.com/ottla-kafka/ottla/wire"
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/wire"
+)
 
 // A request may name a topic or a partition twice. Kafka collects them in maps, so a repeated topic gets one result,
 // and the last entry of a repeated partition wins. The functions here do the same. They return input without duplicates
@@ -23,6 +27,17 @@ func MergeTopics[T any, K comparable](topics []T, key func(*T) K, merge func(int
 		merged = append(merged, topics[i])
 	}
 	return merged
+}
+
+// Entry returns the first element of a list that matches. If there is none, it appends fresh and returns that. It
+// serves to group partitions by topic.
+func Entry[T any](list *[]T, matches func(T) bool, fresh T) *T {
+	i := slices.IndexFunc(*list, matches)
+	if i < 0 {
+		i = len(*list)
+		*list = append(*list, fresh)
+	}
+	return &(*list)[i]
 }
 
 // LastOfEach keeps the last entry of each partition, at the position of the first.

@@ -283,15 +283,11 @@ func (f *shareFetch) respond() {
 		}
 	}
 	for _, key := range f.order {
-		at := slices.IndexFunc(resp.Responses, func(t message.ShareFetchableTopicResponse) bool {
+		t := request.Entry(&resp.Responses, func(t message.ShareFetchableTopicResponse) bool {
 			return t.TopicId == key.id
-		})
-		if at < 0 {
-			at = len(resp.Responses)
-			resp.Responses = append(resp.Responses, message.ShareFetchableTopicResponse{TopicId: key.id})
-		}
+		}, message.ShareFetchableTopicResponse{TopicId: key.id})
 		p := f.results[key]
-		resp.Responses[at].Partitions = append(resp.Responses[at].Partitions, *p)
+		t.Partitions = append(t.Partitions, *p)
 		if p.CurrentLeader.LeaderId > 0 || p.ErrorCode == int16(errcode.NotLeaderOrFollower) {
 			if id, _, node := f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(key.id),
 				key.index); node != nil {
