@@ -75,8 +75,8 @@ type TxnBatch struct {
 type Marker struct {
 	ProducerID       int64
 	ProducerEpoch    int16
-	CoordinatorEpoch int32 // of the transaction coordinator
 	Commit           bool
+	CoordinatorEpoch int32 // of the transaction coordinator
 	// TransactionVersion is the transaction's. From 2 on, the marker's epoch must be higher than the transaction's
 	// (KIP-890).
 	TransactionVersion int8

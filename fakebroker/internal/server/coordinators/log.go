@@ -33,9 +33,7 @@ func (l *coordinatorLog) Append(index, epoch int32, batch []byte, guard uint64, 
 func (l *coordinatorLog) AppendMarker(index, epoch int32, m coordinator.Marker, now time.Time) (next,
 	highWatermark int64, err error) {
 	return l.opts.Replicas.AppendInEpoch(l.topic, index, epoch, now, func(log *storage.Log) (storage.AppendInfo, error) {
-		return log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}, epoch,
-			now)
+		return log.AppendEndTxnMarker(storage.EndTxnMarker(m), epoch, now)
 	})
 }
 

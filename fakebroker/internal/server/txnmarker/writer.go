@@ -41,17 +41,18 @@ func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.
 	now := time.Now()
 	var waits []replicas.Wait
 	var groups []func(done func()) // markers for the group coordinators
-	for i := range req.Markers {
-		m := &req.Markers[i]
+	for _, m := range req.Markers {
+		marker := coordinator.Marker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
+			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion}
 		for _, t := range m.Topics {
 			name := t.Name
 			for _, index := range t.PartitionIndexes {
 				code := w.codes[markedPartition{m.ProducerId, name, index}]
 				if name == cluster.OffsetsTopic && mw.Replicas.Topic(name).Partition(index) != nil {
-					groups = append(groups, func(done func()) { mw.endGroupTransaction(index, m, code, done) })
+					groups = append(groups, func(done func()) { mw.endGroupTransaction(index, marker, code, done) })
 					continue
 				}
-				wait, refused := mw.writeMarker(name, index, m, now)
+				wait, refused := mw.writeMarker(name, index, marker, now)
 				*code = int16(refused)
 				if refused == errcode.None {
 					wait.Code = code
@@ -71,19 +72,17 @@ func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.
 }
 
 // writeMarker appends one marker.
-func (mw *Writer) writeMarker(topic string, index int32, m *message.WritableTxnMarker, now time.Time) (replicas.Wait,
+func (mw *Writer) writeMarker(topic string, index int32, m coordinator.Marker, now time.Time) (replicas.Wait,
 	errcode.Code) {
 	p, code := mw.Replicas.Hosted(mw.Replicas.Topic(topic), index)
 	if code != errcode.None {
 		return replicas.Wait{}, code
 	}
 	a, err := p.Replica.Append(now, true, func(epoch int32) (storage.AppendInfo, error) {
-		return p.Log.AppendEndTxnMarker(storage.EndTxnMarker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
-			Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch,
-			TransactionVersion: m.TransactionVersion}, epoch, mw.Replicas.TimeOfDay(now))
+		return p.Log.AppendEndTxnMarker(storage.EndTxnMarker(m), epoch, mw.Replicas.TimeOfDay(now))
 	})
 	if err != nil {
-		mw.Logger.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerId, "err", err)
+		mw.Logger.Debug("marker refused", "topic", topic, "partition", index, "producer", m.ProducerID, "err", err)
 		return replicas.Wait{}, storage.CodeOf(err)
 	}
 	return replicas.Wait{Partition: p, Offset: a.LastOffset + 1, Epoch: a.Epoch}, errcode.None
@@ -91,17 +90,15 @@ func (mw *Writer) writeMarker(topic string, index int32, m *message.WritableTxnM
 
 // endGroupTransaction lets a group coordinator write a marker. If the coordinator is not ready, the sender gets
 // NOT_LEADER_OR_FOLLOWER and retries.
-func (mw *Writer) endGroupTransaction(index int32, m *message.WritableTxnMarker, result *int16, done func()) {
-	mw.Groups.WriteMarker(index, coordinator.Marker{ProducerID: m.ProducerId, ProducerEpoch: m.ProducerEpoch,
-		Commit: m.TransactionResult, CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion},
-		func(code errcode.Code) {
-			switch code {
-			case errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.NotCoordinator:
-				code = errcode.NotLeaderOrFollower
-			}
-			*result = int16(code)
-			done()
-		})
+func (mw *Writer) endGroupTransaction(index int32, m coordinator.Marker, result *int16, done func()) {
+	mw.Groups.WriteMarker(index, m, func(code errcode.Code) {
+		switch code {
+		case errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.NotCoordinator:
+			code = errcode.NotLeaderOrFollower
+		}
+		*result = int16(code)
+		done()
+	})
 }
 
 // markerWrite builds a WriteTxnMarkers response. It groups the results by producer, and a partition that is named twice
