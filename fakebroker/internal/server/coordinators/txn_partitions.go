@@ -22,10 +22,7 @@ func (c *Transactions) AddPartitions(t *message.AddPartitionsToTxnTransaction, v
 		if version < 2 {
 			code = errresp.FencedForOldClient(code)
 		}
-		for i := range codes {
-			codes[i] = code
-		}
-		done(errresp.TxnPartitionResults(t.Topics, codes))
+		done(errresp.TxnPartitionErrors(t.Topics, int16(code)))
 	}
 	p := transaction.Producer{ID: t.ProducerId, Epoch: t.ProducerEpoch}
 	if t.VerifyOnly {

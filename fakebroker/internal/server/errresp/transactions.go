@@ -45,16 +45,13 @@ func describeTransactions(req *message.DescribeTransactionsRequest, f failure) m
 
 // TxnPartitionErrors builds the results of AddPartitionsToTxn with the same code for every partition.
 func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []message.AddPartitionsToTxnTopicResult {
-	var results []message.AddPartitionsToTxnTopicResult
+	var codes []errcode.Code
 	for _, topic := range topics {
-		t := message.AddPartitionsToTxnTopicResult{Name: topic.Name}
-		for _, p := range topic.Partitions {
-			t.ResultsByPartition = append(t.ResultsByPartition,
-				message.AddPartitionsToTxnPartitionResult{PartitionIndex: p, PartitionErrorCode: c})
+		for range topic.Partitions {
+			codes = append(codes, errcode.Code(c))
 		}
-		results = append(results, t)
 	}
-	return results
+	return TxnPartitionResults(topics, codes)
 }
 
 // FencedForOldClient replaces PRODUCER_FENCED by INVALID_PRODUCER_EPOCH, for request versions that do not know the
