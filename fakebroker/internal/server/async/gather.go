@@ -1,18 +1,13 @@
 package async
 
-import "sync"
+import "sync/atomic"
 
 // Gather calls start for each i below n, and calls then once when all have finished. Each start must cause exactly one
 // call of done, from any goroutine.
 func Gather(n int, start func(i int, done func()), then func()) {
-	var mu sync.Mutex
-	left := n
+	var finished atomic.Int64
 	one := func() {
-		mu.Lock()
-		left--
-		last := left == 0
-		mu.Unlock()
-		if last {
+		if finished.Add(1) == int64(n) {
 			then()
 		}
 	}
