@@ -27,10 +27,7 @@ type lateRequest struct {
 // detach copies r, so that the caller can close its connection, and handles the copy when the fault rule says. The
 // goroutine that waits for this ends at the latest when the node stops.
 func (l *lateRequests) detach(srv *Server, r *Request) {
-	late, ok := srv.copyOf(r)
-	if !ok {
-		return // unreachable, since the frame was decoded before
-	}
+	late := r.clone()
 	var due <-chan struct{}
 	var when <-chan time.Time
 	if n := r.outcome.LateAfter; n > 0 {
@@ -54,25 +51,21 @@ func (l *lateRequests) detach(srv *Server, r *Request) {
 	})
 }
 
-// copyOf returns an independent copy of r whose response is discarded.
-func (srv *Server) copyOf(r *Request) (*Request, bool) {
+// clone returns an independent copy of r whose response is discarded.
+func (r *Request) clone() *Request {
 	frame := slices.Clone(r.x.Frame)
 	rd := wire.NewReader(frame)
-	if _, err := wire.ReadRequestHeader(rd); err != nil {
-		return nil, false
-	}
+	_, _ = wire.ReadRequestHeader(rd) // the same bytes were decoded before
 	c := *r
 	c.session = &session{auth: r.session.auth, principal: r.session.principal}
 	c.Body = c.session.body(r.Key)
-	if err := c.Body.ReadFrom(rd, r.Version); err != nil {
-		return nil, false
-	}
+	_ = c.Body.ReadFrom(rd, r.Version)
 	c.x = network.Orphan(r.x.Conn, frame)
 	c.outcome.Late = false
 	c.outcome.Lose = false
 	c.outcome.Answered = nil
 	c.late = nil
-	return &c, true
+	return &c
 }
 
 // await returns a channel that closes when n more requests of a client have got their responses.
