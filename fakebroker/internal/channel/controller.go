@@ -87,9 +87,14 @@ func NewController(o ControllerOptions) *Controller {
 	return c
 }
 
-// Submit is SubmitTimeout with DefaultTimeout.
+// Submit sends a request of this node to the active controller. done runs once and must not block. It gets the
+// response, errcode.RequestTimedOut if no controller responded within DefaultTimeout, or another non-retriable error.
+// req must not be changed until then.
+//
+// If this node is the active controller, there is no timeout, and done runs after this node has applied the change.
+// Otherwise the change is committed when done runs, and this node applies it shortly afterwards.
 func (c *Controller) Submit(req message.Request, done func(message.Response, error)) {
-	c.SubmitTimeout(req, DefaultTimeout, done)
+	c.SubmitUntil(context.Background(), req, done)
 }
 
 // SubmitUntil is like Submit, but stops retrying when ctx ends. After a network partition the node then does not resend
@@ -100,20 +105,6 @@ func (c *Controller) SubmitUntil(ctx context.Context, req message.Request, done 
 		return
 	}
 	c.begin(&controllerCall{req: req, frame: req, through: c.own, end: time.Now().Add(DefaultTimeout), cancelled: ctx.Err, done: done})
-}
-
-// SubmitTimeout sends a request of this node to the active controller. done runs once and must not block. It gets the
-// response, errcode.RequestTimedOut if no controller responded in time, or another non-retriable error. req must not be
-// changed until then.
-//
-// If this node is the active controller, timeout is ignored, and done runs after this node has applied the change.
-// Otherwise the change is committed when done runs, and this node applies it shortly afterwards.
-func (c *Controller) SubmitTimeout(req message.Request, timeout time.Duration, done func(message.Response, error)) {
-	if c.o.Active == nil {
-		c.o.Local.Submit(req, done)
-		return
-	}
-	c.begin(&controllerCall{req: req, frame: req, through: c.own, end: time.Now().Add(timeout), done: done})
 }
 
 // Forward is Submit for a client's request. A remote controller receives it in an Envelope, and authorizes it as that

@@ -81,11 +81,9 @@ func TestARequestFollowsTheActiveController(t *testing.T) {
 		require.NoError(t, (<-got).err, "a controller that was down is asked again")
 
 		q.set(Node{})
-		o = <-submit(t, func(done func(message.Response, error)) {
-			c.SubmitTimeout(heartbeatRequest(3), 4500*time.Millisecond, done)
-		})
+		o = <-submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		require.ErrorIs(t, o.err, errcode.RequestTimedOut)
-		require.InDelta(t, 4.5, o.after.Seconds(), 0.11)
+		require.InDelta(t, DefaultTimeout.Seconds(), o.after.Seconds(), 0.11)
 		got = submit(t, func(done func(message.Response, error)) { c.Submit(heartbeatRequest(3), done) })
 		synctest.Wait()
 		require.NoError(t, c.Close())
