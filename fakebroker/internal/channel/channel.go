@@ -47,9 +47,6 @@ type Options struct {
 	Login Login
 	// ClientID is the client id of the requests. As in Apache Kafka, it is this node's id.
 	ClientID string
-	// ClusterID is sent with the expected node id, so that a peer that supports it can verify both. If it is empty,
-	// neither is sent.
-	ClusterID string
 	// Connections is the largest number of connections to one node. Default: 4.
 	Connections int
 	// Queue is how many requests may wait for one node. Default: 1,000.

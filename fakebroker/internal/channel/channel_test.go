@@ -244,7 +244,7 @@ func TestTheNewestVersionThatBothKnow(t *testing.T) {
 }
 
 func TestAnOlderNodeSaysWhichApiVersionsItKnows(t *testing.T) {
-	bubble(t, Options{ClusterID: "c"}, func(r *wiretest.Request) message.Response { return message.NewResponse(r.Key) }, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
+	bubble(t, Options{}, func(r *wiretest.Request) message.Response { return message.NewResponse(r.Key) }, func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
 		require.NoError(t, (<-send(t, c, two, heartbeatRequest(1), time.Second)).err)
 		requested := nodes.Requests(wire.KeyApiVersions)
 		require.Len(t, requested, 2)
@@ -277,11 +277,4 @@ func TestBytesThatAreNoAnswerEndTheConnection(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestAnotherNodeAtTheAddressIsNotAsked(t *testing.T) {
-	bubble(t, Options{ClusterID: "c"}, nil, func(t *testing.T, c *Channel, _ *wiretest.Peer) {
-		err := (<-send(t, c, Node{2, one.Addr}, heartbeatRequest(1), time.Minute)).err
-		require.ErrorIs(t, err, errcode.RebootstrapRequired)
-	})
 }

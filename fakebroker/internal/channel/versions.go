@@ -36,9 +36,6 @@ const SoftwareName = "ottla"
 func (cn *connection) negotiateVersions(ctx context.Context) (versions, error) {
 	req := message.NewApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
-	if cn.c.o.ClusterID != "" && cn.p.node.ID >= 0 {
-		req.ClusterId, req.NodeId = &cn.c.o.ClusterID, cn.p.node.ID
-	}
 	_, high, _ := wire.Versions(req.Key())
 	cn.versions = versions{req.Key(): {0, high}}
 	for range 2 {
@@ -50,7 +47,6 @@ func (cn *connection) negotiateVersions(ctx context.Context) (versions, error) {
 			return served(resp), nil
 		}
 		cn.versions = served(resp)
-		req.ClusterId, req.NodeId = nil, -1 // older versions lack these fields
 		if len(cn.versions) == 0 {
 			cn.versions = versions{req.Key(): {0, 0}}
 		}
