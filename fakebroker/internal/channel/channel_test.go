@@ -66,9 +66,8 @@ func bubble(t *testing.T, o Options, script wiretest.Script, test func(t *testin
 	})
 }
 
-// greet responds to ApiVersions. It rejects a request for another node id, and node 2 has old versions.
+// greet responds to ApiVersions. Node 2 has old versions.
 func greet(r *wiretest.Request) message.Response {
-	q := r.Body.(*message.ApiVersionsRequest)
 	if r.Broker == 2 && r.Version > 3 {
 		resp := &message.ApiVersionsResponse{ErrorCode: int16(errcode.UnsupportedVersion), ApiKeys: []message.ApiVersion{{ApiKey: int16(r.Key), MaxVersion: 3}}}
 		frame, err := resp.AppendTo(wire.AppendInt32(make([]byte, 4), r.CorrelationID), 0)
@@ -77,9 +76,6 @@ func greet(r *wiretest.Request) message.Response {
 		}
 		binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 		return wiretest.Bytes(frame)
-	}
-	if q.ClusterId != nil && q.NodeId != r.Broker {
-		return &message.ApiVersionsResponse{ErrorCode: int16(errcode.RebootstrapRequired)}
 	}
 	return nil
 }
