@@ -9,7 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -140,12 +139,25 @@ func (w *markerWrite) add(at markedPartition) {
 		return
 	}
 	w.codes[at] = nil
-	m := request.Entry(&w.resp.Markers, func(m message.WritableTxnMarkerResult) bool {
-		return m.ProducerId == at.producer
-	}, message.WritableTxnMarkerResult{ProducerId: at.producer})
-	t := request.Entry(&m.Topics, func(t message.WritableTxnMarkerTopicResult) bool { return t.Name == at.topic },
-		message.WritableTxnMarkerTopicResult{Name: at.topic})
-	t.Partitions = append(t.Partitions, message.WritableTxnMarkerPartitionResult{PartitionIndex: at.partition})
+	var of *message.WritableTxnMarkerResult
+	for i := range w.resp.Markers {
+		if w.resp.Markers[i].ProducerId == at.producer {
+			of = &w.resp.Markers[i]
+		}
+	}
+	if of == nil {
+		w.resp.Markers = append(w.resp.Markers, message.WritableTxnMarkerResult{ProducerId: at.producer})
+		of = &w.resp.Markers[len(w.resp.Markers)-1]
+	}
+	result := message.WritableTxnMarkerPartitionResult{PartitionIndex: at.partition}
+	for i := range of.Topics {
+		if of.Topics[i].Name == at.topic {
+			of.Topics[i].Partitions = append(of.Topics[i].Partitions, result)
+			return
+		}
+	}
+	of.Topics = append(of.Topics, message.WritableTxnMarkerTopicResult{Name: at.topic,
+		Partitions: []message.WritableTxnMarkerPartitionResult{result}})
 }
 
 // ErrorResponse returns a response that has one error code for every partition of a request.
