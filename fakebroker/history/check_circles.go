@@ -1,13 +1,14 @@
 package history
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 )
 
 // checkCircles looks for a cycle of transactions that read each other's records (G1c). Only reads make edges, because
-// Kafka allows transactions to interleave their writes (G0). It uses Tarjan's algorithm, without recursion.
+// Kafka allows transactions to interleave their writes (G0).
 func (f *facts) checkCircles() {
 	after := make([][]int, len(f.txns)) // writer -> readers
 	for i := range f.ops {
@@ -37,47 +38,43 @@ func (f *facts) checkCircles() {
 	}
 }
 
-// components returns the strongly connected components that have more than one node, each in ascending order. It is
-// Tarjan's algorithm.
+// components returns the strongly connected components that have more than one node, each in ascending order. It uses
+// up the edges in after.
+//
+// It is Tarjan's algorithm without recursion: only Limit bounds a chain of transactions, and a stack overflow is fatal.
 func components(after [][]int) (found [][]int) {
-	var (
-		stack   []int
-		index   = make([]int, len(after)) // 0: not visited
-		low     = make([]int, len(after))
-		on      = make([]bool, len(after))
-		visited = 0
-		visit   func(n int)
-	)
-	visit = func(n int) {
-		visited++
-		index[n], low[n] = visited, visited
-		at := len(stack)
-		stack = append(stack, n)
-		on[n] = true
-		for _, m := range after[n] {
-			if index[m] == 0 {
-				visit(m)
-				low[n] = min(low[n], low[m])
-			} else if on[m] {
-				low[n] = min(low[n], index[m])
-			}
-		}
-		if low[n] < index[n] {
-			return
-		}
-
-		component := stack[at:]
-		stack = stack[:at]
-		for _, m := range component {
-			on[m] = false
-		}
-		if len(component) > 1 {
-			found = append(found, slices.Sorted(slices.Values(component)))
-		}
-	}
+	var stack []int
+	place := make([]int, len(after)) // on the stack, from 1; 0: not visited
+	low := make([]int, len(after))   // the lowest place that the node reaches; math.MaxInt once it has left the stack
 	for root := range after {
-		if index[root] == 0 {
-			visit(root)
+		for path := []int{root}; len(path) > 0; {
+			n := path[len(path)-1]
+			if place[n] == 0 {
+				stack = append(stack, n)
+				place[n], low[n] = len(stack), len(stack)
+			}
+			if len(after[n]) > 0 {
+				if m := after[n][0]; place[m] == 0 {
+					path = append(path, m) // the edge stays until m is done
+				} else {
+					low[n] = min(low[n], low[m])
+					after[n] = after[n][1:]
+				}
+				continue
+			}
+
+			path = path[:len(path)-1]
+			if low[n] != place[n] {
+				continue
+			}
+			component := stack[place[n]-1:]
+			stack = stack[:place[n]-1]
+			for _, m := range component {
+				low[m] = math.MaxInt
+			}
+			if len(component) > 1 {
+				found = append(found, slices.Sorted(slices.Values(component)))
+			}
 		}
 	}
 	return found
