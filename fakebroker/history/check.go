@@ -1,7 +1,6 @@
 package history
 
 import (
-	"maps"
 	"math"
 	"slices"
 )
@@ -69,8 +68,6 @@ type txnFacts struct {
 	commit  *Op // its first Commit
 	end     *Op // the Commit or Abort that decided
 	witness *Op // a read that shows that it was committed
-	sends   []*Op
-	offsets []*Op
 }
 
 type status uint8
@@ -120,18 +117,11 @@ func (f *facts) gather() {
 				f.sends[o.Topic] = byValue
 			}
 			byValue[o.Value] = append(byValue[o.Value], o)
-			if o.Txn > 0 {
-				f.txns[o.Txn].sends = append(f.txns[o.Txn].sends, o)
-			}
 		case KindCommit, KindAbort:
 			f.txns[o.Txn].ended(o)
 		case KindResetOffsets:
 			if o.Outcome != OutcomeFail {
 				f.resets[o.Group] = append(f.resets[o.Group], o)
-			}
-		case KindCommitOffsets:
-			if o.Txn > 0 {
-				f.txns[o.Txn].offsets = append(f.txns[o.Txn].offsets, o)
 			}
 		}
 	}
@@ -246,9 +236,4 @@ func (f *facts) count() {
 		}
 	}
 	f.sorted()
-}
-
-// partitions returns the partitions sorted, so that reports do not depend on map order.
-func (f *facts) partitions() []TopicPartition {
-	return slices.SortedFunc(maps.Keys(f.logs), compare)
 }

@@ -18,8 +18,8 @@ func (f *facts) checkReads() {
 		tp     TopicPartition
 		offset int64
 	}
-	where := map[topicValue]seen{} // the first place
-	for _, tp := range f.partitions() {
+	where := map[topicValue]seen{}                                     // the first place
+	for _, tp := range slices.SortedFunc(maps.Keys(f.logs), compare) { // reports must not depend on map order
 		l := f.logs[tp]
 		for _, offset := range slices.Sorted(maps.Keys(l.at)) {
 			s := l.at[offset]
