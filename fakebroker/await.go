@@ -16,11 +16,7 @@ func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 			return b.Replicas().AwaitTopic(ctx, name)
 		})
 	}
-	err := k.await(ctx, func() bool { return k.knownEverywhere(name) })
-	if err != nil {
-		return fmt.Errorf("fakebroker: await topic %s: %w", name, err)
-	}
-	return nil
+	return annotate("await topic", name, k.await(ctx, func() bool { return k.knownEverywhere(name) }))
 }
 
 // knownEverywhere reports whether all unfenced running brokers know a topic and its leaders.

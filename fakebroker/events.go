@@ -133,7 +133,7 @@ func journalMetadata(j *journal, img *image.Image, delta *image.Delta) {
 		delta = image.Between(old, img)
 	}
 	for _, id := range delta.Brokers() {
-		switch was, is := takesPart(old, id), takesPart(img, id); {
+		switch was, is := old.Alive(id), img.Alive(id); {
 		case was && !is:
 			j.addLocked(Event{Kind: BrokerFenced, Broker: id})
 		case is && !was:
@@ -176,9 +176,4 @@ func (j *journal) partition(topic string, was, is *image.Partition) {
 func offsetOf(img *image.Image) int64 {
 	offset, _ := img.Offset()
 	return offset
-}
-
-func takesPart(img *image.Image, id int32) bool {
-	b := img.Broker(id)
-	return b != nil && !b.Fenced
 }

@@ -134,12 +134,7 @@ func groupExists(g *Group) bool { return g.Type != "" }
 // GroupSaw checks that the history has an event of this cause.
 func GroupSaw(cause GroupCause) GroupCheck {
 	return func(g *Group) bool {
-		for i := range g.History {
-			if g.History[i].Cause == cause {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(g.History, func(e GroupEvent) bool { return e.Cause == cause })
 	}
 }
 
