@@ -102,15 +102,12 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 	l.mu.Unlock()
 	var names []string
 	for _, s := range gone {
-		if err := s.rename(deletedSuffix); err != nil {
-			return err
+		for _, name := range append(s.files(""), s.file(snapshotSuffix)) {
+			if err := renameOrRemove(l.fs, name, name+deletedSuffix); err != nil {
+				return err
+			}
+			names = append(names, name+deletedSuffix)
 		}
-		names = append(names, s.files(deletedSuffix)...)
-		snapshot := s.file(snapshotSuffix)
-		if err := renameOrRemove(l.fs, snapshot, snapshot+deletedSuffix); err != nil {
-			return err
-		}
-		names = append(names, snapshot+deletedSuffix)
 		s.log.release()
 		l.partitionLogger().Info("segment deleted", "base", s.base, "bytes", s.size.Load())
 	}

@@ -333,13 +333,3 @@ func (s *segment) spills() bool {
 	x := s.idx.Load()
 	return x != nil && x.inMemory() >= spillEntries
 }
-
-// rename gives all files of the segment another suffix, for deletion.
-func (s *segment) rename(suffix string) error {
-	for _, name := range s.files("") {
-		if err := renameOrRemove(s.fs, name, name+suffix); err != nil {
-			return err
-		}
-	}
-	return nil
-}
