@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -75,10 +76,7 @@ func trimZeros(b []byte, size int) []byte {
 	if len(b) == size {
 		return b
 	}
-	end := len(b)
-	for end > 0 && b[end-1] == 0 {
-		end--
-	}
+	end := len(bytes.TrimRight(b, "\x00"))
 	return b[:(end+size-1)/size*size]
 }
 

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -35,11 +36,13 @@ func (s *segment) reserve(size int64) error {
 
 // releaseUnused truncates the file after the last batch.
 func (s *segment) releaseUnused() error {
-	if !s.reserved {
-		return s.trim()
+	if !s.reserved && !s.torn {
+		return nil
 	}
 	err := s.log.file.Truncate(s.size.Load())
-	s.reserved, s.torn = err != nil, s.torn && err != nil
+	if err == nil {
+		s.reserved, s.torn = false, false
+	}
 	return err
 }
 
@@ -52,12 +55,7 @@ func (s *segment) unwritten(pos int64) bool {
 	if n, _ := s.log.file.ReadAt(b, pos); n < len(b) {
 		return false
 	}
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
+	return len(bytes.TrimLeft(b, "\x00")) == 0
 }
 
 // truncateFile truncates the file at pos and syncs it at once. Otherwise, after a kill the next process would see

@@ -183,9 +183,7 @@ func (s *segment) trim() error {
 	if !s.torn {
 		return nil
 	}
-	err := s.log.file.Truncate(s.size.Load())
-	s.torn, s.reserved = err != nil, s.reserved && err != nil
-	return err
+	return s.releaseUnused()
 }
 
 // note brings the indexes up to date for a batch at pos.
