@@ -33,9 +33,6 @@ type AppendInfo struct {
 	// corrupt or oversized batches, and for disk errors.
 	LogStartOffset int64
 	LeaderEpoch    int32 // of the last batch
-	Records        int32 // number of records
-	Bytes          int   // as stored
-	MaxTimestamp   int64 // largest timestamp, -1 for none
 	// Duplicate is true if the batch was appended before. Offsets and time are those of the original. With acks=all the
 	// response still waits for the high watermark.
 	Duplicate bool

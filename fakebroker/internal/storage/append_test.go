@@ -20,7 +20,7 @@ func TestAppendGivesOffsetsAndEpochWithoutTouchingTheChecksum(t *testing.T) {
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
 		l := openTest(t, fs, DefaultLogConfig())
 		first := appendOK(t, l, batchOf("a", "b"))
-		require.Equal(t, AppendInfo{FirstOffset: 0, LastOffset: 1, LogAppendTime: -1, Records: 2, Bytes: first.Bytes, MaxTimestamp: t0.UnixMilli() + 1}, first)
+		require.Equal(t, AppendInfo{FirstOffset: 0, LastOffset: 1, LogAppendTime: -1}, first)
 		second, err := l.AppendAsLeader(batchOf("c"), 7, FromClient, t0)
 		require.NoError(t, err)
 		require.EqualValues(t, 2, second.FirstOffset)
@@ -170,9 +170,12 @@ func TestWrongMaxTimestampIsPutRight(t *testing.T) {
 	l := openTest(t, vfs.NewMem(), DefaultLogConfig())
 	b := batchOf("a", "b")
 	record.PatchTimestamp(b, false, t0.UnixMilli()+99)
-	info := appendOK(t, l, b)
-	require.Equal(t, t0.UnixMilli()+1, info.MaxTimestamp)
-	require.Equal(t, []string{"a", "b"}, values(t, readBatches(t, l, 0, 1<<20, BoundLogEnd)))
+	appendOK(t, l, b)
+	stored := readBatches(t, l, 0, 1<<20, BoundLogEnd)
+	h, err := record.ParseHeader(stored)
+	require.NoError(t, err)
+	require.Equal(t, t0.UnixMilli()+1, h.MaxTimestamp)
+	require.Equal(t, []string{"a", "b"}, values(t, stored))
 }
 
 func TestTopicsCodecReplacesTheProducers(t *testing.T) {

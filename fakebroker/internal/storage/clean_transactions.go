@@ -5,26 +5,21 @@ import "github.com/ottla-kafka/ottla/wire/record"
 // txnTracker follows the transactions of a log while compaction reads its batches in order. It finds aborted data, and
 // markers whose transactions have no records left.
 type txnTracker struct {
-	aborted   []TxnEntry            // aborted transactions that have not begun yet, by first offset
-	aborting  map[int64]*trackedTxn // by producer: the aborted transaction that the pass is in
-	committed map[int64]bool        // by producer: data of a committed transaction was read, its marker was not
-}
-
-type trackedTxn struct {
-	TxnEntry
-	seen bool // the pass has read data of it
+	aborted   []TxnEntry     // aborted transactions that have not begun yet, by first offset
+	aborting  map[int64]bool // by producer whose aborted transaction the pass is in: data of it was read
+	committed map[int64]bool // by producer: data of a committed transaction was read, its marker was not
 }
 
 func newTxnTracker(aborted []TxnEntry) txnTracker {
-	return txnTracker{aborted: aborted, aborting: make(map[int64]*trackedTxn), committed: make(map[int64]bool)}
+	return txnTracker{aborted: aborted, aborting: make(map[int64]bool), committed: make(map[int64]bool)}
 }
 
 // advanceTo opens the aborted transactions that begin at or before a batch. It skips those that ended before the batch,
 // in a part of the log that is not read.
 func (t *txnTracker) advanceTo(h *record.BatchHeader) {
 	for len(t.aborted) > 0 && t.aborted[0].FirstOffset <= h.LastOffset() {
-		if e := t.aborted[0]; e.LastOffset >= h.BaseOffset && t.aborting[e.ProducerID] == nil {
-			t.aborting[e.ProducerID] = &trackedTxn{TxnEntry: e}
+		if e := t.aborted[0]; e.LastOffset >= h.BaseOffset && !t.aborting[e.ProducerID] {
+			t.aborting[e.ProducerID] = false
 		}
 		t.aborted = t.aborted[1:]
 	}
@@ -36,8 +31,8 @@ func (t *txnTracker) data(h *record.BatchHeader) bool {
 	if !h.Transactional() {
 		return false
 	}
-	if a := t.aborting[h.ProducerID]; a != nil {
-		a.seen = true
+	if _, aborted := t.aborting[h.ProducerID]; aborted {
+		t.aborting[h.ProducerID] = true
 		return true
 	}
 	t.committed[h.ProducerID] = true
@@ -57,9 +52,9 @@ func (t *txnTracker) marker(h *record.BatchHeader, batch []byte) (bool, error) {
 	}
 	switch kind {
 	case record.ControlAbort:
-		a := t.aborting[h.ProducerID]
+		had := t.aborting[h.ProducerID]
 		delete(t.aborting, h.ProducerID)
-		return a == nil || !a.seen, nil
+		return !had, nil
 	case record.ControlCommit:
 		had := t.committed[h.ProducerID]
 		delete(t.committed, h.ProducerID)

@@ -152,7 +152,7 @@ func storedBatches(batches []byte, p TopicPartition) (data []byte, v *validated,
 // request as a whole or the disk was at fault.
 func (l *Log) refused(err error) (AppendInfo, error) {
 	info := AppendInfo{FirstOffset: noOffset, LastOffset: noOffset, LogAppendTime: noTimestamp, LogStartOffset: noOffset,
-		LeaderEpoch: checkpoint.NoEpoch, MaxTimestamp: noTimestamp}
+		LeaderEpoch: checkpoint.NoEpoch}
 	switch CodeOf(err) {
 	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.CorruptMessage, errcode.KafkaStorageError, errcode.UnknownTopicOrPartition:
 	default:
@@ -183,7 +183,6 @@ func (l *Log) appendValid(data []byte, v *validated, by appender, now time.Time)
 		FirstOffset: v.headers[0].BaseOffset, LastOffset: v.headers[len(v.headers)-1].LastOffset(),
 		LogAppendTime: v.logAppendTime, LogStartOffset: l.LogStartOffset(),
 		LeaderEpoch: v.headers[len(v.headers)-1].PartitionLeaderEpoch,
-		Records:     v.records, Bytes: len(data), MaxTimestamp: v.maxTimestamp,
 	}
 	if duplicate != nil {
 		info.FirstOffset, info.LastOffset = duplicate.firstOffset(), duplicate.lastOff

@@ -122,7 +122,7 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	bases, err := l.removeLeftovers(infos, now)
+	bases, err := l.removeLeftovers(infos)
 	if err != nil {
 		return false, err
 	}
@@ -173,7 +173,7 @@ func (l *Log) begin(start int64, now time.Time) error {
 //	.swap     a finished compaction: it replaces its source segments (log_swap.go)
 //	.tmp      an unfinished checkpoint: remove
 //	indexes without a log: remove
-func (l *Log) removeLeftovers(infos []vfs.Info, now time.Time) ([]int64, error) {
+func (l *Log) removeLeftovers(infos []vfs.Info) ([]int64, error) {
 	logs := make(map[int64]bool)
 	var swaps, stale []string
 	for _, info := range infos {
