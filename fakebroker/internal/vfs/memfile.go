@@ -52,24 +52,6 @@ type inode struct {
 	durableReserved int64 // reserved at the last Sync
 }
 
-func (n *inode) readAt(p []byte, off int64) (int, error) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	done := 0
-	for i := n.find(off); done < len(p) && i < len(n.blocks); i++ {
-		b := n.blocks[i]
-		done += copy(p[done:], b.data[off+int64(done)-b.off:])
-	}
-	if zeros := min(int64(len(p)-done), n.reserved-off-int64(done)); zeros > 0 {
-		clear(p[done : done+int(zeros)])
-		done += int(zeros)
-	}
-	if done < len(p) {
-		return done, io.EOF
-	}
-	return done, nil
-}
-
 // find returns the index of the block that holds offset off, or len(blocks) if off is at or after the end. n.mu must be
 // held.
 func (n *inode) find(off int64) int {
@@ -82,41 +64,8 @@ func (n *inode) find(off int64) int {
 	})
 }
 
-func (n *inode) slices(dst [][]byte, off int64, length int) [][]byte {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	for i := n.find(off); length > 0 && i < len(n.blocks); i++ {
-		b := n.blocks[i]
-		s := b.data[off-b.off:]
-		if len(s) > length {
-			s = s[:length]
-		}
-		dst = append(dst, s[:len(s):len(s)])
-		off += int64(len(s))
-		length -= len(s)
-	}
-	for left := min(int64(length), n.reserved-off); left > 0; left -= int64(len(zeros)) {
-		k := min(left, int64(len(zeros)))
-		dst = append(dst, zeros[:k:k])
-	}
-	return dst
-}
-
 // zeros backs the slices returned for preallocated space.
 var zeros [4096]byte
-
-// append writes at the end of the file. The handle that called Reserve overwrites the preallocated zeros; others write
-// after them.
-func (n *inode) append(p []byte, reserves bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.beginChange()
-	if !reserves {
-		n.extend(n.length())
-	}
-	n.appendLocked(p)
-	n.account()
-}
 
 func (n *inode) appendLocked(p []byte) {
 	for len(p) > 0 {
@@ -178,13 +127,6 @@ func (n *inode) extend(size int64) {
 	}
 }
 
-func (n *inode) reserve(size int64) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.beginChange()
-	n.reserved = size
-}
-
 func (n *inode) sync() {
 	if !n.layers {
 		return
@@ -217,19 +159,62 @@ func (m *memFile) ReadAt(p []byte, off int64) (int, error) {
 	if err := m.check(false); err != nil {
 		return 0, err
 	}
-	return m.n.readAt(p, off)
+
+	n := m.n
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	done := 0
+	for i := n.find(off); done < len(p) && i < len(n.blocks); i++ {
+		b := n.blocks[i]
+		done += copy(p[done:], b.data[off+int64(done)-b.off:])
+	}
+	if zeros := min(int64(len(p)-done), n.reserved-off-int64(done)); zeros > 0 {
+		clear(p[done : done+int(zeros)])
+		done += int(zeros)
+	}
+	if done < len(p) {
+		return done, io.EOF
+	}
+	return done, nil
 }
 
 // Slices implements Slicer. It works on a closed handle too: the bytes stay.
-func (m *memFile) Slices(dst [][]byte, off int64, n int) [][]byte {
-	return m.n.slices(dst, off, n)
+func (m *memFile) Slices(dst [][]byte, off int64, length int) [][]byte {
+	n := m.n
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	for i := n.find(off); length > 0 && i < len(n.blocks); i++ {
+		b := n.blocks[i]
+		s := b.data[off-b.off:]
+		if len(s) > length {
+			s = s[:length]
+		}
+		dst = append(dst, s[:len(s):len(s)])
+		off += int64(len(s))
+		length -= len(s)
+	}
+	for left := min(int64(length), n.reserved-off); left > 0; left -= int64(len(zeros)) {
+		k := min(left, int64(len(zeros)))
+		dst = append(dst, zeros[:k:k])
+	}
+	return dst
 }
 
+// Append implements File. The handle that called Reserve overwrites the preallocated zeros; others write after them.
 func (m *memFile) Append(p []byte) (int, error) {
 	if err := m.check(true); err != nil {
 		return 0, err
 	}
-	m.n.append(p, m.reserves.Load())
+
+	n := m.n
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.beginChange()
+	if !m.reserves.Load() {
+		n.extend(n.length())
+	}
+	n.appendLocked(p)
+	n.account()
 	return len(p), nil
 }
 
@@ -246,7 +231,12 @@ func (m *memFile) Reserve(size int64) error {
 		return err
 	}
 	m.reserves.Store(true)
-	m.n.reserve(size)
+
+	n := m.n
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.beginChange()
+	n.reserved = size
 	return nil
 }
 
