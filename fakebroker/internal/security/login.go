@@ -47,8 +47,8 @@ func (r Refusal) Error() string {
 // Unwrap returns the cause.
 func (r Refusal) Unwrap() error { return r.Cause }
 
-// invalid returns the refusal for wrong credentials. Its text does not reveal the cause to the client.
-func invalid(mechanism string, cause error) Refusal {
+// Invalid returns the refusal for wrong credentials. Its text does not reveal the cause to the client.
+func Invalid(mechanism string, cause error) Refusal {
 	return Refusal{"Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism, cause}
 }
 

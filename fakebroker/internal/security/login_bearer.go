@@ -31,7 +31,7 @@ func (l *bearerLogin) Step(token []byte, now time.Time) ([]byte, *Identity, erro
 	}
 	authzID, bearer, err := parseBearer(string(token))
 	if err != nil {
-		return nil, nil, invalid(OAuthBearer, err)
+		return nil, nil, Invalid(OAuthBearer, err)
 	}
 	claims, err := l.check(bearer, now)
 	if err != nil {

@@ -61,7 +61,7 @@ func (l *scramLogin) Step(token []byte, now time.Time) ([]byte, *Identity, error
 	case errors.Is(err, scram.ErrAuthorizationID):
 		return nil, nil, Refusal{textOtherUser, err}
 	case err != nil:
-		return nil, nil, invalid(l.Mechanism.String(), err)
+		return nil, nil, Invalid(l.Mechanism.String(), err)
 	case name == "":
 		return []byte(text), nil, nil
 	}

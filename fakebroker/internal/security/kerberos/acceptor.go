@@ -137,7 +137,7 @@ func (l *login) Step(token []byte, now time.Time) (response []byte, who *securit
 		if r := recover(); r != nil { // gokrb5 panics on some malformed tokens
 			response = nil
 			who = nil
-			err = invalid(fmt.Errorf("a token that cannot be read: %v", r))
+			err = security.Invalid(security.GSSAPI, fmt.Errorf("a token that cannot be read: %v", r))
 		}
 	}()
 	l.step++
@@ -159,13 +159,9 @@ func (l *login) Step(token []byte, now time.Time) (response []byte, who *securit
 		err = errors.New("the login is over")
 	}
 	if err != nil {
-		return nil, nil, invalid(err)
+		return nil, nil, security.Invalid(security.GSSAPI, err)
 	}
 	return response, who, nil
-}
-
-func invalid(cause error) error {
-	return security.Refusal{Text: "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI", Cause: cause}
 }
 
 func (l *login) identity() (*security.Identity, error) {
