@@ -124,7 +124,6 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		kong.Writers(io.Out, io.Err),
 		kong.Exit(func(code int) { helpCode = code }),
 		kong.BindTo(ctx, (*context.Context)(nil)),
-		kong.Bind(io),
 	).Parse(args)
 	if helpCode >= 0 { // --help was printed
 		return helpCode
@@ -140,7 +139,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		fmt.Fprint(io.Err, usage(parsed, err, args))
 		return cli.ExitUsage
 	}
-	if err := parsed.Run(); err != nil {
+	if err := parsed.Run(io.For(parsed)); err != nil {
 		if errors.Is(err, cmp.Or(context.Cause(ctx), cli.ErrInterrupted)) {
 			return cli.ExitInterrupted // the user needs no message about their own Ctrl-C
 		}

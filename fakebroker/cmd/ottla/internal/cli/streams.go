@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
@@ -27,6 +28,18 @@ type Streams struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Transport does the same for the schema registry.
 	Transport http.RoundTripper
+
+	format string // of tables: a value of OutputFlag, or ""
+}
+
+// For returns streams that print tables in the format that a command line asks for.
+func (s Streams) For(line *kong.Context) Streams {
+	for _, flag := range line.Flags() {
+		if flag.Name == "output" {
+			s.format = flag.Target.String()
+		}
+	}
+	return s
 }
 
 // Printf prints a result to Out.

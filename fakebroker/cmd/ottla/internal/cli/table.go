@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// OutputFlag is the flag -o of commands that print a Table.
+// OutputFlag is the flag -o of commands that print a Table. Streams.For reads it.
 type OutputFlag struct {
 	Output string `short:"o" default:"table" enum:"table,json,jsonl" help:"Print a table, json (one array) or jsonl (one object per line)."`
 }
@@ -25,11 +25,6 @@ type OutputFlag struct {
 type TableCmd struct {
 	Connection
 	OutputFlag
-}
-
-// Show prints the rows that a command has got. It returns the error of the command's work, or else that of printing.
-func (f OutputFlag) Show(io Streams, t *Table, failed error) error {
-	return cmp.Or(failed, t.Print(io.Out, f.Output))
 }
 
 // Table is a command's result. The column names are the JSON keys, and in capitals the headings, so all output formats
@@ -54,20 +49,23 @@ func (t *Table) Drop(columns ...string) {
 	}
 }
 
-// Print writes the table in a format of OutputFlag: table, json or jsonl.
-func (t *Table) Print(w io.Writer, form string) error {
-	switch form {
+// Show prints the rows that a command has got. It returns the error of the command's work, or else that of printing.
+func (s Streams) Show(t *Table, failed error) error { return cmp.Or(failed, s.PrintTable(t)) }
+
+// PrintTable prints a table to Out, in the format of the command's OutputFlag. Without that flag it prints text.
+func (s Streams) PrintTable(t *Table) error {
+	switch s.format {
 	case "json":
-		return t.printArray(w)
+		return t.printArray(s.Out)
 	case "jsonl":
 		for _, row := range t.Rows {
-			if _, err := fmt.Fprintf(w, "%s\n", t.Object(row)); err != nil {
+			if _, err := fmt.Fprintf(s.Out, "%s\n", t.Object(row)); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return t.printTable(w)
+	return t.printText(s.Out)
 }
 
 func (t *Table) printArray(w io.Writer) error {
@@ -135,7 +133,7 @@ func escapeJSON(s string) []byte {
 	return out
 }
 
-func (t *Table) printTable(w io.Writer) error {
+func (t *Table) printText(w io.Writer) error {
 	var b strings.Builder
 	tab := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	heads := make([]string, len(t.Columns))

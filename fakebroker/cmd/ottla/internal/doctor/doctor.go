@@ -48,7 +48,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	v := &checker{Session: s, cmd: c, rows: cli.NewTable("step", "ok", "found", "advice")}
 	err = v.checkAll(ctx)
 	if c.Output != "table" {
-		err = errors.Join(v.rows.Print(io.Out, c.Output), err)
+		err = errors.Join(io.PrintTable(v.rows), err)
 	}
 	return err
 }

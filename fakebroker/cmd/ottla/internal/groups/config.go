@@ -39,13 +39,13 @@ func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 			if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {
 				return err
 			}
-			return t.Print(io.Out, c.Output)
+			return io.PrintTable(t)
 		}
 		rows, err := s.Admin.DescribeConfigs(ctx, admin.GroupConfigs(c.Group))
 		for _, e := range rows[0].Entries {
 			value, _ := rows[0].Get(e.Name)
 			t.Add(c.Group, e.Name, cli.NilIfEmpty(value))
 		}
-		return c.Show(io, t, err)
+		return io.Show(t, err)
 	})
 }

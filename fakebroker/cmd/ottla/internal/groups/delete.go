@@ -44,7 +44,7 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	for i, g := range groups {
 		t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[i], deleted[g.ID])
 	}
-	err := t.Print(s.Out, c.Output)
+	err := s.PrintTable(t)
 	if !c.Yes && len(names) > 0 {
 		s.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
 	}

@@ -21,5 +21,5 @@ func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor),
 			cli.NilIfNegative(g.Epoch), len(g.Members), len(g.partitions), cli.CountCell(g.total), g.Coordinator.Addr())
 	}
-	return c.Show(s.Streams, t, err)
+	return s.Show(t, err)
 }

@@ -43,7 +43,7 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 		t, _, noTimes := c.table(ctx, s, groups, nil)
 		t.Drop("time", "change")
 		defer warnOfCommits(io, groups)
-		return c.Show(io, t, cmp.Or(err, noTimes))
+		return io.Show(t, cmp.Or(err, noTimes))
 	})
 }
 
@@ -144,7 +144,7 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 		} else if c.Output == "table" && previous != nil {
 			s.Println()
 		}
-		if err := t.Print(s.Out, c.Output); err != nil {
+		if err := s.PrintTable(t); err != nil {
 			return err
 		}
 		previous = current

@@ -38,6 +38,6 @@ func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, g := range groups {
 			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.ProtocolType), cli.NilIfEmpty(g.State), g.Coordinator)
 		}
-		return c.Show(io, t, err)
+		return io.Show(t, err)
 	})
 }

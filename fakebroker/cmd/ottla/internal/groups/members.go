@@ -30,5 +30,5 @@ func (c *membersCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 			t.Add(g.ID, m.ClientID, m.Host, cli.NilIfEmpty(m.InstanceID), m.ID, cli.NilIfNegative(m.Epoch), topics, cli.Assignment(m.Assigned), target)
 		}
 	}
-	return c.Show(s.Streams, t, err)
+	return s.Show(t, err)
 }

@@ -64,7 +64,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		var err error
 		if len(plan.Rows) > 0 {
-			err = t.Print(io.Out, c.Output)
+			err = io.PrintTable(t)
 		}
 		if !c.Execute && planErr == nil {
 			io.Notef("nothing was changed: add --execute to commit these offsets")

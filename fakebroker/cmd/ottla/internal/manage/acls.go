@@ -82,7 +82,7 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			return err
 		}
-		return c.Show(io, aclTable(rules), err)
+		return io.Show(aclTable(rules), err)
 	})
 }
 
@@ -126,7 +126,7 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 				done = append(done, row.ACL)
 			}
 		}
-		return c.Show(io, aclTable(done), err)
+		return io.Show(aclTable(done), err)
 	})
 }
 
@@ -164,7 +164,7 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 			rows, failed := s.Admin.DeleteACLs(ctx, filter)
 			rules, err = rows[0].ACLs, failed
 		}
-		print := aclTable(rules).Print(io.Out, c.Output)
+		print := io.PrintTable(aclTable(rules))
 		if !c.Yes && len(rules) > 0 {
 			io.Notef("nothing was deleted: add --yes to delete these ACLs")
 		}
@@ -206,7 +206,7 @@ func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		t := cli.NewTable("allowed", "because")
 		t.Add(d.Allowed, why)
-		if err := t.Print(io.Out, c.Output); err != nil || d.Allowed {
+		if err := io.PrintTable(t); err != nil || d.Allowed {
 			return err
 		}
 		return fmt.Errorf("no: %s may not %s %s, unless super.users has it", q.Principal, o, r)

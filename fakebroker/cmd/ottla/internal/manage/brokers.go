@@ -31,7 +31,7 @@ func (c *brokersListCmd) RunConnected(ctx context.Context, s *cli.Session) error
 	for _, b := range cluster.Brokers {
 		t.Add(b.ID, b.Addr(), cli.NilIfEmpty(b.Rack), b.Fenced)
 	}
-	return t.Print(s.Out, c.Output)
+	return s.PrintTable(t)
 }
 
 type brokersDescribeCmd brokersListCmd
@@ -67,7 +67,7 @@ func (c *brokersDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) e
 	for _, b := range cluster.Brokers {
 		t.Add(b.ID, b.Addr(), b.Fenced, leaders[b.ID], replicas[b.ID], outOfSync[b.ID], bytesOn(b.ID, dirs), cluster.ID)
 	}
-	return c.Show(s.Streams, t, dirsErr)
+	return s.Show(t, dirsErr)
 }
 
 // bytesOn returns the size of a broker's replicas, or nil if none of its log dirs is described.

@@ -118,7 +118,7 @@ func (c *brokersConfigCmd) show(io cli.Streams, keys []string, described []admin
 			t.Add(id, e.Name, value, e.Source.String(), e.ReadOnly)
 		}
 	}
-	return t.Print(io.Out, c.Output)
+	return io.PrintTable(t)
 }
 
 // change compares each key with those that a broker describes. Brokers store a misspelt key without an error, because
@@ -163,5 +163,5 @@ func (c *brokersConfigCmd) change(ctx context.Context, s *cli.Session, broker *i
 	if _, err := alter(ctx, changes...); err != nil {
 		return err
 	}
-	return t.Print(s.Out, c.Output)
+	return s.PrintTable(t)
 }

@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -27,10 +26,10 @@ type clientMetricsListCmd struct {
 
 // RunConnected lists subscriptions by name.
 func (c *clientMetricsListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
-	return printClientMetrics(ctx, s, c.Output, c.Names...)
+	return printClientMetrics(ctx, s, c.Names...)
 }
 
-func printClientMetrics(ctx context.Context, s *cli.Session, form string, names ...string) error {
+func printClientMetrics(ctx context.Context, s *cli.Session, names ...string) error {
 	rows, err := s.Admin.DescribeClientMetrics(ctx, names...)
 	t := cli.NewTable("name", "interval", "metrics", "match")
 	for _, r := range rows {
@@ -42,7 +41,7 @@ func printClientMetrics(ctx context.Context, s *cli.Session, form string, names 
 			t.Add(r.Name, r.Interval.String(), r.Metrics, match)
 		}
 	}
-	return cmp.Or(err, t.Print(s.Out, form))
+	return s.Show(t, err)
 }
 
 // clientMetricsSetCmd sets a subscription.
@@ -60,7 +59,7 @@ func (c *clientMetricsSetCmd) RunConnected(ctx context.Context, s *cli.Session) 
 	if err != nil {
 		return err
 	}
-	return printClientMetrics(ctx, s, c.Output, c.Name)
+	return printClientMetrics(ctx, s, c.Name)
 }
 
 // clientMetricsDeleteCmd deletes subscriptions.
@@ -75,7 +74,7 @@ func (c *clientMetricsDeleteCmd) RunConnected(ctx context.Context, s *cli.Sessio
 	if err == nil {
 		_, err = s.Admin.DeleteClientMetrics(ctx, c.Names...)
 	}
-	return errors.Join(err, printClientMetrics(ctx, s, c.Output))
+	return errors.Join(err, printClientMetrics(ctx, s))
 }
 
 // checkSubscriptionsExist returns an error for an unknown subscription. Brokers report success when deleting one.

@@ -26,7 +26,7 @@ func (c *featuresListCmd) RunConnected(ctx context.Context, s *cli.Session) erro
 	for _, f := range rows {
 		t.Add(f.Name, f.Level, f.Min, f.Max)
 	}
-	return c.Show(s.Streams, t, err)
+	return s.Show(t, err)
 }
 
 type featuresSetCmd struct {
@@ -71,6 +71,6 @@ func (c *featuresSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		return t.Print(io.Out, c.Output)
+		return io.PrintTable(t)
 	})
 }

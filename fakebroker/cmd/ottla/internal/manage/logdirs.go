@@ -37,7 +37,7 @@ func (c *logDirsDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) e
 		}
 		c.add(t, d)
 	}
-	return c.Show(s.Streams, t, err)
+	return s.Show(t, err)
 }
 
 func (c *logDirsDescribeCmd) add(t *cli.Table, d admin.LogDir) {
@@ -85,7 +85,7 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(p.Topic, p.Partition, c.To)
 			}
 			io.Notef("nothing was moved: add --execute to move these partitions")
-			return t.Print(io.Out, c.Output)
+			return io.PrintTable(t)
 		}
 
 		rows, err := s.Admin.AlterReplicaLogDirs(ctx, c.Broker, paths)
@@ -94,6 +94,6 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(r.Topic, r.Partition, r.Path)
 			}
 		}
-		return c.Show(io, t, err)
+		return io.Show(t, err)
 	})
 }

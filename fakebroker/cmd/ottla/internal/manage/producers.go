@@ -39,7 +39,7 @@ func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(r.Topic, r.Partition, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfNegative(p.LastSequence), timeCell(p.LastTimestamp), cli.NilIfNegative(p.TxnStart))
 			}
 		}
-		return c.Show(io, t, cli.JoinErrors([]error{failed, err}))
+		return io.Show(t, cli.JoinErrors([]error{failed, err}))
 	})
 }
 

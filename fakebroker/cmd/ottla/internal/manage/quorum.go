@@ -43,7 +43,7 @@ func (c *quorumDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) er
 
 	t := cli.NewTable("leader", "epoch", "high_watermark", "voters", "observers")
 	t.Add(q.Leader, q.Epoch, cli.NilIfNegative(q.HighWatermark), nodeIDs(q.Voters), nodeIDs(q.Observers))
-	return t.Print(s.Out, c.Output)
+	return s.PrintTable(t)
 }
 
 func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
@@ -79,7 +79,7 @@ func (c *quorumReplicationCmd) RunConnected(ctx context.Context, s *cli.Session)
 		}
 		t.Add(r.ID, role, cli.NilIfEmpty(r.Addr), directory, cli.NilIfNegative(r.LogEndOffset), lag, fetched)
 	}
-	return t.Print(s.Out, c.Output)
+	return s.PrintTable(t)
 }
 
 type addVoterCmd struct {

@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -37,10 +36,10 @@ type quotasListCmd struct {
 
 // RunConnected lists quotas by entity.
 func (c *quotasListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
-	return printQuotas(ctx, s, c.Output, c.admin())
+	return printQuotas(ctx, s, c.admin())
 }
 
-func printQuotas(ctx context.Context, s *cli.Session, form string, filter admin.QuotaEntity) error {
+func printQuotas(ctx context.Context, s *cli.Session, filter admin.QuotaEntity) error {
 	rows, err := s.Admin.DescribeQuotas(ctx, filter)
 	t := cli.NewTable("user", "client", "ip", "quota", "value")
 	for _, q := range rows {
@@ -48,7 +47,7 @@ func printQuotas(ctx context.Context, s *cli.Session, form string, filter admin.
 			t.Add(cli.NilIfEmpty(q.Entity.User), cli.NilIfEmpty(q.Entity.ClientID), cli.NilIfEmpty(q.Entity.IP), key, q.Values[key])
 		}
 	}
-	return cmp.Or(err, t.Print(s.Out, form))
+	return s.Show(t, err)
 }
 
 // quotasChange is what set and delete share.
@@ -65,7 +64,7 @@ func (c *quotasChange) apply(ctx context.Context, io cli.Streams, command string
 	change.Entity = c.admin()
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		_, err := s.Admin.AlterQuotas(ctx, change)
-		return errors.Join(err, printQuotas(ctx, s, c.Output, change.Entity))
+		return errors.Join(err, printQuotas(ctx, s, change.Entity))
 	})
 }
 

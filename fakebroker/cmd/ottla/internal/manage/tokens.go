@@ -41,7 +41,7 @@ type tokensListCmd struct {
 // RunConnected lists tokens.
 func (c *tokensListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	tokens, err := s.Admin.DescribeTokens(ctx, principals(c.Owner)...)
-	return c.Show(s.Streams, tokenRows(tokens), err)
+	return s.Show(tokenRows(tokens), err)
 }
 
 func principals(names []string) (all []string) {
@@ -74,7 +74,7 @@ func (c *tokensCreateCmd) Run(ctx context.Context, io cli.Streams) error {
 		io.Notef("to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
 		rows := cli.NewTable("token", "hmac", "owner", "expires", "last")
 		rows.Add(made.ID, string(made.HMAC), made.Owner, formatSecond(made.Expires), formatSecond(made.Last))
-		return rows.Print(io.Out, c.Output)
+		return io.PrintTable(rows)
 	})
 }
 
@@ -117,7 +117,7 @@ func (c *tokensRenewCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			t.Expires = expires
 		}
-		return c.Show(io, tokenRows(tokens), errors.Join(errs...))
+		return io.Show(tokenRows(tokens), errors.Join(errs...))
 	})
 }
 
@@ -152,7 +152,7 @@ type tokensExpireCmd struct {
 // RunConnected prints the tokens, and expires them with --yes.
 func (c *tokensExpireCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	tokens, err := findTokens(ctx, s, c.Tokens)
-	print := tokenRows(tokens).Print(s.Out, c.Output)
+	print := s.PrintTable(tokenRows(tokens))
 	errs := []error{err}
 	if c.Yes {
 		for _, t := range tokens {

@@ -47,7 +47,7 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		default:
 			t, failed = c.abortHanging(ctx, s, search)
 		}
-		err := t.Print(io.Out, c.Output)
+		err := io.PrintTable(t)
 		switch {
 		case len(t.Rows) == 0 && failed == nil:
 			io.Notef("nothing to abort")

@@ -28,5 +28,5 @@ func (c *txnsDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) erro
 		}
 		t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), timeCell(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
 	}
-	return c.Show(s.Streams, t, cli.JoinErrors([]error{failed, err}))
+	return s.Show(t, cli.JoinErrors([]error{failed, err}))
 }

@@ -28,7 +28,7 @@ func (c *txnsHangingCmd) Run(ctx context.Context, io cli.Streams) error {
 		if len(rows) > 0 {
 			io.Notef("consumers with read_committed stop at these offsets: abort the transactions with 'ottla txns abort --hanging'")
 		}
-		return c.Show(io, t, err)
+		return io.Show(t, err)
 	})
 }
 

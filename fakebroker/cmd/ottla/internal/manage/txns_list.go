@@ -36,6 +36,6 @@ func (c *txnsListCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, r := range rows {
 			t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), r.Coordinator)
 		}
-		return c.Show(io, t, err)
+		return io.Show(t, err)
 	})
 }

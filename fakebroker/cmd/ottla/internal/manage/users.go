@@ -49,7 +49,7 @@ func userTable(users []admin.User) *cli.Table {
 // RunConnected lists users by name.
 func (c *usersListCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	users, err := s.Admin.DescribeUsers(ctx, c.Users...)
-	return c.Show(s.Streams, userTable(users), err)
+	return s.Show(userTable(users), err)
 }
 
 // usersSetCmd sets a password.
@@ -121,7 +121,7 @@ type usersDeleteCmd struct {
 // RunConnected prints the users, and deletes them with --yes.
 func (c *usersDeleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	users, err := s.Admin.DescribeUsers(ctx, c.Users...)
-	print := userTable(users).Print(s.Out, c.Output)
+	print := s.PrintTable(userTable(users))
 	if c.Yes {
 		_, err = s.Admin.DeleteUsers(ctx, c.Users...)
 	} else if len(users) > 0 {

@@ -56,7 +56,7 @@ func (c *listCmd) Run(io cli.Streams) error {
 		cell := func(key string) any { return cli.NilIfEmpty(shownValue(key, p.Properties[key])) }
 		t.Add(name, name == current, cell("bootstrap.servers"), cell("security.protocol"), cell("schema.registry.url"))
 	}
-	return c.Show(io, t, cli.JoinErrors(errs))
+	return io.Show(t, cli.JoinErrors(errs))
 }
 
 type setCmd struct {
@@ -197,7 +197,7 @@ func (c *describeCmd) Run(io cli.Streams) error {
 	for _, key := range slices.Sorted(maps.Keys(p.Properties)) {
 		t.Add(key, shownValue(key, p.Properties[key]))
 	}
-	return t.Print(io.Out, c.Output)
+	return io.PrintTable(t)
 }
 
 // publicKey matches the keys that are known to hold no secret. The values of all others are hidden.

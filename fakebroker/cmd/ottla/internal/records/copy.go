@@ -178,5 +178,5 @@ func (j *copyJob) write(ctx context.Context, list []admin.TopicPartition, topic 
 	if failed != nil || t.failed > 0 {
 		at.explain(j.from.Streams, t, j.where.flagsFor(j.late))
 	}
-	return cli.OutputFlag{}.Show(j.from.Streams, t.table(), cmp.Or(failed, t.err()))
+	return j.from.Show(t.table(), cmp.Or(failed, t.err()))
 }

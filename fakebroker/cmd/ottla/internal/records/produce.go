@@ -95,7 +95,7 @@ func (c *ProduceCmd) write(ctx context.Context, s *cli.Session, inputs *inputs, 
 	if closed != nil && to.atomic {
 		t.parts = nil // acknowledged records were aborted, or their fate is unknown
 	}
-	if err := t.table().Print(s.Out, c.Output); failed == nil && closed == nil {
+	if err := s.PrintTable(t.table()); failed == nil && closed == nil {
 		closed = err
 	}
 	if ctx.Err() != nil && t.failed > 0 { // main prints no error after an interrupt

@@ -55,7 +55,7 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {
 			t.Add(topic, result.Sent[topic], c.Execute)
 		}
-		err := t.Print(io.Out, c.Output)
+		err := io.PrintTable(t)
 		if n := result.Skipped - others; n > 0 {
 			io.Notef("%d records are skipped: they lack the header %s, or a copy of what has failed", n, consumer.HeaderDeadTopic)
 		}

@@ -49,6 +49,6 @@ func (c *compatibilityCmd) Run(ctx context.Context, io cli.Streams) error {
 
 		t := cli.NewTable("subject", "compatibility")
 		t.Add(c.Subject, cmp.Or(level, config.CompatibilityLevel))
-		return t.Print(io.Out, c.Output)
+		return io.PrintTable(t)
 	})
 }

@@ -50,7 +50,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, v := range versions {
 			t.Add(c.Subject, v, c.Permanent, c.Yes)
 		}
-		return t.Print(io.Out, c.Output)
+		return io.PrintTable(t)
 	})
 }
 

@@ -34,5 +34,5 @@ func (c *registerCmd) Run(ctx context.Context, io cli.Streams) error {
 	if len(t.Rows) == 0 {
 		return err
 	}
-	return c.Show(io, t, err)
+	return io.Show(t, err)
 }

@@ -29,7 +29,7 @@ func (c *subjectsCmd) Run(ctx context.Context, io cli.Streams) error {
 	for _, v := range all {
 		t.Add(v.Subject, v.Version, v.ID, v.Kind())
 	}
-	return t.Print(io.Out, c.Output)
+	return io.PrintTable(t)
 }
 
 // schemaCmd prints one schema.

@@ -32,6 +32,6 @@ func (c *versionsCmd) Run(ctx context.Context, io cli.Streams) error {
 		for i, s := range schemas {
 			t.Add(c.Subject, versions[i], s.ID, string(cmp.Or(s.Type, serde.Avro)))
 		}
-		return t.Print(io.Out, c.Output)
+		return io.PrintTable(t)
 	})
 }

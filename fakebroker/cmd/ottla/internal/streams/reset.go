@@ -54,7 +54,7 @@ func (c *resetCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	for _, it := range items {
 		t.Add(it.kind, it.name, it.plan, it.deleted, cli.NilIfEmpty(it.reason))
 	}
-	printErr := t.Print(s.Out, c.Output)
+	printErr := s.PrintTable(t)
 	if err == nil {
 		if !c.Yes {
 			s.Notef("nothing was deleted: add --yes to reset the application")

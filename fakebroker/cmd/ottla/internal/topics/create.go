@@ -58,7 +58,7 @@ func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		var err error
 		if len(t.Rows) > 0 || c.Output != "table" {
-			err = t.Print(io.Out, c.Output)
+			err = io.PrintTable(t)
 		}
 		return cmp.Or(cli.JoinErrors(errs), err)
 	})

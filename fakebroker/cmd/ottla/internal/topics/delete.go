@@ -55,7 +55,7 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		offsets := cli.CountCell(facts.Total(byTopic[topic.Name]))
 		t.Add(topic.Name, len(topic.Partitions), offsets, deleted[topic.Name])
 	}
-	err = t.Print(s.Out, c.Output)
+	err = s.PrintTable(t)
 	if !c.Yes && len(names) > 0 {
 		s.Notef("nothing was deleted: add --yes to delete these topics with all their records")
 	}

@@ -66,7 +66,7 @@ func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, d := range plan {
 			t.Add(d.Topic, d.Partition, d.start, d.newStart, d.end, d.newStart-d.start, deleted[d.TopicPartition])
 		}
-		err = c.Show(io, t, err)
+		err = io.Show(t, err)
 		if len(offsets) == 0 {
 			io.Notef("there are no such records to delete")
 		} else if !c.Yes {

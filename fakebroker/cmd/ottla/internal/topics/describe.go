@@ -54,9 +54,9 @@ func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 			continue
 		}
 		printTopic(s.Streams, t, own)
-		err = c.Show(s.Streams, partitions, err)
+		err = s.Show(partitions, err)
 		if c.All {
-			err = c.Show(s.Streams, settings, err)
+			err = s.Show(settings, err)
 		}
 	}
 	if c.Output == "table" {
@@ -65,7 +65,7 @@ func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	if !c.All {
 		all.Drop("all_configs")
 	}
-	return c.Show(s.Streams, all, err)
+	return s.Show(all, err)
 }
 
 // ranges returns the offsets of all partitions, with --offsets.

@@ -43,7 +43,7 @@ func (c *electCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	for _, tp := range chosen {
 		t.Add(tp.Topic, tp.Partition, cli.NilIfNegative(now[tp].Leader), now[tp].Replicas)
 	}
-	return c.Show(s.Streams, t, err)
+	return s.Show(t, err)
 }
 
 func changedPartitions(rows []admin.ChangedPartition) (all []admin.TopicPartition) {

@@ -63,7 +63,7 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		var err error
 		if len(t.Rows) > 0 || c.Output != "table" {
-			err = t.Print(io.Out, c.Output)
+			err = io.PrintTable(t)
 		}
 		if c.DryRun {
 			io.Notef("nothing was changed: leave out --dry-run to do it")

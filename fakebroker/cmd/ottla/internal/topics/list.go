@@ -21,5 +21,5 @@ func (c *listCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 			t.Add(topic.Name, len(topic.Partitions), topic.Replicas(), topic.Internal)
 		}
 	}
-	return c.Show(s.Streams, t, err)
+	return s.Show(t, err)
 }

@@ -210,7 +210,7 @@ func (c *reassignCmd) apply(ctx context.Context, s *cli.Session, moves []move,
 	for _, tp := range chosen {
 		t.Add(tp.Topic, tp.Partition, now[tp].Replicas, replicas[tp])
 	}
-	if err := c.Show(s.Streams, t, err); err != nil || !c.Execute {
+	if err := s.Show(t, err); err != nil || !c.Execute {
 		return err
 	}
 	return c.await(ctx, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
@@ -222,7 +222,7 @@ func (c *reassignCmd) list(ctx context.Context, s *cli.Session) error {
 	for _, r := range rows {
 		t.Add(r.Topic, r.Partition, r.Replicas, r.Adding, r.Removing)
 	}
-	if err := c.Show(s.Streams, t, err); err != nil {
+	if err := s.Show(t, err); err != nil {
 		return err
 	}
 	return c.await(ctx, s, func(admin.Reassignment) bool { return true })
