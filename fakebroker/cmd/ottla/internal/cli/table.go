@@ -69,20 +69,15 @@ func (s Streams) PrintTable(t *Table) error {
 }
 
 func (t *Table) printArray(w io.Writer) error {
-	var b strings.Builder
-	b.WriteString("[")
-	for i, row := range t.Rows {
-		if i > 0 {
-			b.WriteString(",")
-		}
-		b.WriteString("\n  ")
-		b.Write(t.Object(row))
+	var lines []string
+	for _, row := range t.Rows {
+		lines = append(lines, "\n  "+string(t.Object(row)))
 	}
-	if len(t.Rows) > 0 {
-		b.WriteString("\n")
+	list := strings.Join(lines, ",")
+	if list != "" {
+		list += "\n"
 	}
-	b.WriteString("]\n")
-	_, err := io.WriteString(w, b.String())
+	_, err := fmt.Fprintf(w, "[%s]\n", list)
 	return err
 }
 

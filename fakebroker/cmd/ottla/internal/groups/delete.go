@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,9 +43,9 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	for i, g := range groups {
 		t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[i], deleted[g.ID])
 	}
-	err := s.PrintTable(t)
+	err := s.Show(t, cli.JoinErrors(errs))
 	if !c.Yes && len(names) > 0 {
 		s.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
 	}
-	return cmp.Or(cli.JoinErrors(errs), err)
+	return err
 }

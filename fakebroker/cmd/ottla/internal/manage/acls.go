@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -164,11 +163,11 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 			rows, failed := s.Admin.DeleteACLs(ctx, filter)
 			rules, err = rows[0].ACLs, failed
 		}
-		print := io.PrintTable(aclTable(rules))
+		err = io.Show(aclTable(rules), err)
 		if !c.Yes && len(rules) > 0 {
 			io.Notef("nothing was deleted: add --yes to delete these ACLs")
 		}
-		return cmp.Or(err, print)
+		return err
 	})
 }
 

@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,14 +46,14 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		default:
 			t, failed = c.abortHanging(ctx, s, search)
 		}
-		err := io.PrintTable(t)
+		err := io.Show(t, failed)
 		switch {
 		case len(t.Rows) == 0 && failed == nil:
 			io.Notef("nothing to abort")
 		case !c.Execute && len(t.Rows) > 0:
 			io.Notef("nothing was aborted: add --execute to abort these transactions")
 		}
-		return cmp.Or(failed, err)
+		return err
 	})
 }
 

@@ -1,7 +1,6 @@
 package topics
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -55,9 +54,9 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		offsets := cli.CountCell(facts.Total(byTopic[topic.Name]))
 		t.Add(topic.Name, len(topic.Partitions), offsets, deleted[topic.Name])
 	}
-	err = s.PrintTable(t)
+	err = s.Show(t, cli.JoinErrors(failed))
 	if !c.Yes && len(names) > 0 {
 		s.Notef("nothing was deleted: add --yes to delete these topics with all their records")
 	}
-	return cmp.Or(cli.JoinErrors(failed), err)
+	return err
 }

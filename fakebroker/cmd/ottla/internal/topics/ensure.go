@@ -89,32 +89,25 @@ func changeOf(topics []admin.NewTopic) (change loss.Change) {
 
 // setting is a difference between a topic's current value and the requested one.
 type setting struct {
-	Name      string  `json:"name"`
-	Found     *string `json:"found"` // null: the topic had none
-	Requested *string `json:"asked"` // null: not requested
-	link      string  // printed between the two values in a table
+	Name      string `json:"name"`
+	Found     any    `json:"found"` // a string, or nil if the topic had none
+	Requested any    `json:"asked"` // a string, or nil if it is not requested
+	link      string // printed between the two values in a table
 }
 
-func settings(differences []admin.TopicDifference, link string) []setting {
-	out := make([]setting, len(differences))
-	for i, d := range differences {
-		out[i].Name, out[i].link = d.Name, link
-		if d.Found != "" {
-			out[i].Found = &d.Found
-		}
-		if d.Asked != "" {
-			out[i].Requested = &d.Asked
-		}
+func settings(differences []admin.TopicDifference, link string) (all []setting) {
+	for _, d := range differences {
+		all = append(all, setting{d.Name, cli.NilIfEmpty(d.Found), cli.NilIfEmpty(d.Asked), link})
 	}
-	return out
+	return all
 }
 
 // String formats the setting for a table, such as partitions=3->6.
 func (s setting) String() string {
 	var values []string
-	for _, value := range []*string{s.Found, s.Requested} {
-		if value != nil {
-			values = append(values, *value)
+	for _, cell := range []any{s.Found, s.Requested} {
+		if value, ok := cell.(string); ok {
+			values = append(values, value)
 		}
 	}
 	return s.Name + "=" + strings.Join(values, s.link)
