@@ -14,51 +14,38 @@ import (
 // NumberParsers makes kong read all numbers and durations with package when. Kong's own parsers read 010 as octal,
 // and know no days.
 func NumberParsers() []kong.Option {
-	opts := []kong.Option{
-		kong.TypeMapper(reflect.TypeFor[time.Duration](), mapper("duration", setDuration)),
-		kong.KindMapper(reflect.Float64, mapper("number", setFloat)),
-	}
-	for _, kind := range []reflect.Kind{reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64} {
-		opts = append(opts, kong.KindMapper(kind, mapper("number", setInt)))
-	}
-	for _, kind := range []reflect.Kind{reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64} {
-		opts = append(opts, kong.KindMapper(kind, mapper("number", setUint)))
+	number := mapper("number")
+	opts := []kong.Option{kong.TypeMapper(durationType, mapper("duration")), kong.KindMapper(reflect.Float64, number)}
+	for kind := reflect.Int; kind <= reflect.Uint64; kind++ { // all integers, signed and unsigned
+		opts = append(opts, kong.KindMapper(kind, number))
 	}
 	return opts
 }
 
-func mapper(what string, set func(target reflect.Value, value string) error) kong.MapperFunc {
+var durationType = reflect.TypeFor[time.Duration]()
+
+// mapper reads the value of a flag or an argument. what names it in the error for a missing value.
+func mapper(what string) kong.MapperFunc {
 	return func(ctx *kong.DecodeContext, target reflect.Value) error {
 		token, err := ctx.Scan.PopValue(what)
 		if err != nil {
 			return err
 		}
-		return set(target, token.String())
+
+		var n any
+		switch value, t := token.String(), target.Type(); {
+		case t == durationType:
+			n, err = when.Duration(value)
+		case target.CanFloat():
+			n, err = when.Float(value)
+		case target.CanInt():
+			n, err = when.Int(inDecimal(value), t.Bits())
+		default:
+			n, err = when.Uint(inDecimal(value), t.Bits())
+		}
+		target.Set(reflect.ValueOf(n).Convert(target.Type()))
+		return err
 	}
-}
-
-func setDuration(target reflect.Value, value string) error {
-	d, err := when.Duration(value)
-	target.SetInt(int64(d))
-	return err
-}
-
-func setFloat(target reflect.Value, value string) error {
-	f, err := when.Float(value)
-	target.SetFloat(f)
-	return err
-}
-
-func setInt(target reflect.Value, value string) error {
-	n, err := when.Int(inDecimal(value), target.Type().Bits())
-	target.SetInt(n)
-	return err
-}
-
-func setUint(target reflect.Value, value string) error {
-	n, err := when.Uint(inDecimal(value), target.Type().Bits())
-	target.SetUint(n)
-	return err
 }
 
 // inDecimal converts a number that names its base, such as 0x1f. Other text stays as it is.
