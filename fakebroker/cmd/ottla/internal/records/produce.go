@@ -83,7 +83,7 @@ func (c *ProduceCmd) write(ctx context.Context, s *cli.Session, inputs *inputs, 
 		return err
 	}
 	t := &tally{topic: c.Topic, show: c.MaxFailedShow}
-	failed := inputs.read(ctx, func(rec producer.Record, at position) error {
+	failed := inputs.parse(ctx, inputs.all, "writing", func(rec producer.Record, at position) error {
 		if err := topic.checkPartition(rec, at); err != nil { // a pipe is not checked before
 			return err
 		}

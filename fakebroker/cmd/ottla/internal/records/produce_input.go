@@ -94,11 +94,7 @@ func (s *inputs) checkFiles(ctx context.Context, check func(producer.Record, pos
 	return nil
 }
 
-// read calls submit for each record, until the first error.
-func (s *inputs) read(ctx context.Context, submit func(producer.Record, position) error) error {
-	return s.parse(ctx, s.all, "writing", submit)
-}
-
+// parse calls submit for each record of some inputs, until the first error. verb labels the progress bar.
 func (s *inputs) parse(ctx context.Context, list []*input, verb string,
 	submit func(producer.Record, position) error) error {
 	progress, done := cli.NewByteProgress(s.parser.stderr, totalSize(list)), int64(0)
