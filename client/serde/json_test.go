@@ -26,6 +26,7 @@ func TestStoredJSONSchemasAreReadAsJavaReadsThem(t *testing.T) {
 	const (
 		draft4  = `"$schema":"http://json-schema.org/draft-04/schema#",`
 		draft20 = `"$schema":"https://json-schema.org/draft/2020-12/schema",`
+		draft19 = `"$schema":"https://json-schema.org/draft/2019-09/schema",`
 		undated = `"$schema":"http://json-schema.org/schema#",`
 		isX     = `{"pattern":"^(?=x)"}`
 	)
@@ -50,6 +51,14 @@ func TestStoredJSONSchemasAreReadAsJavaReadsThem(t *testing.T) {
 			{draft20 + `"type":"object","patternProperties":{"(?=x)":{}},"unevaluatedProperties":false`,
 				`{"x":1}`, `1`},
 			{`"properties":{"a":` + isX + `},"not":{"required":["b"]}`, `{"a":"x"}`, `{"b":1}`},
+			// These references name the inner schema, but lead to the root, whose pattern is not checked.
+			{draft20 + `"$dynamicAnchor":"n","pattern":"^(?=x)","items":{"$id":"inner","$dynamicAnchor":"n",` +
+				`"type":"array","items":{"not":{"$dynamicRef":"#n"}}}`, `[["a"]]`, `[1]`},
+			{draft19 + `"$recursiveAnchor":true,"pattern":"^(?=x)","items":{"$id":"inner","$recursiveAnchor":true,` +
+				`"type":"array","items":{"not":{"$recursiveRef":"#"}}}`, `[["a"]]`, `[1]`},
+			// Without a removed check, "not" stays in force.
+			{draft20 + `"$dynamicAnchor":"n","type":"array","items":{"not":{"$dynamicRef":"#n"}}`, `[1]`, `[[]]`},
+			{draft19 + `"$recursiveAnchor":true,"type":"array","items":{"not":{"$recursiveRef":"#"}}`, `[1]`, `[[]]`},
 		} {
 			topic := fmt.Sprint("t", i)
 			frame := storeJSON(t, s, topic, "{"+c.schema+"}")
