@@ -16,8 +16,7 @@ func (s *Serde[T]) identify(ctx context.Context, subject string) (stored, *forma
 		found, err := s.submit(ctx, subject, Schema{Type: Type(s.format.Type), Text: s.format.Text, References: s.references})
 		return found, nil, err
 	}
-	own := format.File{Text: s.format.Text, Descriptors: s.format.Descriptors, Files: s.format.Files}
-	found, err := s.identifyFile(ctx, subject, own, map[string]int{})
+	found, err := s.identifyFile(ctx, subject, s.format.File, map[string]int{})
 	if err != nil || !s.format.NeedsStored {
 		return found, nil, err
 	}

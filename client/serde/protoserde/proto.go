@@ -47,8 +47,7 @@ func New[T proto.Message](r *serde.Registry, message T, opts ...serde.Option) (*
 		}
 		f.Name = string(d.FullName())
 		f.Text = file.Text
-		f.Files = file.Files
-		f.Descriptors = file.Descriptors
+		f.File = file
 		f.NeedsStored = besideImplicitMessage(d)
 		c.descriptor = file.Descriptors[0]
 	}

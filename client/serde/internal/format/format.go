@@ -14,12 +14,11 @@ var ErrTooManyValues = fmt.Errorf("the record has more than %d values", MaxValue
 
 // Format describes the program's own schema for values of type T.
 type Format[T any] struct {
-	Type  string // AVRO, PROTOBUF or JSON
-	Text  string // empty if the program has no schema of its own
-	Name  string // the record name, for subject strategies; may be empty
-	Files []File // the Protobuf files that Text imports; the Serde registers them
-	// Descriptors are as in File.
-	Descriptors []string
+	Type string // AVRO, PROTOBUF or JSON
+	Text string // empty if the program has no schema of its own
+	Name string // the record name, for subject strategies; may be empty
+	File File   // only of Protobuf: Text with its imports, which the Serde registers
+
 	// NeedsStored means that the Writer always needs the text that the registry has stored.
 	NeedsStored bool
 	// Compile parses Text. Its imports are the schemas that the option References names.
