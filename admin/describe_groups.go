@@ -86,6 +86,7 @@ func (a *Admin) describeGroups(ctx context.Context, coordinator client.Node, ids
 		rows[i] = found[id]
 		rows[i].ID = id
 		rows[i].Coordinator = brokerOf(coordinator)
+		sortMembers(rows[i].Members)
 	}
 	return rows
 }
@@ -150,7 +151,6 @@ func consumerGroup(g message.ConsumerGroupDescribeResponseDescribedGroup) Group 
 			Rack: text(m.RackId), Topics: m.SubscribedTopicNames, Pattern: text(m.SubscribedTopicRegex), Epoch: m.MemberEpoch,
 			Classic: m.MemberType == 0, Assigned: partitionsOf(m.Assignment), Target: partitionsOf(m.TargetAssignment)})
 	}
-	sortMembers(row.Members)
 	return row
 }
 
@@ -207,7 +207,6 @@ func classicGroup(g message.DescribeGroupsResponseDescribedGroup) (Group, error)
 		}
 		row.Members = append(row.Members, member)
 	}
-	sortMembers(row.Members)
 	return row, joinErrors(failed)
 }
 

@@ -38,7 +38,6 @@ func shareGroup(g message.ShareGroupDescribeResponseDescribedGroup) Group {
 		slices.SortFunc(member.Assigned, TopicPartition.Compare)
 		row.Members = append(row.Members, member)
 	}
-	sortMembers(row.Members)
 	return row
 }
 

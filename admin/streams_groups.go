@@ -129,7 +129,6 @@ func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts m
 		row.Members = append(row.Members, GroupMember{ID: m.MemberId, InstanceID: text(m.InstanceId), ClientID: m.ClientId, Host: m.ClientHost, Rack: text(m.RackId),
 			Topics: sources, Epoch: m.MemberEpoch, Assigned: partitions(own.Active), Target: partitions(own.TargetActive), Streams: own})
 	}
-	sortMembers(row.Members)
 	return row
 }
 
