@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -142,6 +143,11 @@ type TopicPartition = client.TopicPartition
 // sortedPartitions returns the keys of m by topic and number.
 func sortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	return slices.SortedFunc(maps.Keys(m), TopicPartition.Compare)
+}
+
+// sortBy sorts a list by a key of its elements.
+func sortBy[T any, K cmp.Ordered](list []T, key func(T) K) {
+	slices.SortFunc(list, func(x, y T) int { return cmp.Compare(key(x), key(y)) })
 }
 
 // text returns "" for null.

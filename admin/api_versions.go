@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire"
@@ -25,7 +24,7 @@ func (a *Admin) APIVersions(ctx context.Context, broker int32) ([]APIVersion, er
 	for _, k := range resp.ApiKeys {
 		rows = append(rows, APIVersion{wire.Key(k.ApiKey), k.MinVersion, k.MaxVersion})
 	}
-	slices.SortFunc(rows, func(x, y APIVersion) int { return int(x.Key) - int(y.Key) })
+	sortBy(rows, func(v APIVersion) wire.Key { return v.Key })
 	return rows, nil
 }
 

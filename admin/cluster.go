@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"net"
-	"slices"
 	"strconv"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -78,5 +77,5 @@ func (a *Admin) clusterFromMetadata(ctx context.Context) (Cluster, error) {
 }
 
 func (c *Cluster) sort() {
-	slices.SortFunc(c.Brokers, func(x, y Broker) int { return int(x.ID) - int(y.ID) })
+	sortBy(c.Brokers, func(b Broker) int32 { return b.ID })
 }

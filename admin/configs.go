@@ -151,7 +151,7 @@ func configEntries(configs []message.DescribeConfigsResourceResult) []ConfigEntr
 		}
 		entries = append(entries, e)
 	}
-	slices.SortFunc(entries, func(x, y ConfigEntry) int { return strings.Compare(x.Name, y.Name) })
+	sortBy(entries, func(e ConfigEntry) string { return e.Name })
 	return entries
 }
 

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire"
@@ -60,7 +58,7 @@ func (a *Admin) ListTopics(ctx context.Context) ([]Topic, error) {
 		row := metadataTopic(t)
 		rows, errs = append(rows, row), append(errs, row.Err)
 	}
-	slices.SortFunc(rows, func(x, y Topic) int { return strings.Compare(x.Name, y.Name) })
+	sortBy(rows, func(t Topic) string { return t.Name })
 	return rows, joinErrors(errs)
 }
 
@@ -163,7 +161,7 @@ func metadataTopic(t message.MetadataResponseTopic) Topic {
 }
 
 func sortPartitions(list []Partition) {
-	slices.SortFunc(list, func(x, y Partition) int { return int(x.ID) - int(y.ID) })
+	sortBy(list, func(p Partition) int32 { return p.ID })
 }
 
 // AwaitTopic waits until a topic exists and all its partitions have leaders. Use it after CreateTopics, because brokers

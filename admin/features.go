@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -27,7 +25,7 @@ func (a *Admin) DescribeFeatures(ctx context.Context) ([]Feature, error) {
 	for _, f := range resp.SupportedFeatures {
 		rows = append(rows, Feature{f.Name, levels[f.Name].MaxVersionLevel, f.MinVersion, f.MaxVersion})
 	}
-	slices.SortFunc(rows, func(x, y Feature) int { return strings.Compare(x.Name, y.Name) })
+	sortBy(rows, func(f Feature) string { return f.Name })
 	return rows, nil
 }
 

@@ -1,10 +1,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -109,7 +107,7 @@ func activeProducers(list []message.ProducerState) []ProducerState {
 		}
 		out = append(out, s)
 	}
-	slices.SortFunc(out, func(x, y ProducerState) int { return cmp.Compare(x.ID, y.ID) })
+	sortBy(out, func(p ProducerState) int64 { return p.ID })
 	return out
 }
 

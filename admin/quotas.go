@@ -108,7 +108,7 @@ func (a *Admin) DescribeQuotas(ctx context.Context, filter QuotaEntity) ([]Quota
 		}
 		rows = append(rows, row)
 	}
-	slices.SortFunc(rows, func(x, y Quotas) int { return strings.Compare(x.Entity.String(), y.Entity.String()) })
+	sortBy(rows, func(q Quotas) string { return q.Entity.String() })
 	return rows, nil
 }
 

@@ -8,8 +8,6 @@ import (
 	"crypto/sha512"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -66,13 +64,13 @@ func (a *Admin) DescribeUsers(ctx context.Context, names ...string) ([]User, err
 	var errs []error
 	for _, r := range resp.Results {
 		u := User{Name: r.User, Err: rowError("describe user", r.User, r.ErrorCode, r.ErrorMessage)}
-		slices.SortFunc(r.CredentialInfos, func(x, y message.CredentialInfo) int { return int(x.Mechanism) - int(y.Mechanism) })
+		sortBy(r.CredentialInfos, func(c message.CredentialInfo) int8 { return c.Mechanism })
 		for _, c := range r.CredentialInfos {
 			u.Mechanisms, u.Iterations = append(u.Mechanisms, ScramMechanism(c.Mechanism)), append(u.Iterations, int(c.Iterations))
 		}
 		rows, errs = append(rows, u), append(errs, u.Err)
 	}
-	slices.SortFunc(rows, func(x, y User) int { return strings.Compare(x.Name, y.Name) })
+	sortBy(rows, func(u User) string { return u.Name })
 	return rows, joinErrors(errs)
 }
 
