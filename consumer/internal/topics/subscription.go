@@ -23,13 +23,22 @@ type Subscription struct {
 func Matching(re2 string, except []string, excludeInternal bool) (*Subscription, error) {
 	var all []*regexp.Regexp
 	for _, text := range append([]string{re2}, except...) {
-		whole, err := regexp.Compile("^(?:" + text + ")$")
+		whole, err := compileWhole(text)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, whole)
 	}
 	return &Subscription{Pattern: all[0], RE2: re2, except: all[1:], excludeInternal: excludeInternal}, nil
+}
+
+// compileWhole compiles re2 so that it must match a whole name.
+func compileWhole(re2 string) (*regexp.Regexp, error) {
+	whole, err := regexp.Compile("^(?:" + re2 + ")$")
+	if _, invalid := regexp.Compile(re2); err != nil && invalid == nil {
+		return regexp.Compile("^(?:" + re2 + `\E)$`) // an open \Q has quoted the end
+	}
+	return whole, err
 }
 
 // Mixed reports whether the subscription is more than a list, and more than one expression.
