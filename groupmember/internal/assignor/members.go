@@ -67,7 +67,7 @@ func racksMatter(members []subscription, topics ...topicRacks) bool {
 	return false
 }
 
-// near reports whether a member's rack has one of the replicas, or the member has no rack.
-func near(rack string, racks []string) bool {
-	return rack == "" || slices.Contains(racks, rack)
+// near reports whether a member is in the rack of one of the replicas, or has no rack.
+func near(m *subscription, racks []string) bool {
+	return m.Rack == "" || slices.Contains(racks, m.Rack)
 }

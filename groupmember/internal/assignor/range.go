@@ -43,7 +43,7 @@ func (Range) Assign(topics []topicRacks, members []subscription) (map[string][]p
 // rangeState is the progress of the range assignment of one topic.
 type rangeState struct {
 	topic     topicRacks
-	members   []subscription
+	members   []*subscription
 	taken     []bool         // by partition
 	count     map[string]int // by member
 	each      int            // the least number of partitions for each member
@@ -53,20 +53,22 @@ type rangeState struct {
 
 func newRangeState(t topicRacks, all []subscription) *rangeState {
 	s := &rangeState{topic: t, taken: make([]bool, len(t.Racks)), count: map[string]int{}}
-	for _, m := range all {
-		if slices.Contains(m.Topics, t.Name) {
-			s.members = append(s.members, m)
+	var subscribed []subscription
+	for i := range all {
+		if slices.Contains(all[i].Topics, t.Name) {
+			s.members = append(s.members, &all[i])
+			subscribed = append(subscribed, all[i])
 		}
 	}
 	if n := len(s.members); n > 0 {
 		s.each, s.extra = len(t.Racks)/n, len(t.Racks)%n
 	}
-	s.rackAware = racksMatter(s.members, t)
+	s.rackAware = racksMatter(subscribed, t)
 	return s
 }
 
 // capacity returns how many more partitions a member may get.
-func (s *rangeState) capacity(m subscription) int {
+func (s *rangeState) capacity(m *subscription) int {
 	n := s.each - s.count[m.MemberID]
 	if s.extra > 0 {
 		n++
@@ -74,13 +76,13 @@ func (s *rangeState) capacity(m subscription) int {
 	return max(n, 0)
 }
 
-func (s *rangeState) give(m subscription, p int, out map[string][]partition) {
+func (s *rangeState) give(m *subscription, p int, out map[string][]partition) {
 	out[m.MemberID] = append(out[m.MemberID], partition{Topic: s.topic.Name, Partition: int32(p)})
 	s.taken[p] = true
 }
 
 // took records that a member got n partitions, and whether that used up one of the extra ones.
-func (s *rangeState) took(m subscription, n int) {
+func (s *rangeState) took(m *subscription, n int) {
 	s.count[m.MemberID] += n
 	if n > 0 && s.count[m.MemberID] > s.each {
 		s.extra--
@@ -93,7 +95,7 @@ func (s *rangeState) assign(out map[string][]partition, nearOnly bool) {
 	for _, m := range s.members {
 		capacity, n := s.capacity(m), 0
 		for p := 0; p < len(s.taken) && n < capacity; p++ {
-			if !s.taken[p] && (!nearOnly || near(m.Rack, s.topic.Racks[p])) {
+			if !s.taken[p] && (!nearOnly || near(m, s.topic.Racks[p])) {
 				s.give(m, p, out)
 				n++
 			}
@@ -126,9 +128,9 @@ func alikeTopics(states []*rangeState) [][]*rangeState {
 func assignAligned(states []*rangeState, out map[string][]partition) {
 	rest := slices.Clone(states[0].members)
 	for p := 0; p < len(states[0].taken) && len(rest) > 0; p++ {
-		i := slices.IndexFunc(rest, func(m subscription) bool {
+		i := slices.IndexFunc(rest, func(m *subscription) bool {
 			return !slices.ContainsFunc(states, func(s *rangeState) bool {
-				return !near(m.Rack, s.topic.Racks[p]) || s.capacity(m) == 0
+				return !near(m, s.topic.Racks[p]) || s.capacity(m) == 0
 			})
 		})
 		if i < 0 {

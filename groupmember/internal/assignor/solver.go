@@ -96,7 +96,7 @@ func (s *solver) give(p, m int) {
 // near reports whether a member's rack has a replica of a partition. It is true if racks do not matter.
 func (s *solver) near(p, m int) bool {
 	part := &s.parts[p]
-	return !s.nearby || near(s.members[m].Rack, s.topics[part.topic].Racks[part.Partition])
+	return !s.nearby || near(&s.members[m], s.topics[part.topic].Racks[part.Partition])
 }
 
 // fill gives each unowned partition to the least loaded subscriber, and breaks ties by rack. Partitions with the fewest

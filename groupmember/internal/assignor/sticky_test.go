@@ -45,7 +45,7 @@ func evaluate(topics []topicRacks, members []subscription, got map[string][]part
 			}
 			seen[tp] = m.MemberID
 			j.assigned++
-			if near(m.Rack, r) {
+			if near(m, r) {
 				j.near++
 			}
 		}
