@@ -1,10 +1,12 @@
 package groupmember
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
+	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"regexp"
 	"slices"
 	"sync"
@@ -133,21 +135,14 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 // machine returns the configuration of the state machine.
 func (c *Config) machine(of client.Config) machine.Config {
 	mc := machine.Config{
-		GroupID: c.GroupID, InstanceID: c.InstanceID, MemberID: newMemberID(), Topics: slices.Clone(c.Topics), Regex: c.Pattern, Rack: c.Rack,
+		GroupID: c.GroupID, InstanceID: c.InstanceID, MemberID: newMemberID(), Topics: slices.Clone(c.Topics), Regex: c.Pattern,
 		Protocol: c.Protocol.machine(), Assignors: assignors(c.Assignors), RemoteAssignor: c.RemoteAssignor,
 		Session: c.SessionTimeout, Heartbeat: c.HeartbeatInterval, Rebalance: c.RebalanceTimeout,
-		RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax, Seed: of.Seed,
-	}
-	if mc.Rack == "" {
-		mc.Rack = of.Rack
+		RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax,
+		Rack: cmp.Or(c.Rack, of.Rack), Seed: cmp.Or(of.Seed, rand.Uint64()),
 	}
 	if mc.Protocol == machine.Auto && c.ownAssignors() {
 		mc.Protocol = machine.Classic
-	}
-	if mc.Seed == 0 {
-		var b [8]byte
-		rand.Read(b[:]) // never fails
-		mc.Seed = uint64(wire.NewReader(b[:]).Int64())
 	}
 	return mc
 }
@@ -155,14 +150,8 @@ func (c *Config) machine(of client.Config) machine.Config {
 // newMemberID returns a member id for the KIP-848 protocol, where the client chooses it: a random UUID in Kafka's text
 // form.
 func newMemberID() string {
-	for {
-		var id wire.UUID
-		rand.Read(id[:])                                // never fails
-		id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // version 4
-		if s := id.String(); s[0] != '-' {              // a leading hyphen is a nuisance on command lines
-			return s
-		}
-	}
+	id, _ := wire.RandomUUID(cryptorand.Reader) // never fails
+	return id.String()
 }
 
 // Await waits for the first assignment, until the RebalanceListener has returned from it. It fails when the member or ctx ends.
