@@ -22,30 +22,25 @@ type format string
 
 // formats has an encoder for each name.
 var formats = map[format]Encoder[any]{
-	"bytes":  dynamic(Bytes),
-	"string": dynamic(String),
-	"int16": dynamic(func(dst []byte, v int16) ([]byte, bool, error) {
-		return binary.BigEndian.AppendUint16(dst, uint16(v)), false, nil
-	}),
-	"int32": dynamic(Int32),
-	"int64": dynamic(Int64),
-	"float32": dynamic(func(dst []byte, v float32) ([]byte, bool, error) {
-		return binary.BigEndian.AppendUint32(dst, math.Float32bits(v)), false, nil
-	}),
-	"float64": dynamic(func(dst []byte, v float64) ([]byte, bool, error) {
-		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v)), false, nil
-	}),
-	"bool": dynamic(func(dst []byte, v bool) ([]byte, bool, error) {
-		if v {
-			return append(dst, 1), false, nil
-		}
-		return append(dst, 0), false, nil
-	}),
+	"bytes":   dynamic(Bytes),
+	"string":  dynamic(String),
+	"int16":   dynamic(fixed[int16]),
+	"int32":   dynamic(Int32),
+	"int64":   dynamic(Int64),
+	"float32": dynamic(fixed[float32]),
+	"float64": dynamic(fixed[float64]),
+	"bool":    dynamic(fixed[bool]),
 	"uuid": dynamic(func(dst []byte, v wire.UUID) ([]byte, bool, error) { // as java.util.UUID prints it
 		return fmt.Appendf(dst, "%x-%x-%x-%x-%x", v[:4], v[4:6], v[6:8], v[8:10], v[10:]), false, nil
 	}),
 	"json": JSON[any],
 	"void": Void[any],
+}
+
+// fixed encodes a value of a fixed size in big-endian order, as Kafka's serializers do.
+func fixed[T int16 | float32 | float64 | bool](dst []byte, v T) ([]byte, bool, error) {
+	b, err := binary.Append(dst, binary.BigEndian, v)
+	return b, false, err
 }
 
 func (f format) encoder() Encoder[any] {
