@@ -40,10 +40,8 @@ func (f *Fetcher) start(p *partition, to Where, why string, eff *Effects) {
 		}
 	case !to.IsZero():
 		p.resolve(to, why)
-	case f.cfg.Reset == Fail:
-		f.halt(p, ErrNoPosition, eff)
 	default:
-		p.resolve(f.cfg.Reset, why)
+		f.reset(p, why, ErrNoPosition, eff)
 	}
 }
 
