@@ -28,20 +28,18 @@ func forLetter(r *Record) letter.Record {
 		Key: r.Key, Value: r.Value, Headers: r.Headers}
 }
 
-// original restores the failed record from a letter. ok is false if the headers name no topic.
-func original(r Record) (was Record, ok bool) {
-	o, ok := letter.Original(forLetter(&r))
-	was = r
+// restore turns a letter into the record that has failed, unless its headers name no topic. The record keeps the
+// letter's claim, by which CommitRecords knows a retry.
+func restore(r *Record) {
+	o, ok := letter.Original(forLetter(r))
 	if !ok {
-		return was, false
+		return
 	}
-	was.Topic, was.Partition = o.Topic, o.Partition
-	was.Offset, was.Timestamp = o.Offset, o.Timestamp
-	was.Headers = o.Headers
+	r.Topic, r.Partition = o.Topic, o.Partition
+	r.Offset, r.Timestamp = o.Offset, o.Timestamp
+	r.Headers = o.Headers
 	if o.Raw {
-		was.raw = new(o)
+		r.raw = new(o)
 	}
-	was.LeaderEpoch = -1
-	was.claim = nil
-	return was, true
+	r.LeaderEpoch = -1
 }

@@ -145,6 +145,3 @@ func (t *template) headers(h record.Headers) Headers {
 	}
 	return t.space[at:len(t.space):len(t.space)]
 }
-
-// nowhere is the unknown position.
-var nowhere = position{Offset: -1, Epoch: -1}

@@ -69,9 +69,8 @@ func (e *engine) unwrap(j *job) {
 		j.Foreign = f.Group()
 	}
 
-	claim := j.Record.claim // CommitRecords knows a retry by it
-	j.Record, _ = original(j.Record)
-	j.Raw, j.Record.claim = j.Record.raw != nil, claim
+	restore(&j.Record)
+	j.Raw = j.Record.raw != nil
 }
 
 // divertRetries handles records of a retry topic that the handler must not get. It writes those that are not due yet to
