@@ -140,7 +140,7 @@ var longLines = map[string]int{
 	"client/serde": 90,
 	"consumer":     193,
 	"examples":     60,
-	"fakebroker":   1882,
+	"fakebroker":   1832,
 	"groupmember":  185,
 	"producer":     90,
 	"txn":          325,
