@@ -109,7 +109,7 @@ func (c *Consumer) Take(ctx context.Context, r *Reader, n int, add func(*Acquisi
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case c.closing:
+		case c.closing || c.ctx.Err() != nil: // after Abandon, the end of the member may come before Close
 			return fetch.ErrClosed
 		case c.err != nil:
 			c.errReturned = true
