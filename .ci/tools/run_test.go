@@ -72,9 +72,9 @@ func project(t *testing.T, files map[string]string) string {
 	return root
 }
 
-// run returns the output of a stage, and whether it was green.
-func run(root, stage string) (string, bool) {
-	cmd := exec.Command("bash", filepath.Join(root, ".ci/run"), stage)
+// run returns the output of .ci/run, and whether it was green.
+func run(root string, stages ...string) (string, bool) {
+	cmd := exec.Command("bash", append([]string{filepath.Join(root, ".ci/run")}, stages...)...)
 	cmd.Env = append(os.Environ(), "CI=true", "OTTLA_CACHE="+filepath.Join(root, ".cache"))
 	out, err := cmd.CombinedOutput()
 	return string(out), err == nil
@@ -104,5 +104,29 @@ func TestFailuresEndTheRun(t *testing.T) {
 				t.Errorf("green, or without %q:\n%s", c.want, out)
 			}
 		})
+	}
+}
+
+// The stages are replaced by stubs, because the real ones need the whole repository.
+func TestTheDefaultRunEndsWithItsBackground(t *testing.T) {
+	script, err := os.ReadFile("../run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const last = "\n# measure sets cpu"
+	const stubs = `
+for name in $(compgen -A function stage_); do eval "$name() { echo ran $name; [ $name != stage_$FAILING ]; }"; done`
+	root := project(t, map[string]string{".ci/run": strings.Replace(string(script), last, stubs+last, 1)})
+
+	for failing, want := range map[string]string{
+		"":           `(?s)ran stage_interop.*ran stage_installing.*ran stage_race.*green: fresh .* installing race`,
+		"installing": `(?s)stage installing failed.*stage background failed`,
+		"race":       `(?s)stage race failed.*stage background failed`,
+		"vet":        `stage vet failed`,
+	} {
+		t.Setenv("FAILING", failing)
+		if out, green := run(root); green != (failing == "") || !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("failing %q: green is %v, or the output lacks %s:\n%s", failing, green, want, out)
+		}
 	}
 }
