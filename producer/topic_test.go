@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const topicsRoundTrip = 20 * time.Millisecond
@@ -168,7 +169,7 @@ func TestRecordsWithoutAKeyAvoidTheOfflinePartitionOfAnIdleTopic(t *testing.T) {
 			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 6, Replicas: 1})})
 		require.NoError(t, p.Warm(t.Context(), "orders"))
 		require.NoError(t, k.Stop(t.Context(), k.Leader("orders", 0)))
-		for range 3 {
+		for range wiretest.Effort(t, 1, 3) {
 			time.Sleep(time.Hour)
 			_, err := p.Send(t.Context(), text("orders", "v"))
 			require.NoError(t, err)
