@@ -80,7 +80,7 @@ func dependsOnID(name schemaName, err error) bool {
 }
 
 // judge returns the error for the records whose schema could not be loaded, and how long it holds.
-func (s *Serde[T]) judge(ctx context.Context, name schemaName, cause error) (time.Duration, error) {
+func (s *untyped) judge(ctx context.Context, name schemaName, cause error) (time.Duration, error) {
 	if !dependsOnID(name, cause) {
 		s.blame.clear(name)
 		return keepFailure, cause
@@ -117,7 +117,7 @@ func (s *Serde[T]) judge(ctx context.Context, name schemaName, cause error) (tim
 
 // judgeValue returns the error for a record that m has not decoded. A type that does not fit is the program's fault,
 // unless the type is foreign.
-func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) error {
+func (s *untyped) judgeValue(r *reader, m *format.Message, cause error) error {
 	if _, misfit := errors.AsType[format.Misfit](cause); !misfit {
 		return cause
 	}
@@ -135,7 +135,7 @@ func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) e
 // readsOtherType reports whether records of the topic have decoded, and none of the type of m. Until then a
 // foreign record looks the same as a program with the wrong name or Go type. Schemas without any name are each a type
 // of their own.
-func (s *Serde[T]) readsOtherType(topic string, m *format.Message[T]) bool {
+func (s *untyped) readsOtherType(topic string, m *format.Message) bool {
 	decoded := map[string]bool{}
 	for _, r := range s.workingReaders(topic) {
 		for i := range r.messages {
@@ -151,19 +151,19 @@ func (s *Serde[T]) readsOtherType(topic string, m *format.Message[T]) bool {
 }
 
 // workingReaders returns the readers that have read a record of the topic, some of them twice.
-func (s *Serde[T]) workingReaders(topic string) []*reader[T] {
+func (s *untyped) workingReaders(topic string) []*reader {
 	all := s.readers.loaded()
 	for i := range s.recent { // the cache may have dropped these
 		all = append(all, s.recent[i].Load())
 	}
-	return slices.DeleteFunc(all, func(r *reader[T]) bool { return r == nil || r.topic != topic || !r.worked.Load() })
+	return slices.DeleteFunc(all, func(r *reader) bool { return r == nil || r.topic != topic || !r.worked.Load() })
 }
 
 // hasWitness reports whether the registry still serves a schema with which a record of the topic was decoded. It sends
 // a request, because a cached schema says nothing about the registry or the rights of today.
-func (s *Serde[T]) hasWitness(ctx context.Context, topic string) bool {
+func (s *untyped) hasWitness(ctx context.Context, topic string) bool {
 	all := s.workingReaders(topic)
-	slices.SortFunc(all, func(a, b *reader[T]) int { return strings.Compare(b.bytes, a.bytes) }) // the newest first
+	slices.SortFunc(all, func(a, b *reader) int { return strings.Compare(b.bytes, a.bytes) }) // the newest first
 	all = slices.Compact(all)
 	for _, r := range all[:min(len(all), maxWitnesses)] {
 		_, err := s.registry.schema(ctx, r.path)

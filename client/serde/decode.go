@@ -27,12 +27,12 @@ func (n *schemaName) is(topic string, name []byte) bool {
 }
 
 // reader decodes the records that name one schema.
-type reader[T any] struct {
+type reader struct {
 	schemaName
-	id       string              // for errors
-	path     string              // of the schema in the registry
-	messages []format.Message[T] // not empty
-	worked   atomic.Bool         // RecordName or Decode has succeeded with it
+	id       string           // for errors
+	path     string           // of the schema in the registry
+	messages []format.Message // not empty
+	worked   atomic.Bool      // RecordName or Decode has succeeded with it
 }
 
 // note sets a flag. It seldom writes, so goroutines do not contend.
@@ -55,20 +55,28 @@ func note(flag *atomic.Bool) {
 // end. So does a record of a type that does not fit T, or the program's schema. It is at fault only if it is foreign:
 // other records of the topic have decoded, and none with its name.
 func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
+	value, err := s.untyped.decode(topic, headers, data)
+	if p, ok := value.(*T); ok {
+		return *p, nil
+	}
+	v, _ = value.(T) // value is nil for null and after an error
+	return v, err
+}
+
+func (s *untyped) decode(topic string, headers producer.Headers, data []byte) (any, error) {
 	if data == nil {
-		return v, nil
+		return nil, nil
 	}
 	r, m, payload, err := s.open(topic, headers, data)
 	if err != nil {
-		return v, err
+		return nil, err
 	}
-	v, err = m.Decode(payload)
+	v, err := m.Decode(payload)
 	if err != nil {
-		var zero T
 		if errors.Is(err, format.ErrTooManyValues) {
 			err = fmt.Errorf("%w, which serde.LimitValues refuses", err)
 		}
-		return zero, s.judgeValue(r, m, fmt.Errorf("schema %s: %w", r.id, err))
+		return nil, s.judgeValue(r, m, fmt.Errorf("schema %s: %w", r.id, err))
 	}
 	note(&r.worked)
 	note(&m.Decoded)
@@ -79,6 +87,10 @@ func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (
 // of its JSON Schema. Use it to choose a Serde when a topic has several types. It is empty for null. Errors are as with
 // Decode.
 func (s *Serde[T]) RecordName(topic string, headers producer.Headers, data []byte) (string, error) {
+	return s.untyped.recordName(topic, headers, data)
+}
+
+func (s *untyped) recordName(topic string, headers producer.Headers, data []byte) (string, error) {
 	if data == nil {
 		return "", nil
 	}
@@ -91,7 +103,7 @@ func (s *Serde[T]) RecordName(topic string, headers producer.Headers, data []byt
 }
 
 // open returns the schema and the message that a record names, and its payload.
-func (s *Serde[T]) open(topic string, headers producer.Headers, data []byte) (r *reader[T], m *format.Message[T], payload []byte, err error) {
+func (s *untyped) open(topic string, headers producer.Headers, data []byte) (r *reader, m *format.Message, payload []byte, err error) {
 	header, name := headers.Get(s.header), data
 	if header != nil {
 		name = header
@@ -137,16 +149,16 @@ func (s *Serde[T]) open(topic string, headers producer.Headers, data []byte) (r 
 	return r, m, data, nil
 }
 
-func (s *Serde[T]) reader(name schemaName) (*reader[T], error) {
+func (s *untyped) reader(name schemaName) (*reader, error) {
 	ctx := context.Background() // a Decoder has none
-	return s.readers.get(ctx, name, func() (r *reader[T], never time.Time, err error) {
+	return s.readers.get(ctx, name, func() (r *reader, never time.Time, err error) {
 		subject := s.strategy(name.topic, s.format.Name, s.key)
 		codec, err := s.codec(ctx, subject)
 		if err != nil {
 			return nil, never, err
 		}
 		kind, id := locate([]byte(name.bytes))
-		r = &reader[T]{schemaName: name, id: id}
+		r = &reader{schemaName: name, id: id}
 		r.path = "/schemas/" + kind + "/" + id
 		if subject != "" {
 			r.path += "?subject=" + url.QueryEscape(subject)
@@ -162,7 +174,7 @@ func (s *Serde[T]) reader(name schemaName) (*reader[T], error) {
 }
 
 // fetchMessages returns an error if the schema cannot be fetched, or cannot be used at all.
-func (s *Serde[T]) fetchMessages(ctx context.Context, codec format.Codec[T], path, subject string) ([]format.Message[T], error) {
+func (s *untyped) fetchMessages(ctx context.Context, codec format.Codec, path, subject string) ([]format.Message, error) {
 	schema, err := s.registry.stored(ctx, "GET", path, nil)
 	if err != nil {
 		return nil, err

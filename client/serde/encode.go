@@ -17,10 +17,12 @@ import (
 )
 
 // writer encodes for one topic.
-type writer[T any] struct {
-	prefix []byte
-	header []byte // nil if the registry has no GUIDs
-	append func(dst, prefix []byte, v T) ([]byte, error)
+type writer struct {
+	format.Writer
+	subject  string
+	prefix   []byte
+	header   []byte // nil if the registry has no GUIDs
+	mayBeNil bool
 }
 
 // Encoder returns the encoder for a topic, for producer.NewTyped. It registers the schema, or looks it up, so a schema
@@ -29,28 +31,49 @@ type writer[T any] struct {
 //
 // A nil pointer, map, slice or interface is encoded as null (a tombstone).
 func (s *Serde[T]) Encoder(ctx context.Context, topic string) (producer.Encoder[T], error) {
+	w, err := s.untyped.writer(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	return func(dst []byte, v T) ([]byte, bool, error) {
+		if w.mayBeNil && isNil(v) {
+			return dst, true, nil
+		}
+		if w.Pointers == nil {
+			return w.encode(dst, v)
+		}
+
+		var zero T
+		p := w.Pointers.Get().(*T)
+		*p = v
+		b, null, err := w.encode(dst, p)
+		*p = zero
+		w.Pointers.Put(p)
+		return b, null, err
+	}, nil
+}
+
+func (w *writer) encode(dst []byte, v any) (b []byte, null bool, err error) {
+	b, err = w.Append(dst, w.prefix, v)
+	if err != nil {
+		return dst, false, fmt.Errorf("the value does not fit the schema of %s: %w", w.subject, err)
+	}
+	return b, false, nil
+}
+
+func (s *untyped) writer(ctx context.Context, topic string) (*writer, error) {
 	subject := s.strategy(topic, s.format.Name, s.key)
 	if subject == "" {
 		return nil, errors.New("the subject strategy needs a record name, and the schema has none: a JSON Schema needs a title")
 	}
-	w, err := s.writers.get(ctx, topic, func() (w *writer[T], never time.Time, err error) {
+	w, err := s.writers.get(ctx, topic, func() (w *writer, never time.Time, err error) {
 		w, err = s.newWriter(ctx, subject)
 		return w, never, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("subject %s: %w", subject, err)
 	}
-	mayBeNil := slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Map, reflect.Slice, reflect.Interface}, reflect.TypeFor[T]().Kind())
-	return func(dst []byte, v T) ([]byte, bool, error) {
-		if mayBeNil && isNil(v) {
-			return dst, true, nil
-		}
-		b, err := w.append(dst, w.prefix, v)
-		if err != nil {
-			return dst, false, fmt.Errorf("the value does not fit the schema of %s: %w", subject, err)
-		}
-		return b, false, nil
-	}, nil
+	return w, nil
 }
 
 func isNil(v any) bool {
@@ -61,7 +84,7 @@ func isNil(v any) bool {
 	return v == nil
 }
 
-func (s *Serde[T]) newWriter(ctx context.Context, subject string) (*writer[T], error) {
+func (s *untyped) newWriter(ctx context.Context, subject string) (*writer, error) {
 	codec, err := s.codec(ctx, subject)
 	if err != nil {
 		return nil, err
@@ -90,14 +113,18 @@ func (s *Serde[T]) newWriter(ctx context.Context, subject string) (*writer[T], e
 		return nil, fmt.Errorf("version %d: %w", schema.Version, err)
 	}
 	id := binary.BigEndian.AppendUint32([]byte{magicID}, uint32(schema.ID))
-	out := &writer[T]{append: w.Append, prefix: append(id, w.Indexes...)}
+	out := &writer{Writer: w, subject: subject, prefix: append(id, w.Indexes...)}
+	switch s.format.GoType.Kind() {
+	case reflect.Pointer, reflect.Map, reflect.Slice, reflect.Interface:
+		out.mayBeNil = true
+	}
 	if guid, err := hex.DecodeString(strings.ReplaceAll(schema.GUID, "-", "")); err == nil && len(guid) == guidSize {
 		out.header = slices.Clip(slices.Concat([]byte{magicGUID}, guid, w.Indexes))
 	}
 	return out, nil
 }
 
-func (s *Serde[T]) fetchLatest(ctx context.Context, subject string) (stored, *format.Source, error) {
+func (s *untyped) fetchLatest(ctx context.Context, subject string) (stored, *format.Source, error) {
 	latest, err := s.registry.stored(ctx, "GET", versionPath(subject, Latest), nil)
 	if err != nil {
 		return stored{}, nil, err
@@ -126,28 +153,30 @@ func (s *settings) query() string {
 //
 // Decode prefers the header __value_schema_id or __key_schema_id to an id in the data. Do not copy such a header to a
 // record that you have encoded again.
-func (s *Serde[T]) HeaderSender(p producer.Sender) producer.Sender { return headerSender[T]{s, p} }
+func (s *Serde[T]) HeaderSender(p producer.Sender) producer.Sender {
+	return headerSender{&s.untyped, p}
+}
 
-type headerSender[T any] struct {
-	serde *Serde[T]
+type headerSender struct {
+	serde *untyped
 	next  producer.Sender
 }
 
-func (h headerSender[T]) Send(ctx context.Context, r producer.Record) (producer.Ack, error) {
+func (h headerSender) Send(ctx context.Context, r producer.Record) (producer.Ack, error) {
 	if err := h.serde.moveToHeader(&r); err != nil {
 		return producer.Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 	}
 	return h.next.Send(ctx, r)
 }
 
-func (h headerSender[T]) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
+func (h headerSender) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
 	if err := h.serde.moveToHeader(&r); err != nil {
 		return err
 	}
 	return h.next.Submit(ctx, r, done)
 }
 
-func (s *Serde[T]) moveToHeader(r *producer.Record) error {
+func (s *untyped) moveToHeader(r *producer.Record) error {
 	data := &r.Value
 	if s.key {
 		data = &r.Key

@@ -11,7 +11,7 @@ import (
 )
 
 // identify registers or looks up the program's schema. It also returns the registry's text, if the writer needs that.
-func (s *Serde[T]) identify(ctx context.Context, subject string) (stored, *format.Source, error) {
+func (s *untyped) identify(ctx context.Context, subject string) (stored, *format.Source, error) {
 	if Type(s.format.Type) != Protobuf {
 		found, err := s.submit(ctx, subject, Schema{Type: Type(s.format.Type), Text: s.format.Text, References: s.references})
 		return found, nil, err

@@ -14,44 +14,46 @@ import (
 // Serde encodes and decodes the keys or the values of records as T, with a schema registry. The functions New of
 // avroserde, protoserde and jsonserde make one. It is safe for concurrent use, and serves any number of topics.
 type Serde[T any] struct {
-	untyped
-	format   format.Format[T]
-	strategy SubjectStrategy
-	header   string // the header that may name the schema
-
-	own     cache[struct{}, format.Codec[T]]
-	writers cache[string, *writer[T]] // by topic; without a limit, because the program chooses the topics
-	readers cache[schemaName, *reader[T]]
-	recent  [64]atomic.Pointer[reader[T]] // of readers, so that most records need no lock
-	blame   blame
+	_       [0]*T // no program can convert it to a Serde of another type
+	untyped untyped
 }
 
-// untyped has the methods of a Serde that do not depend on T. So Go compiles them once, and not for each T.
+// untyped does the work of a Serde. Go compiles it once, but each method of Serde again for each T. That includes
+// promoted methods, so it is not embedded.
 type untyped struct {
 	registry *Registry
 	settings
+	format   format.Format
+	strategy SubjectStrategy
+	header   string // the header that may name the schema
+
+	own     cache[struct{}, format.Codec]
+	writers cache[string, *writer] // by topic; without a limit, because the program chooses the topics
+	readers cache[schemaName, *reader]
+	recent  [64]atomic.Pointer[reader] // of readers, so that most records need no lock
+	blame   blame
 }
 
 func init() {
-	format.Init = func(s, registry, f, opts any) error {
-		return s.(initializer).init(registry.(*Registry), f, opts.([]Option))
+	format.Init = func(s, registry any, f format.Format, opts any) error {
+		return s.(anySerde).core().init(registry.(*Registry), f, opts.([]Option))
 	}
 }
 
-// initializer is a *Serde of any type.
-type initializer interface {
-	init(r *Registry, format any, opts []Option) error
-}
+// anySerde is a *Serde of any type.
+type anySerde interface{ core() *untyped }
 
-var _ initializer = (*Serde[any])(nil)
+var _ anySerde = (*Serde[any])(nil)
 
-func (s *Serde[T]) init(r *Registry, f any, opts []Option) error {
+func (s *Serde[T]) core() *untyped { return &s.untyped }
+
+func (s *untyped) init(r *Registry, f format.Format, opts []Option) error {
 	if r == nil {
 		return errors.New("the registry is nil: make one with serde.NewRegistry")
 	}
 	s.registry = r
 	s.settings = r.defaults
-	s.format = f.(format.Format[T])
+	s.format = f
 	s.readers.limit = r.cacheSize
 	for _, o := range opts {
 		if o != nil {
@@ -86,8 +88,8 @@ func (s *Serde[T]) init(r *Registry, f any, opts []Option) error {
 }
 
 // codec returns the program's own schema, parsed. Its references are in the context of subject.
-func (s *Serde[T]) codec(ctx context.Context, subject string) (format.Codec[T], error) {
-	return s.own.get(ctx, struct{}{}, func() (c format.Codec[T], never time.Time, err error) {
+func (s *untyped) codec(ctx context.Context, subject string) (format.Codec, error) {
+	return s.own.get(ctx, struct{}{}, func() (c format.Codec, never time.Time, err error) {
 		own, err := s.source(ctx, Schema{Subject: subject, Text: s.format.Text, References: s.references})
 		if err == nil {
 			c, err = s.format.Compile(own)
@@ -110,7 +112,7 @@ func (s *untyped) source(ctx context.Context, of Schema) (format.Source, error) 
 }
 
 // checkType refuses a schema of another format.
-func (s *Serde[T]) checkType(other Type) error {
+func (s *untyped) checkType(other Type) error {
 	if other != Type(s.format.Type) {
 		return fmt.Errorf("it has the type %s, and this Serde is for %s", other, s.format.Type)
 	}

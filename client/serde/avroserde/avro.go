@@ -25,25 +25,29 @@ import (
 // Otherwise a struct needs a field for each field of the schema. New fails if no value of the schema fits T.
 // Other differences, such as a field that the schema lacks, cause one warning in slog.Default. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
-	schema = model.PlainJSON(schema)
-	f := format.Format[T]{Type: string(serde.Avro), Text: schema, Name: model.RecordName(schema)}
-	f.Compile = func(own format.Source) (format.Codec[T], error) {
-		b := &binding{goType: reflect.TypeFor[T]()}
-		return codec[T]{b}, b.compile(own)
-	}
 	s := new(serde.Serde[T])
-	if err := format.Init(s, r, f, opts); err != nil {
+	if err := format.Init(s, r, newFormat(schema, func() any { return new(T) }), opts); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-type codec[T any] struct{ *binding }
+func newFormat(schema string, newValue func() any) format.Format {
+	schema = model.PlainJSON(schema)
+	goType := reflect.TypeOf(newValue()).Elem()
+	f := format.Format{Type: string(serde.Avro), Text: schema, Name: model.RecordName(schema), GoType: goType}
+	f.Compile = func(own format.Source) (format.Codec, error) {
+		b := &binding{goType: goType, newValue: newValue}
+		return b, b.compile(own)
+	}
+	return f
+}
 
-// binding has the part of a codec that does not depend on T. So Go compiles it once, and not for each T.
+// binding is the codec of a Go type and the program's schema.
 type binding struct {
-	goType reflect.Type
-	own    *model.Schema // may be nil
+	goType   reflect.Type
+	newValue func() any    // returns a pointer to a goType, and is faster than reflect.New
+	own      *model.Schema // may be nil
 	format.Warnings
 }
 

@@ -23,8 +23,8 @@ type reader struct {
 	large   bool // a record may have the values that its bytes can hold
 }
 
-func (c codec[T]) Reader(source format.Source) ([]format.Message[T], error) {
-	r, err := c.newReader(source)
+func (b *binding) Reader(source format.Source) ([]format.Message, error) {
+	r, err := b.newReader(source)
 	if err != nil {
 		return nil, err
 	}
@@ -32,21 +32,21 @@ func (c codec[T]) Reader(source format.Source) ([]format.Message[T], error) {
 	written := r.written
 	sameBytes := r.plan == nil && !r.raw
 	plain := sameBytes && r.guard.Same() && !r.names
-	decode := func(payload []byte) (v T, err error) {
+	decode := func(payload []byte) (any, error) {
+		v := b.newValue()
 		if !plain || !written.IsShort(payload) {
-			err = r.decode(payload, &v)
-			return v, err
+			return v, r.decode(payload, v)
 		}
-		rest, err := r.library.Decode(payload, &v, r.opts...) // each call in between shows in the time of a small record
+		rest, err := r.library.Decode(payload, v, r.opts...) // each call in between shows in the time of a small record
 		if err != nil || len(rest) > 0 {
 			return v, cmp.Or(err, model.LeftOver(rest))
 		}
 		return v, nil
 	}
 
-	var messages []format.Message[T]
+	var messages []format.Message
 	for _, t := range append([]*model.Type{written.Type}, written.Branches()...) {
-		messages = append(messages, format.Message[T]{Name: t.Name(), Own: c.own.Has(t), Decode: decode})
+		messages = append(messages, format.Message{Name: t.Name(), Own: b.own.Has(t), Decode: decode})
 	}
 	if len(messages) > 1 {
 		messages[0].Branch = written.Branch

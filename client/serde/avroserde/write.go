@@ -11,8 +11,8 @@ import (
 // appender appends the value that v points to.
 type appender func(dst []byte, v any) ([]byte, error)
 
-func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
-	schema := c.own
+func (b *binding) Writer(latest *format.Source) (w format.Writer, err error) {
+	schema := b.own
 	if latest != nil {
 		schema, err = parse(*latest)
 		if err != nil {
@@ -23,37 +23,32 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 	if err != nil {
 		return w, err
 	}
-	if c.own == nil {
-		_, err = c.compare(model.Fit{Writing: true}, schema)
+	if b.own == nil {
+		_, err = b.compare(model.Fit{Writing: true}, schema)
 	} else {
-		c.Warn(model.ForWriting(c.own, schema).DroppedFields())
+		b.Warn(model.ForWriting(b.own, schema).DroppedFields())
 	}
 	if err != nil {
 		return w, err
 	}
-	special, err := appenderFor(c.own, schema)
+	special, err := appenderFor(b.own, schema)
 	if err != nil {
 		return w, err
 	}
 	raw, hint := schema.IsBytes(), new(format.SizeHint)
-	values := &sync.Pool{New: func() any { return new(T) }} // the library is fastest with a pointer, and &v would allocate
-	w.Append = func(dst, prefix []byte, v T) (b []byte, err error) {
+	w.Pointers = &sync.Pool{New: b.newValue} // the library is fastest with a pointer
+	w.Append = func(dst, prefix []byte, v any) (out []byte, err error) {
 		dst = format.Start(dst, prefix, hint.Size())
-		var zero T
-		p := values.Get().(*T)
-		*p = v
 		if special == nil {
-			b, err = library.AppendEncode(dst, p)
+			out, err = library.AppendEncode(dst, v)
 		} else {
-			b, err = special(dst, p)
+			out, err = special(dst, v)
 		}
-		*p = zero
-		values.Put(p)
-		hint.Note(max(0, len(b)-len(dst)))
+		hint.Note(max(0, len(out)-len(dst)))
 		if raw && err == nil {
-			b = model.DropLength(b, len(dst))
+			out = model.DropLength(out, len(dst))
 		}
-		return b, err
+		return out, err
 	}
 	return w, nil
 }

@@ -36,20 +36,25 @@ import (
 //
 // schema may be empty for a Serde that only reads, or that has serde.UseLatest. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
+	s := new(serde.Serde[T])
+	if err := format.Init(s, r, newFormat(schema, func() any { return new(T) }), opts); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func newFormat(schema string, newValue func() any) format.Format {
 	schema = strings.TrimPrefix(schema, "\ufeff") // the byte order mark of an embedded file
-	f := format.Format[T]{Type: string(serde.JSON), Text: schema, Name: title(schema)}
-	f.Compile = func(source format.Source) (_ format.Codec[T], err error) {
-		c := codec[T]{title: f.Name, validate: source.Validate, warnings: new(format.Warnings)}
+	goType := reflect.TypeOf(newValue()).Elem()
+	f := format.Format{Type: string(serde.JSON), Text: schema, Name: title(schema), GoType: goType}
+	f.Compile = func(source format.Source) (_ format.Codec, err error) {
+		c := &codec{goType: goType, newValue: newValue, title: f.Name, validate: source.Validate}
 		if schema != "" {
 			c.own, err = c.forWriting(source, true)
 		}
 		return c, err
 	}
-	s := new(serde.Serde[T])
-	if err := format.Init(s, r, f, opts); err != nil {
-		return nil, err
-	}
-	return s, nil
+	return f
 }
 
 func title(schema string) string {
@@ -58,14 +63,16 @@ func title(schema string) string {
 	return s.Title
 }
 
-type codec[T any] struct {
-	own      checker // may be nil
-	title    string  // of own
+type codec struct {
+	goType   reflect.Type
+	newValue func() any // returns a pointer to a goType, and is faster than reflect.New
+	own      checker    // may be nil
+	title    string     // of own
 	validate bool
-	warnings *format.Warnings
+	warnings format.Warnings
 }
 
-func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
+func (c *codec) Writer(latest *format.Source) (w format.Writer, err error) {
 	schema := c.own
 	if latest != nil && c.validate {
 		schema, err = c.forWriting(*latest, false)
@@ -73,7 +80,7 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 			return w, err
 		}
 	}
-	w.Append = func(dst, prefix []byte, v T) ([]byte, error) {
+	w.Append = func(dst, prefix []byte, v any) ([]byte, error) {
 		b, err := appendJSON(dst, prefix, v)
 		if err == nil && c.validate {
 			err = check(schema, b[len(dst)+len(prefix):], "")
@@ -114,7 +121,7 @@ func appendJSON(dst, prefix []byte, v any) ([]byte, error) {
 
 const skipCheck = "; to read records without this check, pass serde.ValidateReads(false)"
 
-func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
+func (c *codec) Reader(written format.Source) ([]format.Message, error) {
 	checked := c.validate && !written.UncheckedReads
 	schema, err := compile(written, false)
 	if err != nil && checked {
@@ -129,28 +136,29 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 
 	unmarshal := json.Unmarshal
 	switch fixed := written.UseNumber; {
-	case fixed == nil && hasInterface(reflect.TypeFor[T](), map[reflect.Type]bool{}):
+	case fixed == nil && hasInterface(c.goType, map[reflect.Type]bool{}):
 		unmarshal = unmarshalExact
 	case fixed != nil && *fixed:
 		unmarshal = unmarshalNumbers
 	}
 
-	decode := func(payload []byte) (v T, err error) {
+	decode := func(payload []byte) (any, error) {
 		if checked {
 			if err := check(validate, payload, skipCheck); err != nil {
-				return v, err
+				return nil, err
 			}
 		}
-		if err := unmarshal(payload, &v); err != nil {
-			return v, f.blame(err)
+		v := c.newValue()
+		if err := unmarshal(payload, v); err != nil {
+			return nil, f.blame(err)
 		}
-		if f.disjoint != nil && isEmpty(&v) {
-			return v, f.disjoint
+		if f.disjoint != nil && isEmpty(v) {
+			return nil, f.disjoint
 		}
 		return v, nil
 	}
 	name := title(written.Text)
-	return []format.Message[T]{{Name: name, Own: name != "" && name == c.title, Decode: decode}}, nil
+	return []format.Message{{Name: name, Own: name != "" && name == c.title, Decode: decode}}, nil
 }
 
 // isEmpty reports whether a pointer leads to a struct of zeros.
@@ -199,7 +207,7 @@ func deepest(e *jsonschema.ValidationError) *jsonschema.ValidationError {
 }
 
 // forWriting returns the check for values that the program writes.
-func (c codec[T]) forWriting(s format.Source, strict bool) (checker, error) {
+func (c *codec) forWriting(s format.Source, strict bool) (checker, error) {
 	schema, err := compile(s, strict)
 	if err != nil {
 		return nil, err
@@ -208,10 +216,11 @@ func (c codec[T]) forWriting(s format.Source, strict bool) (checker, error) {
 	return seam.Checker(schema, false, true), nil
 }
 
-// compare warns of the differences between a schema and T. Call it before seam.Checker, which removes the formats.
-func (c codec[T]) compare(schema *jsonschema.Schema) *fit {
+// compare warns of the differences between a schema and the Go type.
+// Call it before seam.Checker, which removes the formats.
+func (c *codec) compare(schema *jsonschema.Schema) *fit {
 	f := &fit{seen: map[place]bool{}}
-	f.compare(reflect.TypeFor[T](), "", schema)
+	f.compare(c.goType, "", schema)
 	c.warnings.Warn(f.warnings)
 	return f
 }

@@ -32,24 +32,9 @@ import (
 // For a topic with several types, New[proto.Message](registry, nil) returns a Serde that only reads. It decodes each record
 // as the generated type with the message's name. New sends no request.
 func New[T proto.Message](r *serde.Registry, message T, opts ...serde.Option) (*serde.Serde[T], error) {
-	var c codec[T]
-	f := format.Format[T]{Type: string(serde.Protobuf)}
-	f.Compile = func(format.Source) (format.Codec[T], error) { return c, nil }
-	if any(message) != nil {
-		c.own = message.ProtoReflect().Type()
-		d := c.own.Descriptor()
-		if d == nil {
-			return nil, fmt.Errorf("the %T has no descriptor", message)
-		}
-		file, err := describe(d.ParentFile(), map[string]format.File{})
-		if err != nil {
-			return nil, err
-		}
-		f.Name = string(d.FullName())
-		f.Text = file.Text
-		f.File = file
-		f.NeedsStored = besideImplicitMessage(d)
-		c.descriptor = file.Descriptors[0]
+	f, err := newFormat(message, reflect.TypeFor[T]())
+	if err != nil {
+		return nil, err
 	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {
@@ -58,12 +43,38 @@ func New[T proto.Message](r *serde.Registry, message T, opts ...serde.Option) (*
 	return s, nil
 }
 
-type codec[T proto.Message] struct {
+func newFormat(message proto.Message, goType reflect.Type) (format.Format, error) {
+	c := &codec{goType: goType}
+	f := format.Format{Type: string(serde.Protobuf), GoType: goType}
+	f.Compile = func(format.Source) (format.Codec, error) { return c, nil }
+	if message == nil {
+		return f, nil
+	}
+
+	c.own = message.ProtoReflect().Type()
+	d := c.own.Descriptor()
+	if d == nil {
+		return f, fmt.Errorf("the %T has no descriptor", message)
+	}
+	file, err := describe(d.ParentFile(), map[string]format.File{})
+	if err != nil {
+		return f, err
+	}
+	f.Name = string(d.FullName())
+	f.Text = file.Text
+	f.File = file
+	f.NeedsStored = besideImplicitMessage(d)
+	c.descriptor = file.Descriptors[0]
+	return f, nil
+}
+
+type codec struct {
+	goType     reflect.Type
 	own        protoreflect.MessageType // nil: any generated type
 	descriptor string                   // of its file, in base64
 }
 
-func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
+func (c *codec) Writer(latest *format.Source) (w format.Writer, err error) {
 	if c.own == nil {
 		return w, errors.New("a Serde for all types only reads: pass a message to protoserde.New")
 	}
@@ -83,9 +94,10 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 		return w, err
 	}
 	// A generated type has one descriptor. An interface may hold any, and so may a dynamic message, which is its own reflection.
-	mayDiffer := reflect.TypeFor[T]().Kind() == reflect.Interface || reflect.TypeOf(c.own.Zero()) == reflect.TypeFor[T]()
+	mayDiffer := c.goType.Kind() == reflect.Interface || reflect.TypeOf(c.own.Zero()) == c.goType
 	hint := new(format.SizeHint) // cheaper than proto.Size
-	w.Append = func(dst, prefix []byte, v T) ([]byte, error) {
+	w.Append = func(dst, prefix []byte, value any) ([]byte, error) {
+		v := value.(proto.Message)
 		if mayDiffer && proto.MessageName(v) != name {
 			return nil, fmt.Errorf("it is a %s, and the Serde is for %s", proto.MessageName(v), name)
 		}
@@ -99,7 +111,7 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 
 // checkFormerIndexes refuses indexes that are not those of the program's descriptor. A text with map<> has lost the
 // order of maps and messages, so they would mean another message than in the older records.
-func (c codec[T]) checkFormerIndexes(indexes []byte) error {
+func (c *codec) checkFormerIndexes(indexes []byte) error {
 	file, err := parse(format.Source{Text: c.descriptor})
 	if err != nil {
 		return err
@@ -147,7 +159,7 @@ func besideImplicitMessage(m protoreflect.Descriptor) bool {
 	return slices.ContainsFunc(fields, definesMessage) || besideImplicitMessage(parent)
 }
 
-func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
+func (c *codec) Reader(written format.Source) ([]format.Message, error) {
 	file, err := parse(written)
 	if err != nil {
 		return nil, err
@@ -156,11 +168,11 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	messages := make([]format.Message[T], len(file.Messages))
+	messages := make([]format.Message, len(file.Messages))
 	for i, m := range file.Messages {
 		messages[i] = c.message(m.Name, !written.LimitValues)
 	}
-	messages[0].Choose = func(b []byte) (*format.Message[T], int, error) {
+	messages[0].Choose = func(b []byte) (*format.Message, int, error) {
 		if len(b) > 0 && b[0] == 0 {
 			return &messages[first], 1, nil
 		}
@@ -169,7 +181,7 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 			return nil, 0, err
 		}
 		if other >= 0 && c.own != nil && file.Messages[other].Name == c.own.Descriptor().FullName() {
-			return new(otherMessage[T](file, found, other)), size, nil
+			return new(otherMessage(file, found, other)), size, nil
 		}
 		return &messages[found], size, nil
 	}
@@ -177,16 +189,16 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 }
 
 // otherMessage refuses a record that would be the Serde's own message in the other way to count.
-func otherMessage[T any](file *seam.File, found, own int) format.Message[T] {
+func otherMessage(file *seam.File, found, own int) format.Message {
 	name := file.Messages[found].Name
-	return format.Refused[T](string(name), fmt.Sprintf("the data is a %s, and the Serde is for %s: "+
+	return format.Refused(string(name), fmt.Sprintf("the data is a %s, and the Serde is for %s: "+
 		"if its writer counts messages in the other way, use serde.CountMapEntries(%t)",
 		name, file.Messages[own].Name, !file.CountMapEntries))
 }
 
-func (c codec[T]) message(name protoreflect.FullName, large bool) format.Message[T] {
-	refuse := func(why string, args ...any) format.Message[T] {
-		return format.Refused[T](string(name), fmt.Sprintf("the data is a %s, %s", name, fmt.Sprintf(why, args...)))
+func (c *codec) message(name protoreflect.FullName, large bool) format.Message {
+	refuse := func(why string, args ...any) format.Message {
+		return format.Refused(string(name), fmt.Sprintf("the data is a %s, %s", name, fmt.Sprintf(why, args...)))
 	}
 	t := c.own
 	if t == nil {
@@ -199,11 +211,10 @@ func (c codec[T]) message(name protoreflect.FullName, large bool) format.Message
 	if own := t.Descriptor().FullName(); own != name {
 		return refuse("and the Serde is for %s", own)
 	}
-	empty := t.New().Interface()
-	if _, ok := empty.(T); !ok {
-		return refuse("which does not implement %v", reflect.TypeFor[T]())
+	goType := reflect.TypeOf(t.New().Interface())
+	if !goType.AssignableTo(c.goType) {
+		return refuse("which does not implement %v", c.goType)
 	}
-	goType := reflect.TypeOf(empty)
 	generated := goType.Kind() == reflect.Pointer && goType != reflect.TypeOf(t.Zero())
 	if generated {
 		goType = goType.Elem()
@@ -214,16 +225,17 @@ func (c codec[T]) message(name protoreflect.FullName, large bool) format.Message
 		}
 		return seam.CheckValues(payload, t.Descriptor(), protoregistry.GlobalTypes)
 	}
-	return format.Message[T]{Name: string(name), Decode: func(payload []byte) (m T, err error) {
+	return format.Message{Name: string(name), Decode: func(payload []byte) (any, error) {
 		if len(payload) > format.MaxValues && !large {
 			if err := checkValues(payload); err != nil {
-				return m, err
+				return nil, err
 			}
 		}
+		var m proto.Message
 		if generated {
-			m = reflect.New(goType).Interface().(T) // faster than t.New
+			m = reflect.New(goType).Interface().(proto.Message) // faster than t.New
 		} else {
-			m = t.New().Interface().(T)
+			m = t.New().Interface()
 		}
 		return m, proto.UnmarshalOptions{Merge: true}.Unmarshal(payload, m) // m is empty, so it needs no reset
 	}}

@@ -1,8 +1,12 @@
 // Package format is the internal API between package serde and the packages of the three formats.
+//
+// Nothing here is generic, because Go would compile it again for each type of a Serde. T stands for Format.GoType.
 package format
 
 import (
 	"fmt"
+	"reflect"
+	"sync"
 	"sync/atomic"
 )
 
@@ -13,33 +17,36 @@ const MaxValues = 2_000_000
 var ErrTooManyValues = fmt.Errorf("the record has more than %d values", MaxValues)
 
 // Format describes the program's own schema for values of type T.
-type Format[T any] struct {
+type Format struct {
 	Type string // AVRO, PROTOBUF or JSON
 	Text string // empty if the program has no schema of its own
 	Name string // the record name, for subject strategies; may be empty
 	File File   // only of Protobuf: Text with its imports, which the Serde registers
 
+	GoType reflect.Type
 	// NeedsStored means that the Writer always needs the text that the registry has stored.
 	NeedsStored bool
 	// Compile parses Text. Its imports are the schemas that the option References names.
-	Compile func(own Source) (Codec[T], error)
+	Compile func(own Source) (Codec, error)
 }
 
 // Codec makes encoders and decoders. They and the Codec are safe for concurrent use.
-type Codec[T any] interface {
+type Codec interface {
 	// Writer writes with a schema of the registry, or with the program's own if latest is nil.
-	Writer(latest *Source) (Writer[T], error)
+	Writer(latest *Source) (Writer, error)
 	// Reader reads data that was written with a schema. Only Protobuf has more than one message in a schema.
 	// An error means that the schema cannot be used at all, so its records wait. An error of Message.Decode blames
 	// one record, unless it is a Misfit.
-	Reader(written Source) ([]Message[T], error)
+	Reader(written Source) ([]Message, error)
 }
 
 // Writer encodes values with one schema.
-type Writer[T any] struct {
+type Writer struct {
 	Indexes []byte // the path to a Protobuf message in its file
-	// Append appends prefix and the encoded value to dst. It gets the prefix so that it can allocate once.
-	Append func(dst, prefix []byte, v T) ([]byte, error)
+	// Append appends prefix and the encoded T to dst. It gets the prefix so that it can allocate once.
+	Append func(dst, prefix []byte, v any) ([]byte, error)
+	// Pointers is set if Append takes a *T instead. It lends them, because the address of an argument would allocate.
+	Pointers *sync.Pool
 }
 
 // Start appends prefix to dst, with capacity for size more bytes. For a nil dst it is faster than slices.Grow.
@@ -65,15 +72,16 @@ func (h *SizeHint) Note(size int) {
 }
 
 // Message decodes the values of one type of a schema.
-type Message[T any] struct {
-	Name   string
-	Decode func(payload []byte) (T, error)
+type Message struct {
+	Name string
+	// Decode returns a new *T, or for Protobuf a T.
+	Decode func(payload []byte) (any, error)
 	Own    bool // the program's schema has this type, in whichever version
 	// Decoded is set by the Serde, once a record has become a T.
 	Decoded atomic.Bool
 	// Choose is set in the first Message of a Protobuf file. It returns the one that the indexes at the start of b
 	// name, and their size.
-	Choose func(b []byte) (*Message[T], int, error)
+	Choose func(b []byte) (*Message, int, error)
 	// Branch is set in the first Message of an Avro union. It returns which of the following ones a payload has.
 	Branch func(payload []byte) (int, error)
 }
@@ -117,6 +125,6 @@ type File struct {
 	WasBuiltIn bool
 }
 
-// Init sets up an empty *serde.Serde[T] with a *serde.Registry, a Format[T] and a []serde.Option. Package serde sets it.
-// The parameters have no types because a variable cannot be generic, and because serde imports this package.
-var Init func(serde, registry, format, options any) error
+// Init sets up an empty *serde.Serde[T] with a *serde.Registry and a []serde.Option. Package serde sets it.
+// Those parameters have no types because serde imports this package.
+var Init func(serde, registry any, f Format, options any) error

@@ -13,8 +13,8 @@ type Misfit string
 func (m Misfit) Error() string { return string(m) }
 
 // Refused returns a Message whose values cannot become a T.
-func Refused[T any](name string, why string) Message[T] {
-	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, Misfit(why) }}
+func Refused(name string, why string) Message {
+	return Message{Name: name, Decode: func([]byte) (any, error) { return nil, Misfit(why) }}
 }
 
 // Warnings logs the differences between a Go type and its schemas.
