@@ -11,25 +11,14 @@ import (
 const keepFailure = 500 * time.Millisecond
 
 // cache remembers the results of loads. Goroutines that want the same key wait for one load.
-type cache[K comparable, V any] struct{ loads[K] }
-
-// get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
-// An error without such a time expires after keepFailure.
-func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time, error)) (V, error) {
-	value, err := c.await(ctx, key, func() (any, time.Time, error) { return load() })
-	v, _ := value.(V)
-	return v, err
-}
-
-// loads is a cache without the type of its values. So Go compiles it once, and not for each type of Serde.
-type loads[K comparable] struct {
+type cache[K comparable, V any] struct {
 	limit int // of finished entries; 0 is none
 
 	mu      sync.Mutex
 	entries map[K]*entry
 }
 
-// entry is a load. Its other fields are set under loads.mu, before done is closed.
+// entry is a load. Its other fields are set under cache.mu, before done is closed.
 type entry struct {
 	done    chan struct{}
 	value   any
@@ -51,7 +40,9 @@ func (e *entry) finished() bool {
 
 func (e *entry) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
 
-func (c *loads[K]) await(ctx context.Context, key K, load func() (any, time.Time, error)) (any, error) {
+// get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
+// An error without such a time expires after keepFailure.
+func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time, error)) (v V, err error) {
 	for {
 		e, mine := c.claim(key)
 		if mine {
@@ -61,17 +52,18 @@ func (c *loads[K]) await(ctx context.Context, key K, load func() (any, time.Time
 			select {
 			case <-e.done:
 			case <-ctx.Done():
-				return nil, context.Cause(ctx)
+				return v, context.Cause(ctx)
 			}
 		}
 		if e.err != errAbandoned {
-			return e.value, e.err
+			v, _ = e.value.(V) // it may be a nil interface
+			return v, e.err
 		}
 	}
 }
 
 // claim returns the entry of key. If it is new, the caller must fill it.
-func (c *loads[K]) claim(key K) (e *entry, mine bool) {
+func (c *cache[K, V]) claim(key K) (e *entry, mine bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.entries[key]; e != nil && !e.expired() {
@@ -89,7 +81,7 @@ func (c *loads[K]) claim(key K) (e *entry, mine bool) {
 }
 
 // evict removes a finished entry. Failures go first, so records with random ids cannot push out the real schemas.
-func (c *loads[K]) evict() (found bool) {
+func (c *cache[K, V]) evict() (found bool) {
 	var victim K
 	for key, e := range c.entries {
 		if e.finished() {
@@ -105,7 +97,7 @@ func (c *loads[K]) evict() (found bool) {
 	return found
 }
 
-func (c *loads[K]) fill(ctx context.Context, e *entry, load func() (any, time.Time, error)) (v any, err error) {
+func (c *cache[K, V]) fill(ctx context.Context, e *entry, load func() (V, time.Time, error)) (v V, err error) {
 	shared, expires := errAbandoned, time.Unix(0, 0) // these stay if load panics
 	defer func() {
 		c.mu.Lock()
@@ -148,7 +140,7 @@ func (c *cache[K, V]) loaded() (all []V) {
 }
 
 // forget makes the next get of key load again.
-func (c *loads[K]) forget(key K) {
+func (c *cache[K, V]) forget(key K) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.entries, key)

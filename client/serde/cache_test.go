@@ -11,7 +11,7 @@ import (
 )
 
 func TestCacheIsBoundedAndEvictsFailuresFirst(t *testing.T) {
-	c := cache[int, int]{loads[int]{limit: 10}}
+	c := cache[int, int]{limit: 10}
 	for key := range 1000 {
 		_, _ = c.get(t.Context(), key, func() (int, time.Time, error) {
 			if key >= 5 && key < 500 {
