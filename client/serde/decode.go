@@ -87,14 +87,10 @@ func (s *untyped) decode(topic string, headers producer.Headers, data []byte) (a
 // of its JSON Schema. Use it to choose a Serde when a topic has several types. It is empty for null. Errors are as with
 // Decode.
 func (s *Serde[T]) RecordName(topic string, headers producer.Headers, data []byte) (string, error) {
-	return s.untyped.recordName(topic, headers, data)
-}
-
-func (s *untyped) recordName(topic string, headers producer.Headers, data []byte) (string, error) {
 	if data == nil {
 		return "", nil
 	}
-	r, m, _, err := s.open(topic, headers, data)
+	r, m, _, err := s.untyped.open(topic, headers, data)
 	if err != nil {
 		return "", err
 	}
