@@ -118,6 +118,11 @@ func (s *untyped) judge(ctx context.Context, name schemaName, cause error) (time
 // judgeValue returns the error for a record that m has not decoded. A type that does not fit is the program's fault,
 // unless the type is foreign.
 func (s *untyped) judgeValue(r *reader, m *format.Message, cause error) error {
+	if errors.Is(cause, format.ErrTooManyValues) {
+		cause = fmt.Errorf("%w, which serde.LimitValues refuses", cause)
+	}
+	cause = fmt.Errorf("schema %s: %w", r.id, cause)
+
 	if _, misfit := errors.AsType[format.Misfit](cause); !misfit {
 		return cause
 	}

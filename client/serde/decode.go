@@ -55,28 +55,26 @@ func note(flag *atomic.Bool) {
 // end. So does a record of a type that does not fit T, or the program's schema. It is at fault only if it is foreign:
 // other records of the topic have decoded, and none with its name.
 func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
-	value, err := s.untyped.decode(topic, headers, data)
-	if p, ok := value.(*T); ok {
-		return *p, nil
-	}
-	v, _ = value.(T) // value is nil for null and after an error
-	return v, err
-}
-
-func (s *untyped) decode(topic string, headers producer.Headers, data []byte) (any, error) {
 	if data == nil {
-		return nil, nil
+		return v, nil
 	}
-	r, m, payload, err := s.open(topic, headers, data)
+	r, m, payload, err := s.untyped.open(topic, headers, data)
 	if err != nil {
-		return nil, err
+		return v, err
 	}
-	v, err := m.Decode(payload)
+
+	if m.Decode != nil {
+		p := new(T)
+		err = m.Decode(payload, p)
+		v = *p
+	} else {
+		var made any
+		made, err = m.Make(payload)
+		v, _ = made.(T)
+	}
 	if err != nil {
-		if errors.Is(err, format.ErrTooManyValues) {
-			err = fmt.Errorf("%w, which serde.LimitValues refuses", err)
-		}
-		return nil, s.judgeValue(r, m, fmt.Errorf("schema %s: %w", r.id, err))
+		var zero T
+		return zero, s.untyped.judgeValue(r, m, err)
 	}
 	note(&r.worked)
 	note(&m.Decoded)

@@ -35,30 +35,25 @@ func (s *Serde[T]) Encoder(ctx context.Context, topic string) (producer.Encoder[
 	if err != nil {
 		return nil, err
 	}
-	return func(dst []byte, v T) ([]byte, bool, error) {
-		if w.mayBeNil && isNil(v) {
+	return func(dst []byte, v T) (b []byte, null bool, err error) {
+		switch {
+		case w.mayBeNil && isNil(v):
 			return dst, true, nil
+		case w.Pointers == nil:
+			b, err = w.Append(dst, w.prefix, v)
+		default:
+			var zero T
+			p := w.Pointers.Get().(*T)
+			*p = v
+			b, err = w.Append(dst, w.prefix, p)
+			*p = zero
+			w.Pointers.Put(p)
 		}
-		if w.Pointers == nil {
-			return w.encode(dst, v)
+		if err != nil {
+			return dst, false, fmt.Errorf("the value does not fit the schema of %s: %w", w.subject, err)
 		}
-
-		var zero T
-		p := w.Pointers.Get().(*T)
-		*p = v
-		b, null, err := w.encode(dst, p)
-		*p = zero
-		w.Pointers.Put(p)
-		return b, null, err
+		return b, false, nil
 	}, nil
-}
-
-func (w *writer) encode(dst []byte, v any) (b []byte, null bool, err error) {
-	b, err = w.Append(dst, w.prefix, v)
-	if err != nil {
-		return dst, false, fmt.Errorf("the value does not fit the schema of %s: %w", w.subject, err)
-	}
-	return b, false, nil
 }
 
 func (s *untyped) writer(ctx context.Context, topic string) (*writer, error) {

@@ -26,18 +26,17 @@ import (
 // Other differences, such as a field that the schema lacks, cause one warning in slog.Default. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	s := new(serde.Serde[T])
-	if err := format.Init(s, r, newFormat(schema, func() any { return new(T) }), opts); err != nil {
+	if err := format.Init(s, r, newFormat(schema, reflect.TypeFor[T]()), opts); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-func newFormat(schema string, newValue func() any) format.Format {
+func newFormat(schema string, goType reflect.Type) format.Format {
 	schema = model.PlainJSON(schema)
-	goType := reflect.TypeOf(newValue()).Elem()
 	f := format.Format{Type: string(serde.Avro), Text: schema, Name: model.RecordName(schema), GoType: goType}
 	f.Compile = func(own format.Source) (format.Codec, error) {
-		b := &binding{goType: goType, newValue: newValue}
+		b := &binding{goType: goType}
 		return b, b.compile(own)
 	}
 	return f
@@ -45,9 +44,8 @@ func newFormat(schema string, newValue func() any) format.Format {
 
 // binding is the codec of a Go type and the program's schema.
 type binding struct {
-	goType   reflect.Type
-	newValue func() any    // returns a pointer to a goType, and is faster than reflect.New
-	own      *model.Schema // may be nil
+	goType reflect.Type
+	own    *model.Schema // may be nil
 	format.Warnings
 }
 

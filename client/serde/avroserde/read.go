@@ -32,16 +32,15 @@ func (b *binding) Reader(source format.Source) ([]format.Message, error) {
 	written := r.written
 	sameBytes := r.plan == nil && !r.raw
 	plain := sameBytes && r.guard.Same() && !r.names
-	decode := func(payload []byte) (any, error) {
-		v := b.newValue()
+	decode := func(payload []byte, v any) error {
 		if !plain || !written.IsShort(payload) {
-			return v, r.decode(payload, v)
+			return r.decode(payload, v)
 		}
 		rest, err := r.library.Decode(payload, v, r.opts...) // each call in between shows in the time of a small record
 		if err != nil || len(rest) > 0 {
-			return v, cmp.Or(err, model.LeftOver(rest))
+			return cmp.Or(err, model.LeftOver(rest))
 		}
-		return v, nil
+		return nil
 	}
 
 	var messages []format.Message

@@ -2,6 +2,7 @@ package avroserde
 
 import (
 	"fmt"
+	"reflect"
 	"sync"
 
 	"github.com/ottla-kafka/ottla/client/serde/avroserde/internal/model"
@@ -36,7 +37,8 @@ func (b *binding) Writer(latest *format.Source) (w format.Writer, err error) {
 		return w, err
 	}
 	raw, hint := schema.IsBytes(), new(format.SizeHint)
-	w.Pointers = &sync.Pool{New: b.newValue} // the library is fastest with a pointer
+	// The library is fastest with a pointer.
+	w.Pointers = &sync.Pool{New: func() any { return reflect.New(b.goType).Interface() }}
 	w.Append = func(dst, prefix []byte, v any) (out []byte, err error) {
 		dst = format.Start(dst, prefix, hint.Size())
 		if special == nil {

@@ -37,18 +37,17 @@ import (
 // schema may be empty for a Serde that only reads, or that has serde.UseLatest. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	s := new(serde.Serde[T])
-	if err := format.Init(s, r, newFormat(schema, func() any { return new(T) }), opts); err != nil {
+	if err := format.Init(s, r, newFormat(schema, reflect.TypeFor[T]()), opts); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-func newFormat(schema string, newValue func() any) format.Format {
+func newFormat(schema string, goType reflect.Type) format.Format {
 	schema = strings.TrimPrefix(schema, "\ufeff") // the byte order mark of an embedded file
-	goType := reflect.TypeOf(newValue()).Elem()
 	f := format.Format{Type: string(serde.JSON), Text: schema, Name: title(schema), GoType: goType}
 	f.Compile = func(source format.Source) (_ format.Codec, err error) {
-		c := &codec{goType: goType, newValue: newValue, title: f.Name, validate: source.Validate}
+		c := &codec{goType: goType, title: f.Name, validate: source.Validate}
 		if schema != "" {
 			c.own, err = c.forWriting(source, true)
 		}
@@ -65,9 +64,8 @@ func title(schema string) string {
 
 type codec struct {
 	goType   reflect.Type
-	newValue func() any // returns a pointer to a goType, and is faster than reflect.New
-	own      checker    // may be nil
-	title    string     // of own
+	own      checker // may be nil
+	title    string  // of own
 	validate bool
 	warnings format.Warnings
 }
@@ -142,20 +140,19 @@ func (c *codec) Reader(written format.Source) ([]format.Message, error) {
 		unmarshal = unmarshalNumbers
 	}
 
-	decode := func(payload []byte) (any, error) {
+	decode := func(payload []byte, v any) error {
 		if checked {
 			if err := check(validate, payload, skipCheck); err != nil {
-				return nil, err
+				return err
 			}
 		}
-		v := c.newValue()
 		if err := unmarshal(payload, v); err != nil {
-			return nil, f.blame(err)
+			return f.blame(err)
 		}
 		if f.disjoint != nil && isEmpty(v) {
-			return nil, f.disjoint
+			return f.disjoint
 		}
-		return v, nil
+		return nil
 	}
 	name := title(written.Text)
 	return []format.Message{{Name: name, Own: name != "" && name == c.title, Decode: decode}}, nil

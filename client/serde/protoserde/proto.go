@@ -225,7 +225,7 @@ func (c *codec) message(name protoreflect.FullName, large bool) format.Message {
 		}
 		return seam.CheckValues(payload, t.Descriptor(), protoregistry.GlobalTypes)
 	}
-	return format.Message{Name: string(name), Decode: func(payload []byte) (any, error) {
+	return format.Message{Name: string(name), Make: func(payload []byte) (any, error) {
 		if len(payload) > format.MaxValues && !large {
 			if err := checkValues(payload); err != nil {
 				return nil, err

@@ -35,7 +35,7 @@ type Codec interface {
 	// Writer writes with a schema of the registry, or with the program's own if latest is nil.
 	Writer(latest *Source) (Writer, error)
 	// Reader reads data that was written with a schema. Only Protobuf has more than one message in a schema.
-	// An error means that the schema cannot be used at all, so its records wait. An error of Message.Decode blames
+	// An error means that the schema cannot be used at all, so its records wait. An error of a Message blames
 	// one record, unless it is a Misfit.
 	Reader(written Source) ([]Message, error)
 }
@@ -74,9 +74,11 @@ func (h *SizeHint) Note(size int) {
 // Message decodes the values of one type of a schema.
 type Message struct {
 	Name string
-	// Decode returns a new *T, or for Protobuf a T.
-	Decode func(payload []byte) (any, error)
-	Own    bool // the program's schema has this type, in whichever version
+	// Decode fills the zero T that v points to.
+	Decode func(payload []byte, v any) error
+	// Make returns a T. Protobuf has it instead of Decode: its T is a pointer, so a *T would be a second allocation.
+	Make func(payload []byte) (any, error)
+	Own  bool // the program's schema has this type, in whichever version
 	// Decoded is set by the Serde, once a record has become a T.
 	Decoded atomic.Bool
 	// Choose is set in the first Message of a Protobuf file. It returns the one that the indexes at the start of b

@@ -14,7 +14,7 @@ func (m Misfit) Error() string { return string(m) }
 
 // Refused returns a Message whose values cannot become a T.
 func Refused(name string, why string) Message {
-	return Message{Name: name, Decode: func([]byte) (any, error) { return nil, Misfit(why) }}
+	return Message{Name: name, Make: func([]byte) (any, error) { return nil, Misfit(why) }}
 }
 
 // Warnings logs the differences between a Go type and its schemas.
