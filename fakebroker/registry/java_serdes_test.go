@@ -30,7 +30,7 @@ type program interface {
 type serdeOf func(*testing.T, *serde.Registry, javaCase) program
 
 type typed[T any] struct {
-	*serde.Serde[T]
+	serde *serde.Serde[T]
 	value T
 	equal func(t *testing.T, want, got T)
 }
@@ -92,14 +92,14 @@ func (c javaCase) descriptor(t *testing.T) protoreflect.MessageDescriptor {
 }
 
 func (s typed[T]) write(t *testing.T, inHeader bool) (written, error) {
-	encode, err := s.Encoder(t.Context(), "t")
+	encode, err := s.serde.Encoder(t.Context(), "t")
 	if err != nil {
 		return written{}, err
 	}
 	data, _, err := encode(nil, s.value)
 	w := written{Data: data}
 	if err == nil && inHeader {
-		_, err = s.HeaderSender(keeper{kept: &w}).Send(t.Context(), producer.Record{Topic: "t", Value: data})
+		_, err = s.serde.HeaderSender(keeper{kept: &w}).Send(t.Context(), producer.Record{Topic: "t", Value: data})
 	}
 	return w, err
 }
@@ -109,12 +109,12 @@ func (s typed[T]) read(t *testing.T, w written, name string) error {
 	if w.Header != nil {
 		headers = producer.Headers{{Key: "__value_schema_id", Value: w.Header}}
 	}
-	got, err := s.Decode("t", headers, w.Data)
+	got, err := s.serde.Decode("t", headers, w.Data)
 	if err != nil {
 		return err
 	}
 	s.equal(t, s.value, got)
-	gotName, err := s.RecordName("t", headers, w.Data)
+	gotName, err := s.serde.RecordName("t", headers, w.Data)
 	require.Equal(t, name, gotName)
 	return err
 }
