@@ -127,9 +127,13 @@ func (s *site) unnoticed(change func()) {
 }
 
 func TestTheStateIsWrittenBackToADeletedTopic(t *testing.T) {
-	for _, auto := range []string{"true", "false"} {
-		for _, partitions := range []int{0, 1, 3} { // of the topic that is created by hand; 0: none
-			for _, then := range []string{"write", "wait", "close"} {
+	stride := wiretest.Effort(t, 2, 1) // the quick sample has each pair of values, but not each triple
+	for i, auto := range []string{"true", "false"} {
+		for j, partitions := range []int{0, 1, 3} { // of the topic that is created by hand; 0: none
+			for k, then := range []string{"write", "wait", "close"} {
+				if (i+j+k)%stride != 0 {
+					continue
+				}
 				t.Run(fmt.Sprint(auto, partitions, then), func(t *testing.T) {
 					withSite(t, func(s *site) { s.deleteAndRestart(partitions, then) },
 						fakebroker.Config("auto.create.topics.enable", auto))
