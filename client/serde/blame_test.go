@@ -36,11 +36,14 @@ func uneven(status int, body string, opts ...serde.RegistryOption) *serde.Regist
 	}, opts...)
 }
 
-// waitOf decodes a record once a second while it has to wait, for at most an hour. It returns the last error.
-func waitOf(s *serde.Serde[int], topic string, data []byte) (time.Duration, error) {
+// forever is longer than every period of the blame, of which the longest has ten minutes.
+func forever(t *testing.T) time.Duration { return wiretest.Effort(t, 12*time.Minute, time.Hour) }
+
+// waitOf decodes a record once a second while it has to wait, for at most limit. It returns the last error.
+func waitOf(s *serde.Serde[int], topic string, data []byte, limit time.Duration) (time.Duration, error) {
 	for began := time.Now(); ; time.Sleep(time.Second) {
 		_, err := s.Decode(topic, nil, data)
-		if !consumer.IsUnavailable(err) || time.Since(began) >= time.Hour {
+		if !consumer.IsUnavailable(err) || time.Since(began) >= limit {
 			return time.Since(began).Truncate(time.Second), err
 		}
 	}
@@ -62,35 +65,36 @@ func TestAnIDIsBlamedOnlyBesideRecordsThatDecode(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			numbers := must(avroserde.New[int](uneven(c.status, c.body), `"int"`))
 			require.Equal(t, 7, decode(t, numbers, "other", seven(1)))
-			waited, err := waitOf(numbers, "orders", c.data)
-			require.Equal(t, time.Hour, waited, name)
+			waited, err := waitOf(numbers, "orders", c.data, forever(t))
+			require.Equal(t, forever(t), waited, name)
 			require.ErrorContains(t, err, "serde.GiveUpAfter", name)
 
 			require.Equal(t, 7, decode(t, numbers, "orders", seven(1)))
 			time.Sleep(time.Second)
-			waited, err = waitOf(numbers, "orders", c.data)
+			waited, err = waitOf(numbers, "orders", c.data, forever(t))
 			require.Equal(t, time.Minute, waited, name)
 			require.ErrorContains(t, err, "given up", name)
 			time.Sleep(time.Hour)
-			waited, _ = waitOf(numbers, "orders", c.data)
+			waited, _ = waitOf(numbers, "orders", c.data, forever(t))
 			require.Zero(t, waited, "the next record with that id: %s", name)
 
 			restarted := must(avroserde.New[int](uneven(c.status, c.body), `"int"`, serde.GiveUpAfter(5*time.Second)))
-			waited, _ = waitOf(restarted, "orders", c.data)
+			waited, _ = waitOf(restarted, "orders", c.data, forever(t))
 			require.Equal(t, 5*time.Second, waited, name)
 		})
 	}
 }
 
 func TestARefusalWaitsForTheOptionAndAnOutageForItsEnd(t *testing.T) {
-	for status, withOption := range map[int]time.Duration{403: 0, 401: time.Hour, 404: time.Hour, 500: time.Hour} {
+	limit := forever(t)
+	for status, withOption := range map[int]time.Duration{403: 0, 401: limit, 404: limit, 500: limit} {
 		synctest.Test(t, func(t *testing.T) {
 			r := uneven(status, "{}", serde.Retries(0))
 			numbers := must(avroserde.New[int](r, `"int"`))
 			decode(t, numbers, "orders", seven(1))
-			waited, _ := waitOf(numbers, "orders", seven(2))
-			require.Equal(t, time.Hour, waited, status)
-			waited, _ = waitOf(must(avroserde.New[int](r, `"int"`, serde.GiveUpAfter(0))), "orders", seven(2))
+			waited, _ := waitOf(numbers, "orders", seven(2), limit)
+			require.Equal(t, limit, waited, status)
+			waited, _ = waitOf(must(avroserde.New[int](r, `"int"`, serde.GiveUpAfter(0))), "orders", seven(2), limit)
 			require.Equal(t, withOption, waited, status)
 		})
 	}
@@ -104,7 +108,7 @@ func TestGarbageWithManyIDsDoesNotTakeAMinuteEach(t *testing.T) {
 		decode(t, numbers, "orders", seven(1))
 		began := time.Now()
 		for id := range 1200 { // more than the cache keeps
-			_, err := waitOf(numbers, "orders", seven(2+id))
+			_, err := waitOf(numbers, "orders", seven(2+id), time.Hour)
 			e, _ := errors.AsType[*serde.Error](err)
 			require.Equal(t, 40403, e.Code)
 		}
@@ -120,7 +124,7 @@ func TestAnUnknownIDIsRequestedAtTheOtherURLs(t *testing.T) {
 			}
 			return respond(200, `{"schema":"\"int\""}`)
 		}, serde.URL("http://a,http://b,http://leader")), `"int"`))
-		waited, err := waitOf(numbers, "orders", seven(1))
+		waited, err := waitOf(numbers, "orders", seven(1), time.Hour)
 		require.NoError(t, err)
 		require.Zero(t, waited)
 	})
@@ -147,7 +151,7 @@ func TestGarbageDoesNotKeepAnotherIDAtTheNodeThatLags(t *testing.T) {
 		registered.Store(true)
 		time.Sleep(time.Second)
 		require.Equal(t, 7, decode(t, numbers, "orders", seven(2)))
-		waited, _ := waitOf(numbers, "orders", seven(99))
+		waited, _ := waitOf(numbers, "orders", seven(99), time.Hour)
 		require.LessOrEqual(t, waited, time.Minute, "the node that is down does not save the garbage")
 	})
 }
