@@ -38,19 +38,19 @@ var leaves = []leaf{
 		"additionalProperties":{"type":"integer"}}`, values: `[{"a":"b","n":1}]`},
 }
 
-// node is a part of a schema.
-type node struct {
+// shape is a part of a schema.
+type shape struct {
 	kind     string // leaf, integer, number, enum, array, tuple or object
 	leaf     leaf
 	symbols  int
-	parts    []*node
+	parts    []*shape
 	nullable bool
 	required bool // as a property
 	open     bool // an object allows other properties
 	shared   bool // it is a definition, used through $ref
 }
 
-func (n *node) clone() *node {
+func (n *shape) clone() *shape {
 	c := *n
 	c.parts = slices.Clone(n.parts)
 	for i, part := range c.parts {
@@ -69,32 +69,32 @@ type drawer struct {
 
 func pick[T any](rng *rand.Rand, all ...T) T { return all[rng.IntN(len(all))] }
 
-func (d *drawer) object(depth int) *node {
-	n := &node{kind: "object", open: d.IntN(4) == 0}
+func (d *drawer) object(depth int) *shape {
+	n := &shape{kind: "object", open: d.IntN(4) == 0}
 	for range 1 + d.IntN(3) {
-		n.parts = append(n.parts, d.node(depth-1))
+		n.parts = append(n.parts, d.shape(depth-1))
 	}
 	return n
 }
 
-func (d *drawer) node(depth int) *node {
+func (d *drawer) shape(depth int) *shape {
 	kinds := []string{"leaf", "leaf", "leaf", "integer", "enum"}
 	if depth > 0 {
 		kinds = append(kinds, "array", "tuple", "object")
 	}
-	n := &node{kind: pick(d.Rand, kinds...), leaf: pick(d.Rand, leaves...), symbols: 2}
+	n := &shape{kind: pick(d.Rand, kinds...), leaf: pick(d.Rand, leaves...), symbols: 2}
 	switch n.kind {
 	case "object":
 		n = d.object(depth)
 	case "array", "tuple":
-		n.parts = []*node{d.node(depth - 1)}
+		n.parts = []*shape{d.shape(depth - 1)}
 	}
 	n.required, n.shared = d.IntN(2) == 0, d.IntN(6) == 0
 	return n
 }
 
-// change edits one node. Some changes are compatible, and the registry must refuse the others.
-func (d *drawer) change(root *node) {
+// change edits one shape. Some changes are compatible, and the registry must refuse the others.
+func (d *drawer) change(root *shape) {
 	n := root
 	for len(n.parts) > 0 && d.IntN(3) > 0 {
 		n = pick(d.Rand, n.parts...)
@@ -107,7 +107,7 @@ func (d *drawer) change(root *node) {
 	case n.kind == "object" && how == 2:
 		n.open = !n.open
 	case n.kind == "object":
-		n.parts = append(n.parts, d.node(1))
+		n.parts = append(n.parts, d.shape(1))
 	case n.kind == "integer":
 		n.kind = "number"
 	case n.kind == "number":
@@ -119,7 +119,7 @@ func (d *drawer) change(root *node) {
 	}
 }
 
-func (d *drawer) text(root *node) string {
+func (d *drawer) text(root *shape) string {
 	d.definitions = map[string]any{}
 	s := d.schema(root)
 	s["definitions"] = d.definitions
@@ -129,7 +129,7 @@ func (d *drawer) text(root *node) string {
 	return string(marshal(s))
 }
 
-func (d *drawer) schema(n *node) map[string]any {
+func (d *drawer) schema(n *shape) map[string]any {
 	s := map[string]any{"type": n.kind}
 	switch n.kind {
 	case "leaf":
@@ -193,7 +193,7 @@ func parse[T any](text string) (v T) {
 	return v
 }
 
-func (d *drawer) value(n *node) any {
+func (d *drawer) value(n *shape) any {
 	if n.nullable && d.IntN(3) == 0 {
 		return nil
 	}
