@@ -1,4 +1,4 @@
-package jsonschema_test
+package registry_test
 
 import (
 	"bytes"
