@@ -37,7 +37,7 @@ var mainTypes = map[string]int{
 // and hide their type behind an interface, like timeline.Map, turn the method into a function, or stop embedding a type
 // with many methods in it.
 func TestUsersCompileFewFunctions(t *testing.T) {
-	limits := map[string]int{"testdata/oneline": 100, "shop": 3400}
+	limits := map[string]int{"testdata/oneline": 100, "avro": 1200, "shop": 3400}
 	overlay := map[string]string{}
 	for typ, limit := range mainTypes {
 		dir := "testdata/" + path.Base(typ)
