@@ -7,8 +7,6 @@ import (
 	"iter"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
-	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
@@ -44,45 +42,43 @@ type Table[K comparable, V any] struct {
 //
 // opts tune the reading, as with New. They cannot choose a group, topics, a start or an isolation level.
 func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string, key Decoder[K], value Decoder[V], opts ...Option) (*Table[K, V], error) {
+	follower, err := loadTable(ctx, cl, topic, opts, key != nil && value != nil, func(cfg *Config) *table.Store {
+		value := value
+		if merge, ok := cfg.mergeRows.(func() (Interceptor, Decoder[V])); ok {
+			cfg.Interceptors = make([]Interceptor, 1)
+			cfg.Interceptors[0], value = merge()
+		}
+		return table.NewStore[K, V](key, value)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Table[K, V]{cl, follower}, nil
+}
+
+// loadTable is the part of NewTable that is not compiled again for each K and V. newStore makes the rows of a pass, and
+// may change its configuration.
+func loadTable(ctx context.Context, cl *client.Client, topic string, opts []Option, hasDecoders bool,
+	newStore func(*Config) *table.Store) (*table.Follower, error) {
 	cfg, err := tableConfig(topic, opts)
-	if err == nil && (key == nil || value == nil) {
+	if err == nil && !hasDecoders {
 		err = errors.New("a decoder is nil")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("consumer: table %q: %w", topic, err)
 	}
-	open := func(pass *table.Pass) (table.Source, table.Store, error) {
-		rows := table.NewRows[K, V]()
-		cfg, value := cfg, value
-		var intercept func(*decoding.Sampled)
-		if merge, ok := cfg.mergeRows.(func() (Interceptor, Decoder[V])); ok {
-			cfg.Interceptors = make([]Interceptor, 1) // it builds the rows, so it must see no sample
-			cfg.Interceptors[0], value = merge()
-		} else if len(cfg.Interceptors) > 0 {
-			intercept = forSamples(func(r Record) Record { return intercepted(cfg.Interceptors, r) })
-		}
-		key, value := table.Looking(pass, key, true, intercept), table.Looking(pass, value, false, intercept)
-		source, err := openTableSource(cl, &cfg, pass, func(ctx context.Context, c *Consumer, r Record) {
-			var change table.Change[K, V]
-			decode := func() retry.Decision {
-				change = decodeRow(&r, key, value)
-				return retry.Decoded(change.Err)
-			}
-			d := decode()
-			if d.AwaitsOutage() {
-				d = c.retrier.WaitOut(ctx, d, decode, r.TopicPartition())
-			}
-			if !d.AwaitsOutage() && rows.Apply(change) {
-				pass.LacksRow(change.Err)
-			}
-		})
-		return source, &rows, err
+
+	open := func(pass *table.Pass) (table.Source, *table.Store, error) {
+		cfg := cfg
+		rows := newStore(&cfg)
+		source, err := openTableSource(cl, &cfg, pass, rows)
+		return source, rows, err
 	}
 	follower, err := table.Load(ctx, table.Config{Client: cl, Topic: topic, MaxWait: cfg.MaxWait, Open: open})
 	if err != nil {
 		return nil, fmt.Errorf("consumer: loading table %q: %w", topic, err)
 	}
-	return &Table[K, V]{cl, follower}, nil
+	return follower, nil
 }
 
 // tableConfig builds and validates the configuration of a table's consumers.
@@ -108,19 +104,17 @@ func tableConfig(topic string, opts []Option) (Config, error) {
 	return cfg, errors.Join(v.errs...)
 }
 
-func (t *Table[K, V]) rows() *table.Rows[K, V] { return t.follower.Rows().(*table.Rows[K, V]) }
-
 // Get returns the value of a key.
-func (t *Table[K, V]) Get(key K) (value V, ok bool) { return t.rows().Get(key) }
+func (t *Table[K, V]) Get(key K) (value V, ok bool) { return table.Get[K, V](t.follower.Rows(), key) }
 
 // Len returns the number of keys.
-func (t *Table[K, V]) Len() int { return t.rows().Len() }
+func (t *Table[K, V]) Len() int { return t.follower.Rows().Len() }
 
 // All yields the rows that the table has when the loop begins, in no order. It copies them first, so a slow loop holds
 // nothing back.
 func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		keys, values := t.rows().All()
+		keys, values := table.All[K, V](t.follower.Rows())
 		for i, key := range keys {
 			if !yield(key, values[i]) {
 				return

@@ -7,21 +7,26 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
 // tableSource is the table.Source of one pass over the topic of a Table.
 type tableSource struct {
-	c     *Consumer
-	pass  *table.Pass
-	apply applyRecord
+	c         *Consumer
+	pass      *table.Pass
+	rows      *table.Store
+	intercept func(*decoding.Sampled) // may be nil
 }
 
-// applyRecord decodes a record into the rows. It waits out an outage of a decoder, until ctx ends.
-type applyRecord func(ctx context.Context, c *Consumer, r Record)
+func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, rows *table.Store) (table.Source, error) {
+	var intercept func(*decoding.Sampled)
+	if cfg.mergeRows == nil && len(cfg.Interceptors) > 0 { // one that builds the rows must see no sample
+		intercept = forSamples(func(r Record) Record { return intercepted(cfg.Interceptors, r) })
+	}
 
-func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, apply applyRecord) (table.Source, error) {
 	c, err := New(cl, func(own *Config) {
 		*own = *cfg
 		own.OnEvent = func(e Event) {
@@ -34,7 +39,7 @@ func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, apply app
 			}
 		}
 	})
-	return &tableSource{c, pass, apply}, err
+	return &tableSource{c, pass, rows, intercept}, err
 }
 
 func (s *tableSource) Read(ctx context.Context) {
@@ -46,7 +51,7 @@ func (s *tableSource) Read(ctx context.Context) {
 			s.pass.SkipKeyless(r.Partition, r.Offset)
 		default: // a row may point into its bytes, and must not keep a whole response in memory
 			r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-			s.apply(ctx, s.c, r)
+			s.apply(ctx, r)
 		}
 	}
 }
@@ -72,19 +77,32 @@ func (s *tableSource) Outage() error {
 
 func (s *tableSource) Close() { _ = s.c.Close() } // without a group there is no commit that could fail
 
-// decodeRow decodes a record of a table.
-func decodeRow[K comparable, V any](r *Record, key Decoder[K], value Decoder[V]) table.Change[K, V] {
-	c := table.Change[K, V]{RawKey: r.Key, Tombstone: r.Value == nil,
+// apply decodes a record into the rows. It waits out an outage of a decoder, until ctx ends.
+func (s *tableSource) apply(ctx context.Context, r Record) {
+	change := table.Change{RawKey: r.Key, Tombstone: r.Value == nil,
 		From: table.Origin{Timestamp: r.Timestamp.UnixMilli(), Partition: r.Partition}}
-	var err error
-	c.Key, err = key(r.Topic, r.Headers, r.Key)
-	if err != nil {
-		c.NoKey, c.Err = true, &DecodeError{*r, "key", err}
-	} else if !c.Tombstone {
-		c.Value, err = value(r.Topic, r.Headers, r.Value)
-		if err != nil {
-			c.Err = &DecodeError{*r, "value", err}
+	decode := func() retry.Decision {
+		change.Err = s.decode(&r, "key", r.Key, s.rows.DecodeKey)
+		change.NoKey = change.Err != nil
+		if !change.NoKey && !change.Tombstone {
+			change.Err = s.decode(&r, "value", r.Value, s.rows.DecodeValue)
 		}
+		return retry.Decoded(change.Err)
 	}
-	return c
+	d := decode()
+	if d.AwaitsOutage() {
+		d = s.c.retrier.WaitOut(ctx, d, decode, r.TopicPartition())
+	}
+	if !d.AwaitsOutage() && s.rows.Apply(change) {
+		s.pass.LacksRow(change.Err)
+	}
+}
+
+func (s *tableSource) decode(r *Record, part string, data []byte, decode table.Decoder) error {
+	_, err := decode(r.Topic, r.Headers, data)
+	if err == nil {
+		return nil
+	}
+	s.pass.Look(decoding.Failure{Topic: r.Topic, Key: part == "key", Err: err, Intercept: s.intercept}, decode)
+	return &DecodeError{*r, part, err}
 }

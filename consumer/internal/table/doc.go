@@ -4,5 +4,5 @@
 // its rows may be outdated. The follower's goroutine then loads another one. Each pass has two goroutines: one reads,
 // and one watches how far it is behind.
 //
-// Only Rows is generic, so that programs compile little for each type of table.
+// Only the maps of a Store are generic, so that programs compile little for each type of table.
 package table

@@ -23,7 +23,7 @@ type Config struct {
 	// MaxWait is fetch.max.wait.ms of the table's consumers.
 	MaxWait time.Duration
 	// Open makes the consumer and the rows of a pass.
-	Open func(*Pass) (Source, Store, error)
+	Open func(*Pass) (Source, *Store, error)
 }
 
 // Follower keeps the rows of a table up to date. It is safe for concurrent use.
@@ -104,7 +104,7 @@ func (f *Follower) follow() {
 }
 
 // Rows returns the current rows, as Config.Open has made them.
-func (f *Follower) Rows() Store { return f.current.Load().rows }
+func (f *Follower) Rows() *Store { return f.current.Load().rows }
 
 // CaughtUp waits until the rows have all that was committed before the call.
 func (f *Follower) CaughtUp(ctx context.Context) error {

@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/producer"
 )
 
 // errOutdated ends a pass when the table must be reloaded: its rows may include records that are gone, or miss
@@ -33,19 +32,12 @@ type Source interface {
 	Close()
 }
 
-// Store is a Rows of any type.
-type Store interface {
-	Len() int
-	Loaded()
-	Undecodable() error
-}
-
 // Pass is one pass over the topic of a table.
 type Pass struct {
 	cfg    *Config
 	log    *slog.Logger
 	source Source
-	rows   Store
+	rows   *Store
 
 	life    context.Context // its cause says why the rows do not follow the topic any more
 	end     context.CancelCauseFunc
@@ -92,18 +84,9 @@ func (p *Pass) SkipKeyless(partition int32, offset int64) {
 // LacksRow reports a record that cannot be decoded.
 func (p *Pass) LacksRow(err error) { p.log.Warn("kafka consumer: a table lacks a row", "error", err) }
 
-// Looking returns a decoder of keys or values that is shown other records of the topic while it is in doubt.
-// intercept may be nil.
-func Looking[T any](p *Pass, decode decoding.Decoder[T], keys bool,
-	intercept func(*decoding.Sampled)) decoding.Decoder[T] {
-	return func(topic string, headers producer.Headers, data []byte) (T, error) {
-		v, err := decode(topic, headers, data)
-		if err != nil {
-			f := decoding.Failure{Topic: topic, Key: keys, Err: err, Intercept: intercept}
-			decoding.Look(p.life, &p.ahead, p.cfg.Client, f, decode)
-		}
-		return v, err
-	}
+// Look shows other records of the topic to a decoder that has failed, if it is in doubt.
+func (p *Pass) Look(f decoding.Failure, decode Decoder) {
+	decoding.Look(p.life, &p.ahead, p.cfg.Client, f, decode)
 }
 
 // loadingLogEvery is the interval of the log lines about a table that is still loading.

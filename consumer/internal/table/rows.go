@@ -3,17 +3,39 @@ package table
 import (
 	"fmt"
 	"sync"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Rows has the newest value of each key.
-type Rows[K comparable, V any] struct {
-	mu   sync.RWMutex
-	rows map[K]row[V]
+// Store has the newest value of each key.
+type Store struct {
+	// The decoders keep their results for Apply. One goroutine calls all three.
+	DecodeKey, DecodeValue Decoder
+
+	mu    sync.RWMutex
+	rows  anyRows
+	ready bool
+	bad   map[string]error // by the bytes of the key: why its newest record cannot be decoded
+}
+
+// Decoder keeps what it decodes.
+type Decoder = decoding.Decoder[struct{}]
+
+type anyRows interface {
+	set(c Change, ready bool) bool
+	len() int
+	dropTombstones()
+}
+
+type rows[K comparable, V any] struct {
+	byKey map[K]row[V]
 	// deleted remembers tombstones, because an older value of the key may arrive later from another partition. Once the
 	// table is loaded, only tombstones of keys that have changed partitions are added.
 	deleted map[K]Origin
-	ready   bool
-	bad     map[string]error // by the bytes of the key: why its newest record cannot be decoded
+
+	key   K // as last decoded
+	value V
 }
 
 type row[V any] struct {
@@ -33,27 +55,34 @@ func (o Origin) olderThan(have Origin) bool {
 	return o.Partition != have.Partition && o.Timestamp < have.Timestamp
 }
 
-// Change is a decoded record.
-type Change[K comparable, V any] struct {
+// Change is the record that the decoders have had last.
+type Change struct {
 	RawKey    []byte
-	Key       K
-	Value     V
 	From      Origin
 	Tombstone bool
 	NoKey     bool // Err is about the key
 	Err       error
 }
 
-// NewRows returns empty rows.
-func NewRows[K comparable, V any]() Rows[K, V] {
-	return Rows[K, V]{rows: map[K]row[V]{}, deleted: map[K]Origin{}, bad: map[string]error{}}
+// NewStore returns an empty Store.
+func NewStore[K comparable, V any](key decoding.Decoder[K], value decoding.Decoder[V]) *Store {
+	t := &rows[K, V]{byKey: map[K]row[V]{}, deleted: map[K]Origin{}}
+	return &Store{DecodeKey: into(&t.key, key), DecodeValue: into(&t.value, value), rows: t, bad: map[string]error{}}
+}
+
+//go:noinline // or each caller compiles the closure again
+func into[T any](result *T, decode decoding.Decoder[T]) Decoder {
+	return func(topic string, headers producer.Headers, data []byte) (none struct{}, err error) {
+		*result, err = decode(topic, headers, data)
+		return none, err
+	}
 }
 
 // Apply stores a decoded record. It returns true if the table is loaded and this is its only undecodable record.
-func (t *Rows[K, V]) Apply(c Change[K, V]) (firstBad bool) {
+func (t *Store) Apply(c Change) (firstBad bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !c.NoKey && !t.set(c) {
+	if !c.NoKey && !t.rows.set(c, t.ready) {
 		return false
 	}
 	if c.Err == nil || c.Tombstone {
@@ -65,62 +94,67 @@ func (t *Rows[K, V]) Apply(c Change[K, V]) (firstBad bool) {
 	return firstBad
 }
 
-// set changes a row, unless the record is older than what is known. t.mu is held.
-func (t *Rows[K, V]) set(c Change[K, V]) bool {
-	old, had := t.rows[c.Key]
+// set changes a row, unless the record is older than what is known.
+func (t *rows[K, V]) set(c Change, ready bool) bool {
+	old, had := t.byKey[t.key]
 	if had && c.From.olderThan(old.from) {
 		return false
 	}
-	if tombstone, ok := t.deleted[c.Key]; ok && c.From.olderThan(tombstone) {
+	if tombstone, ok := t.deleted[t.key]; ok && c.From.olderThan(tombstone) {
 		return false
 	}
 	if !c.Tombstone && c.Err == nil {
-		t.rows[c.Key] = row[V]{c.Value, c.From}
-		delete(t.deleted, c.Key)
+		t.byKey[t.key] = row[V]{t.value, c.From}
+		delete(t.deleted, t.key)
 		return true
 	}
-	delete(t.rows, c.Key)
-	if !t.ready || (had && old.from.Partition != c.From.Partition) {
-		t.deleted[c.Key] = c.From
+	delete(t.byKey, t.key)
+	if !ready || (had && old.from.Partition != c.From.Partition) {
+		t.deleted[t.key] = c.From
 	}
 	return true
 }
 
+func (t *rows[K, V]) len() int        { return len(t.byKey) }
+func (t *rows[K, V]) dropTombstones() { t.deleted = map[K]Origin{} }
+
 // Loaded marks the table as loaded, and drops the remembered tombstones.
-func (t *Rows[K, V]) Loaded() {
+func (t *Store) Loaded() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.deleted, t.ready = map[K]Origin{}, true
+	t.rows.dropTombstones()
+	t.ready = true
 }
 
-// Get returns the value of a key.
-func (t *Rows[K, V]) Get(key K) (V, bool) {
+// Get returns the value of a key. K and V are those of NewStore.
+func Get[K comparable, V any](t *Store, key K) (V, bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	r, ok := t.rows[key]
+	r, ok := t.rows.(*rows[K, V]).byKey[key]
 	return r.value, ok
 }
 
 // Len returns the number of keys.
-func (t *Rows[K, V]) Len() int {
+func (t *Store) Len() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return len(t.rows)
+	return t.rows.len()
 }
 
-// All returns a copy of the rows.
-func (t *Rows[K, V]) All() ([]K, []V) {
+// All returns a copy of the rows. K and V are those of NewStore.
+func All[K comparable, V any](t *Store) ([]K, []V) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	keys, values := make([]K, 0, len(t.rows)), make([]V, 0, len(t.rows))
-	for key, r := range t.rows {
+	byKey := t.rows.(*rows[K, V]).byKey
+	keys, values := make([]K, 0, len(byKey)), make([]V, 0, len(byKey))
+	for key, r := range byKey {
 		keys, values = append(keys, key), append(values, r.value)
 	}
 	return keys, values
 }
 
 // Undecodable counts the keys whose newest record cannot be decoded, and names one of these records.
-func (t *Rows[K, V]) Undecodable() error {
+func (t *Store) Undecodable() error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, err := range t.bad {
