@@ -119,11 +119,12 @@ func (a *App) Status() (list []Status) {
 func (a *App) Ready() bool { return a.statuses.Ready() }
 
 // add adds a node to the graph.
-func (a *App) add(n *machine.Node) *machine.Node {
-	n.ID, a.nodes = len(a.nodes), append(a.nodes, n)
-	for _, parent := range n.Parents {
+func (a *App) add(label string, parents ...*machine.Node) *machine.Node {
+	n := &machine.Node{ID: len(a.nodes), Label: label, Parents: parents}
+	a.nodes = append(a.nodes, n)
+	for _, parent := range parents {
 		if parent.ID >= n.ID || a.nodes[parent.ID] != parent {
-			panic(fmt.Sprintf("stream: %s of application %q got a stream or table of another App", n.Label, a.name))
+			panic(fmt.Sprintf("stream: %s of application %q got a stream or table of another App", label, a.name))
 		}
 		n.Reframed.Key = n.Reframed.Key || parent.Reframed.Key
 		n.Reframed.Value = n.Reframed.Value || parent.Reframed.Value

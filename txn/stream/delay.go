@@ -22,56 +22,69 @@ const delaySuffix = 16
 // time, or its own if that is later. Records with equal times keep their order.
 func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *Stream[K, V] {
 	s.app.check(until != nil, "Delay %s: the function is nil", name)
-	out := newStream[K, V](s.app, after("Delay "+name, s.node))
-	store := newStore[K, V](s.app, out.node, name, machine.Store{Kind: "delay", Suffix: delaySuffix, Due: dueAtSuffix})
+	out := newStream[K, V](s.app, "Delay "+name, s.node)
+	store, formats := newStore[K, V](s.app, out.node, name,
+		machine.Store{Kind: "delay", Suffix: delaySuffix, Due: dueAtSuffix})
 	out.node.HasTimers = true
 	out.node.Keyed = false // any task can hold a record
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		d := &delay[K, V]{rows: store.open(st), clock: st.Clock(out.node), next: out.out.open(st)}
-		st.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
-		st.Schedule(machine.Schedule{Node: out.node, Table: d.rows.table, Clock: d.clock, Timers: true, Fire: d.release,
-			Letter: func(r *consumer.Record) { _ = format.ParseDelayed(r, r.Value) }})
-		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(st))), e.time)) }
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		rows, next := openRows(st, store, formats), openOutlet(st, &out.out)
+		d := openDelay(st, out.node, store, func(key, value []byte, s stamp) {
+			e := event[K, V]{stamp: s}
+			e.key, _ = rows.decodeKey(key)
+			e.value, _ = rows.decodeValue(value)
+			if !st.Failed() {
+				next(e)
+			}
+		})
+		return func(e event[K, V]) {
+			due := until(recordOf(st, &e))
+			key, value := encodeEvent(st, &rows.formats, &e)
+			d.hold(key, value, e.stamp, due)
+		}
 	})
 	return out
 }
 
 // delay is Delay in one task.
-type delay[K comparable, V any] struct {
-	rows     *rows[K, V] // not embedded; see rows.table
-	clock    *machine.Clock
-	next     func(event[K, V])
-	sequence int64
-	row      []byte
+type delay struct {
+	stageTask   *machine.StageTask
+	table       *machine.Table
+	clock       *machine.Clock
+	send        func(key, value []byte, s stamp)
+	sequence    int64
+	rowKey, row []byte
 }
 
-func (d *delay[K, V]) hold(e *event[K, V], due int64) {
-	key, value := d.rows.encode(d.rows.stageTask, e)
-	if d.rows.stageTask.Failed() {
+func openDelay(st *machine.StageTask, n *machine.Node, s *machine.Store, send func([]byte, []byte, stamp)) *delay {
+	d := &delay{stageTask: st, table: st.Table(s), clock: st.Clock(n), send: send}
+	st.Keep(s, &d.clock.Seen, &d.clock.Now, &d.sequence)
+	st.Schedule(machine.Schedule{Node: n, Table: d.table, Clock: d.clock, Timers: true, Fire: d.release,
+		Letter: func(r *consumer.Record) { _ = format.ParseDelayed(r, r.Value) }})
+	return d
+}
+
+func (d *delay) hold(key, value []byte, s stamp, until time.Time) {
+	if d.stageTask.Failed() {
 		return
 	}
 	d.row = format.AppendField(format.AppendField(d.row[:0], key), value)
-	d.row = format.AppendHeaders(d.row, e.headers)
-	d.clock.Observe(e.time)
-	d.rows.rowKey = d.rows.table.Unused(d.rows.withSuffix(nil, due), &d.sequence)
-	d.rows.table.Put(d.rows.rowKey, d.row, e.time)
+	d.row = format.AppendHeaders(d.row, s.headers)
+	d.clock.Observe(s.time)
+	d.rowKey = d.table.Unused(withSuffix(&d.rowKey, nil, max(indexTime(until), s.time)), &d.sequence)
+	d.table.Put(d.rowKey, d.row, s.time)
 }
 
-func (d *delay[K, V]) release(key []byte, due int64) {
-	row, time := d.rows.table.Get(key)
+func (d *delay) release(key []byte, due int64) {
+	row, time := d.table.Get(key)
 	var r consumer.Record
 	if err := format.ParseDelayed(&r, slices.Clone(row)); err != nil {
-		err = fmt.Errorf("a row of %s is no delayed record: %w", d.rows.table.TopicPartition, err)
-		d.rows.stageTask.Fail(consumer.Permanent(err))
+		err = fmt.Errorf("a row of %s is no delayed record: %w", d.table.TopicPartition, err)
+		d.stageTask.Fail(consumer.Permanent(err))
 		return
 	}
-	e := event[K, V]{stamp: stamp{due, r.Headers, r.Key == nil, r.Value == nil}}
-	e.key, _ = d.rows.decodeKey(r.Key)
-	e.value, _ = d.rows.decodeValue(r.Value)
-	if !d.rows.stageTask.Failed() {
-		d.next(e)
-	}
-	if !d.rows.stageTask.Failed() {
-		d.rows.table.Delete(key, time)
+	d.send(r.Key, r.Value, stamp{due, r.Headers, r.Key == nil, r.Value == nil})
+	if !d.stageTask.Failed() {
+		d.table.Delete(key, time)
 	}
 }

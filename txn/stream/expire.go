@@ -18,7 +18,7 @@ import (
 // After you add or remove Expire, a copy on disk is restored from the changelog. If an operator fails for the null of
 // an expired row, the row becomes a dead letter, and stays for another period.
 func (t *Table[K, V]) Expire(after time.Duration) *Table[K, V] {
-	t.app.expire(t.node, t.store.Store, after)
+	t.app.expire(t.node, t.store, after)
 	return t
 }
 

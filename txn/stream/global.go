@@ -28,9 +28,9 @@ type GlobalTable[K comparable, V any] struct {
 func Global[K comparable, V any](a *App, topic string) *GlobalTable[K, V] {
 	f := formatsOf[K, V](a, topic)
 	a.check(wire.ValidTopicName(topic), "Global: %q is no valid name of a topic", topic)
-	err := f.check(false)
+	err := f.topic.check(false)
 	a.check(err == nil, "Global %s: %w", topic, err)
-	key, value := f.key.Decoder(), f.value.Decoder()
+	key, value := f.key.Decoder, f.value.Decoder
 	if a.options.RecoverPanics {
 		key, value = recovering(key), recovering(value)
 	}
@@ -38,7 +38,7 @@ func Global[K comparable, V any](a *App, topic string) *GlobalTable[K, V] {
 		return consumer.NewTable(ctx, cl, topic, key, value)
 	}}
 	a.run.Globals = append(a.run.Globals, copies)
-	a.options.Globals = append(a.options.Globals, machine.Global{Topic: topic, Formats: f.String()})
+	a.options.Globals = append(a.options.Globals, machine.Global{Topic: topic, Formats: f.topic.String()})
 	return &GlobalTable[K, V]{copies}
 }
 

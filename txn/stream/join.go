@@ -10,13 +10,13 @@ import "github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 // time. Grace waits for rows that come late. For a table that all tasks need, see Global.
 func Join[K comparable, V, T, R any](s *Stream[K, V], t *Table[K, T], f func(V, *T) (R, bool)) *Stream[K, R] {
 	s.app.check(f != nil, "Join with %s: the function is nil", t.store.Name)
-	out := newStream[K, R](s.app, after("Join with "+t.store.Name, s.node, t.node))
+	out := newStream[K, R](s.app, "Join with "+t.store.Name, s.node, t.node)
 	out.node.Nulls = machine.SkipsNulls
 	out.node.Keyed = true
 	out.node.Lookup = t.node
 	t.node.IsJoined = true
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		find, next := t.finder(st, out.node), out.out.open(st)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		find, next := finder(st, t, out.node), openOutlet(st, &out.out)
 		return func(e event[K, V]) {
 			if e.null {
 				return
@@ -35,8 +35,8 @@ func Join[K comparable, V, T, R any](s *Stream[K, V], t *Table[K, T], f func(V, 
 // makes an inner, a left or an outer join. The tables must be co-partitioned, as for Join.
 func JoinTables[K comparable, A, B, R any](a *Table[K, A], b *Table[K, B], name string, f func(*A, *B) (R, bool)) *Table[K, R] {
 	a.app.check(f != nil, "JoinTables %s: the function is nil", name)
-	out := newTable[K, R](a.app, after("JoinTables "+name, a.node, b.node), name)
-	out.store.From = []*machine.Store{a.store.Store, b.store.Store}
+	out := newTable[K, R](a.app, name, "JoinTables "+name, a.node, b.node)
+	out.store.From = []*machine.Store{a.store, b.store}
 	joinSide(a, b, out, f)
 	joinSide(b, a, out, func(b *B, a *A) (R, bool) { return f(a, b) })
 	return out
@@ -44,14 +44,14 @@ func JoinTables[K comparable, A, B, R any](a *Table[K, A], b *Table[K, B], name 
 
 // joinSide updates out when this changes.
 func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], out *Table[K, R], f func(*A, *B) (R, bool)) {
-	this.out.subscribe(func(st *machine.StageTask) func(change[K, A]) {
-		others, w := other.store.open(st), out.writer(st)
+	subscribe(&this.out, func(st *machine.StageTask) func(change[K, A]) {
+		others, w := openRows(st, other.store, other.formats), openWriter(st, out)
 		return func(c change[K, A]) {
 			var mine *A
 			if !c.null {
 				mine = new(c.value)
 			}
-			theirs, time := others.lookUp(c.key, false)
+			theirs, time := lookUp(others, c.key, false)
 			key := w.rows.keyOf(c.key, false)
 			if key == nil || st.Failed() {
 				return

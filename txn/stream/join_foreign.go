@@ -36,24 +36,24 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 	app, label := a.app, "JoinForeign "+name
 	app.check(key != nil && f != nil, "%s: a function is nil", label)
 	// Values keep the formats of their changelogs, so the task in the middle need not decode them.
-	rowsOfA, rowsOfB := a.store.formats, b.store.formats
-	asked, requests := foreignTopic[F](app, after(label, a.node), name+"-requests", rowsOfA.value.Name)
-	paired := app.add(after(label, requests, b.node))
+	rowsOfA, rowsOfB := a.formats, b.formats
+	asked, requests := foreignTopic[F](app, label, a.node, name+"-requests", rowsOfA.value.Format.Name)
+	paired := app.add(label, requests, b.node)
 	paired.Lookup = b.node
 	pairs := app.addStore(paired, name+"-pairs", foreign.PairStore())
 	pairs.Keys = b.store.Keys
-	pairs.Formats = rowsOfB.key.Name + ", " + rowsOfA.value.Name
-	answered, responses := foreignTopic[K](app, after(label, paired), name+"-responses",
-		rowsOfA.value.Name+" and "+rowsOfB.value.Name)
-	out := newTable[K, R](app, after(label, responses), name)
+	pairs.Formats = rowsOfB.key.Format.Name + ", " + rowsOfA.value.Format.Name
+	answered, responses := foreignTopic[K](app, label, paired, name+"-responses",
+		rowsOfA.value.Format.Name+" and "+rowsOfB.value.Format.Name)
+	out := newTable[K, R](app, name, label, responses)
 	versions := app.addStore(out.node, name+"-versions", foreign.VersionStore())
 	versions.Keys = out.store.Keys
-	versions.Formats = out.store.formats.key.Name + ", int64"
-	out.store.From = []*machine.Store{a.store.Store}
-	pairs.From, pairs.Watches = out.store.From, []*machine.Store{b.store.Store}
+	versions.Formats = out.formats.key.Format.Name + ", int64"
+	out.store.From = []*machine.Store{a.store}
+	pairs.From, pairs.Watches = out.store.From, []*machine.Store{b.store}
 
 	a.wantsOld = true
-	a.out.subscribe(func(st *machine.StageTask) func(change[K, A]) {
+	subscribe(&a.out, func(st *machine.StageTask) func(change[K, A]) {
 		sender, own := foreign.NewSender(st, requests, pairs), formats[K, A]{key: answered, value: rowsOfA.value}
 		var fromBuf, toBuf []byte
 		foreignKey := func(rowKey K, row A, buf *[]byte) []byte {
@@ -70,12 +70,12 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 			if !c.null {
 				to = foreignKey(c.key, c.value, &toBuf)
 			}
-			rowKey, value := own.encode(st, &c.event)
+			rowKey, value := encodeEvent(st, &own, &c.event)
 			sender.Send(rowKey, value, from, to, c.headers, c.time)
 		}
 	})
 	requests.Read = func(st *machine.StageTask) machine.Reader {
-		p, others := foreign.OpenPairs(st, paired, responses, b.store.Store), b.store.open(st)
+		p, others := foreign.OpenPairs(st, paired, responses, b.store), openRows(st, b.store, b.formats)
 		r := &foreignReader[F]{codec: asked}
 		r.deliver = func() {
 			if k := others.encodeKey(r.key, r.noKey); !st.Failed() {
@@ -84,8 +84,8 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 		}
 		return r
 	}
-	b.out.subscribe(func(st *machine.StageTask) func(change[F, B]) {
-		p, others := foreign.OpenPairs(st, paired, responses, b.store.Store), b.store.open(st)
+	subscribe(&b.out, func(st *machine.StageTask) func(change[F, B]) {
+		p, others := foreign.OpenPairs(st, paired, responses, b.store), openRows(st, b.store, b.formats)
 		return func(c change[F, B]) {
 			if k := others.encodeKey(c.key, false); k != nil {
 				p.Changed(k, c.headers, c.time)
@@ -93,7 +93,7 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 		}
 	})
 	responses.Read = func(st *machine.StageTask) machine.Reader {
-		w, seen := out.writer(st), foreign.OpenVersions(st, out.node, versions)
+		w, seen := openWriter(st, out), foreign.OpenVersions(st, out.node, versions)
 		r := &foreignReader[K]{codec: answered}
 		r.deliver = func() {
 			k := w.rows.keyOf(r.key, r.noKey)
@@ -130,11 +130,12 @@ func joinResponse[K, A, B, R any](st *machine.StageTask, key K, m foreign.Messag
 }
 
 // foreignTopic adds a repartition topic of JoinForeign, and returns the format of its keys. values names the others.
-func foreignTopic[K comparable](a *App, n *machine.Node, name, values string) (format.Codec[K], *machine.Node) {
-	topic := a.repartitionTopic(name)
-	f := formatsOf[K, []byte](a, topic)
-	a.add(f.describe(n, machine.Repartition, topic))
-	n.Formats = f.key.Name + ", " + values
+func foreignTopic[K comparable](a *App, label string, parent *machine.Node,
+	name, values string) (format.Codec[K], *machine.Node) {
+	f := formatsOf[K, []byte](a, a.repartitionTopic(name))
+	n := a.add(label, parent)
+	f.topic.describe(n, machine.Repartition)
+	n.Formats = f.key.Format.Name + ", " + values
 	n.Reframed.Key, n.Reframed.Value = true, true
 	return f.key, n
 }
@@ -159,7 +160,7 @@ func (r *foreignReader[K]) Decode(in *consumer.Record) (int64, error) {
 	if !r.noKey {
 		r.key, err = r.codec.Decode(in.Headers, in.Key)
 		if err != nil {
-			return 0, machine.Undecodable(in, "key", err, r.codec.Decoder())
+			return 0, machine.Undecodable(in, "key", err, r.codec.Format)
 		}
 	}
 	return r.time, nil

@@ -36,22 +36,23 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 	span := w.span(app, label)
 	app.check(f != nil, "%s: the function is nil", label)
 	app.check(w.Step == 0 && !w.Updates, "%s: Step and Updates are not for joins", label)
-	out := newStream[K, R](app, after(label, a.node, b.node))
+	out := newStream[K, R](app, label, a.node, b.node)
 	out.node.Nulls = machine.SkipsNulls
-	left := newStore[K, A](app, out.node, name, machine.Store{Kind: "join", Suffix: joinSuffix,
+	left, formats := newStore[K, A](app, out.node, name, machine.Store{Kind: "join", Suffix: joinSuffix,
 		Scanned: true, Numbered: true, Due: dueInJoin})
 	right := format.For[B](&app.formats, left.Topic)
-	err := right.Check(true)
+	err := right.Format.Check(true)
 	app.check(err == nil, "%s: %w", label, err)
-	left.Formats += " and " + right.Name
+	left.Formats += " and " + right.Format.Name
 	open := func(st *machine.StageTask) *streamJoin[K, A, B, R] {
 		return machine.Once(st, out, func() *streamJoin[K, A, B, R] {
-			j := &streamJoin[K, A, B, R]{rows: left.open(st), span: span, right: right, f: f, next: out.out.open(st)}
-			j.schedule(out.node, left.Store)
+			j := &streamJoin[K, A, B, R]{rows: openRows(st, left, formats), span: span, right: right, f: f,
+				next: openOutlet(st, &out.out)}
+			j.schedule(out.node, left)
 			return j
 		})
 	}
-	a.out.subscribe(func(st *machine.StageTask) func(event[K, A]) {
+	subscribe(&a.out, func(st *machine.StageTask) func(event[K, A]) {
 		j := open(st)
 		return func(e event[K, A]) {
 			j.clock.Observe(e.time)
@@ -60,7 +61,7 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 			}
 		}
 	})
-	b.out.subscribe(func(st *machine.StageTask) func(event[K, B]) {
+	subscribe(&b.out, func(st *machine.StageTask) func(event[K, B]) {
 		j := open(st)
 		return func(e event[K, B]) {
 			j.clock.Observe(e.time)
@@ -169,11 +170,11 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 		time := number(row.Suffix[1:])
 		j.send(k, stamp{time: max(s.time, time), headers: s.headers}, j.with(mine, other, row.Value))
 		if row.Value[0] == 1 {
-			j.rowKey = append(j.withSuffix(key), row.Suffix...)
+			j.rowKey = append(withSuffix(&j.rowKey, key), row.Suffix...)
 			j.put(j.rowKey, false, row.Value[1:], time)
 		}
 	}
-	j.rowKey = j.table.Unused(machine.AppendNumbers(append(j.withSuffix(key), side), s.time), &j.sequence)
+	j.rowKey = j.table.Unused(machine.AppendNumbers(append(withSuffix(&j.rowKey, key), side), s.time), &j.sequence)
 	j.put(j.rowKey, len(j.partners) == 0, value, s.time)
 }
 

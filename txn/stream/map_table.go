@@ -6,10 +6,10 @@ import "github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 // deleted with that of t, and when f returns false or null for it. f is not called for a delete.
 func MapTable[K comparable, V, R any](t *Table[K, V], name string, f func(K, V) (R, bool)) *Table[K, R] {
 	t.app.check(f != nil, "MapTable %s: the function is nil", name)
-	out := newTable[K, R](t.app, after("MapTable "+name, t.node), name)
-	out.store.From = []*machine.Store{t.store.Store}
-	t.out.subscribe(func(st *machine.StageTask) func(change[K, V]) {
-		w := out.writer(st)
+	out := newTable[K, R](t.app, name, "MapTable "+name, t.node)
+	out.store.From = []*machine.Store{t.store}
+	subscribe(&t.out, func(st *machine.StageTask) func(change[K, V]) {
+		w := openWriter(st, out)
 		return func(c change[K, V]) {
 			e := event[K, R]{key: c.key, stamp: c.stamp}
 			if !c.null {

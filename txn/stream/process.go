@@ -29,14 +29,15 @@ type State[S any] struct {
 func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r Record[K, V], s *State[S], emit func(R)) error) *Stream[K, R] {
 	a := s.app
 	a.check(f != nil, "Process %s: the function is nil", name)
-	out := newStream[K, R](a, after("Process "+name, s.node))
-	values := newStore[K, S](a, out.node, name, machine.Store{Kind: "process"})
+	out := newStream[K, R](a, "Process "+name, s.node)
+	values, formats := newStore[K, S](a, out.node, name, machine.Store{Kind: "process"})
 	timers := a.addStore(out.node, name+"-timers",
-		machine.Store{Kind: "timers", Formats: values.formats.key.Name + ", int64", Keys: values.Keys, Due: dueAtValue})
+		machine.Store{Kind: "timers", Formats: formats.key.Format.Name + ", int64", Keys: values.Keys, Due: dueAtValue})
 	out.node.HasTimers = true
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		o := &process[K, V, S, R]{rows: values.open(st), timers: st.Table(timers), clock: st.Clock(out.node), f: f}
-		o.emitter, o.empty = emitter[K, R]{stageTask: st, next: out.out.open(st)}, o.value.Empty()
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		o := &process[K, V, S, R]{rows: openRows(st, values, formats), timers: st.Table(timers),
+			clock: st.Clock(out.node), f: f}
+		o.emitter, o.empty = emitter[K, R]{stageTask: st, next: openOutlet(st, &out.out)}, o.value.Format.Empty()
 		o.emit = o.emitter.emit
 		st.Keep(timers, &o.clock.Seen, &o.clock.Now)
 		o.schedule = st.Schedule(machine.Schedule{Node: out.node, Table: o.timers, Clock: o.clock, Timers: true,
@@ -107,9 +108,9 @@ func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke
 		o.state.Wake = time.UnixMilli(timer)
 	}
 	o.emitter.key = e.key
-	o.emitter.stamp = e.withValue()
+	o.emitter.stamp = withValue(e.stamp)
 	o.emitter.active = true
-	o.stageTask.Fail(o.f(e.record(o.stageTask), &o.state, o.emit))
+	o.stageTask.Fail(o.f(recordOf(o.stageTask, e), &o.state, o.emit))
 	o.emitter.active = false
 	if o.stageTask.Failed() {
 		return

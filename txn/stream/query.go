@@ -26,13 +26,12 @@ var ErrNotHere = run.ErrNotHere
 // State in memory is read by its worker, between two batches of records. ctx limits that wait. So do not call Get from
 // a function of the App, which would wait for itself: use Join.
 func (t *Table[K, V]) Get(ctx context.Context, key K) (value V, found bool, err error) {
-	f := &t.store.formats
-	data, err := f.key.Encode(new([]byte), key)
+	data, err := t.formats.key.Encode(new([]byte), key)
 	if data != nil {
-		data, err = t.app.statuses.Get(ctx, t.store.Store, key, data)
+		data, err = t.app.statuses.Get(ctx, t.store, key, data)
 	}
 	if data != nil {
-		value, err = f.value.Load(data)
+		value, err = t.formats.value.Load(data)
 	}
 	return value, data != nil && err == nil, t.app.queryError("query", t.store.Name, err)
 }
@@ -47,7 +46,7 @@ func ViewOf[K comparable, S any](ctx context.Context, cl *client.Client, a *App,
 		return nil, err
 	}
 	f := formatsOf[K, S](a, s.Topic)
-	return consumer.NewTable(ctx, cl, s.Topic, f.key.Decoder(), f.value.Decoder())
+	return consumer.NewTable(ctx, cl, s.Topic, f.key.Decoder, f.value.Decoder)
 }
 
 // namedStore is a store with its types.

@@ -24,23 +24,23 @@ func RegroupWithKey[K, N comparable, R, V, A any](t *Table[K, R], name string, g
 	add, remove func(A, V) A) *Table[N, A] {
 	a, label := t.app, "Regroup "+name
 	a.check(group != nil && add != nil && remove != nil, "%s: a function is nil", label)
-	topic := a.repartitionTopic(name)
-	f := formatsOf[N, V](a, topic)
-	node := a.add(f.describe(after(label, t.node), machine.Repartition, topic))
+	f := formatsOf[N, V](a, a.repartitionTopic(name))
+	node := a.add(label, t.node)
+	f.topic.describe(node, machine.Repartition)
 	node.Reframed.Key, node.Reframed.Value = true, true
-	out := newTable[N, A](a, after(label, node), name)
-	out.store.From = []*machine.Store{t.store.Store}
+	out := newTable[N, A](a, name, label, node)
+	out.store.From = []*machine.Store{t.store}
 	node.Read = func(st *machine.StageTask) machine.Reader {
-		return &moveReader[N, V, A]{formats: f, out: out.writer(st), add: add, remove: remove}
+		return &moveReader[N, V, A]{formats: f, out: openWriter(st, out), add: add, remove: remove}
 	}
 	t.wantsOld = true
-	t.out.subscribe(func(st *machine.StageTask) func(change[K, R]) {
+	subscribe(&t.out, func(st *machine.StageTask) func(change[K, R]) {
 		w := &moveWriter{shuffle: st.Shuffle(node)}
-		from, to := f, f // each has buffers of its own
+		from, to := *f, *f // each has buffers of its own
 		encode := func(f *formats[N, V], k K, row R) (m member) {
 			var e event[N, V]
 			e.key, e.value = group(k, row)
-			m.key, m.value = f.encode(st, &e)
+			m.key, m.value = encodeEvent(st, f, &e)
 			return m
 		}
 		return func(c change[K, R]) {
@@ -84,7 +84,7 @@ func (w *moveWriter) write(old, next member, s stamp) {
 
 // moveReader is the machine.Reader of what a moveWriter has sent.
 type moveReader[N comparable, V, A any] struct {
-	formats[N, V]
+	*formats[N, V]
 	out         *tableWriter[N, A]
 	add, remove func(A, V) A
 
@@ -118,7 +118,7 @@ func (r *moveReader[N, V, A]) Decode(in *consumer.Record) (int64, error) {
 }
 
 func (r *moveReader[N, V, A]) Deliver() {
-	r.out.update(r.group, r.stamp, func(a A) A {
+	update(r.out, r.group, r.stamp, func(a A) A {
 		for _, v := range r.removed {
 			a = r.remove(a, v)
 		}

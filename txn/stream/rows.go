@@ -1,29 +1,27 @@
 package stream
 
 import (
-	"reflect"
-
 	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// store is the state of an operator, with the formats of its changelog.
-type store[K comparable, V any] struct {
-	*machine.Store
-	formats formats[K, V]
+// newStore is addStore with the formats of K and V, which it also returns.
+//
+//go:noinline
+func newStore[K comparable, V any](a *App, n *machine.Node, name string,
+	spec machine.Store) (*machine.Store, *formats[K, V]) {
+	f := formatsOf[K, V](a, machine.ChangelogOf(a.name, name))
+	return a.addNamedStore(n, name, spec, &f.topic), f
 }
 
-// newStore is addStore with the formats of K and V.
-func newStore[K comparable, V any](a *App, n *machine.Node, name string, spec machine.Store) store[K, V] {
+func (a *App) addNamedStore(n *machine.Node, name string, spec machine.Store, f *topicFormat) *machine.Store {
 	a.check(name != "", "%s: the name is empty", n.Label)
 	s := a.addStore(n, name, spec)
-	f := formatsOf[K, V](a, s.Topic)
-	s.Formats = f.String()
-	s.Keys.Decode, s.Keys.Encode = f.key.Untyped()
+	s.Formats, s.Keys = f.String(), f.key
 	err := f.check(true)
 	a.check(err == nil, "%s: %w", n.Label, err)
-	a.stores[name] = namedStore{s, n.Label, reflect.TypeFor[K](), reflect.TypeFor[V]()}
-	return store[K, V]{s, f}
+	a.stores[name] = namedStore{s, n.Label, f.key.Type, f.value.Type}
+	return s
 }
 
 // addStore gives a node a store. spec has all but the names.
@@ -43,8 +41,9 @@ type rows[K comparable, V any] struct {
 	rowKey    []byte
 }
 
-func (s store[K, V]) open(st *machine.StageTask) *rows[K, V] {
-	return &rows[K, V]{table: st.Table(s.Store), formats: s.formats, stageTask: st}
+//go:noinline
+func openRows[K comparable, V any](st *machine.StageTask, s *machine.Store, f *formats[K, V]) *rows[K, V] {
+	return &rows[K, V]{table: st.Table(s), formats: *f, stageTask: st}
 }
 
 // encodeKey returns the bytes of a key, valid until the next call. It returns nil for a null key.
@@ -65,9 +64,9 @@ func (r *rows[K, V]) keyOf(key K, null bool) []byte {
 }
 
 // withSuffix returns the key of a row: that of the record, and numbers of 8 bytes. It is valid until the next call.
-func (r *rows[K, V]) withSuffix(key []byte, numbers ...int64) []byte {
-	r.rowKey = machine.AppendNumbers(append(r.rowKey[:0], key...), numbers...)
-	return r.rowKey
+func withSuffix(buf *[]byte, key []byte, numbers ...int64) []byte {
+	*buf = machine.AppendNumbers(append((*buf)[:0], key...), numbers...)
+	return *buf
 }
 
 // number reads the first 8 bytes.
@@ -94,7 +93,7 @@ func (r *rows[K, V]) decodeValue(data []byte) (V, bool) { return load(r.stageTas
 func (r *rows[K, V]) decodeKey(data []byte) (K, bool)   { return load(r.stageTask, &r.key, data) }
 
 // lookUp returns the row of a key and its time, or nil.
-func (r *rows[K, V]) lookUp(key K, null bool) (*V, int64) {
+func lookUp[K comparable, V any](r *rows[K, V], key K, null bool) (*V, int64) {
 	if b := r.encodeKey(key, null); b != nil {
 		if data, time := r.table.Get(b); data != nil {
 			v, _ := r.decodeValue(data)

@@ -20,13 +20,14 @@ func Sessions[K comparable, V, A any](s *Stream[K, V], name string, w Windows, a
 	span := w.span(a, label)
 	a.check(add != nil && merge != nil, "%s: a function is nil", label)
 	a.check(w.Step == 0, "%s: Step is only for Window", label)
-	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	out := newStream[K, Windowed[A]](a, label, s.node)
 	out.node.Nulls = machine.SkipsNulls
-	store := newStore[K, A](a, out.node, name, machine.Store{Kind: "sessions", Suffix: sessionSuffix, Scanned: true, Due: dueAtSuffix})
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+	store, formats := newStore[K, A](a, out.node, name,
+		machine.Store{Kind: "sessions", Suffix: sessionSuffix, Scanned: true, Due: dueAtSuffix})
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		wait := span.size + span.grace
-		r := &sessionRows[K, A]{windowRows: openWindows(st, out, store, span, wait+1, wait, sessionBounds[[]byte]),
-			merge: merge}
+		r := &sessionRows[K, A]{merge: merge,
+			windowRows: openWindows(st, out, store, formats, span, wait+1, wait, sessionBounds[[]byte])}
 		return func(e event[K, V]) {
 			if !e.null {
 				r.addToSession(e.key, e.stamp, func(sum A) A { return add(sum, e.value) })
@@ -88,7 +89,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 		if r.stageTask.Failed() || start == end { // a single instant is simply replaced
 			break
 		}
-		r.table.Delete(r.withSuffix(key, last, first), last)
+		r.table.Delete(withSuffix(&r.rowKey, key, last, first), last)
 		if r.updates {
 			r.next(event[K, Windowed[A]]{k, windowed(first, last, *new(A)), stamp{time: last, headers: s.headers, null: true}})
 		}
@@ -96,7 +97,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 	if r.stageTask.Failed() {
 		return
 	}
-	r.table.Put(r.withSuffix(key, end, start), value, s.time)
+	r.table.Put(withSuffix(&r.rowKey, key, end, start), value, s.time)
 	if r.updates {
 		r.next(event[K, Windowed[A]]{k, windowed(start, end, sum), stamp{time: end, headers: s.headers, null: value == nil}})
 	}

@@ -25,12 +25,12 @@ func Sliding[K comparable, V, A any](s *Stream[K, V], name string, w Windows,
 	span := w.span(a, label)
 	a.check(add != nil, "%s: the function is nil", label)
 	a.check(w.Step == 0, "%s: Step is only for Window", label)
-	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	out := newStream[K, Windowed[A]](a, label, s.node)
 	out.node.Nulls = machine.SkipsNulls
-	store := newStore[K, A](a, out.node, name, machine.Store{Kind: fmt.Sprint("sliding/", span.size),
+	store, formats := newStore[K, A](a, out.node, name, machine.Store{Kind: fmt.Sprint("sliding/", span.size),
 		Suffix: windowSuffix, Scanned: true, Due: dueSliding})
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		r := openWindows(st, out, store, span, span.size+span.grace+1, span.grace, span.bounds)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		r := openWindows(st, out, store, formats, span, span.size+span.grace+1, span.grace, span.bounds)
 		var e event[K, V]
 		slider := newSlider(st, r.schedule, span)
 		slider.add = func(old []byte) []byte {

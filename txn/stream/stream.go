@@ -8,6 +8,10 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
+// A program compiles all methods of a generic type for each K and V, used or not, and a closure again wherever its
+// function is inlined. So most helpers of this package are functions, and have type parameters only for the path of a
+// record. Those that every operator calls to build an App or a task are not inlined.
+
 // Record is one record of a Stream. Do not change what its fields point to: other operators may get it, too.
 type Record[K comparable, V any] struct {
 	Key     K // the zero K for a null key
@@ -47,30 +51,31 @@ type stamp struct {
 	noKey, null bool
 }
 
-func (e *event[K, V]) record(st *machine.StageTask) Record[K, V] {
+func recordOf[K comparable, V any](st *machine.StageTask, e *event[K, V]) Record[K, V] {
 	return Record[K, V]{e.key, e.value, e.null, time.UnixMilli(e.time), e.headers, st, st.Source()}
 }
 
 // withValue returns the stamp of a result that is not null.
-func (s stamp) withValue() stamp {
+func withValue(s stamp) stamp {
 	s.null = false
 	return s
 }
 
 // outlet is the operators that follow a node. They are built anew for each task.
-type outlet[E any] struct {
-	builders []func(*machine.StageTask) func(E)
+type outlet[E any] []func(*machine.StageTask) func(E)
+
+//go:noinline
+func subscribe[E any](o *outlet[E], build func(*machine.StageTask) func(E)) {
+	*o = append(*o, build)
 }
 
-func (o *outlet[E]) subscribe(build func(*machine.StageTask) func(E)) {
-	o.builders = append(o.builders, build)
-}
-
-// open returns the function that passes an event to all of them.
-func (o *outlet[E]) open(st *machine.StageTask) func(E) {
+// openOutlet returns the function that passes an event to all of them.
+//
+//go:noinline
+func openOutlet[E any](st *machine.StageTask, o *outlet[E]) func(E) {
 	return machine.Once(st, o, func() func(E) {
 		var next []func(E)
-		for _, build := range o.builders {
+		for _, build := range *o {
 			next = append(next, build(st))
 		}
 		if len(next) == 1 {
@@ -91,12 +96,9 @@ type Stream[K comparable, V any] struct {
 	out  outlet[event[K, V]]
 }
 
-func newStream[K comparable, V any](a *App, n *machine.Node) *Stream[K, V] {
-	return &Stream[K, V]{app: a, node: a.add(n)}
-}
-
-func after(label string, parents ...*machine.Node) *machine.Node {
-	return &machine.Node{Label: label, Parents: parents}
+//go:noinline
+func newStream[K comparable, V any](a *App, label string, parents ...*machine.Node) *Stream[K, V] {
+	return &Stream[K, V]{app: a, node: a.add(label, parents...)}
 }
 
 // emitter gives results the key, time and headers of a record.
@@ -126,9 +128,9 @@ func (m *emitter[K, R]) emit(v R) {
 // Use MapValues where a delete must stay a delete.
 func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit func(R)) error) *Stream[K, R] {
 	s.app.check(f != nil, "Map: the function is nil")
-	out := newStream[K, R](s.app, after("Map", s.node))
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		m := &emitter[K, R]{stageTask: st, next: out.out.open(st)}
+	out := newStream[K, R](s.app, "Map", s.node)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		m := &emitter[K, R]{stageTask: st, next: openOutlet(st, &out.out)}
 		null := false
 		emit := func(v R) {
 			m.emit(v)
@@ -139,9 +141,9 @@ func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit fu
 		return func(e event[K, V]) {
 			null = e.null
 			m.key = e.key
-			m.stamp = e.withValue()
+			m.stamp = withValue(e.stamp)
 			m.active = true
-			st.Fail(f(e.record(st), emit))
+			st.Fail(f(recordOf(st, &e), emit))
 			m.active = false
 		}
 	})
@@ -173,10 +175,10 @@ func (s *Stream[K, V]) DeleteIf(f func(V) bool) *Stream[K, V] {
 
 func mapValues[K comparable, V, R any](s *Stream[K, V], label string,
 	f func(K, V) (result R, keep, null bool)) *Stream[K, R] {
-	out := newStream[K, R](s.app, after(label, s.node))
+	out := newStream[K, R](s.app, label, s.node)
 	out.node.Nulls = machine.PassesNulls
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		next := out.out.open(st)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		next := openOutlet(st, &out.out)
 		return func(e event[K, V]) {
 			result, keep := event[K, R]{key: e.key, stamp: e.stamp}, true
 			if !e.null {
@@ -195,9 +197,10 @@ func mapValues[K comparable, V, R any](s *Stream[K, V], label string,
 
 // Merge has the records of both streams. If state follows, they must be co-partitioned, as for Join.
 func (s *Stream[K, V]) Merge(other *Stream[K, V]) *Stream[K, V] {
-	out := newStream[K, V](s.app, after("Merge", s.node, other.node))
+	out := newStream[K, V](s.app, "Merge", s.node, other.node)
 	out.node.Nulls = machine.PassesNulls
-	s.out.subscribe(out.out.open)
-	other.out.subscribe(out.out.open)
+	pass := func(st *machine.StageTask) func(event[K, V]) { return openOutlet(st, &out.out) }
+	subscribe(&s.out, pass)
+	subscribe(&other.out, pass)
 	return out
 }

@@ -13,7 +13,8 @@ import (
 type Table[K comparable, V any] struct {
 	app      *App
 	node     *machine.Node
-	store    store[K, V]
+	store    *machine.Store
+	formats  *formats[K, V]
 	out      outlet[change[K, V]]
 	wantsOld bool
 	history  func(*machine.StageTask) *history.History // nil unless it is Versioned
@@ -25,8 +26,10 @@ type change[K comparable, V any] struct {
 	old *V // nil if there was no row, or no operator wants it
 }
 
-func newTable[K comparable, V any](a *App, n *machine.Node, name string) *Table[K, V] {
-	return &Table[K, V]{app: a, node: a.add(n), store: newStore[K, V](a, n, name, machine.Store{Kind: "table"})}
+func newTable[K comparable, V any](a *App, name, label string, parents ...*machine.Node) *Table[K, V] {
+	t := &Table[K, V]{app: a, node: a.add(label, parents...)}
+	t.store, t.formats = newStore[K, V](a, t.node, name, machine.Store{Kind: "table"})
+	return t
 }
 
 // tableWriter changes the rows of a table in one task.
@@ -37,9 +40,9 @@ type tableWriter[K comparable, V any] struct {
 	expiry   *machine.Expiry
 }
 
-func (t *Table[K, V]) writer(st *machine.StageTask) *tableWriter[K, V] {
-	w := &tableWriter[K, V]{rows: t.store.open(st), wantsOld: t.wantsOld, next: t.out.open(st)}
-	w.expiry = st.Expiry(t.node, t.store.Store, w.expire)
+func openWriter[K comparable, V any](st *machine.StageTask, t *Table[K, V]) *tableWriter[K, V] {
+	w := &tableWriter[K, V]{rows: openRows(st, t.store, t.formats), wantsOld: t.wantsOld, next: openOutlet(st, &t.out)}
+	w.expiry = st.Expiry(t.node, t.store, w.expire)
 	return w
 }
 
@@ -76,7 +79,7 @@ func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 }
 
 // update replaces a row by what f makes of it. The row's time never goes back.
-func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
+func update[K comparable, V any](w *tableWriter[K, V], k K, s stamp, f func(V) V) {
 	key := w.rows.keyOf(k, s.noKey)
 	if key == nil {
 		return
@@ -90,9 +93,9 @@ func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
 
 // Table keeps the newest value of each key: that of the last record, whatever its time. A null value deletes the row.
 func (s *Stream[K, V]) Table(name string) *Table[K, V] {
-	t := newTable[K, V](s.app, after("Table "+name, s.node), name)
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		w := t.writer(st)
+	t := newTable[K, V](s.app, name, "Table "+name, s.node)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		w := openWriter(st, t)
 		return func(e event[K, V]) {
 			if key := w.rows.keyOf(e.key, e.noKey); key != nil {
 				if !e.null { // with EventTime, the time of a tombstone may be of another clock
@@ -126,13 +129,13 @@ func (t *Table[K, V]) AnyOrder() *Table[K, V] {
 }
 
 func fold[K comparable, V, A any](s *Stream[K, V], operator, name string, add func(A, V) A) *Table[K, A] {
-	t := newTable[K, A](s.app, after(operator+" "+name, s.node), name)
+	t := newTable[K, A](s.app, name, operator+" "+name, s.node)
 	t.node.Nulls = machine.SkipsNulls
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		w := t.writer(st)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		w := openWriter(st, t)
 		return func(e event[K, V]) {
 			if !e.null {
-				w.update(e.key, e.stamp, func(a A) A { return add(a, e.value) })
+				update(w, e.key, e.stamp, func(a A) A { return add(a, e.value) })
 			}
 		}
 	})
@@ -141,9 +144,9 @@ func fold[K comparable, V, A any](s *Stream[K, V], operator, name string, add fu
 
 // Changes has a record for each change of a row. It is null when the row is deleted.
 func (t *Table[K, V]) Changes() *Stream[K, V] {
-	s := newStream[K, V](t.app, after("Changes", t.node))
-	t.out.subscribe(func(st *machine.StageTask) func(change[K, V]) {
-		next := s.out.open(st)
+	s := newStream[K, V](t.app, "Changes", t.node)
+	subscribe(&t.out, func(st *machine.StageTask) func(change[K, V]) {
+		next := openOutlet(st, &s.out)
 		return func(c change[K, V]) { next(c.event) }
 	})
 	return s
@@ -154,9 +157,8 @@ func (t *Table[K, V]) Changes() *Stream[K, V] {
 //
 // If the changelog does not exist yet, View creates the internal topics, as Run does.
 func (t *Table[K, V]) View(ctx context.Context, cl *client.Client) (*consumer.Table[K, V], error) {
-	if err := t.app.prepareView(ctx, cl, t.store.Store); err != nil {
+	if err := t.app.prepareView(ctx, cl, t.store); err != nil {
 		return nil, err
 	}
-	f := t.store.formats
-	return consumer.NewTable(ctx, cl, t.store.Topic, f.key.Decoder(), f.value.Decoder())
+	return consumer.NewTable(ctx, cl, t.store.Topic, t.formats.key.Decoder, t.formats.value.Decoder)
 }

@@ -17,34 +17,41 @@ type formats[K comparable, V any] struct {
 	key              format.Codec[K]
 	value            format.Codec[V]
 	keyBuf, valueBuf []byte
+	topic            topicFormat
 }
 
-func formatsOf[K comparable, V any](a *App, topic string) formats[K, V] {
-	return formats[K, V]{key: format.For[K](&a.formats, topic), value: format.For[V](&a.formats, topic)}
+func formatsOf[K comparable, V any](a *App, topic string) *formats[K, V] {
+	key, value := format.For[K](&a.formats, topic), format.For[V](&a.formats, topic)
+	return &formats[K, V]{key: key, value: value, topic: topicFormat{topic, key.Format, value.Format}}
 }
 
-func (f *formats[K, V]) String() string { return f.key.Name + ", " + f.value.Name }
+// topicFormat is formats without type parameters.
+type topicFormat struct {
+	name       string
+	key, value *format.Format
+}
+
+func (f *topicFormat) String() string { return f.key.Name + ", " + f.value.Name }
 
 // check reports types that the formats cannot hold. whole is for internal topics, which must give back what was written.
-func (f *formats[K, V]) check(whole bool) error {
+func (f *topicFormat) check(whole bool) error {
 	return errors.Join(f.key.Check(whole), f.value.Check(whole))
 }
 
-// describe makes a node use a topic with these formats.
-func (f *formats[K, V]) describe(n *machine.Node, role machine.Role, topic string) *machine.Node {
+// describe makes a node use the topic.
+func (f *topicFormat) describe(n *machine.Node, role machine.Role) {
 	n.Role = role
-	n.Topic = topic
+	n.Topic = f.name
 	n.KeyFormat = f.key.ID
 	n.Formats = f.String()
-	n.Keys.Decode, n.Keys.Encode = f.key.Untyped()
+	n.Keys = f.key
 	n.Problem = f.check(role != machine.Source && role != machine.Sink)
-	n.Reframed.Key = f.key.IsCustom() || role == machine.Rekey
-	n.Reframed.Value = f.value.IsCustom()
-	return n
+	n.Reframed.Key = n.Reframed.Key || f.key.Custom || role == machine.Rekey
+	n.Reframed.Value = n.Reframed.Value || f.value.Custom
 }
 
-// encode returns the key and value of an event, valid until the next call. After an error, the stage task has failed.
-func (f *formats[K, V]) encode(st *machine.StageTask, e *event[K, V]) (key, value []byte) {
+// encodeEvent returns the key and value, valid until the next call. After an error, the stage task has failed.
+func encodeEvent[K comparable, V any](st *machine.StageTask, f *formats[K, V], e *event[K, V]) (key, value []byte) {
 	if !e.noKey {
 		key = encode(st, &f.key, &f.keyBuf, e.key)
 	}
@@ -65,7 +72,7 @@ func encode[T any](st *machine.StageTask, c *format.Codec[T], buf *[]byte, v T) 
 
 // reader is a machine.Reader for a stream.
 type reader[K comparable, V any] struct {
-	formats[K, V]
+	*formats[K, V]
 	stageTask *machine.StageTask
 	time      func(V) time.Time // may be nil
 	next      func(event[K, V])
@@ -91,13 +98,13 @@ func (r *reader[K, V]) Decode(in *consumer.Record) (int64, error) {
 	if !e.noKey {
 		e.key, err = r.key.Decode(in.Headers, in.Key)
 		if err != nil {
-			return 0, machine.Undecodable(in, "key", err, r.key.Decoder())
+			return 0, machine.Undecodable(in, "key", err, r.key.Format)
 		}
 	}
 	if !e.null {
 		e.value, err = r.value.Decode(in.Headers, in.Value)
 		if err != nil {
-			return 0, machine.Undecodable(in, "value", err, r.value.Decoder())
+			return 0, machine.Undecodable(in, "value", err, r.value.Format)
 		}
 	}
 	if r.time != nil && !e.null {
@@ -121,7 +128,8 @@ func (r *reader[K, V]) Deliver() { r.next(r.event) }
 // From reads a topic, with committed records only. A new application reads it from the start; see StartAt.
 func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 	f := formatsOf[K, V](a, topic)
-	s := newStream[K, V](a, f.describe(after("From "+topic), machine.Source, topic))
+	s := newStream[K, V](a, "From "+topic)
+	f.topic.describe(s.node, machine.Source)
 	var timeOf func(V) time.Time
 	for i, t := range a.times {
 		if t.of == reflect.TypeFor[V]() {
@@ -130,7 +138,7 @@ func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 	}
 	s.node.Dated = timeOf != nil
 	s.node.Read = func(st *machine.StageTask) machine.Reader {
-		return &reader[K, V]{formats: f, stageTask: st, time: timeOf, next: s.out.open(st)}
+		return &reader[K, V]{formats: f, stageTask: st, time: timeOf, next: openOutlet(st, &s.out)}
 	}
 	return s
 }
@@ -141,11 +149,12 @@ func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 // Record.Time to time.Now() in a Transform just before To.
 func (s *Stream[K, V]) To(topic string) {
 	f := formatsOf[K, V](s.app, topic)
-	node := s.app.add(f.describe(after("To "+topic, s.node), machine.Sink, topic))
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		f := f
+	node := s.app.add("To "+topic, s.node)
+	f.topic.describe(node, machine.Sink)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		f := *f
 		return func(e event[K, V]) {
-			key, value := f.encode(st, &e)
+			key, value := encodeEvent(st, &f, &e)
 			st.Write(producer.Record{Topic: topic, Key: key, Value: value, Headers: node.Headers(e.headers),
 				Timestamp: time.UnixMilli(e.time)})
 		}
@@ -155,22 +164,22 @@ func (s *Stream[K, V]) To(topic string) {
 func (a *App) repartitionTopic(name string) string { return a.name + "-" + name + "-repartition" }
 
 // shuffled returns a stream after the repartition topic of a name, and the builder of what writes to it.
-func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role,
+func shuffled[K comparable, V any](a *App, label string, parent *machine.Node, role machine.Role,
 	name string) (*Stream[K, V], func(*machine.StageTask) func(event[K, V])) {
-	a.check(name != "", "%s: the name is empty", n.Label)
-	topic := a.repartitionTopic(name)
-	f := formatsOf[K, V](a, topic)
-	s := newStream[K, V](a, f.describe(n, role, topic))
-	n.Read = func(st *machine.StageTask) machine.Reader {
-		return &reader[K, V]{formats: f, stageTask: st, next: s.out.open(st)}
+	a.check(name != "", "%s: the name is empty", label)
+	f := formatsOf[K, V](a, a.repartitionTopic(name))
+	s := newStream[K, V](a, label, parent)
+	f.topic.describe(s.node, role)
+	s.node.Read = func(st *machine.StageTask) machine.Reader {
+		return &reader[K, V]{formats: f, stageTask: st, next: openOutlet(st, &s.out)}
 	}
 	return s, func(st *machine.StageTask) func(event[K, V]) {
-		f, shuffle := f, st.Shuffle(n)
+		f, shuffle := *f, st.Shuffle(s.node)
 		if shuffle == nil {
-			return s.out.open(st)
+			return openOutlet(st, &s.out)
 		}
 		return func(e event[K, V]) {
-			key, value := f.encode(st, &e)
+			key, value := encodeEvent(st, &f, &e)
 			shuffle.Write(key, value, e.headers, e.time)
 		}
 	}
@@ -180,9 +189,9 @@ func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role,
 // null values.
 func KeyBy[K, N comparable, V any](s *Stream[K, V], name string, key func(V) N) *Stream[N, V] {
 	s.app.check(key != nil, "KeyBy %s: the function is nil", name)
-	out, writer := shuffled[N, V](s.app, after("KeyBy "+name, s.node), machine.Rekey, name)
+	out, writer := shuffled[N, V](s.app, "KeyBy "+name, s.node, machine.Rekey, name)
 	out.node.Nulls = machine.SkipsNulls
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		write := writer(st)
 		return func(e event[K, V]) {
 			if !e.null {
@@ -196,7 +205,7 @@ func KeyBy[K, N comparable, V any](s *Stream[K, V], name string, key func(V) N) 
 // Repartition sends the records through the topic APP-NAME-repartition, which is partitioned like the other side of a
 // join. Use it for an input with another number of partitions, or another partitioner than Java's.
 func (s *Stream[K, V]) Repartition(name string) *Stream[K, V] {
-	out, writer := shuffled[K, V](s.app, after("Repartition "+name, s.node), machine.Repartition, name)
-	s.out.subscribe(writer)
+	out, writer := shuffled[K, V](s.app, "Repartition "+name, s.node, machine.Repartition, name)
+	subscribe(&s.out, writer)
 	return out
 }

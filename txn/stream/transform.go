@@ -26,8 +26,8 @@ func (r Record[K, V]) Source() (at client.TopicPartition, offset int64) { return
 func Transform[K, N comparable, V, R any](s *Stream[K, V], name string,
 	f func(r Record[K, V], emit func(Record[N, R])) error) *Stream[N, R] {
 	s.app.check(f != nil, "Transform %s: the function is nil", name)
-	out, writer := shuffled[N, R](s.app, after("Transform "+name, s.node), machine.Rekey, name)
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+	out, writer := shuffled[N, R](s.app, "Transform "+name, s.node, machine.Rekey, name)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		write := writer(st)
 		t := &transformer{stageTask: st, node: out.node, stateFollows: st.StateFollows(out.node)}
 		var key K
@@ -43,7 +43,7 @@ func Transform[K, N comparable, V, R any](s *Stream[K, V], name string,
 		return func(e event[K, V]) {
 			key, t.from = e.key, e.stamp
 			t.active = true
-			st.Fail(f(e.record(st), emit))
+			st.Fail(f(recordOf(st, &e), emit))
 			t.active = false
 		}
 	})
@@ -89,16 +89,16 @@ func (s *Stream[K, V]) ToEach(choose func(Record[K, V]) string, topics ...string
 	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
 	branches := make([]*Stream[K, V], len(topics))
 	for i, topic := range topics {
-		branches[i] = newStream[K, V](s.app, after("ToEach", s.node))
+		branches[i] = newStream[K, V](s.app, "ToEach", s.node)
 		branches[i].To(topic)
 	}
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		var sinks []func(event[K, V])
 		for _, branch := range branches {
-			sinks = append(sinks, branch.out.open(st))
+			sinks = append(sinks, openOutlet(st, &branch.out))
 		}
 		return func(e event[K, V]) {
-			if i, ok := findTopic(st, topics, choose(e.record(st))); ok {
+			if i, ok := findTopic(st, topics, choose(recordOf(st, &e))); ok {
 				sinks[i](e)
 			}
 		}

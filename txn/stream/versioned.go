@@ -18,16 +18,16 @@ import (
 // Earlier versions are stored in the topic APP-NAME-history-changelog.
 func (s *Stream[K, V]) Versioned(name string, keep time.Duration) *Table[K, V] {
 	s.app.check(keep >= time.Millisecond, "Versioned %s: keep is %s, and must be at least 1ms", name, keep)
-	t := newTable[K, V](s.app, after("Versioned "+name, s.node), name)
+	t := newTable[K, V](s.app, name, "Versioned "+name, s.node)
 	t.node.Versioned = true
 	older := s.app.addStore(t.node, name+"-history", history.Store())
 	older.Keys = t.store.Keys
 	older.Formats = t.store.Formats
 	t.history = func(st *machine.StageTask) *history.History {
-		return history.Open(st, t.node, t.store.Store, older, keep.Milliseconds())
+		return history.Open(st, t.node, t.store, older, keep.Milliseconds())
 	}
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
-		w, versions := t.writer(st), t.history(st)
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
+		w, versions := openWriter(st, t), t.history(st)
 		return func(e event[K, V]) {
 			key := w.rows.keyOf(e.key, e.noKey)
 			if key == nil {
@@ -46,11 +46,12 @@ func (s *Stream[K, V]) Versioned(name string, keep time.Duration) *Table[K, V] {
 }
 
 // finder returns how Join finds the row for a record, or nil. After a failure or for a late record, ok is false.
-func (t *Table[K, V]) finder(st *machine.StageTask, join *machine.Node) func(K, stamp) (row *V, ok bool) {
-	table := t.store.open(st)
+func finder[K comparable, V any](st *machine.StageTask, t *Table[K, V],
+	join *machine.Node) func(K, stamp) (row *V, ok bool) {
+	table := openRows(st, t.store, t.formats)
 	if t.history == nil {
 		return func(k K, s stamp) (*V, bool) {
-			row, since := table.lookUp(k, s.noKey)
+			row, since := lookUp(table, k, s.noKey)
 			if !t.node.LoadsFirst {
 				st.Joined(s.time, since)
 			}

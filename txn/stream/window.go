@@ -76,12 +76,12 @@ type windowRows[K comparable, A any] struct {
 
 // openWindows schedules the closing of windows, delay after the time of their rows. The close time of Kafka Streams is
 // javaLag behind the clock. bounds reads the suffix of a row's key.
-func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Windowed[A]], s store[K, A], w span,
-	delay, javaLag int64,
-	bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
-	r := &windowRows[K, A]{rows: s.open(st), span: w, node: out.node, clock: st.Clock(out.node), next: out.out.open(st)}
+func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Windowed[A]], s *machine.Store,
+	f *formats[K, A], w span, delay, javaLag int64, bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
+	r := &windowRows[K, A]{rows: openRows(st, s, f), span: w, node: out.node, clock: st.Clock(out.node),
+		next: openOutlet(st, &out.out)}
 	r.closed = -1
-	found := st.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent, &r.closed)
+	found := st.Keep(s, &r.clock.Seen, &r.clock.Now, &r.sent, &r.closed)
 	switch {
 	case found:
 	case st.HasCommitted(): // a version without this store has dropped its numbers. No row that is left was sent
@@ -90,7 +90,7 @@ func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Wind
 		r.clock.Seen = r.table.Newest()
 		r.clock.Now = r.table.Newest()
 		r.sent = r.table.Newest()
-		if closeTime, ok := st.SentByJava(s.Store); ok {
+		if closeTime, ok := st.SentByJava(s); ok {
 			r.sent = closeTime + javaLag
 		}
 	}
@@ -133,13 +133,13 @@ func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add
 	a.check(w.Step <= w.Size || w.Size <= 0, "%s: Step (%s) is longer than Size (%s), so some records would be in no window", label, w.Step, w.Size)
 	a.check(span.size/span.step <= maxOverlap, "%s: each record would be in %d windows, and the limit is %d: raise Step",
 		label, span.size/span.step, maxOverlap)
-	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	out := newStream[K, Windowed[A]](a, label, s.node)
 	out.node.Nulls = machine.SkipsNulls
-	store := newStore[K, A](a, out.node, name,
+	store, formats := newStore[K, A](a, out.node, name,
 		machine.Store{Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Suffix: windowSuffix, Due: dueAtSuffix})
-	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		delay := span.size + span.grace
-		r := openWindows(st, out, store, span, delay, span.grace, span.bounds)
+		r := openWindows(st, out, store, formats, span, delay, span.grace, span.bounds)
 		return func(e event[K, V]) {
 			if !e.null {
 				r.addToWindows(e.key, e.stamp, func(sum A) A { return add(sum, e.value) })
@@ -161,7 +161,7 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 			continue
 		}
 		late = false
-		r.rowKey = append(r.withSuffix(key, start), 0, 0, 0, 0)
+		r.rowKey = append(withSuffix(&r.rowKey, key, start), 0, 0, 0, 0)
 		old, time := r.table.Get(r.rowKey)
 		sum, ok := r.decodeValue(old)
 		if !ok {

@@ -28,7 +28,7 @@ func WindowsOf[K comparable, A any](ctx context.Context, cl *client.Client, a *A
 		return nil, err
 	}
 	f := formatsOf[K, A](a, s.Topic)
-	decode := f.value.Decoder()
+	decode := f.value.Decoder
 	open := func() (consumer.Interceptor, consumer.Decoder[[]Windowed[A]]) {
 		all := &windowsByKey{suffix: s.Suffix, bounds: boundsOf(s), byKey: map[string][]viewedWindow{}}
 		return all.apply, func(topic string, _ consumer.Headers, sample []byte) ([]Windowed[A], error) {
@@ -51,7 +51,7 @@ func WindowsOf[K comparable, A any](ctx context.Context, cl *client.Client, a *A
 			return list, nil
 		}
 	}
-	return consumerseam.NewMergedTable(ctx, cl, s.Topic, f.key.Decoder(), open)
+	return consumerseam.NewMergedTable(ctx, cl, s.Topic, f.key.Decoder, open)
 }
 
 // boundsOf returns the reader of the suffixes of a store of windows, or nil for another store.

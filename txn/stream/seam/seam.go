@@ -54,5 +54,5 @@ func Encode(a *stream.App, topic string, v any) ([]byte, error) {
 // Decoder returns the decoder that T has in a topic. It is not for null.
 func Decoder[T any](a *stream.App, topic string) consumer.Decoder[T] {
 	c := format.For[T](hooks.Of(a).Formats, topic)
-	return c.Decoder()
+	return c.Decoder
 }

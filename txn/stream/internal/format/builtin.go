@@ -12,33 +12,20 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// builtin returns the default format of T.
-func builtin[T any]() Codec[T] {
-	c := Codec[T]{Name: plainName(reflect.TypeFor[T]())}
-	switch c := any(&c).(type) { // the common types need no reflection
-	case *Codec[string]:
-		c.encode = producer.String
-		c.decode = func(_ string, _ consumer.Headers, data []byte) (string, error) { return string(data), nil }
-	case *Codec[int64]:
-		c.encode, c.decode = producer.Int64, consumer.Int64
-	}
-	switch {
-	case c.encode != nil:
-	case c.Name == "":
-		c.Name = "JSON"
-		c.encode = encodeJSON[T]
-		c.decode = consumer.JSON[T]
-		c.json = true
-	default:
-		c.aliases = c.Name == "bytes"
-		c.encode = func(dst []byte, v T) ([]byte, bool, error) { return appendPlain(dst, reflect.ValueOf(v)) }
-		c.decode = func(_ string, _ consumer.Headers, data []byte) (v T, err error) {
-			err = setPlain(reflect.ValueOf(&v).Elem(), data)
-			return v, err
-		}
-	}
-	c.ID = c.Name
-	return c
+// common has the codecs of the types that need no reflection.
+var common = map[reflect.Type]any{
+	reflect.TypeFor[string](): Codec[string]{encode: producer.String,
+		Decoder: func(_ string, _ consumer.Headers, data []byte) (string, error) { return string(data), nil }},
+	reflect.TypeFor[int64](): Codec[int64]{encode: producer.Int64, Decoder: consumer.Int64},
+}
+
+func encodePlain[T any](dst []byte, v T) ([]byte, bool, error) {
+	return appendPlain(dst, reflect.ValueOf(v))
+}
+
+func decodePlain[T any](_ string, _ consumer.Headers, data []byte) (v T, err error) {
+	err = setPlain(reflect.ValueOf(&v).Elem(), data)
+	return v, err
 }
 
 // encodeJSON passes a pointer. Otherwise encoding/json ignores methods with a pointer receiver, such as those of big.Int.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math"
 	"net/netip"
+	"reflect"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func hasBytes[T any](t *testing.T, v T, name string, want []byte) {
 	t.Helper()
 	s := new(Set)
 	c := For[T](s, "t")
-	require.Equal(t, name, c.Name)
+	require.Equal(t, name, c.Format.Name)
 	got, err := c.Encode(new([]byte("old")), v)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
@@ -87,9 +88,9 @@ func TestNullAndEmptyStayApart(t *testing.T) {
 	hasBytes(t, (*int)(nil), "JSON", nil)
 
 	number, list, pointer := For[int16](new(Set), "t"), For[[]int](new(Set), "t"), For[*int](new(Set), "t")
-	require.Equal(t, [][]byte{{0, 0}}, number.Empty())
-	require.Equal(t, [][]byte{[]byte("[]")}, list.Empty())
-	require.Empty(t, pointer.Empty())
+	require.Equal(t, [][]byte{{0, 0}}, number.Format.Empty())
+	require.Equal(t, [][]byte{[]byte("[]")}, list.Format.Empty())
+	require.Empty(t, pointer.Format.Empty())
 }
 
 func TestACodecForATopicWinsAndThenTheLaterOne(t *testing.T) {
@@ -110,8 +111,8 @@ func TestACodecForATopicWinsAndThenTheLaterOne(t *testing.T) {
 		clear(*buf)
 	}
 	require.Equal(t, "first", string(first), "the buffer is the encoder's own memory")
-	require.NotEqual(t, For[int](s, "a").ID, For[int](s, "b").ID)
-	require.Equal(t, "int64", For[int64](s, "a").ID)
+	require.NotEqual(t, For[int](s, "a").Format.ID, For[int](s, "b").Format.ID)
+	require.Equal(t, "int64", For[int64](s, "a").Format.ID)
 }
 
 type (
@@ -151,11 +152,11 @@ func (c *counter) MarshalJSON() ([]byte, error) { return json.Marshal(c.n) }
 func (c *counter) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &c.n) }
 
 // refused checks what is said about a type as state, and about it in a topic of the user. "" is no error.
-func refused[T any](t *testing.T, _ T, asState, inTopic string) {
+func refused(t *testing.T, v any, asState, inTopic string) {
 	t.Helper()
-	c := For[T](new(Set), "t")
+	f, _ := new(Set).choose(reflect.TypeOf(v), "t")
 	for whole, want := range map[bool]string{true: asState, false: inTopic} {
-		if err := c.Check(whole); want == "" {
+		if err := f.Check(whole); want == "" {
 			require.NoError(t, err)
 		} else {
 			require.ErrorContains(t, err, want)

@@ -46,7 +46,7 @@ func (l *Layout) Holders(store *Store, key any, stored []byte) []int32 {
 		if route.Store != store || route.Feed.Writer == nil {
 			continue
 		}
-		if routed, ok := route.Feed.Keys().Encode(key); ok {
+		if routed, ok := route.Feed.Keys().Spell(key); ok {
 			return []int32{hash.Partition(routed, partitions)}
 		}
 	}

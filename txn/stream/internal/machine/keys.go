@@ -1,21 +1,9 @@
 package machine
 
-import "github.com/ottla-kafka/ottla/consumer"
+import "github.com/ottla-kafka/ottla/txn/stream/internal/format"
 
-// Keys is the format of the keys of a topic, for the checks that have no types. Each function reports success.
-type Keys struct {
-	Decode func(consumer.Headers, []byte) (any, bool)
-	Encode func(any) ([]byte, bool)
-}
-
-// Respell returns the bytes that a key has in another format. Decoding and encoding need not give the same bytes.
-func (k Keys) Respell(headers consumer.Headers, key []byte, to Keys) ([]byte, bool) {
-	v, ok := k.Decode(headers, key)
-	if !ok {
-		return nil, false
-	}
-	return to.Encode(v)
-}
+// Keys is the format of the keys of a topic, for the checks that have no types.
+type Keys = *format.Format
 
 // Keys returns the format of the topic's keys.
 func (f *Feed) Keys() Keys { return f.readers[0].Keys }
@@ -46,7 +34,7 @@ func (p *Plan) Routes() (list []Route) {
 }
 
 // KeysAt returns the format in which the keys of joined feeds meet: that of a repartition topic among them, or else
-// that of a store. Its functions are nil if no operator needs their keys.
+// that of a store. It is nil if no operator needs their keys.
 func (p *Plan) KeysAt(set []*Feed) Keys {
 	for _, r := range p.Routes() {
 		switch {
@@ -57,5 +45,5 @@ func (p *Plan) KeysAt(set []*Feed) Keys {
 			return r.Store.Keys
 		}
 	}
-	return Keys{}
+	return nil
 }

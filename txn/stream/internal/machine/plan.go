@@ -29,7 +29,7 @@ type Node struct {
 	Parents []*Node
 
 	Topic     string
-	KeyFormat string // of Topic; see format.Codec.ID
+	KeyFormat string // of Topic; see format.Format.ID
 	Formats   string // of Topic, for people
 	Keys      Keys   // of Topic
 	// Problem is a mistake that matters only if Topic is used.

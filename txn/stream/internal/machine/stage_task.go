@@ -35,6 +35,8 @@ type StageTask struct {
 }
 
 // Once returns what build returns, and calls it only once for a key.
+//
+//go:noinline // or build is compiled twice
 func Once[T any](st *StageTask, key any, build func() T) T {
 	v, ok := st.built[key]
 	if !ok {

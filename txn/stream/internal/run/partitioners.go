@@ -56,7 +56,7 @@ func sampleOf(ctx context.Context, cl *client.Client, f *machine.Feed, partition
 	raw, respelled = sample{}, sample{}
 	_, err = newest(ctx, cl, f.Topic, min(partitions, sampledPartitions), sampledRecords, func(r *consumer.Record) {
 		raw[string(r.Key)] = r.Partition
-		if format.Encode == nil {
+		if format == nil {
 			return
 		}
 		if key, ok := f.Keys().Respell(r.Headers, r.Key, format); ok {
@@ -87,7 +87,7 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 		}
 		// A repartition topic places keys by our bytes. Only between inputs do their own bytes matter.
 		compared := []map[string]sample{respelled}
-		if len(raw) == len(set) || format.Encode == nil {
+		if len(raw) == len(set) || format == nil {
 			compared = append(compared, raw)
 		}
 		var v comparison
