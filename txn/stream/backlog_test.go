@@ -131,20 +131,16 @@ func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
 	}
 	const seconds, perSecond = 40, 60
 	const defaultBudget = 8 << 20
-	// Large payments overflow their lane. The quick sample has one size for each shape, and shrinks the lanes with it.
+	// Large payments overflow their lane. The quick sample has one shape for each size, and shrinks the lanes with it.
 	shrink := wiretest.Effort(t, 10, 1)
 	small, large := 10, 50_000/shrink
-	quickSize := map[string]int{
-		"plain payments":         small,
-		"two repartition topics": small,
-		"one repartition topic":  large,
-	}
+	quickSizes := map[string][]int{"two repartition topics": {small}, "one repartition topic": {large}}
 	for name, shape := range shapes {
 		payer := "k"
 		if name == "one repartition topic" {
 			payer = "a" // of another task than the rows
 		}
-		for _, size := range wiretest.Effort(t, []int{quickSize[name]}, []int{small, large}) {
+		for _, size := range wiretest.Effort(t, quickSizes[name], []int{small, large}) {
 			t.Run(fmt.Sprint(name, ", ", size), func(t *testing.T) {
 				inCluster(t, 3, func(t *testing.T, c *cluster) {
 					app := stream.New("app")

@@ -115,10 +115,9 @@ func (c *churn) write(in input) input {
 	return in
 }
 
-const churnFor = 30 * time.Second
-
 func (c *churn) play() {
 	t := c.t
+	churnFor := wiretest.Effort(t, 10*time.Second, 30*time.Second)
 	for i := range c.workers {
 		c.start(i)
 	}

@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -122,15 +123,18 @@ func TestNoPaidOrderStaysUnpaid(t *testing.T) {
 			time.Sleep(45 * time.Second)
 		},
 	}
-	for name, s := range map[string]till{
+	tills := map[string]till{
 		"exact times":       {},
 		"whole seconds":     {wholeSeconds: true},
 		"a host 2s ahead":   {ahead: 2 * time.Second},
 		"a host 30s ahead":  {ahead: 30 * time.Second},
 		"a slow producer":   {slow: time.Second, options: []stream.Option{stream.Grace(2 * time.Second)}},
 		"slow, and no keys": {slow: time.Second, noKeys: true, options: []stream.Option{stream.Grace(2 * time.Second)}},
-	} {
-		for lifeName, life := range lives {
+	}
+	lifeNames := slices.Sorted(maps.Keys(lives))
+	for i, name := range slices.Sorted(maps.Keys(tills)) {
+		for _, lifeName := range wiretest.Effort(t, []string{lifeNames[i%len(lives)]}, lifeNames) {
+			s, life := tills[name], lives[lifeName]
 			t.Run(name+"/"+lifeName, func(t *testing.T) {
 				inCluster(t, 6, func(t *testing.T, c *cluster) {
 					life(c, s)
@@ -212,7 +216,7 @@ func foldAfterEach(repartitions int, opts ...stream.Option) *stream.App {
 }
 
 func TestAHostWithAWrongClockDelaysTheOthersLittle(t *testing.T) {
-	for name, s := range map[string]struct {
+	hosts := map[string]struct {
 		repartitions      int
 		off, every, grace time.Duration
 		limit             time.Duration // of the median
@@ -221,7 +225,10 @@ func TestAHostWithAWrongClockDelaysTheOthersLittle(t *testing.T) {
 		"30s ahead":         {3, 30 * time.Second, time.Second, 0, 2 * time.Second},
 		"1h behind":         {3, -time.Hour, 25 * ms, 0, 3 * time.Second},
 		"behind with Grace": {1, -time.Hour, 100 * ms, 2 * time.Second, 5 * time.Second},
-	} {
+	}
+	quick := []string{"30s ahead", "behind with Grace"}
+	for _, name := range wiretest.Effort(t, quick, slices.Sorted(maps.Keys(hosts))) {
+		s := hosts[name]
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 3, func(t *testing.T, c *cluster) {
 				c.run(foldAfterEach(s.repartitions, stream.Grace(s.grace)))

@@ -22,7 +22,7 @@ var points = flag.Int("points", -1, "how many crashes TestEveryCrashOfTheShop tr
 
 func crashPoints(t *testing.T) int {
 	if *points < 0 {
-		return wiretest.Effort(t, 2, 12)
+		return wiretest.Effort(t, 1, 12)
 	}
 	return *points
 }

@@ -406,7 +406,7 @@ func (x *trial) check() {
 }
 
 func TestOrderedInputGivesTheResultsOfAPlainLoopAfterRepartitions(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 24, 400)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 8, 400)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := faults{abort: 30, restore: 150, longTransaction: 3, fetch: 4, disk: seed%5 == 0}
 			if seed%4 == 0 {
@@ -422,7 +422,7 @@ func TestOrderedInputGivesTheResultsOfAPlainLoopAfterRepartitions(t *testing.T) 
 
 // Tasks begin and cease to sort while records wait in their lanes, as in an upgrade and a rollback.
 func TestEachRecordCountsOnceWhileSortingIsTurnedOnAndOff(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 10, 200)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := faults{abort: 30, restore: 150, longTransaction: 3, fetch: 4}
 			x := newTrial(t, seed, f, "tumbling", "sessions", "loop", "join of streams")
@@ -461,7 +461,7 @@ func TestWithoutMarksOrderedInputIsLate(t *testing.T) {
 }
 
 func TestATaskWithoutAWorkerHoldsTime(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 20)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 20)) {
 		x := newTrial(t, seed, faults{}, "tumbling", "sessions", "timers")
 		if len(x.tasks) == 1 {
 			continue

@@ -120,7 +120,7 @@ func TestAllRecordingsOfKafkaStreamsAreAccountedFor(t *testing.T) {
 
 func TestResultsAndInternalTopicsAreThoseOfKafkaStreams(t *testing.T) {
 	runs := []faults{{}, {abort: 6, yield: 4, restore: 20}, {abort: 6, yield: 4, restore: 20, disk: true}}
-	runs = wiretest.Effort(t, runs[1:],
+	runs = wiretest.Effort(t, runs[2:],
 		append(runs, faults{disk: true}, faults{abort: 3}, faults{yield: 2}, faults{restore: 6}))
 	for name, top := range topologies() {
 		t.Run(name, func(t *testing.T) {

@@ -36,8 +36,9 @@ func fraudRule(name string, updates bool) *stream.App {
 }
 
 func TestAFraudRuleGivesTheSameAlertsLiveAfterAnOutageAndInAReplay(t *testing.T) {
-	t.Run("when a window closes", func(t *testing.T) { compareFraudRuns(t, false) })
-	t.Run("for each payment", func(t *testing.T) { compareFraudRuns(t, true) })
+	for _, updates := range wiretest.Effort(t, []bool{false}, []bool{false, true}) {
+		t.Run(fmt.Sprint("Updates ", updates), func(t *testing.T) { compareFraudRuns(t, updates) })
+	}
 }
 
 func compareFraudRuns(t *testing.T, updates bool) {

@@ -127,7 +127,7 @@ func TestTimersTakeTheSameTurnsLiveAndInABacklog(t *testing.T) {
 			for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 20)) {
 				live := resultsOfTimers(t, graph, seed, 0, faults{})
 				require.NotEmpty(t, live)
-				for _, start := range []int64{0, 15_000, 60_000} {
+				for _, start := range wiretest.Effort(t, []int64{15_000}, []int64{0, 15_000, 60_000}) {
 					for _, f := range []faults{{}, {abort: 30, restore: 150, yield: 20, longTransaction: 3, fetch: 4}} {
 						got := resultsOfTimers(t, graph, seed, start, f)
 						require.Equal(t, live, got, "seed %d, start after %d ms, %+v", seed, start, f)

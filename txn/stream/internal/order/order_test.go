@@ -298,7 +298,7 @@ func (r *reader) takeAllWithFaults(random *rand.Rand) (all []Entry) {
 }
 
 func TestABacklogIsTakenAsIfItWereSortedWhole(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 30, 300)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 8, 300)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		writers := 1 + random.IntN(5)
 		log := backlog(random, writers, 400, func() int64 { return random.Int64N(int64(10 * writers)) })
@@ -311,7 +311,7 @@ func TestABacklogIsTakenAsIfItWereSortedWhole(t *testing.T) {
 
 // There are more wrong records than a commit can tell of.
 func TestWrongClocksMoveNoOtherRecord(t *testing.T) {
-	for _, off := range []int64{-1_000_000, -3000, 3000, 1_000_000} {
+	for _, off := range wiretest.Effort(t, []int64{-1_000_000, 3000}, []int64{-1_000_000, -3000, 3000, 1_000_000}) {
 		t.Run(fmt.Sprint(off), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
 			log := backlog(random, 6, 3000, func() int64 { return off * int64(random.IntN(10)/9) })
@@ -355,7 +355,7 @@ func TestTheMetadataIsWithinItsBound(t *testing.T) {
 }
 
 func TestAnyTimesInAnyMemoryGoOnceAndInTheOrderOfTheirKeys(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 30, 300)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 8, 300)) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		writers := 1 + random.IntN(60)
 		log := backlog(random, writers, 1+1000/writers, func() int64 { return random.Int64N(5000) })
