@@ -23,7 +23,8 @@ type Key struct {
 	UpdateMode    UpdateMode
 	BrokerSynonym string // topic and group configs: the broker config that is the default
 
-	valid validator
+	valid         validator
+	parsedDefault Value // because handlers read configs for each request
 }
 
 // Definition is the set of configs that one kind of resource has.
@@ -80,7 +81,8 @@ func lazyDefinition(kind string) func() *Definition {
 			if err != nil {
 				panic(fmt.Sprintf("config: data/%s.tsv: %s: %v", kind, row.cell("name"), err))
 			}
-			d.keys = append(d.keys, k) // the tables are sorted by name
+			k.parsedDefault, _ = k.Parse(k.Default) // the tables are tested to parse
+			d.keys = append(d.keys, k)              // the tables are sorted by name
 			d.by[k.Name] = k
 		}
 		return d

@@ -162,15 +162,15 @@ func (l *Layers) Value(name string) Value {
 		panic("config: " + name + " is no broker config")
 	}
 	for _, layer := range l.order() {
-		text, ok := layer.get(name)
+		text, ok := layer.texts[name]
 		if !ok {
 			continue
 		}
-		if v, err := k.Parse(&text); err == nil || layer.source == DefaultSource {
+		if v, err := k.Parse(&text); err == nil {
 			return v
 		}
 	}
-	return Value{Null: true}
+	return k.parsedDefault
 }
 
 // Int returns an INT, SHORT or LONG broker config; 0 when it is unset.

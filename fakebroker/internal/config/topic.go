@@ -52,8 +52,7 @@ func (l *Layers) topicDefault(k *Key) Value {
 		}
 		return v
 	}
-	v, _ := k.Parse(k.Default) // the tables are tested to parse
-	return v
+	return k.parsedDefault
 }
 
 // Log holds the effective configs of a topic as typed fields, for storage and Produce. Times are in milliseconds, sizes

@@ -17,7 +17,7 @@ type Value struct {
 	Int    int64 // INT, SHORT, LONG
 	Double float64
 	Text   string   // STRING, CLASS, PASSWORD
-	List   []string // LIST
+	List   []string // LIST; it may be shared, and must not be changed
 }
 
 // InvalidValueError is a value that its config does not take. Its text is Apache Kafka's: clients show it to people.
