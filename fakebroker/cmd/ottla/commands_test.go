@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/alecthomas/kong"
@@ -32,11 +33,33 @@ func TestEveryCommandHasAMethodToRun(t *testing.T) {
 		}
 	}
 
-	for _, node := range newParser("").Model.Leaves(false) {
+	for _, node := range newParser(nil).Model.Leaves(false) {
 		assert.True(t, node.Target.Addr().MethodByName("Run").IsValid(), "%s has no method Run", node.Path())
 		assert.NotPanics(t, func() { start(node) }, "%s needs the method Run or RunConnected", node.Path())
 	}
 
 	forgetful := &kong.Node{Target: reflect.ValueOf(&struct{ cli.TableCmd }{}).Elem()}
 	assert.Panics(t, func() { start(forgetful) }, "the test must notice a command without RunConnected")
+}
+
+// A command line is parsed without the other commands. Nothing that the whole grammar gives a command may be lost.
+func TestACommandIsTheSameWithoutTheOthers(t *testing.T) {
+	for _, leaf := range newParser(nil).Model.Leaves(false) {
+		var words []string
+		for node := leaf; node.Parent != nil; node = node.Parent {
+			words = slices.Insert(words, 0, node.Name)
+		}
+		alone := newParser(words).Model.Leaves(false)
+		if assert.Len(t, alone, 1, "a name of several words needs the tag name: %s", words) {
+			assert.Equal(t, leaf.FullPath(), alone[0].FullPath())
+			assert.Equal(t, leaf.Target.Type(), alone[0].Target.Type())
+		}
+
+		if group := leaf.Parent; group.Parent != nil {
+			assert.Empty(t, group.Flags, "%s would lose these flags", words)
+			for method := range group.Target.Addr().Type().Methods() {
+				assert.Equal(t, "Help", method.Name, "%s would lose this hook", words)
+			}
+		}
+	}
 }

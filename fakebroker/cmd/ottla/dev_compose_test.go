@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -22,10 +21,11 @@ func laptop(host string) compose.Where {
 }
 
 func settled(t *testing.T, environ, args []string) (*serve.DevCmd, error) {
-	var c commandLine
-	_, err := kong.Must(&c, onlyCommand("dev"), kong.Vars{"resource": ""}).Parse(append([]string{"dev"}, args...))
+	args = append([]string{"dev"}, args...)
+	line, err := newParser(args).Parse(args)
 	require.NoError(t, err)
-	return &c.Dev, c.Dev.Settle(environ, laptop)
+	c := line.Selected().Target.Addr().Interface().(*serve.DevCmd)
+	return c, c.Settle(environ, laptop)
 }
 
 // The table shows that names and ports stay. The process then runs on free ports of loopback, and in a folder of the test.

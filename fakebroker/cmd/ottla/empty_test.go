@@ -73,7 +73,7 @@ var takesEmpty = map[string]string{
 
 // forEachCommand calls f with each command that can run, and its line of the tables above.
 func forEachCommand(t *testing.T, f func(name string, node *kong.Node, rest []string)) {
-	for _, node := range newParser("").Model.Leaves(false) {
+	for _, node := range newParser(nil).Model.Leaves(false) {
 		name := node.Name
 		if node.Parent.Parent != nil {
 			name = node.Parent.Name + " " + name
@@ -167,7 +167,7 @@ func TestAnEmptyValueThatIsHarmlessStays(t *testing.T) {
 	forEachCommand(t, func(name string, _ *kong.Node, rest []string) {
 		for _, flag := range strings.Fields(takesEmpty[name]) {
 			args := slices.Concat(strings.Fields(name), rest, []string{"--" + flag, ""})
-			line, err := newParser(args[0]).Parse(args)
+			line, err := newParser(args).Parse(args)
 			if err != nil { // its line has a flag that excludes this one
 				require.ErrorContains(t, err, "can't be used together")
 				continue

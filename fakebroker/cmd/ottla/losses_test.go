@@ -88,7 +88,7 @@ func TestEveryCommandWarnsOfAChangeToAnInternalTopic(t *testing.T) {
 	// These read a topic, or move its replicas with all records.
 	keep := []string{"topics describe", "topics reassign", "topics elect-leaders", "consume", "producers describe",
 		"log-dirs describe", "log-dirs move"}
-	for _, leaf := range newParser("").Model.Leaves(false) {
+	for _, leaf := range newParser(nil).Model.Leaves(false) {
 		takesTopic := slices.ContainsFunc(leaf.Positional, func(v *kong.Positional) bool {
 			return v.Name == "topic" || v.Name == "partition"
 		})

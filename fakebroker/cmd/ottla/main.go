@@ -55,7 +55,7 @@ type commandLine struct {
 	Quotas             manage.QuotasCmd          `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
 	Registry           registryCmd               `cmd:"" help:"Run a schema registry. List, check, register and delete schemas."`
 	Console            serve.ConsoleCmd          `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
-	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" help:"Choose which metrics clients push to the cluster (KIP-714)."`
+	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" name:"client-metrics" help:"Choose which metrics clients push to the cluster (KIP-714)."`
 	Profiles           profiles.Cmd              `cmd:"" help:"Save the settings of several clusters, and switch between them."`
 	Doctor             doctor.Cmd                `cmd:"" help:"Find out why a connection fails: DNS, port, TLS, authentication, ACLs."`
 	Health             serve.HealthCmd           `cmd:"" hidden:"" help:"The health check of the container image: is 'ottla dev --container' ready?"`
@@ -111,7 +111,7 @@ func endingSignals(args []string) []os.Signal {
 // run executes one command line and returns the exit code. Tests call it in place of main.
 func run(ctx context.Context, args []string, io cli.Streams) int {
 	if len(args) == 3 && args[0] == complete.Command {
-		complete.Print(ctx, io, newParser("").Model.Node, args[1], args[2])
+		complete.Print(ctx, io, newParser, args[1], args[2])
 		return cli.ExitOK
 	}
 	args, io = habits.Rewrite(args), io.Escaped()
@@ -120,7 +120,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		return cli.ExitUsage
 	}
 	helpCode := -1
-	parsed, err := newParser(args[0],
+	parsed, err := newParser(args,
 		kong.Writers(io.Out, io.Err),
 		kong.Exit(func(code int) { helpCode = code }),
 		kong.BindTo(ctx, (*context.Context)(nil)),
@@ -152,13 +152,12 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 	return cli.ExitOK
 }
 
-// newParser returns the parser for a command, or for all if there is no such command. It panics on a wrong struct tag.
-func newParser(command string, opts ...kong.Option) *kong.Kong {
-	parser := kong.Must(&commandLine{}, slices.Concat(opts, cli.NumberParsers(), []kong.Option{
+// newParser returns the parser for a command line, or for all commands if it names none. It panics on a wrong tag.
+func newParser(args []string, opts ...kong.Option) *kong.Kong {
+	grammar := reflect.New(onlyCommand(reflect.TypeFor[commandLine](), args))
+	parser := kong.Must(grammar.Interface(), slices.Concat(opts, cli.NumberParsers(), []kong.Option{
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
-		onlyCommand(command),
-		kong.Vars{"resource": manage.ResourceHelp},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 	})...)
 	parser.Model.HelpFlag.Help = "Show this help."
@@ -166,17 +165,15 @@ func newParser(command string, opts ...kong.Option) *kong.Kong {
 	return parser
 }
 
-// onlyCommand removes all other commands from the parser, if command exists. Building them takes as long as starting a
-// cluster.
-func onlyCommand(command string) kong.Option {
-	var others []string
-	for f := range reflect.TypeFor[commandLine]().Fields() {
-		if cmp.Or(f.Tag.Get("name"), strings.ToLower(f.Name)) != command {
-			others = append(others, f.Name)
+// onlyCommand returns a grammar with only the command and the subcommand that args begin with. Building the others
+// takes as long as starting a cluster. So a command that has subcommands can have no flags and no hooks of its own.
+func onlyCommand(grammar reflect.Type, args []string) reflect.Type {
+	for _, f := range reflect.VisibleFields(grammar) {
+		_, isCommand := f.Tag.Lookup("cmd")
+		if isCommand && len(args) > 0 && args[0] == cmp.Or(f.Tag.Get("name"), strings.ToLower(f.Name)) {
+			f.Type = onlyCommand(f.Type, args[1:])
+			return reflect.StructOf([]reflect.StructField{f})
 		}
 	}
-	if len(others) == reflect.TypeFor[commandLine]().NumField() {
-		return kong.IgnoreFields()
-	}
-	return kong.IgnoreFields(`^commandLine\.(` + strings.Join(others, "|") + `)$`)
+	return grammar
 }

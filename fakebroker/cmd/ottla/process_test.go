@@ -44,7 +44,8 @@ func TestMain(m *testing.M) {
 	os.Unsetenv("KAFKA_BOOTSTRAP_SERVERS")
 	os.Unsetenv("OTTLA_BOOTSTRAP")
 	os.Unsetenv("SCHEMA_REGISTRY_URL")
-	os.Exit(m.Run())
+	defer runtime.KeepAlive(make([]byte, 32<<20)) // takes no real memory, and makes garbage collections rarer
+	m.Run()
 }
 
 // served is `ottla serve` as a process.

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/manage"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
@@ -34,7 +33,7 @@ func releasedList(t *testing.T, name string) []string {
 
 // commandLines returns each command, flag and argument of the parser, with the properties that scripts rely on.
 func commandLines(t *testing.T) map[string][]string {
-	parser, err := kong.New(&commandLine{}, kong.Name("ottla"), kong.Vars{"resource": manage.ResourceHelp})
+	parser, err := kong.New(&commandLine{}, kong.Name("ottla"))
 	require.NoError(t, err)
 	all := map[string][]string{}
 	var visit func(name string, n *kong.Node)

@@ -20,17 +20,20 @@ const lookupTimeout = 2 * time.Second
 
 // Print writes the candidates for the last word of line, one on each line. It reports no errors, because they would
 // land in the middle of the user's command line.
-func Print(ctx context.Context, std cli.Streams, root *kong.Node, shell, line string) {
+func Print(ctx context.Context, std cli.Streams, parser func([]string, ...kong.Option) *kong.Kong, shell, line string) {
 	l := split(line)
 	if len(l.words) < 2 {
 		return
 	}
-	typed, c := l.words[len(l.words)-1], cursor{node: root, values: map[string][]string{}}
+	before, typed := l.words[1:len(l.words)-1], l.words[len(l.words)-1]
+	if len(before) > 0 {
+		before = habits.Rewrite(before)
+	}
+
+	c := cursor{node: parser(before).Model.Node, values: map[string][]string{}}
 	c.silent = cli.Streams{Out: io.Discard, Err: io.Discard, Dial: std.Dial, Transport: std.Transport}
-	if before := l.words[1 : len(l.words)-1]; len(before) > 0 {
-		for _, word := range habits.Rewrite(before) {
-			c.advance(word)
-		}
+	for _, word := range before {
+		c.advance(word)
 	}
 	for _, candidate := range c.candidates(ctx, typed) {
 		internalTopic := strings.HasPrefix(candidate, "__") && typed == ""

@@ -20,8 +20,6 @@ type ACLsCmd struct {
 	Check  aclsCheckCmd  `cmd:"" help:"Check whether a principal may do an operation, and show the ACL that decides. The exit code is 1 if not."`
 }
 
-const ResourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A name that ends with * is a prefix, and * alone matches all names."
-
 // parseResource reads topic:orders, topic:orders-*, topic:* and cluster.
 func parseResource(text string) (r acl.Resource, err error) {
 	kind, name, named := strings.Cut(text, ":")
@@ -90,7 +88,7 @@ type aclsSetCmd struct {
 	cli.TableCmd
 	Principal  string `arg:"" help:"Principal, such as User:alice or alice. User:* is every user."`
 	Operations string `arg:"" help:"Operations, such as read or read,write. all is every operation."`
-	Resource   string `arg:"" help:"${resource}"`
+	Resource   string `arg:"" help:"topic:NAME, group:ID, transactional-id:ID or cluster. A name that ends with * is a prefix, and * alone matches all names."`
 	Deny       bool   `help:"Deny the operations. A deny ACL wins over every allow ACL."`
 	Host       string `default:"*" help:"Only for clients at this address, or in this range, such as 10.0.0.0/8."`
 }

@@ -15,8 +15,8 @@ import (
 type QuorumCmd struct {
 	Describe    quorumDescribeCmd    `cmd:"" help:"Show the active controller, the voters and the observers."`
 	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has replicated the metadata log."`
-	AddVoter    addVoterCmd          `cmd:"" help:"Make a running controller a voter. The quorum must be dynamic (kraft.version 1)."`
-	RemoveVoter removeVoterCmd       `cmd:"" help:"Remove a controller from the voters."`
+	AddVoter    addVoterCmd          `cmd:"" name:"add-voter" help:"Make a running controller a voter. The quorum must be dynamic (kraft.version 1)."`
+	RemoveVoter removeVoterCmd       `cmd:"" name:"remove-voter" help:"Remove a controller from the voters."`
 }
 
 // describeQuorum waits for an active controller as long as a command waits for a broker.
