@@ -1,8 +1,9 @@
-package image
+package image_test
 
 import (
 	"testing"
 
+	. "github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 )
 

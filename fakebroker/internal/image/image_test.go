@@ -1,4 +1,4 @@
-package image
+package image_test
 
 import (
 	"encoding/binary"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	. "github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -170,7 +171,7 @@ func TestACheckpointOfEverythingGivesTheSameImage(t *testing.T) {
 		Record{Record: &logrecord.RemoveUserScramCredentialRecord{Name: "u", Mechanism: 1}},
 		Record{Record: &logrecord.RemoveDelegationTokenRecord{TokenId: "t"}},
 		Record{Record: &logrecord.ClientQuotaRecord{Entity: quota.Entity, Key: quota.Key, Remove: true}})
-	require.Zero(t, gone.tokens.Len())
+	require.Empty(t, gone.Tokens())
 }
 
 func TestNamesThatDifferInDotAndUnderscoreOnlyAreSimilar(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 // externalTestsOnly are packages that are costly to compile. One internal test would make Go compile them twice.
 var externalTestsOnly = []string{
 	"admin", "consumer", "fakebroker", "fakebroker/internal/logrecord", "txn/stream", "wire/message",
+	"fakebroker/internal/image", "fakebroker/internal/server/api",
 }
 
 // withInternalTests returns a test file of each package that has tests in the package itself.

@@ -1,10 +1,11 @@
-package machine
+package machine_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	. "github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"

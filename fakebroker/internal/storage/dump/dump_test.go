@@ -1,4 +1,4 @@
-package dump
+package dump_test
 
 import (
 	"archive/tar"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	. "github.com/ottla-kafka/ottla/fakebroker/internal/storage/dump"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 

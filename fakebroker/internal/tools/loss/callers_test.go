@@ -1,4 +1,4 @@
-package loss
+package loss_test
 
 import (
 	"io/fs"

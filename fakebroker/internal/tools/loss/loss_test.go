@@ -1,4 +1,4 @@
-package loss
+package loss_test
 
 import (
 	"log/slog"
@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	. "github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -147,7 +148,8 @@ func TestPartitionsAndInternalTopics(t *testing.T) {
 		require.Contains(s, s.losses(grow("orders", 60)), "orders: 60 partitions instead of 2: partitions cannot be removed")
 		require.Empty(s, s.losses(grow("orders", 2))+s.losses(grow("missing", 2)))
 		require.Empty(s, s.losses(Change{Writes: []string{"orders"}, Deletes: []string{"_mine"}}))
-		for topic := range internalTopics {
+		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state",
+			"__remote_log_metadata", "_schemas"} {
 			for _, c := range []Change{grow(topic, 2), {Writes: []string{topic}}, {Deletes: []string{topic}},
 				{Configs: changes(admin.TopicConfigs(topic), "segment.ms=1")}} {
 				require.Contains(s, s.losses(c), topic+" holds ")
@@ -161,7 +163,7 @@ func TestAnOutageDelaysAChangeByAtMostTheTimeout(t *testing.T) {
 		require.NoError(s, s.k.Pause(s.Context()))
 		began := time.Now()
 		require.Regexp(s, `^retention.ms may delete records.*!$`, s.of(admin.TopicConfigs("orders"), "retention.ms=30"))
-		require.Equal(s, timeout, time.Since(began))
+		require.Equal(s, 5*time.Second, time.Since(began))
 		require.NoError(s, s.k.Resume(s.Context()))
 	})
 }

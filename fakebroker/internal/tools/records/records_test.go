@@ -1,4 +1,4 @@
-package records
+package records_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	. "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 func TestACommandHasNoCharacterThatCannotBeSeen(t *testing.T) {
@@ -73,12 +74,16 @@ func TestAFilterMeansWhatWasTypedOrIsRefused(t *testing.T) {
 		_, err := ParseFilter(text)
 		require.ErrorContains(t, err, want, text)
 	}
-	longest, err := ParseFilter(strings.Repeat("k ", maxFilter/2))
+	longest, err := ParseFilter(strings.Repeat("k ", 1000))
 	require.NoError(t, err)
 	require.True(t, longest.Matches(&r))
 }
 
 func TestHeadersAreTypedInTheUsualForms(t *testing.T) {
+	parseHeaders := func(text string) (consumer.Headers, error) {
+		r, err := Source{}.Build(t.Context(), Draft{Headers: text}, consumer.Record{})
+		return r.Headers, err
+	}
 	for line, want := range map[string][2]string{"source: web": {"source", "web"}, "source:web": {"source", "web"},
 		" source = web \r": {"source", "web"}, `"source":"a=b"`: {"source", "a=b"}, "url: /x?a=b": {"url", "/x?a=b"},
 		"urn:id=7": {"urn:id", "7"}, "at=09: 30": {"at", "09: 30"}, `"a: b"=c`: {"a: b", "c"}, "empty:": {"empty", ""}} {
