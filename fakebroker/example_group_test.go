@@ -50,17 +50,17 @@ func groupOfOne() *fakebroker.Cluster {
 	if err != nil {
 		panic(err)
 	}
-	for _, req := range []message.Request{
-		&message.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}},
-		consumerJoin("billing", "member-1", "orders"),
-	} {
-		version := int16(1)
-		if req.Key() == wire.KeyFindCoordinator {
-			version = 4
-		}
+	send := func(version int16, req message.Request) {
 		if _, err := exchangeOnce(k, version, req); err != nil {
 			panic(err)
 		}
+	}
+	send(4, &message.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}})
+	send(1, consumerJoin("billing", "member-1", "orders"))
+	for partition := range int32(3) { // AwaitGroup also waits for these
+		fetch := fetchRequest("orders", partition, 0)
+		fetch.MaxWaitMs = 0
+		send(12, fetch)
 	}
 	return k
 }
