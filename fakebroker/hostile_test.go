@@ -20,6 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // heap returns the bytes in use after a collection.
@@ -362,6 +363,6 @@ func TestBombsAreNotUnpackedIntoMemory(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		return after.TotalAlloc - before.TotalAlloc
 	}
-	require.Less(t, allocated("orders", 20), uint64(64<<20))
+	require.Less(t, allocated("orders", wiretest.Effort(t, 6, 20)), uint64(64<<20))
 	require.Less(t, allocated("packed", 8), uint64(128<<20), "whole in memory, once unpacked and once built anew, they would take 256")
 }

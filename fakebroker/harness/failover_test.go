@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // killEach kills one broker after the other. Each leads partitions and coordinates, and one is the active controller.
@@ -51,6 +52,7 @@ func TestFailover(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newReplicated(t)
 				r.create("orders")
+				r.every = wiretest.Effort(t, 3*r.every, r.every)
 				w := r.work("orders")
 				time.Sleep(time.Second)
 				trace.note(r)
@@ -69,6 +71,7 @@ func TestTransactionsSurviveFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplicated(t)
 		r.create("in", "out")
+		r.every = wiretest.Effort(t, 3*r.every, r.every)
 		w := r.work("in")
 		check := r.pipe()
 		time.Sleep(time.Second)

@@ -277,7 +277,7 @@ func TestTrials(t *testing.T) {
 		require.Empty(t, tr.findings)
 		return
 	}
-	seeds := wiretest.Seeds(t, wiretest.Effort(t, 3, 16))
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 2, 16))
 	began := time.Now()
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

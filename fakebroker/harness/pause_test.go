@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // pause is how long the partitions of a group stood still while a member joined.
@@ -45,14 +46,15 @@ func measure(f *fleet) pause {
 	const n = 12
 	ctx, cancel := context.WithCancel(context.Background())
 	var work sync.WaitGroup
-	work.Go(func() { // a record for each partition every 5 ms
+	every := wiretest.Effort(f, 15*time.Millisecond, 5*time.Millisecond) // less than a record takes
+	work.Go(func() {                                                     // until cancel
 		for ctx.Err() == nil {
 			for p := range int32(n) {
 				if err := f.p.Submit(ctx, producer.Record{Topic: topic, Value: []byte("x")}.To(p), nil); err != nil {
 					return
 				}
 			}
-			time.Sleep(5 * time.Millisecond)
+			time.Sleep(every)
 		}
 	})
 	type seen struct {
@@ -93,7 +95,7 @@ func measure(f *fleet) pause {
 	time.Sleep(1370 * time.Millisecond) // members hear of a rebalance with their next heartbeat, at different times
 	f.start(handler(2), consumer.MaxWait(10*time.Millisecond))
 	f.settled(n, time.Minute)
-	time.Sleep(5 * time.Second)
+	time.Sleep(wiretest.Effort(f, 2*time.Second, 5*time.Second))
 	mu.Lock()
 	measuring = true
 	mu.Unlock()

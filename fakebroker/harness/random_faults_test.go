@@ -67,5 +67,6 @@ func TestRandomFaultsPrintsTheFaultsThatAreEnough(t *testing.T) {
 
 func TestAProducerSurvivesRandomFaultsOfThreeBrokers(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
-	harness.RandomFaults(t, k, wiretest.Amount(t, 6), ordering(producer.DeliveryTimeout(5*time.Minute)))
+	runs := wiretest.Amount(t, wiretest.Effort(t, 2, 6))
+	harness.RandomFaults(t, k, runs, ordering(producer.DeliveryTimeout(5*time.Minute)))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // simulated is a member of a consumer group that acts on its heartbeat responses, like a client.
@@ -30,7 +31,7 @@ type simulated struct {
 //	G5  without faults, every partition soon has an owner
 //	G6  a reloaded group equals the one before
 func TestNoPartitionHasTwoOwners(t *testing.T) {
-	for seed := range uint64(60) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 12, 60)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churn(t, seed) })
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // wordCount is a topology of two parts, the second of them with state.
@@ -103,7 +104,7 @@ func requestTasks(s taskSet) []message.StreamsGroupHeartbeatRequestTaskIds {
 // TestNoTaskHasTwoOwners lets members join, leave, time out and return, while topics grow, writes fail and the
 // coordinator reloads. Each task always has at most one active member, and no process has it twice.
 func TestNoTaskHasTwoOwners(t *testing.T) {
-	for seed := range uint64(20) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 20)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { churnStreams(t, seed) })
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // txnCommit builds a TxnOffsetCommit. With generation -1 and no member id it is not tied to a member.
@@ -230,7 +231,7 @@ func TestDeletionTakesPendingOffsetsAlong(t *testing.T) {
 // TestOffsetsAreTheSameAfterAnyLoad commits plainly and in transactions in any order, and loads the log now and then: it
 // must be as if nothing had happened, and what is committed be what the order of the log says.
 func TestOffsetsAreTheSameAfterAnyLoad(t *testing.T) {
-	for seed := range uint64(100) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 20, 100)) {
 		rnd := rand.New(rand.NewPCG(seed, 7))
 		b := newBench(t, nil)
 		for range 60 {

@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestTrialsOfLostDirectories: any subset of three nodes starts on empty data directories, in any order, with either kind of quorum.
 // Later some of the old directories come back, as a missing mount does. No directory ever loses its topic.
 func TestTrialsOfLostDirectories(t *testing.T) {
-	eachSeed(t, 6, func(t *testing.T, r *rand.Rand) {
+	eachSeed(t, wiretest.Effort(t, 2, 6), func(t *testing.T, r *rand.Rand) {
 		dynamic, subset, othersRun := r.IntN(2) == 0, 1+r.IntN(7), r.IntN(3) == 0
 		c := newHosts(t, 3, dynamic)
 		c.found()

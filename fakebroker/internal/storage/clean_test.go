@@ -13,7 +13,7 @@ import (
 //	OTTLA_EFFORT=1000 go test ./fakebroker/internal/storage -run TestCompactionSurvives
 func TestCompactionSurvivesAPowerCutAtAnyCall(t *testing.T) {
 	coders, cuts := newCodecs(), 0
-	seeds := wiretest.Seeds(t, wiretest.Effort(t, 4, 15))
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 2, 15))
 	for _, seed := range seeds {
 		h := newHistory(seed, coders)
 		n, err := h.playCompaction()

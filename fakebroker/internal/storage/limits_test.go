@@ -18,7 +18,7 @@ import (
 
 // Whichever call meets too many open files, the log dir goes on, and what was acknowledged stays.
 func TestTooManyOpenFilesNeverFailALogDir(t *testing.T) {
-	for seed := range uint64(20) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 5, 20)) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 3))
 			fs := vfs.NewFault(vfs.NewMem())

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestFailedFsyncEndsTheLog(t *testing.T) {
@@ -139,7 +140,8 @@ func TestReadersSeeWholeBatchesWhileTheLogChanges(t *testing.T) {
 				}
 			})
 		}
-		for i := range 600 {
+		batches := wiretest.Effort(t, 200, 600)
+		for i := range batches {
 			appendOK(t, l, batchOf(fmt.Sprint(i), strings.Repeat("x", i%100)))
 			l.SetHighWatermark(l.LogEndOffset())
 			if i%20 == 0 {
@@ -148,7 +150,7 @@ func TestReadersSeeWholeBatchesWhileTheLogChanges(t *testing.T) {
 		}
 		close(stop)
 		readers.Wait()
-		require.Greater(t, l.LogStartOffset(), int64(500))
+		require.Greater(t, l.LogStartOffset(), int64(batches-100))
 		require.NoError(t, l.Close(t0))
 	})
 }

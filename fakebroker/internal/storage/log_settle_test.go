@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A start reads about the same of a short and of a long log, whether the last run has ended cleanly or was killed a few batches
@@ -35,7 +36,7 @@ func TestAStartReadsLittleOfALongLog(t *testing.T) {
 			fs := vfs.NewMem()
 			l := openTest(t, fs, DefaultLogConfig())
 			appendOK(t, l, produced{values: []string{"first"}, id: 1}.bytes())
-			fill(t, l, 20_000)
+			fill(t, l, wiretest.Effort(t, 4_000, 20_000))
 			how, end, producers := stop(l), l.LogEndOffset(), l.ActiveProducers()
 			counted := vfs.NewCount(fs)
 			again := openTest(t, counted, DefaultLogConfig(), how)

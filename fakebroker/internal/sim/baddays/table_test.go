@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // In virtual time, goroutines mostly take turns. A second processor then only adds the cost of waking threads.
@@ -20,18 +21,24 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// someCells has each recipe but the journal.
-var someCells = []string{
-	"send/too_few_replicas", "submit/blackout_and_deploy", "send_each/missing_topic", "send/expired_login",
-	"run/good_day_and_deploy", "run/database_down", "run_classic/no_coordinator_at_start", "retries/bad_deploy",
-	"typed/registry_down", "sink/database_slow", "loop_classic/no_leader", "job/quiet_week", "pool/hung_call",
-	"pool_share/poison_record", "run_share/service_killed", "table/lost_right", "pipe/full_disk", "stream/good_day",
+// quickCells are the quick sample.
+var quickCells = []string{
+	"send_each/missing_topic", "run/good_day_and_deploy", "typed/registry_down", "job/quiet_week",
+	"run_share/service_killed", "pipe/full_disk",
 }
 
+// someCells has each recipe but the journal.
+var someCells = append([]string{
+	"send/too_few_replicas", "submit/blackout_and_deploy", "send/expired_login", "run/database_down",
+	"run_classic/no_coordinator_at_start", "retries/bad_deploy", "sink/database_slow", "loop_classic/no_leader",
+	"pool/hung_call", "pool_share/poison_record", "table/lost_right", "stream/good_day",
+}, quickCells...)
+
 func TestSample(t *testing.T) {
+	cells := wiretest.Effort(t, quickCells, someCells)
 	var samples atomic.Int64
 	Table{
-		Only:  func(program, day string) bool { return slices.Contains(someCells, program+"/"+day) },
+		Only:  func(program, day string) bool { return slices.Contains(cells, program+"/"+day) },
 		Watch: func(*Cell, int, *client.Client) { samples.Add(1) },
 		After: func(t *testing.T, c *Cell) {
 			assert.Greater(t, len(c.Run.Records), 800)

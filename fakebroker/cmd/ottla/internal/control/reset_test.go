@@ -140,7 +140,7 @@ func leadsBack(t *testing.T, back func(l *lab, seed uint64)) {
 		{"/clock/skew", `{"skew_ms":-86400000}`}, {"/snapshots/save", `{"snapshot":"t"}`}, {"/reset", ""},
 		{"/clean", ""},
 	}
-	for _, seed := range wiretest.Seeds(t, 6) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 6)) {
 		inLab(t, 3, func(l *lab) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			l.post("/snapshots/save", `{"snapshot":"s"}`)
