@@ -25,10 +25,8 @@ func Print(ctx context.Context, std cli.Streams, parser func([]string, ...kong.O
 	if len(l.words) < 2 {
 		return
 	}
-	before, typed := l.words[1:len(l.words)-1], l.words[len(l.words)-1]
-	if len(before) > 0 {
-		before = habits.Rewrite(before)
-	}
+	last := len(l.words) - 1
+	before, typed := habits.Rewrite(l.words[1:last]), l.words[last]
 
 	c := cursor{node: parser(before).Model.Node, values: map[string][]string{}}
 	c.silent = cli.Streams{Out: io.Discard, Err: io.Discard, Dial: std.Dial, Transport: std.Transport}
