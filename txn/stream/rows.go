@@ -7,7 +7,7 @@ import (
 
 // newStore is addStore with the formats of K and V, which it also returns.
 //
-//go:noinline
+//go:noinline // so that a program compiles it once for each type, and not at each call
 func newStore[K comparable, V any](a *App, n *machine.Node, name string,
 	spec machine.Store) (*machine.Store, *formats[K, V]) {
 	f := formatsOf[K, V](a, machine.ChangelogOf(a.name, name))
@@ -41,7 +41,7 @@ type rows[K comparable, V any] struct {
 	rowKey    []byte
 }
 
-//go:noinline
+//go:noinline // so that a program compiles it once for each type, and not at each call
 func openRows[K comparable, V any](st *machine.StageTask, s *machine.Store, f *formats[K, V]) *rows[K, V] {
 	return &rows[K, V]{table: st.Table(s), formats: *f, stageTask: st}
 }

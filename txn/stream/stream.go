@@ -64,14 +64,14 @@ func withValue(s stamp) stamp {
 // outlet is the operators that follow a node. They are built anew for each task.
 type outlet[E any] []func(*machine.StageTask) func(E)
 
-//go:noinline
+//go:noinline // so that a program compiles it once for each type, and not at each call
 func subscribe[E any](o *outlet[E], build func(*machine.StageTask) func(E)) {
 	*o = append(*o, build)
 }
 
 // openOutlet returns the function that passes an event to all of them.
 //
-//go:noinline
+//go:noinline // so that a program compiles it once for each type, and not at each call
 func openOutlet[E any](st *machine.StageTask, o *outlet[E]) func(E) {
 	return machine.Once(st, o, func() func(E) {
 		var next []func(E)
@@ -96,7 +96,7 @@ type Stream[K comparable, V any] struct {
 	out  outlet[event[K, V]]
 }
 
-//go:noinline
+//go:noinline // so that a program compiles it once for each type, and not at each call
 func newStream[K comparable, V any](a *App, label string, parents ...*machine.Node) *Stream[K, V] {
 	return &Stream[K, V]{app: a, node: a.add(label, parents...)}
 }
