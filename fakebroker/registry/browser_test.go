@@ -15,7 +15,7 @@ import (
 
 // The requests go straight to the handlers: no name is resolved and no socket is opened.
 func TestABrowserUnderAForeignHostNameIsRefused(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	metrics := hostguard.Handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	const here, firefox = "127.0.0.1:50000", "User-Agent: Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0"
 	for _, c := range []struct {

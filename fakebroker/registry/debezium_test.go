@@ -38,7 +38,8 @@ func registerDebezium(t *testing.T, format string) (*serde.Registry, debezium) {
 	text, err := os.ReadFile("testdata/debezium/" + format + ".json")
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &recording))
-	r, err := serde.NewRegistry(serde.URL("http://registry"), serde.Transport(registry.Start(t, fakebroker.Start(t))))
+	server := registry.Start(t, fakebroker.Start(t, cheap))
+	r, err := serde.NewRegistry(serde.URL("http://registry"), serde.Transport(server))
 	require.NoError(t, err)
 	for _, s := range recording.Schemas {
 		for range 2 { // a connector registers them again at each start

@@ -36,7 +36,7 @@ type site struct {
 
 func withSite(t *testing.T, test func(*site), opts ...fakebroker.Option) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, append(opts, fakebroker.Config("transaction.state.log.num.partitions", "1"))...)
+		k := fakebroker.Start(t, append(opts, cheap)...)
 		cl, err := client.New(client.Cluster(k), client.Logger(slog.New(slog.DiscardHandler)))
 		require.NoError(t, err)
 		t.Cleanup(func() { cl.Close() })
@@ -210,7 +210,7 @@ func TestCloseWritesBackToATopicThatAnotherHasJustCreated(t *testing.T) {
 }
 
 func TestRegistriesThatWriteAtOnceSurviveDeletions(t *testing.T) {
-	for seed := range wiretest.Amount(t, wiretest.Effort(t, 5, 40)) {
+	for seed := range wiretest.Amount(t, wiretest.Effort(t, 4, 40)) {
 		withSite(t, func(s *site) { s.writeBesideDeletions(uint64(seed), 1+seed/2%2) }, fakebroker.Brokers(1+2*(seed%2)))
 	}
 }

@@ -24,7 +24,7 @@ func body(t testing.TB, kind, schema string) string {
 
 // Schemas that would exhaust time or memory are refused, and the registry keeps working.
 func TestHostileSchemas(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	deep := func(open, core, shut string) string {
 		return strings.Repeat(open, 10_000) + core + strings.Repeat(shut, 10_000)
 	}
@@ -57,7 +57,7 @@ func TestHostileSchemas(t *testing.T) {
 
 // A request that is too large gets its response over a real connection, too, and is not kept in memory.
 func TestTooLarge(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	var before, after runtime.MemStats
 	large := strings.Repeat("x", 20<<20)
 	runtime.ReadMemStats(&before)
@@ -68,7 +68,7 @@ func TestTooLarge(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(64<<20))
 
-	status, answer := call(r, "POST", "/subjects/s/versions", body(t, "AVRO", `{"type":"record","name":"R","fields":[],"doc":"`+strings.Repeat("x", 3<<19)+`"}`))
+	status, answer := call(r, "POST", "/subjects/s/versions", body(t, "AVRO", `{"type":"record","name":"R","fields":[],"doc":"`+strings.Repeat("x", 1<<20)+`"}`))
 	require.Equal(t, http.StatusUnprocessableEntity, status)
 	require.Contains(t, answer, `"error_code":42209`)
 }

@@ -80,7 +80,7 @@ func sameJSON(t *testing.T, want, got string) {
 
 // peerRegistry returns a registry whose topic begins with stored, and in which sent is then registered.
 func peerRegistry(t *testing.T, stored, sent []version) (*registry.Registry, *serde.Registry) {
-	k := fakebroker.Start(t, fakebroker.Config("transaction.state.log.num.partitions", "1"), fakebroker.TopicWith(
+	k := fakebroker.Start(t, cheap, fakebroker.TopicWith(
 		fakebroker.TopicSpec{Name: "_schemas", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}))
 	quiet := slog.New(slog.DiscardHandler)
 	cl, err := client.New(client.Cluster(k), client.Logger(quiet))

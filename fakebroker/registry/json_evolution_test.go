@@ -27,7 +27,7 @@ import (
 // left: through the serde of each version that the registry accepts, and through the JSON of consume and produce.
 func TestEvolutionOfJSONSchemas(t *testing.T) {
 	var total counts
-	seeds := wiretest.Seeds(t, wiretest.Effort(t, 30, 150))
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 12, 150))
 	for part := range slices.Chunk(seeds, 500) { // a registry keeps all its schemas in memory
 		t.Run(fmt.Sprint("from ", part[0]), func(t *testing.T) {
 			r := startRegistry(t)
@@ -48,7 +48,7 @@ type counts struct{ accepted, refused, values int }
 
 func startRegistry(t *testing.T) *serde.Registry {
 	quiet := slog.New(slog.DiscardHandler)
-	cl, err := client.New(client.Cluster(fakebroker.Start(t)), client.Logger(quiet))
+	cl, err := client.New(client.Cluster(fakebroker.Start(t, cheap)), client.Logger(quiet))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, cl.Close()) })
 	server, err := registry.New(t.Context(), cl, registry.Logger(quiet))

@@ -15,7 +15,7 @@ import (
 
 // withClient starts a registry, and a client that reaches it without a socket.
 func withClient(t *testing.T, opts ...registry.Option) (*registry.Server, *seam.Client) {
-	r := registry.Start(t, fakebroker.Start(t), opts...)
+	r := registry.Start(t, fakebroker.Start(t, cheap), opts...)
 	schemas, err := seam.Connect(serde.URL("http://registry"), serde.Transport(r))
 	require.NoError(t, err)
 	return r, seam.Wrap(schemas)

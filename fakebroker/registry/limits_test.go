@@ -37,7 +37,7 @@ func allocatedBytes(f func()) uint64 {
 }
 
 func TestMemoryGrowsLinearlyWithTheSchema(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	for name, c := range map[string]struct{ kind, around, item, separator string }{
 		"avro-symbols":   {"AVRO", `{"type":"enum","name":"E","symbols":[%s]}`, `"S#"`, ","},
 		"avro-fields":    {"AVRO", `{"type":"record","name":"R","fields":[%s]}`, `{"name":"f#","type":"int","default":0}`, ","},
@@ -66,7 +66,7 @@ func TestMemoryGrowsLinearlyWithTheSchema(t *testing.T) {
 func TestLimits(t *testing.T) { synctest.Test(t, checkLimits) }
 
 func checkLimits(t *testing.T) {
-	cl, err := client.New(client.Cluster(fakebroker.Start(t)))
+	cl, err := client.New(client.Cluster(fakebroker.Start(t, cheap)))
 	require.NoError(t, err)
 	defer cl.Close()
 	r, err := registry.New(t.Context(), cl)
@@ -113,7 +113,7 @@ func TestTheLargestSchemaAndRequestAreTaken(t *testing.T) {
 	if !wiretest.Effort(t, false, true) {
 		t.Skip("too large for the quick run; the stage full sets OTTLA_EFFORT=full")
 	}
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	// Blanks are not stored, so the limit of the topic's records does not apply.
 	pad := func(text string, size int) string { return text + strings.Repeat(" ", size-len(text)) }
 	for _, c := range []struct {
@@ -140,7 +140,7 @@ func TestTheLargestSchemaAndRequestAreTaken(t *testing.T) {
 }
 
 func TestAChainOfReferencesEndsAtOneHundred(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	register(t, r, "s0", "JSON", `true`)
 	for i := 1; i <= 101; i++ {
 		status, response := call(r, "POST", fmt.Sprintf("/subjects/s%d/versions", i),
@@ -151,7 +151,7 @@ func TestAChainOfReferencesEndsAtOneHundred(t *testing.T) {
 }
 
 func TestReferencesAreLimitedInNumberAndSize(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	register(t, r, "small", "JSON", `true`)
 	register(t, r, "large", "JSON", `{"title":"`+strings.Repeat("x", 100<<10)+`"}`)
 	for subject, below := range map[string]int{"small": 1000, "large": 40} {

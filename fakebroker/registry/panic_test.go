@@ -26,7 +26,7 @@ func (b *panickingBody) Read([]byte) (int, error) {
 
 func TestAPanicIsStatus500AndIsLogged(t *testing.T) {
 	var log wiretest.Log
-	r := registry.Start(t, fakebroker.Start(t), registry.Logger(log.Logger(slog.LevelError)))
+	r := registry.Start(t, fakebroker.Start(t, cheap), registry.Logger(log.Logger(slog.LevelError)))
 	w := httptest.NewRecorder()
 	r.ServeHTTP(w, httptest.NewRequest("POST", "/subjects/s/versions", &panickingBody{}))
 	require.Equal(t, http.StatusInternalServerError, w.Code)

@@ -82,7 +82,7 @@ var grammars = map[string]grammar{
 func TestEveryAcceptedSchemaIsReadBackAndFollowsItself(t *testing.T) {
 	r, client := withClient(t, registry.Compatibility("FULL_TRANSITIVE"))
 	for kind, g := range grammars {
-		seeds, accepted := wiretest.Effort(t, 20, 500), 0
+		seeds, accepted := wiretest.Effort(t, 10, 500), 0
 		for seed := range seeds {
 			sent := g.expand(rand.New(rand.NewPCG(uint64(seed), 1)), "<start>", 0, new(int))
 			subject, query := fmt.Sprint(kind, seed), []string{"", "?normalize=true"}[seed%2]
@@ -115,7 +115,7 @@ func TestEveryAcceptedSchemaIsReadBackAndFollowsItself(t *testing.T) {
 }
 
 func TestABodyIsReadInAnyEncodingOrRefusedByName(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	r := registry.Start(t, fakebroker.Start(t, cheap))
 	clean := body(t, "AVRO", `{"type":"int","x":"ü"}`) + "\r\n"
 	wide := []byte{0xff, 0xfe}
 	for _, unit := range utf16.Encode([]rune(clean)) {

@@ -19,6 +19,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
+// cheap spares the start of 50 partitions, and the work of idle brokers, which no client sees.
+var cheap = fakebroker.Properties(map[string]string{
+	"transaction.state.log.num.partitions": "1",
+	"metadata.max.idle.interval.ms":        "0",
+	"replica.fetch.wait.max.ms":            "5000",
+})
+
 // call sends a request without a network and returns the status and the body.
 func call(h http.Handler, method, path, body string) (int, string) {
 	q := httptest.NewRequest(method, path, strings.NewReader(body))
@@ -40,7 +47,7 @@ func TestConversations(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			r := registry.Start(t, fakebroker.Start(t))
+			r := registry.Start(t, fakebroker.Start(t, cheap))
 			var out strings.Builder
 			lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 			for i := 0; i < len(lines); i++ {
@@ -78,7 +85,7 @@ func TestConversations(t *testing.T) {
 
 func TestTheLogSaysOnceThatRulesAreNotExecuted(t *testing.T) {
 	var log wiretest.Log
-	r := registry.Start(t, fakebroker.Start(t), registry.Logger(log.Logger(slog.LevelInfo)))
+	r := registry.Start(t, fakebroker.Start(t, cheap), registry.Logger(log.Logger(slog.LevelInfo)))
 	for _, subject := range []string{"a", "b"} {
 		status, answer := call(r, "POST", "/subjects/"+subject+"/versions",
 			`{"schema":"\"int\"","ruleSet":{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}}`)

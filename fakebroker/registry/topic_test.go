@@ -125,8 +125,7 @@ func TestARegistryWorksAgainAfterALongOutage(t *testing.T) {
 	for fault, brokers := range map[string][]int32{"kill all": nil, "pause all": nil, "kill two": {1, 2}} {
 		t.Run(fault, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k, quiet := fakebroker.Start(t, fakebroker.Brokers(3),
-					fakebroker.Config("transaction.state.log.num.partitions", "1")), slog.New(slog.DiscardHandler)
+				k, quiet := fakebroker.Start(t, fakebroker.Brokers(3), cheap), slog.New(slog.DiscardHandler)
 				cl, err := client.New(client.Cluster(k), client.Logger(quiet))
 				require.NoError(t, err)
 				defer cl.Close()

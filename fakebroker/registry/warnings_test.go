@@ -13,7 +13,7 @@ import (
 )
 
 func TestAChangedLogicalTypeIsAcceptedWithAWarning(t *testing.T) {
-	r, err := seam.Connect(serde.URL(registry.Start(t, fakebroker.Start(t)).URL))
+	r, err := seam.Connect(serde.URL(registry.Start(t, fakebroker.Start(t, cheap)).URL))
 	require.NoError(t, err)
 	defer r.Close()
 	const millis = `{"type":"record","name":"R","fields":[
