@@ -32,9 +32,17 @@ type broker struct {
 	adm *admin.Admin
 }
 
+// smallInternalTopics saves the time that 50 partitions take to start. Each of three brokers is still a coordinator.
+var smallInternalTopics = fakebroker.Properties(map[string]string{
+	"offsets.topic.num.partitions":                 "3",
+	"transaction.state.log.num.partitions":         "3",
+	"share.coordinator.state.topic.num.partitions": "3",
+})
+
 func startBroker(t *testing.T, opts ...fakebroker.Option) broker {
 	t.Helper()
-	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Listen("127.0.0.1:0"), fakebroker.Config("group.initial.rebalance.delay.ms", "0")}, opts...)...)
+	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Listen("127.0.0.1:0"), smallInternalTopics,
+		fakebroker.Config("group.initial.rebalance.delay.ms", "0")}, opts...)...)
 	t.Setenv("OTTLA_BOOTSTRAP", strings.Join(k.Addrs(), ","))
 	cl, err := client.New(client.Seeds(k.Addrs()...), client.ClientID("shop"))
 	require.NoError(t, err)

@@ -31,7 +31,8 @@ type outcome struct {
 
 func inBubble(t *testing.T, test func(*testing.T, virtual), opts ...fakebroker.Option) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, opts...)
+		noIdleWrites := fakebroker.Config("metadata.max.idle.interval.ms", "0")
+		k := fakebroker.Start(t, append([]fakebroker.Option{smallInternalTopics, noIdleWrites}, opts...)...)
 		test(t, virtual{t, k, k.Addrs()[0]})
 	})
 }

@@ -44,6 +44,8 @@ func TestMain(m *testing.M) {
 	os.Unsetenv("KAFKA_BOOTSTRAP_SERVERS")
 	os.Unsetenv("OTTLA_BOOTSTRAP")
 	os.Unsetenv("SCHEMA_REGISTRY_URL")
+	// A second processor mostly adds the cost of waking threads. The flag -cpu overrides this, and children have all.
+	runtime.GOMAXPROCS(1)
 	defer runtime.KeepAlive(make([]byte, 32<<20)) // takes no real memory, and makes garbage collections rarer
 	m.Run()
 }
