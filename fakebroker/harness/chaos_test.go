@@ -2,7 +2,9 @@ package harness_test
 
 import (
 	"context"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -67,14 +69,15 @@ func TestOttlaInChaos(t *testing.T) {
 	group := ottlaConsumer(consumer.Group("billing"), consumer.Topics("orders"))
 	assigned := ottlaConsumer(consumer.Group("billing"), consumer.Assign("orders", 0, 1, 2))
 	impatient := ottlaProducer(producer.DeliveryTimeout(3 * time.Second))
-	for name, test := range map[string]func(context.Context, *fakebroker.Cluster) error{
+	workloads := map[string]func(context.Context, *fakebroker.Cluster) error{
 		"producer":           harness.ProducerWorkload("orders", ottlaProducer()),
 		"impatient producer": harness.ProducerWorkload("orders", impatient, harness.AllowErrors()),
 		"consumer":           harness.ConsumerWorkload(orderOf, assigned),
 		"group":              harness.ConsumerWorkload(orderOf, group, harness.AllowDuplicates()),
-	} {
+	}
+	for _, name := range wiretest.Effort(t, []string{"group", "producer"}, slices.Sorted(maps.Keys(workloads))) {
 		t.Run(name, func(t *testing.T) {
-			harness.Chaos(t, wiretest.Amount(t, 1), test, fakebroker.Topic("orders", 3))
+			harness.Chaos(t, wiretest.Amount(t, 1), workloads[name], fakebroker.Topic("orders", 3))
 		})
 	}
 }

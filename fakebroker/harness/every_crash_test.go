@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // carelessEnv is set in the child processes of runCareless.
@@ -80,9 +81,11 @@ func TestEveryCrashOfEachSetup(t *testing.T) {
 			}
 			write(cl, "in", records...)
 			require.NoError(t, cl.Close())
+			points := harness.Points(wiretest.Effort(t, 3, 6) * *pointsPerColumn)
 			harness.EveryCrash(t, k, func(ctx context.Context, k *fakebroker.Cluster) error {
 				return (&worker{plug: plug{k: k}, name: "worker"}).live(ctx, s)
-			}, "in", "out", harness.Group("g"), harness.Points(6**pointsPerColumn), harness.OutIdentity(func(r consumer.Record) string { return string(r.Key) }))
+			}, "in", "out", harness.Group("g"), points,
+				harness.OutIdentity(func(r consumer.Record) string { return string(r.Key) }))
 		})
 	}
 }

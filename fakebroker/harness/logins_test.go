@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -136,7 +137,8 @@ func pipeWithShortLogins(t *testing.T, login sasl.Mechanism, span time.Duration,
 // until that ends; then the producer says why it cannot go on, and it does so again when there are tokens.
 func TestADayWithoutTokensForHours(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Topic("orders", 1)}, tokenListener...)...)
+		opts := []fakebroker.Option{days.IdleCheaply, fakebroker.Topic("orders", 1)}
+		k := fakebroker.Start(t, append(opts, tokenListener...)...)
 		tokenHour := time.Duration(wiretest.Amount(t, 6)) * time.Minute // OTTLA_EFFORT=60 gives whole hours
 		midnight := time.Now()
 		hour := func() float64 { return float64(time.Since(midnight)) / float64(tokenHour) }

@@ -101,7 +101,7 @@ func measure(f *fleet) pause {
 	mu.Unlock()
 	f.start(handler(3), consumer.MaxWait(10*time.Millisecond))
 	f.settled(n, time.Minute)
-	time.Sleep(5 * time.Second)
+	time.Sleep(wiretest.Effort(f, 2*time.Second, 5*time.Second))
 	f.settled(n, time.Minute)
 	mu.Lock()
 	var all, kept []time.Duration
