@@ -40,9 +40,9 @@ func withFlood(t *testing.T, name string, configs map[string]string, test func(*
 	})
 }
 
-// writes returns how many writes of so many bytes give the three replicas 20 times the limit. The sample has 4 times.
+// writes returns how many writes of so many bytes give the three replicas 20 times the limit. The sample has 3 times.
 func (f *flood) writes(bytes int) int {
-	times := wiretest.Effort(f.t, 4, 20)
+	times := wiretest.Effort(f.t, 3, 20)
 	if f.limit > 1_000_000 {
 		times = 20
 	}

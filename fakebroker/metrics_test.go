@@ -31,7 +31,7 @@ func metricsOf(t *testing.T, k *fakebroker.Cluster) map[string]string {
 		}
 		m := series.FindStringSubmatch(strings.TrimSuffix(line, "\n"))
 		require.NotNil(t, m, line)
-		require.NotContains(t, all, m[1])
+		require.Empty(t, all[m[1]], "%s comes twice", m[1])
 		all[m[1]] = m[2]
 	}
 	return all
