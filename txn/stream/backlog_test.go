@@ -129,7 +129,9 @@ func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
 		"two repartition topics": func(payments, rows text) text { return join(toOneKey(payments, "a"), rows.Repartition("b")) },
 		"one repartition topic":  func(payments, rows text) text { return toOneKey(payments.Merge(rows), "a") },
 	}
-	const seconds, perSecond = 40, 60
+	const perSecond = 60
+	seconds := wiretest.Effort(t, 24, 40)
+	mayLag := seconds * 3 / 8
 	const defaultBudget = 8 << 20
 	// Large payments overflow their lane. The quick sample has one shape for each size, and shrinks the lanes with it.
 	shrink := wiretest.Effort(t, 10, 1)
@@ -161,7 +163,8 @@ func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
 						}
 						time.Sleep(100 * time.Millisecond)
 					}
-					require.Greater(t, paid.Load(), int64((seconds-15)*perSecond))
+					t.Log("the lag in seconds:", seconds-int(paid.Load())/perSecond)
+					require.Greater(t, paid.Load(), int64((seconds-mayLag)*perSecond))
 				})
 			})
 		}

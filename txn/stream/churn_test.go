@@ -42,7 +42,8 @@ type churn struct {
 
 func newChurn(t *testing.T, seed int) *churn {
 	opts := []fakebroker.Option{fakebroker.Brokers(3), shortSessions, fakebroker.Feature("transaction.version", int16(2-seed/2%2))}
-	return &churn{cluster: newClusterWith(t, opts, 4, "orders", "customers", "results", "shop-dead"), seed: seed,
+	c := newClusterWith(t, opts, wiretest.Effort(t, 3, 4), "orders", "customers", "results", "shop-dead")
+	return &churn{cluster: c, seed: seed,
 		chance: rand.New(rand.NewPCG(uint64(seed), 1)), shop: smallShop{windows: stream.Windows{Size: 3 * time.Second}, remind: 4 * time.Second}}
 }
 

@@ -136,7 +136,7 @@ func TestNoPaidOrderStaysUnpaid(t *testing.T) {
 		for _, lifeName := range wiretest.Effort(t, []string{lifeNames[i%len(lives)]}, lifeNames) {
 			s, life := tills[name], lives[lifeName]
 			t.Run(name+"/"+lifeName, func(t *testing.T) {
-				inCluster(t, 6, func(t *testing.T, c *cluster) {
+				inCluster(t, wiretest.Effort(t, 3, 6), func(t *testing.T, c *cluster) {
 					life(c, s)
 					time.Sleep(10 * time.Second)
 					require.Equal(t, orders, c.paidOrders())
@@ -253,7 +253,7 @@ func TestAHostWithAWrongClockDelaysTheOthersLittle(t *testing.T) {
 func TestTheDelayBehindRepartitions(t *testing.T) {
 	for hops, limit := range map[int]time.Duration{1: 350 * ms, 3: 1200 * ms} {
 		for _, workers := range wiretest.Effort(t, []int{1}, []int{1, 6}) {
-			inCluster(t, 6, func(t *testing.T, c *cluster) {
+			inCluster(t, wiretest.Effort(t, 3, 6), func(t *testing.T, c *cluster) {
 				c.run(foldAfterEach(hops, stream.Workers(workers)))
 				time.Sleep(20 * time.Second)
 

@@ -31,8 +31,15 @@ type cluster struct {
 	log wiretest.Log
 }
 
+// quickStart lets groups start at once, and spares the work of idle brokers, which no client sees.
 var quickStart = fakebroker.Properties(map[string]string{
-	"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"})
+	"offsets.topic.num.partitions":                  "1",
+	"transaction.state.log.num.partitions":          "1",
+	"group.initial.rebalance.delay.ms":              "0",
+	"metadata.max.idle.interval.ms":                 "0",
+	"replica.fetch.wait.max.ms":                     "5000",
+	"replica.high.watermark.checkpoint.interval.ms": "60000",
+})
 
 func newCluster(t *testing.T, partitions int, topics ...string) *cluster {
 	return newClusterWith(t, nil, partitions, topics...)

@@ -56,7 +56,8 @@ func (r *replay) rowsAfter(whose string, results []entry) (rows []entry) {
 func compareOnBroker(t *testing.T, top topology, steps []recordedStep) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.UnixMilli(steps[0].In.Time).Add(time.Hour))) // brokers refuse the future
-		k := fakebroker.Start(t, fakebroker.Topic("a", 1), fakebroker.Topic("g", 1), fakebroker.Topic("out", 1))
+		k := fakebroker.Start(t, quickStart,
+			fakebroker.Topic("a", 1), fakebroker.Topic("g", 1), fakebroker.Topic("out", 1))
 		cl, err := client.New(client.Cluster(k), client.Logger(nil))
 		require.NoError(t, err)
 		defer cl.Close() // ends Run

@@ -18,7 +18,7 @@ import (
 // Under steady traffic some other task always has an older record. That must not hold a task up for as long as its
 // times are ahead.
 func TestARecordDoesNotWaitForOlderOnesThatCameAfterIt(t *testing.T) {
-	const count = 320
+	count := wiretest.Effort(t, 220, 320) // the traffic must last longer than a record may wait
 	// The records of partition 0 are ahead. Those of the others must keep their order.
 	ahead := map[string]func(n int) time.Duration{
 		"a stray record": func(n int) time.Duration {

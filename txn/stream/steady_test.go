@@ -34,7 +34,8 @@ func TestSteadyTrafficStarvesNoFlow(t *testing.T) {
 }
 
 func playFlows(t *testing.T, c *cluster, chance *rand.Rand) {
-	const ticks, mayLag = 600, 250
+	ticks := wiretest.Effort(t, 360, 600)
+	mayLag := ticks * 5 / 12
 	flows := make([]flow, 2+chance.IntN(3))
 	for i := range flows {
 		flows[i] = flow{
