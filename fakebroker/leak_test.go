@@ -3,7 +3,10 @@ package fakebroker_test
 import (
 	"fmt"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -55,21 +58,27 @@ func TestCheckLeaksNamesWhatIsLeft(t *testing.T) {
 }
 
 // What is about to end is waited for, however long the machine takes for it: here a second goroutine is at work, and the
-// first waits for it, longer than a leak may look the same.
+// first waits, longer than a leak may look the same.
 func TestCheckLeaksWaitsForWhatIsAboutToEnd(t *testing.T) {
-	r := &recorder{TB: t}
-	fakebroker.CheckLeaks(r)
-	done := make(chan struct{})
-	go func() {
-		for began := time.Now(); time.Since(began) < 1200*time.Millisecond; {
+	var over atomic.Bool
+	var worker sync.WaitGroup
+	defer worker.Wait()
+	defer over.Store(true)
+	worker.Go(func() { // outside the bubble, where it would stop the time
+		for !over.Load() {
 			runtime.Gosched()
 		}
-		close(done)
-	}()
-	go func() { <-done }()
-	r.end()
-	require.Empty(t, r.failed)
-	<-done
+	})
+
+	synctest.Test(t, func(t *testing.T) {
+		r := &recorder{TB: t}
+		fakebroker.CheckLeaks(r)
+		var waiter sync.WaitGroup
+		defer waiter.Wait()
+		waiter.Go(func() { time.Sleep(1200 * time.Millisecond) })
+		r.end()
+		require.Empty(t, r.failed)
+	})
 }
 
 func leaked(stop chan struct{}) { <-stop }
