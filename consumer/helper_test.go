@@ -105,3 +105,8 @@ func nothing(t testing.TB, c *consumer.Consumer, d time.Duration) {
 
 // afterDelay makes a consumer that begins with no partition: Add gives it some.
 func afterDelay(c *consumer.Config) { c.Assigned = []consumer.Assignment{} }
+
+// boxed lets tests share one instance of consumer.Typed. Go compiles all methods of a Consumer again for each.
+func boxed[T any](decode consumer.Decoder[T]) consumer.Decoder[any] {
+	return func(topic string, h consumer.Headers, data []byte) (any, error) { return decode(topic, h, data) }
+}

@@ -17,7 +17,6 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -123,7 +122,7 @@ func TestTheMigrationPageHasThePorts(t *testing.T) {
 
 // A mortal connects a client to a cluster. Once it is killed, nothing more reaches the cluster.
 type mortal struct {
-	*fakebroker.Cluster
+	client.ClusterSource
 	killed atomic.Bool
 }
 
@@ -133,7 +132,7 @@ type mortalConn struct {
 }
 
 func (m *mortal) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := m.Cluster.DialContext(ctx, network, addr)
+	conn, err := m.ClusterSource.DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +192,7 @@ func endPortAt(t *testing.T, p port, nth int, kill bool) (ended bool) {
 		write(t, fl.cl, "orders", 0, n)
 		var stored sync.Map
 
-		first := &mortal{Cluster: fl.k}
+		first := &mortal{ClusterSource: fl.k}
 		ctx, stop := context.WithCancelCause(within(t, 7*time.Second))
 		defer stop(nil)
 		end := fl.k.Inject(fault.Any().Client("first").Nth(nth).OnAnswer(func(fault.Point) {

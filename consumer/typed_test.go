@@ -25,7 +25,7 @@ func TestTypedConsumerDecodesAndNamesWhatItCannot(t *testing.T) {
 		b.Append(3, nil, []byte{0, 0, 0, 0, 0, 0, 0, 7}, nil)
 		k.AppendBytes("orders", 0, append([]byte(nil), b.Seal(record.NoProducer())...))
 		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
-		typed := consumer.NewTyped(c, consumer.String, consumer.Int64)
+		typed := consumer.NewTyped(c, boxed(consumer.String), boxed(consumer.Int64))
 		var sum int64
 		var keys []string
 		failed := 0
@@ -38,8 +38,8 @@ func TestTypedConsumerDecodesAndNamesWhatItCannot(t *testing.T) {
 				continue
 			}
 			require.NoError(t, err)
-			sum += r.Value
-			keys = append(keys, r.Key)
+			sum += r.Value.(int64)
+			keys = append(keys, r.Key.(string))
 			if r.Raw.Offset == 0 {
 				require.Equal(t, "v", string(r.Raw.Headers.Get("h")))
 			}
@@ -104,9 +104,11 @@ func TestTypedRunHasRetriesAndDeadLetters(t *testing.T) {
 		}
 		require.NoError(t, p.Close())
 		var got []string
-		orders := consumer.NewTyped(fl.member(consumer.UntilEnd()), consumer.String, consumer.JSON[order])
-		require.NoError(t, orders.Run(t.Context(), func(_ context.Context, r consumer.TypedRecord[string, order]) error {
-			if got = append(got, r.Key+" "+r.Value.Item); r.Value.Item == "pen" {
+		orders := consumer.NewTyped(fl.member(consumer.UntilEnd()), boxed(consumer.String), boxed(consumer.JSON[order]))
+		require.NoError(t, orders.Run(t.Context(), func(_ context.Context, r consumer.TypedRecord[any, any]) error {
+			item := r.Value.(order).Item
+			got = append(got, r.Key.(string)+" "+item)
+			if item == "pen" {
 				return errors.New("sold out")
 			}
 			return nil
