@@ -101,7 +101,9 @@ func TestReusedMemoryLeavesTheBatchInHandAlone(t *testing.T) {
 			time.Sleep(time.Second)
 			for range 2 {
 				for r := range b.Records() {
-					require.True(t, r.Offset >= b.FirstOffset && whole(&r))
+					if r.Offset < b.FirstOffset || !whole(&r) {
+						t.Fatalf("offset %d in the batch from %d: %q", r.Offset, b.FirstOffset, r.Value)
+					}
 				}
 				require.NoError(t, b.Err())
 			}

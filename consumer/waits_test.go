@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // waitFor returns the first wait with a cause, or the zero one.
@@ -112,7 +113,7 @@ func TestALoopThatHasLeftItsGroupStaysStuck(t *testing.T) {
 }
 
 func TestOnePartitionThatCannotBeFetchedIsAnAlarm(t *testing.T) {
-	withFleet(t, 48, func(t *testing.T, fl *fleet) {
+	withFleet(t, wiretest.Effort(t, 8, 48), func(t *testing.T, fl *fleet) {
 		c, log := fl.logged()
 		go c.Run(t.Context(), nop)
 		time.Sleep(5 * time.Second)
