@@ -156,18 +156,18 @@ func TestPipeTypedTellsADamagedRecordFromAnOutage(t *testing.T) {
 		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
 			p.write(20)
 			up := time.Now().Add(2 * time.Second)
-			decode := func(_ string, _ consumer.Headers, b []byte) (int, error) {
+			decode := func(_ string, _ consumer.Headers, b []byte) (string, error) {
 				switch {
 				case time.Now().Before(up):
-					return 0, consumer.Unavailable(errors.New("the registry is down"))
+					return "", consumer.Unavailable(errors.New("the registry is down"))
 				case string(b) == "7":
-					return 0, errRefused
+					return "", errRefused
 				}
-				return strconv.Atoi(string(b))
+				return "number " + string(b), nil
 			}
 			w := p.runs(func(ctx context.Context, w *worker) error {
-				return txn.PipeTyped(ctx, w.s, consumer.NewTyped(w.c, consumer.Bytes, decode), func(ctx context.Context, tx *txn.Tx, r consumer.TypedRecord[[]byte, int]) error {
-					assert.EqualValues(t, r.Raw.Offset, r.Value)
+				return txn.PipeTyped(ctx, w.s, consumer.NewTyped(w.c, consumer.String, decode), func(ctx context.Context, tx *txn.Tx, r consumer.TypedRecord[string, string]) error {
+					assert.Equal(t, "number "+strconv.FormatInt(r.Raw.Offset, 10), r.Value)
 					return passOn(ctx, tx, r.Raw)
 				}, txn.DeadLetter(deadLetter), txn.OnAbort(func(cause error) {
 					assert.True(t, deadLetter == "" || consumer.IsUnavailable(cause), "a damaged record aborts nothing")
@@ -192,11 +192,11 @@ func TestConsumeCommitsNoRecordThatDecodeHasGivenBack(t *testing.T) {
 		p.write(20)
 		up := time.Now().Add(20 * time.Second)
 		w := p.runs(func(ctx context.Context, w *worker) error {
-			typed := consumer.NewTyped(w.c, consumer.Bytes, func(_ string, _ consumer.Headers, b []byte) ([]byte, error) {
+			typed := consumer.NewTyped(w.c, consumer.String, func(_ string, _ consumer.Headers, b []byte) (string, error) {
 				if string(b) == "7" && time.Now().Before(up) {
-					return nil, consumer.Unavailable(errRefused)
+					return "", consumer.Unavailable(errRefused)
 				}
-				return b, nil
+				return string(b), nil
 			})
 			stop, err := w.s.Consume(w.c)
 			if err != nil {
