@@ -30,33 +30,33 @@ type reading struct {
 	good, refused atomic.Int64 // refused is for loops, which write no dead letters
 }
 
-type number = consumer.TypedRecord[string, int]
+type number = consumer.TypedRecord[string, any]
 
-func (r *reading) typed(member consumer.Option, read func(*consumer.Typed[string, int]) error) error {
+func (r *reading) typed(member consumer.Option, read func(*consumer.Typed[string, any]) error) error {
 	c := must(consumer.New(r.cl, member, consumer.Topics("orders"), func(c *consumer.Config) {
 		if c.ShareGroup == "" {
 			c.From = consumer.Earliest
 		}
 	}))
 	defer c.Close()
-	return read(consumer.NewTyped(c, consumer.String, r.decode))
+	return read(consumer.NewTyped(c, consumer.String, boxed(r.decode)))
 }
 
-func (r *reading) run(in *consumer.Typed[string, int]) error {
+func (r *reading) run(in *consumer.Typed[string, any]) error {
 	return in.Run(r.ctx, func(context.Context, number) error {
 		r.good.Add(1)
 		return nil
 	}, consumer.DeadLetter("dead"))
 }
 
-func (r *reading) runBatches(in *consumer.Typed[string, int]) error {
+func (r *reading) runBatches(in *consumer.Typed[string, any]) error {
 	return in.RunBatches(r.ctx, func(_ context.Context, batch []number) error {
 		r.good.Add(int64(len(batch)))
 		return nil
 	}, consumer.DeadLetter("dead"))
 }
 
-func (r *reading) loop(in *consumer.Typed[string, int]) error {
+func (r *reading) loop(in *consumer.Typed[string, any]) error {
 	for _, err := range in.Records(r.ctx) {
 		switch {
 		case err == nil:
@@ -70,7 +70,7 @@ func (r *reading) loop(in *consumer.Typed[string, int]) error {
 	return nil
 }
 
-func (r *reading) pipe(in *consumer.Typed[string, int]) error {
+func (r *reading) pipe(in *consumer.Typed[string, any]) error {
 	session := must(txn.New(r.ctx, r.cl, "billing"))
 	defer session.Close()
 	var seen sync.Map // an aborted transaction is repeated

@@ -203,9 +203,9 @@ func TestATypedConsumerGivesUpOnlyTheRecordsThatAreAtFault(t *testing.T) {
 			c := must(consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"),
 				consumer.From(consumer.Earliest), consumer.UntilEnd()))
 			events := must(avroserde.New[event](karapace, schema(`"PAID"`, "")))
-			in := consumer.NewTyped(c, consumer.String, events.Decode)
+			in := consumer.NewTyped(c, consumer.String, boxed(events.Decode))
 			var handled atomic.Int64
-			type record = consumer.TypedRecord[string, event]
+			type record = consumer.TypedRecord[string, any]
 			if batches {
 				require.NoError(t, in.RunBatches(ctx, func(_ context.Context, all []record) error {
 					handled.Add(int64(len(all)))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
@@ -116,4 +117,9 @@ func refused(t *testing.T, text string) func(any, error) {
 		require.ErrorContains(t, err, text)
 		require.False(t, unavailable(err), "%v", err)
 	}
+}
+
+// boxed lets tests share one instance of consumer.Typed. Go compiles all methods of a Consumer again for each.
+func boxed[T any](decode consumer.Decoder[T]) consumer.Decoder[any] {
+	return func(topic string, h consumer.Headers, data []byte) (any, error) { return decode(topic, h, data) }
 }

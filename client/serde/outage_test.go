@@ -31,8 +31,9 @@ func TestAnOutageOfTheRegistryMakesNoDeadLetter(t *testing.T) {
 			time.AfterFunc(outage, func() { during.Store(s.requests.Load()); s.down.Store(false) })
 			c := must(consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd()))
 			var handled atomic.Int64
-			require.NoError(t, consumer.NewTyped(c, consumer.String, must(avroserde.New[Order](s.Registry, orderV2)).Decode).Run(ctx,
-				func(_ context.Context, r consumer.TypedRecord[string, Order]) error {
+			decode := boxed(must(avroserde.New[Order](s.Registry, orderV2)).Decode)
+			require.NoError(t, consumer.NewTyped(c, consumer.String, decode).Run(ctx,
+				func(_ context.Context, r consumer.TypedRecord[string, any]) error {
 					if r.Value == book {
 						handled.Add(1)
 					}

@@ -88,7 +88,7 @@ func TestHeadersAndTombstonesThroughATopic(t *testing.T) {
 
 		c := must(consumer.New(s.cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd()))
 		var got []string
-		for r, err := range consumer.NewTyped(c, keys.Decode, values.Decode).Records(ctx) {
+		for r, err := range consumer.NewTyped(c, keys.Decode, boxed(values.Decode)).Records(ctx) {
 			require.NoError(t, err)
 			got = append(got, fmt.Sprintf("%s %v %q %d %d", r.Key, r.Value, r.Raw.Key, len(r.Raw.Headers), len(r.Raw.Headers.Get("__value_schema_id"))))
 		}
