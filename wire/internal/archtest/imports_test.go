@@ -185,8 +185,14 @@ func TestClientPullsInNeitherBrokerNorHTTPNorKerberos(t *testing.T) {
 func TestEachSerdePullsInOnlyItsFormat(t *testing.T) {
 	goTool, err := exec.LookPath("go")
 	require.NoError(t, err)
-	for _, dir := range []string{serdes, serdes + "/avroserde", serdes + "/protoserde", serdes + "/jsonserde"} {
-		for _, dep := range list(t, goTool, "-deps", "./"+dir) {
+	top := "./" + serdes
+	lines := list(t, goTool, "-f", `{{.ImportPath}},{{join .Deps ","}}`,
+		top, top+"/avroserde", top+"/protoserde", top+"/jsonserde")
+	require.Len(t, lines, 4)
+	for _, line := range lines {
+		pkg, deps, _ := strings.Cut(line, ",")
+		dir, _ := ours(pkg)
+		for dep := range strings.SplitSeq(deps, ",") {
 			if within(dep, []string{modulePath + "/fakebroker"}) || within(dep, schemas) && !slices.Contains(modules[moduleOf(dep)], dir) {
 				t.Errorf("%s pulls in %s", dir, dep)
 			}

@@ -172,13 +172,13 @@ var wordOfTime = regexp.MustCompile(`(?i)wait|pause|backoff|delay|sleep|retry|in
 
 // powersOfTime returns the powers with a variable exponent in a statement, if one of its names speaks of time.
 func powersOfTime(statement ast.Node) (found []string) {
-	ofTime := false
+	var names []string
 	ast.Inspect(statement, func(node ast.Node) bool {
 		switch n := node.(type) {
 		case *ast.FuncLit:
 			return false // its statements are checked one by one
 		case *ast.Ident:
-			ofTime = ofTime || wordOfTime.MatchString(n.Name)
+			names = append(names, n.Name)
 		case *ast.BinaryExpr:
 			if _, constant := n.Y.(*ast.BasicLit); n.Op == token.SHL && !constant {
 				found = append(found, types.ExprString(n))
@@ -190,7 +190,7 @@ func powersOfTime(statement ast.Node) (found []string) {
 		}
 		return true
 	})
-	if !ofTime {
+	if found == nil || !slices.ContainsFunc(names, wordOfTime.MatchString) {
 		return nil
 	}
 	return found
