@@ -33,6 +33,26 @@ func fixpoint(tb testing.TB, m, again message.Message, version int16, body []byt
 	}
 }
 
+// A vector is a body that Kafka's classes have written.
+type vector struct {
+	Name    string
+	Version int16
+	Case    string
+	Hex     string
+}
+
+// allVectors is read by the first test that needs it. Its index is the line of the file, less one.
+var allVectors []vector
+
+func vectors(tb testing.TB) []vector {
+	if allVectors == nil {
+		var all []vector
+		oracle.JSONLines(tb, "wire/clients.jsonl.gz", func(_ int, v vector) { all = append(all, v) })
+		allVectors = all
+	}
+	return allVectors
+}
+
 // seed adds a vector of every message version to a fuzz target: key, version, body.
 func seed(f *testing.F, request bool) {
 	byName := map[string]wire.Key{}
@@ -43,20 +63,15 @@ func seed(f *testing.F, request bool) {
 			byName[k.String()+"Response"] = k
 		}
 	}
-	oracle.JSONLines(f, "wire/clients.jsonl.gz", func(_ int, v struct {
-		Name    string
-		Version int16
-		Case    string
-		Hex     string
-	}) {
+	for _, v := range vectors(f) {
 		k, ok := byName[v.Name]
 		if !ok || v.Case != "one" && v.Case != "unknown-tags" || len(v.Hex) > 4096 {
-			return
+			continue
 		}
 		body, err := hex.DecodeString(v.Hex)
 		require.NoError(f, err)
 		f.Add(byte(k), byte(v.Version), body)
-	})
+	}
 }
 
 func FuzzRequest(f *testing.F) {
@@ -120,24 +135,19 @@ func TestHostileBytesTakeBoundedMemory(t *testing.T) {
 
 // A prefix of a good body is an error or, where only tagged fields are missing, never; it does not panic.
 func TestCutBodiesAreErrors(t *testing.T) {
-	oracle.JSONLines(t, "wire/clients.jsonl.gz", func(n int, v struct {
-		Name    string
-		Version int16
-		Case    string
-		Hex     string
-	}) {
+	for i, v := range vectors(t) {
 		if v.Case != "one" || len(v.Hex) > 2000 {
-			return
+			continue
 		}
 		body, err := hex.DecodeString(v.Hex)
 		require.NoError(t, err)
 		m := message.New(v.Name)
 		for cut := range body {
 			if err := m.ReadFrom(wire.NewReader(body[:cut:cut]), v.Version); err == nil {
-				t.Errorf("line %d: %s version %d: %d of %d bytes are accepted", n, v.Name, v.Version, cut, len(body))
+				t.Errorf("line %d: %s version %d: %d of %d bytes are accepted", i+1, v.Name, v.Version, cut, len(body))
 			} else {
 				require.ErrorIs(t, err, wire.ErrMalformed)
 			}
 		}
-	})
+	}
 }

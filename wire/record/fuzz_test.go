@@ -16,13 +16,15 @@ import (
 const fuzzLimit = 1 << 20
 
 func addOracleSeeds(f *testing.F) {
-	for _, name := range []string{"batches/good.jsonl.gz", "batches/bad.jsonl.gz"} {
-		oracle.JSONLines(f, name, func(_ int, v struct{ Hex string }) {
-			if b := unhex(f, v.Hex); len(b) > 0 && len(b) < 4000 {
-				f.Add(b)
-			}
-		})
+	add := func(digits string) {
+		if b := unhex(f, digits); len(b) > 0 && len(b) < 4000 {
+			f.Add(b)
+		}
 	}
+	for _, v := range goodCases(f) {
+		add(v.Hex)
+	}
+	oracle.JSONLines(f, "batches/bad.jsonl.gz", func(_ int, v struct{ Hex string }) { add(v.Hex) })
 }
 
 // FuzzRecordBatchV2 takes the bytes as they are: cutting, validating, reading and checking must agree with each other.
@@ -83,12 +85,12 @@ func readOut(t *testing.T, it *record.Iterator, openErr error) {
 // FuzzRecordBatchIter gets past the checksum: the bytes are a batch's attributes, count and records, framed soundly.
 // What can be read is written again by a Builder and must then read the same; CheckRecords must agree.
 func FuzzRecordBatchIter(f *testing.F) {
-	oracle.JSONLines(f, "batches/good.jsonl.gz", func(_ int, v struct{ Hex string }) {
+	for _, v := range goodCases(f) {
 		b := unhex(f, v.Hex)
 		if h, err := record.ParseHeader(b); err == nil && h.Size() < 4000 {
 			f.Add(h.Attributes, h.Count, b[record.HeaderSize:h.Size()])
 		}
-	})
+	}
 	d := compress.NewDecompressor()
 	f.Fuzz(func(t *testing.T, attributes int16, count int32, records []byte) {
 		batch := append(make([]byte, record.HeaderSize), records...)
@@ -153,11 +155,11 @@ func FuzzLegacyBatch(f *testing.F) {
 		f.Add(byte(2), codec, append(legacyMessage(0, 0, 1, nil, []byte("a")), legacyMessage(0, 0, 2, []byte("b"), nil)...))
 		f.Add(byte(3), codec, append(legacyMessage(1, 0, 0, nil, []byte("a")), legacyMessage(1, 0, 1, []byte("b"), nil)...))
 	}
-	oracle.JSONLines(f, "batches/good.jsonl.gz", func(_ int, v struct{ Hex string }) {
+	for _, v := range goodCases(f) {
 		if b := unhex(f, v.Hex); len(b) > 18 && b[16] < 2 && len(b) < 4000 {
 			f.Add(b[16], b[17], b[18:])
 		}
-	})
+	}
 	d := compress.NewDecompressor()
 	var writers [5]*compress.Compressor
 	for i := range writers {

@@ -55,9 +55,16 @@ type goodCase struct {
 	Batches []oracleBatch
 }
 
-func goodCases(t testing.TB) (cases []goodCase) {
-	oracle.JSONLines(t, "batches/good.jsonl.gz", func(_ int, v goodCase) { cases = append(cases, v) })
-	return cases
+// allGoodCases is read by the first test that needs it.
+var allGoodCases []goodCase
+
+func goodCases(t testing.TB) []goodCase {
+	if allGoodCases == nil {
+		var all []goodCase
+		oracle.JSONLines(t, "batches/good.jsonl.gz", func(_ int, v goodCase) { all = append(all, v) })
+		allGoodCases = all
+	}
+	return allGoodCases
 }
 
 func unhex(t testing.TB, s string) []byte {

@@ -55,10 +55,11 @@ func TestLargeCompressedBatchesAreCheckedAsPlainOnes(t *testing.T) {
 	found, err := record.CheckRecords(plain, o, checks)
 	require.NoError(t, err)
 	require.NotEmpty(t, found.Errors)
+	records := large()
 	for _, codec := range []compress.Codec{compress.Gzip, compress.Snappy, compress.Lz4, compress.Zstd} {
 		c, err := compress.NewCompressor(codec, compress.DefaultLevel)
 		require.NoError(t, err)
-		batch := large().SealCompressed(nil, record.NoProducer(), c)
+		batch := records.SealCompressed(nil, record.NoProducer(), c)
 		record.PatchBase(batch, 700, 3)
 		have, err := outlines(t, batch)
 		require.NoError(t, err)
