@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // streamed puts the pieces of a Stream together.
@@ -72,6 +73,10 @@ func TestStreamsReadWhatAppendReads(t *testing.T) {
 	d := compress.NewDecompressor()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int{0, 1, 100, 70_000, 300_000, 5 << 20} {
+		damages := 3
+		if size > 1<<20 {
+			damages = wiretest.Effort(t, 1, 3)
+		}
 		src := bytes.Repeat([]byte("a line of a log, and "), size/21+1)[:size]
 		copy(src[size/2:], noise(size/5))
 		for name, packed := range forms(t, src) {
@@ -84,7 +89,7 @@ func TestStreamsReadWhatAppendReads(t *testing.T) {
 				_, err = streamed(d, c, packed, size-1)
 				require.ErrorIs(t, err, compress.ErrTooLarge, what)
 			}
-			for range 3 {
+			for range damages {
 				bad := bytes.Clone(packed[:rnd.IntN(len(packed)+1)])
 				if rnd.IntN(2) == 0 && len(bad) > 0 {
 					bad = bytes.Clone(packed)
