@@ -32,11 +32,8 @@ type backlog struct {
 }
 
 func (b backlog) run(t *testing.T) {
-	cluster := []fakebroker.Option{fakebroker.Brokers(3), fewInternalPartitions,
-		// Followers would only copy the megabytes: what is slow here lies between the pipe and the leaders.
-		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 6, Replicas: 1}),
-		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "out", Partitions: 6, Replicas: 1}),
-		fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "pipe", ProducerByteRate: b.quota})}
+	cluster := []fakebroker.Option{fakebroker.Brokers(3), fakebroker.Topic("orders", 6), fakebroker.Topic("out", 6),
+		fewInternalPartitions, fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "pipe", ProducerByteRate: b.quota})}
 	if b.profile != "" {
 		cluster = append(cluster, fakebroker.Profile(b.profile))
 	}
