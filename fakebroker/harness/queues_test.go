@@ -18,7 +18,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestQueuesSurviveFailover: three workers share a queue while the brokers that lend its records, remember what is done, and coordinate
@@ -46,7 +45,6 @@ func TestQueuesSurviveFailover(t *testing.T) {
 				r := newReplicated(t, fakebroker.Config("share.coordinator.state.topic.replication.factor", "3"),
 					fakebroker.Config("share.coordinator.state.topic.min.isr", "2"), fakebroker.Config("share.coordinator.state.topic.num.partitions", "3"))
 				r.create("jobs")
-				r.every = wiretest.Effort(t, 3*r.every, r.every)
 				_, err := admin.New(r.cl).AlterConfigs(t.Context(), admin.ConfigChange{Resource: admin.Resource{Type: admin.GroupResource, Name: "workers"},
 					Name: "share.auto.offset.reset", Value: "earliest"})
 				require.NoError(t, err)
