@@ -220,7 +220,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	c.responses++
 	if c.responses == 1 {
 		l.trouble.down, l.trouble.downErr = period{}, nil
-		l.c.reached.Store(c.addr, true)
+		l.c.reached.add(c.addr)
 	}
 	l.failures = 0
 	l.served = sent.At

@@ -116,13 +116,28 @@ func sizeHint(calls []*core.Call, cause error) string {
 		"(socket.request.max.bytes; 1,046,528 at Azure Event Hubs): set producer.MaxRequestSize(1_000_000)", size)
 }
 
-// reachedAddresses has each address at which a broker has responded.
-type reachedAddresses struct{ sync.Map }
+// reachedAddresses has each address at which a broker has responded. It is no sync.Map, because each package that can
+// reach one compiles 128 functions for it.
+type reachedAddresses struct {
+	mu  sync.Mutex
+	all map[string]bool
+}
+
+func (r *reachedAddresses) add(addr string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.all == nil {
+		r.all = map[string]bool{}
+	}
+	r.all[addr] = true
+}
 
 // hint completes the hint for an address that cannot be reached, with the setting that has the address. One
 // that has worked is not misconfigured.
 func (r *reachedAddresses) hint(addr string, broker int32, hint string) string {
-	if _, reached := r.Load(addr); reached {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.all[addr] {
 		return "this address has worked before, so its broker is down or cut off"
 	}
 	if broker < 0 {

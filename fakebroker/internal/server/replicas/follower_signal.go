@@ -31,11 +31,13 @@ func (c *Signal) MaxWait(now time.Time, most time.Duration) time.Duration {
 
 // FollowerSignal returns the signal of a follower, by its broker id.
 func (m *Manager) FollowerSignal(broker int32) *Signal {
-	if c, ok := m.replication.signals.Load(broker); ok {
-		return c.(*Signal)
+	r := m.replication
+	r.signalsMu.Lock()
+	defer r.signalsMu.Unlock()
+	if r.signals[broker] == nil {
+		r.signals[broker] = new(Signal)
 	}
-	c, _ := m.replication.signals.LoadOrStore(broker, new(Signal))
-	return c.(*Signal)
+	return r.signals[broker]
 }
 
 // Count returns how often the signal was raised. A waiting fetch ends when it changes.

@@ -31,11 +31,14 @@ type replication struct {
 	sent        *throttle    // limits what is sent to followers
 	fetchers    map[int32]*replica.Fetcher
 	moving      map[int32][]*replica.Partition // by leader: replicas that start fetching once all roles are set
-	signals     sync.Map                       // *Signal by broker id
+
+	signalsMu sync.Mutex
+	signals   map[int32]*Signal // by broker id
 }
 
 func newReplication(m *Manager) *replication {
 	r := &replication{m: m, fetchers: make(map[int32]*replica.Fetcher), moving: make(map[int32][]*replica.Partition)}
+	r.signals = make(map[int32]*Signal)
 	r.epoch.Store(machine.AnyEpoch)
 	c := m.meta.Config()
 	r.options = replica.Options{Logger: m.log, Changed: m.Changed, Observer: m.opts.ReplicaObserver,
