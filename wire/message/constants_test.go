@@ -4,7 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -58,14 +58,16 @@ var enumPrefixes = []struct{ class, prefix string }{
 
 // constants are the names and values in constants.go.
 func constants(t *testing.T) map[string]int64 {
-	set := token.NewFileSet()
-	f, err := parser.ParseFile(set, "constants.go", nil, 0)
+	text, err := os.ReadFile("constants.go")
+	require.NoError(t, err)
+	f, err := parser.ParseFile(token.NewFileSet(), "constants.go", text, 0)
 	require.NoError(t, err)
 	values := map[string]int64{}
 	for _, d := range f.Decls {
 		for _, s := range d.(*ast.GenDecl).Specs {
 			v := s.(*ast.ValueSpec)
-			value, err := strconv.ParseInt(types.ExprString(v.Values[0]), 10, 64)
+			literal := text[v.Values[0].Pos()-f.FileStart : v.Values[0].End()-f.FileStart]
+			value, err := strconv.ParseInt(string(literal), 10, 64)
 			require.NoError(t, err)
 			values[v.Names[0].Name] = value
 		}

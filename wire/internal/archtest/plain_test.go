@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -67,12 +66,12 @@ func isErrorCheck(s *ast.IfStmt) bool {
 	}
 	var kept []string
 	for _, left := range assign.Lhs {
-		if name := types.ExprString(left); name != "_" {
+		if name := textOf(left); name != "_" {
 			kept = append(kept, name)
 		}
 	}
 	_, isCall := assign.Rhs[0].(*ast.CallExpr)
-	return isCall && strings.Join(kept, ",") == "err" && types.ExprString(s.Cond) == "err != nil"
+	return isCall && strings.Join(kept, ",") == "err" && textOf(s.Cond) == "err != nil"
 }
 
 func isAnd(x ast.Expr) bool {

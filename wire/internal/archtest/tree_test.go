@@ -3,6 +3,7 @@ package archtest
 import (
 	"go/ast"
 	"go/parser"
+	"go/printer"
 	"go/token"
 	"io/fs"
 	"os"
@@ -165,4 +166,14 @@ func topPackage(dir string) string {
 	}
 	first, _, _ := strings.Cut(dir, "/")
 	return first
+}
+
+// textOf returns the source of an expression. Package go/types can do that too, but takes four seconds to compile.
+func textOf(e ast.Expr) string {
+	if name, ok := e.(*ast.Ident); ok {
+		return name.Name
+	}
+	var text strings.Builder
+	_ = printer.Fprint(&text, token.NewFileSet(), e) // a Builder cannot fail
+	return text.String()
 }

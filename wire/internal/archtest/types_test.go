@@ -2,7 +2,6 @@ package archtest
 
 import (
 	"go/ast"
-	"go/types"
 	"maps"
 	"path"
 	"slices"
@@ -36,7 +35,7 @@ func (f productFile) specs() []ast.Spec {
 // fullName returns the name of a type with its package, such as "consumer/internal/claims.Group" or "sync.Mutex". It
 // drops a star and type arguments.
 func (f productFile) fullName(typ ast.Expr) string {
-	name := strings.TrimPrefix(types.ExprString(typ), "*")
+	name := strings.TrimPrefix(textOf(typ), "*")
 	name, _, _ = strings.Cut(name, "[")
 	qualifier, selected, imported := strings.Cut(name, ".")
 	if !imported {

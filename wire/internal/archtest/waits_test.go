@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"regexp"
 	"slices"
 	"strconv"
@@ -78,7 +77,7 @@ func TestMachinesUseOnlyThePurePartsOfWait(t *testing.T) {
 		}
 		assert.False(t, file.imports(modulePath+"/client/seam/wait"), "%s imports client/seam/wait", file.path)
 		for node := range ast.Preorder(file.syntax) {
-			if s, ok := node.(*ast.SelectorExpr); ok && types.ExprString(s.X) == "wait" {
+			if s, ok := node.(*ast.SelectorExpr); ok && textOf(s.X) == "wait" {
 				impure := []string{"Sleep", "Pause", "Signal", "Inbox", "NewInbox"}
 				assert.NotContains(t, impure, s.Sel.Name, file.path)
 			}
@@ -124,7 +123,7 @@ func doubledTargets(s *ast.AssignStmt) (found []string) {
 		if op, ok := operators[s.Tok]; ok {
 			value = &ast.BinaryExpr{X: target, Op: op, Y: value}
 		}
-		if name := types.ExprString(target); multiplies(value, name) {
+		if name := textOf(target); multiplies(value, name) {
 			found = append(found, name)
 		}
 	}
@@ -133,7 +132,7 @@ func doubledTargets(s *ast.AssignStmt) (found []string) {
 
 // doubledParameters returns the parameters of fn that it multiplies in a call of itself.
 func doubledParameters(fn *ast.FuncDecl, call *ast.CallExpr) (found []string) {
-	if fn == nil || !strings.HasSuffix("."+types.ExprString(call.Fun), "."+fn.Name.Name) {
+	if fn == nil || !strings.HasSuffix("."+textOf(call.Fun), "."+fn.Name.Name) {
 		return nil
 	}
 	var parameters []*ast.Ident
@@ -156,7 +155,7 @@ func multiplies(value ast.Expr, variable string) bool {
 		if !ok {
 			continue
 		}
-		x, y := types.ExprString(b.X), types.ExprString(b.Y)
+		x, y := textOf(b.X), textOf(b.Y)
 		switch {
 		case b.Op == token.MUL && x == variable && slices.Contains(factors, y),
 			b.Op == token.MUL && y == variable && slices.Contains(factors, x),
@@ -181,11 +180,11 @@ func powersOfTime(statement ast.Node) (found []string) {
 			names = append(names, n.Name)
 		case *ast.BinaryExpr:
 			if _, constant := n.Y.(*ast.BasicLit); n.Op == token.SHL && !constant {
-				found = append(found, types.ExprString(n))
+				found = append(found, textOf(n))
 			}
 		case *ast.CallExpr:
-			if slices.Contains([]string{"math.Pow", "math.Exp2", "math.Ldexp"}, types.ExprString(n.Fun)) {
-				found = append(found, types.ExprString(n))
+			if slices.Contains([]string{"math.Pow", "math.Exp2", "math.Ldexp"}, textOf(n.Fun)) {
+				found = append(found, textOf(n))
 			}
 		}
 		return true
