@@ -18,14 +18,14 @@ import (
 
 // mainTypes has the main type of each package, and a limit for the functions that naming it compiles.
 var mainTypes = map[string]int{
-	"admin.Admin":                 500,
-	"client.Client":               500,
-	"consumer.Consumer":           500,
-	"fakebroker/harness.Recorder": 500,
-	"groupmember.Member":          500,
-	"producer.Producer":           500,
-	"txn.Session":                 500,
-	"txn/stream.App":              600,
+	"admin.Admin":                 150,
+	"client.Client":               150,
+	"consumer.Consumer":           380,
+	"fakebroker/harness.Recorder": 400,
+	"groupmember.Member":          150,
+	"producer.Producer":           330,
+	"txn.Session":                 400,
+	"txn/stream.App":              470,
 }
 
 // Go compiles the methods of a generic type again in every package that can reach the type, even through private
@@ -37,7 +37,7 @@ var mainTypes = map[string]int{
 // and hide their type behind an interface, like timeline.Map, turn the method into a function, or stop embedding a type
 // with many methods in it.
 func TestUsersCompileFewFunctions(t *testing.T) {
-	limits := map[string]int{"testdata/oneline": 100, "avro": 1200, "shop": 3400}
+	limits := map[string]int{"testdata/oneline": 100, "avro": 1080, "shop": 1800}
 	overlay := map[string]string{}
 	for typ, limit := range mainTypes {
 		dir := "testdata/" + path.Base(typ)
