@@ -96,6 +96,7 @@ func TestFailuresEndTheRun(t *testing.T) {
 		{"a flaky interop test", "interop", "fakebroker/interop/m_test.go", flaky, "bad luck"},
 		{"another command", "fresh", "README.md", "$ go run ./examples/eos\n$ make\n", "lacks the command: go test"},
 		{"a loss", "fresh", "examples/eos/main.go", strings.Replace(example, "lost 0", "lost 1", 1), "fresh failed"},
+		{"a signal", "installing", ".ci/installing", "kill $PPID", "stage installing failed"},
 		{"an unknown stage", "frsh", "empty", "", "no stage frsh; there are: alerts applications"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
