@@ -47,6 +47,13 @@ type misfit struct {
 	err error
 }
 
+// explains reports whether e is about the Go type of m, in its field. Go 1.26 gives a path of the struct's names.
+// Go 1.27 gives the record's own keys, in their case, and with the indexes of arrays and the keys of maps.
+func (m misfit) explains(e *json.UnmarshalTypeError) bool {
+	inField := m.field == "" || strings.Contains(strings.ToLower("."+e.Field+"."), strings.ToLower("."+m.field+"."))
+	return inField && e.Type != nil && format.Pointee(e.Type) == m.goType
+}
+
 var timeType = reflect.TypeFor[time.Time]()
 
 // blame returns the error of json.Unmarshal, as a format.Misfit if it comes from a place where no value fits.
@@ -55,8 +62,8 @@ func (f *fit) blame(err error) error {
 	_, isTime := errors.AsType[*time.ParseError](err)
 	isTime = isTime || strings.HasPrefix(err.Error(), "Time.UnmarshalJSON") // that error has no type
 	for _, m := range f.misfits {
-		inField := hasPath && strings.HasSuffix("."+wrongType.Field, "."+m.field)
-		if inField || (isTime && m.goType == timeType) {
+		explained := hasPath && m.explains(wrongType)
+		if explained || (isTime && m.goType == timeType) {
 			return fmt.Errorf("%w: %w", m.err, err)
 		}
 	}
