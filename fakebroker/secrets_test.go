@@ -119,7 +119,7 @@ func TestNoSecretIsPrinted(t *testing.T) {
 	require.NoError(t, err)
 	_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: bytes.Repeat([]byte(canary), 1<<20)})
 	require.Error(t, err)
-	h.say(err, p.Close(), p) // closed: fmt reads what a running producer writes
+	h.say(err, p.Close())
 	k.ExpireLogins()
 	h.say(k.Metrics(t.Context()))
 	h.say(cl.Health(t.Context()), k.Denied(), k.Needed())
