@@ -21,6 +21,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,7 +41,8 @@ func provider(t *testing.T, response http.HandlerFunc) string {
 }
 
 func config(endpoint string) oidc.Config {
-	return oidc.Config{Endpoint: endpoint, ClientID: "app", ClientSecret: "canary&1", RetryBackoff: time.Millisecond}
+	return oidc.Config{Endpoint: endpoint, ClientID: "app", ClientSecret: "canary&1",
+		ConnectTimeout: time.Minute, ReadTimeout: time.Minute, RetryBackoff: time.Millisecond}
 }
 
 // get fetches one token from a source.
@@ -102,9 +104,9 @@ func TestProvidersThatGiveNoToken(t *testing.T) {
 		}, false, []string{" attempt", "timeout"}},
 	} {
 		conf := config(provider(t, c.response) + "?tenant=canary")
-		conf.RetryBackoffMax, conf.ReadTimeout = 20*time.Millisecond, 10*time.Millisecond
-		if c.final {
-			conf.ReadTimeout = time.Minute
+		conf.RetryBackoffMax = 20 * time.Millisecond
+		if slices.Contains(c.says, "timeout") {
+			conf.ReadTimeout = 10 * time.Millisecond // only for the provider that never responds: the others may be slow
 		}
 		_, err := get(t, oidc.ClientCredentials(conf))
 		require.Error(t, err)
