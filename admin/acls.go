@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/acl"
@@ -28,7 +27,7 @@ func (a *Admin) DescribeACLs(ctx context.Context, filter acl.Filter) (acl.Rules,
 			rules = append(rules, ruleOf(r.ResourceType, r.ResourceName, r.PatternType, e.Principal, e.Host, e.Operation, e.PermissionType))
 		}
 	}
-	slices.SortFunc(rules, acl.Compare)
+	sortFunc(rules, acl.Compare)
 	return rules, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -145,9 +146,23 @@ func sortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	return slices.SortedFunc(maps.Keys(m), TopicPartition.Compare)
 }
 
+// byPartition returns the values of m in the order of sortedPartitions.
+func byPartition[V any](m map[TopicPartition]V) []V {
+	var values []V
+	for _, tp := range sortedPartitions(m) {
+		values = append(values, m[tp])
+	}
+	return values
+}
+
 // sortBy sorts a list by a key of its elements.
 func sortBy[T any, K cmp.Ordered](list []T, key func(T) K) {
-	slices.SortFunc(list, func(x, y T) int { return cmp.Compare(key(x), key(y)) })
+	sortFunc(list, func(x, y T) int { return cmp.Compare(key(x), key(y)) })
+}
+
+// sortFunc is slices.SortFunc, which Go would compile again for each type of row: over a third of this package's code.
+func sortFunc[T any](list []T, compare func(x, y T) int) {
+	sort.Slice(list, func(i, j int) bool { return compare(list[i], list[j]) < 0 })
 }
 
 // text returns "" for null.

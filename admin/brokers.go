@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sort"
 	"strings"
 	"sync"
 
@@ -60,7 +61,7 @@ func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, send fun
 		return joinErrors(inOrder(failed))
 	})
 	rows := slices.Concat(inOrder(found)...)
-	slices.SortStableFunc(rows, func(x, y R) int { return strings.Compare(id(x), id(y)) })
+	sort.SliceStable(rows, func(i, j int) bool { return id(rows[i]) < id(rows[j]) })
 	// Two brokers may return the same id if its coordinator moved in between.
 	rows = slices.CompactFunc(rows, func(x, y R) bool { return id(x) == id(y) })
 	return rows, err

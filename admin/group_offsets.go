@@ -76,7 +76,7 @@ func (a *Admin) listGroupOffsets(ctx context.Context, group string, stable bool,
 		if err != nil && len(found) == 0 {
 			return nil, err
 		}
-		rows = slices.SortedFunc(maps.Values(found), func(x, y GroupOffset) int { return x.Compare(y.TopicPartition) })
+		rows = byPartition(found)
 		rows = slices.DeleteFunc(rows, func(o GroupOffset) bool { return o.Offset < 0 && o.Err == nil })
 	}
 	for _, tp := range partitions {

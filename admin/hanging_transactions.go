@@ -121,7 +121,7 @@ func (a *Admin) openTransactions(ctx context.Context, search HangingSearch, part
 			}
 		}
 	}
-	slices.SortFunc(open, func(x, y HangingTransaction) int {
+	sortFunc(open, func(x, y HangingTransaction) int {
 		return cmp.Or(x.Compare(y.TopicPartition), cmp.Compare(x.Producer.TxnStart, y.Producer.TxnStart))
 	})
 	return open, err

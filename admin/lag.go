@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -167,7 +165,7 @@ func (g *GroupLag) fillCommitted(committed groupOffsets) {
 			all[tp] = p
 		}
 	}
-	g.Partitions = slices.SortedFunc(maps.Values(all), func(x, y PartitionLag) int { return x.Compare(y.TopicPartition) })
+	g.Partitions = byPartition(all)
 }
 
 // fillShare fills the row of a share group, whose lag the brokers compute.

@@ -70,7 +70,7 @@ func (a *Admin) logDirsOf(ctx context.Context, broker int32) ([]LogDir, error) {
 					Bytes: p.PartitionSize, Future: p.IsFutureKey, OffsetLag: p.OffsetLag})
 			}
 		}
-		slices.SortFunc(d.Replicas, func(x, y ReplicaInDir) int { return x.Compare(y.TopicPartition) })
+		sortFunc(d.Replicas, func(x, y ReplicaInDir) int { return x.Compare(y.TopicPartition) })
 		rows = append(rows, d)
 	}
 	return rows, nil

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -67,6 +66,6 @@ func (a *Admin) ListReassignments(ctx context.Context) ([]Reassignment, error) {
 			rows = append(rows, Reassignment{TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
 		}
 	}
-	slices.SortFunc(rows, func(x, y Reassignment) int { return x.Compare(y.TopicPartition) })
+	sortFunc(rows, func(x, y Reassignment) int { return x.Compare(y.TopicPartition) })
 	return rows, nil
 }
