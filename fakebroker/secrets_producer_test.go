@@ -3,6 +3,7 @@
 package fakebroker_test
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,6 +26,8 @@ func TestAPrintedProducerShowsNoSecret(t *testing.T) {
 	require.NoError(t, err)
 	_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Key: []byte(canary), Value: []byte(canary)})
 	require.NoError(t, err)
+	_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: bytes.Repeat([]byte(canary), 1<<20)})
+	require.Error(t, err, "too large")
 	require.NoError(t, p.Close())
 	cl.Close()
 
