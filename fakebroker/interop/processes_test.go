@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -226,5 +227,8 @@ func execute(cmd *exec.Cmd, stdin string) (result, error) {
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		return result{}, fmt.Errorf("%v: %w", cmd.Args, err)
 	}
-	return result{out.String(), errs.String(), cmd.ProcessState.ExitCode()}, nil
+	return result{out.String(), stillWaiting.ReplaceAllString(errs.String(), ""), cmd.ProcessState.ExitCode()}, nil
 }
+
+// stillWaiting is a line that any command of ottla prints on a slow machine.
+var stillWaiting = regexp.MustCompile(`(?m)^ottla: still waiting.*\n`)

@@ -99,6 +99,9 @@ func (b broker) join(t *testing.T, group, instance, topic string, partitions ...
 // announcement is the line with which every plan and change names its cluster or registry.
 var announcement = regexp.MustCompile(`(?m)^ottla: (cluster|registry) \S+ \([^)]*\)\n`)
 
+// stillWaiting is a line that any command prints on a slow machine. The tests in virtual time check it.
+var stillWaiting = regexp.MustCompile(`(?m)^ottla: still waiting.*\n`)
+
 // typed runs one command line with something on stdin. It leaves out the announcement, which has its own test.
 func typed(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
@@ -116,7 +119,7 @@ func typedRaw(t *testing.T, stdin string, args ...string) (code int, stdout, std
 		std.Dial = dialNoDefault
 	}
 	code = run(ctx, args, std)
-	return code, out.String(), errs.String()
+	return code, out.String(), stillWaiting.ReplaceAllString(errs.String(), "")
 }
 
 var errDefaultAddress = errors.New("a test does not dial a default address")

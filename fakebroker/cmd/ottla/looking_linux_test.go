@@ -47,7 +47,7 @@ func TestConsumeLeavesItsGroupAtEveryEnd(t *testing.T) {
 		require.Error(t, cmd.Wait())
 
 		require.Equal(t, map[string]int{"head": 141, "hangup": 130}[group], cmd.ProcessState.ExitCode(), "%s", &errs)
-		require.Empty(t, announcement.ReplaceAllString(errs.String(), ""))
+		require.Empty(t, stillWaiting.ReplaceAllString(announcement.ReplaceAllString(errs.String(), ""), ""))
 		groups, err := k.adm.DescribeGroups(t.Context(), group)
 		require.NoError(t, err)
 		require.Empty(t, groups[0].Members)
