@@ -2,16 +2,31 @@ package interop
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
+
+// thirdOffsetFetch calls a function when three OffsetFetch requests have got a response.
+type thirdOffsetFetch struct {
+	client.NopObserver
+	responses atomic.Int32
+	then      func()
+}
+
+func (o *thirdOffsetFetch) Requested(e client.RequestEvent) {
+	if e.Key == wire.KeyOffsetFetch && e.Err == nil && o.responses.Add(1) == 3 {
+		o.then()
+	}
+}
 
 // TestListedOffsetsAreStable lists offsets that an open transaction is about to commit, at Apache Kafka and at this broker.
 func TestListedOffsetsAreStable(t *testing.T) {
@@ -34,9 +49,11 @@ func TestListedOffsetsAreStable(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 3, rows[0].Offset)
 		for _, some := range [][]admin.TopicPartition{{tp}, nil} {
-			short, cancel := context.WithTimeout(ctx, time.Second)
-			_, err = a.ListGroupOffsets(short, "stable", some...)
+			waiting, cancel := context.WithTimeout(ctx, testTimeout)
+			impatient := admin.New(newClient(t, addr, client.Observe(&thirdOffsetFetch{then: cancel})))
+			_, err = impatient.ListGroupOffsets(waiting, "stable", some...)
 			cancel()
+			require.ErrorIs(t, err, context.Canceled)
 			require.ErrorIs(t, err, errcode.UnstableOffsetCommit)
 		}
 		require.NoError(t, tx.Commit(ctx))
