@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +26,8 @@ func body(t testing.TB, kind, schema string) string {
 
 // Schemas that would exhaust time or memory are refused, and the registry keeps working.
 func TestHostileSchemas(t *testing.T) {
+	info, _ := debug.ReadBuildInfo()
+	raced := slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 	r := registry.Start(t, fakebroker.Start(t, cheap))
 	deep := func(open, core, shut string) string {
 		return strings.Repeat(open, 10_000) + core + strings.Repeat(shut, 10_000)
@@ -47,7 +51,9 @@ func TestHostileSchemas(t *testing.T) {
 		status, answer := call(r, "POST", "/subjects/s/versions", request)
 		runtime.ReadMemStats(&after)
 		t.Logf("%s, %s: %v, %d MB", c.kind, c.problem, time.Since(began), (after.TotalAlloc-before.TotalAlloc)>>20)
-		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(64<<20))
+		if !raced { // the race detector allocates more; the plain run holds this limit
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(64<<20))
+		}
 		require.Equal(t, http.StatusUnprocessableEntity, status)
 		require.Contains(t, answer, c.problem)
 	}
