@@ -52,6 +52,7 @@ type tab struct {
 	refusals *atomic.Int32 // responses with the status 400 or 409 that the test still expects
 }
 
+// newTab opens a tab for a console that has started. So the tab closes first, and never reports the end of its stream.
 func newTab(t *testing.T, url string) *tab {
 	ctx, cancel := chromedp.NewContext(browser)
 	messages, ended := chromedp.Console(ctx), make(chan struct{})

@@ -30,7 +30,7 @@ func TestPagesShowWhatIsAbortedLostAndSet(t *testing.T) {
 	require.NoError(t, tx.Abort(t.Context()))
 	_, err = s.k.AwaitTransaction(t.Context(), "till", fakebroker.TransactionIs(fakebroker.TransactionCompleteAbort))
 	require.NoError(t, err)
-	s.url = console.Start(t, s.k, func(c *console.Config) { c.Label = "prod" }).URL
+	s.tab = newTab(t, console.Start(t, s.k, func(c *console.Config) { c.Label = "prod" }).URL)
 
 	const field = `[aria-label="retention.ms"]`
 	s.atEachWidth(func(picture func(string)) {
