@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
-	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -24,7 +23,7 @@ type batch struct {
 	cap int            // capacity of the builder's chunk
 	// full is the size at which the batch takes no more records. part.passMark runs before the size exceeds mark.
 	full, mark int
-	batchLedger
+	ledger
 
 	part   *part
 	m      machine.Batch
@@ -45,11 +44,6 @@ type batch struct {
 	// callbacks have run.
 	completed, releaseLate bool
 }
-
-type (
-	batchLedger = ledger.Ledger[Ack, *waiter, *interceptedRecord]
-	waitingSend = ledger.Waiting[*waiter]
-)
 
 // newBatch takes a batch from the pool. The batch takes ownership of chunk. The flushes after next wait for it.
 func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time, next *place) *batch {
@@ -95,8 +89,8 @@ func (b *batch) describeAges() {
 }
 
 // setLedger replaces the entries by a subset.
-func (b *batch) setLedger(g batchLedger) {
-	b.batchLedger = g
+func (b *batch) setLedger(g ledger) {
+	b.ledger = g
 	b.opened = g.AddedAt(0, b.opened)
 	for _, w := range g.Waiters {
 		w.Send.batch = b
@@ -149,7 +143,7 @@ func (p *Producer) unref(b *batch) {
 	if b.refs.Add(-1) > 0 {
 		return
 	}
-	b.batchLedger.Reset()
+	b.ledger.Reset()
 	b.result = batchResult{}
 	b.completed = false
 	b.releaseLate = false

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -66,14 +65,14 @@ func (p *Producer) reportBatch(b *batch) {
 func (l *loop) failBatch(b *batch, v *machine.Verdict) {
 	single, whole := l.p.buildErrors(b, v)
 	b.result = batchResult{base: -1, appended: -1, err: whole}
-	failed := &b.batchLedger
+	failed := &b.ledger
 	if len(b.Refused) > 0 { // those are counted already
 		failed = new(b.Subset(b.opened, func(i int) bool { return !b.IsRefused(i) }))
 	}
 	cause := whole
 	if len(single) > 0 {
 		for i, entry := range b.EntryOfEachRecord() {
-			if err := single[int32(i)]; err != nil && entry != ledger.NoEntry {
+			if err := single[int32(i)]; err != nil && entry != noEntry {
 				b.Refuse(entry, err)
 				cause = err // more specific than the error of the other records
 			}

@@ -95,7 +95,7 @@ const (
 )
 
 // noteFailure reports the records of a batch that have failed with err.
-func (l *loop) noteFailure(pt *part, failed *batchLedger, v *machine.Verdict, err error) {
+func (l *loop) noteFailure(pt *part, failed *ledger, v *machine.Verdict, err error) {
 	p, topic := l.p, pt.topic.name
 	seam.Note(p.cl, client.NoteEvent{
 		Role: "producer", Kind: "batch-failed", Topic: topic, Partition: pt.index, Text: err.Error(), Err: v.Code,

@@ -3,7 +3,6 @@ package producer
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -57,9 +56,9 @@ func (l *loop) refuseRecords(v *machine.Verdict) machine.Event {
 	errs, _ := l.p.buildErrors(b, v)
 	entries := b.EntryOfEachRecord()
 	isNamed := func(i int) bool { return errs[int32(i)] != nil }
-	var named batchLedger
+	var named ledger
 	for i, entry := range entries {
-		if isNamed(i) && entry != ledger.NoEntry {
+		if isNamed(i) && entry != noEntry {
 			named.Refuse(entry, errs[int32(i)])
 			b.Refuse(entry, errs[int32(i)])
 		}

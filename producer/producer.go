@@ -15,7 +15,6 @@ import (
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/clock"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
-	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/internal/recode"
 	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
@@ -31,7 +30,7 @@ type Producer struct {
 	mem          *buffer.Memory
 	sizes        *sizing.Policy
 	requestSize  int   // of a full request
-	ageStep      int64 // ms; see ledger.AgeSteps
+	ageStep      int64 // ms; see ageSteps
 	batches      batchPool
 	unfinished   unfinished
 	waiters      sync.Pool // of *waiter
@@ -122,7 +121,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		unknown:   make(map[string]*trouble),
 		onBatch:   cl.Config().OnBatch,
 		closeDone: make(chan struct{}),
-		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ledger.AgeSteps, 1),
+		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ageSteps, 1),
 	}
 	memory := cfg.BufferMemory
 	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {

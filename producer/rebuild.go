@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -68,7 +67,7 @@ func (l *loop) rebuild(b *batch) {
 	}
 	entries := b.EntryOfEachRecord()
 	records := l.p.recoder.Filter(b.plain(), func(i int) bool {
-		return entries[i] != ledger.NoEntry && !b.Dropped[entries[i]]
+		return entries[i] != noEntry && !b.Dropped[entries[i]]
 	})
 	b.setLedger(b.Subset(b.opened, everyEntry))
 	b.dropBuffer(l.p.mem)

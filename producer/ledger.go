@@ -1,5 +1,4 @@
-// Package ledger keeps what a producer knows of the records of a batch, beside their bytes.
-package ledger
+package producer
 
 import (
 	"slices"
@@ -8,31 +7,29 @@ import (
 	"github.com/ottla-kafka/ottla/producer/internal/runs"
 )
 
-// Ledger has an entry for each record of a batch that waits for its result.
+// ledger has an entry for each record of a batch that waits for its result.
 //
 // Entries and encoded records normally match. Records that fail alone cause three exceptions:
 //
 //	Silent    The first encoded records have no entries. They have expired while the batch was in doubt.
 //	Refused   These entries have no encoded records. Their errors wait, so that callbacks run in order.
 //	Dropped   These entries have had their results. They and their records stay until the batch is rebuilt.
-//
-// A is what a callback gets, W a call of Send, and X the interceptors' state of a record.
-type Ledger[A, W, X any] struct {
+type ledger struct {
 	Async   int   // entries with a callback from Submit
 	NextAge int64 // a record that is added from this time on (Unix ms) begins an age
-	Entries runs.List[A]
+	Entries runs.List[Ack]
 
-	Waiters     []Waiting[W] // calls of Send
-	Intercepted []X          // one for each entry, if there are interceptors
-	ages        []age        // in order; the entries before the first are as old as the batch
+	Waiters     []waitingSend        // calls of Send
+	Intercepted []*interceptedRecord // one for each entry, if there are interceptors
+	ages        []age                // in order; the entries before the first are as old as the batch
 	Silent      int
 	Refused     map[int32]error
 	Dropped     map[int]bool
 }
 
-// Waiting is a call of Send and the index of its entry.
-type Waiting[W any] struct {
-	Send W
+// waitingSend is a call of Send and the index of its entry.
+type waitingSend struct {
+	Send *waiter
 	At   int
 }
 
@@ -42,16 +39,16 @@ type age struct {
 	added time.Time
 }
 
-// AgeSteps is the number of ages in delivery.timeout.ms. A record loses less than one of them.
-const AgeSteps = 128
+// ageSteps is the number of ages in delivery.timeout.ms. A record loses less than one of them.
+const ageSteps = 128
 
 // BeginAge makes the next entry the first of an age.
-func (g *Ledger[A, W, X]) BeginAge(now time.Time) {
+func (g *ledger) BeginAge(now time.Time) {
 	g.ages = append(g.ages, age{first: g.Entries.Len(), added: now})
 }
 
 // AddedAt returns about when an entry was added, and not a later time. opened is the time of the first.
-func (g *Ledger[A, W, X]) AddedAt(entry int, opened time.Time) time.Time {
+func (g *ledger) AddedAt(entry int, opened time.Time) time.Time {
 	for _, a := range slices.Backward(g.ages) {
 		if a.first <= entry {
 			return a.added
@@ -61,7 +58,7 @@ func (g *Ledger[A, W, X]) AddedAt(entry int, opened time.Time) time.Time {
 }
 
 // FirstAddedAfter returns the first entry that was added after t. The first of all was not.
-func (g *Ledger[A, W, X]) FirstAddedAfter(t time.Time) int {
+func (g *ledger) FirstAddedAfter(t time.Time) int {
 	for _, a := range g.ages {
 		if a.added.After(t) {
 			return a.first
@@ -70,12 +67,12 @@ func (g *Ledger[A, W, X]) FirstAddedAfter(t time.Time) int {
 	return g.Entries.Len()
 }
 
-// NoEntry stands for the entry of a silent record.
-const NoEntry = -1
+// noEntry stands for the entry of a silent record.
+const noEntry = -1
 
 // EntryOfEachRecord returns the entries of the encoded records, in order.
-func (g *Ledger[A, W, X]) EntryOfEachRecord() []int {
-	entries := slices.Repeat([]int{NoEntry}, g.Silent)
+func (g *ledger) EntryOfEachRecord() []int {
+	entries := slices.Repeat([]int{noEntry}, g.Silent)
 	for i := range g.Entries.Len() {
 		if !g.IsRefused(i) {
 			entries = append(entries, i)
@@ -85,10 +82,10 @@ func (g *Ledger[A, W, X]) EntryOfEachRecord() []int {
 }
 
 // IsRefused reports whether the broker has refused the record of an entry.
-func (g *Ledger[A, W, X]) IsRefused(entry int) bool { return g.Refused[int32(entry)] != nil }
+func (g *ledger) IsRefused(entry int) bool { return g.Refused[int32(entry)] != nil }
 
 // Drop marks an entry that has had its result, and whose record must not be sent.
-func (g *Ledger[A, W, X]) Drop(entry int) {
+func (g *ledger) Drop(entry int) {
 	if g.Dropped == nil {
 		g.Dropped = map[int]bool{}
 	}
@@ -96,7 +93,7 @@ func (g *Ledger[A, W, X]) Drop(entry int) {
 }
 
 // Live returns how many entries have a record that is to be sent.
-func (g *Ledger[A, W, X]) Live() int {
+func (g *ledger) Live() int {
 	n := g.Entries.Len() - len(g.Dropped)
 	for entry := range g.Refused {
 		if !g.Dropped[int(entry)] {
@@ -108,9 +105,9 @@ func (g *Ledger[A, W, X]) Live() int {
 
 // Subset returns a ledger with the entries that are wanted and not dropped, and no silent records. Its first age begins
 // at its first entry.
-func (g *Ledger[A, W, X]) Subset(opened time.Time, wanted func(entry int) bool) Ledger[A, W, X] {
+func (g *ledger) Subset(opened time.Time, wanted func(entry int) bool) ledger {
 	keep := func(i int) bool { return wanted(i) && !g.Dropped[i] }
-	out := Ledger[A, W, X]{Entries: g.Entries.Filter(keep), NextAge: g.NextAge}
+	out := ledger{Entries: g.Entries.Filter(keep), NextAge: g.NextAge}
 	moved := make([]int, g.Entries.Len()) // the new index of each entry that is kept
 	added, ages := opened, g.ages
 	n := 0
@@ -135,7 +132,7 @@ func (g *Ledger[A, W, X]) Subset(opened time.Time, wanted func(entry int) bool) 
 	}
 	for _, w := range g.Waiters {
 		if keep(w.At) {
-			out.Waiters = append(out.Waiters, Waiting[W]{w.Send, moved[w.At]})
+			out.Waiters = append(out.Waiters, waitingSend{w.Send, moved[w.At]})
 		}
 	}
 	out.Async = out.Entries.WithCallback() - len(out.Waiters)
@@ -143,7 +140,7 @@ func (g *Ledger[A, W, X]) Subset(opened time.Time, wanted func(entry int) bool) 
 }
 
 // Refuse gives an entry an error of its own.
-func (g *Ledger[A, W, X]) Refuse(entry int, err error) {
+func (g *ledger) Refuse(entry int, err error) {
 	if g.Refused == nil {
 		g.Refused = map[int32]error{}
 	}
@@ -151,9 +148,9 @@ func (g *Ledger[A, W, X]) Refuse(entry int, err error) {
 }
 
 // Reset empties the ledger for the next batch, and keeps its memory.
-func (g *Ledger[A, W, X]) Reset() {
+func (g *ledger) Reset() {
 	g.Entries.Reset()
 	clear(g.Waiters)
 	clear(g.Intercepted)
-	*g = Ledger[A, W, X]{Entries: g.Entries, Waiters: g.Waiters[:0], Intercepted: g.Intercepted[:0], ages: g.ages[:0]}
+	*g = ledger{Entries: g.Entries, Waiters: g.Waiters[:0], Intercepted: g.Intercepted[:0], ages: g.ages[:0]}
 }
