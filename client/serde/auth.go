@@ -80,7 +80,7 @@ func (r *Registry) authorizer(c *config, user *url.Userinfo) authorizer {
 
 // addToken adds a bearer token to a request, and returns it.
 func (r *Registry) addToken(q *http.Request, source func(context.Context) (sasl.Token, error)) (string, error) {
-	t, err := r.token.get(q.Context(), struct{}{}, func() (sasl.Token, time.Time, error) {
+	t, err := r.token.Get(q.Context(), struct{}{}, func() (sasl.Token, time.Time, error) {
 		t, err := source(q.Context())
 		if err == nil && t.Value == "" {
 			err = errors.New("the source returned an empty token")

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/serde/internal/cache"
 	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 	"github.com/ottla-kafka/ottla/client/serde/internal/machine"
 )
@@ -83,7 +84,7 @@ func dependsOnID(name schemaName, err error) bool {
 func (s *untyped) judge(ctx context.Context, name schemaName, cause error) (time.Duration, error) {
 	if !dependsOnID(name, cause) {
 		s.blame.clear(name)
-		return keepFailure, cause
+		return cache.KeepFailure, cause
 	}
 	var evidence machine.Evidence
 	if e, ok := errors.AsType[*Error](cause); ok {
@@ -104,7 +105,7 @@ func (s *untyped) judge(ctx context.Context, name schemaName, cause error) (time
 	switch state {
 	case machine.Blamed:
 		out.advice = fmt.Sprintf("that has lasted for %v, so the record is given up", wait)
-		return max(keepFailure, min(wait, keepBlame)), out
+		return max(cache.KeepFailure, min(wait, keepBlame)), out
 	case machine.OnNotice:
 		out.advice = fmt.Sprintf("the record waits, and is given up if that lasts for %v", wait)
 	default:
@@ -112,7 +113,7 @@ func (s *untyped) judge(ctx context.Context, name schemaName, cause error) (time
 		out.advice = "nothing shows that the record is at fault, so it waits; " +
 			"to go on without it, pass serde.GiveUpAfter"
 	}
-	return keepFailure, out
+	return cache.KeepFailure, out
 }
 
 // judgeValue returns the error for a record that m has not decoded. A type that does not fit is the program's fault,
@@ -157,7 +158,7 @@ func (s *untyped) readsOtherType(topic string, m *format.Message) bool {
 
 // workingReaders returns the readers that have read a record of the topic, some of them twice.
 func (s *untyped) workingReaders(topic string) []*reader {
-	all := s.readers.loaded()
+	all := s.readers.Loaded()
 	for i := range s.recent { // the cache may have dropped these
 		all = append(all, s.recent[i].Load())
 	}

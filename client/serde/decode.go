@@ -145,7 +145,7 @@ func (s *untyped) open(topic string, headers producer.Headers, data []byte) (r *
 
 func (s *untyped) reader(name schemaName) (*reader, error) {
 	ctx := context.Background() // a Decoder has none
-	return s.readers.get(ctx, name, func() (r *reader, never time.Time, err error) {
+	return s.readers.Get(ctx, name, func() (r *reader, never time.Time, err error) {
 		subject := s.strategy(name.topic, s.format.Name, s.key)
 		codec, err := s.codec(ctx, subject)
 		if err != nil {

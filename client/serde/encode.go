@@ -61,7 +61,7 @@ func (s *untyped) writer(ctx context.Context, topic string) (*writer, error) {
 	if subject == "" {
 		return nil, errors.New("the subject strategy needs a record name, and the schema has none: a JSON Schema needs a title")
 	}
-	w, err := s.writers.get(ctx, topic, func() (w *writer, never time.Time, err error) {
+	w, err := s.writers.Get(ctx, topic, func() (w *writer, never time.Time, err error) {
 		w, err = s.newWriter(ctx, subject)
 		return w, never, err
 	})
@@ -182,7 +182,7 @@ func (s *untyped) moveToHeader(r *producer.Record) error {
 	if *data == nil {
 		return nil
 	}
-	w := s.writers.peek(r.Topic)
+	w := s.writers.Peek(r.Topic)
 	if w == nil || !bytes.HasPrefix(*data, w.prefix) {
 		return fmt.Errorf("%w: HeaderSender got a record that no Encoder of its Serde has made for %s", producer.ErrNotWritten, r.Topic)
 	}

@@ -1,4 +1,4 @@
-package serde
+package serde_test
 
 import (
 	"os"
@@ -7,11 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client/seam/keypage"
+	"github.com/ottla-kafka/ottla/client/serde/internal/hooks"
 )
 
-var keys = (&java{config: &config{}}).keys()
-
-func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }
+func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", hooks.Keys()) }
 
 // Users store such pages beside their own tests, so the page's text must stay.
 func TestAPageKeepsTheCommandThatWritesIt(t *testing.T) {
@@ -23,8 +22,8 @@ func TestAPageKeepsTheCommandThatWritesIt(t *testing.T) {
 			"A test writes this page: `" + command + "`.\n\n" +
 			"| key | option or field | default | what it does |\n|---|---|---|---|\n"
 		require.NoError(t, os.WriteFile("KEYS.md", []byte(page), 0o600))
-		keypage.Test(t, false, keys[:0])
-		keypage.Test(t, true, keys[:0])
+		keypage.Test(t, false, hooks.Keys()[:0])
+		keypage.Test(t, true, hooks.Keys()[:0])
 		written, err := os.ReadFile("KEYS.md")
 		require.NoError(t, err)
 		require.Equal(t, page, string(written))

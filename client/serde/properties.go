@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/property"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/client/sasl/oidc"
+	"github.com/ottla-kafka/ottla/client/serde/internal/hooks"
 )
 
 const (
@@ -57,7 +58,7 @@ func Properties(properties map[string]string) RegistryOption {
 				unknown = append(unknown, key)
 			}
 		}
-		for _, p := range append(property.UnknownKeys(unknown, properties), keys.Apply(j, own)...) {
+		for _, p := range append(property.UnknownKeys(unknown, properties), keys.Apply(nil, own)...) {
 			c.problems = append(c.problems, (*client.FieldError)(&p))
 		}
 		j.applyBasic()
@@ -183,10 +184,10 @@ func (j *java) applyTLS(ssl map[string]string) {
 	}
 }
 
-func strategyKey(key string, field *SubjectStrategy) property.Property[java] {
-	return property.Property[java]{Key: key, Default: "TopicNameStrategy", Option: "Subject",
+func strategyKey(key string, field *SubjectStrategy) propertyKey {
+	return propertyKey{Key: key, Default: "TopicNameStrategy", Option: "Subject",
 		Doc: "TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, with or without its Java package",
-		Apply: func(_ *java, value string) error {
+		Apply: func(_ *struct{}, value string) error {
 			strategy := map[string]SubjectStrategy{"TopicNameStrategy": TopicNameStrategy, "RecordNameStrategy": RecordNameStrategy,
 				"TopicRecordNameStrategy": TopicRecordNameStrategy}[strings.TrimPrefix(value, "io.confluent.kafka.serializers.subject.")]
 			if strategy == nil {
@@ -198,24 +199,29 @@ func strategyKey(key string, field *SubjectStrategy) property.Property[java] {
 		}}
 }
 
+func init() { hooks.Keys = (&java{config: &config{}}).keys }
+
+// propertyKey has no struct to fill, because each entry points to its own field.
+type propertyKey = property.Property[struct{}]
+
 // keys returns the table of all keys. Its entries set the fields of j.
-func (j *java) keys() property.Table[java] {
+func (j *java) keys() property.Table[struct{}] {
 	return slices.Concat(j.connectionKeys(), j.serializerKeys())
 }
 
-func fieldKey(key, def, option, doc string, field any) property.Property[java] {
-	return property.Property[java]{Key: key, Default: def, Option: option, Doc: doc,
-		Field: func(*java) any { return field }}
+func fieldKey(key, def, option, doc string, field any) propertyKey {
+	return propertyKey{Key: key, Default: def, Option: option, Doc: doc,
+		Field: func(*struct{}) any { return field }}
 }
 
-func differing(p property.Property[java], how string) property.Property[java] {
+func differing(p propertyKey, how string) propertyKey {
 	p.Differs = how
 	return p
 }
 
-func (j *java) connectionKeys() property.Table[java] {
+func (j *java) connectionKeys() property.Table[struct{}] {
 	const paused = "a consumer pauses and tries again, so a decoder should not block for long"
-	return property.Table[java]{
+	return property.Table[struct{}]{
 		fieldKey("schema.registry.url", "(required)", "URL", "addresses of the registry, with commas", &j.urls),
 		fieldKey("schema.registry.url.randomize", "false", "Properties", "begin at a random address", &j.randomURL),
 		fieldKey("basic.auth.credentials.source", "URL", "BasicAuth", "URL or USER_INFO; without it, basic.auth.user.info is used if it is set", &j.basicSource),
@@ -238,8 +244,8 @@ func (j *java) connectionKeys() property.Table[java] {
 	}
 }
 
-func (j *java) serializerKeys() property.Table[java] {
-	t := property.Table[java]{
+func (j *java) serializerKeys() property.Table[struct{}] {
+	t := property.Table[struct{}]{
 		fieldKey("auto.register.schemas", "true", "AutoRegister", "register the schema; false looks it up", &j.defaults.register),
 		fieldKey("use.latest.version", "false", "UseLatest", "write with the latest version of the subject", &j.defaults.options.UseLatest),
 		fieldKey("normalize.schemas", "false", "Normalize", "the registry ignores layout and order", &j.defaults.normalize),
@@ -250,8 +256,8 @@ func (j *java) serializerKeys() property.Table[java] {
 		fieldKey("max.schemas.per.subject", "1000", "Properties", "how many schemas a Serde keeps for reading", &j.cacheSize),
 	}
 	ignore := func(key, reason string) {
-		t = append(t, property.Property[java]{Key: key, Option: "Properties", Doc: "accepted without effect: " + reason,
-			Apply: func(*java, string) error { return nil }})
+		t = append(t, propertyKey{Key: key, Option: "Properties", Doc: "accepted without effect: " + reason,
+			Apply: func(*struct{}, string) error { return nil }})
 	}
 	for _, key := range []string{"specific.avro.reader", "specific.protobuf.key.type", "specific.protobuf.value.type", "json.key.type", "json.value.type"} {
 		ignore(key, "the Serde's Go type decides")
@@ -261,7 +267,7 @@ func (j *java) serializerKeys() property.Table[java] {
 	ignore("bearer.auth.scope.claim.name", "only the registry reads the claims")
 	ignore("bearer.auth.sub.claim.name", "only the registry reads the claims")
 	refuse := func(key, def, reason string) {
-		t = append(t, property.Property[java]{Key: key, Default: def, Refuse: reason})
+		t = append(t, propertyKey{Key: key, Default: def, Refuse: reason})
 	}
 	for _, part := range []string{"key", "value"} {
 		refuse(part+".schema.id.serializer", "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer", "use Serde.HeaderSender to write the id into a header")

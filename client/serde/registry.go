@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/client/serde/internal/cache"
 )
 
 // Registry is a client of a schema registry. It is safe for concurrent use, and any number of serdes can share it. Each
@@ -29,7 +30,7 @@ type Registry struct {
 	endpoints []endpoint
 	current   atomic.Int32 // index of the endpoint that responded last
 	http      *http.Client
-	token     cache[struct{}, sasl.Token]
+	token     cache.Cache[struct{}, sasl.Token]
 }
 
 // NewRegistry returns a client. It needs URL or Properties, and does not connect. The error lists all wrong settings, each

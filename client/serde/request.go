@@ -140,7 +140,7 @@ func (r *Registry) attempt(ctx context.Context, to endpoint, method, path string
 		return &Error{URL: to.url, Status: res.StatusCode, Err: fmt.Errorf("the body has more than %d MiB", maxResponse>>20)}
 	case res.StatusCode >= 300:
 		if res.StatusCode == http.StatusUnauthorized {
-			r.token.forget(struct{}{})
+			r.token.Forget(struct{}{})
 		}
 		e := refusal(to.url, res.StatusCode, b, secrets)
 		to.notePause(res.Header.Get("Retry-After"), e)

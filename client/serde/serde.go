@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/serde/internal/cache"
 	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 	"github.com/ottla-kafka/ottla/client/serde/internal/machine"
 )
@@ -27,9 +28,9 @@ type untyped struct {
 	strategy SubjectStrategy
 	header   string // the header that may name the schema
 
-	own     cache[struct{}, format.Codec]
-	writers cache[string, *writer] // by topic; without a limit, because the program chooses the topics
-	readers cache[schemaName, *reader]
+	own     cache.Cache[struct{}, format.Codec]
+	writers cache.Cache[string, *writer] // by topic; without a limit, because the program chooses the topics
+	readers cache.Cache[schemaName, *reader]
 	recent  [64]atomic.Pointer[reader] // of readers, so that most records need no lock
 	blame   blame
 }
@@ -54,7 +55,7 @@ func (s *untyped) init(r *Registry, f format.Format, opts []Option) error {
 	s.registry = r
 	s.settings = r.defaults
 	s.format = f
-	s.readers.limit = r.cacheSize
+	s.readers.Limit = r.cacheSize
 	for _, o := range opts {
 		if o != nil {
 			o(&s.settings)
@@ -89,7 +90,7 @@ func (s *untyped) init(r *Registry, f format.Format, opts []Option) error {
 
 // codec returns the program's own schema, parsed. Its references are in the context of subject.
 func (s *untyped) codec(ctx context.Context, subject string) (format.Codec, error) {
-	return s.own.get(ctx, struct{}{}, func() (c format.Codec, never time.Time, err error) {
+	return s.own.Get(ctx, struct{}{}, func() (c format.Codec, never time.Time, err error) {
 		own, err := s.source(ctx, Schema{Subject: subject, Text: s.format.Text, References: s.references})
 		if err == nil {
 			c, err = s.format.Compile(own)

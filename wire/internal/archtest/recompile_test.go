@@ -9,7 +9,7 @@ import (
 
 // externalTestsOnly are packages that are costly to compile. One internal test would make Go compile them twice.
 var externalTestsOnly = []string{
-	"admin", "consumer", "fakebroker", "fakebroker/internal/logrecord", "txn/stream", "wire/message",
+	"admin", "client/serde", "consumer", "fakebroker", "fakebroker/internal/logrecord", "txn/stream", "wire/message",
 	"fakebroker/internal/image", "fakebroker/internal/server/api",
 }
 

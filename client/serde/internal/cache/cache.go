@@ -1,4 +1,5 @@
-package serde
+// Package cache remembers what a serde has loaded from a registry.
+package cache
 
 import (
 	"context"
@@ -7,18 +8,18 @@ import (
 	"time"
 )
 
-// keepFailure is how long a failed load is remembered, so that not every record causes a request.
-const keepFailure = 500 * time.Millisecond
+// KeepFailure is how long a failed load is remembered, so that not every record causes a request.
+const KeepFailure = 500 * time.Millisecond
 
-// cache remembers the results of loads. Goroutines that want the same key wait for one load.
-type cache[K comparable, V any] struct {
-	limit int // of finished entries; 0 is none
+// Cache remembers the results of loads. Goroutines that want the same key wait for one load.
+type Cache[K comparable, V any] struct {
+	Limit int // of finished entries; 0 is none
 
 	mu      sync.Mutex
 	entries map[K]*entry
 }
 
-// entry is a load. Its other fields are set under cache.mu, before done is closed.
+// entry is a load. Its other fields are set under Cache.mu, before done is closed.
 type entry struct {
 	done    chan struct{}
 	value   any
@@ -40,9 +41,9 @@ func (e *entry) finished() bool {
 
 func (e *entry) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
 
-// get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
-// An error without such a time expires after keepFailure.
-func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time, error)) (v V, err error) {
+// Get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
+// An error without such a time expires after KeepFailure.
+func (c *Cache[K, V]) Get(ctx context.Context, key K, load func() (V, time.Time, error)) (v V, err error) {
 	for {
 		e, mine := c.claim(key)
 		if mine {
@@ -63,7 +64,7 @@ func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time,
 }
 
 // claim returns the entry of key. If it is new, the caller must fill it.
-func (c *cache[K, V]) claim(key K) (e *entry, mine bool) {
+func (c *Cache[K, V]) claim(key K) (e *entry, mine bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.entries[key]; e != nil && !e.expired() {
@@ -73,7 +74,7 @@ func (c *cache[K, V]) claim(key K) (e *entry, mine bool) {
 		c.entries = map[K]*entry{}
 	}
 	delete(c.entries, key)
-	for c.limit > 0 && len(c.entries) >= c.limit && c.evict() {
+	for c.Limit > 0 && len(c.entries) >= c.Limit && c.evict() {
 	}
 	e = &entry{done: make(chan struct{})}
 	c.entries[key] = e
@@ -81,7 +82,7 @@ func (c *cache[K, V]) claim(key K) (e *entry, mine bool) {
 }
 
 // evict removes a finished entry. Failures go first, so records with random ids cannot push out the real schemas.
-func (c *cache[K, V]) evict() (found bool) {
+func (c *Cache[K, V]) evict() (found bool) {
 	var victim K
 	for key, e := range c.entries {
 		if e.finished() {
@@ -97,7 +98,7 @@ func (c *cache[K, V]) evict() (found bool) {
 	return found
 }
 
-func (c *cache[K, V]) fill(ctx context.Context, e *entry, load func() (V, time.Time, error)) (v V, err error) {
+func (c *Cache[K, V]) fill(ctx context.Context, e *entry, load func() (V, time.Time, error)) (v V, err error) {
 	shared, expires := errAbandoned, time.Unix(0, 0) // these stay if load panics
 	defer func() {
 		c.mu.Lock()
@@ -112,13 +113,13 @@ func (c *cache[K, V]) fill(ctx context.Context, e *entry, load func() (V, time.T
 	case err == nil, !until.IsZero():
 		shared, expires = err, until
 	case ctx.Err() == nil:
-		shared, expires = err, time.Now().Add(keepFailure)
+		shared, expires = err, time.Now().Add(KeepFailure)
 	}
 	return v, err
 }
 
-// peek returns the value of key if it was loaded, and the zero V otherwise.
-func (c *cache[K, V]) peek(key K) (v V) {
+// Peek returns the value of key if it was loaded, and the zero V otherwise.
+func (c *Cache[K, V]) Peek(key K) (v V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.entries[key]; e != nil && e.err == nil {
@@ -127,8 +128,8 @@ func (c *cache[K, V]) peek(key K) (v V) {
 	return v
 }
 
-// loaded returns the values of all loads that have succeeded.
-func (c *cache[K, V]) loaded() (all []V) {
+// Loaded returns the values of all loads that have succeeded.
+func (c *Cache[K, V]) Loaded() (all []V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range c.entries {
@@ -139,8 +140,8 @@ func (c *cache[K, V]) loaded() (all []V) {
 	return all
 }
 
-// forget makes the next get of key load again.
-func (c *cache[K, V]) forget(key K) {
+// Forget makes the next Get of key load again.
+func (c *Cache[K, V]) Forget(key K) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.entries, key)
