@@ -1,3 +1,5 @@
+//go:build explore
+
 package baddays
 
 import (
@@ -50,7 +52,7 @@ func TestSample(t *testing.T) {
 func TestTheListIsWrittenAsItIsRead(t *testing.T) {
 	list, err := readFailing(new(Table).cells())
 	require.NoError(t, err)
-	assert.Equal(t, read(t, "failing.txt"), list.String(), "OTTLA_UPDATE=1 go test -run TestSample formats it")
+	assert.Equal(t, read(t, "failing.txt"), list.String(), "OTTLA_UPDATE=1 go test -tags explore -run TestSample formats it")
 }
 
 func TestNamesAreSpelledRight(t *testing.T) {
