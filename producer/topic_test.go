@@ -169,12 +169,13 @@ func TestRecordsWithoutAKeyAvoidTheOfflinePartitionOfAnIdleTopic(t *testing.T) {
 			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 6, Replicas: 1})})
 		require.NoError(t, p.Warm(t.Context(), "orders"))
 		require.NoError(t, k.Stop(t.Context(), k.Leader("orders", 0)))
+		idle := wiretest.Effort(t, 15*time.Minute, time.Hour) // longer than metadata and idle connections last
 		for range wiretest.Effort(t, 1, 3) {
-			time.Sleep(time.Hour)
+			time.Sleep(idle)
 			_, err := p.Send(t.Context(), text("orders", "v"))
 			require.NoError(t, err)
 
-			time.Sleep(time.Hour)
+			time.Sleep(idle)
 			require.NoError(t, p.Submit(t.Context(), text("orders", "v"), nil))
 			require.NoError(t, p.Flush(deadline(t, time.Second)))
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +19,11 @@ import (
 )
 
 const modulePath = "github.com/ottla-kafka/ottla"
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the syntax trees live until the end, so a collection finds little
+	m.Run()
+}
 
 // source is one Go file of the module.
 type source struct {
