@@ -20,15 +20,18 @@ import (
 //
 // You may break out of the loop. The next loop, Batches or Poll continues after the last record.
 func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) {
-		switch {
-		case !c.shares():
-			c.yieldRecords(ctx, yield, func() (func(), error) { return c.enter(ctx, readMode{}) })
-		case c.cfg.Group.AcknowledgementMode == "explicit":
-			yield(Record{}, errExplicit)
-		default:
-			c.yieldDeliveries(ctx, true, func(d Delivery, err error) bool { return yield(d.Record, err) })
-		}
+	return func(yield func(Record, error) bool) { c.yieldAll(ctx, yield) }
+}
+
+// yieldAll is the loop of Records. It stands apart because Go compiles the closure of Records again at each call.
+func (c *Consumer) yieldAll(ctx context.Context, yield func(Record, error) bool) {
+	switch {
+	case !c.shares():
+		c.yieldRecords(ctx, yield, func() (func(), error) { return c.enter(ctx, readMode{}) })
+	case c.cfg.Group.AcknowledgementMode == "explicit":
+		yield(Record{}, errExplicit)
+	default:
+		c.yieldDeliveries(ctx, true, func(d Delivery, err error) bool { return yield(d.Record, err) })
 	}
 }
 
