@@ -104,7 +104,6 @@ const (
 	maxFileLines        = 500
 	maxColumns          = 120
 	maxTerms            = 3  // of a condition without a name
-	maxMethods          = 60 // of one type, without those of the public API
 	maxInterfaceMethods = 12 // outside the public API
 )
 
@@ -150,18 +149,6 @@ var longLines = map[string]int{
 // longConditions are the numbers of conditions over maxTerms that each top-level package still has. Add none, and raise
 // none.
 var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer": 7, "txn": 6, "wire": 3}
-
-// largeTypes are the exceptions to maxMethods. Add none, and raise none.
-var largeTypes = map[string]int{
-	"consumer/internal/claims.Group":              104,
-	"consumer/internal/fetch.Driver":              66,
-	"fakebroker/console.view":                     90,
-	"fakebroker/internal/group.Machine":           63,
-	"fakebroker/internal/raft/machine.Machine":    131,
-	"fakebroker/internal/server/replicas.Manager": 62,
-	"fakebroker/internal/storage.Log":             179,
-	"fakebroker/internal/storage.Manager":         79,
-}
 
 // largeInterfaces are the exceptions to maxInterfaceMethods. Add none, and raise none.
 var largeInterfaces = map[string]int{

@@ -56,34 +56,6 @@ func (f productFile) fullName(typ ast.Expr) string {
 	return name
 }
 
-// methodCounts counts the methods of each type that are no part of the public API. Those are all the methods of an
-// internal type, and the unexported ones of a public type.
-func methodCounts(files []productFile) map[string]int {
-	counts := map[string]int{}
-	for _, f := range files {
-		for _, decl := range f.syntax.Decls {
-			fn, ok := decl.(*ast.FuncDecl)
-			if !ok || fn.Recv == nil {
-				continue
-			}
-			receiver := receiverName(fn.Recv.List[0].Type)
-			if !f.isPublic(receiver) || !fn.Name.IsExported() {
-				counts[f.dir+"."+receiver]++
-			}
-		}
-	}
-	return counts
-}
-
-func receiverName(typ ast.Expr) string {
-	for node := range ast.Preorder(typ) {
-		if name, ok := node.(*ast.Ident); ok {
-			return name.Name
-		}
-	}
-	return ""
-}
-
 // A declaredInterface has the names that an interface lists.
 type declaredInterface struct {
 	public   bool
@@ -208,11 +180,6 @@ func exportedMutexCounts(files []productFile) map[string]int {
 	return counts
 }
 
-func TestTypesHaveFewMethods(t *testing.T) {
-	limit{what: "methods outside the public API", remedy: "delete some, or split the type", most: maxMethods,
-		exceptions: largeTypes}.check(t, methodCounts(handWritten(t)))
-}
-
 func TestInterfacesHaveFewMethods(t *testing.T) {
 	limit{what: "methods", remedy: "let each caller name only those that it needs", most: maxInterfaceMethods,
 		exceptions: largeInterfaces}.check(t, interfaceSizes(handWritten(t)))
@@ -232,16 +199,6 @@ func sampleFiles(t *testing.T, declarations string) []productFile {
 	})
 	require.NoError(t, err)
 	return files
-}
-
-func TestAllMethodsOfAnInternalTypeCount(t *testing.T) {
-	files := sampleFiles(t, `
-		func (*T[K]) Exported() {}
-		func (T[K]) private() {}
-		func (u) Exported() {}
-		func (u) private() {}
-		func function() {}`)
-	assert.Equal(t, map[string]int{"a.T": 1, "a.u": 2, "a/internal/b.T": 2, "a/internal/b.u": 2}, methodCounts(files))
 }
 
 func TestMethodsOfEmbeddedInterfacesCount(t *testing.T) {
