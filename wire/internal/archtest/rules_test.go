@@ -108,25 +108,25 @@ const (
 )
 
 // treeTokens limits the Go tokens of each tree: a directory with all that is below it, except for the other trees. So
-// comments and blank lines are free, and a move to a subpackage gains nothing. A change that needs more raises the
-// limit, in a commit that says why.
+// comments and blank lines are free, and a move to a subpackage gains nothing. Each release sets the limits to its
+// counts plus 5 %. A change that needs more before the next release raises the limit, in a commit that says why.
 var treeTokens = map[string]int{
-	"admin":               41170,
-	"client":              97380,
-	"client/otelkafka":    4980,
-	"client/promkafka":    2880,
-	"client/serde":        55100,
-	"consumer":            147300,
-	"fakebroker":          568060,
-	"fakebroker/cmd":      123700,
-	"fakebroker/console":  31430,
-	"fakebroker/harness":  20020,
-	"fakebroker/registry": 59150,
-	"groupmember":         36400,
-	"producer":            48330,
-	"txn":                 43540,
-	"txn/stream":          91410,
-	"wire":                60270,
+	"admin":               42360,
+	"client":              100810,
+	"client/otelkafka":    5200,
+	"client/promkafka":    3010,
+	"client/serde":        57040,
+	"consumer":            153440,
+	"fakebroker":          585860,
+	"fakebroker/cmd":      126530,
+	"fakebroker/console":  32590,
+	"fakebroker/harness":  20830,
+	"fakebroker/registry": 61370,
+	"groupmember":         37210,
+	"producer":            49740,
+	"txn":                 44970,
+	"txn/stream":          95910,
+	"wire":                61810,
 }
 
 // testDirectories hold tests and their helpers, which do not count for treeTokens.

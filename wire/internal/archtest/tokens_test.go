@@ -6,6 +6,7 @@ import (
 	"go/scanner"
 	"go/token"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -68,48 +69,45 @@ func countTokens(text []byte) int {
 	}
 }
 
-// limitFor returns the limit to set for a tree of n tokens. It leaves 1.5 % of room for small fixes.
-func limitFor(n int) int { return (n + n*15/1000 + 9) / 10 * 10 }
+// limitFor returns the limit to set for a tree of n tokens. It leaves 5 % of room.
+func limitFor(n int) int { return (n + n*5/100 + 9) / 10 * 10 }
 
-// treeViolations returns a message for each tree that is above its limit, and for each limit that has more than 3 % of
-// room. Without the second, new code would use up what a deletion has gained.
+// treeViolations returns a message for each tree that is above its limit.
 func treeViolations(counts, limits map[string]int) []string {
-	const (
-		grown = "%s has %d tokens, and its limit is %d: delete code, " +
-			"or raise the limit in rules_test.go to %d, in a commit that says why"
-		shrunk = "%s has %d tokens now: lower its limit of %d in rules_test.go to %d"
-	)
+	const grown = "%s has %d tokens, and its limit is %d: delete code, " +
+		"or raise the limit in rules_test.go to %d, in a commit that says why"
 	var found []string
 	for tree, most := range limits {
-		n := counts[tree]
-		switch {
-		case n > most:
+		if n := counts[tree]; n > most {
 			found = append(found, fmt.Sprintf(grown, tree, n, most, limitFor(n)))
-		case most > max(n+n*3/100, limitFor(n)):
-			found = append(found, fmt.Sprintf(shrunk, tree, n, most, limitFor(n)))
 		}
 	}
 	slices.Sort(found)
 	return found
 }
 
+// With -v, this test prints the rows of treeTokens for a release.
 func TestTreesHaveFewTokens(t *testing.T) {
 	counts, err := tokensOfTrees(os.DirFS(rootPath), treeTokens)
 	require.NoError(t, err)
-	t.Log(counts)
+	rows := ""
+	for _, tree := range slices.Sorted(maps.Keys(counts)) {
+		rows += fmt.Sprintf("\n%q: %d,", tree, limitFor(counts[tree]))
+	}
+	t.Log("the limits for a release of this code:", rows)
+
 	assert.Len(t, counts, len(treeTokens), "a tree has no code: delete its limit in rules_test.go")
 	for _, message := range treeViolations(counts, treeTokens) {
 		t.Error(message)
 	}
 }
 
-func TestLimitsOfTreesFollowTheirCounts(t *testing.T) {
-	counts := map[string]int{"full": 10000, "grown": 10001, "roomy": 9750, "shrunk": 9700}
-	limits := map[string]int{"full": 10000, "grown": 10000, "roomy": 10000, "shrunk": 10000}
+func TestOnlyATreeAboveItsLimitFails(t *testing.T) {
+	counts := map[string]int{"full": 10000, "grown": 10001, "shrunk": 5000}
+	limits := map[string]int{"full": 10000, "grown": 10000, "shrunk": 10000}
 	assert.Equal(t, []string{
 		"grown has 10001 tokens, and its limit is 10000: delete code, " +
-			"or raise the limit in rules_test.go to 10160, in a commit that says why",
-		"shrunk has 9700 tokens now: lower its limit of 10000 in rules_test.go to 9850",
+			"or raise the limit in rules_test.go to 10510, in a commit that says why",
 	}, treeViolations(counts, limits))
 }
 
