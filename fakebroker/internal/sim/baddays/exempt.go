@@ -1,5 +1,11 @@
 package baddays
 
+import (
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
+)
+
 // exemptions are failures that lie in Kafka, or in the documented order of a program.
 var exemptions = []struct{ checks, programs, days, reason string }{
 	{"healed,probed.ready,explained.end", "*", "quota+",
@@ -42,4 +48,17 @@ func (c *Cell) exemption(check string) string {
 		}
 	}
 	return ""
+}
+
+// matches reports whether a list such as "a,b+" has the name. A "+" adds the name's second form: with the classic
+// protocol, or with a deploy. "*" has all names.
+func matches(list, name string) bool {
+	for item := range strings.SplitSeq(list, ",") {
+		base, both := strings.CutSuffix(item, "+")
+		second := both && (name == base+andClassic || name == base+days.AndDeploy)
+		if item == "*" || name == base || second {
+			return true
+		}
+	}
+	return false
 }

@@ -12,19 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 )
 
-// matches reports whether a list such as "a,b+" has the name. A "+" adds the name's second form: with the classic
-// protocol, or with a deploy. "*" has all names.
-func matches(list, name string) bool {
-	for item := range strings.SplitSeq(list, ",") {
-		base, both := strings.CutSuffix(item, "+")
-		second := both && (name == base+andClassic || name == base+days.AndDeploy)
-		if item == "*" || name == base || second {
-			return true
-		}
-	}
-	return false
-}
-
 // fold is the reverse of matches.
 func fold(names []string, suffix string) string {
 	var items []string
