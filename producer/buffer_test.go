@@ -2,6 +2,7 @@ package producer_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -90,24 +92,38 @@ func TestClientsBudgetBoundsProducersTogether(t *testing.T) {
 }
 
 func TestSubmittersShareAFullBufferFairly(t *testing.T) {
-	l := newLogs(t, "orders")
-	p := l.producer(producer.BufferMemory(32<<10), producer.BatchSize(4<<10))
-	var wg sync.WaitGroup
-	var acked atomic.Int64
-	for range 8 {
-		wg.Go(func() {
-			for range 300 {
-				err := p.Submit(context.Background(), text("orders", strings.Repeat("y", 500)), func(_ producer.Ack, err error) {
-					if err == nil {
-						acked.Add(1)
-					}
-				})
-				require.NoError(t, err)
+	const submitters, each = 24, 40
+	synctest.Test(t, func(t *testing.T) {
+		l := newLogs(t, "orders")
+		l.setFault(func(int, *message.ProduceRequest) misdeed { return misdeed{delay: 10 * time.Millisecond} })
+		p := l.producer(producer.BufferMemory(32<<10), producer.BatchSize(4<<10))
+		var acked atomic.Int64
+		count := func(_ producer.Ack, err error) {
+			if err == nil {
+				acked.Add(1)
 			}
-		})
-	}
-	wg.Wait()
-	require.NoError(t, p.Flush(context.Background()))
-	require.Equal(t, int64(2400), acked.Load())
-	require.Zero(t, producer.BufferUsed(p))
+		}
+
+		// Each record needs a batch of its own. The buffer holds eight, so most submitters wait at any time.
+		record := text("orders", strings.Repeat("y", 3000))
+		var submitted [submitters]atomic.Int64
+		var wg sync.WaitGroup
+		for n := range submitted {
+			wg.Go(func() {
+				for range each {
+					assert.NoError(t, p.Submit(context.Background(), record, count))
+					submitted[n].Add(1)
+				}
+				var all []int64
+				for other := range submitted {
+					all = append(all, submitted[other].Load())
+				}
+				assert.Greater(t, slices.Min(all), int64(each/2), "submitter %d is done, and the counts are %v", n, all)
+			})
+		}
+		wg.Wait()
+		require.NoError(t, p.Flush(context.Background()))
+		require.EqualValues(t, submitters*each, acked.Load())
+		require.Zero(t, producer.BufferUsed(p))
+	})
 }
