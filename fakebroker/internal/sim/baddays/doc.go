@@ -15,13 +15,11 @@
 // The days are those of package days, and those of the application in days.go. The programs are in recipes_gen.go,
 // which a test copies from the manual and the examples. programs.go adds what those leave to their reader.
 //
-// failing.txt lists the checks that still fail, and only shrinks: a cell also fails if it passes a listed check.
 // exempt.go has the failures that lie in Kafka, or in a program's documented order.
 //
 // This package's own test is a sample. The whole table is in fakebroker/interop, which has a database for the journal:
 //
 //	go test -tags explore                                               the sample, and the copies of the recipes
 //	.ci/run days                                                        all cells
-//	OTTLA_UPDATE=1 .ci/run days                                         also takes passing checks out of failing.txt
 //	go test -C fakebroker/interop ./days -v -run '/^run$/^blackout$'    one cell, with its log and its answers
 package baddays

@@ -3,7 +3,6 @@ package baddays
 import (
 	"database/sql"
 	"flag"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -37,52 +36,30 @@ func (table *Table) cells() (all []*Cell) {
 	return all
 }
 
-// Run runs each cell as the subtest program/day. A cell fails unless the checks that it fails are those in failing.txt.
+// Run runs each cell as the subtest program/day. A cell must pass each check from which it is not exempt.
 func (table Table) Run(t *testing.T) {
-	cells := table.cells()
-	list, err := readFailing(cells)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	passed := map[failingCheck]bool{}
-	for _, c := range cells {
+	for _, c := range table.cells() {
 		chosen := table.Only == nil || table.Only(c.Program, c.Day)
 		if chosen && (table.SQLite != nil || !c.needsSQLite()) {
 			// A copy, so that the records and logs of the day are freed.
 			cell := &Cell{Program: c.Program, Day: c.Day, table: c.table, program: c.program, day: c.day}
-			t.Run(c.Program+"/"+c.Day, func(t *testing.T) { cell.test(t, list, passed) })
-		}
-	}
-	if updating() {
-		if err := shrink(cells, passed); err != nil {
-			t.Fatal(err)
+			t.Run(c.Program+"/"+c.Day, cell.test)
 		}
 	}
 }
 
-func updating() bool { return os.Getenv("OTTLA_UPDATE") != "" }
-
-func (c *Cell) test(t *testing.T, list *failingList, passed map[failingCheck]bool) {
+func (c *Cell) test(t *testing.T) {
 	synctest.Test(t, c.live)
 	c.waits = c.findWaits()
 	if strings.Contains(flag.Lookup("test.run").Value.String(), c.Day) {
 		t.Log(c.story())
 	}
 	for _, q := range checks {
-		f := failingCheck{q.name, c.Program, c.Day}
 		why, exemption := q.ask(c), c.exemption(q.name)
-		finding, listed := list.findings[f]
-		passed[f] = why == "" || exemption != ""
-		mustFail := listed && !byChance(finding) && !updating()
 		switch {
-		case passed[f] && mustFail:
-			t.Errorf("%s passes now (issue %s): take it out of failing.txt with OTTLA_UPDATE=1", q.name, finding)
 		case why == "":
 		case exemption != "":
 			t.Logf("%s is exempt, since %s: %s", q.name, exemption, why)
-		case listed:
-			t.Logf("%s fails as listed (issue %s): %s", q.name, finding, why)
 		default:
 			t.Errorf("%s fails: %s", q.name, why)
 		}

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -47,12 +46,6 @@ func TestSample(t *testing.T) {
 			assert.True(t, samples.Swap(0) > 0 || c.program.every > 0, "only a job may end before each sample")
 		},
 	}.Run(t)
-}
-
-func TestTheListIsWrittenAsItIsRead(t *testing.T) {
-	list, err := readFailing(new(Table).cells())
-	require.NoError(t, err)
-	assert.Equal(t, read(t, "failing.txt"), list.String(), "OTTLA_UPDATE=1 go test -tags explore -run TestSample formats it")
 }
 
 func TestNamesAreSpelledRight(t *testing.T) {
