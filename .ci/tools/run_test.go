@@ -120,10 +120,10 @@ for name in $(compgen -A function stage_); do eval "$name() { echo ran $name; [ 
 	root := project(t, map[string]string{".ci/run": strings.Replace(string(script), last, stubs+last, 1)})
 
 	for failing, want := range map[string]string{
-		"":           `(?s)ran stage_interop.*ran stage_installing.*ran stage_race.*green: fresh .* installing race`,
-		"installing": `(?s)stage installing failed.*stage background failed`,
-		"race":       `(?s)stage race failed.*stage background failed`,
-		"vet":        `stage vet failed`,
+		"":            `(?s)ran stage_interop.*ran stage_installing.*ran stage_race-sample.*green: fresh .* installing race-sample`,
+		"installing":  `(?s)stage installing failed.*stage background failed`,
+		"race-sample": `(?s)stage race-sample failed.*stage background failed`,
+		"vet":         `stage vet failed`,
 	} {
 		t.Setenv("FAILING", failing)
 		if out, green := run(root); green != (failing == "") || !regexp.MustCompile(want).MatchString(out) {

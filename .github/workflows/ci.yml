@@ -8,7 +8,7 @@ permissions:
   contents: read
 jobs:
   # Go is the latest patch of the release that go.mod names. With go-version-file it would be 1.26.0, without any fix.
-  # Together with interop, these are the default stages of .ci/run.
+  # Together with interop, these are the default stages of .ci/run, but with race in place of its sample.
   linux:
     name: ${{ matrix.stages }}
     runs-on: ubuntu-latest
