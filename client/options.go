@@ -19,8 +19,6 @@ type Option func(*Config)
 // Seeds sets the bootstrap servers, as host:port (bootstrap.servers). The client learns the other brokers from them.
 // An argument may be a list with commas, as in "a:9092,b:9092". The name of a listener in front, as in
 // PLAINTEXT://broker:9092, is ignored.
-//
-//go:noinline // or each call compiles its closure again
 func Seeds(addrs ...string) Option {
 	return func(c *Config) {
 		var all []string
@@ -44,8 +42,6 @@ type ClusterSource interface {
 }
 
 // Cluster takes both the bootstrap servers and the dial function from k.
-//
-//go:noinline // or each call compiles its closure again
 func Cluster(k ClusterSource) Option {
 	return func(c *Config) {
 		c.Seeds = k.Addrs()
@@ -78,8 +74,6 @@ func TLS(config *tls.Config) Option {
 
 // SASL authenticates every connection. Package sasl has the mechanisms. The usual one is
 // client.SASL(sasl.SCRAM512(sasl.User(name, password))).
-//
-//go:noinline // or each call compiles its closure again
 func SASL(mechanism sasl.Mechanism) Option {
 	return func(c *Config) {
 		c.SASL, c.java = mechanism, javaLogin{}
@@ -133,8 +127,6 @@ func PushMetrics(on bool) Option { return func(c *Config) { c.PushMetrics = on }
 
 // Logger sets the logger of the client and of everything on it. nil turns logging off. Without this option, warnings go
 // to slog.Default.
-//
-//go:noinline // or each call compiles its closure again
 func Logger(l *slog.Logger) Option {
 	if l == nil {
 		l = slog.New(slog.DiscardHandler)

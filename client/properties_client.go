@@ -16,8 +16,6 @@ import (
 //
 // Keys of other programs are ignored with a warning. New refuses wrong values, unknown security settings, and keys that
 // look mistyped. KEYS.md, beside the code, lists Java's keys, and docs/properties.md the others.
-//
-//go:noinline // or each call compiles its closure again
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		for _, p := range allKeys.Apply(c, properties) {

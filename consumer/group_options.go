@@ -9,8 +9,6 @@ import (
 
 // Group names the group (group.id). With Topics the consumer is a member of the group and gets its share of the
 // partitions. With Assign it reads the partitions that you name, and keeps their offsets in the group.
-//
-//go:noinline // or each call compiles its closure again
 func Group(id string) Option { return func(c *Config) { c.Group.ID = id } }
 
 // InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its

@@ -7,8 +7,6 @@ type Option func(*Config)
 
 // Topics names the topics to read. With Group the members of the group share their partitions. Without a group the
 // consumer reads all partitions, also those that are added later.
-//
-//go:noinline // or each call compiles its closure again
 func Topics(names ...string) Option {
 	return func(c *Config) { c.Topics = append(c.Topics, names...) }
 }
@@ -24,8 +22,6 @@ func Except(re2 ...string) Option {
 
 // Assign names the partitions of a topic to read. Use it in place of Topics to choose partitions manually. With Group
 // it keeps offsets in the group, but does not join it, so there are no rebalances.
-//
-//go:noinline // or each call compiles its closure again
 func Assign(topic string, partitions ...int32) Option {
 	return func(c *Config) {
 		if len(partitions) == 0 {
@@ -48,8 +44,6 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // position (auto.offset.reset). The default is Latest, as in Kafka. Partitions that are younger than the consumer or
 // its group are read from their first record. But if one member's subscription auto-creates a topic, the other members
 // take it for an old one: create topics first, or use Earliest.
-//
-//go:noinline // or each call compiles its closure again
 func From(w Where) Option { return func(c *Config) { c.From = w } }
 
 // UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns

@@ -29,8 +29,6 @@ import (
 // leaves the others for a later call.
 //
 // RetryTopic makes 1 the default of Attempts.
-//
-//go:noinline // or each call compiles its closure again
 func RetryTopic(topic string, delay time.Duration) RunOption {
 	return func(o *RunOptions) {
 		if !o.attemptsSet && o.Attempts == DefaultRunOptions().Attempts {

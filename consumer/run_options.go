@@ -75,8 +75,6 @@ func RetryBackoffMax(d time.Duration) RunOption {
 
 // DeadLetter sets the dead-letter topic (DLQ) for records that could not be processed. Headers say where each came from
 // and why it failed. Without a dead-letter topic, Run ends at such a record.
-//
-//go:noinline // or each call compiles its closure again
 func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
 
 // DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter

@@ -20,12 +20,12 @@ import (
 var mainTypes = map[string]int{
 	"admin.Admin":                 150,
 	"client.Client":               150,
-	"consumer.Consumer":           380,
-	"fakebroker/harness.Recorder": 400,
+	"consumer.Consumer":           510,
+	"fakebroker/harness.Recorder": 540,
 	"groupmember.Member":          150,
-	"producer.Producer":           330,
-	"txn.Session":                 400,
-	"txn/stream.App":              470,
+	"producer.Producer":           400,
+	"txn.Session":                 540,
+	"txn/stream.App":              680,
 }
 
 // Go compiles the methods of a generic type again in every package that can reach the type, even through private
@@ -36,8 +36,11 @@ var mainTypes = map[string]int{
 //
 // and hide their type behind an interface, like timeline.Map, turn the method into a function, or stop embedding a type
 // with many methods in it.
+//
+// Each limit is at least twice the count of v0.3.0, so that only a large step fails. Add no trick that saves under 5 %
+// of a user's build, as ".ci/run build-cost" measures it.
 func TestUsersCompileFewFunctions(t *testing.T) {
-	limits := map[string]int{"testdata/oneline": 100, "avro": 1080, "shop": 1800}
+	limits := map[string]int{"testdata/oneline": 100, "avro": 1900, "shop": 2930}
 	overlay := map[string]string{}
 	for typ, limit := range mainTypes {
 		dir := "testdata/" + path.Base(typ)

@@ -26,8 +26,6 @@ import (
 //
 // The first brokers are also the KRaft controllers: one of two brokers, three of three or four, and otherwise five. A
 // majority of the controllers must run. Otherwise no topic can be created and no leader elected.
-//
-//go:noinline // or each call compiles its closure again
 func Brokers(n int) Option {
 	return func(s *Settings) { s.Brokers = n }
 }

@@ -113,8 +113,6 @@ type Listener struct {
 type Option func(*Settings)
 
 // Config sets a server property by its Kafka name, such as Config("message.max.bytes", "2000000").
-//
-//go:noinline // or each call compiles its closure again
 func Config(key, value string) Option {
 	return func(s *Settings) { s.Properties[key] = value }
 }
@@ -128,8 +126,6 @@ func Topic(name string, partitions int) Option {
 }
 
 // TopicWith creates a topic with configurations at the start.
-//
-//go:noinline // or each call compiles its closure again
 func TopicWith(t TopicSpec) Option {
 	return func(s *Settings) { s.Topics = append(s.Topics, t) }
 }
@@ -157,8 +153,6 @@ func Listen(addr string) Option {
 }
 
 // AddListener adds a listener. Addrs returns the address of the first one.
-//
-//go:noinline // or each call compiles its closure again
 func AddListener(l Listener) Option {
 	return func(s *Settings) { s.Listeners = append(s.Listeners, l) }
 }
@@ -171,8 +165,6 @@ func TLS(cfg *tls.Config) Option {
 
 // User adds a user for SASL authentication, with the mechanisms PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. All clients
 // must then authenticate, except on listeners that are Plain. SCRAM users that clients create in the cluster work too.
-//
-//go:noinline // or each call compiles its closure again
 func User(name, secret string) Option {
 	return func(s *Settings) { s.Users[name] = secret }
 }

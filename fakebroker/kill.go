@@ -17,8 +17,6 @@ import (
 //
 // The controller notices the missing heartbeats after broker.session.timeout.ms, by default 9 s, and elects new
 // leaders. Until then clients cannot use the partitions that the killed broker led.
-//
-//go:noinline // or each call compiles its closure again
 func (k *Cluster) Kill(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error { return k.kill(ctx, all, ErrStopped) })
 }

@@ -11,8 +11,6 @@ import (
 // Pause freezes the named brokers, or all, like SIGSTOP or a long garbage collection. Connections stay open, but there
 // are no responses and no disk writes. After broker.session.timeout.ms other brokers take over, which the paused broker
 // does not know when it resumes. Its clock keeps running. Pause does nothing to brokers that are stopped or paused.
-//
-//go:noinline // or each call compiles its closure again
 func (k *Cluster) Pause(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {

@@ -16,16 +16,12 @@ import (
 // close, and all data is written to disk. Addresses and data remain, also in memory, and Restart starts the brokers
 // again. Stop does nothing to stopped brokers. If ctx ends first, the shutdown continues, and the next Stop, Restart or
 // Close waits for it.
-//
-//go:noinline // or each call compiles its closure again
 func (k *Cluster) Stop(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error { return k.stop(ctx, all, ErrStopped) })
 }
 
 // Restart starts the named brokers, or all, with the same addresses and data. Those that run are stopped first, all at the same time.
 // Fault rules remain.
-//
-//go:noinline // or each call compiles its closure again
 func (k *Cluster) Restart(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {

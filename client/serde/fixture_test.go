@@ -83,7 +83,6 @@ func newSite(t testing.TB) *site {
 	return s
 }
 
-//go:noinline // or each call compiles its closure again
 func withSite(t *testing.T, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) { test(t, newSite(t)) })
 }
@@ -112,8 +111,6 @@ func unavailable(err error) bool {
 }
 
 // refused requires an error with a text, for which the record or the schema is at fault.
-//
-//go:noinline // or each call compiles its closure again
 func refused(t *testing.T, text string) func(any, error) {
 	return func(_ any, err error) {
 		t.Helper()

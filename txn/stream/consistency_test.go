@@ -27,8 +27,6 @@ import (
 )
 
 // inCluster runs a test in virtual time. Its cluster has the topics in, rows, out and dead.
-//
-//go:noinline // or each call compiles its closure again
 func inCluster(t *testing.T, partitions int, test func(t *testing.T, c *cluster)) {
 	synctest.Test(t, func(t *testing.T) { test(t, newCluster(t, partitions, "in", "rows", "out", "dead")) })
 }

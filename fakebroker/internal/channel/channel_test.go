@@ -43,8 +43,6 @@ func heartbeatRequest(id int32) *message.BrokerHeartbeatRequest {
 }
 
 // bubble runs a test in virtual time, against nodes with scripted responses.
-//
-//go:noinline // or each call compiles its closure again
 func bubble(t *testing.T, o Options, script wiretest.Script, test func(t *testing.T, c *Channel, nodes *wiretest.Peer)) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := wiretest.NewCluster(2, func(r *wiretest.Request) message.Response {
