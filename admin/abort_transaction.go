@@ -32,7 +32,8 @@ func (a *Admin) AbortTransaction(ctx context.Context, spec AbortSpec) error {
 	partitions := []TopicPartition{spec.TopicPartition}
 	errs := a.atLeaders(ctx, op, partitions, func(ctx context.Context, broker int32, some []int, errs []error) {
 		req := message.NewWriteTxnMarkersRequest()
-		req.Markers = []message.WritableTxnMarker{{ProducerId: spec.ProducerID, ProducerEpoch: spec.ProducerEpoch, CoordinatorEpoch: max(spec.CoordinatorEpoch, 0),
+		req.Markers = []message.WritableTxnMarker{{ProducerId: spec.ProducerID,
+			ProducerEpoch: spec.ProducerEpoch, CoordinatorEpoch: max(spec.CoordinatorEpoch, 0),
 			Topics: []message.WritableTxnMarkerTopic{{Name: spec.Topic, PartitionIndexes: []int32{spec.Partition}}}}}
 		resp, err := once[*message.WriteTxnMarkersResponse](ctx, a, broker, 0, req)
 		if err != nil {

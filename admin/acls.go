@@ -12,7 +12,8 @@ import (
 // authorizer, the error matches errcode.SecurityDisabled.
 func (a *Admin) DescribeACLs(ctx context.Context, filter acl.Filter) (acl.Rules, error) {
 	f := wireFilter(filter)
-	req := &message.DescribeAclsRequest{ResourceTypeFilter: f.ResourceTypeFilter, ResourceNameFilter: f.ResourceNameFilter, PatternTypeFilter: f.PatternTypeFilter,
+	req := &message.DescribeAclsRequest{ResourceTypeFilter: f.ResourceTypeFilter,
+		ResourceNameFilter: f.ResourceNameFilter, PatternTypeFilter: f.PatternTypeFilter,
 		PrincipalFilter: f.PrincipalFilter, HostFilter: f.HostFilter, Operation: f.Operation, PermissionType: f.PermissionType}
 	resp, err := request[*message.DescribeAclsResponse](ctx, a, client.AnyBroker(), req)
 	if err != nil {
@@ -44,8 +45,10 @@ func wireFilter(f acl.Filter) message.DeleteAclsFilter {
 		}
 		return &s
 	}
-	return message.DeleteAclsFilter{ResourceTypeFilter: int8(max(f.Type, acl.AnyType)), ResourceNameFilter: orNull(f.Name), PatternTypeFilter: int8(max(f.Pattern, acl.AnyPattern)),
-		PrincipalFilter: orNull(f.Principal), HostFilter: orNull(f.Host), Operation: int8(max(f.Operation, acl.AnyOperation)), PermissionType: int8(max(f.Permission, acl.AnyPermission))}
+	return message.DeleteAclsFilter{ResourceTypeFilter: int8(max(f.Type, acl.AnyType)),
+		ResourceNameFilter: orNull(f.Name), PatternTypeFilter: int8(max(f.Pattern, acl.AnyPattern)),
+		PrincipalFilter: orNull(f.Principal), HostFilter: orNull(f.Host),
+		Operation: int8(max(f.Operation, acl.AnyOperation)), PermissionType: int8(max(f.Permission, acl.AnyPermission))}
 }
 
 // CreatedACL is a row of CreateACLs.

@@ -79,7 +79,8 @@ func (a *Admin) SetClientMetrics(ctx context.Context, s ClientMetrics) error {
 	r, match := clientMetrics(s.Name), make([]string, 0, len(s.Match))
 	for _, key := range slices.Sorted(maps.Keys(s.Match)) {
 		if strings.Contains(s.Match[key], ",") {
-			return errors.New("admin: client metrics " + strconv.Quote(s.Name) + ": the expression for " + key + " has a comma, which Kafka takes for the end: use a dot for it")
+			return errors.New("admin: client metrics " + strconv.Quote(s.Name) + ": the expression for " + key +
+				" has a comma, which Kafka takes for the end: use a dot for it")
 		}
 		match = append(match, key+"="+s.Match[key])
 	}

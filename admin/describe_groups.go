@@ -261,6 +261,7 @@ func readVersioned(b []byte, m interface {
 // sortMembers orders members by client, host and id, since coordinators keep no order.
 func sortMembers(list []GroupMember) {
 	sortFunc(list, func(x, y GroupMember) int {
-		return cmp.Or(strings.Compare(x.ClientID, y.ClientID), strings.Compare(x.InstanceID, y.InstanceID), strings.Compare(x.Host, y.Host), strings.Compare(x.ID, y.ID))
+		return cmp.Or(strings.Compare(x.ClientID, y.ClientID), strings.Compare(x.InstanceID, y.InstanceID),
+			strings.Compare(x.Host, y.Host), strings.Compare(x.ID, y.ID))
 	})
 }

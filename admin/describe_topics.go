@@ -187,7 +187,8 @@ func notReady(t Topic) error {
 	}
 	for _, p := range t.Partitions {
 		if p.Leader < 0 {
-			return &Error{Op: "await topic", What: TopicPartition{Topic: t.Name, Partition: p.ID}.String(), Code: errcode.LeaderNotAvailable, Message: "the partition has no leader now"}
+			return &Error{Op: "await topic", What: TopicPartition{Topic: t.Name, Partition: p.ID}.String(),
+				Code: errcode.LeaderNotAvailable, Message: "the partition has no leader now"}
 		}
 	}
 	return nil

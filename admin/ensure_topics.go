@@ -41,7 +41,8 @@ func (t EnsuredTopic) String() string {
 	var parts []string
 	switch {
 	case t.Created:
-		parts = append(parts, t.verb("created", "would be created")+" with "+differences(t.Changed, func(d TopicDifference) string { return d.Name + "=" + d.Asked }))
+		parts = append(parts, t.verb("created", "would be created")+" with "+
+			differences(t.Changed, func(d TopicDifference) string { return d.Name + "=" + d.Asked }))
 	case len(t.Changed) > 0:
 		parts = append(parts, t.verb("changed ", "would change ")+differences(t.Changed, func(d TopicDifference) string {
 			return fmt.Sprintf("%s from %s to %s", d.Name, cmp.Or(d.Found, "nothing"), d.Asked)
@@ -105,7 +106,8 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 		setAll(errs, left, nil)
 		for _, i := range left {
 			if name := topics[i].Name; times[name] > 1 {
-				errs[i] = &Error{Op: "ensure topic", What: name, Code: errcode.InvalidRequest, Message: fmt.Sprintf("the topic is in the list %d times", times[name])}
+				errs[i] = &Error{Op: "ensure topic", What: name, Code: errcode.InvalidRequest,
+					Message: fmt.Sprintf("the topic is in the list %d times", times[name])}
 			}
 		}
 		missing, existing := e.find(ctx, e.withoutError(left))

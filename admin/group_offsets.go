@@ -365,7 +365,8 @@ type ActiveGroupError struct {
 
 // Error returns the state of the group and what to do.
 func (e *ActiveGroupError) Error() string {
-	return fmt.Sprintf("offsets of group '%s' can only be reset while it has no members, but it is %s with %d members: stop its consumers or remove its members, and try again",
+	return fmt.Sprintf("offsets of group '%s' can only be reset while it has no members, but it is %s with %d members: "+
+		"stop its consumers or remove its members, and try again",
 		e.Group, e.State, e.Members)
 }
 

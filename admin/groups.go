@@ -137,7 +137,8 @@ func (a *Admin) DeleteGroups(ctx context.Context, ids ...string) ([]DeletedGroup
 // atCoordinators calls send concurrently for the coordinators of groups or transactional ids. It retries if a
 // coordinator has moved, is loading or has failed. send gets the indexes of the keys that its broker coordinates, and
 // must write only those elements of errs.
-func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind, keys []string, send func(ctx context.Context, at client.Node, some []int, errs []error)) []error {
+func (a *Admin) atCoordinators(ctx context.Context, kind client.CoordinatorKind, keys []string,
+	send func(ctx context.Context, at client.Node, some []int, errs []error)) []error {
 	return a.rounds(ctx, len(keys), transient, func(ctx context.Context, left []int, errs []error) {
 		nodes, failed, err := a.cl.Coordinators(ctx, kind, at(keys, left)...)
 		byNode := map[client.Node][]int{}

@@ -33,7 +33,8 @@ type HangingTransaction struct {
 
 // String returns the partition with the first offset of the transaction, and the producer.
 func (h HangingTransaction) String() string {
-	return fmt.Sprintf("%v@%d of producer %d epoch %d, idle for %v", h.TopicPartition, h.Producer.TxnStart, h.Producer.ID, h.Producer.Epoch, h.Idle.Round(time.Second))
+	return fmt.Sprintf("%v@%d of producer %d epoch %d, idle for %v",
+		h.TopicPartition, h.Producer.TxnStart, h.Producer.ID, h.Producer.Epoch, h.Idle.Round(time.Second))
 }
 
 // AbortSpec returns the argument for AbortTransaction.

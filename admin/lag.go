@@ -153,7 +153,8 @@ func (g *GroupLag) fillCommitted(committed groupOffsets) {
 	}
 	all := map[TopicPartition]PartitionLag{}
 	for _, o := range committed.rows {
-		all[o.TopicPartition] = PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, End: -1, Lag: -1, Err: o.Err}
+		all[o.TopicPartition] = PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Offset,
+			LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, End: -1, Lag: -1, Err: o.Err}
 	}
 	for i := range g.Group.Members {
 		for _, tp := range g.Group.Members[i].Assigned {

@@ -12,7 +12,8 @@ import (
 
 // atLeaders calls send concurrently for the leaders of partitions. If a leader has moved or failed, it retries with new
 // metadata. send gets the indexes of the partitions that its broker leads, and must write only those elements of errs.
-func (a *Admin) atLeaders(ctx context.Context, op string, partitions []TopicPartition, send func(ctx context.Context, broker int32, some []int, errs []error)) []error {
+func (a *Admin) atLeaders(ctx context.Context, op string, partitions []TopicPartition,
+	send func(ctx context.Context, broker int32, some []int, errs []error)) []error {
 	retriable := func(err error, round int) bool {
 		skipped := a.skipOffline && errors.Is(err, errcode.LeaderNotAvailable)
 		return !skipped && transient(err, round)
@@ -67,7 +68,8 @@ func leaderIn(topics map[string]Topic, op string, tp TopicPartition) (int32, err
 	at, ok := slices.BinarySearchFunc(t.Partitions, tp.Partition, func(p Partition, id int32) int { return int(p.ID) - int(id) })
 	switch {
 	case !ok:
-		return failed(errcode.UnknownTopicOrPartition, fmt.Sprintf("topic %q has %d partitions, but no partition %d", tp.Topic, len(t.Partitions), tp.Partition))
+		return failed(errcode.UnknownTopicOrPartition,
+			fmt.Sprintf("topic %q has %d partitions, but no partition %d", tp.Topic, len(t.Partitions), tp.Partition))
 	case t.Partitions[at].Leader < 0:
 		return failed(errcode.LeaderNotAvailable, "the partition has no leader now")
 	}

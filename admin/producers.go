@@ -101,7 +101,8 @@ func (a *Admin) producersOf(ctx context.Context, broker int32, partitions []Topi
 func activeProducers(list []message.ProducerState) []ProducerState {
 	out := make([]ProducerState, 0, len(list))
 	for _, p := range list {
-		s := ProducerState{ID: p.ProducerId, Epoch: int16(p.ProducerEpoch), LastSequence: p.LastSequence, CoordinatorEpoch: p.CoordinatorEpoch, TxnStart: p.CurrentTxnStartOffset}
+		s := ProducerState{ID: p.ProducerId, Epoch: int16(p.ProducerEpoch), LastSequence: p.LastSequence,
+			CoordinatorEpoch: p.CoordinatorEpoch, TxnStart: p.CurrentTxnStartOffset}
 		if p.LastTimestamp >= 0 {
 			s.LastTimestamp = time.UnixMilli(p.LastTimestamp)
 		}

@@ -119,7 +119,8 @@ func quorumReplicas(states []message.DescribeQuorumResponseReplicaState) (all []
 		return t
 	}
 	for _, s := range states {
-		all = append(all, QuorumReplica{Voter{ID: s.ReplicaId, DirectoryID: s.ReplicaDirectoryId}, s.LogEndOffset, at(s.LastFetchTimestamp), at(s.LastCaughtUpTimestamp)})
+		all = append(all, QuorumReplica{Voter{ID: s.ReplicaId, DirectoryID: s.ReplicaDirectoryId},
+			s.LogEndOffset, at(s.LastFetchTimestamp), at(s.LastCaughtUpTimestamp)})
 	}
 	slices.SortStableFunc(all, func(x, y QuorumReplica) int { return cmp.Compare(x.ID, y.ID) })
 	return all

@@ -28,7 +28,8 @@ func (a *Admin) reassign(ctx context.Context, op string, partitions []TopicParti
 		for _, t := range topics {
 			one := message.ReassignableTopic{Name: t.name}
 			for _, p := range t.partitions {
-				one.Partitions = append(one.Partitions, message.ReassignablePartition{PartitionIndex: p, Replicas: replicas(TopicPartition{Topic: t.name, Partition: p})})
+				one.Partitions = append(one.Partitions, message.ReassignablePartition{PartitionIndex: p,
+					Replicas: replicas(TopicPartition{Topic: t.name, Partition: p})})
 			}
 			req.Topics = append(req.Topics, one)
 		}

@@ -58,7 +58,8 @@ func (p ResetPlan) String() string {
 		case r.Clamped:
 			note = fmt.Sprintf("the partition has %d to %d", r.Start, r.End)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", p.Group, r.Topic, r.Partition, numberOrDash(r.Committed), numberOrDash(r.Offset), numberOrDash(r.Lag()), note)
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", p.Group, r.Topic, r.Partition,
+			numberOrDash(r.Committed), numberOrDash(r.Offset), numberOrDash(r.Lag()), note)
 	}
 	w.Flush()
 	lines := strings.SplitAfter(b.String(), "\n")
@@ -103,7 +104,8 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 		return plan, err
 	}
 	if len(plan.Rows) == 0 {
-		return plan, &Error{Op: "reset offsets of", What: "group " + group, Code: errcode.GroupIdNotFound, Message: "it has no committed offsets: name the partitions to reset"}
+		return plan, &Error{Op: "reset offsets of", What: "group " + group, Code: errcode.GroupIdNotFound,
+			Message: "it has no committed offsets: name the partitions to reset"}
 	}
 	a.findOffsets(ctx, &plan)
 	errs := []error{active}
@@ -149,7 +151,8 @@ func (r *ResetRow) chooseOffset(to Where, listed int64) {
 	case to.kind == fromCommitted && r.Committed >= 0:
 		r.Offset = r.Committed + to.n
 	case to.kind == fromCommitted && to != Committed:
-		r.Err = &Error{Op: "reset offset of", What: r.TopicPartition.String(), Code: errcode.InvalidRequest, Message: "the group has no committed offset there to shift"}
+		r.Err = &Error{Op: "reset offset of", What: r.TopicPartition.String(),
+			Code: errcode.InvalidRequest, Message: "the group has no committed offset there to shift"}
 		return
 	case to.kind == fromCommitted, listed < 0: // no record is at or after that time
 		r.Offset = r.End

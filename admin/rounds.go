@@ -20,7 +20,8 @@ import (
 //
 // It stops when no row is left, ctx ends or default.api.timeout.ms has passed, and returns the last error of each row.
 // If ctx has already ended, nothing is sent.
-func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, round int) bool, send func(ctx context.Context, left []int, errs []error)) []error {
+func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, round int) bool,
+	send func(ctx context.Context, left []int, errs []error)) []error {
 	cfg := a.cl.Config()
 	ctx, done := a.untilClosed(ctx)
 	defer done()

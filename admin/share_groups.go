@@ -27,9 +27,11 @@ func (a *Admin) describeShareGroups(ctx context.Context, broker int32, ids []str
 }
 
 func shareGroup(g message.ShareGroupDescribeResponseDescribedGroup) Group {
-	row := Group{Type: ShareGroup, ProtocolType: "share", State: GroupState(g.GroupState), Assignor: g.AssignorName, Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
+	row := Group{Type: ShareGroup, ProtocolType: "share", State: GroupState(g.GroupState),
+		Assignor: g.AssignorName, Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
 	for _, m := range g.Members {
-		member := GroupMember{ID: m.MemberId, ClientID: m.ClientId, Host: m.ClientHost, Rack: text(m.RackId), Topics: m.SubscribedTopicNames, Epoch: m.MemberEpoch}
+		member := GroupMember{ID: m.MemberId, ClientID: m.ClientId, Host: m.ClientHost,
+			Rack: text(m.RackId), Topics: m.SubscribedTopicNames, Epoch: m.MemberEpoch}
 		for _, t := range m.Assignment.TopicPartitions {
 			for _, p := range t.Partitions {
 				member.Assigned = append(member.Assigned, TopicPartition{Topic: t.TopicName, Partition: p})

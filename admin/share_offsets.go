@@ -110,7 +110,8 @@ func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts
 		for _, t := range byTopic(at(partitions, left)) {
 			topic := message.AlterShareGroupOffsetsRequestTopic{TopicName: t.name}
 			for _, p := range t.partitions {
-				topic.Partitions = append(topic.Partitions, message.AlterShareGroupOffsetsRequestPartition{PartitionIndex: p, StartOffset: starts[TopicPartition{Topic: t.name, Partition: p}]})
+				topic.Partitions = append(topic.Partitions, message.AlterShareGroupOffsetsRequestPartition{PartitionIndex: p,
+					StartOffset: starts[TopicPartition{Topic: t.name, Partition: p}]})
 			}
 			req.Topics = append(req.Topics, topic)
 		}

@@ -94,7 +94,8 @@ func sourcesOf(parts []Subtopology) (sources []string) {
 
 // streamsGroup converts a group. counts has the number of partitions of each topic that it reads.
 func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts map[string]int) Group {
-	row := Group{Type: StreamsGroup, ProtocolType: "streams", State: GroupState(g.GroupState), Assignor: text(g.AssignorName), Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
+	row := Group{Type: StreamsGroup, ProtocolType: "streams", State: GroupState(g.GroupState),
+		Assignor: text(g.AssignorName), Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
 	row.Topology = subtopologies(g)
 	sources := sourcesOf(row.Topology)
 	parts := byName(row.Topology, func(s Subtopology) string { return s.ID })
@@ -111,7 +112,8 @@ func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts m
 		return list
 	}
 	for _, m := range g.Members {
-		own := &StreamsMember{Process: m.ProcessId, Active: tasksOf(m.Assignment.ActiveTasks), Standby: tasksOf(m.Assignment.StandbyTasks), Warmup: tasksOf(m.Assignment.WarmupTasks)}
+		own := &StreamsMember{Process: m.ProcessId, Active: tasksOf(m.Assignment.ActiveTasks),
+			Standby: tasksOf(m.Assignment.StandbyTasks), Warmup: tasksOf(m.Assignment.WarmupTasks)}
 		to := m.TargetAssignment
 		own.TargetActive = tasksOf(to.ActiveTasks)
 		own.TargetStandby = tasksOf(to.StandbyTasks)
@@ -126,7 +128,8 @@ func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts m
 			}
 			own.Tags[tag.Key] = tag.Value
 		}
-		row.Members = append(row.Members, GroupMember{ID: m.MemberId, InstanceID: text(m.InstanceId), ClientID: m.ClientId, Host: m.ClientHost, Rack: text(m.RackId),
+		row.Members = append(row.Members, GroupMember{ID: m.MemberId, InstanceID: text(m.InstanceId),
+			ClientID: m.ClientId, Host: m.ClientHost, Rack: text(m.RackId),
 			Topics: sources, Epoch: m.MemberEpoch, Assigned: partitions(own.Active), Target: partitions(own.TargetActive), Streams: own})
 	}
 	return row

@@ -114,7 +114,8 @@ func (a *Admin) ExpireToken(ctx context.Context, t Token) error {
 	if err != nil {
 		return err
 	}
-	_, err = request[*message.ExpireDelegationTokenResponse](ctx, a, client.Controller(), &message.ExpireDelegationTokenRequest{Hmac: key, ExpiryTimePeriodMs: -1})
+	_, err = request[*message.ExpireDelegationTokenResponse](ctx, a, client.Controller(),
+		&message.ExpireDelegationTokenRequest{Hmac: key, ExpiryTimePeriodMs: -1})
 	return err
 }
 

@@ -20,7 +20,8 @@ var firstRelease = map[wire.Key]map[int16]string{
 	wire.KeyDescribeClientQuotas: {0: "2.6"}, wire.KeyAlterClientQuotas: {0: "2.6"},
 	wire.KeyDescribeUserScramCredentials: {0: "2.7"}, wire.KeyAlterUserScramCredentials: {0: "2.7"},
 	wire.KeyElectLeaders: {0: "2.2"}, wire.KeyAlterPartitionReassignments: {0: "2.4"}, wire.KeyListPartitionReassignments: {0: "2.4"},
-	wire.KeyUnregisterBroker: {0: "3.3"}, wire.KeyDescribeQuorum: {0: "3.3"}, wire.KeyUpdateFeatures: {0: "3.3"}, wire.KeyAddRaftVoter: {0: "3.9"}, wire.KeyRemoveRaftVoter: {0: "3.9"},
+	wire.KeyUnregisterBroker: {0: "3.3"}, wire.KeyDescribeQuorum: {0: "3.3"}, wire.KeyUpdateFeatures: {0: "3.3"},
+	wire.KeyAddRaftVoter: {0: "3.9"}, wire.KeyRemoveRaftVoter: {0: "3.9"},
 	wire.KeyDescribeShareGroupOffsets: {0: "4.2"}, wire.KeyAlterShareGroupOffsets: {0: "4.2"}, wire.KeyDeleteShareGroupOffsets: {0: "4.2"},
 	wire.KeyListOffsets: {MaxTimestamp.since: "3.0", EarliestLocal.since: "3.5", LatestTiered.since: "3.9"},
 }
@@ -64,7 +65,8 @@ func adaptCreateTopics(r *message.CreateTopicsRequest, version int16) error {
 	if version < 4 {
 		for _, t := range r.Topics {
 			if len(t.Assignments) == 0 && (t.NumPartitions == -1 || t.ReplicationFactor == -1) {
-				return fmt.Errorf("%w that leaves Partitions or Replicas to the broker: name both for topic %q, brokers before 2.4 have no default for created topics",
+				return fmt.Errorf("%w that leaves Partitions or Replicas to the broker: "+
+					"name both for topic %q, brokers before 2.4 have no default for created topics",
 					client.ErrUnsupportedVersion, t.Name)
 			}
 		}
@@ -141,7 +143,8 @@ func adaptLeaveGroup(r *message.LeaveGroupRequest, version int16) error {
 	}
 	if version < 3 {
 		if len(r.Members) != 1 || r.Members[0].GroupInstanceId != nil {
-			return fmt.Errorf("%w for several members or by instance id, which needs brokers from 2.4 on: remove one at a time, by member id", client.ErrUnsupportedVersion)
+			return fmt.Errorf("%w for several members or by instance id, which needs brokers from 2.4 on: "+
+				"remove one at a time, by member id", client.ErrUnsupportedVersion)
 		}
 		r.MemberId, r.Members = r.Members[0].MemberId, nil
 	}

@@ -137,7 +137,8 @@ func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duratio
 	case code == errcode.UnknownTopicOrPartition:
 		e.Err = fmt.Errorf("%w %q: %w", ErrUnknownTopic, name, code)
 		if c.cfg.AutoCreateTopics {
-			e.Hint = "the broker has not created it: auto.create.topics.enable may be off, or creating it is not authorized; create the topic, or check its name"
+			e.Hint = "the broker has not created it: auto.create.topics.enable may be off, " +
+				"or creating it is not authorized; create the topic, or check its name"
 		} else {
 			e.Hint = "it does not exist and this client does not request its creation (allow.auto.create.topics=false); create the topic, or check its name"
 		}

@@ -53,7 +53,8 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 		return fail(err)
 	}
 	limit := c.cfg.SetupTimeout
-	bounded, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w: connecting took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
+	bounded, cancel := context.WithTimeoutCause(ctx, limit,
+		fmt.Errorf("%w: connecting took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
 	defer cancel()
 	stage, err := c.withVersionFallback(d.Addr, func(version int16) (*machine.Handshake, string, error) {
 		d = Diagnosis{Addr: d.Addr}

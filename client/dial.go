@@ -271,7 +271,8 @@ func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *m
 
 // runHandshake carries out the effects of h until it succeeds or fails. exchange writes a frame and returns the
 // response. sent is when the last frame was written.
-func (c *conn) runHandshake(ctx context.Context, h *machine.Handshake, login *login, exchange func(frame []byte) ([]byte, error)) (stage string, sent time.Time, err error) {
+func (c *conn) runHandshake(ctx context.Context, h *machine.Handshake, login *login,
+	exchange func(frame []byte) ([]byte, error)) (stage string, sent time.Time, err error) {
 	stage = "handshake"
 	effects := h.Start()
 	for effects.Err == nil && !effects.Up {

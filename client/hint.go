@@ -87,7 +87,8 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 	case e.stage == "TLS handshake", errors.Is(e.err, ErrTLS):
 		return c.tlsHint(e.err, time.Now())
 	case e.stage == "handshake" && hangUp(e.err) && !c.cfg.Security.UsesTLS():
-		return "the broker hung up at the first request: this port may not speak Kafka, or the broker is older than 0.10, shutting down or at its connection limit"
+		return "the broker hung up at the first request: " +
+			"this port may not speak Kafka, or the broker is older than 0.10, shutting down or at its connection limit"
 	case e.stage == firstRequest && hangUp(e.err):
 		_, mechanisms := c.portSpeaks(ctx, e.addr, broker < 0)
 		return c.hungUpHint(mechanisms)
@@ -152,7 +153,8 @@ func timeoutHint(stage string) string {
 	case "connect":
 		return "the host does not respond: a firewall, a wrong address, or a machine that is down"
 	case "TLS handshake":
-		return "the port took the connection but does not speak TLS: a plaintext Kafka port does that; use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or the broker's TLS port"
+		return "the port took the connection but does not speak TLS: a plaintext Kafka port does that; " +
+			"use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or the broker's TLS port"
 	}
 	return "the port took the connection but does not respond as Kafka does: a stopped broker, a proxy without a broker, or another protocol"
 }

@@ -21,11 +21,15 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 	case refused:
 		return c.refusedHint(err.Error(), now)
 	case errors.As(err, &record), hangUp(err):
-		return "this port does not speak TLS: it is probably a plaintext port (security.protocol=PLAINTEXT or SASL_PLAINTEXT), or the broker wants a client certificate (ssl.keystore.*)"
+		return "this port does not speak TLS: it is probably a plaintext port (security.protocol=PLAINTEXT or SASL_PLAINTEXT), " +
+			"or the broker wants a client certificate (ssl.keystore.*)"
 	case errors.As(err, &host):
-		return fmt.Sprintf("the broker's certificate is for other names: %s is for %s; connect by one of them (bootstrap.servers), or set tls.Config.ServerName", subject(host.Certificate), namesOf(host.Certificate))
+		return fmt.Sprintf("the broker's certificate is for other names: %s is for %s; "+
+			"connect by one of them (bootstrap.servers), or set tls.Config.ServerName",
+			subject(host.Certificate), namesOf(host.Certificate))
 	case errors.As(err, &authority):
-		return fmt.Sprintf("the broker's certificate %s is not signed by an authority trusted here (%s): give the certificate of %s as ssl.truststore.location or tls.Config.RootCAs",
+		return fmt.Sprintf("the broker's certificate %s is not signed by an authority trusted here (%s): "+
+			"give the certificate of %s as ssl.truststore.location or tls.Config.RootCAs",
 			subject(authority.Cert), c.trustSource(), issuer(authority.Cert))
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil:
 		if now.Before(invalid.Cert.NotBefore) {
@@ -43,7 +47,8 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 // certificate.
 func (c *Client) refusedHint(alert string, now time.Time) string {
 	if strings.Contains(alert, "protocol version") || strings.Contains(alert, "handshake failure") {
-		return "broker and client have no version of TLS or no cipher suite in common (ssl.enabled.protocols, ssl.cipher.suites), or the broker wants a client certificate (ssl.keystore.*)"
+		return "broker and client have no version of TLS or no cipher suite in common (ssl.enabled.protocols, ssl.cipher.suites), " +
+			"or the broker wants a client certificate (ssl.keystore.*)"
 	}
 	if !strings.Contains(alert, "certificate") {
 		return ""
@@ -69,7 +74,8 @@ func (c *Client) refusedHint(alert string, now time.Time) string {
 	case now.Before(leaf.NotBefore):
 		return fmt.Sprintf("the client certificate %s (%s) is not valid before %s%s", subject(leaf), from, day(leaf.NotBefore), thisClock(now))
 	}
-	return fmt.Sprintf("the broker does not accept the client certificate %s (%s): its trust store has to have the authority %s", subject(leaf), from, issuer(leaf))
+	return fmt.Sprintf("the broker does not accept the client certificate %s (%s): its trust store has to have the authority %s",
+		subject(leaf), from, issuer(leaf))
 }
 
 // clockHint suggests checking the local clock if a certificate expired within the last day.

@@ -82,7 +82,8 @@ func (l *link) startDial(ctx context.Context, failures int, result chan<- dialed
 	setup := machine.Backoff{First: l.c.cfg.SetupTimeout, Most: l.c.cfg.SetupTimeoutMax}
 	limit := setup.Exact(failures + 1)
 	run := func() {
-		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w: connecting took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
+		ctx, cancel := context.WithTimeoutCause(ctx, limit,
+			fmt.Errorf("%w: connecting took more than %s (socket.connection.setup.timeout.ms)", ErrTimeout, limit))
 		defer cancel()
 		c, err := l.dial(ctx)
 		result <- dialed{c, err}

@@ -177,7 +177,8 @@ func (l *link) endHint(c *conn, cause error) string {
 func (c *Client) hungUpHint(mechanisms []string) string {
 	switch {
 	case !c.cfg.Security.UsesSASL():
-		return "the broker hung up at the first request after ApiVersions, as it does without a login; " + protocolHint(security(c.cfg.Security.UsesTLS(), true), mechanisms)
+		return "the broker hung up at the first request after ApiVersions, as it does without a login; " +
+			protocolHint(security(c.cfg.Security.UsesTLS(), true), mechanisms)
 	case c.cfg.SASL.Name() == "OAUTHBEARER":
 		return "the broker took the token and hung up at the first request; Apache Kafka does that when a token has expired by its clock: compare the clocks"
 	}

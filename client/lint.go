@@ -11,7 +11,8 @@ func (c *Config) Lint() []string {
 	out := append([]string(nil), c.warnings...)
 	if c.Security == SecuritySASLPlaintext && c.SASL != nil {
 		if secret := map[string]string{"PLAIN": "password", "OAUTHBEARER": "token"}[c.SASL.Name()]; secret != "" {
-			out = append(out, fmt.Sprintf("security.protocol=SASL_PLAINTEXT with sasl.mechanism=%s sends the %s unencrypted; use SASL_SSL outside of a trusted network", c.SASL.Name(), secret))
+			out = append(out, fmt.Sprintf("security.protocol=SASL_PLAINTEXT with sasl.mechanism=%s sends the %s unencrypted; "+
+				"use SASL_SSL outside of a trusted network", c.SASL.Name(), secret))
 		}
 	}
 	skippedByTLS := c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil
@@ -25,7 +26,8 @@ func (c *Config) Lint() []string {
 		out = append(out, fmt.Sprintf("connections.max.idle.ms is %s, but brokers close idle connections after 10 minutes by default", c.MaxIdle))
 	}
 	if c.APITimeout < c.RequestTimeout {
-		out = append(out, fmt.Sprintf("default.api.timeout.ms (%s) is shorter than request.timeout.ms (%s): no request is ever tried twice after a time-out", c.APITimeout, c.RequestTimeout))
+		out = append(out, fmt.Sprintf("default.api.timeout.ms (%s) is shorter than request.timeout.ms (%s): "+
+			"no request is ever tried twice after a time-out", c.APITimeout, c.RequestTimeout))
 	}
 	if c.MetadataMaxAge < time.Second {
 		out = append(out, fmt.Sprintf("metadata.max.age.ms is %s: that many requests are a load for the brokers", c.MetadataMaxAge))

@@ -229,7 +229,8 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	}
 	if len(resp.Brokers) == 0 {
 		// A broker that has just started knows no broker, not even itself.
-		return nil, m.failure(broker, fmt.Errorf("%w: the response lists no brokers", ErrUnknownBroker), "the broker is starting and does not know the cluster yet")
+		return nil, m.failure(broker, fmt.Errorf("%w: the response lists no brokers", ErrUnknownBroker),
+			"the broker is starting and does not know the cluster yet")
 	}
 	if err := m.checkCluster(broker, resp.ClusterId); err != nil {
 		return nil, err

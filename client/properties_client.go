@@ -35,28 +35,46 @@ func networkKeys() property.Table[Config] {
 	bufferNote := "-1: the system sizes the buffer as the connection needs"
 	return property.Table[Config]{
 		{Key: "bootstrap.servers", Default: "(required)", Doc: "addresses of the first brokers to connect to", Option: "Seeds", Apply: applySeeds},
-		{Key: "client.id", Default: "", Doc: "name of this client in the broker's logs, metrics and quotas", Differs: "ottla: the broker's log then says whose connection it is",
-			Field: func(c *Config) any { return &c.ClientID }},
+		{Key: "client.id", Default: "", Doc: "name of this client in the broker's logs, metrics and quotas",
+			Differs: "ottla: the broker's log then says whose connection it is",
+			Field:   func(c *Config) any { return &c.ClientID }},
 		{Key: "client.rack", Default: "", Doc: "rack or zone where this client runs", Field: func(c *Config) any { return &c.Rack }},
 		{Key: "client.dns.lookup", Default: "use_all_dns_ips", Doc: "how names become addresses", Option: "Config.DNSLookup", Apply: applyDNS},
-		{Key: "bootstrap.resolve.timeout.ms", Default: "0", Doc: "how long to retry when no seed's name can be resolved", Field: func(c *Config) any { return &c.BootstrapResolveTimeout }},
+		{Key: "bootstrap.resolve.timeout.ms", Default: "0", Doc: "how long to retry when no seed's name can be resolved",
+			Field: func(c *Config) any { return &c.BootstrapResolveTimeout }},
 		{Key: "request.timeout.ms", Default: "30000", Doc: "limit of one attempt", Field: func(c *Config) any { return &c.RequestTimeout }},
-		{Key: "default.api.timeout.ms", Default: "60000", Doc: "limit of one request with all its attempts", Field: func(c *Config) any { return &c.APITimeout }},
-		{Key: "socket.connection.setup.timeout.ms", Default: "10000", Doc: "limit of connecting, with TLS and login", Field: func(c *Config) any { return &c.SetupTimeout }},
-		{Key: "socket.connection.setup.timeout.max.ms", Default: "30000", Doc: "the most that this limit grows to after failures", Field: func(c *Config) any { return &c.SetupTimeoutMax }},
+		{Key: "default.api.timeout.ms", Default: "60000", Doc: "limit of one request with all its attempts",
+			Field: func(c *Config) any { return &c.APITimeout }},
+		{Key: "socket.connection.setup.timeout.ms", Default: "10000", Doc: "limit of connecting, with TLS and login",
+			Field: func(c *Config) any { return &c.SetupTimeout }},
+		{Key: "socket.connection.setup.timeout.max.ms", Default: "30000",
+			Doc: "the most that this limit grows to after failures", Field: func(c *Config) any { return &c.SetupTimeoutMax }},
 		{Key: "reconnect.backoff.ms", Default: "50", Doc: "first wait before connecting again", Field: func(c *Config) any { return &c.ReconnectBackoff }},
-		{Key: "reconnect.backoff.max.ms", Default: "1000", Doc: "the most that this wait grows to", Field: func(c *Config) any { return &c.ReconnectBackoffMax }},
+		{Key: "reconnect.backoff.max.ms", Default: "1000", Doc: "the most that this wait grows to",
+			Field: func(c *Config) any { return &c.ReconnectBackoffMax }},
 		{Key: "retry.backoff.ms", Default: "100", Doc: "first wait before a retry", Field: func(c *Config) any { return &c.RetryBackoff }},
 		{Key: "retry.backoff.max.ms", Default: "1000", Doc: "the most that this wait grows to", Field: func(c *Config) any { return &c.RetryBackoffMax }},
-		{Key: "connections.max.idle.ms", Default: "540000", Doc: "a connection without traffic is closed after this time", Field: func(c *Config) any { return &c.MaxIdle }},
-		{Key: "metadata.max.age.ms", Default: "300000", Doc: "metadata is fetched again after this time", Field: func(c *Config) any { return &c.MetadataMaxAge }},
-		{Key: "metadata.recovery.strategy", Default: "rebootstrap", Doc: "what to do when no known broker responds: rebootstrap (connect to the seeds again) or none", Option: "Config.Rebootstrap", Apply: applyRecovery},
-		{Key: "metadata.recovery.rebootstrap.trigger.ms", Default: "300000", Doc: "how long metadata requests may fail before the client connects to the seeds again", Field: func(c *Config) any { return &c.RebootstrapTrigger }},
-		{Key: "metadata.cluster.check.enable", Default: "true", Doc: "refuse brokers of another cluster", Field: func(c *Config) any { return &c.CheckCluster }},
-		{Key: "allow.auto.create.topics", Default: "true", Doc: "a request for a topic may create it, if the broker allows that too", Field: func(c *Config) any { return &c.AutoCreateTopics }},
-		{Key: "enable.metrics.push", Default: "true", Doc: "push the metrics to the cluster that it requests", Field: func(c *Config) any { return &c.PushMetrics }},
-		{Key: "send.buffer.bytes", Default: "131072", Doc: "size of the socket's send buffer", Differs: bufferNote, Field: func(c *Config) any { return &c.SendBuffer }},
-		{Key: "receive.buffer.bytes", Default: "65536", Doc: "size of the socket's receive buffer", Differs: bufferNote, Field: func(c *Config) any { return &c.ReceiveBuffer }},
+		{Key: "connections.max.idle.ms", Default: "540000", Doc: "a connection without traffic is closed after this time",
+			Field: func(c *Config) any { return &c.MaxIdle }},
+		{Key: "metadata.max.age.ms", Default: "300000", Doc: "metadata is fetched again after this time",
+			Field: func(c *Config) any { return &c.MetadataMaxAge }},
+		{Key: "metadata.recovery.strategy", Default: "rebootstrap",
+			Doc:    "what to do when no known broker responds: rebootstrap (connect to the seeds again) or none",
+			Option: "Config.Rebootstrap", Apply: applyRecovery},
+		{Key: "metadata.recovery.rebootstrap.trigger.ms", Default: "300000",
+			Doc:   "how long metadata requests may fail before the client connects to the seeds again",
+			Field: func(c *Config) any { return &c.RebootstrapTrigger }},
+		{Key: "metadata.cluster.check.enable", Default: "true", Doc: "refuse brokers of another cluster",
+			Field: func(c *Config) any { return &c.CheckCluster }},
+		{Key: "allow.auto.create.topics", Default: "true",
+			Doc:   "a request for a topic may create it, if the broker allows that too",
+			Field: func(c *Config) any { return &c.AutoCreateTopics }},
+		{Key: "enable.metrics.push", Default: "true", Doc: "push the metrics to the cluster that it requests",
+			Field: func(c *Config) any { return &c.PushMetrics }},
+		{Key: "send.buffer.bytes", Default: "131072", Doc: "size of the socket's send buffer", Differs: bufferNote,
+			Field: func(c *Config) any { return &c.SendBuffer }},
+		{Key: "receive.buffer.bytes", Default: "65536", Doc: "size of the socket's receive buffer", Differs: bufferNote,
+			Field: func(c *Config) any { return &c.ReceiveBuffer }},
 	}
 }
 
@@ -127,34 +145,47 @@ func applyRecovery(c *Config, value string) error {
 func tlsKeys() property.Table[Config] {
 	typeNote := "whatever the file is: its first bytes show the type"
 	return property.Table[Config]{
-		{Key: "security.protocol", Default: "PLAINTEXT", Doc: "encryption and login: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", Option: "Config.Security", Apply: func(c *Config, value string) error {
-			c.Security = Security(strings.ToUpper(value))
-			return nil
-		}},
+		{Key: "security.protocol", Default: "PLAINTEXT", Doc: "encryption and login: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+			Option: "Config.Security", Apply: func(c *Config, value string) error {
+				c.Security = Security(strings.ToUpper(value))
+				return nil
+			}},
 		{Key: "ssl.truststore.type", Default: "JKS", Doc: "PEM, PKCS12 or JKS", Differs: typeNote, Field: func(c *Config) any { return &c.SSL.TruststoreType }},
-		{Key: "ssl.truststore.location", Default: "(null)", Doc: "file with the certificates of authorities", Field: func(c *Config) any { return &c.SSL.TruststoreLocation }},
-		{Key: "ssl.truststore.password", Default: "(null)", Doc: "password of that file; PEM has none", Field: func(c *Config) any { return &c.SSL.TruststorePassword }},
-		{Key: "ssl.truststore.certificates", Default: "(null)", Doc: "CA certificates as text", Field: func(c *Config) any { return &c.SSL.TruststoreCertificates }},
+		{Key: "ssl.truststore.location", Default: "(null)", Doc: "file with the certificates of authorities",
+			Field: func(c *Config) any { return &c.SSL.TruststoreLocation }},
+		{Key: "ssl.truststore.password", Default: "(null)", Doc: "password of that file; PEM has none",
+			Field: func(c *Config) any { return &c.SSL.TruststorePassword }},
+		{Key: "ssl.truststore.certificates", Default: "(null)", Doc: "CA certificates as text",
+			Field: func(c *Config) any { return &c.SSL.TruststoreCertificates }},
 		{Key: "ssl.keystore.type", Default: "JKS", Doc: "PEM, PKCS12 or JKS", Differs: typeNote, Field: func(c *Config) any { return &c.SSL.KeystoreType }},
-		{Key: "ssl.keystore.location", Default: "(null)", Doc: "file with the client's key and certificate chain", Field: func(c *Config) any { return &c.SSL.KeystoreLocation }},
-		{Key: "ssl.keystore.password", Default: "(null)", Doc: "password of that file; PEM has none", Field: func(c *Config) any { return &c.SSL.KeystorePassword }},
-		{Key: "ssl.key.password", Default: "(null)", Doc: "password of the private key, if it has one of its own", Field: func(c *Config) any { return &c.SSL.KeyPassword }},
-		{Key: "ssl.keystore.certificate.chain", Default: "(null)", Doc: "the client's certificate chain as text", Field: func(c *Config) any { return &c.SSL.KeystoreChain }},
+		{Key: "ssl.keystore.location", Default: "(null)", Doc: "file with the client's key and certificate chain",
+			Field: func(c *Config) any { return &c.SSL.KeystoreLocation }},
+		{Key: "ssl.keystore.password", Default: "(null)", Doc: "password of that file; PEM has none",
+			Field: func(c *Config) any { return &c.SSL.KeystorePassword }},
+		{Key: "ssl.key.password", Default: "(null)", Doc: "password of the private key, if it has one of its own",
+			Field: func(c *Config) any { return &c.SSL.KeyPassword }},
+		{Key: "ssl.keystore.certificate.chain", Default: "(null)", Doc: "the client's certificate chain as text",
+			Field: func(c *Config) any { return &c.SSL.KeystoreChain }},
 		{Key: "ssl.keystore.key", Default: "(null)", Doc: "the client's private key as text", Field: func(c *Config) any { return &c.SSL.KeystoreKey }},
-		{Key: "ssl.enabled.protocols", Default: "TLSv1.2,TLSv1.3", Doc: "versions of TLS; older ones are left out", Field: func(c *Config) any { return &c.SSL.Protocols }},
-		{Key: "ssl.cipher.suites", Default: "", Doc: "cipher suites of TLS 1.2; empty means Go's choice", Field: func(c *Config) any { return &c.SSL.CipherSuites }},
-		{Key: "ssl.endpoint.identification.algorithm", Default: "https", Doc: "https checks the broker's host name, an empty value or none does not", Option: "Config.SSL.SkipHostCheck", Apply: func(c *Config, value string) error {
-			switch strings.ToLower(value) {
-			case "https":
-				c.SSL.SkipHostCheck = false
-			case "", "none":
-				c.SSL.SkipHostCheck = true
-			default:
-				return fmt.Errorf("must be https, none or empty")
-			}
-			return nil
-		}},
-		{Key: "ssl.protocol", Default: "TLSv1.3", Doc: "named for the Java engine; ssl.enabled.protocols decides here", Accept: []string{"TLSv1.2", "TLS", "SSL"},
+		{Key: "ssl.enabled.protocols", Default: "TLSv1.2,TLSv1.3", Doc: "versions of TLS; older ones are left out",
+			Field: func(c *Config) any { return &c.SSL.Protocols }},
+		{Key: "ssl.cipher.suites", Default: "", Doc: "cipher suites of TLS 1.2; empty means Go's choice",
+			Field: func(c *Config) any { return &c.SSL.CipherSuites }},
+		{Key: "ssl.endpoint.identification.algorithm", Default: "https",
+			Doc:    "https checks the broker's host name, an empty value or none does not",
+			Option: "Config.SSL.SkipHostCheck", Apply: func(c *Config, value string) error {
+				switch strings.ToLower(value) {
+				case "https":
+					c.SSL.SkipHostCheck = false
+				case "", "none":
+					c.SSL.SkipHostCheck = true
+				default:
+					return fmt.Errorf("must be https, none or empty")
+				}
+				return nil
+			}},
+		{Key: "ssl.protocol", Default: "TLSv1.3", Doc: "named for the Java engine; ssl.enabled.protocols decides here",
+			Accept: []string{"TLSv1.2", "TLS", "SSL"},
 			Refuse: "choose the versions with ssl.enabled.protocols (TLSv1.2, TLSv1.3)"},
 		refuse("ssl.provider", "(null)", "is about the Java security provider; here it is Go's crypto/tls"),
 		refuse("ssl.keymanager.algorithm", "SunX509", "is about Java's key manager", "PKIX"),
@@ -184,23 +215,28 @@ func saslKeys() property.Table[Config] {
 	handler := "names a Java class; pass a function that gets the credentials: sasl.Plain, sasl.SCRAM512, sasl.Bearer"
 	forBrokers := "is for brokers, which check tokens"
 	t := property.Table[Config]{
-		{Key: "sasl.mechanism", Default: "GSSAPI", Doc: "how to log in: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", Differs: "that of sasl.jaas.config: its login module says which", Option: "SASL", Apply: applyMechanism},
+		{Key: "sasl.mechanism", Default: "GSSAPI", Doc: "how to log in: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI",
+			Differs: "that of sasl.jaas.config: its login module says which", Option: "SASL", Apply: applyMechanism},
 		{Key: "sasl.jaas.config", Default: "(null)", Doc: "login module and credentials", Option: "SASL", Apply: applyJAAS},
-		{Key: "sasl.kerberos.service.name", Default: "(null)", Doc: "first part of the brokers' principal, mostly kafka", Option: "SASL", Apply: func(c *Config, value string) error {
-			c.java.service = value
-			return nil
-		}},
+		{Key: "sasl.kerberos.service.name", Default: "(null)", Doc: "first part of the brokers' principal, mostly kafka",
+			Option: "SASL", Apply: func(c *Config, value string) error {
+				c.java.service = value
+				return nil
+			}},
 	}
 	t = append(t, oauthKeys()...)
 	return append(t,
 		refuse("sasl.client.callback.handler.class", "(null)", handler, "org.apache.kafka.common.security.authenticator.SaslClientCallbackHandler",
 			bearerPackage+"internals.OAuthBearerSaslClientCallbackHandler"),
-		refuse("sasl.login.callback.handler.class", "(null)", handler, "org.apache.kafka.common.security.authenticator.AbstractLogin$DefaultLoginCallbackHandler",
+		refuse("sasl.login.callback.handler.class", "(null)", handler,
+			"org.apache.kafka.common.security.authenticator.AbstractLogin$DefaultLoginCallbackHandler",
 			bearerPackage+"OAuthBearerLoginCallbackHandler", bearerPackage+"secured.OAuthBearerLoginCallbackHandler",
 			bearerPackage+"internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"),
-		refuse("sasl.login.class", "(null)", "names a Java class; implement sasl.Mechanism instead", "org.apache.kafka.common.security.authenticator.DefaultLogin",
+		refuse("sasl.login.class", "(null)", "names a Java class; implement sasl.Mechanism instead",
+			"org.apache.kafka.common.security.authenticator.DefaultLogin",
 			"org.apache.kafka.common.security.kerberos.KerberosLogin", bearerPackage+"internals.OAuthBearerRefreshingLogin"),
-		refuse("sasl.oauthbearer.jwt.validator.class", bearerPackage+"DefaultJwtValidator", "names a Java class; the broker checks tokens", bearerPackage+"ClientJwtValidator"),
+		refuse("sasl.oauthbearer.jwt.validator.class", bearerPackage+"DefaultJwtValidator",
+			"names a Java class; the broker checks tokens", bearerPackage+"ClientJwtValidator"),
 		ignore("sasl.oauthbearer.expected.audience", "", forBrokers),
 		ignore("sasl.oauthbearer.expected.issuer", "(null)", forBrokers),
 		ignore("sasl.oauthbearer.allow.unverified.audience", "false", forBrokers),

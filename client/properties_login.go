@@ -250,7 +250,9 @@ func (j *javaLogin) kerberos(options map[string]string) sasl.Mechanism {
 	case k.Service == "":
 		return j.wrong("sasl.kerberos.service.name", "is required with sasl.mechanism=GSSAPI; it is the first part of the broker's principal, mostly kafka")
 	case k.KeyTab == "" && !k.UseCache:
-		return j.wrong("sasl.jaas.config", "must be %s required useKeyTab=true keyTab=\"FILE\" principal=\"NAME@REALM\"; or have useTicketCache=true", kerberosModule)
+		return j.wrong("sasl.jaas.config",
+			"must be %s required useKeyTab=true keyTab=\"FILE\" principal=\"NAME@REALM\"; or have useTicketCache=true",
+			kerberosModule)
 	}
 	m, err := logins.GSSAPI(k)
 	if err != nil {

@@ -32,7 +32,8 @@ func (j *javaLogin) bearer(options map[string]string) sasl.Mechanism {
 	case o.URL == "" && claims != nil:
 		source = sasl.UnsecuredToken(claims, life)
 	case o.URL == "":
-		return j.wrong("sasl.oauthbearer.token.endpoint.url", "is required with sasl.mechanism=OAUTHBEARER; set it to the identity provider's address, or to a file with the token, as in file:///run/secrets/token")
+		return j.wrong("sasl.oauthbearer.token.endpoint.url", "is required with sasl.mechanism=OAUTHBEARER; "+
+			"set it to the identity provider's address, or to a file with the token, as in file:///run/secrets/token")
 	case err != nil:
 		return j.wrong("sasl.oauthbearer.token.endpoint.url", "%v", err)
 	case isFile:
@@ -178,12 +179,16 @@ func oauthKeys() property.Table[Config] {
 	type oauth = logins.OAuth
 	const assertion = "oauthbearer.assertion."
 	return property.Table[Config]{
-		field("oauthbearer.token.endpoint.url", "(null)", "address of the identity provider's token endpoint, or file:///PATH of a token", func(o *oauth) any { return &o.URL }),
+		field("oauthbearer.token.endpoint.url", "(null)",
+			"address of the identity provider's token endpoint, or file:///PATH of a token",
+			func(o *oauth) any { return &o.URL }),
 		field("oauthbearer.client.credentials.client.id", "(null)", "the program's name at the identity provider", func(o *oauth) any { return &o.ClientID }),
 		field("oauthbearer.client.credentials.client.secret", "(null)", "its password there", func(o *oauth) any { return &o.Secret }),
 		field("oauthbearer.scope", "(null)", "what the token is for", func(o *oauth) any { return &o.Scope }),
 		field("oauthbearer.header.urlencode", "false", "encode id and secret for the header", func(o *oauth) any { return &o.EncodeHeader }),
-		key("oauthbearer.jwt.retriever.class", bearerPackage+"DefaultJwtRetriever", "Kafka's own classes: DefaultJwtRetriever, FileJwtRetriever, ClientCredentialsJwtRetriever or JwtBearerJwtRetriever", applyRetriever),
+		key("oauthbearer.jwt.retriever.class", bearerPackage+"DefaultJwtRetriever",
+			"Kafka's own classes: DefaultJwtRetriever, FileJwtRetriever, ClientCredentialsJwtRetriever or JwtBearerJwtRetriever",
+			applyRetriever),
 		field(assertion+"file", "(null)", "file with a finished assertion", func(o *oauth) any { return &o.AssertionFile }),
 		field(assertion+"private.key.file", "(null)", "private key in PEM to sign assertions with", func(o *oauth) any { return &o.KeyFile }),
 		field(assertion+"private.key.passphrase", "(null)", "password of that key", func(o *oauth) any { return &o.Passphrase }),
@@ -207,13 +212,17 @@ func oauthKeys() property.Table[Config] {
 			func(o *oauth) any { return &o.RetryBackoff }),
 		field("login.retry.backoff.max.ms", "10000", "for how long to retry",
 			func(o *oauth) any { return &o.RetryBackoffMax }),
-		part("login.refresh.window.factor", "0.8", "part of a token's life after which the next one is fetched", 0.5, 1, func(o *oauth) *float64 { return &o.Refresh.Window }),
+		part("login.refresh.window.factor", "0.8", "part of a token's life after which the next one is fetched",
+			0.5, 1, func(o *oauth) *float64 { return &o.Refresh.Window }),
 		part("login.refresh.window.jitter", "0.05", "the most that is added to that part at random", 0, 0.25,
 			func(o *oauth) *float64 { return &o.Refresh.Jitter }),
 		seconds("login.refresh.min.period.seconds", "60", "least time between two tokens", 900, func(o *oauth) *time.Duration { return &o.Refresh.MinPeriod }),
-		seconds("login.refresh.buffer.seconds", "300", "least time that a token has left when the next one is fetched", 3600, func(o *oauth) *time.Duration { return &o.Refresh.Buffer }),
-		key("oauthbearer.sub.claim.name", "sub", "accepted without effect: the broker reads the user from the token", func(*oauth, string) error { return nil }),
-		key("oauthbearer.scope.claim.name", "scope", "accepted without effect: the broker reads the scope from the token", func(*oauth, string) error { return nil }),
+		seconds("login.refresh.buffer.seconds", "300", "least time that a token has left when the next one is fetched",
+			3600, func(o *oauth) *time.Duration { return &o.Refresh.Buffer }),
+		key("oauthbearer.sub.claim.name", "sub", "accepted without effect: the broker reads the user from the token",
+			func(*oauth, string) error { return nil }),
+		key("oauthbearer.scope.claim.name", "scope", "accepted without effect: the broker reads the scope from the token",
+			func(*oauth, string) error { return nil }),
 	}
 }
 

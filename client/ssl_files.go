@@ -21,7 +21,8 @@ func watchTLS(ssl *SSLConfig, log *slog.Logger) (func() *tls.Config, error) {
 		conf, again, err := w.Current()
 		switch {
 		case err != nil:
-			log.Warn("kafka: a changed file of the TLS configuration cannot be used; new connections use what was read before", "key", sslKey(err), "error", oneLine(err.Error(), 300))
+			log.Warn("kafka: a changed file of the TLS configuration cannot be used; new connections use what was read before",
+				"key", sslKey(err), "error", oneLine(err.Error(), 300))
 		case again:
 			log.Info("kafka: read the files of the TLS configuration again")
 		}

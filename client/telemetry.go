@@ -150,7 +150,8 @@ func (t *telemetry) encode(e *pushBuilder, s *message.GetTelemetrySubscriptionsR
 		plain = otlp.Append(nil, resource, points, start, e.totals.at, s.DeltaTemporality)
 	}
 	if left := len(e.points) - len(points); left > 0 {
-		t.c.log.Warn("kafka: not all metrics are pushed: the broker's telemetry.max.bytes is too small", "limit", s.TelemetryMaxBytes, "pushed", len(points), "left out", left)
+		t.c.log.Warn("kafka: not all metrics are pushed: the broker's telemetry.max.bytes is too small",
+			"limit", s.TelemetryMaxBytes, "pushed", len(points), "left out", left)
 	}
 	if codec == compress.None {
 		return plain

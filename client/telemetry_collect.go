@@ -77,7 +77,8 @@ func (e *pushBuilder) consumer(c *Client, m *Metrics) {
 	most := int64(-1)
 	for _, l := range m.Lag {
 		most = max(most, l.Lag)
-		e.gauge(p+"fetch.manager.records.lag", float64(l.Lag), otlp.Label{Key: "topic", Value: l.Topic}, otlp.Label{Key: "partition", Value: strconv.Itoa(int(l.Partition))})
+		e.gauge(p+"fetch.manager.records.lag", float64(l.Lag), otlp.Label{Key: "topic", Value: l.Topic},
+			otlp.Label{Key: "partition", Value: strconv.Itoa(int(l.Partition))})
 	}
 	if most >= 0 {
 		e.gauge(p+"fetch.manager.records.lag.max", float64(most))

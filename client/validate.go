@@ -115,7 +115,9 @@ func (c *Config) validateSecurity(bad complaint) {
 	if conflict := c.java.conflict; conflict.Key != "" {
 		bad(conflict.Key, "", "%s", conflict.Reason)
 	} else if c.Security.UsesSASL() && c.SASL == nil && !c.java.refused {
-		bad("sasl.mechanism", "", "security.protocol is %s but there is no login: use client.SASL(sasl.SCRAM512(sasl.User(name, password))), or set sasl.mechanism and sasl.jaas.config", c.Security)
+		bad("sasl.mechanism", "", "security.protocol is %s but there is no login: "+
+			"use client.SASL(sasl.SCRAM512(sasl.User(name, password))), or set sasl.mechanism and sasl.jaas.config",
+			c.Security)
 	}
 	if !c.Security.UsesSASL() && c.SASL != nil {
 		bad("security.protocol", string(c.Security), "a %s login is set but this protocol does not log in; use SASL_PLAINTEXT or SASL_SSL", c.SASL.Name())

@@ -110,7 +110,8 @@ func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 			}
 			h := &rd.Header
 			b := Batch{Topic: rd.Cell.Topic, Partition: rd.Cell.Partition, LeaderEpoch: h.PartitionLeaderEpoch, FirstOffset: h.BaseOffset,
-				LastOffset: h.LastOffset(), Count: int(h.Count), ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, Transactional: h.Transactional(), Codec: h.Codec(),
+				LastOffset: h.LastOffset(), Count: int(h.Count), ProducerID: h.ProducerID,
+				ProducerEpoch: h.ProducerEpoch, Transactional: h.Transactional(), Codec: h.Codec(),
 				HighWatermark: rd.Chunk.HighWatermark, TimestampType: timestampType(h), MaxTimestamp: timestamp(h.MaxTimestamp, timestampType(h)),
 				state: &batchState{it: rd.It, from: rd.From, interceptor: c.cfg.Interceptors}}
 			b.state.claim = c.delivering(rd, fetch.HoldLast)

@@ -20,7 +20,8 @@ func (c *Config) Lint() []string {
 	}
 	g := &c.Group
 	if c.joins() && g.HeartbeatInterval > g.SessionTimeout/3 {
-		warn("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): one lost heartbeat may cost the membership", g.HeartbeatInterval, g.SessionTimeout)
+		warn("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): one lost heartbeat may cost the membership",
+			g.HeartbeatInterval, g.SessionTimeout)
 	}
 	hasMemberSettings := g.InstanceID != "" || g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil
 	if !c.joins() && hasMemberSettings {

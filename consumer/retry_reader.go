@@ -33,7 +33,8 @@ func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 		assigned := s == nil &&
 			slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.Name })
 		if subscribed || assigned {
-			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.Name)
+			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: "+
+				"leave it out of Topics, Pattern and Assign", t.Name)
 		}
 	}
 	p.slots = make(chan struct{}, p.run.Concurrency)

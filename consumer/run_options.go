@@ -131,7 +131,8 @@ func (o *RunOptions) validate() error {
 	case o.limit.Records < 0:
 		return fmt.Errorf("consumer: Run: %s, must not be negative", o.limit)
 	case o.RetryBackoff < 0 || o.RetryBackoffMax < o.RetryBackoff:
-		return fmt.Errorf("consumer: Run: RetryBackoff is %s and RetryBackoffMax %s: the first must not be negative nor more than the second", o.RetryBackoff, o.RetryBackoffMax)
+		return fmt.Errorf("consumer: Run: RetryBackoff is %s and RetryBackoffMax %s: "+
+			"the first must not be negative nor more than the second", o.RetryBackoff, o.RetryBackoffMax)
 	}
 	return nil
 }

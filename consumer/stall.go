@@ -43,7 +43,8 @@ type StallError struct{ Stall Stall }
 
 // Error says which record, for how long, and what to do.
 func (e *StallError) Error() string {
-	return fmt.Sprintf("consumer: left the group: %s, longer than max.poll.interval.ms allows; take fewer records at a time, raise MaxPollInterval, or use StallPolicy(StallWarn)", e.Stall)
+	return fmt.Sprintf("consumer: left the group: %s, longer than max.poll.interval.ms allows; "+
+		"take fewer records at a time, raise MaxPollInterval, or use StallPolicy(StallWarn)", e.Stall)
 }
 
 // Unwrap makes the error match ErrStalled, and also ErrLost, since the partitions are gone.

@@ -41,7 +41,8 @@ type Table[K comparable, V any] struct {
 // While a system that a decoder needs is down, such as a schema registry, the table waits.
 //
 // opts tune the reading, as with New. They cannot choose a group, topics, a start or an isolation level.
-func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string, key Decoder[K], value Decoder[V], opts ...Option) (*Table[K, V], error) {
+func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string,
+	key Decoder[K], value Decoder[V], opts ...Option) (*Table[K, V], error) {
 	follower, err := loadTable(ctx, cl, topic, opts, key != nil && value != nil, func(cfg *Config) *table.Store {
 		value := value
 		if merge, ok := cfg.mergeRows.(func() (Interceptor, Decoder[V])); ok {

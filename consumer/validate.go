@@ -93,20 +93,25 @@ func (c *Config) validateShare(v *validator) {
 	v.check(len(c.Topics) > 0 && c.Pattern == "", "Topics", "",
 		"must be set with ShareGroup, which takes neither Pattern nor Assign")
 	v.check(c.From == d.From, "auto.offset.reset", c.From, "cannot be combined with ShareGroup: set the config share.auto.offset.reset of the group")
-	v.check(c.Isolation == d.Isolation, "isolation.level", "read_committed", "cannot be combined with ShareGroup: set the config share.isolation.level of the group")
+	v.check(c.Isolation == d.Isolation, "isolation.level", "read_committed",
+		"cannot be combined with ShareGroup: set the config share.isolation.level of the group")
 	v.check(!c.UntilEnd, "UntilEnd", "true", "cannot be combined with ShareGroup: a queue has no end")
 	g := &c.Group
 	refuse := func(set bool, key, why string) { v.check(!set, key, "", "cannot be combined with ShareGroup: "+why) }
-	refuse(len(g.Assignors)+len(g.CustomAssignors) > 0 || g.RemoteAssignor != "", "partition.assignment.strategy", "the broker assigns, and members share partitions")
+	refuse(len(g.Assignors)+len(g.CustomAssignors) > 0 || g.RemoteAssignor != "", "partition.assignment.strategy",
+		"the broker assigns, and members share partitions")
 	refuse(g.Protocol != d.Group.Protocol, "group.protocol", "share groups have one protocol")
 	refuse(!g.AutoCommit || g.AutoCommitInterval != d.Group.AutoCommitInterval, "enable.auto.commit", "there are no commits; each record is acknowledged")
 	refuse(g.SessionTimeout != d.Group.SessionTimeout, "session.timeout.ms", "set the config share.session.timeout.ms of the group")
 	refuse(g.HeartbeatInterval != d.Group.HeartbeatInterval, "heartbeat.interval.ms", "set the config share.heartbeat.interval.ms of the group")
 	refuse(g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil, "OnAssigned, OnRevoked, OnLost", "its members own no partitions")
-	refuse(g.OnStall != nil || g.StallPolicy != d.Group.StallPolicy, "OnStall, StallPolicy", "a record that takes longer than MaxPollInterval goes to another member; see EventStalled")
+	refuse(g.OnStall != nil || g.StallPolicy != d.Group.StallPolicy, "OnStall, StallPolicy",
+		"a record that takes longer than MaxPollInterval goes to another member; see EventStalled")
 	refuse(c.ReuseMemory, "ReuseMemory", "records are acknowledged in any order")
-	v.check(slices.Contains([]string{"auto", "batch_optimized", "record_limit"}, g.AcquireMode), "share.acquire.mode", g.AcquireMode, "is auto, batch_optimized or record_limit")
-	v.check(slices.Contains([]string{"auto", "implicit", "explicit"}, g.AcknowledgementMode), "share.acknowledgement.mode", g.AcknowledgementMode, "is auto, implicit or explicit")
+	v.check(slices.Contains([]string{"auto", "batch_optimized", "record_limit"}, g.AcquireMode),
+		"share.acquire.mode", g.AcquireMode, "is auto, batch_optimized or record_limit")
+	v.check(slices.Contains([]string{"auto", "implicit", "explicit"}, g.AcknowledgementMode),
+		"share.acknowledgement.mode", g.AcknowledgementMode, "is auto, implicit or explicit")
 }
 
 func (g *GroupConfig) validate(v *validator) {

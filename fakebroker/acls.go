@@ -136,7 +136,8 @@ func (k *Cluster) Denied() []Denial {
 		if e.Need == authorizer.AnyTopic {
 			r.Name = "(any)"
 		}
-		all = append(all, Denial{Principal: e.Principal, Host: e.Host, Operation: e.Operation, Resource: r, Request: e.Request, Times: e.Times, Because: e.Decision.String()})
+		all = append(all, Denial{Principal: e.Principal, Host: e.Host, Operation: e.Operation,
+			Resource: r, Request: e.Request, Times: e.Times, Because: e.Decision.String()})
 	}
 	return all
 }

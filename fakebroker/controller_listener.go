@@ -74,7 +74,8 @@ func (b *broker) warnOfOpenController() {
 	if !open || slices.ContainsFunc(b.listeners, func(l *bound) bool { return !l.sasl && !l.peers }) {
 		return
 	}
-	s.Logger.Warn("clients have to log in, but at the controller anybody can delete topics and add users: secure it in listener.security.protocol.map, or remove it from listeners",
+	s.Logger.Warn("clients have to log in, but at the controller anybody can delete topics and add users: "+
+		"secure it in listener.security.protocol.map, or remove it from listeners",
 		"listener", s.controller.Name, "address", s.controller.Addr)
 }
 

@@ -43,7 +43,8 @@ func (k *Cluster) DeadLetters(ctx context.Context, group string) ([]DeadLetter, 
 		}
 		number := func(key string) int64 { n, _ := strconv.ParseInt(says[key], 10, 64); return n } // the broker wrote them
 		if says["group"] == group {
-			all = append(all, DeadLetter{TopicPartition{says["topic"], int32(number("partition"))}, number("offset"), int(number("delivery.count")), says["message"], r.Key, r.Value})
+			all = append(all, DeadLetter{TopicPartition{says["topic"], int32(number("partition"))},
+				number("offset"), int(number("delivery.count")), says["message"], r.Key, r.Value})
 		}
 	}
 	return all, errors.Join(append(g.LostLetters, err)...)

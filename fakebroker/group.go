@@ -97,7 +97,8 @@ func groupOf(v *group.View) *Group {
 		AssignmentEpoch: v.AssignmentEpoch, Leader: v.Leader}
 	for _, m := range v.Members {
 		g.Members = append(g.Members, GroupMember{ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: m.Host, Epoch: m.Epoch, State: m.State,
-			Classic: m.Classic, Topics: m.Topics, Regex: m.Regex, Assigned: partitionsOf(m.Assigned), Revoking: partitionsOf(m.Revoking), Target: partitionsOf(m.Target)})
+			Classic: m.Classic, Topics: m.Topics, Regex: m.Regex, Assigned: partitionsOf(m.Assigned),
+			Revoking: partitionsOf(m.Revoking), Target: partitionsOf(m.Target)})
 	}
 	for _, o := range v.Offsets {
 		g.Offsets = append(g.Offsets, GroupOffset{TopicPartition(o.TopicPartition), o.Offset, o.LeaderEpoch, o.Metadata, o.CommittedAt})

@@ -146,9 +146,11 @@ func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broke
 		return fmt.Errorf("fakebroker: partition %s-%d does not exist", topic, partition)
 	}
 	if !slices.Contains(p.ISR, broker) {
-		return fmt.Errorf("fakebroker: broker %d has no replica of %s-%d that is in sync: those of %v are", broker, topic, partition, k.InSync(topic, partition))
+		return fmt.Errorf("fakebroker: broker %d has no replica of %s-%d that is in sync: those of %v are",
+			broker, topic, partition, k.InSync(topic, partition))
 	}
-	if err := k.Reassign(ctx, topic, partition, append([]int32{broker}, slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == broker })...)...); err != nil {
+	if err := k.Reassign(ctx, topic, partition,
+		append([]int32{broker}, slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == broker })...)...); err != nil {
 		return err
 	}
 	req := message.NewElectLeadersRequest()

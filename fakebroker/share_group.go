@@ -60,7 +60,8 @@ func (k *Cluster) configureGroups(ctx context.Context) error {
 	for _, g := range k.settings.GroupConfigs {
 		errs = append(errs, atAny(ctx, k, func(ctx context.Context, b *server.Broker) error {
 			resp, err := b.Propose(ctx, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{
-				ResourceType: int8(config.GroupResource), ResourceName: g.Group, Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: g.Key, Value: &g.Value}}}}})
+				ResourceType: int8(config.GroupResource), ResourceName: g.Group,
+				Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: g.Key, Value: &g.Value}}}}})
 			if err != nil {
 				return fmt.Errorf("config %s of group %s: %w", g.Key, g.Group, err)
 			}
@@ -195,7 +196,8 @@ func (k *Cluster) unfinished(ctx context.Context, s *sharepartition.Partition, t
 	case next < 0:
 		return "", false
 	case s.Start() < 0:
-		return fmt.Sprintf("no record of %s-%d is acknowledged; a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index), false
+		return fmt.Sprintf("no record of %s-%d is acknowledged; "+
+			"a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index), false
 	}
 	return fmt.Sprintf("the record at offset %d of %s-%d is not finished", next, topic, index), false
 }

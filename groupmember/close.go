@@ -52,7 +52,8 @@ func (m *Member) close(ctx context.Context, how machine.Leave) error {
 	}
 	m.mu.Lock()
 	if !m.ended && m.leaveErr == nil {
-		m.leaveErr = fmt.Errorf("groupmember: group %q: closed without leaving the group, which keeps %d partitions for this member until session.timeout.ms (%s) has passed: %w",
+		m.leaveErr = fmt.Errorf("groupmember: group %q: closed without leaving the group, "+
+			"which keeps %d partitions for this member until session.timeout.ms (%s) has passed: %w",
 			m.cfg.GroupID, m.leavesWith, m.cfg.SessionTimeout, context.Cause(ctx))
 	}
 	m.mu.Unlock()

@@ -135,7 +135,8 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 				failed[held] = commitError(held.TopicPartition, attempt, m.notOwnedError(last))
 				delete(rest, held)
 			case m.replaced(held.Topic, rest[held].topic):
-				failed[held] = commitError(held.TopicPartition, attempt, fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))
+				failed[held] = commitError(held.TopicPartition, attempt,
+					fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))
 				delete(rest, held)
 			}
 		}

@@ -9,11 +9,13 @@ import (
 func (c *Config) Lint() []string {
 	out := append([]string(nil), c.warnings...)
 	if c.HeartbeatInterval > c.SessionTimeout/3 {
-		out = append(out, fmt.Sprintf("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): one or two lost heartbeats cost the membership",
+		out = append(out, fmt.Sprintf("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): "+
+			"one or two lost heartbeats cost the membership",
 			c.HeartbeatInterval, c.SessionTimeout))
 	}
 	if c.SessionTimeout < 6*time.Second || c.SessionTimeout > 30*time.Minute {
-		out = append(out, fmt.Sprintf("session.timeout.ms is %s: brokers refuse less than 6s and more than 30m unless group.min.session.timeout.ms and group.max.session.timeout.ms say otherwise",
+		out = append(out, fmt.Sprintf("session.timeout.ms is %s: brokers refuse less than 6s and more than 30m "+
+			"unless group.min.session.timeout.ms and group.max.session.timeout.ms say otherwise",
 			c.SessionTimeout))
 	}
 	eager, cooperative := "", ""

@@ -19,13 +19,19 @@ func Properties(properties map[string]string) Option {
 
 var keys = seam.Table[Config]{
 	{Key: "group.id", Default: "(null)", Doc: "name of the group", Field: func(c *Config) any { return &c.GroupID }},
-	{Key: "group.instance.id", Default: "(null)", Doc: "makes the member static: after a clean restart it gets the same partitions back", Field: func(c *Config) any { return &c.InstanceID }},
+	{Key: "group.instance.id", Default: "(null)",
+		Doc:   "makes the member static: after a clean restart it gets the same partitions back",
+		Field: func(c *Config) any { return &c.InstanceID }},
 	{Key: "group.protocol", Default: "classic", Doc: "the rebalance protocol: classic, consumer (KIP-848) or auto", Option: "Protocol", Apply: applyProtocol,
 		Differs: "auto: that is consumer if the brokers have it and partition.assignment.strategy is not set, else classic"},
-	{Key: "group.remote.assignor", Default: "(null)", Doc: "the broker's assignor, for group.protocol=consumer", Field: func(c *Config) any { return &c.RemoteAssignor }},
-	{Key: "partition.assignment.strategy", Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
-		Doc: "how the members distribute partitions, for group.protocol=classic: names or Kafka's classes", Option: "Assignors", Apply: applyAssignors, Differs: "the same two, but setting it makes group.protocol=auto choose classic"},
-	{Key: "session.timeout.ms", Default: "45000", Doc: "the group drops a member after this time without a heartbeat", Field: func(c *Config) any { return &c.SessionTimeout }},
+	{Key: "group.remote.assignor", Default: "(null)", Doc: "the broker's assignor, for group.protocol=consumer",
+		Field: func(c *Config) any { return &c.RemoteAssignor }},
+	{Key: "partition.assignment.strategy",
+		Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
+		Doc:     "how the members distribute partitions, for group.protocol=classic: names or Kafka's classes", Option: "Assignors",
+		Apply: applyAssignors, Differs: "the same two, but setting it makes group.protocol=auto choose classic"},
+	{Key: "session.timeout.ms", Default: "45000", Doc: "the group drops a member after this time without a heartbeat",
+		Field: func(c *Config) any { return &c.SessionTimeout }},
 	{Key: "heartbeat.interval.ms", Default: "3000", Doc: "time between heartbeats", Field: func(c *Config) any { return &c.HeartbeatInterval }},
 	{Key: "max.poll.interval.ms", Default: "300000", Doc: "how long giving up partitions may take", Field: func(c *Config) any { return &c.RebalanceTimeout }},
 	{Key: "client.rack", Default: "", Doc: "where the member runs", Field: func(c *Config) any { return &c.Rack }},
@@ -47,7 +53,8 @@ func applyAssignors(c *Config, value string) error {
 	for name := range strings.SplitSeq(value, ",") {
 		a, ok := assignorNamed(strings.TrimSpace(name))
 		if !ok {
-			return fmt.Errorf("%q is not range, roundrobin, sticky, cooperative-sticky or Kafka's class of one of them; give your own with groupmember.Assignors", strings.TrimSpace(name))
+			return fmt.Errorf("%q is not range, roundrobin, sticky, cooperative-sticky or Kafka's class of one of them; "+
+				"give your own with groupmember.Assignors", strings.TrimSpace(name))
 		}
 		list = append(list, a)
 	}

@@ -102,7 +102,8 @@ func (s *Subtopology) copartitioned() ([]message.StreamsGroupHeartbeatRequestCop
 
 func topicInfos(topics []InternalTopic) (out []message.StreamsGroupHeartbeatRequestTopicInfo) {
 	for _, t := range topics {
-		out = append(out, message.StreamsGroupHeartbeatRequestTopicInfo{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.Replicas, TopicConfigs: keyValues(t.Configs)})
+		out = append(out, message.StreamsGroupHeartbeatRequestTopicInfo{Name: t.Name,
+			Partitions: t.Partitions, ReplicationFactor: t.Replicas, TopicConfigs: keyValues(t.Configs)})
 	}
 	return out
 }

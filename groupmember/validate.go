@@ -26,7 +26,8 @@ func (c *Config) Validate() error {
 		check(false, "Pattern", c.Pattern, "is no RE2 expression: "+err.Error())
 	}
 	check(c.Pattern == "" || c.DiscoverEvery > 0, "DiscoverEvery", c.DiscoverEvery.String(), "must be positive")
-	check(slices.Contains([]GroupProtocol{"", ProtocolAuto, ProtocolClassic, ProtocolConsumer}, c.Protocol), "group.protocol", string(c.Protocol), "is classic, consumer or auto")
+	check(slices.Contains([]GroupProtocol{"", ProtocolAuto, ProtocolClassic, ProtocolConsumer}, c.Protocol),
+		"group.protocol", string(c.Protocol), "is classic, consumer or auto")
 	check(c.HeartbeatInterval > 0 && c.HeartbeatInterval < c.SessionTimeout, "heartbeat.interval.ms", c.HeartbeatInterval.String(),
 		"must be positive and less than session.timeout.ms ("+c.SessionTimeout.String()+"); a third of it is usual")
 	check(c.RebalanceTimeout > 0, "max.poll.interval.ms", c.RebalanceTimeout.String(), "must be positive")
@@ -40,7 +41,8 @@ func (c *Config) Validate() error {
 		check(!names[a.Name()] && a.Name() != "", "partition.assignment.strategy", a.Name(), "is empty or given twice")
 		names[a.Name()] = true
 	}
-	check(c.Protocol != ProtocolConsumer || !c.ownAssignors(), "partition.assignment.strategy", "", "has no meaning with group.protocol=consumer: the coordinator assigns, see group.remote.assignor")
+	check(c.Protocol != ProtocolConsumer || !c.ownAssignors(), "partition.assignment.strategy", "",
+		"has no meaning with group.protocol=consumer: the coordinator assigns, see group.remote.assignor")
 	check(c.Protocol != ProtocolClassic || c.RemoteAssignor == "", "group.remote.assignor", c.RemoteAssignor, "has no meaning with group.protocol=classic")
 	return errors.Join(errs...)
 }

@@ -112,9 +112,11 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise segment.bytes of the topic",
 			v.Batch.Count, v.Batch.Size)
 	case v.Code == errcode.MessageTooLarge:
-		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise max.message.bytes of the topic (message.max.bytes of the broker)", v.Batch.Count, v.Batch.Size)
+		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise max.message.bytes of the topic (message.max.bytes of the broker)",
+			v.Batch.Count, v.Batch.Size)
 	case v.Code == errcode.UnsupportedForMessageFormat && p.cfg.Compression != None:
-		hint = fmt.Sprintf("the broker may not accept compression.type=%s; Azure Event Hubs accepts only gzip, and its Standard tier only none", p.cfg.Compression)
+		hint = fmt.Sprintf("the broker may not accept compression.type=%s; "+
+			"Azure Event Hubs accepts only gzip, and its Standard tier only none", p.cfg.Compression)
 	case v.Code == errcode.PolicyViolation:
 		hint = "Azure Event Hubs says this when a producer was throttled for too long: send less, or raise the throughput of the namespace"
 	case v.Code == errcode.TopicAuthorizationFailed:

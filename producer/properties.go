@@ -29,7 +29,8 @@ var keys = seam.Table[Config]{
 	{Key: "max.in.flight.requests.per.connection", Default: "5", Option: "Config.MaxInFlight",
 		Apply: applyMaxInFlight,
 		Doc:   "how many requests to one broker may wait for a response; if unset, a long link gets more full ones"},
-	{Key: "delivery.timeout.ms", Default: "120000", Doc: "how long the producer tries to send a record", Field: func(c *Config) any { return &c.DeliveryTimeout }},
+	{Key: "delivery.timeout.ms", Default: "120000", Doc: "how long the producer tries to send a record",
+		Field: func(c *Config) any { return &c.DeliveryTimeout }},
 	{Key: "request.timeout.ms", Default: "30000", Doc: "limit for one request", Field: func(c *Config) any { return &c.RequestTimeout }},
 	{Key: "retry.backoff.ms", Default: "100", Doc: "wait before the first retry", Field: func(c *Config) any { return &c.RetryBackoff }},
 	{Key: "retry.backoff.max.ms", Default: "1000", Doc: "longest wait before a retry", Field: func(c *Config) any { return &c.RetryBackoffMax }},
@@ -41,11 +42,14 @@ var keys = seam.Table[Config]{
 	{Key: "linger.ms", Default: "5", Doc: "how long a batch waits for more records", Field: func(c *Config) any { return &c.Linger }},
 	{Key: "batch.size", Default: "16384", Option: "BatchSize", Apply: applyBatchSize,
 		Doc: "size of a full batch in bytes, before compression; if unset, batches grow to at most 1 MB under a backlog, as the link allows"},
-	{Key: "max.request.size", Default: "1048576", Doc: "largest request, and largest record before compression, in bytes", Field: func(c *Config) any { return &c.MaxRequestSize }},
-	{Key: "buffer.memory", Default: "33554432", Doc: "how many bytes of records may wait for their acknowledgement", Field: func(c *Config) any { return &c.BufferMemory }},
+	{Key: "max.request.size", Default: "1048576", Doc: "largest request, and largest record before compression, in bytes",
+		Field: func(c *Config) any { return &c.MaxRequestSize }},
+	{Key: "buffer.memory", Default: "33554432", Doc: "how many bytes of records may wait for their acknowledgement",
+		Field: func(c *Config) any { return &c.BufferMemory }},
 	{Key: "buffer.memory.allocation.strategy", Default: "full", Accept: []string{"incremental"},
 		Refuse: "has no effect here: leave it out"},
-	{Key: "max.block.ms", Default: "60000", Doc: "how long Send and Submit wait for buffer space and for the topic's metadata", Field: func(c *Config) any { return &c.MaxBlock }},
+	{Key: "max.block.ms", Default: "60000", Doc: "how long Send and Submit wait for buffer space and for the topic's metadata",
+		Field: func(c *Config) any { return &c.MaxBlock }},
 	{Key: "compression.type", Default: "none", Doc: "codec for batches", Option: "Compression", Apply: applyCodec},
 	levelKey(Gzip), levelKey(LZ4), levelKey(Zstd),
 	{Key: "metadata.max.idle.ms", Default: "300000", Refuse: "is always 5 minutes: leave it out"},
@@ -57,10 +61,15 @@ var keys = seam.Table[Config]{
 
 	// Partitions.
 	{Key: "partitioner.class", Default: "(null)", Doc: "how the partition of a record is chosen", Option: "Partitioner", Apply: applyPartitioner},
-	{Key: "partitioner.ignore.keys", Default: "false", Doc: "spread records with a key like those without one", Field: func(c *Config) any { return &c.IgnoreKeys }},
-	{Key: "partitioner.adaptive.partitioning.enable", Default: "true", Doc: "send fewer records without a key to slow brokers", Field: func(c *Config) any { return &c.Adaptive }},
-	{Key: "partitioner.availability.timeout.ms", Default: "0", Doc: "avoid partitions whose broker has accepted nothing for this long", Field: func(c *Config) any { return &c.AvailabilityTimeout }},
-	{Key: "partitioner.rack.aware", Default: "false", Doc: "prefer partitions whose leader is in client.rack", Field: func(c *Config) any { return &c.RackAware }},
+	{Key: "partitioner.ignore.keys", Default: "false", Doc: "spread records with a key like those without one",
+		Field: func(c *Config) any { return &c.IgnoreKeys }},
+	{Key: "partitioner.adaptive.partitioning.enable", Default: "true",
+		Doc: "send fewer records without a key to slow brokers", Field: func(c *Config) any { return &c.Adaptive }},
+	{Key: "partitioner.availability.timeout.ms", Default: "0",
+		Doc:   "avoid partitions whose broker has accepted nothing for this long",
+		Field: func(c *Config) any { return &c.AvailabilityTimeout }},
+	{Key: "partitioner.rack.aware", Default: "false", Doc: "prefer partitions whose leader is in client.rack",
+		Field: func(c *Config) any { return &c.RackAware }},
 }
 
 // allKeys adds librdkafka's key "partitioner". Ignoring it would send keys to other partitions than the file asks for.
@@ -72,7 +81,8 @@ var allKeys = slices.Concat(keys,
 func levelKey(codec Codec) seam.Property[Config] {
 	_, _, def := codec.wire().Levels()
 	p := seam.Property[Config]{
-		Key: "compression." + string(codec) + ".level", Default: fmt.Sprint(def), Doc: "level for " + string(codec), Option: "CompressionLevel", Apply: applyLevel(codec),
+		Key: "compression." + string(codec) + ".level", Default: fmt.Sprint(def),
+		Doc: "level for " + string(codec), Option: "CompressionLevel", Apply: applyLevel(codec),
 	}
 	if codec == Zstd {
 		p.Differs = "1: it takes less CPU for a few percent more bytes. Unless a level is set, batches below 32 KiB get 3"

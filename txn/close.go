@@ -86,7 +86,9 @@ func (s *Session) shutDown(ctx context.Context) error {
 		if inDoubt {
 			err = s.failed("Close", OutcomeUnknown, fmt.Errorf("the commit has no response yet: %w", err))
 		} else {
-			err = s.failed("Close", Abortable, fmt.Errorf("the broker has not confirmed the abort, and aborts after transaction.timeout.ms (%s): %w", s.cfg.Timeout, err))
+			err = s.failed("Close", Abortable,
+				fmt.Errorf("the broker has not confirmed the abort, and aborts after transaction.timeout.ms (%s): %w",
+					s.cfg.Timeout, err))
 		}
 	}
 	s.step(machine.Ended{})

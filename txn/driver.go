@@ -199,7 +199,8 @@ func (s *Session) issue(r *machine.Request) {
 // onResponse decodes a response and passes it to the machine. It runs on the connection's goroutine.
 func (s *Session) onResponse(r *machine.Request, reply clientseam.Reply) {
 	if err := reply.Err; err != nil {
-		s.step(machine.Failed{Request: r, Err: err, Written: reply.Written, Final: clientseam.Final(err), Unsupported: errors.Is(err, client.ErrUnsupportedVersion)})
+		s.step(machine.Failed{Request: r, Err: err, Written: reply.Written,
+			Final: clientseam.Final(err), Unsupported: errors.Is(err, client.ErrUnsupportedVersion)})
 		return
 	}
 	resp, err := clientseam.Answer(r.Body, reply)

@@ -200,7 +200,8 @@ func (s *Session) wrap(op string, class ErrorClass, err error) error {
 	}
 	out := &Error{Class: class, Op: op, ID: s.cfg.ID, Hint: e.Hint, Err: e.Err}
 	if f := e.Fence; f != nil {
-		out.Err = &FencedError{By: fencedBy[f.By], ProducerID: f.ProducerID, Epoch: f.Epoch, ByProducerID: f.ByProducerID, ByEpoch: f.ByEpoch, Open: f.Open, Code: f.Code}
+		out.Err = &FencedError{By: fencedBy[f.By], ProducerID: f.ProducerID, Epoch: f.Epoch,
+			ByProducerID: f.ByProducerID, ByEpoch: f.ByEpoch, Open: f.Open, Code: f.Code}
 	}
 	var op0 *client.OpError
 	if e.Request != "" && !errors.As(e.Err, &op0) {

@@ -28,7 +28,8 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 	lost := func() error {
 		// Without a generation id, the broker would treat the commit as a non-member's, and check nothing.
 		if len(offsets) > 0 && (g.Lost() || (g.ID < 0 && g.Protocol != "")) {
-			return fmt.Errorf("a partition of group %q was lost after its records were read; abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
+			return fmt.Errorf("a partition of group %q was lost after its records were read; "+
+				"abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
 		}
 		return nil
 	}
@@ -89,7 +90,8 @@ func (tx *Tx) sendOffsets(ctx context.Context, source hooks.OffsetSource) error 
 func offsetJob(group string, g groupmember.Generation, at map[groupmember.TopicPartition]groupmember.Offset) *machine.OffsetJob {
 	job := &machine.OffsetJob{Group: group, MemberID: g.MemberID, InstanceID: g.InstanceID, Generation: g.ID, Owner: make(chan struct{})}
 	for tp, o := range at {
-		job.Offsets = append(job.Offsets, machine.PartitionOffset{TopicPartition: tp, Offset: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: o.TopicID()})
+		job.Offsets = append(job.Offsets, machine.PartitionOffset{TopicPartition: tp,
+			Offset: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: o.TopicID()})
 	}
 	return job
 }
@@ -129,7 +131,8 @@ func (s *Session) whileTopicsLast(ctx context.Context, offsets []machine.Partiti
 		for _, o := range offsets {
 			now := top.Topic(o.Topic)
 			if now != nil && !o.TopicID.IsZero() && (now.Err == errcode.UnknownTopicOrPartition || (!now.ID.IsZero() && now.ID != o.TopicID)) {
-				cancel(fmt.Errorf("topic %q was deleted after offset %d of partition %d was reached: %w", o.Topic, o.Offset, o.Partition, errcode.UnknownTopicId))
+				cancel(fmt.Errorf("topic %q was deleted after offset %d of partition %d was reached: %w",
+					o.Topic, o.Offset, o.Partition, errcode.UnknownTopicId))
 			}
 		}
 	})

@@ -86,7 +86,8 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 //
 // With DeadLetter, handle may name the failed records in a consumer.BatchErrors. Otherwise they are found by halving the batch. Each
 // failure aborts the transaction, so handle gets the other records again in both cases.
-func (s *Session) PipeBatches(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, rs []consumer.Record) error, opts ...PipeOption) error {
+func (s *Session) PipeBatches(ctx context.Context, c *consumer.Consumer,
+	handle func(ctx context.Context, tx *Tx, rs []consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {
 		return s.fail("PipeBatches", Abortable, errors.New("the handler is nil"))
 	}

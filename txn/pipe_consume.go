@@ -122,10 +122,13 @@ func (s *Session) releaseFeedAfter(tx *Tx, f *feed, sent intake.Portion) {
 func lintConsumer(cfg consumer.Config) []string {
 	var out []string
 	if cfg.Isolation != consumer.ReadCommitted {
-		out = append(out, "isolation.level of the consumer is read_uncommitted: records of transactions that are aborted later are processed and their results committed; set consumer.Isolation(consumer.ReadCommitted)")
+		out = append(out, "isolation.level of the consumer is read_uncommitted: "+
+			"records of transactions that are aborted later are processed and their results committed; "+
+			"set consumer.Isolation(consumer.ReadCommitted)")
 	}
 	if cfg.From == consumer.Latest {
-		out = append(out, "auto.offset.reset of the consumer is latest: records written before the group's first start are not processed; set consumer.From(consumer.Earliest) to process them")
+		out = append(out, "auto.offset.reset of the consumer is latest: "+
+			"records written before the group's first start are not processed; set consumer.From(consumer.Earliest) to process them")
 	}
 	return out
 }

@@ -16,7 +16,8 @@ import (
 //
 // A record that cannot be decoded goes to the dead-letter topic, without an abort. Without DeadLetter, PipeTyped ends with a
 // *HandlerError that wraps the *consumer.DecodeError. If the decoder reports an outage, PipeTyped waits until it is over.
-func PipeTyped[K, V any](ctx context.Context, s *Session, c *consumer.Typed[K, V], handle func(ctx context.Context, tx *Tx, r consumer.TypedRecord[K, V]) error, opts ...PipeOption) error {
+func PipeTyped[K, V any](ctx context.Context, s *Session, c *consumer.Typed[K, V],
+	handle func(ctx context.Context, tx *Tx, r consumer.TypedRecord[K, V]) error, opts ...PipeOption) error {
 	switch {
 	case c == nil:
 		return s.fail("PipeTyped", Abortable, errors.New("the consumer is nil"))

@@ -28,11 +28,16 @@ func Properties(properties map[string]string) Option {
 }
 
 var keys = seam.Table[Config]{
-	{Key: "transactional.id", Default: "(null)", Doc: "names the session across restarts; a new session fences the older one of the same id", Field: func(c *Config) any { return &c.ID }, Option: "Config.ID"},
-	{Key: "transaction.timeout.ms", Default: "60000", Doc: "the broker aborts a transaction that is open for longer", Field: func(c *Config) any { return &c.Timeout }, Option: "TransactionTimeout"},
-	{Key: "batch.size", Default: "16384", Doc: "bytes of a full batch, before compression", Differs: "262144: records of transactions come in bursts, and take a third less CPU in large batches. If unset, the size follows the link",
-		Option: "Config.Producer.BatchSize", Apply: applyBatchSize},
-	{Key: "max.block.ms", Default: "60000", Doc: "how long New waits for the producer id, and Submit for memory and metadata", Field: func(c *Config) any { return &c.Producer.MaxBlock }},
+	{Key: "transactional.id", Default: "(null)",
+		Doc:   "names the session across restarts; a new session fences the older one of the same id",
+		Field: func(c *Config) any { return &c.ID }, Option: "Config.ID"},
+	{Key: "transaction.timeout.ms", Default: "60000", Doc: "the broker aborts a transaction that is open for longer",
+		Field: func(c *Config) any { return &c.Timeout }, Option: "TransactionTimeout"},
+	{Key: "batch.size", Default: "16384", Doc: "bytes of a full batch, before compression",
+		Differs: "262144: records of transactions come in bursts, and take a third less CPU in large batches. If unset, the size follows the link",
+		Option:  "Config.Producer.BatchSize", Apply: applyBatchSize},
+	{Key: "max.block.ms", Default: "60000", Doc: "how long New waits for the producer id, and Submit for memory and metadata",
+		Field: func(c *Config) any { return &c.Producer.MaxBlock }},
 	{Key: "transaction.two.phase.commit.enable", Default: "false", Refuse: "two-phase commit (KIP-939) is not built; leave it out"},
 }
 

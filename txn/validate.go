@@ -21,7 +21,8 @@ func (c *Config) Validate() error {
 		bad("transactional.id", "", "is empty; give each instance an id of its own, which it keeps across restarts")
 	}
 	if c.Timeout < time.Millisecond || c.Timeout > math.MaxInt32*time.Millisecond {
-		bad("transaction.timeout.ms", c.Timeout.String(), "must be between 1 ms and 24 days; the broker allows at most transaction.max.timeout.ms (15 minutes unless set)")
+		bad("transaction.timeout.ms", c.Timeout.String(),
+			"must be between 1 ms and 24 days; the broker allows at most transaction.max.timeout.ms (15 minutes unless set)")
 	}
 	if !c.Producer.Idempotence {
 		bad("enable.idempotence", "false", "transactions need idempotence; leave it out")
@@ -54,7 +55,8 @@ func (c *Config) Lint() []string {
 		warn("transaction.timeout.ms is %s: the restart of a broker may take longer, and then the session ends", c.Timeout)
 	}
 	if c.Timeout <= c.Producer.RequestTimeout {
-		warn("transaction.timeout.ms (%s) is not above request.timeout.ms (%s): one request without a response may end the session", c.Timeout, c.Producer.RequestTimeout)
+		warn("transaction.timeout.ms (%s) is not above request.timeout.ms (%s): one request without a response may end the session",
+			c.Timeout, c.Producer.RequestTimeout)
 	}
 	if c.Producer.Linger > c.Timeout/4 {
 		warn("linger.ms (%s) takes more than a quarter of transaction.timeout.ms (%s)", c.Producer.Linger, c.Timeout)

@@ -11,7 +11,8 @@ type Features struct {
 
 // newFeatures extracts the features from a response.
 func newFeatures(resp *message.ApiVersionsResponse) *Features {
-	f := &Features{Epoch: resp.FinalizedFeaturesEpoch, levels: make(map[string]int16, len(resp.FinalizedFeatures)), most: make(map[string]int16, len(resp.SupportedFeatures))}
+	f := &Features{Epoch: resp.FinalizedFeaturesEpoch, levels: make(map[string]int16, len(resp.FinalizedFeatures)),
+		most: make(map[string]int16, len(resp.SupportedFeatures))}
 	for _, x := range resp.FinalizedFeatures {
 		f.levels[x.Name] = x.MaxVersionLevel
 	}

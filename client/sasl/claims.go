@@ -30,7 +30,9 @@ func (c claims) timeProblem(now time.Time) string {
 // String lists the subject, audience, issuer and key id of the token.
 func (c claims) String() string {
 	var parts []string
-	for _, p := range []struct{ name, value string }{{"subject", c.Subject}, {"audience", strings.Join(c.Audience, " ")}, {"issuer", c.Issuer}, {"key id", c.KeyID}} {
+	for _, p := range []struct{ name, value string }{
+		{"subject", c.Subject}, {"audience", strings.Join(c.Audience, " ")}, {"issuer", c.Issuer}, {"key id", c.KeyID},
+	} {
 		if p.value != "" {
 			parts = append(parts, fmt.Sprintf("%s %.100s", p.name, p.value))
 		} else if p.name != "key id" {

@@ -34,6 +34,7 @@ func UnsecuredToken(claims map[string]any, life time.Duration) func(context.Cont
 		all := map[string]any{"iat": now.Unix(), "exp": now.Add(life).Unix()}
 		maps.Copy(all, claims)
 		body, err := json.Marshal(all)
-		return Token{Value: Secret(base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + base64.RawURLEncoding.EncodeToString(body) + ".")}, err
+		return Token{Value: Secret(base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." +
+			base64.RawURLEncoding.EncodeToString(body) + ".")}, err
 	}
 }

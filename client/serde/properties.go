@@ -224,7 +224,8 @@ func (j *java) connectionKeys() property.Table[struct{}] {
 	return property.Table[struct{}]{
 		fieldKey("schema.registry.url", "(required)", "URL", "addresses of the registry, with commas", &j.urls),
 		fieldKey("schema.registry.url.randomize", "false", "Properties", "begin at a random address", &j.randomURL),
-		fieldKey("basic.auth.credentials.source", "URL", "BasicAuth", "URL or USER_INFO; without it, basic.auth.user.info is used if it is set", &j.basicSource),
+		fieldKey("basic.auth.credentials.source", "URL", "BasicAuth",
+			"URL or USER_INFO; without it, basic.auth.user.info is used if it is set", &j.basicSource),
 		fieldKey("basic.auth.user.info", "", "BasicAuth", "USER:PASSWORD", &j.userInfo),
 		fieldKey("bearer.auth.credentials.source", "", "Bearer", "STATIC_TOKEN or OAUTHBEARER", &j.bearerSource),
 		fieldKey("bearer.auth.token", "", "Bearer", "the token for STATIC_TOKEN", &j.token),
@@ -270,7 +271,8 @@ func (j *java) serializerKeys() property.Table[struct{}] {
 		t = append(t, propertyKey{Key: key, Default: def, Refuse: reason})
 	}
 	for _, part := range []string{"key", "value"} {
-		refuse(part+".schema.id.serializer", "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer", "use Serde.HeaderSender to write the id into a header")
+		refuse(part+".schema.id.serializer", "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer",
+			"use Serde.HeaderSender to write the id into a header")
 		refuse(part+".schema.id.deserializer", "io.confluent.kafka.serializers.schema.id.DualSchemaIdDeserializer",
 			"Decode always reads the id from the header, or else from the data")
 	}
@@ -279,7 +281,8 @@ func (j *java) serializerKeys() property.Table[struct{}] {
 	refuse("use.latest.with.metadata", "(null)", choose)
 	refuse("latest.compatibility.strict", "true", "cannot be turned off; an Avro Serde without a schema of its own makes no such check")
 	refuse("latest.cache.ttl.sec", "-1", "an encoder keeps its version; make a new Serde to get a later one")
-	refuse("context.name.strategy", "io.confluent.kafka.serializers.context.NullContextNameStrategy", `pass a function to serde.Subject that returns ":.CONTEXT:SUBJECT"`)
+	refuse("context.name.strategy", "io.confluent.kafka.serializers.context.NullContextNameStrategy",
+		`pass a function to serde.Subject that returns ":.CONTEXT:SUBJECT"`)
 	refuse("rule.executors", "(null)", "this client executes no data contract rules")
 	return t
 }

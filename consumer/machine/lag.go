@@ -44,7 +44,8 @@ func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
 		if i < 0 {
 			i, lookups = len(lookups), append(lookups, &Lookup{Broker: p.leader, Ends: true, at: now})
 		}
-		lookups[i].Parts = append(lookups[i].Parts, LookupPart{TopicPartition: p.TopicPartition, LeaderEpoch: p.leaderEpoch, Timestamp: timestampLatest, topicID: p.topicID})
+		lookups[i].Parts = append(lookups[i].Parts, LookupPart{TopicPartition: p.TopicPartition,
+			LeaderEpoch: p.leaderEpoch, Timestamp: timestampLatest, topicID: p.topicID})
 		p.endInFlight, p.endAt = true, now
 	}
 	eff.Lookups = append(eff.Lookups, lookups...)

@@ -44,7 +44,8 @@ func main() {
 	flag.DurationVar(&o.over, "over", 3*time.Second, "how long the lines take to come in, at least; workers are killed meanwhile")
 	flag.Uint64Var(&o.seed, "seed", 0, "decides who is killed when (0: chance does)")
 	flag.Usage = func() {
-		fmt.Fprintf(flag.CommandLine.Output(), "usage: eos [flags] [FILE...]\n\nLines of files go through three stages, exactly once, while workers are killed and the broker crashes.\n\n")
+		fmt.Fprintf(flag.CommandLine.Output(), "usage: eos [flags] [FILE...]\n\n"+
+			"Lines of files go through three stages, exactly once, while workers are killed and the broker crashes.\n\n")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -85,6 +86,7 @@ func run(ctx context.Context, out, log io.Writer, o options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "in %d · out %d · duplicates %d · lost %d · aborted transactions %d · %.1f s\n", len(lines), v.out, v.duplicates, v.lost, v.aborted, time.Since(begin).Seconds())
+	fmt.Fprintf(out, "in %d · out %d · duplicates %d · lost %d · aborted transactions %d · %.1f s\n",
+		len(lines), v.out, v.duplicates, v.lost, v.aborted, time.Since(begin).Seconds())
 	return v.err()
 }

@@ -114,7 +114,9 @@ func (v *view) reset() (actionResult, error) {
 	for i, r := range now.Rows {
 		now.Rows[i].Offset = to[r.TopicPartition]
 		if was := from[r.TopicPartition]; r.Committed != was {
-			return actionResult{}, &failure{http.StatusConflict, fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again", was, r.Committed, r.TopicPartition)}
+			return actionResult{}, &failure{http.StatusConflict,
+				fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again",
+					was, r.Committed, r.TopicPartition)}
 		}
 	}
 	_, err = now.Execute(v.ctx(), v.c.admin)

@@ -141,5 +141,6 @@ func (v *view) produce(r producer.Record) (actionResult, error) {
 	if ack.Offset < 0 {
 		return actionResult{"Sent to " + r.Topic, link("topics", r.Topic)}, nil
 	}
-	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)), recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
+	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)),
+		recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
 }

@@ -104,7 +104,8 @@ func (v *view) records() (any, error) {
 	q.Partitions = slices.DeleteFunc(q.Partitions, func(p int32) bool {
 		leader := v.Topic(v.Name).Partitions[p].Leader
 		up := v.Problem == "" && slices.ContainsFunc(brokers, func(b broker) bool {
-			return b.ID == leader && (b.State == watch.Running || (b.State == watch.Silent && v.c.cfg.Faults != nil)) // a fake broker that is not stopped or paused is only slow
+			// A fake broker that is not stopped or paused is only slow.
+			return b.ID == leader && (b.State == watch.Running || (b.State == watch.Silent && v.c.cfg.Faults != nil))
 		})
 		if !up {
 			away = append(away, fmt.Sprint(p))
@@ -113,7 +114,8 @@ func (v *view) records() (any, error) {
 	})
 	page, err := v.c.source.Page(v.ctx(), q)
 	if err == nil && away != nil {
-		page.Problem = strings.TrimSpace("Older records of these partitions are missing, because no leader responded: " + strings.Join(away, ", ") + ". " + page.Problem)
+		page.Problem = strings.TrimSpace("Older records of these partitions are missing, because no leader responded: " +
+			strings.Join(away, ", ") + ". " + page.Problem)
 	}
 	return page, err
 }

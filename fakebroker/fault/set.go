@@ -159,7 +159,8 @@ func (in *Injection) count() bool {
 }
 
 func (r *Rule) outcome(p Point) Outcome {
-	o := Outcome{Delay: r.delay, Code: r.code, Drop: r.drop, Lose: r.lose, Hang: r.hang, Late: r.late, LateBy: r.lateBy, LateAfter: r.lateAfter, topics: r.topics}
+	o := Outcome{Delay: r.delay, Code: r.code, Drop: r.drop, Lose: r.lose, Hang: r.hang,
+		Late: r.late, LateBy: r.lateBy, LateAfter: r.lateAfter, topics: r.topics}
 	o.partitions = r.partitions
 	o.Applies = r.applies
 	if f := r.respond; f != nil {

@@ -50,15 +50,18 @@ var crashKinds = []crashKind{
 	{name: "answer_lost", text: "the response to %s was lost", rule: func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule {
 		return at.LoseResponse()
 	}},
-	{name: "request_late", text: "%s arrived late, after the worker had connected again and continued", rule: func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.LateAfter(4)
-	}},
-	{name: "broker_killed_before", text: "the broker was killed before it applied %s, and started again", rule: func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnArrival(func(p fault.Point) { crash(k, p.Broker) })
-	}},
-	{name: "broker_killed_after", text: "the broker was killed after it had applied %s, and started again", rule: func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
-		return at.OnAnswer(func(p fault.Point) { crash(k, p.Broker) })
-	}},
+	{name: "request_late", text: "%s arrived late, after the worker had connected again and continued",
+		rule: func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule {
+			return at.LateAfter(4)
+		}},
+	{name: "broker_killed_before", text: "the broker was killed before it applied %s, and started again",
+		rule: func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
+			return at.OnArrival(func(p fault.Point) { crash(k, p.Broker) })
+		}},
+	{name: "broker_killed_after", text: "the broker was killed after it had applied %s, and started again",
+		rule: func(k *fakebroker.Cluster, at fault.Rule) fault.Rule {
+			return at.OnAnswer(func(p fault.Point) { crash(k, p.Broker) })
+		}},
 }
 
 // crash kills a broker and restarts it. It ignores errors, which mean that the run is over and the cluster closed.

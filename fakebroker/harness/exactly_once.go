@@ -176,7 +176,8 @@ func (r *Result) String() string {
 	for _, more := range []struct {
 		n    int64
 		what string
-	}{{int64(r.Unexpected), "unexpected"}, {int64(r.Reordered), "reordered"}, {int64(r.Open), "partitions with an open transaction"}, {r.Left, "not committed by the group"}} {
+	}{{int64(r.Unexpected), "unexpected"}, {int64(r.Reordered), "reordered"},
+		{int64(r.Open), "partitions with an open transaction"}, {r.Left, "not committed by the group"}} {
 		if more.n > 0 {
 			fmt.Fprintf(&b, " · %s %d", more.what, more.n)
 		}

@@ -95,7 +95,8 @@ func (in *inputs) compare(r *Result, s *settings, rec consumer.Record, o *orderi
 	id := s.outID(rec)
 	w := in.wants[id]
 	if w == nil {
-		r.finding(&r.Unexpected, "unexpected: %s has %q (key %q), which does not come from a record of %s", at(rec.Topic, place{rec.Partition, rec.Offset}), id, rec.Key, in.topic)
+		r.finding(&r.Unexpected, "unexpected: %s has %q (key %q), which does not come from a record of %s",
+			at(rec.Topic, place{rec.Partition, rec.Offset}), id, rec.Key, in.topic)
 		return
 	}
 	w.got = append(w.got, place{rec.Partition, rec.Offset})

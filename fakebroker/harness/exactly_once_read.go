@@ -130,7 +130,8 @@ func (t *topicReader) checkGroup(ctx context.Context, r *Result, group string, s
 		}
 		for _, p := range seen.partitions() {
 			if at, last := committed[p], seen.last[p]; at <= last {
-				r.findings = append(r.findings, fmt.Sprintf("group %q has committed %s-%d up to offset %d, there are records up to %d", group, t.topic, p, at, last))
+				r.findings = append(r.findings,
+					fmt.Sprintf("group %q has committed %s-%d up to offset %d, there are records up to %d", group, t.topic, p, at, last))
 			}
 		}
 		return nil

@@ -71,7 +71,8 @@ func (r *Recorder) Do(ctx context.Context, s *txn.Session, f func(ctx context.Co
 }
 
 // Pipe calls s.Pipe and records it. Each record counts as processed in its transaction.
-func (r *Recorder) Pipe(ctx context.Context, s *txn.Session, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, rec consumer.Record) error, opts ...txn.PipeOption) error {
+func (r *Recorder) Pipe(ctx context.Context, s *txn.Session, c *consumer.Consumer,
+	handle func(ctx context.Context, tx *Tx, rec consumer.Record) error, opts ...txn.PipeOption) error {
 	var t *Tx
 	over := func(err error) {
 		if t != nil {

@@ -29,7 +29,8 @@ func Check(l *Log, opts ...CheckOption) (*Report, error) {
 		return nil, ErrFull
 	}
 	f := &facts{report: &Report{Count: map[Finding]int{}, Ops: len(ops)}, ops: ops, txns: make([]txnFacts, txns+1),
-		sends: map[string]map[string][]*Op{}, logs: map[TopicPartition]*logFacts{}, drained: map[string]bool{}, read: map[topicValue]bool{}, resets: map[string][]*Op{}, process: map[string][]*Op{}}
+		sends: map[string]map[string][]*Op{}, logs: map[TopicPartition]*logFacts{}, drained: map[string]bool{},
+		read: map[topicValue]bool{}, resets: map[string][]*Op{}, process: map[string][]*Op{}}
 	for _, o := range opts {
 		o(f)
 	}

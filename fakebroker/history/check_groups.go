@@ -130,7 +130,8 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 			continue
 		}
 		s := l.at[offset]
-		f.report.find(BeyondProcessed, []*Op{s.by, s.read, done, commits[i].op, f.decided(commits[i].op)}, "group %s committed past %s, but no member processed it",
+		f.report.find(BeyondProcessed, []*Op{s.by, s.read, done, commits[i].op, f.decided(commits[i].op)},
+			"group %s committed past %s, but no member processed it",
 			g.group, g.at(offset))
 	}
 }
@@ -170,7 +171,9 @@ func (f *facts) checkOwners() {
 				if regained(o, g, f.ops[i+1:]) {
 					continue
 				}
-				f.report.find(TwoOwners, []*Op{owner, o}, "%s committed an offset of %s for group %s, but the group had given it to %s", o.Process, g.TopicPartition, g.group, owner.Process)
+				f.report.find(TwoOwners, []*Op{owner, o},
+					"%s committed an offset of %s for group %s, but the group had given it to %s",
+					o.Process, g.TopicPartition, g.group, owner.Process)
 			}
 		}
 	}

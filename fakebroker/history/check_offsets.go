@@ -127,7 +127,8 @@ func (f *facts) checkSource(g groupPartition, r *register) {
 			f.report.find(AbortedOffsets, []*Op{s.only, f.decided(s.only), seen.op}, "group %s read the committed offset %d of %s; %s",
 				g.group, seen.offset, g.TopicPartition, f.because(s.only))
 		case s.begins > seen.op.completed:
-			f.report.find(AbortedOffsets, []*Op{s.only, s.may, f.decided(s.may), seen.op}, "group %s read the committed offset %d of %s, before anybody committed it",
+			f.report.find(AbortedOffsets, []*Op{s.only, s.may, f.decided(s.may), seen.op},
+				"group %s read the committed offset %d of %s, before anybody committed it",
 				g.group, seen.offset, g.TopicPartition)
 		case s.others == 1 && s.may.Txn > 0:
 			f.txns[s.may.Txn].seen(seen.op)
@@ -158,7 +159,8 @@ func (f *facts) checkBack(g groupPartition, r *register) {
 			}
 		}
 		if seen.op.Outcome == OutcomeOK && seen.offset < highest.offset && !f.resetSince(g, highest.op, seen.op) {
-			f.report.find(OffsetsBack, []*Op{highest.op, f.decided(highest.op), seen.op}, "group %s read the committed offset %d of %s, but %d was committed before",
+			f.report.find(OffsetsBack, []*Op{highest.op, f.decided(highest.op), seen.op},
+				"group %s read the committed offset %d of %s, but %d was committed before",
 				g.group, seen.offset, g.TopicPartition, highest.offset)
 		}
 	}

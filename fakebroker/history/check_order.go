@@ -64,7 +64,8 @@ func (f *facts) checkStep(before position, r Read, o *Op) {
 	}
 	left := offsets[from+1]
 	s := l.at[left]
-	f.report.find(kind, []*Op{before.poll, s.by, s.read, o}, "%s polled offset %d of %s after %d and skipped %d", o.Process, r.Offset, r.TopicPartition, before.offset, left)
+	f.report.find(kind, []*Op{before.poll, s.by, s.read, o}, "%s polled offset %d of %s after %d and skipped %d",
+		o.Process, r.Offset, r.TopicPartition, before.offset, left)
 }
 
 // checkSends compares the order of sends with the order of their offsets. Within a process the calls of Send define the
@@ -85,7 +86,8 @@ func (f *facts) checkSends() {
 			if o.Txn > 0 && o.Txn == before.Txn {
 				kind = IntNonmonotonicSend
 			}
-			f.report.find(kind, []*Op{before, o}, "%s sent %q before %q, but they are in %s at %d and %d", name, before.Value, o.Value, o.tp(), before.Offset, o.Offset)
+			f.report.find(kind, []*Op{before, o}, "%s sent %q before %q, but they are in %s at %d and %d",
+				name, before.Value, o.Value, o.tp(), before.Offset, o.Offset)
 		}
 	}
 	f.checkRealTime()
@@ -110,7 +112,8 @@ func (f *facts) checkRealTime() {
 			}
 		}
 		if a := highest[o.tp()]; a != nil && a.Offset >= o.Offset && a.Process != o.Process {
-			f.report.find(RealTimeOrder, []*Op{a, o}, "%q was acknowledged at %s before %q was sent, which is at %d", a.Value, a.tp().at(a.Offset), o.Value, o.Offset)
+			f.report.find(RealTimeOrder, []*Op{a, o}, "%q was acknowledged at %s before %q was sent, which is at %d",
+				a.Value, a.tp().at(a.Offset), o.Value, o.Offset)
 		}
 	}
 }

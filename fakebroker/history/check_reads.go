@@ -169,7 +169,8 @@ func (f *facts) checkWrites() {
 		case o.Txn > 0 && t.partlySeen():
 			f.report.find(Torn, []*Op{o, t.end, t.witness}, "%q at %s of T%d was not read, but other parts of the transaction took effect", o.Value, at, o.Txn)
 		case l.last > o.Offset:
-			f.report.find(LostWrite, []*Op{o, f.decided(o), f.next(l, o.Offset)}, "%q was acknowledged at %s but not read, although later records were", o.Value, at)
+			f.report.find(LostWrite, []*Op{o, f.decided(o), f.next(l, o.Offset)},
+				"%q was acknowledged at %s but not read, although later records were", o.Value, at)
 		default:
 			f.report.find(Unseen, []*Op{o, f.decided(o)}, "%q was acknowledged at %s but is missing", o.Value, at)
 		}

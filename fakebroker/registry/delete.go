@@ -19,7 +19,9 @@ func (r *Registry) writable(subject string) error {
 func (r *Registry) checkNotReferenced(e *catalog.Entry, permanent bool, with string) error {
 	for _, by := range r.catalog.ReferencedBy(e.Subject, e.Version, permanent) {
 		if by.Subject != with {
-			return fail(isReferenced, "One or more references exist to the schema {subject=%s,version=%d}: delete subject %s version %d first", e.Subject, e.Version, by.Subject, by.Version)
+			return fail(isReferenced,
+				"One or more references exist to the schema {subject=%s,version=%d}: delete subject %s version %d first",
+				e.Subject, e.Version, by.Subject, by.Version)
 		}
 	}
 	return nil

@@ -116,7 +116,8 @@ func (c *collector) collect(e *catalog.Entry, depth int) error {
 		subject := catalog.Qualify(e.Subject, ref.Subject)
 		found := pick(c.catalog.Versions(subject), ref.Version, true)
 		if found == nil {
-			return fmt.Errorf("the reference '%s' needs version %s of subject '%s', which does not exist: register it first", ref.Name, versionName(ref.Version), subject)
+			return fmt.Errorf("the reference '%s' needs version %s of subject '%s', which does not exist: register it first",
+				ref.Name, versionName(ref.Version), subject)
 		}
 		key := versionKey(subject, found.Version)
 		switch {

@@ -88,7 +88,8 @@ func (q *query) version() (int, error) {
 	n, err := strconv.Atoi(text)
 	inRange := n >= 1 && n <= math.MaxInt32
 	if err != nil || (n != latest && !inRange) {
-		return 0, fail(invalidVersion, "The specified version '%s' is not a valid version id. Allowed values are between [1, 2^31-1] and the string \"latest\"", text)
+		return 0, fail(invalidVersion, "The specified version '%s' is not a valid version id. "+
+			"Allowed values are between [1, 2^31-1] and the string \"latest\"", text)
 	}
 	return n, nil
 }

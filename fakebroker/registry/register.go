@@ -31,7 +31,8 @@ type registration struct {
 
 // entry returns the schema as a catalog entry without an id and a version.
 func (q *registration) entry(subject string) *catalog.Entry {
-	return &catalog.Entry{Subject: subject, Type: cmp.Or(strings.ToUpper(q.Type), "AVRO"), References: q.References, Metadata: q.Metadata, Rules: q.Rules, Schema: q.Schema}
+	return &catalog.Entry{Subject: subject, Type: cmp.Or(strings.ToUpper(q.Type), "AVRO"),
+		References: q.References, Metadata: q.Metadata, Rules: q.Rules, Schema: q.Schema}
 }
 
 // update writes the records that decide returns, and turns a failure into an error response.
@@ -97,7 +98,9 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 	}
 	if !importing && !q.force {
 		if problems := r.compare(e, parsed, versions, cfg); len(problems) > 0 {
-			return nil, nil, fail(incompatible, "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]", subject, strings.Join(problems, "; "))
+			return nil, nil, fail(incompatible,
+				"Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]",
+				subject, strings.Join(problems, "; "))
 		}
 	}
 	records, err := r.assignID(e, q, versions, next, importing)
@@ -148,7 +151,8 @@ func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalo
 		e.ID = *q.ID
 		other := r.catalog.ByID(context, e.ID)
 		if len(other) > 0 && (other[0].GUID != e.GUID || other[0].Type != e.Type) {
-			return nil, fail(notPermitted, "Overwrite new schema with id %d in context %s is not permitted: it is that of subject %s", e.ID, context, other[0].Subject)
+			return nil, fail(notPermitted, "Overwrite new schema with id %d in context %s is not permitted: it is that of subject %s",
+				e.ID, context, other[0].Subject)
 		}
 	}
 	if e.ID > math.MaxInt32 || e.Version > math.MaxInt32 {

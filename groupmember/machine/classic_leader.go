@@ -92,7 +92,8 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 		if id == c.generation.MemberID && c.cfg.InstanceID != "" {
 			userData = l.fingerprint()
 		}
-		assignments = append(assignments, message.SyncGroupRequestAssignment{MemberId: id, Assignment: AppendAssignment(nil, subscriptionVersion, result[id], userData)})
+		assignments = append(assignments, message.SyncGroupRequestAssignment{MemberId: id,
+			Assignment: AppendAssignment(nil, subscriptionVersion, result[id], userData)})
 	}
 	c.sync(now, assignments, eff)
 }

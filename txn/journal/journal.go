@@ -75,7 +75,8 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
 	if first != cluster.ID {
-		return nil, fmt.Errorf("journal %q belongs to the Kafka cluster %s, and this client is connected to %s: take another name for it", name, first, cluster.ID)
+		return nil, fmt.Errorf("journal %q belongs to the Kafka cluster %s, and this client is connected to %s: take another name for it",
+			name, first, cluster.ID)
 	}
 	k := sessions{cl: cl, mark: mark, opts: []txn.Option{cfg.session()}}
 	j, err := open(ctx, db.store, k, name, cfg, cl.Logger(), false)
@@ -91,7 +92,8 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 }
 
 func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
-	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
+	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty,
+		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
 	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
 	j.life, j.end = context.WithCancelCause(context.Background())

@@ -120,7 +120,8 @@ func (*postgres) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64,
 		texts[i] = strconv.FormatInt(k, 10)
 	}
 	var others sql.NullString
-	err = tx.QueryRowContext(ctx, postgresInsert, m.name, m.number, m.generation, strconv.FormatInt(idle.Milliseconds(), 10), strings.Join(texts, ","), records).Scan(&r.n, &others)
+	err = tx.QueryRowContext(ctx, postgresInsert, m.name, m.number, m.generation,
+		strconv.FormatInt(idle.Milliseconds(), 10), strings.Join(texts, ","), records).Scan(&r.n, &others)
 	if errors.Is(err, sql.ErrNoRows) {
 		return row{}, false, nil
 	}

@@ -42,7 +42,8 @@ var errLost = errors.New("another process has taken over")
 var errDrained = errors.New("everything is sent")
 
 func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
-	s := &sender{member: m, j: j, adopted: adopted, q: newQueue(top), begun: make(chan struct{}), wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1)}
+	s := &sender{member: m, j: j, adopted: adopted, q: newQueue(top), begun: make(chan struct{}),
+		wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1)}
 	s.q.hasty = j.hasty
 	s.life, s.stop = context.WithCancelCause(j.life)
 	s.work.Go(s.run)   // ends with s.life

@@ -106,10 +106,12 @@ func (s sqlStore) members(ctx context.Context, name string) (all []memberLease, 
 func (s sqlStore) take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error) {
 	until := fmt.Sprintf("%s + %d", s.now, lease.Milliseconds())
 	if m.generation == 1 {
-		return s.claim(ctx, s.db, `INSERT INTO ottla_journal_member (name, number, generation, holder, expires) VALUES ($1, $2, $3, $4, `+until+`) ON CONFLICT DO NOTHING`,
+		return s.claim(ctx, s.db,
+			`INSERT INTO ottla_journal_member (name, number, generation, holder, expires) VALUES ($1, $2, $3, $4, `+until+`) ON CONFLICT DO NOTHING`,
 			m.name, m.number, m.generation, holder)
 	}
-	return s.claim(ctx, s.db, `UPDATE ottla_journal_member SET generation = generation + 1, holder = $1, expires = `+until+` WHERE name = $2 AND number = $3 AND generation = $4`,
+	return s.claim(ctx, s.db, `UPDATE ottla_journal_member SET generation = generation + 1, holder = $1, expires = `+until+
+		` WHERE name = $2 AND number = $3 AND generation = $4`,
 		holder, m.name, m.number, m.generation-1)
 }
 
@@ -127,12 +129,15 @@ func (s sqlStore) release(ctx context.Context, m member, unsent bool) error {
 }
 
 func (s sqlStore) expire(ctx context.Context, m member, at string) (bool, error) {
-	n, err := s.exec(ctx, `UPDATE ottla_journal_member SET expires = `+at+` WHERE name = $1 AND number = $2 AND generation = $3`, m.name, m.number, m.generation)
+	n, err := s.exec(ctx, `UPDATE ottla_journal_member SET expires = `+at+` WHERE name = $1 AND number = $2 AND generation = $3`,
+		m.name, m.number, m.generation)
 	return n == 1 && err == nil, err
 }
 
 func (s sqlStore) current(ctx context.Context, m member) (ok bool, err error) {
-	err = s.query(ctx, scanInto(&ok), `SELECT count(*) = 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3`, m.name, m.number, m.generation)
+	err = s.query(ctx, scanInto(&ok),
+		`SELECT count(*) = 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3`,
+		m.name, m.number, m.generation)
 	return ok, err
 }
 
@@ -143,7 +148,9 @@ func (s sqlStore) landed(ctx context.Context, m member, n int64) (bool, error) {
 		return false, err
 	}
 	defer tx.Rollback()
-	inserted, err := affected(tx.ExecContext(ctx, `INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`, m.name, m.number, n))
+	inserted, err := affected(tx.ExecContext(ctx,
+		`INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`,
+		m.name, m.number, n))
 	return inserted == 0, err
 }
 

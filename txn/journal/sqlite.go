@@ -69,7 +69,8 @@ func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...a
 func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, _ time.Duration) (r row, ok bool, err error) {
 	r.records = records
 	err = tx.QueryRowContext(ctx, `UPDATE ottla_journal_number SET n = n + 1
-		WHERE EXISTS (SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3) RETURNING n`, m.name, m.number, m.generation).Scan(&r.n)
+		WHERE EXISTS (SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3) RETURNING n`,
+		m.name, m.number, m.generation).Scan(&r.n)
 	if errors.Is(err, sql.ErrNoRows) {
 		return row{}, false, nil
 	}
@@ -83,7 +84,8 @@ func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, re
 				return row{}, false, err
 			}
 		}
-		if _, err = tx.ExecContext(ctx, `INSERT INTO ottla_journal (name, member, n, part, key, created, records) VALUES ($1, $2, $3, $4, $5, `+sqliteNow+`, $6)`,
+		if _, err = tx.ExecContext(ctx,
+			`INSERT INTO ottla_journal (name, member, n, part, key, created, records) VALUES ($1, $2, $3, $4, $5, `+sqliteNow+`, $6)`,
 			m.name, m.number, r.n, i+1, key, records); err != nil {
 			return row{}, false, err
 		}

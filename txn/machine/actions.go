@@ -143,15 +143,18 @@ func (e *Answered) errorFor(code errcode.Code, cause error) *Error {
 
 // hints say what to do about a code, where it is not obvious.
 var hints = map[errcode.Code]string{
-	errcode.InvalidTransactionTimeout:          "transaction.timeout.ms is above the broker's transaction.max.timeout.ms (15 minutes unless set); lower the one or raise the other",
+	errcode.InvalidTransactionTimeout: "transaction.timeout.ms is above the broker's " +
+		"transaction.max.timeout.ms (15 minutes unless set); lower the one or raise the other",
 	errcode.TransactionalIdAuthorizationFailed: "the principal needs Write and Describe on the transactional id",
 	errcode.ClusterAuthorizationFailed:         "the principal needs Write on the transactional id, and on brokers before 2.8 IdempotentWrite on the cluster",
 	errcode.TopicAuthorizationFailed:           "the principal needs Write on the topic",
 	errcode.GroupAuthorizationFailed:           "the principal needs Read on the group",
-	errcode.InvalidTxnState:                    "the coordinator has ended the transaction already: transaction.timeout.ms ran out, or an administrator aborted it",
-	errcode.InvalidProducerIdMapping:           "the coordinator has forgotten the id, which happens when it is not used for transactional.id.expiration.ms (7 days); make a new session",
-	errcode.UnknownMemberId:                    "the consumer is not a member of the group any more; what it read belongs to others",
-	errcode.IllegalGeneration:                  "the group has rebalanced; what was read may belong to others",
-	errcode.FencedInstanceId:                   "another member with the same group.instance.id has joined",
-	errcode.TransactionAbortable:               "abort and run the transaction again",
+	errcode.InvalidTxnState: "the coordinator has ended the transaction already: " +
+		"transaction.timeout.ms ran out, or an administrator aborted it",
+	errcode.InvalidProducerIdMapping: "the coordinator has forgotten the id, " +
+		"which happens when it is not used for transactional.id.expiration.ms (7 days); make a new session",
+	errcode.UnknownMemberId:      "the consumer is not a member of the group any more; what it read belongs to others",
+	errcode.IllegalGeneration:    "the group has rebalanced; what was read may belong to others",
+	errcode.FencedInstanceId:     "another member with the same group.instance.id has joined",
+	errcode.TransactionAbortable: "abort and run the transaction again",
 }

@@ -328,7 +328,8 @@ func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 		case m.bumps:
 			m.needEpoch = true
 		case e.InDoubt || sequenceLost[e.Code]:
-			err.Hint = "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on after records that may be in the log; make a new session"
+			err.Hint = "brokers before 2.5 cannot give the session another epoch (KIP-360), " +
+				"so it cannot go on after records that may be in the log; make a new session"
 			m.setFatal(err)
 			return
 		}

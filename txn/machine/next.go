@@ -23,7 +23,8 @@ const (
 const FencingOffsetCommit = 3
 
 // TooOldToFence is the hint for a coordinator that lacks version FencingOffsetCommit.
-const TooOldToFence = "offsets of a group's member take brokers from 2.5 on, older ones do not check its generation (KIP-447); without a member (the zero Generation, or a consumer that is assigned its partitions) use one transactional.id for each input partition"
+const TooOldToFence = "offsets of a group's member take brokers from 2.5 on, older ones do not check its generation (KIP-447); " +
+	"without a member (the zero Generation, or a consumer that is assigned its partitions) use one transactional.id for each input partition"
 
 // evidenceTimeout limits the DescribeTransactions request after fencing, which delays the application's error.
 const evidenceTimeout = 5 * time.Second

@@ -34,7 +34,8 @@ func Read(token string) (c Claims) {
 			return Claims{}
 		}
 	}
-	c = Claims{Subject: body.Sub, Issuer: body.Iss, KeyID: head.Kid, Issued: claimedTime(body.Iat), NotBefore: claimedTime(body.Nbf), Expires: claimedTime(body.Exp)}
+	c = Claims{Subject: body.Sub, Issuer: body.Iss, KeyID: head.Kid, Issued: claimedTime(body.Iat),
+		NotBefore: claimedTime(body.Nbf), Expires: claimedTime(body.Exp)}
 	if json.Unmarshal(body.Aud, &c.Audience) != nil {
 		var one string
 		if json.Unmarshal(body.Aud, &one) == nil && one != "" {

@@ -55,7 +55,8 @@ func (s *session) User() string { return s.user }
 // Refused returns the broker's text, and a hint with the usual causes.
 func (s *session) Refused(text string) (reason, hint string) {
 	service := s.ticket.SName.PrincipalNameString()
-	return text, fmt.Sprintf("the broker did not take the ticket of %s for %s: its keytab may have an old key of %s, or its clock is wrong", s.user, service, service)
+	return text, fmt.Sprintf("the broker did not take the ticket of %s for %s: "+
+		"its keytab may have an old key of %s, or its clock is wrong", s.user, service, service)
 }
 
 func (s *session) Next(response []byte) (token []byte, done bool, err error) {

@@ -234,7 +234,8 @@ func (m *mechanism) serviceTicket(ctx context.Context, login ticket, service str
 	return ticket{}, fmt.Errorf("more than %d realms on the way to %s", maxReferrals, service)
 }
 
-func (m *mechanism) exchange(ctx context.Context, creds *credentials.Credentials, realm string, login ticket, wanted types.PrincipalName) (t ticket, err error) {
+func (m *mechanism) exchange(ctx context.Context, creds *credentials.Credentials,
+	realm string, login ticket, wanted types.PrincipalName) (t ticket, err error) {
 	req, err := messages.NewTGSReq(creds.CName(), realm, m.conf, login.Ticket, login.key, wanted, false)
 	if err != nil {
 		return t, err

@@ -69,7 +69,8 @@ func (a *Assertion) make(now time.Time, withID bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	file := keystore.File{KeyPassword: string(a.KeyPassword), Names: keystore.Names{KeyPassword: "Assertion.KeyPassword (sasl.oauthbearer.assertion.private.key.passphrase)"}}
+	file := keystore.File{KeyPassword: string(a.KeyPassword),
+		Names: keystore.Names{KeyPassword: "Assertion.KeyPassword (sasl.oauthbearer.assertion.private.key.passphrase)"}}
 	key, err := file.PrivateKey(data)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", a.KeyFile, err)

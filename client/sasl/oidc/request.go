@@ -126,7 +126,8 @@ func (p *provider) requestToken(ctx context.Context, client *http.Client) (sasl.
 	case len(body) > maxResponseBytes:
 		return sasl.Token{}, &refusal{fmt.Errorf("its response has more than %d bytes", maxResponseBytes)}
 	}
-	t, err := parseResponse(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent, string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
+	t, err := parseResponse(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent,
+		string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
 	if final := new(refusal); err != nil && !errors.As(err, &final) {
 		p.pause.note(time.Now(), resp.Header.Get("Retry-After"), err)
 	}

@@ -25,7 +25,8 @@ var Nobody = Member{Generation: -1}
 // Commit stores offsets of a group. The result has an entry for each partition: nil, an errcode.Code, or an error that
 // matches client.ErrProtocol. All offsets of a topic must have the same TopicID. If any topic has none, the request
 // uses topic names.
-func Commit(ctx context.Context, cl *client.Client, group string, by Member, offsets map[client.TopicPartition]Offset) (map[client.TopicPartition]error, error) {
+func Commit(ctx context.Context, cl *client.Client, group string, by Member,
+	offsets map[client.TopicPartition]Offset) (map[client.TopicPartition]error, error) {
 	req := message.NewOffsetCommitRequest()
 	req.GroupId = group
 	req.MemberId = by.ID

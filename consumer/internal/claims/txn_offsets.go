@@ -203,7 +203,8 @@ func (cl *Claim) committable() bool {
 // whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
 func (cl *Claim) whyGone() error {
 	cause := cmp.Or(context.Cause(cl.Lifetime), context.Cause(cl.Ownership), groupmember.ErrLost)
-	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", cl.TopicPartition, cl.Cell.Done().Offset, cl.Group.Config.ID, cause)
+	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w",
+		cl.TopicPartition, cl.Cell.Done().Offset, cl.Group.Config.ID, cause)
 }
 
 // Pending reports whether a Portion would have offsets.

@@ -65,7 +65,8 @@ func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchRespons
 		out.LastStable = -1 // some brokers send it even for read_uncommitted
 	}
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
-		out.Diverging = &machine.EpochEnd{Epoch: p.DivergingEpoch.Epoch, End: p.DivergingEpoch.EndOffset, Consumed: d.consumed(out.Topic, p.PartitionIndex, t.TopicId)}
+		out.Diverging = &machine.EpochEnd{Epoch: p.DivergingEpoch.Epoch, End: p.DivergingEpoch.EndOffset,
+			Consumed: d.consumed(out.Topic, p.PartitionIndex, t.TopicId)}
 	}
 	if len(p.AbortedTransactions) > 0 {
 		out.Aborted = make([]machine.Aborted, len(p.AbortedTransactions))

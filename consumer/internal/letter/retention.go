@@ -47,10 +47,12 @@ func CheckRetention(ctx, quit context.Context, cl *client.Client, topics []retry
 			ms, err := strconv.ParseInt(value, 10, 64)
 			tooShort := err == nil && ms >= 0 && ms <= t.Delay.Milliseconds()
 			if config.Name == "retention.ms" && tooShort {
-				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, so records are deleted before their delay of %s is over: raise retention.ms", t.Name, ms, t.Delay)
+				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, "+
+					"so records are deleted before their delay of %s is over: raise retention.ms", t.Name, ms, t.Delay)
 			}
 			if config.Name == "cleanup.policy" && strings.Contains(value, "compact") {
-				return fmt.Errorf("consumer: Run: RetryTopic %s has cleanup.policy=%s, so a waiting record is deleted by the next one with its key: set cleanup.policy=delete", t.Name, value)
+				return fmt.Errorf("consumer: Run: RetryTopic %s has cleanup.policy=%s, "+
+					"so a waiting record is deleted by the next one with its key: set cleanup.policy=delete", t.Name, value)
 			}
 		}
 	}

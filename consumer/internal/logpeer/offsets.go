@@ -26,7 +26,8 @@ func (c *Cluster) listOffsets(r *wiretest.Request, req *message.ListOffsetsReque
 	return resp
 }
 
-func (c *Cluster) listOffset(r *wiretest.Request, req *message.ListOffsetsRequest, name string, q message.ListOffsetsPartition) message.ListOffsetsPartitionResponse {
+func (c *Cluster) listOffset(r *wiretest.Request, req *message.ListOffsetsRequest,
+	name string, q message.ListOffsetsPartition) message.ListOffsetsPartitionResponse {
 	var d message.ListOffsetsPartitionResponse
 	d.SetDefaults()
 	d.PartitionIndex = q.PartitionIndex

@@ -164,7 +164,8 @@ func (w *Watch) recordResponse(n Node) {
 	w.forget(n.Addr)
 	w.mu.Unlock()
 	if t != nil && t.logged {
-		w.log.Log(context.Background(), w.back, "a node is reachable again", append(t.Node.attrs(), "after", time.Since(t.Since).Round(100*time.Millisecond))...)
+		w.log.Log(context.Background(), w.back, "a node is reachable again",
+			append(t.Node.attrs(), "after", time.Since(t.Since).Round(100*time.Millisecond))...)
 	}
 }
 

@@ -97,8 +97,9 @@ func (c *Controller) deleteACLs(v View, r *message.DeleteAclsRequest) Result {
 				removed[a.ID] = true
 				records = append(records, image.Record{Record: &logrecord.RemoveAccessControlEntryRecord{Id: a.ID}})
 			}
-			out.MatchingAcls = append(out.MatchingAcls, message.DeleteAclsMatchingAcl{ResourceType: int8(a.Type), ResourceName: a.Name, PatternType: int8(a.Pattern),
-				Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)})
+			out.MatchingAcls = append(out.MatchingAcls,
+				message.DeleteAclsMatchingAcl{ResourceType: int8(a.Type), ResourceName: a.Name, PatternType: int8(a.Pattern),
+					Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)})
 		}
 	}
 	if len(records) > maxRemovedACLs {
@@ -130,5 +131,6 @@ func FilterOf(f *message.DeleteAclsFilter) func(acl.ACL) bool {
 		return *s
 	}
 	return acl.Filter{Type: acl.ResourceType(f.ResourceTypeFilter), Name: text(f.ResourceNameFilter), Pattern: acl.Pattern(f.PatternTypeFilter),
-		Principal: text(f.PrincipalFilter), Host: text(f.HostFilter), Operation: acl.Operation(f.Operation), Permission: acl.Permission(f.PermissionType)}.Matches
+		Principal: text(f.PrincipalFilter), Host: text(f.HostFilter),
+		Operation: acl.Operation(f.Operation), Permission: acl.Permission(f.PermissionType)}.Matches
 }

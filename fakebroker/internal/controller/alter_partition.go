@@ -35,7 +35,8 @@ func (c *Controller) alterPartition(v View, r *message.AlterPartitionRequest) Re
 	return Result{Records: s.records, Response: resp, MaySplit: true}
 }
 
-func (s *changes) alter(t *image.Topic, leader int32, requested *message.AlterPartitionRequestPartitionData, result *message.AlterPartitionResponsePartitionData) {
+func (s *changes) alter(t *image.Topic, leader int32, requested *message.AlterPartitionRequestPartitionData,
+	result *message.AlterPartitionResponsePartitionData) {
 	p := t.Partition(requested.PartitionIndex)
 	isr := wantedISR(requested)
 	if code := checkISR(s.image, p, leader, requested, isr); code != errcode.None {

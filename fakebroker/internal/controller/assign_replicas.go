@@ -43,7 +43,8 @@ func (c *Controller) assignReplicas(v View, r *message.AssignReplicasToDirsReque
 						lost = append(lost, held)
 					}
 				}
-				topic.Partitions = append(topic.Partitions, message.AssignReplicasToDirsResponsePartitionData{PartitionIndex: requested.PartitionIndex, ErrorCode: int16(code)})
+				topic.Partitions = append(topic.Partitions,
+					message.AssignReplicasToDirsResponsePartitionData{PartitionIndex: requested.PartitionIndex, ErrorCode: int16(code)})
 			}
 			dirResult.Topics = append(dirResult.Topics, topic)
 		}

@@ -37,7 +37,8 @@ func (s *changes) of(t *image.Topic, p *image.Partition) *partitionChange {
 		s.uncleanAllowed = s.layers.TopicValue("unclean.leader.election.enable", overrides).Bool
 	}
 	return &partitionChange{image: s.image, topic: t, old: p, replicas: p.Replicas, adding: p.AddingReplicas, removing: p.RemovingReplicas,
-		isr: p.ISR, recovery: p.LeaderRecoveryState, moved: noBroker, unclean: noBroker, uncleanAllowed: s.uncleanAllowed, minISR: s.minISR, elr: s.elr, version: s.version,
+		isr: p.ISR, recovery: p.LeaderRecoveryState, moved: noBroker, unclean: noBroker,
+		uncleanAllowed: s.uncleanAllowed, minISR: s.minISR, elr: s.elr, version: s.version,
 		mayLead: func(id int32) bool { return canLead(s.image, p, id) }}
 }
 

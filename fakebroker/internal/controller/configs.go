@@ -125,7 +125,9 @@ func (a *alteration) incremental(r config.Resource, ops []message.IncrementalAlt
 			}
 			joined := editList(listOf(k, old, had), op.ConfigOperation == opAppend, op.Value)
 			if len(joined) > wire.MaxString {
-				return refuse(errcode.InvalidConfig, "The configuration value cannot be added because it exceeds the maximum value size of %d bytes.", wire.MaxString)
+				return refuse(errcode.InvalidConfig,
+					"The configuration value cannot be added because it exceeds the maximum value size of %d bytes.",
+					wire.MaxString)
 			}
 			value = &joined
 		}

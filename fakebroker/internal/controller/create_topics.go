@@ -127,7 +127,8 @@ func (c *Controller) createTopic(i *image.Image, l *config.Layers, t *message.Cr
 
 func effectiveConfigs(l *config.Layers, configs []message.CreatableTopicConfig) (all []message.CreatableTopicConfigs) {
 	for _, d := range l.EffectiveTopic(asMap(configs)) {
-		all = append(all, message.CreatableTopicConfigs{Name: d.Name, Value: d.Value, ReadOnly: d.ReadOnly, ConfigSource: int8(d.Source), IsSensitive: d.Sensitive})
+		all = append(all, message.CreatableTopicConfigs{Name: d.Name, Value: d.Value,
+			ReadOnly: d.ReadOnly, ConfigSource: int8(d.Source), IsSensitive: d.Sensitive})
 	}
 	return all
 }

@@ -225,7 +225,8 @@ func checkAssignment(i *image.Image, replicas []int32, factor int) apiError {
 	}
 	if factor != 0 && len(replicas) != factor {
 		return refuse(errcode.InvalidReplicaAssignment,
-			"The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).",
+			"The manual partition assignment includes a partition with %d replica(s), "+
+				"but this is not consistent with previous partitions, which have %d replica(s).",
 			len(replicas), factor)
 	}
 	return apiError{}

@@ -26,7 +26,9 @@ func (c *Controller) reassign(v View, r *message.AlterPartitionReassignmentsRequ
 		topicResult := message.ReassignableTopicResponse{Name: t.Name}
 		for _, p := range t.Partitions {
 			err := s.reassign(t.Name, p, r.AllowReplicationFactorChange)
-			topicResult.Partitions = append(topicResult.Partitions, message.ReassignablePartitionResponse{PartitionIndex: p.PartitionIndex, ErrorCode: int16(err.code), ErrorMessage: err.message})
+			topicResult.Partitions = append(topicResult.Partitions,
+				message.ReassignablePartitionResponse{PartitionIndex: p.PartitionIndex,
+					ErrorCode: int16(err.code), ErrorMessage: err.message})
 		}
 		resp.Responses = append(resp.Responses, topicResult)
 	}

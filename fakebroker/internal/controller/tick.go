@@ -72,7 +72,8 @@ func newTasks(o *Options) tasks {
 			elect: (*changes).electPreferred, why: "leaderships go back to the preferred replicas (auto.leader.rebalance.enable)"})
 	}
 	if o.Config.String("delegation.token.secret.key") != "" {
-		all = append(all, task{every: o.millis("delegation.token.expiry.check.interval.ms"), elect: (*changes).sweepTokens, why: "delegation tokens have ended"})
+		all = append(all, task{every: o.millis("delegation.token.expiry.check.interval.ms"),
+			elect: (*changes).sweepTokens, why: "delegation tokens have ended"})
 	}
 	return all
 }

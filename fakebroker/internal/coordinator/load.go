@@ -92,7 +92,8 @@ func (r *Runtime) loaded(s *shard, log replayed) {
 		case errors.Is(err, errcode.NotLeaderOrFollower): // the next election is waiting already
 			r.o.Logger.Debug("coordinator was not loaded", "topic", r.o.Log, "partition", s.partition, "epoch", s.epoch, "err", err)
 		default:
-			r.o.Logger.Error("coordinator was not loaded; what it coordinates is unavailable", "topic", r.o.Log, "partition", s.partition, "epoch", s.epoch, "err", err)
+			r.o.Logger.Error("coordinator was not loaded; what it coordinates is unavailable",
+				"topic", r.o.Log, "partition", s.partition, "epoch", s.epoch, "err", err)
 		}
 		delete(r.shards, s.partition)
 		return

@@ -20,7 +20,8 @@ func (m *Machine) leave(now time.Time, r coordinator.Request, req *message.Leave
 	}
 	resp := &message.LeaveGroupResponse{Members: make([]message.MemberResponse, len(members))}
 	for i := range members {
-		resp.Members[i] = message.MemberResponse{MemberId: members[i].MemberId, GroupInstanceId: members[i].GroupInstanceId, ErrorCode: int16(errcode.UnknownMemberId)}
+		resp.Members[i] = message.MemberResponse{MemberId: members[i].MemberId,
+			GroupInstanceId: members[i].GroupInstanceId, ErrorCode: int16(errcode.UnknownMemberId)}
 	}
 	if req.GroupId == "" {
 		resp.ErrorCode, resp.Members = int16(errcode.InvalidGroupId), nil

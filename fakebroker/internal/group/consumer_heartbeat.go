@@ -83,7 +83,8 @@ func (s *settings) validateConsumerHeartbeat(version int16, req *message.Consume
 	case req.MemberEpoch == joinEpoch && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
 		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	case req.ServerAssignor != nil && !slices.Contains(s.assignors, *req.ServerAssignor):
-		return refuse(errcode.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(s.assignors, ", "))
+		return refuse(errcode.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.",
+			*req.ServerAssignor, strings.Join(s.assignors, ", "))
 	}
 	return nil
 }

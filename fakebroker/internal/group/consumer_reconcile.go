@@ -141,7 +141,8 @@ func (r *reconciliation) next() *consumerMember {
 
 func (r *reconciliation) same(x *consumerMember) bool {
 	old := r.member
-	return x.epoch == old.epoch && x.previous == old.previous && x.state == old.state && sameParts(x.assigned, old.assigned) && sameParts(x.revoking, old.revoking)
+	return x.epoch == old.epoch && x.previous == old.previous && x.state == old.state &&
+		sameParts(x.assigned, old.assigned) && sameParts(x.revoking, old.revoking)
 }
 
 // wanted returns the target partitions of a topic, or nil if the member no longer subscribes to it.

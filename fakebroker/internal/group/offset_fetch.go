@@ -27,7 +27,8 @@ func (m *Machine) fetchOffsets(version int16, req FetchOffsets) message.OffsetFe
 	}
 	for i := range q.Topics {
 		t := &q.Topics[i]
-		topicResp := message.OffsetFetchResponseTopics{Name: t.Name, TopicId: t.TopicId, Partitions: make([]message.OffsetFetchResponsePartitions, 0, len(t.PartitionIndexes))}
+		topicResp := message.OffsetFetchResponseTopics{Name: t.Name, TopicId: t.TopicId,
+			Partitions: make([]message.OffsetFetchResponsePartitions, 0, len(t.PartitionIndexes))}
 		name, id := t.Name, t.TopicId
 		code := errcode.None
 		if version >= 10 {
@@ -50,7 +51,8 @@ func (m *Machine) fetchOffsets(version int16, req FetchOffsets) message.OffsetFe
 // fetched returns the result for one partition. The offset is -1 if none is committed, or if it belongs to a deleted
 // topic of the same name. With stable, a pending transactional commit gives UNSTABLE_OFFSET_COMMIT. g may be nil.
 func (g *group) fetched(topic string, id wire.UUID, partition int32, stable bool, code errcode.Code) message.OffsetFetchResponsePartitions {
-	p := message.OffsetFetchResponsePartitions{PartitionIndex: partition, CommittedOffset: -1, CommittedLeaderEpoch: -1, Metadata: new(""), ErrorCode: int16(code)}
+	p := message.OffsetFetchResponsePartitions{PartitionIndex: partition, CommittedOffset: -1,
+		CommittedLeaderEpoch: -1, Metadata: new(""), ErrorCode: int16(code)}
 	if g == nil || code != errcode.None {
 		return p
 	}

@@ -81,9 +81,12 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 	case before == nil && len(s.members) >= int(s.m.env.Config.Int("group.share.max.size")):
 		return refuse(errcode.GroupMaxSizeReached, "Share group %s has %d members, as many as group.share.max.size allows.", req.GroupId, len(s.members))
 	case before != nil && req.MemberEpoch > before.epoch:
-		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d, which is greater than %d, the newest one. It has to join again.", req.MemberId, req.MemberEpoch, before.epoch)
+		return refuse(errcode.FencedMemberEpoch,
+			"Member %s has epoch %d, which is greater than %d, the newest one. It has to join again.",
+			req.MemberId, req.MemberEpoch, before.epoch)
 	case before != nil && req.MemberEpoch != joinEpoch && !knownEpoch:
-		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d; its epoch is %d, and was %d. It has to join again.", req.MemberId, req.MemberEpoch, before.epoch, before.previous)
+		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d; its epoch is %d, and was %d. It has to join again.",
+			req.MemberId, req.MemberEpoch, before.epoch, before.previous)
 	}
 	updated := newShareMember(req.MemberId)
 	if before != nil {

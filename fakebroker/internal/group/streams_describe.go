@@ -63,7 +63,8 @@ func (s *streamsGroup) describeTopology() *message.StreamsGroupDescribeResponseT
 		}
 		t.Subtopologies = append(t.Subtopologies, message.StreamsGroupDescribeResponseSubtopology{SubtopologyId: part.SubtopologyId,
 			SourceTopics: slices.Sorted(slices.Values(part.SourceTopics)), RepartitionSinkTopics: slices.Sorted(slices.Values(part.RepartitionSinkTopics)),
-			StateChangelogTopics: describeInternal(part.StateChangelogTopics, planned), RepartitionSourceTopics: describeInternal(part.RepartitionSourceTopics, planned)})
+			StateChangelogTopics:    describeInternal(part.StateChangelogTopics, planned),
+			RepartitionSourceTopics: describeInternal(part.RepartitionSourceTopics, planned)})
 	}
 	return t
 }
@@ -87,7 +88,8 @@ func describeInternal(list []logrecord.StreamsGroupTopologyValueTopicInfo, plann
 func (s *streamsGroup) describeMember(x *streamsMember) message.StreamsGroupDescribeResponseMember {
 	target := s.target[x.id]
 	d := message.StreamsGroupDescribeResponseMember{MemberId: x.id, MemberEpoch: x.epoch, InstanceId: x.instance, RackId: x.rack, ClientId: x.clientID,
-		ClientHost: x.clientHost, TopologyEpoch: x.topologyEpoch, ProcessId: x.process, Assignment: describeTasks(&x.assigned), TargetAssignment: describeTasks(&target)}
+		ClientHost: x.clientHost, TopologyEpoch: x.topologyEpoch, ProcessId: x.process,
+		Assignment: describeTasks(&x.assigned), TargetAssignment: describeTasks(&target)}
 	if e := x.endpoint; e != nil {
 		d.UserEndpoint = &message.StreamsGroupDescribeResponseEndpoint{Host: e.host, Port: e.port}
 	}

@@ -113,7 +113,9 @@ func (m *Machine) storeDescription(req *message.StreamsGroupTopologyDescriptionU
 }
 
 // copyGraph converts a description for StreamsGroupDescribe. It copies, because the request belongs to the connection.
-func copyGraph(t *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescription) (*message.StreamsGroupDescribeResponseTopologyDescription, *refusal) {
+func copyGraph(
+	t *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescription,
+) (*message.StreamsGroupDescribeResponseTopologyDescription, *refusal) {
 	graph := &message.StreamsGroupDescribeResponseTopologyDescription{}
 	for i := range t.Subtopologies {
 		s := message.StreamsGroupDescribeResponseTopologyDescriptionSubtopology{SubtopologyId: t.Subtopologies[i].SubtopologyId}
@@ -138,7 +140,8 @@ func copyGraph(t *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDe
 		if source.NodeType != sourceNode || processor.NodeType != processorNode {
 			return nil, invalid("Global store must be composed of a source and a processor node.")
 		}
-		graph.GlobalStores = append(graph.GlobalStores, message.StreamsGroupDescribeResponseTopologyDescriptionGlobalStore{Source: source, Processor: processor})
+		graph.GlobalStores = append(graph.GlobalStores,
+			message.StreamsGroupDescribeResponseTopologyDescriptionGlobalStore{Source: source, Processor: processor})
 	}
 	return graph, nil
 }
@@ -151,7 +154,9 @@ const (
 )
 
 // copyNode copies the fields that apply to the node's type.
-func copyNode(n *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescriptionNode) (c message.StreamsGroupDescribeResponseTopologyDescriptionNode, bad *refusal) {
+func copyNode(
+	n *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescriptionNode,
+) (c message.StreamsGroupDescribeResponseTopologyDescriptionNode, bad *refusal) {
 	c.Name = n.Name
 	c.NodeType = n.NodeType
 	c.Successors = slices.Clone(n.Successors)

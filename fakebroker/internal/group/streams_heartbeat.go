@@ -87,7 +87,9 @@ func validateStreamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) *refusa
 		for i := range req.Topology.Subtopologies {
 			for _, t := range req.Topology.Subtopologies[i].StateChangelogTopics {
 				if t.Partitions != 0 {
-					return refuse(errcode.StreamsInvalidTopology, "Changelog topic %s must have an undefined partition count, but it is set to %d.", t.Name, t.Partitions)
+					return refuse(errcode.StreamsInvalidTopology,
+						"Changelog topic %s must have an undefined partition count, but it is set to %d.",
+						t.Name, t.Partitions)
 				}
 			}
 		}

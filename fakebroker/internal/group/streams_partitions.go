@@ -37,13 +37,16 @@ func (p *planner) repartition() *refusal {
 			}
 		}
 		if again && !progress {
-			return refuse(errcode.StreamsInvalidTopology, "Failed to compute number of partitions for all repartition topics. There may be loops in the topology that cannot be resolved.")
+			return refuse(errcode.StreamsInvalidTopology, "Failed to compute number of partitions for all repartition topics. "+
+				"There may be loops in the topology that cannot be resolved.")
 		}
 	}
 	for _, part := range p.parts {
 		for i := range part.RepartitionSourceTopics {
 			if p.decided[part.RepartitionSourceTopics[i].Name] == 0 {
-				return refuse(errcode.StreamsInvalidTopology, "Failed to compute number of partitions for all repartition topics, because a repartition source topic is never used as a sink topic.")
+				return refuse(errcode.StreamsInvalidTopology,
+					"Failed to compute number of partitions for all repartition topics, "+
+						"because a repartition source topic is never used as a sink topic.")
 			}
 		}
 	}
@@ -62,7 +65,8 @@ func (p *planner) largestSource(part *logrecord.StreamsGroupTopologyValueSubtopo
 
 // copartition gives the topics of a copartition group the same partition count. It returns a status if fixed counts
 // conflict.
-func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopology, group *logrecord.StreamsGroupTopologyValueCopartitionGroup) *message.Status {
+func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopology,
+	group *logrecord.StreamsGroupTopologyValueCopartitionGroup) *message.Status {
 	fixed := p.fixed()
 	given, own := make(map[string]int32), make(map[string]int32)
 	for _, i := range group.SourceTopics {
@@ -91,7 +95,9 @@ func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopolo
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		if _, ok := fixed[name]; ok && own[name] != n {
-			return problem(badPartitions, "Number of partitions [%d] of repartition topic [%s] doesn't match number of partitions [%d] of the source topic.", own[name], name, n)
+			return problem(badPartitions,
+				"Number of partitions [%d] of repartition topic [%s] doesn't match number of partitions [%d] of the source topic.",
+				own[name], name, n)
 		}
 		p.decided[name] = n
 	}

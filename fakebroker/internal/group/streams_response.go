@@ -59,7 +59,8 @@ func (b *streamsHeartbeatCall) status() []message.Status {
 		add(problem(shutdownApplication, "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.", who))
 	}
 	if missing := b.ch.settings.missingTags(b.updated.tags); len(missing) > 0 && b.r.Version >= 1 {
-		add(problem(missingTags, "Missing required client tags for rack-aware standby assignment: [%s]. Configure them via 'client.tag.<tagKey>' in your Streams config.",
+		add(problem(missingTags, "Missing required client tags for rack-aware standby assignment: [%s]. "+
+			"Configure them via 'client.tag.<tagKey>' in your Streams config.",
 			strings.Join(missing, ", ")))
 	}
 	return all

@@ -94,7 +94,8 @@ func (ch *streamsChange) runAssignor(members []*streamsMember) map[string]assign
 		spec.Subtopologies = append(spec.Subtopologies, assignor.Subtopology{ID: p.SubtopologyId, Tasks: p.tasks, Stateful: len(p.StateChangelogTopics) > 0})
 	}
 	for _, x := range members {
-		w := assignor.Worker{ID: x.id, Process: x.process, Tags: x.tags, Active: plainTasks(x.assigned[activeTask]), Standby: plainTasks(x.assigned[standbyTask])}
+		w := assignor.Worker{ID: x.id, Process: x.process, Tags: x.tags,
+			Active: plainTasks(x.assigned[activeTask]), Standby: plainTasks(x.assigned[standbyTask])}
 		if o := ch.s.soft.offsets[x.id]; o != nil {
 			w.Offsets = o.reached
 		}

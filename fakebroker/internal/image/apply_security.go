@@ -32,7 +32,8 @@ func (d *Delta) removeACL(r *logrecord.RemoveAccessControlEntryRecord) error {
 }
 
 func (d *Delta) setScram(r *logrecord.UserScramCredentialRecord) error {
-	d.scram.Set(ScramKey{r.Name, scram.Mechanism(r.Mechanism)}, &scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations})
+	d.scram.Set(ScramKey{r.Name, scram.Mechanism(r.Mechanism)},
+		&scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations})
 	return nil
 }
 

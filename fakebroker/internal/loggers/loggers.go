@@ -108,7 +108,8 @@ type namedLevel struct {
 }
 
 // levels lists Apache Kafka's log levels, lowest first.
-var levels = []namedLevel{{"TRACE", slog.LevelDebug - 4}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo}, {"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", slog.LevelError + 4}}
+var levels = []namedLevel{{"TRACE", slog.LevelDebug - 4}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo},
+	{"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", slog.LevelError + 4}}
 
 // Names returns the names of all loggers, root first.
 func (s *Set) Names() []string {

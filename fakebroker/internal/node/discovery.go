@@ -206,7 +206,8 @@ func (n *Node) listenForCluster(ctx context.Context, l *discoveryServer) (string
 			n.founder = false
 			n.o.Logger.Warn("the data directory is empty, and a running cluster has this node as a voter: it copies from the others, and founds no new cluster",
 				"dir", n.metadataPath(), "cluster", c.cluster, "controller", c.id,
-				"hint", "if a mount is missing, stop the node and correct that; after a new disk, 'ottla quorum remove-voter' and 'add-voter' give it its vote back")
+				"hint", "if a mount is missing, stop the node and correct that; "+
+					"after a new disk, 'ottla quorum remove-voter' and 'add-voter' give it its vote back")
 			return c.cluster, nil
 		}
 		why := ""
@@ -233,7 +234,8 @@ func (n *Node) listenForCluster(ctx context.Context, l *discoveryServer) (string
 	}
 }
 
-const restoreOrJoin = "check the mount and --data. After a new disk, name a running controller with --join. --new-cluster founds a cluster without the old topics"
+const restoreOrJoin = "check the mount and --data. After a new disk, name a running controller with --join. " +
+	"--new-cluster founds a cluster without the old topics"
 
 func lostMetadata(c *caller) string {
 	return fmt.Sprintf("its data directory is empty, and node %d of the cluster %s expects metadata here: %s", c.id, c.cluster, restoreOrJoin)

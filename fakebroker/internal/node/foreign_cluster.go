@@ -44,7 +44,8 @@ func (n *Node) calledByOtherCluster(cluster string) {
 	if n.dirWithPartitions() == "" && noTopics {
 		hint = "this directory has no topics: stop the node, check its mount and --data, or else empty it and start again"
 	}
-	n.o.Logger.Error("the active controller of another cluster has this node as a voter", "dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)
+	n.o.Logger.Error("the active controller of another cluster has this node as a voter",
+		"dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)
 }
 
 // outboundQuorum sends this node's Raft requests, and logs responses from another cluster.
@@ -78,6 +79,7 @@ func (n *Node) refusedByOtherCluster(addr string) {
 	n.otherCluster.CompareAndSwap(nil, &addr)
 	if n.logLimiter.Due(addr, time.Now()) {
 		n.o.Logger.Warn("a controller belongs to another cluster (INCONSISTENT_CLUSTER_ID)", "address", addr, "hint",
-			fmt.Sprintf("this node has the cluster id %s. Compare cluster.id in meta.properties of all nodes, and delete nothing until you know which has your topics", n.o.ClusterID))
+			fmt.Sprintf("this node has the cluster id %s. Compare cluster.id in meta.properties of all nodes, "+
+				"and delete nothing until you know which has your topics", n.o.ClusterID))
 	}
 }

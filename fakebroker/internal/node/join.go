@@ -105,15 +105,16 @@ func (n *Node) joinOthers(d *driver.Options) {
 	all, _ := voters(n.o.Config) // Check has validated both lists
 	seeds, _ := bootstrap(n.o.Config)
 	d.StaticQuorum = len(all) > 0
-	d.Quorum = &driver.Quorum{Transport: outboundQuorum{n}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver, NewLeader: func(now raft.LeaderAndEpoch) {
-		n.newLeader(now)
-		if toController := n.controllerChannel.Load(); toController != nil {
-			toController.Changed()
-		}
-		if changed := n.o.Peers.NewLeader; changed != nil {
-			changed()
-		}
-	}}
+	d.Quorum = &driver.Quorum{Transport: outboundQuorum{n}, Voters: all, Bootstrap: seeds, Observer: n.o.QuorumObserver,
+		NewLeader: func(now raft.LeaderAndEpoch) {
+			n.newLeader(now)
+			if toController := n.controllerChannel.Load(); toController != nil {
+				toController.Changed()
+			}
+			if changed := n.o.Peers.NewLeader; changed != nil {
+				changed()
+			}
+		}}
 	d.Quorum.Founder = n.founder
 	d.Quorum.NewCluster = n.o.Peers.NewCluster
 	d.Quorum.AutoJoin = n.o.Config.Bool(autoJoin)

@@ -79,7 +79,8 @@ func Check(c *config.Layers) error {
 	case len(all) == 0 && len(seeds) == 0:
 		return errors.New("a node among others needs controller.quorum.voters or controller.quorum.bootstrap.servers")
 	case len(all) > 0 && controls && !votes:
-		return fmt.Errorf("node %d has the role controller, and controller.quorum.voters has only %v: add it there on all nodes, or set process.roles=broker", id, all.IDs())
+		return fmt.Errorf("node %d has the role controller, and controller.quorum.voters has only %v: "+
+			"add it there on all nodes, or set process.roles=broker", id, all.IDs())
 	case votes && !controls:
 		return fmt.Errorf("node %d is in controller.quorum.voters, and is only a broker: add controller to process.roles, or use another node.id", id)
 	case c.Bool(autoJoin) && !controls:
@@ -134,6 +135,7 @@ func (n *Node) warnOfLoopback(static raft.Voters, controllers []raft.Endpoint) {
 // warnOfEven warns of an even number of voters, which tolerates no more failures than one voter fewer.
 func (n *Node) warnOfEven(voters int) {
 	if voters > 0 && voters%2 == 0 && has(n.o.Config, controllerRole) {
-		n.o.Logger.Warn(fmt.Sprintf("a quorum of %d voters survives the failure of %d, as a quorum of %d does: use an odd number", voters, voters/2-1, voters-1))
+		n.o.Logger.Warn(fmt.Sprintf("a quorum of %d voters survives the failure of %d, as a quorum of %d does: use an odd number",
+			voters, voters/2-1, voters-1))
 	}
 }

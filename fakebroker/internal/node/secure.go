@@ -59,7 +59,8 @@ func (n *Node) hasInterBrokerListener() bool {
 	set := n.o.Config.Static()
 	_, named := set["inter.broker.listener.name"]
 	_, secured := set["security.inter.broker.protocol"]
-	return has(n.o.Config, brokerRole) && (named || secured || slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return l.Name == "PLAINTEXT" }))
+	return has(n.o.Config, brokerRole) &&
+		(named || secured || slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return l.Name == "PLAINTEXT" }))
 }
 
 // checkSuperUser returns an error if this controller's principal is not in super.users. The other controllers would

@@ -84,7 +84,8 @@ func (n *Node) reason() holdup {
 			return n.duplicateReason(d.Image().Broker(n.o.NodeID), r.first)
 		}
 		if addr := n.otherCluster.Load(); addr != nil && q.Leader().LeaderID < 0 {
-			return holdup{fmt.Sprintf("the controller at %s belongs to another cluster than %s, which has the id %s", *addr, n.metadataPath(), n.o.ClusterID), true}
+			return holdup{fmt.Sprintf("the controller at %s belongs to another cluster than %s, which has the id %s",
+				*addr, n.metadataPath(), n.o.ClusterID), true}
 		}
 		if leader := q.Leader().LeaderID; leader >= 0 {
 			step = holdup{text: fmt.Sprintf("it copies the metadata from the active controller %d, opens its logs and registers", leader)}
@@ -162,7 +163,8 @@ func (n *Node) duplicateReason(other *image.Broker, since time.Time) holdup {
 	case time.Since(since) > session+n.millis("controller.quorum.fetch.timeout.ms"):
 		return holdup{fmt.Sprintf("a running broker%s has the node id %d, too: give each node its own --node-id", where, n.o.NodeID), true}
 	case !mine:
-		return holdup{text: fmt.Sprintf("the node id %d is registered%s: if that broker has ended, its session ends within %s (broker.session.timeout.ms)", n.o.NodeID, where, session)}
+		return holdup{text: fmt.Sprintf("the node id %d is registered%s: "+
+			"if that broker has ended, its session ends within %s (broker.session.timeout.ms)", n.o.NodeID, where, session)}
 	}
 	return holdup{text: fmt.Sprintf("its last process did not stop cleanly, and that one's session ends within %s (broker.session.timeout.ms)", session)}
 }

@@ -41,7 +41,8 @@ func (n *Node) setAside(i int, why error) error {
 		if err := n.o.FS.Rename(name, name+damagedSuffix); err != nil {
 			return err
 		}
-		n.o.Logger.Warn("a checkpoint of the metadata is damaged and was set aside; an older one and the log have the same", "file", name+damagedSuffix, "err", why)
+		n.o.Logger.Warn("a checkpoint of the metadata is damaged and was set aside; an older one and the log have the same",
+			"file", name+damagedSuffix, "err", why)
 	}
 	n.files = n.files[:i]
 	return nil

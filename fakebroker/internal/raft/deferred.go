@@ -77,7 +77,8 @@ func (n *Node) Started() {
 	first := n.deferred.allowed
 	n.deferred.allowed = false
 	if first && n.deferred.pending() {
-		n.o.Logger.Error("the disk is full: the start is written to the metadata log when there is room, until then the metadata cannot change; free some space",
+		n.o.Logger.Error("the disk is full: the start is written to the metadata log when there is room, "+
+			"until then the metadata cannot change; free some space",
 			"dir", n.o.Dir)
 	}
 }

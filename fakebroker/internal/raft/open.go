@@ -50,7 +50,8 @@ func Open(now time.Time, o Options) (*Node, error) {
 		return nil, err
 	}
 	if found {
-		n.election = &machine.Election{Epoch: state.LeaderEpoch, Leader: state.LeaderID, Voted: machine.Replica{ID: state.VotedID, DirectoryID: state.VotedDirectoryID}}
+		n.election = &machine.Election{Epoch: state.LeaderEpoch, Leader: state.LeaderID,
+			Voted: machine.Replica{ID: state.VotedID, DirectoryID: state.VotedDirectoryID}}
 	}
 	n.files, err = ListCheckpoints(o.FS, o.Dir)
 	if err != nil {
@@ -141,11 +142,13 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 			return nil
 		}
 		if len(voters) > 1 || voters[0].ID != me.ID {
-			return fmt.Errorf("raft: %s: this directory belongs to a quorum of the voters %s (KRaftVoters in the metadata log), and node %d runs a quorum of its own: "+
+			return fmt.Errorf("raft: %s: this directory belongs to a quorum of the voters %s (KRaftVoters in the metadata log), "+
+				"and node %d runs a quorum of its own: "+
 				"name the others in controller.quorum.bootstrap.servers, or name another data directory", o.path(""), numbers(voters.IDs()), me.ID)
 		}
 		if !voters.Has(machine.Replica{ID: me.ID, DirectoryID: me.DirectoryID}) {
-			return fmt.Errorf("raft: %s: the voter of this directory is node %d with directory id %s, and meta.properties has directory.id %s: restore meta.properties",
+			return fmt.Errorf("raft: %s: the voter of this directory is node %d with directory id %s, "+
+				"and meta.properties has directory.id %s: restore meta.properties",
 				o.path(""), me.ID, voters[0].DirectoryID, me.DirectoryID)
 		}
 		return nil
@@ -155,9 +158,11 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 		if len(o.Voters) == 0 {
 			mine = fmt.Sprintf("node %d is configured with none: keep controller.quorum.voters until kraft.version is 1", me.ID)
 		} else if len(o.Voters) > 1 || o.Voters[0].ID != me.ID {
-			mine = fmt.Sprintf("node %d is configured with the voters %s: correct controller.quorum.voters, or name another data directory", me.ID, numbers(o.Voters.IDs()))
+			mine = fmt.Sprintf("node %d is configured with the voters %s: correct controller.quorum.voters, or name another data directory",
+				me.ID, numbers(o.Voters.IDs()))
 		}
-		return fmt.Errorf("raft: %s: this directory belongs to a quorum of the voters %s (controller.quorum.voters), and %s", o.path(stateFile), numbers(ids), mine)
+		return fmt.Errorf("raft: %s: this directory belongs to a quorum of the voters %s (controller.quorum.voters), and %s",
+			o.path(stateFile), numbers(ids), mine)
 	}
 	return nil
 }

@@ -79,7 +79,8 @@ func ParseQuorumState(b []byte) (QuorumState, error) {
 		DataVersion *int `json:"data_version"`
 	}
 	bad := func(err error) (QuorumState, error) {
-		return QuorumState{}, fmt.Errorf("raft: quorum-state is damaged (restore it from a backup; a node among others can also start with a new data directory): %w", err)
+		return QuorumState{}, fmt.Errorf("raft: quorum-state is damaged (restore it from a backup; "+
+			"a node among others can also start with a new data directory): %w", err)
 	}
 	if err := json.Unmarshal(b, &head); err != nil {
 		return bad(err)

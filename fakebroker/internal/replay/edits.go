@@ -35,12 +35,16 @@ var edits = map[string][]edit{
 		// A goroutine that is bound to a thread, as the first one is until main begins, makes other threads come and go in no order. They
 		// take memory, so all addresses after it would differ.
 		{"	needUnlock := true\n", "	needUnlock := !replay.seeded\n	if replay.seeded {\n		unlockOSThread()\n	}\n"},
-		{"	needUnlock = false\n	unlockOSThread()\n", "	needUnlock = false\n	if replay.seeded {\n		lockOSThread()\n	}\n	unlockOSThread()\n"},
+		{"	needUnlock = false\n	unlockOSThread()\n",
+			"	needUnlock = false\n	if replay.seeded {\n		lockOSThread()\n	}\n	unlockOSThread()\n"},
 		// Which goroutine runs next.
-		{"	if randomizeScheduler && next && randn(2) == 0 {\n", "	next = replayRunNext(gp, next)\n	if randomizeScheduler && next && randn(2) == 0 {\n"},
+		{"	if randomizeScheduler && next && randn(2) == 0 {\n",
+			"	next = replayRunNext(gp, next)\n	if randomizeScheduler && next && randn(2) == 0 {\n"},
 		{"func runqget(pp *p) (gp *g, inheritTime bool) {\n", "func runqget(pp *p) (gp *g, inheritTime bool) {\n	replayPick(pp)\n"},
 		// The shared queue is looked at after a number of steps that others influence. Goroutines in a bubble stay out of it.
-		{"	} else {\n		lock(&sched.lock)\n		globrunqput(gp)\n", "	} else if replay.bubbles != 0 && gp.bubble != nil {\n		runqput(pp, gp, false)\n	} else {\n		lock(&sched.lock)\n		globrunqput(gp)\n"},
+		{"	} else {\n		lock(&sched.lock)\n		globrunqput(gp)\n",
+			"	} else if replay.bubbles != 0 && gp.bubble != nil {\n		runqput(pp, gp, false)\n" +
+				"	} else {\n		lock(&sched.lock)\n		globrunqput(gp)\n"},
 		// Real time must not stop a goroutine.
 		{"func retake(now int64) uint32 {\n", "func retake(now int64) uint32 {\n	if replayHold(now) {\n		return 0\n	}\n"},
 		{"		if scavenger.sysmonWake.Load() != 0 {\n", "		if replay.bubbles == 0 && scavenger.sysmonWake.Load() != 0 {\n"},
@@ -49,13 +53,17 @@ var edits = map[string][]edit{
 	"runtime/chan.go": {
 		{"	lock mutex\n", "	lock mutex\n	born uintptr\n"},
 		{"	c.dataqsiz = uint(size)\n", "	c.dataqsiz = uint(size)\n	c.born = atomic.Xadduintptr(&replayChannels, 1)\n"},
-		{"func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {\n", "func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {\n	replayYield()\n"},
-		{"func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {\n", "func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {\n	replayYield()\n"},
+		{"func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {\n",
+			"func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {\n	replayYield()\n"},
+		{"func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {\n",
+			"func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {\n	replayYield()\n"},
 		{"func closechan(c *hchan) {\n", "func closechan(c *hchan) {\n	replayYield()\n"},
 	},
 	"runtime/mgcpacer.go": {
 		// The garbage collector comes after a number of bytes, not when it has time.
-		{"func (c *gcControllerState) trigger() (uint64, uint64) {\n", "func (c *gcControllerState) trigger() (uint64, uint64) {\n	if replay.seeded {\n		return c.heapMarked + replayHeap, c.heapMarked + replayHeap\n	}\n"},
+		{"func (c *gcControllerState) trigger() (uint64, uint64) {\n",
+			"func (c *gcControllerState) trigger() (uint64, uint64) {\n	if replay.seeded {\n" +
+				"		return c.heapMarked + replayHeap, c.heapMarked + replayHeap\n	}\n"},
 	},
 	"sync/rwmutex.go": {
 		{"func (rw *RWMutex) RLock() {\n", "func (rw *RWMutex) RLock() {\n	replayYield()\n"},

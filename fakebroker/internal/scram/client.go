@@ -43,7 +43,8 @@ func (c *Client) Final(response string) (string, error) {
 	badSalt := err != nil || len(salt) == 0
 	badCount := notNumber != nil || n < LeastIterations || n > maxServerIterations
 	if badSalt || badCount {
-		return "", fmt.Errorf("the response has a wrong salt, or requests %.20q iterations: allowed are %d to %d", fields[2][2:], LeastIterations, maxServerIterations)
+		return "", fmt.Errorf("the response has a wrong salt, or requests %.20q iterations: allowed are %d to %d",
+			fields[2][2:], LeastIterations, maxServerIterations)
 	}
 	m, final := c.Mechanism, "c=biws,"+fields[0] // biws is the header "n,," in base64
 	salted, authMessage := m.Salted(c.Password, salt, int32(n)), c.bare+","+response+","+final

@@ -68,7 +68,8 @@ type Credential struct {
 
 // New makes a credential of a salted password, which is what clients send when they set one.
 func (m Mechanism) New(salt, saltedPassword []byte, iterations int32) *Credential {
-	return &Credential{Salt: slices.Clone(salt), StoredKey: m.sum(m.mac(saltedPassword, "Client Key")), ServerKey: m.mac(saltedPassword, "Server Key"), Iterations: iterations}
+	return &Credential{Salt: slices.Clone(salt), StoredKey: m.sum(m.mac(saltedPassword, "Client Key")),
+		ServerKey: m.mac(saltedPassword, "Server Key"), Iterations: iterations}
 }
 
 // Salted derives the salted password from a password.

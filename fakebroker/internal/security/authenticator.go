@@ -157,7 +157,8 @@ func (all *Authenticators) mechanism(name string, c config.Scope, now time.Time)
 			}
 		}
 		if len(users) == 0 {
-			return nil, fmt.Errorf(`there are no users: set %s to org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME="PASSWORD";`, c.Narrowest("sasl.jaas.config"))
+			return nil, fmt.Errorf(`there are no users: set %s to org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME="PASSWORD";`,
+				c.Narrowest("sasl.jaas.config"))
 		}
 		return func() Login { return plainLogin{users} }, nil
 	case ScramSHA256:

@@ -27,11 +27,13 @@ func (all *Authenticators) bearer(c config.Scope, options map[string]string, now
 	rules.Skew = time.Duration(c.Int("sasl.oauthbearer.clock.skew.seconds")) * time.Second
 	for _, claim := range []struct{ name, want string }{{"audience", strings.Join(rules.Audiences, "")}, {"issuer", rules.Issuer}} {
 		if claim.want == "" && !c.Bool("sasl.oauthbearer.allow.unverified."+claim.name) {
-			return nil, fmt.Errorf("%s is not set, so anybody's tokens of this provider would count: set it, or sasl.oauthbearer.allow.unverified.%s=true", c.Narrowest("sasl.oauthbearer.expected."+claim.name), claim.name)
+			return nil, fmt.Errorf("%s is not set, so anybody's tokens of this provider would count: set it, or sasl.oauthbearer.allow.unverified.%s=true",
+				c.Narrowest("sasl.oauthbearer.expected."+claim.name), claim.name)
 		}
 	}
-	keys := &keyring{address: c.String("sasl.oauthbearer.jwks.endpoint.url"), refresh: time.Duration(c.Int("sasl.oauthbearer.jwks.endpoint.refresh.ms")) * time.Millisecond,
-		log: all.log, life: all.life, running: &all.running}
+	keys := &keyring{address: c.String("sasl.oauthbearer.jwks.endpoint.url"),
+		refresh: time.Duration(c.Int("sasl.oauthbearer.jwks.endpoint.refresh.ms")) * time.Millisecond,
+		log:     all.log, life: all.life, running: &all.running}
 	u, err := url.Parse(keys.address)
 	unencrypted := err == nil && u.Scheme == "http"
 	if unencrypted && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {

@@ -52,7 +52,8 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 		case controllers[e.Name] && !mapped:
 			protocol = image.Plaintext
 		default:
-			errs = append(errs, fmt.Errorf("listeners has %s, but listener.security.protocol.map does not say how it is secured: add %s:PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", e.Name, e.Name))
+			errs = append(errs, fmt.Errorf("listeners has %s, but listener.security.protocol.map does not say how it is secured: "+
+				"add %s:PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", e.Name, e.Name))
 		}
 		if controllers[e.Name] {
 			continue
@@ -72,7 +73,8 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 			all[i].Advertised = a.Addr
 		}
 	}
-	if name := c.String("inter.broker.listener.name"); name != "" && !slices.ContainsFunc(all, func(e Endpoint) bool { return e.Name == strings.ToUpper(name) }) {
+	if name := c.String("inter.broker.listener.name"); name != "" &&
+		!slices.ContainsFunc(all, func(e Endpoint) bool { return e.Name == strings.ToUpper(name) }) {
 		errs = append(errs, fmt.Errorf("inter.broker.listener.name=%s is not one of listeners for clients", name))
 	}
 	if len(all) == 0 && len(errs) == 0 {
@@ -92,7 +94,8 @@ func ControllerEndpoint(c *config.Layers) (Endpoint, error) {
 	named := func(e Endpoint) bool { return e.Name == p.Listener }
 	i := slices.IndexFunc(bound, named)
 	if i < 0 {
-		return Endpoint{}, fmt.Errorf("listeners has no %s, which a controller needs (controller.listener.names): add one, such as %[1]s://localhost:9093", p.Listener)
+		return Endpoint{}, fmt.Errorf("listeners has no %s, which a controller needs (controller.listener.names): "+
+			"add one, such as %[1]s://localhost:9093", p.Listener)
 	}
 	e := Endpoint{Name: p.Listener, Protocol: p.Protocol, Addr: bound[i].Addr}
 	if i := slices.IndexFunc(advertised, named); i >= 0 {
@@ -115,7 +118,8 @@ func protocolMap(c *config.Layers) (map[string]image.SecurityProtocol, error) {
 		case !ok || name == "":
 			errs = append(errs, fmt.Errorf("%s: %q is not NAME:PROTOCOL", key, pair))
 		case !known:
-			errs = append(errs, fmt.Errorf("%s: %s has the protocol %q; there are %s", key, name, protocol, strings.Join(slices.Sorted(maps.Keys(protocols)), ", ")))
+			errs = append(errs, fmt.Errorf("%s: %s has the protocol %q; there are %s",
+				key, name, protocol, strings.Join(slices.Sorted(maps.Keys(protocols)), ", ")))
 		case twice:
 			errs = append(errs, fmt.Errorf("%s has %s twice", key, name))
 		default:

@@ -119,7 +119,8 @@ func (k *Key) verifies(algorithm string, signed, signature []byte) bool {
 	case *ecdsa.PublicKey:
 		size := (public.Curve.Params().BitSize + 7) / 8
 		fits := map[int]string{32: "ES256", 48: "ES384", 66: "ES512"}[size] == algorithm
-		return fits && len(signature) == 2*size && ecdsa.Verify(public, digest, new(big.Int).SetBytes(signature[:size]), new(big.Int).SetBytes(signature[size:]))
+		return fits && len(signature) == 2*size &&
+			ecdsa.Verify(public, digest, new(big.Int).SetBytes(signature[:size]), new(big.Int).SetBytes(signature[size:]))
 	}
 	return false
 }

@@ -27,7 +27,8 @@ func kerberos(c config.Scope, options map[string]string) (func() Login, error) {
 	key := c.Narrowest("sasl.jaas.config")
 	k := Kerberos{KeyTab: options["keyTab"], Principal: options["principal"]}
 	if k.KeyTab == "" || k.Principal == "" {
-		return nil, fmt.Errorf(`%s needs a key tab and the broker's principal: com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="FILE" principal="kafka/HOST@REALM";`, key)
+		return nil, fmt.Errorf(`%s needs a key tab and the broker's principal: com.sun.security.auth.module.Krb5LoginModule `+
+			`required useKeyTab=true storeKey=true keyTab="FILE" principal="kafka/HOST@REALM";`, key)
 	}
 	service, realm, ok := strings.Cut(k.Principal, "@")
 	if !ok || realm == "" {

@@ -43,7 +43,9 @@ func (l *bearerLogin) Step(token []byte, now time.Time) ([]byte, *Identity, erro
 		return []byte(l.errorSent), nil, nil
 	}
 	if authzID != "" && authzID != claims.Subject {
-		return nil, nil, Refusal{Text: fmt.Sprintf("Authentication failed: Client requested an authorization id (%s) that is different from the token's principal name (%s)", authzID, claims.Subject)}
+		return nil, nil, Refusal{Text: fmt.Sprintf("Authentication failed: "+
+			"Client requested an authorization id (%s) that is different from the token's principal name (%s)",
+			authzID, claims.Subject)}
 	}
 	return nil, &Identity{Principal: user(claims.Subject), Ends: claims.Ends}, nil
 }

@@ -107,12 +107,14 @@ func compatible(c *config.Layers, old, now *tls.Config) error {
 		return err
 	}
 	if was != is && !c.Bool("ssl.allow.dn.changes") {
-		return fmt.Errorf("org.apache.kafka.common.config.ConfigException: Keystore DistinguishedName does not match:  existing={alias=kafka, DN=%s}, new={alias=kafka, DN=%s}", was, is)
+		return fmt.Errorf("org.apache.kafka.common.config.ConfigException: Keystore DistinguishedName does not match: "+
+			" existing={alias=kafka, DN=%s}, new={alias=kafka, DN=%s}", was, is)
 	}
 	before, after := alternativeNames(a), alternativeNames(b)
 	for _, name := range before {
 		if !slices.Contains(after, name) && !c.Bool("ssl.allow.san.changes") {
-			return fmt.Errorf("org.apache.kafka.common.config.ConfigException: Keystore SubjectAltNames do not match:  existing={alias=kafka, SAN=[%s]}, new={alias=kafka, SAN=[%s]}",
+			return fmt.Errorf("org.apache.kafka.common.config.ConfigException: "+
+				"Keystore SubjectAltNames do not match:  existing={alias=kafka, SAN=[%s]}, new={alias=kafka, SAN=[%s]}",
 				strings.Join(before, ", "), strings.Join(after, ", "))
 		}
 	}

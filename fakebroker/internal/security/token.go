@@ -138,7 +138,8 @@ func (r *TokenRules) checkStart(t *token, now, ends time.Time) error {
 func (r *TokenRules) verify(t *token, now time.Time) error {
 	if r.Keys == nil {
 		if t.header.Algorithm != "none" || len(t.signature) > 0 {
-			return fmt.Errorf("the token is signed (%.20s), and this listener has no keys to check it: set sasl.oauthbearer.jwks.endpoint.url", t.header.Algorithm)
+			return fmt.Errorf("the token is signed (%.20s), and this listener has no keys to check it: "+
+				"set sasl.oauthbearer.jwks.endpoint.url", t.header.Algorithm)
 		}
 		return nil
 	}

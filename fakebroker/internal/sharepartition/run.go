@@ -48,7 +48,8 @@ func (r *run) size() int64 { return r.last - r.first + 1 }
 
 // mergeable reports whether two runs differ only in their offsets.
 func (r *run) mergeable(o *run) bool {
-	return r.state == o.state && r.count == o.count && r.owner == o.owner && r.until.Equal(o.until) && r.write == o.write && r.to == o.to && r.rejected == o.rejected
+	return r.state == o.state && r.count == o.count && r.owner == o.owner &&
+		r.until.Equal(o.until) && r.write == o.write && r.to == o.to && r.rejected == o.rejected
 }
 
 // A batch is a range of records that were first acquired together. Near the delivery limit it is redelivered in

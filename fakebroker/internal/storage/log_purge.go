@@ -152,7 +152,8 @@ func (l *Log) readCompaction(infos []vfs.Info) error {
 	purged, reached, err := checkpoint.ParsePurged(b)
 	l.removedInFile = Compaction{purged, reached}
 	if err != nil {
-		l.logger.Warn("checkpoint is unreadable; followers that are behind will copy the partition again", "dir", l.dir, "file", purgeCheckpointFile, "err", err)
+		l.logger.Warn("checkpoint is unreadable; followers that are behind will copy the partition again",
+			"dir", l.dir, "file", purgeCheckpointFile, "err", err)
 		l.removedInFile = Compaction{math.MaxInt64, math.MaxInt64}
 	}
 	return nil
@@ -169,7 +170,8 @@ func (l *Log) noteHeld(held int, needed int64, now time.Time) {
 	case l.heldSince.IsZero():
 		l.heldSince = now
 	case now.Sub(l.heldSince) >= heldTooLong:
-		l.partitionLogger().Warn("compaction keeps expired tombstones and markers for a follower that does not catch up; repair that broker, stop it, or reassign the partition",
+		l.partitionLogger().Warn("compaction keeps expired tombstones and markers for a follower that does not catch up; "+
+			"repair that broker, stop it, or reassign the partition",
 			"followerOffset", needed, "batches", held, "since", l.heldSince)
 		l.heldSince = now
 	}

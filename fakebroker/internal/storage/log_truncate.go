@@ -23,7 +23,8 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 			offset = l.highWatermark
 		}
 		if offset < 0 || offset > l.highWatermark {
-			return refuse(errcode.OffsetOutOfRange, "records of %s cannot be deleted up to offset %d, the high watermark is %d", l.partition, offset, l.highWatermark)
+			return refuse(errcode.OffsetOutOfRange, "records of %s cannot be deleted up to offset %d, the high watermark is %d",
+				l.partition, offset, l.highWatermark)
 		}
 		l.raiseStart(offset)
 		start = l.start

@@ -21,7 +21,9 @@ func ValidateProduce(records []byte, version int16) error {
 		return &Error{Code: errcode.CorruptMessage, Message: "produce request", Err: err}
 	}
 	if _, magic, _ := record.Peek(batch); magic != 2 {
-		return refuse(errcode.InvalidRecord, "produce requests with version %d are only allowed to contain record batches with magic version 2, not %d", version, magic)
+		return refuse(errcode.InvalidRecord,
+			"produce requests with version %d are only allowed to contain record batches with magic version 2, not %d",
+			version, magic)
 	}
 	h, err := record.ParseHeader(batch)
 	if err != nil {
@@ -134,7 +136,9 @@ func (v *validator) header(batch []byte) (record.BatchHeader, error) {
 		return h, refuse(errcode.InvalidRecord, "the base offset of the record batch in the append to %s should be 0, but it is %d", v.partition, h.BaseOffset)
 	}
 	if v.origin == FromRaft && h.PartitionLeaderEpoch != v.epoch {
-		return h, refuse(errcode.InvalidRecord, "append from raft leader did not set the batch epoch correctly, expected %d but the batch has %d", v.epoch, h.PartitionLeaderEpoch)
+		return h, refuse(errcode.InvalidRecord,
+			"append from raft leader did not set the batch epoch correctly, expected %d but the batch has %d",
+			v.epoch, h.PartitionLeaderEpoch)
 	}
 	if len(batch) > int(v.config.MaxMessageBytes) && v.origin != FromRaft {
 		return h, v.tooLarge(len(batch))

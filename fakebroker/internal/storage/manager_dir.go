@@ -127,12 +127,14 @@ func (m *Manager) identify(d *logDir) error {
 		return err
 	}
 	if p.ClusterID != m.opts.ClusterID || p.NodeID != m.opts.NodeID {
-		return misuse{fmt.Errorf("%s says cluster.id=%s node.id=%d, but this broker is cluster.id=%s node.id=%d: use the log dir's own broker, or an empty log dir",
+		return misuse{fmt.Errorf("%s says cluster.id=%s node.id=%d, but this broker is cluster.id=%s node.id=%d: "+
+			"use the log dir's own broker, or an empty log dir",
 			checkpoint.MetaPropertiesFile, p.ClusterID, p.NodeID, m.opts.ClusterID, m.opts.NodeID)}
 	}
 	for _, other := range m.dirs {
 		if other.id == p.DirectoryID && !p.DirectoryID.IsZero() {
-			return misuse{fmt.Errorf("%s has the same directory.id as that of %s: one of the two is a copy, leave it out", checkpoint.MetaPropertiesFile, other.path)}
+			return misuse{fmt.Errorf("%s has the same directory.id as that of %s: one of the two is a copy, leave it out",
+				checkpoint.MetaPropertiesFile, other.path)}
 		}
 	}
 	d.id, d.blank = p.DirectoryID, p.DirectoryID.IsZero() // written before KIP-858
@@ -164,7 +166,8 @@ func (m *Manager) formatBlankDirs(now time.Time) error {
 			continue
 		}
 		if len(missing) > 0 {
-			m.fail(d.path, fmt.Errorf("it is empty, and partitions are in the log dir with the id %s, which is missing: mount its disk and start again", missing[0]))
+			m.fail(d.path, fmt.Errorf("it is empty, and partitions are in the log dir with the id %s, which is missing: "+
+				"mount its disk and start again", missing[0]))
 			continue
 		}
 		if err := m.formatDir(d, now); vfs.IsOutOfFiles(err) {

@@ -43,7 +43,8 @@ func (m *Manager) Move(p TopicPartition, path string, now time.Time) error {
 	if m.cordoned(to) {
 		return refuse(errcode.InvalidReplicaAssignment, "log dir %s takes no new logs: see cordoned.log.dirs", path)
 	}
-	return m.startMove(&mover{log: l, to: to, throttle: &m.moveThrottle, dir: vfs.Join(path, futureDir), unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
+	return m.startMove(&mover{log: l, to: to, throttle: &m.moveThrottle, dir: vfs.Join(path, futureDir),
+		unique: unique, done: make(chan struct{}), copied: make(map[*segment]int64)}, now)
 }
 
 // stopMove cancels the move of a log, unless its destination is unlessTo. It reports whether a move continues.
@@ -195,5 +196,6 @@ func (m *Manager) chooseCopy(stays, goes *Log) (*Log, error) {
 	}
 	goes.finish(errDeleted(p))
 	goes.releaseFiles()
-	return stays, m.setAsideAs(goes.Dir(), p, "a log was in two log dirs after a crash, and the one that the metadata does not name was set aside; remove the directory")
+	return stays, m.setAsideAs(goes.Dir(), p,
+		"a log was in two log dirs after a crash, and the one that the metadata does not name was set aside; remove the directory")
 }

@@ -122,7 +122,8 @@ func (s *producerState) checkMarker(h *record.BatchHeader, coordinatorEpoch int3
 	}
 	repeatsEpoch := h.ProducerEpoch == e.epoch && e.txnFirst != noOffset
 	if transactionVersion >= 2 && repeatsEpoch && e.epoch != math.MaxInt16 {
-		return refuse(errcode.InvalidProducerEpoch, "marker for producer %d in partition %s has epoch %d, that of the transaction it is to end, instead of a higher one",
+		return refuse(errcode.InvalidProducerEpoch,
+			"marker for producer %d in partition %s has epoch %d, that of the transaction it is to end, instead of a higher one",
 			h.ProducerID, s.partition, h.ProducerEpoch)
 	}
 	if coordinatorEpoch < e.coordinatorEpoch {

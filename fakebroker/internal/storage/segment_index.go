@@ -277,7 +277,8 @@ func openSegmentIndex(in place, logSize int64) (x *segmentIndex, err error) {
 		return nil, err
 	}
 	if last := x.offsets.last; int64(last.Position) >= max(logSize, 1) || last.Position < 0 || last.RelativeOffset < 0 {
-		return nil, fmt.Errorf("%w: last entry (relative offset %d, position %d) in a log of %d bytes", errCorruptIndex, last.RelativeOffset, last.Position, logSize)
+		return nil, fmt.Errorf("%w: last entry (relative offset %d, position %d) in a log of %d bytes",
+			errCorruptIndex, last.RelativeOffset, last.Position, logSize)
 	}
 	x.times, err = openColumn(&in, &timeFormat)
 	if err != nil {

@@ -52,7 +52,8 @@ func (m *Machine) list(now time.Time, ticket coordinator.Ticket, f Filter, out *
 	found := []message.ListTransactionsResponseTransactionState{}
 	for _, id := range m.sorted() {
 		if t := m.txns[id]; f.passes(t, m.stamp(now)) {
-			found = append(found, message.ListTransactionsResponseTransactionState{TransactionalId: id, ProducerId: t.producerID, TransactionState: t.state.String()})
+			found = append(found, message.ListTransactionsResponseTransactionState{TransactionalId: id,
+				ProducerId: t.producerID, TransactionState: t.state.String()})
 		}
 	}
 	out.Reply(ticket, found)

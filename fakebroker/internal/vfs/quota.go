@@ -147,7 +147,8 @@ func (e *memoryFull) Error() string {
 	if e.automatic {
 		why = ", a third of the memory that the process may use"
 	}
-	return fmt.Sprintf("the data in memory has reached its limit of %s%s: delete topics, keep the data on disk with --data, or raise --memory-limit (in Go: the options Dir and MemoryLimit)",
+	return fmt.Sprintf("the data in memory has reached its limit of %s%s: "+
+		"delete topics, keep the data on disk with --data, or raise --memory-limit (in Go: the options Dir and MemoryLimit)",
 		inWords(e.limit), why)
 }
 

@@ -56,7 +56,8 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 // the unlisted groups, too.
 func mergeListed(old *State, listed []admin.ListedGroup, partial bool) (groups []*Group) {
 	for _, l := range listed {
-		groups = append(groups, cmp.Or(old.Group(l.ID), &Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown}))
+		groups = append(groups, cmp.Or(old.Group(l.ID),
+			&Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown}))
 	}
 	if partial {
 		groups = append(groups, old.Groups...)

@@ -18,7 +18,8 @@ func (d *Driver) toQuorum(req message.Request, done func(message.Response, error
 	case *message.AddRaftVoterRequest:
 		if d.o.Quorum == nil {
 			done(&message.AddRaftVoterResponse{ErrorCode: int16(errcode.InvalidRequest),
-				ErrorMessage: new("This node runs alone and takes no other node: start it with 'ottla serve --controller HOST:PORT', or fakebroker.Join.")}, nil)
+				ErrorMessage: new("This node runs alone and takes no other node: " +
+					"start it with 'ottla serve --controller HOST:PORT', or fakebroker.Join.")}, nil)
 			return true
 		}
 	default:

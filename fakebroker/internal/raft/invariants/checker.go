@@ -70,7 +70,8 @@ type batch struct {
 
 // New returns an empty Checker.
 func New(broken func(Invariant, string)) *Checker {
-	return &Checker{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*replicaLog{}, leaders: map[int32]leadership{}, votes: map[ballot]machine.Replica{},
+	return &Checker{Broken: broken, seed: maphash.MakeSeed(), copies: map[machine.Replica]*replicaLog{},
+		leaders: map[int32]leadership{}, votes: map[ballot]machine.Replica{},
 		sums: map[place]uint64{}, committed: map[int64]uint64{0: 0}, highs: map[int32]int64{}, states: map[int64]uint64{}}
 }
 

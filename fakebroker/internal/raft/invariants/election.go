@@ -135,7 +135,8 @@ func (ck *Checker) committedBy(who machine.Replica, c *replicaLog, m *machine.Ma
 	}
 	ck.highs[m.Election().Epoch] = high
 	if have <= len(voters)/2 {
-		ck.fail(6, "leader %d of epoch %d moves the high watermark to %d, which %d of the voters %v have on their disks", who.ID, m.Election().Epoch, high, have, voters.IDs())
+		ck.fail(6, "leader %d of epoch %d moves the high watermark to %d, which %d of the voters %v have on their disks",
+			who.ID, m.Election().Epoch, high, have, voters.IDs())
 	}
 }
 

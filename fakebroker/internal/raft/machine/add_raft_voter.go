@@ -91,7 +91,8 @@ func (m *Machine) handleNewVoterVersions(call uint64, resp *message.ApiVersionsR
 		}
 	}
 	if c.add.MinKRaftVersion > 1 || c.add.MaxKRaftVersion < 1 {
-		m.endChange(errcode.InvalidRequest, fmt.Sprintf("node %d supports kraft.version %d to %d, the cluster has 1", c.add.ID, c.add.MinKRaftVersion, c.add.MaxKRaftVersion))
+		m.endChange(errcode.InvalidRequest, fmt.Sprintf("node %d supports kraft.version %d to %d, the cluster has 1",
+			c.add.ID, c.add.MinKRaftVersion, c.add.MaxKRaftVersion))
 		return true
 	}
 	p, voter := m.progressOf(Replica{c.add.ID, c.add.DirectoryID})

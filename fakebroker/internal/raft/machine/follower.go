@@ -195,7 +195,8 @@ func (m *Machine) appendFetched(batches []byte) bool {
 		if continuesLog {
 			err = m.log.Note(one, &h)
 		} else if err == nil {
-			m.warn("leader %d sent offset %d of epoch %d, the log ends at %d in epoch %d", m.election.Leader, h.BaseOffset, h.PartitionLeaderEpoch, m.log.End, m.log.lastEpoch())
+			m.warn("leader %d sent offset %d of epoch %d, the log ends at %d in epoch %d",
+				m.election.Leader, h.BaseOffset, h.PartitionLeaderEpoch, m.log.End, m.log.lastEpoch())
 			break
 		}
 		if err != nil {

@@ -37,7 +37,8 @@ func (m *Machine) checkOldVoter(req *message.RemoveRaftVoterRequest, old Replica
 		return code, text
 	}
 	if !m.Voters().Has(old) || len(m.Voters()) == 1 {
-		return errcode.VoterNotFound, fmt.Sprintf("Cannot remove voter %s from the set of voters [%s]", keys(Voter{ID: old.ID, DirectoryID: old.DirectoryID}), keys(m.Voters()...))
+		return errcode.VoterNotFound, fmt.Sprintf("Cannot remove voter %s from the set of voters [%s]",
+			keys(Voter{ID: old.ID, DirectoryID: old.DirectoryID}), keys(m.Voters()...))
 	}
 	return errcode.None, ""
 }

@@ -274,7 +274,8 @@ func (ck *Checker) inSync(p *partition) {
 	end := p.committed.end()
 	for _, id := range p.reg.ISR {
 		if r := p.replica(id); !r.lost && (r.end() < end || !p.committed.agrees(&r.chain, end)) {
-			ck.fail(3, p, "broker %d is in sync (%v) and lacks committed records: its log ends at %d, committed is everything below %d", id, p.reg.ISR, r.end(), end)
+			ck.fail(3, p, "broker %d is in sync (%v) and lacks committed records: its log ends at %d, committed is everything below %d",
+				id, p.reg.ISR, r.end(), end)
 		}
 	}
 }

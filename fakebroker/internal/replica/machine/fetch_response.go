@@ -92,7 +92,8 @@ func (f *Fetcher) handlePartition(c *fetchState, p *message.FetchResponsePartiti
 		f.moveToBack(c)
 	} else if len(p.Records) > 0 {
 		c.retryAt = f.now.Add(f.o.FetchBackoff)
-		f.note("partition %d of %s: what broker %d sent does not continue the log at offset %d, next try in %s", c.Index, c.TopicName, f.leader, c.end, f.o.FetchBackoff)
+		f.note("partition %d of %s: what broker %d sent does not continue the log at offset %d, next try in %s",
+			c.Index, c.TopicName, f.leader, c.end, f.o.FetchBackoff)
 	}
 	c.lagging = next < p.HighWatermark
 	if p.HighWatermark > c.Log.HighWatermark() {

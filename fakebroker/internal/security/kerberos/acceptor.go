@@ -56,7 +56,8 @@ func New(conf security.Kerberos) (func() security.Login, error) {
 		}
 		others = append(others, strings.Join(p.Components, "/")+"@"+p.Realm)
 	}
-	return nil, fmt.Errorf("the key tab %s has no key of %s; it has %s", conf.KeyTab, conf.Principal, cmp.Or(strings.Join(slices.Compact(others), ", "), "none at all"))
+	return nil, fmt.Errorf("the key tab %s has no key of %s; it has %s",
+		conf.KeyTab, conf.Principal, cmp.Or(strings.Join(slices.Compact(others), ", "), "none at all"))
 }
 
 // readKeys reads a key tab. gokrb5 panics on some that are cut off.

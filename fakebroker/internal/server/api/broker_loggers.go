@@ -36,7 +36,8 @@ func alterLoggers(all *loggers.Set, ops []message.IncrementalAlterConfigsRequest
 		case op.ConfigOperation == alterDelete && op.Name == loggers.Root:
 			return apiErrorf(errcode.InvalidRequest, "Removing the log level of the root logger is not allowed")
 		case op.ConfigOperation == alterSet && !loggers.Valid(level):
-			return apiErrorf(errcode.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN",
+			return apiErrorf(errcode.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. "+
+				"Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN",
 				op.Name, level)
 		}
 	}

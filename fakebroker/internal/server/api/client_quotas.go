@@ -91,7 +91,8 @@ func checkQuotaFilter(components []message.ComponentData) *apiError {
 		seen[c.EntityType] = true
 	}
 	if seen[quota.IPPart] && len(seen) > 1 {
-		return apiErrorf(errcode.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
+		return apiErrorf(errcode.InvalidRequest, "Invalid entity filter component combination. "+
+			"IP filter component should not be used with user or clientId filter component.")
 	}
 	return nil
 }

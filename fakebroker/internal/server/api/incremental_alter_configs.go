@@ -170,12 +170,15 @@ func (b *Broker) checkBrokerProps(r config.Resource, props map[string]string) *a
 	if protocols, set := props["listener.security.protocol.map"]; set {
 		for i := range b.Listeners {
 			if l := &b.Listeners[i]; !slices.Contains(config.SplitList(protocols), l.Name+":"+l.Protocol().String()) {
-				return apiErrorf(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Security protocol cannot be updated for existing listener ListenerName(%s) for configuration Invalid dynamic configuration", l.Name)
+				return apiErrorf(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: "+
+					"Security protocol cannot be updated for existing listener ListenerName(%s) for configuration Invalid dynamic configuration",
+					l.Name)
 			}
 		}
 	}
 	if err := b.Requests.CheckKeys(props); err != nil {
-		return apiErrorf(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
+		return apiErrorf(errcode.InvalidRequest, "Invalid value org.apache.kafka.common.config.ConfigException: "+
+			"Validation of dynamic config update of SSLFactory failed: %s for configuration Invalid dynamic configuration", err)
 	}
 	return nil
 }
@@ -188,6 +191,7 @@ func (b *Broker) checkCordoned(list string) *apiError {
 	if len(unknown) == 0 {
 		return nil
 	}
-	return apiErrorf(errcode.InvalidRequest, "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : %s",
+	return apiErrorf(errcode.InvalidRequest,
+		"requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : %s",
 		strings.Join(unknown, ","))
 }

@@ -170,7 +170,9 @@ func (b *Broker) produceTopic(r *request.Request, denied []int, i int, td *messa
 }
 
 // producePartition appends to one partition. It fills in pr, except for the error code.
-func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time, t *replicas.Topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse, v *verification, is verified) (*replicas.Partition, replica.Appended, errcode.Code) {
+func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
+	t *replicas.Topic, pd *message.PartitionProduceData, pr *message.PartitionProduceResponse,
+	v *verification, is verified) (*replicas.Partition, replica.Appended, errcode.Code) {
 	if t.Partition(pd.Index) == nil {
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
 	}

@@ -18,7 +18,8 @@ func (c *Controller) handleTool(r *request.Request) {
 		wire.KeyBrokerRegistration, wire.KeyBrokerHeartbeat, wire.KeyControllerRegistration, wire.KeyAllocateProducerIds, wire.KeyAlterPartition,
 		wire.KeyAssignReplicasToDirs:
 		c.warnOfNode.Do(func() {
-			c.Logger.Warn("another node tries to join, and this cluster is one process: start it with 'ottla serve --controller' or --voters, or with fakebroker.Join",
+			c.Logger.Warn("another node tries to join, and this cluster is one process: "+
+				"start it with 'ottla serve --controller' or --voters, or with fakebroker.Join",
 				"peer", r.RemoteAddr, "api", r.Key)
 		})
 		r.Reject(errcode.ClusterAuthorizationFailed)

@@ -57,7 +57,8 @@ func authorizeDescribeConfigs(_ *checker, r *request.Request, next func()) {
 	denied := keep(&req.Resources, func(res *message.DescribeConfigsResource) bool {
 		code := mayConfigure(r, acl.DescribeConfigs, res.ResourceType, res.ResourceName)
 		if code != errcode.None {
-			rows = append(rows, message.DescribeConfigsResult{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code), ResourceType: res.ResourceType, ResourceName: res.ResourceName})
+			rows = append(rows, message.DescribeConfigsResult{ErrorCode: int16(code),
+				ErrorMessage: errresp.AuthorizationText(code), ResourceType: res.ResourceType, ResourceName: res.ResourceName})
 		}
 		return code == errcode.None
 	})
@@ -77,7 +78,8 @@ func authorizeIncrementalAlterConfigs(c *checker, r *request.Request, next func(
 		}
 		code := mayConfigure(r, operation, res.ResourceType, res.ResourceName)
 		if code != errcode.None {
-			rows = append(rows, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code), ErrorMessage: errresp.AuthorizationText(code),
+			rows = append(rows, message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse{ErrorCode: int16(code),
+				ErrorMessage: errresp.AuthorizationText(code),
 				ResourceType: res.ResourceType, ResourceName: res.ResourceName})
 		}
 		return code == errcode.None

@@ -145,7 +145,9 @@ func authorizeOffsetFetch(c *checker, r *request.Request, next func()) {
 }
 
 // fetchableOffsets splits topics into those that the client may describe, and error results for the others.
-func (c *checker) fetchableOffsets(r *request.Request, topics []message.OffsetFetchRequestTopics) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
+func (c *checker) fetchableOffsets(
+	r *request.Request, topics []message.OffsetFetchRequestTopics,
+) (allowed []message.OffsetFetchRequestTopics, errors []message.OffsetFetchResponseTopics) {
 	may := mayTopics(r, acl.Describe)
 	allowed, denied := request.Split(topics, func(t *message.OffsetFetchRequestTopics) bool {
 		name, known := c.TopicName(r.Version >= 10, t.Name, t.TopicId)

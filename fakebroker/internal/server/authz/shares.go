@@ -19,7 +19,8 @@ func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 		for i := range described.Groups {
 			g := &described.Groups[i]
 			if slices.ContainsFunc(g.Members, func(m message.ShareGroupDescribeResponseMember) bool {
-				return slices.ContainsFunc(m.Assignment.TopicPartitions, func(t message.ShareGroupDescribeResponseTopicPartitions) bool { return !may(t.TopicName) })
+				return slices.ContainsFunc(m.Assignment.TopicPartitions,
+					func(t message.ShareGroupDescribeResponseTopicPartitions) bool { return !may(t.TopicName) })
 			}) {
 				*g = message.ShareGroupDescribeResponseDescribedGroup{GroupId: g.GroupId, ErrorCode: topicDenied,
 					ErrorMessage: new(hiddenTopics), AuthorizedOperations: errresp.OperationsOmitted}
@@ -59,7 +60,8 @@ func authorizeDescribeShareGroupOffsets(_ *checker, r *request.Request, next fun
 	for i := range groups {
 		all[i] = groups[i].Topics == nil
 		if !all[i] {
-			groups[i].Topics, hidden[i] = request.Split(groups[i].Topics, func(t *message.DescribeShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
+			groups[i].Topics, hidden[i] = request.Split(groups[i].Topics,
+				func(t *message.DescribeShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 		}
 	}
 	amend(r, func(described *message.DescribeShareGroupOffsetsResponse) {
@@ -81,7 +83,8 @@ func authorizeDescribeShareGroupOffsets(_ *checker, r *request.Request, next fun
 			}
 		}
 		for _, d := range denied {
-			described.Groups = append(described.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: d.GroupId, ErrorCode: int16(errcode.GroupAuthorizationFailed)})
+			described.Groups = append(described.Groups, message.DescribeShareGroupOffsetsResponseGroup{GroupId: d.GroupId,
+				ErrorCode: int16(errcode.GroupAuthorizationFailed)})
 		}
 	})
 	next()

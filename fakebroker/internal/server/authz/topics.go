@@ -108,7 +108,9 @@ func authorizeDescribeTopicPartitions(c *checker, r *request.Request, next func(
 	req.Topics = allowed
 	if all {
 		denied = nil
-		if req.Cursor != nil && !slices.ContainsFunc(allowed, func(t message.DescribeTopicPartitionsRequestTopicRequest) bool { return t.Name == req.Cursor.TopicName }) {
+		if req.Cursor != nil && !slices.ContainsFunc(allowed, func(t message.DescribeTopicPartitionsRequestTopicRequest) bool {
+			return t.Name == req.Cursor.TopicName
+		}) {
 			req.Cursor = nil // the cursor's topic was deleted or is hidden
 		}
 	}

@@ -93,7 +93,8 @@ func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics [
 			result := resp.(*message.AddPartitionsToTxnResponse)
 			switch code := errcode.Code(result.ErrorCode); {
 			case code == errcode.ClusterAuthorizationFailed:
-				c.opts.Logger.Error("brokers may not ask each other about transactions; allow CLUSTER_ACTION on the cluster to their principals", "broker", leader)
+				c.opts.Logger.Error("brokers may not ask each other about transactions; "+
+					"allow CLUSTER_ACTION on the cluster to their principals", "broker", leader)
 				all(errcode.InvalidTxnState)
 			case code != errcode.None:
 				all(code)

@@ -122,7 +122,8 @@ func (m *Manager) applyTopic(img *image.Image, now *image.Topic, changed []int32
 	m.putTopic(t)
 	if len(stranded) > 0 {
 		m.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so it is unknown which replica has all records",
-			"topic", t.Name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
+			"topic", t.Name, "partitions", stranded,
+			"hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
 	}
 	for _, p := range moved {
 		m.log.Info("partition has moved to other brokers", "topic", t.Name, "partition", p.Index)

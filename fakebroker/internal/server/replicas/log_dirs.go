@@ -28,7 +28,8 @@ func (m *Manager) logDirFailed(dir string, err error) {
 		return
 	}
 	dirs := m.storage.Dirs()
-	if dir == cmp.Or(m.meta.Config().String("metadata.log.dir"), dirs[0].Path) || !slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
+	if dir == cmp.Or(m.meta.Config().String("metadata.log.dir"), dirs[0].Path) ||
+		!slices.ContainsFunc(dirs, func(d storage.DirState) bool { return d.Err == nil }) {
 		if m.opts.Halt != nil {
 			m.opts.Halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
 		}

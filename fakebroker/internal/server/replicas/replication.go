@@ -47,7 +47,8 @@ func newReplication(m *Manager) *replication {
 			LagTimeMax:   m.meta.Millis("replica.lag.time.max.ms"),
 			FetchWaitMax: m.meta.Millis("replica.fetch.wait.max.ms"), FetchMinBytes: int32(c.Int("replica.fetch.min.bytes")),
 			FetchMaxBytes: int32(c.Int("replica.fetch.max.bytes")), FetchResponseMaxBytes: int32(c.Int("replica.fetch.response.max.bytes")),
-			FetchBackoff: m.meta.Millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff, FetchTimeout: m.meta.Millis("replica.socket.timeout.ms"),
+			FetchBackoff: m.meta.Millis("replica.fetch.backoff.ms"), FirstBackoff: machine.FirstBackoff,
+			FetchTimeout: m.meta.Millis("replica.socket.timeout.ms"),
 		}}
 	r.sent = newThrottle(m, leading)
 	fetched := newThrottle(m, following)
@@ -63,7 +64,9 @@ func newReplication(m *Manager) *replication {
 		m.log.Warn("replica.selector.class is ignored: only Apache Kafka's RackAwareReplicaSelector exists here",
 			"class", selector)
 	}
-	r.alterations = replica.NewAlterations(&r.options.Machine, func(req message.Request, done func(message.Response, error)) { m.member.Controller.Submit(req, done) })
+	r.alterations = replica.NewAlterations(&r.options.Machine, func(req message.Request, done func(message.Response, error)) {
+		m.member.Controller.Submit(req, done)
+	})
 	r.options.Alter = r.alterations.Propose
 	return r
 }

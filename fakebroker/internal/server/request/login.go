@@ -56,10 +56,12 @@ func (srv *Server) warnOfWeakLogins(l *Listener) {
 	}
 	a := srv.authenticators.Of(l.Name)
 	if l.TLS == nil && slices.Contains(a.Mechanisms, security.Plain) {
-		srv.log.Warn("PLAIN without TLS sends passwords unencrypted: use SASL_SSL, or remove PLAIN from sasl.enabled.mechanisms", "listener", l.Name, "address", addr)
+		srv.log.Warn("PLAIN without TLS sends passwords unencrypted: use SASL_SSL, or remove PLAIN from sasl.enabled.mechanisms",
+			"listener", l.Name, "address", addr)
 	}
 	if a.UnsignedTokens {
-		srv.log.Warn("OAUTHBEARER accepts tokens without a signature, so anybody can log in: set sasl.oauthbearer.jwks.endpoint.url", "listener", l.Name, "address", addr)
+		srv.log.Warn("OAUTHBEARER accepts tokens without a signature, so anybody can log in: set sasl.oauthbearer.jwks.endpoint.url",
+			"listener", l.Name, "address", addr)
 	}
 }
 
@@ -156,7 +158,8 @@ func (s *session) expired(k wire.Key, now time.Time) error {
 	if !s.limited || now.Before(s.ends) || logsInAgain {
 		return nil
 	}
-	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)", s.principal, s.ends.Format(time.TimeOnly))
+	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)",
+		s.principal, s.ends.Format(time.TimeOnly))
 }
 
 var errExpired = errors.New("the login has expired (ExpireLogins)")

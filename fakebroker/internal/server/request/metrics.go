@@ -183,7 +183,9 @@ func (srv *Server) ReportRequests(p *prometheus.Page) {
 			p.Summary(name+phase.name, phase.help, m.Requests, inMilliseconds(phase.took), labels...)
 			total += phase.took
 		}
-		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its response. Quantiles are of the last 256.", m.Requests, inMilliseconds(total), labels...)
+		p.Summary(name+"totaltimems",
+			"Time from the last byte of a request to the last byte of its response. Quantiles are of the last 256.",
+			m.Requests, inMilliseconds(total), labels...)
 		p.Quantiles(name+"totaltimems", srv.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
 		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.",
 			inMilliseconds(m.Slowest), labels...)

@@ -74,7 +74,8 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 				}
 				if id, _, node := s.replicas.CurrentLeader(r.Listener, s.replicas.TopicByID(resp.Responses[i].TopicId),
 					p.PartitionIndex); node != nil {
-					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id, Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
+					resp.NodeEndpoints = append(resp.NodeEndpoints, message.ShareAcknowledgeResponseNodeEndpoint{NodeId: id,
+						Host: r.AdvertisedHost(node.Host), Port: node.Port, Rack: node.Rack})
 				}
 			}
 		}

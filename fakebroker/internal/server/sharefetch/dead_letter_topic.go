@@ -27,9 +27,11 @@ func (s *Manager) checkLetterTopic(img *image.Image, name string) error {
 		return fmt.Errorf("%w %s needs share.version 2, and the cluster has %d", errLetterTopic, name,
 			img.Feature(cluster.ShareFeature))
 	case !strings.HasPrefix(name, prefix):
-		return fmt.Errorf("%w %s does not begin with %q (errors.deadletterqueue.topic.name.prefix): give the group another errors.deadletterqueue.topic.name", errLetterTopic, name, prefix)
+		return fmt.Errorf("%w %s does not begin with %q (errors.deadletterqueue.topic.name.prefix): "+
+			"give the group another errors.deadletterqueue.topic.name", errLetterTopic, name, prefix)
 	case img.Topic(name) == nil && !c.Bool("errors.deadletterqueue.auto.create.topics.enable"):
-		return fmt.Errorf("%w %s does not exist: make it with %s=true, or set errors.deadletterqueue.auto.create.topics.enable", errLetterTopic, name, letterPermission)
+		return fmt.Errorf("%w %s does not exist: make it with %s=true, or set errors.deadletterqueue.auto.create.topics.enable",
+			errLetterTopic, name, letterPermission)
 	case img.Topic(name) != nil && !strings.EqualFold(img.Configs(config.Resource{Type: config.TopicResource,
 		Name: name})[letterPermission], "true"):
 		return fmt.Errorf("%w %s does not permit dead letters: set its config %s=true", errLetterTopic, name,

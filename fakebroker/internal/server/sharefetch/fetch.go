@@ -223,7 +223,8 @@ func (f *shareFetch) acquire() {
 			out.ErrorCode, out.ErrorMessage = int16(code), new(code.Text())
 			if code == errcode.NotLeaderOrFollower || code == errcode.FencedLeaderEpoch {
 				f.lost = true
-				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.all.replicas.CurrentLeader(f.r.Listener, f.all.replicas.TopicByID(part.id), part.index)
+				out.CurrentLeader.LeaderId, out.CurrentLeader.LeaderEpoch, _ = f.all.replicas.CurrentLeader(f.r.Listener,
+					f.all.replicas.TopicByID(part.id), part.index)
 			}
 		}
 	}

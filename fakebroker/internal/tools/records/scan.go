@@ -44,7 +44,8 @@ type span struct{ from, to int64 }
 
 // scan calls visit for the records in a span of each partition. visit returns false when it has enough of that
 // partition. The spans shrink as they are read, so after an error they hold the unread offsets.
-func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span, visit func(consumer.Batch, consumer.Record) bool, opts ...consumer.Option) error {
+func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span,
+	visit func(consumer.Batch, consumer.Record) bool, opts ...consumer.Option) error {
 	if len(spans) == 0 {
 		return nil
 	}
@@ -52,7 +53,8 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span, v
 	for p, left := range spans {
 		open[p], opts = left, append(opts, consumer.AssignAt(topic, p, consumer.AtOffset(left.from)))
 	}
-	c, err := consumer.New(s.Client, append(opts, consumer.UntilEnd(), consumer.From(consumer.Nearest), consumer.MaxBytes(4<<20), consumer.MaxWait(10*time.Millisecond))...)
+	c, err := consumer.New(s.Client, append(opts, consumer.UntilEnd(), consumer.From(consumer.Nearest),
+		consumer.MaxBytes(4<<20), consumer.MaxWait(10*time.Millisecond))...)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,8 @@ const (
 	every = 1<<iota - 1
 )
 
-var kindNames = map[string]kinds{"null": null, "boolean": boolean, "integer": integer, "number": integer | fraction, "string": text, "array": array, "object": object}
+var kindNames = map[string]kinds{"null": null, "boolean": boolean, "integer": integer,
+	"number": integer | fraction, "string": text, "array": array, "object": object}
 
 func (k kinds) String() string {
 	names := []string{"null", "boolean", "integer", "string", "array", "object"}

@@ -66,7 +66,8 @@ func (j *comparison) arrays(s *js.Schema, a area, at place) (found []schema.Prob
 	}
 	found = append(found, j.covers(rest, a.item(longest), at.below("[]"))...)
 	if s.UnevaluatedItems != nil && rest != s.UnevaluatedItems {
-		found = append(found, at.problem("UNEVALUATED_ITEMS_NARROWED", "%s has unevaluatedItems beside other schemas in {reader}, which cannot be compared", "use items", "use items"))
+		found = append(found, at.problem("UNEVALUATED_ITEMS_NARROWED",
+			"%s has unevaluatedItems beside other schemas in {reader}, which cannot be compared", "use items", "use items"))
 	}
 	limits := func(o *js.Schema) (least, most *int) { return o.MinItems, o.MaxItems }
 	found = append(found, sizes(s, a, at, "Items", limits)...)

@@ -17,7 +17,8 @@ func (j *comparison) choices(s *js.Schema, a area, at place) (found []schema.Pro
 		found = append(found, j.coversWithOne(s.OneOf, true, a, at)...)
 	}
 	if s.Not != nil && !j.disjoint(s.Not, a, at) {
-		found = append(found, at.problem("NOT_TYPE_EXTENDED", "%s has a 'not' in {reader} that forbids what {writer} allows", "keep the old 'not', or remove it", "add the same 'not'"))
+		found = append(found, at.problem("NOT_TYPE_EXTENDED", "%s has a 'not' in {reader} that forbids what {writer} allows",
+			"keep the old 'not', or remove it", "add the same 'not'"))
 	}
 	if s.If != nil {
 		found = append(found, j.covers(s.Then, j.conditions(a.and(s.If), at), at)...)
@@ -57,7 +58,9 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 		if len(found) == 0 && exclusive {
 			for k, other := range choices {
 				if k != i && !j.disjoint(other, a, at) {
-					found = []schema.Problem{at.problem("ONE_OF_OVERLAPS", "%s can fit two schemas of a oneOf in {reader}, which allows only one", "use anyOf, or choices without common values", "leave out what both choices allow")}
+					found = []schema.Problem{at.problem("ONE_OF_OVERLAPS",
+						"%s can fit two schemas of a oneOf in {reader}, which allows only one",
+						"use anyOf, or choices without common values", "leave out what both choices allow")}
 					break
 				}
 			}
@@ -83,7 +86,9 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 	manyProblems := len(choices) > 1 && len(nearest) > 1
 	narrowedType := len(nearest) == 1 && nearest[0].Rule == "TYPE_NARROWED"
 	if manyProblems || narrowedType {
-		return []schema.Problem{at.problem("SUM_TYPE_NARROWED", "%s can be "+a.kinds.String()+" in {writer}, and no choice of {reader} allows all of it", "keep the old choices, and add new ones", "use one of the choices")}
+		return []schema.Problem{at.problem("SUM_TYPE_NARROWED",
+			"%s can be "+a.kinds.String()+" in {writer}, and no choice of {reader} allows all of it",
+			"keep the old choices, and add new ones", "use one of the choices")}
 	}
 	return nearest
 }

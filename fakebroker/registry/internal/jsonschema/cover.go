@@ -131,7 +131,8 @@ func (j *comparison) keywords(s *js.Schema, a area, at place) (found []schema.Pr
 		a.kinds &^= lost
 	}
 	if s.Const != nil || enumValues(s) != nil {
-		found = append(found, at.problem("ENUM_ARRAY_NARROWED", "%s can have any value in {writer}, and {reader} has a list of values", "remove the enum", "add the same enum"))
+		found = append(found, at.problem("ENUM_ARRAY_NARROWED",
+			"%s can have any value in {writer}, and {reader} has a list of values", "remove the enum", "add the same enum"))
 	}
 	for _, more := range slices.Concat([]*js.Schema{s.Ref, s.RecursiveRef}, s.AllOf) {
 		found = append(found, j.covers(more, a, at)...)

@@ -13,7 +13,8 @@ type loops map[*js.Schema]bool
 
 // inPlace returns the subschemas that apply to the same value as s.
 func inPlace(s *js.Schema) []*js.Schema {
-	out := slices.Concat([]*js.Schema{s.Ref, s.RecursiveRef, s.Not, s.If, s.Then, s.Else}, s.AllOf, s.AnyOf, s.OneOf, slices.Collect(maps.Values(s.DependentSchemas)))
+	out := slices.Concat([]*js.Schema{s.Ref, s.RecursiveRef, s.Not, s.If, s.Then, s.Else},
+		s.AllOf, s.AnyOf, s.OneOf, slices.Collect(maps.Values(s.DependentSchemas)))
 	for _, d := range s.Dependencies {
 		if schema, ok := d.(*js.Schema); ok {
 			out = append(out, schema)

@@ -31,7 +31,8 @@ var never = js.Schema{Bool: new(false)}
 // plainObject reports whether s has no subschema that evaluates properties. Its unevaluatedProperties then equals
 // additionalProperties.
 func plainObject(s *js.Schema) bool {
-	return s.Ref == nil && s.DynamicRef == nil && s.RecursiveRef == nil && len(s.AllOf)+len(s.AnyOf)+len(s.OneOf)+len(s.DependentSchemas) == 0 && s.If == nil && s.Not == nil
+	return s.Ref == nil && s.DynamicRef == nil && s.RecursiveRef == nil &&
+		len(s.AllOf)+len(s.AnyOf)+len(s.OneOf)+len(s.DependentSchemas) == 0 && s.If == nil && s.Not == nil
 }
 
 // named returns the schemas that s has for a property, by its name or by a pattern.
@@ -97,14 +98,16 @@ func (a area) names() []string {
 func (j *comparison) objects(s *js.Schema, a area, at place) (found []schema.Problem) {
 	for _, name := range s.Required {
 		if !a.requires(name) {
-			found = append(found, at.below(name).problem("REQUIRED_ATTRIBUTE_ADDED", "%s is required in {reader} and not in {writer}", "leave it optional", "make it required"))
+			found = append(found, at.below(name).problem("REQUIRED_ATTRIBUTE_ADDED",
+				"%s is required in {reader} and not in {writer}", "leave it optional", "make it required"))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		was := a.property(name)
 		problems := j.covers(s.Properties[name], was, at.below(name))
 		if len(problems) > 0 && len(was.all) == 0 {
-			problems = []schema.Problem{at.below(name).problem("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "%s is new in {reader}, and {writer} allows any value there, because it does not forbid additional properties",
+			problems = []schema.Problem{at.below(name).problem("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
+				"%s is new in {reader}, and {writer} allows any value there, because it does not forbid additional properties",
 				"give it the schema true, or begin with additionalProperties false", "set additionalProperties to false")}
 		}
 		found = schema.Limit(append(found, problems...))
@@ -117,7 +120,9 @@ func (j *comparison) objects(s *js.Schema, a area, at place) (found []schema.Pro
 			was = was.and(o.PropertyNames)
 		}
 		if len(j.covers(s.PropertyNames, was, at)) > 0 {
-			found = append(found, at.problem("PROPERTY_NAMES_NARROWED", "%s has propertyNames in {reader} that {writer} does not have", "remove propertyNames", "add the same propertyNames"))
+			found = append(found, at.problem("PROPERTY_NAMES_NARROWED",
+				"%s has propertyNames in {reader} that {writer} does not have",
+				"remove propertyNames", "add the same propertyNames"))
 		}
 	}
 	return append(found, j.dependencies(s, a, at)...)
@@ -177,7 +182,9 @@ func (j *comparison) additional(s *js.Schema, a area, at place) (found []schema.
 			continue
 		}
 		if len(j.covers(rest, a.property(name), at.below(name))) > 0 {
-			found = append(found, at.below(name).problem("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "%s is missing in {reader}, which forbids it as an additional property, and {writer} allows it", "keep the property", "leave it out"))
+			found = append(found, at.below(name).problem("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+				"%s is missing in {reader}, which forbids it as an additional property, and {writer} allows it",
+				"keep the property", "leave it out"))
 		}
 	}
 	left := []area{a.unnamed()}
@@ -190,7 +197,9 @@ func (j *comparison) additional(s *js.Schema, a area, at place) (found []schema.
 	}
 	for _, was := range left {
 		if len(j.covers(rest, was, at)) > 0 {
-			return append(found, at.problem("ADDITIONAL_PROPERTIES_NARROWED", "%s can have additional properties in {writer} that {reader} forbids", "keep additionalProperties as it was", "set the same additionalProperties"))
+			return append(found, at.problem("ADDITIONAL_PROPERTIES_NARROWED",
+				"%s can have additional properties in {writer} that {reader} forbids",
+				"keep additionalProperties as it was", "set the same additionalProperties"))
 		}
 	}
 	return found
@@ -201,8 +210,12 @@ func (j *comparison) dependencies(s *js.Schema, a area, at place) (found []schem
 	lists, schemas := dependencies(s)
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
 		for _, needed := range lists[name] {
-			if a.property(name).kinds != 0 && !a.requires(needed) && !has(a, func(o *js.Schema) bool { own, _ := dependencies(o); return slices.Contains(own[name], needed) }) {
-				found = append(found, at.below(name).problem("DEPENDENCY_ARRAY_EXTENDED", "%s needs '"+needed+"' in {reader} and not in {writer}", "remove the dependency", "add the same dependency"))
+			if a.property(name).kinds != 0 && !a.requires(needed) && !has(a, func(o *js.Schema) bool {
+				own, _ := dependencies(o)
+				return slices.Contains(own[name], needed)
+			}) {
+				found = append(found, at.below(name).problem("DEPENDENCY_ARRAY_EXTENDED",
+					"%s needs '"+needed+"' in {reader} and not in {writer}", "remove the dependency", "add the same dependency"))
 			}
 		}
 	}

@@ -18,7 +18,8 @@ func values(s *js.Schema, list []any, at place) (found []schema.Problem) {
 	for _, v := range list {
 		if len(found) < schema.MaxProblems && s.Validate(v) != nil {
 			b, _ := json.Marshal(v) // cannot fail: v came from JSON
-			found = append(found, at.problem("ENUM_ARRAY_NARROWED", "%s can be "+string(b)+" in {writer}, and {reader} forbids it", "allow "+string(b), "leave out "+string(b)))
+			found = append(found, at.problem("ENUM_ARRAY_NARROWED",
+				"%s can be "+string(b)+" in {writer}, and {reader} forbids it", "allow "+string(b), "leave out "+string(b)))
 		}
 	}
 	return found
@@ -103,5 +104,6 @@ var capital = lazy.Regexp(`[A-Z]`)
 // narrowed returns the problem for a keyword that allows less than before. The rule of maxItems is MAX_ITEMS_NARROWED.
 func narrowed(at place, keyword, value string) schema.Problem {
 	rule := strings.ToUpper(capital().ReplaceAllString(keyword, "_$0"))
-	return at.problem(rule+"_NARROWED", "%s has "+keyword+" "+value+" in {reader}, and {writer} allows more", "keep the old "+keyword+", or remove it", "use "+keyword+" "+value+" as well")
+	return at.problem(rule+"_NARROWED", "%s has "+keyword+" "+value+" in {reader}, and {writer} allows more",
+		"keep the old "+keyword+", or remove it", "use "+keyword+" "+value+" as well")
 }

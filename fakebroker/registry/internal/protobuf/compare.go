@@ -133,7 +133,8 @@ func (c *comparison) choices(reader, writer protoreflect.MessageDescriptor) {
 				rule = "MULTIPLE_FIELDS_MOVED_TO_ONEOF"
 			}
 			name := local(o)
-			c.add(rule, name, fmt.Sprintf("the oneof '%s' in {reader} has fields that can be set together in {writer}", name), "leave the fields outside of the oneof", "put the fields into the same oneof")
+			c.add(rule, name, fmt.Sprintf("the oneof '%s' in {reader} has fields that can be set together in {writer}", name),
+				"leave the fields outside of the oneof", "put the fields into the same oneof")
 		}
 	}
 }
@@ -168,7 +169,8 @@ func (c *comparison) field(f, old protoreflect.FieldDescriptor) {
 		if f.Message() != nil || old.Message() != nil {
 			rule = "FIELD_KIND_CHANGED"
 		}
-		c.addField(rule, f, fmt.Sprintf("is %s in {reader} and %s in {writer}", f.Kind(), old.Kind()), "use "+group(old)+", or a new number", "use "+group(f)+", or a new number")
+		c.addField(rule, f, fmt.Sprintf("is %s in {reader} and %s in {writer}", f.Kind(), old.Kind()),
+			"use "+group(old)+", or a new number", "use "+group(f)+", or a new number")
 		return
 	}
 	switch {
@@ -179,9 +181,11 @@ func (c *comparison) field(f, old protoreflect.FieldDescriptor) {
 	case f.Cardinality() == protoreflect.Required && old.Cardinality() != protoreflect.Required:
 		c.addField("FIELD_BECAME_REQUIRED", f, "is required in {reader} and not in {writer}", "leave it optional", "make it required")
 	case f.Kind() == protoreflect.StringKind && old.Kind() == protoreflect.BytesKind:
-		c.addField("FIELD_SCALAR_KIND_CHANGED", f, "is string in {reader}, and its bytes in {writer} may be no UTF-8", "keep bytes, or use a new number", "keep string, or use a new number")
+		c.addField("FIELD_SCALAR_KIND_CHANGED", f, "is string in {reader}, and its bytes in {writer} may be no UTF-8",
+			"keep bytes, or use a new number", "keep string, or use a new number")
 	case f.IsList() != old.IsList() && f.Message() == nil && group(f) != stringOrBytes:
-		c.addField("FIELD_NUMERIC_LABEL_CHANGED", f, "is repeated in one of {reader} and {writer} only", "keep the label, or use a new number", "keep the label, or use a new number")
+		c.addField("FIELD_NUMERIC_LABEL_CHANGED", f, "is repeated in one of {reader} and {writer} only",
+			"keep the label, or use a new number", "keep the label, or use a new number")
 	}
 	if f.Message() == nil {
 		return

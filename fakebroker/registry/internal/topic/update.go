@@ -47,7 +47,8 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 	}
 	defer func() { l.turn <- struct{}{} }()
 	// The client may disconnect. A write that has begun is finished anyway.
-	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), writeTimeout, fmt.Errorf("writing to the topic %s took longer than %v", l.name, writeTimeout))
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), writeTimeout,
+		fmt.Errorf("writing to the topic %s took longer than %v", l.name, writeTimeout))
 	defer cancel()
 	defer context.AfterFunc(l.open, cancel)() // nothing is read after Close, so a write would wait in vain
 	for {

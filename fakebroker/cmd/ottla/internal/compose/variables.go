@@ -102,7 +102,8 @@ func (s *Setup) read(name, value string) (err error) {
 		s.Registry.Addrs, err = RegistryAddrs(value)
 	case "SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL", "SCHEMA_REGISTRY_AVRO_COMPATIBILITY_LEVEL":
 		s.Registry.Compatibility = strings.ToUpper(value)
-		if base := strings.TrimSuffix(s.Registry.Compatibility, "_TRANSITIVE"); s.Registry.Compatibility != "NONE" && !(patterns{"BACKWARD", "FORWARD", "FULL"}).have(base) {
+		if base := strings.TrimSuffix(s.Registry.Compatibility, "_TRANSITIVE"); s.Registry.Compatibility != "NONE" &&
+			!(patterns{"BACKWARD", "FORWARD", "FULL"}).have(base) {
 			return fmt.Errorf("%q is no level: expected NONE, BACKWARD, FORWARD, FULL, or one of the last three with _TRANSITIVE", value)
 		}
 	case "SCHEMA_REGISTRY_KAFKASTORE_TOPIC":

@@ -164,7 +164,8 @@ func (v *checker) checkBootstrap(ctx context.Context, broker int32) error {
 	}
 	v.principal = principalOf(d, v.Client.Config())
 	if security.UsesSASL() {
-		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.Client.Config().SASL.Name(), formatDuration(d.Login), strings.Join(d.Mechanisms, ", "))
+		v.ok("login", "%s by %s (%s); this port takes %s", v.principal,
+			v.Client.Config().SASL.Name(), formatDuration(d.Login), strings.Join(d.Mechanisms, ", "))
 	}
 	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, cli.Count(len(d.Brokers), "broker"), formatDuration(d.Metadata))
 }

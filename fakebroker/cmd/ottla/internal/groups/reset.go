@@ -120,5 +120,6 @@ func (c *ResetTarget) Where(now time.Time) (admin.Where, error) {
 	case c.ToOffset != nil:
 		return admin.AtOffset(*c.ToOffset), nil
 	}
-	return admin.Where{}, errors.New("a place is missing: use --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by or --to-offset")
+	return admin.Where{}, errors.New("a place is missing: " +
+		"use --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by or --to-offset")
 }

@@ -58,7 +58,8 @@ func (c *ShareConsumerCmd) format() (map[string]string, error) {
 		maps.Copy(all, file)
 	}
 	maps.Copy(all, c.FormatterProperty)
-	for _, class := range []string{c.Formatter, c.KeyDeserializer, c.ValueDeserializer, all["key.deserializer"], all["value.deserializer"], all["headers.deserializer"]} {
+	for _, class := range []string{c.Formatter, c.KeyDeserializer, c.ValueDeserializer,
+		all["key.deserializer"], all["value.deserializer"], all["headers.deserializer"]} {
 		if class != "" && !strings.HasSuffix(class, ".DefaultMessageFormatter") && !strings.HasSuffix(class, ".StringDeserializer") {
 			return nil, fmt.Errorf("%s is a Java class, which ottla cannot load: use 'ottla consume --share-group' with -f or -o jsonl", class)
 		}
@@ -89,11 +90,12 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 		defer stop(nil)
 		timer := time.AfterFunc(quiet, func() { stop(io.EOF) })
 		defer timer.Stop()
-		n, err := records.ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
-			timer.Reset(quiet)
-			_, err := io.WriteString(cli.Unescaped(std.Out), consoleLine(std.Out, format, d))
-			return err
-		})
+		n, err := records.ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"),
+			[]string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
+				timer.Reset(quiet)
+				_, err := io.WriteString(cli.Unescaped(std.Out), consoleLine(std.Out, format, d))
+				return err
+			})
 		fmt.Fprintf(std.Err, "Processed a total of %d messages\n", n)
 		if c.EnableSystestEvents {
 			std.Println("shutdown_complete")

@@ -35,7 +35,8 @@ func (c *kafkaGroups) describeStreamsGroup(ctx context.Context, g admin.Group) e
 			}
 			rows = append(rows, []any{g.ID, g.TargetEpoch, s.TopologyEpoch, m.ID, "streams", m.Epoch, s.Process, m.ClientID, tasks + " "})
 		}
-		c.table("GROUP:15|+TARGET-ASSIGNMENT-EPOCH:25|+TOPOLOGY-EPOCH:14|MEMBER:15|+MEMBER-PROTOCOL:15|+MEMBER-EPOCH:15|PROCESS:15|CLIENT-ID:15|ASSIGNMENTS", rows)
+		c.table("GROUP:15|+TARGET-ASSIGNMENT-EPOCH:25|+TOPOLOGY-EPOCH:14|"+
+			"MEMBER:15|+MEMBER-PROTOCOL:15|+MEMBER-EPOCH:15|PROCESS:15|CLIENT-ID:15|ASSIGNMENTS", rows)
 	}
 	return nil
 }

@@ -92,7 +92,8 @@ func (c *TokensCmd) create(ctx context.Context, s *cli.Session) error {
 	r := resp.(*message.CreateDelegationTokenResponse)
 	s.Printf("Created delegation token with tokenId : %s\n", r.TokenId)
 	tokenTable(s, []any{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
-		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer), formatMinute(r.IssueTimestampMs), formatMinute(r.ExpiryTimestampMs), formatMinute(r.MaxTimestampMs)})
+		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer),
+		formatMinute(r.IssueTimestampMs), formatMinute(r.ExpiryTimestampMs), formatMinute(r.MaxTimestampMs)})
 	return nil
 }
 
@@ -118,7 +119,8 @@ func (c *TokensCmd) describe(ctx context.Context, s *cli.Session) error {
 			renewers = append(renewers, r.PrincipalType+":"+r.PrincipalName)
 		}
 		rows = append(rows, []any{t.TokenId, base64.StdEncoding.EncodeToString(t.Hmac), t.PrincipalType + ":" + t.PrincipalName,
-			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers), formatMinute(t.IssueTimestamp), formatMinute(t.ExpiryTimestamp), formatMinute(t.MaxTimestamp)})
+			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers),
+			formatMinute(t.IssueTimestamp), formatMinute(t.ExpiryTimestamp), formatMinute(t.MaxTimestamp)})
 	}
 	tokenTable(s, rows...)
 	return nil

@@ -36,7 +36,8 @@ func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 				if c.Open && !p.Open() {
 					continue
 				}
-				t.Add(r.Topic, r.Partition, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfNegative(p.LastSequence), timeCell(p.LastTimestamp), cli.NilIfNegative(p.TxnStart))
+				t.Add(r.Topic, r.Partition, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch),
+					cli.NilIfNegative(p.LastSequence), timeCell(p.LastTimestamp), cli.NilIfNegative(p.TxnStart))
 			}
 		}
 		return io.Show(t, cli.JoinErrors([]error{failed, err}))

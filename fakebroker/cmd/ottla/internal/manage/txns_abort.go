@@ -131,7 +131,8 @@ func explainNotHanging(ctx context.Context, s *cli.Session, p admin.TopicPartiti
 	if rows, err := s.Admin.ListTransactions(ctx, admin.TransactionFilter{ProducerIDs: []int64{spec.ProducerID}}); err == nil && len(rows) > 0 {
 		id = rows[0].ID
 	}
-	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\nottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
+	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\n"+
+		"ottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
 }
 
 // abortUnchecked writes an abort marker for the producer id and epochs of the flags, without any check.

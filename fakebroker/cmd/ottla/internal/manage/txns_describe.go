@@ -26,7 +26,8 @@ func (c *txnsDescribeCmd) RunConnected(ctx context.Context, s *cli.Session) erro
 		if !r.Start.IsZero() {
 			open = r.Age(now).Milliseconds()
 		}
-		t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), timeCell(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
+		t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)),
+			r.Timeout.Milliseconds(), timeCell(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
 	}
 	return s.Show(t, cli.JoinErrors([]error{failed, err}))
 }

@@ -33,10 +33,12 @@ func (c *txnsHangingCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 func hangingTable(more ...string) *cli.Table {
-	return cli.NewTable(append([]string{"topic", "partition", "start_offset", "producer_id", "epoch", "coordinator_epoch", "transactional_id", "last_write", "idle_ms"}, more...)...)
+	return cli.NewTable(append([]string{"topic", "partition", "start_offset", "producer_id",
+		"epoch", "coordinator_epoch", "transactional_id", "last_write", "idle_ms"}, more...)...)
 }
 
 func hangingCells(h admin.HangingTransaction, more ...any) []any {
 	p := h.Producer
-	return append([]any{h.Topic, h.Partition, p.TxnStart, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfEmpty(h.TransactionalID), timeCell(p.LastTimestamp), h.Idle.Milliseconds()}, more...)
+	return append([]any{h.Topic, h.Partition, p.TxnStart, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch),
+		cli.NilIfEmpty(h.TransactionalID), timeCell(p.LastTimestamp), h.Idle.Milliseconds()}, more...)
 }

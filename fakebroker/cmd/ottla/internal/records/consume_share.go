@@ -11,7 +11,8 @@ import (
 )
 
 // acknowledgements maps each value of --ack to the method that acknowledges a record.
-var acknowledgements = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
+var acknowledgements = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept,
+	"release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
 
 // checkShare refuses flags that a share group does not support.
 func (c *ConsumeCmd) checkShare() error {
@@ -25,7 +26,8 @@ func (c *ConsumeCmd) checkShare() error {
 	case c.Exit:
 		return errors.New("--share-group cannot be combined with -e: a queue has no end; use -n")
 	case len(c.Offset) > 0 || c.Isolation != "":
-		return fmt.Errorf("the start and the isolation of a share group are its configs: use 'ottla groups config %s share.auto.offset.reset=earliest', or share.isolation.level", c.ShareGroup)
+		return fmt.Errorf("the start and the isolation of a share group are its configs: "+
+			"use 'ottla groups config %s share.auto.offset.reset=earliest', or share.isolation.level", c.ShareGroup)
 	}
 	return nil
 }
@@ -47,7 +49,8 @@ func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) 
 
 // ConsumeShared reads as a member of a share group. It calls show for each record, and then acknowledges it as ack
 // says. It stops after count records, unless count is 0.
-func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
+func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []string,
+	count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
 	cfg := s.Consumer
 	cfg.Group.ID = ""
 	cfg.ShareGroup = group

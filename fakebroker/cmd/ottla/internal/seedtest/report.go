@@ -196,7 +196,8 @@ func (s *Report) printSummary(seeded int) error {
 		s.Printf("%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", cli.Count(len(s.unseeded), "test"), names)
 	}
 	took := time.Since(s.began)
-	s.Printf("%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"), cli.Count(seeded+len(s.unseeded), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
+	s.Printf("%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"),
+		cli.Count(seeded+len(s.unseeded), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
 	if len(s.failures) == 0 {
 		s.Println("all passed")
 		return nil

@@ -49,7 +49,9 @@ func (*DevCmd) Help() string {
     KAFKA_CLIENT_USERS           Bitnami's users, with KAFKA_CLIENT_PASSWORDS
     CLUSTER_ID, SCHEMA_REGISTRY_LISTENERS, SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL
 
-Redpanda's flags --kafka-addr, --advertise-kafka-addr and --schema-registry-addr work as well. If the settings have a node id or listeners, only one broker starts. Hosts that exist only between containers are replaced, with a warning.
+Redpanda's flags --kafka-addr, --advertise-kafka-addr and --schema-registry-addr work as well. ` +
+		`If the settings have a node id or listeners, only one broker starts. ` +
+		`Hosts that exist only between containers are replaced, with a warning.
 
 Registry and console need no Kafka login, and ACLs do not limit them. Both serve /metrics for Prometheus, without a token.`
 }

@@ -27,7 +27,8 @@ type redpandaFlags struct {
 }
 
 // ignoredFlags are the redpandaFlags that have no effect.
-var ignoredFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
+var ignoredFlags = strings.Fields("smp memory reserve-memory mode default-log-level " +
+	"pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
 
 // Settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are usage errors.
 func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (err error) {

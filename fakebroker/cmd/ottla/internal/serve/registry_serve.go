@@ -39,7 +39,8 @@ func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 	c.Logger = slog.New(slog.NewTextHandler(io.Err, &slog.HandlerOptions{Level: level}))
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))
 	if errno.Is(err, syscall.EADDRINUSE) {
-		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port))
+		return cli.WithExitCode(cli.ExitConnect,
+			fmt.Errorf("registry serve: port %d is taken: stop the program that uses it, or use another --port (0 takes a free one)", c.Port))
 	} else if err != nil {
 		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("registry serve: %w", err))
 	}

@@ -120,7 +120,8 @@ func (s *children) awaitReady(ctx context.Context) error {
 		case <-s.ready:
 		case c := <-s.ended:
 			s.running--
-			return cli.WithExitCode(max(cli.ExitFailed, c.cmd.ProcessState.ExitCode()), fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState))
+			return cli.WithExitCode(max(cli.ExitFailed, c.cmd.ProcessState.ExitCode()),
+				fmt.Errorf("serve: node %d did not start (%s)", c.id, c.cmd.ProcessState))
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

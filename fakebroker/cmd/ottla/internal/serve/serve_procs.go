@@ -93,7 +93,8 @@ func (c *Cmd) checkProcs() error {
 			return fmt.Errorf("--procs and --%s do not work together: leave out one of them", name)
 		}
 	}
-	for _, key := range []string{"node.id", "process.roles", "listeners", "advertised.listeners", "log.dir", "log.dirs", "metadata.log.dir", "controller.quorum.voters"} {
+	for _, key := range []string{"node.id", "process.roles", "listeners", "advertised.listeners",
+		"log.dir", "log.dirs", "metadata.log.dir", "controller.quorum.voters"} {
 		if _, set := c.properties[key]; set {
 			return fmt.Errorf("--procs sets %s for each node: leave out the property", key)
 		}
@@ -139,7 +140,8 @@ func (c *Cmd) nodeArgs(id int) []string {
 	for dir := range strings.SplitSeq(*c.Data, ",") {
 		dirs = append(dirs, node.DirOf(absolute(dir), int32(id)))
 	}
-	args := []string{"serve", "--node-id", fmt.Sprint(id), "--port", fmt.Sprint(c.Port + id - 1), "--data", strings.Join(dirs, ","), "--voters", strings.Join(voters, ",")}
+	args := []string{"serve", "--node-id", fmt.Sprint(id), "--port", fmt.Sprint(c.Port + id - 1),
+		"--data", strings.Join(dirs, ","), "--voters", strings.Join(voters, ",")}
 	add := func(wanted bool, more ...string) {
 		if wanted {
 			args = append(args, more...)

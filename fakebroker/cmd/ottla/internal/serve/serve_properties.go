@@ -101,7 +101,8 @@ func (c *Cmd) listen() (fakebroker.Option, error) {
 	case c.byFlags(): // applyNodeFlags makes the listeners
 		return nil, nil
 	case c.Port > 0 && c.Port+c.Brokers-1 > 65535:
-		return nil, fmt.Errorf("--port %d with --brokers %d: the last broker would listen on port %d, and there are 65535", c.Port, c.Brokers, c.Port+c.Brokers-1)
+		return nil, fmt.Errorf("--port %d with --brokers %d: the last broker would listen on port %d, and there are 65535",
+			c.Port, c.Brokers, c.Port+c.Brokers-1)
 	}
 	address := net.JoinHostPort(c.dev.host(), strconv.Itoa(c.Port))
 	if c.advertisesPlainListener() { // the broker takes advertised.listeners only together with listeners

@@ -174,7 +174,8 @@ func (s *Security) explain(w io.Writer) {
 func (s *Security) clientProperties(password string) [][2]string {
 	all := [][2]string{{"security.protocol", s.protocol()}}
 	ca := filepath.ToSlash(absolute(filepath.Join(s.TLS, "ca.pem"))) // in properties a backslash is an escape
-	if _, err := os.Stat(ca); s.TLS != "" && err == nil {            // without ca.pem the user has brought a certificate, and clients trust its authority already
+	// Without ca.pem the user has brought a certificate, and clients trust its authority already.
+	if _, err := os.Stat(ca); s.TLS != "" && err == nil {
 		all = append(all, [2]string{"ssl.truststore.type", "PEM"}, [2]string{"ssl.truststore.location", ca})
 	}
 	if len(s.accounts) == 0 {

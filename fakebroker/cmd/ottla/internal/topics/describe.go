@@ -113,7 +113,8 @@ func printTopic(io cli.Streams, t admin.Topic, configs map[string]string) {
 	for _, k := range sortedKeys(configs) {
 		words = append(words, k+"="+configs[k])
 	}
-	io.Printf("topic %s  id %s  partitions %d  replicas %d  configs %s\n", t.Name, t.ID, len(t.Partitions), t.Replicas(), cli.CellText(strings.Join(words, " ")))
+	io.Printf("topic %s  id %s  partitions %d  replicas %d  configs %s\n",
+		t.Name, t.ID, len(t.Partitions), t.Replicas(), cli.CellText(strings.Join(words, " ")))
 }
 
 // configsOf returns the configs that are set on the topic itself, and a table that also has the inherited ones.

@@ -56,7 +56,9 @@ func changedPartitions(rows []admin.ChangedPartition) (all []admin.TopicPartitio
 }
 
 // choosePartitions returns the partitions that arguments such as orders or orders:0,3 name, and their state. No argument means all.
-func choosePartitions(ctx context.Context, s *cli.Session, args []string) (chosen []admin.TopicPartition, now map[admin.TopicPartition]admin.Partition, err error) {
+func choosePartitions(
+	ctx context.Context, s *cli.Session, args []string,
+) (chosen []admin.TopicPartition, now map[admin.TopicPartition]admin.Partition, err error) {
 	topics, err := s.Admin.ListTopics(ctx)
 	if err != nil {
 		return nil, nil, err

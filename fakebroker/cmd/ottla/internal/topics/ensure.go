@@ -24,7 +24,8 @@ type ensureCmd struct {
 
 // Help is the text below the usage line.
 func (*ensureCmd) Help() string {
-	return `Ensure creates missing topics, adds missing partitions and sets the configs that you name. You can run it again at any time: if nothing differs, it changes nothing.
+	return `Ensure creates missing topics, adds missing partitions and sets the configs that you name. ` +
+		`You can run it again at any time: if nothing differs, it changes nothing.
 
 It never removes partitions, never moves replicas and never resets a config that you do not name. It prints these differences under LEFT-ALONE.
 

@@ -49,7 +49,8 @@ type Order struct {
 func orderMessage() protoreflect.MessageDescriptor {
 	var file descriptorpb.FileDescriptorProto
 	check(prototext.Unmarshal([]byte(`name: "order.proto" package: "shop" syntax: "proto3" message_type { name: "Order"
-		field { name: "id" number: 1 type: TYPE_STRING label: LABEL_OPTIONAL } field { name: "cents" number: 2 type: TYPE_INT64 label: LABEL_OPTIONAL } }`), &file))
+		field { name: "id" number: 1 type: TYPE_STRING label: LABEL_OPTIONAL } field { name: "cents" number: 2 type: TYPE_INT64 label: LABEL_OPTIONAL } }`),
+		&file))
 	return must(protodesc.NewFile(&file, nil)).Messages().Get(0)
 }
 
