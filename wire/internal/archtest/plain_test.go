@@ -188,14 +188,41 @@ func columns(line string) int {
 	return utf8.RuneCountInString(line) + 3*strings.Count(line, "\t")
 }
 
-func TestLongLinesOnlyGetFewer(t *testing.T) {
-	counts := map[string]int{}
-	for _, f := range handWritten(t) {
-		for line := range strings.Lines(f.text) {
-			if columns(line) > maxColumns {
-				counts[topPackage(f.dir)]++
-			}
+// longLines returns the numbers of the lines above maxColumns. Struct tags do not count, because Go cannot wrap them.
+func (f productFile) longLines() (numbers []int) {
+	tagColumns := map[int]int{} // by line
+	for node := range ast.Preorder(f.syntax) {
+		if field, ok := node.(*ast.Field); ok && field.Tag != nil {
+			tagColumns[f.position(field.Tag).Line] += columns(field.Tag.Value)
 		}
 	}
-	limit{what: "lines over 120 columns", remedy: "wrap those that you added", exceptions: longLines, slack: 50}.check(t, counts)
+	for i, line := range strings.Split(f.text, "\n") {
+		if columns(line)-tagColumns[i+1] > maxColumns {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
+}
+
+func TestLinesAreShort(t *testing.T) {
+	for _, f := range handWritten(t) {
+		for _, line := range f.longLines() {
+			t.Errorf("%s:%d has more than %d columns: wrap it, at 120 if you can", f.path, line, maxColumns)
+		}
+	}
+}
+
+func TestLongLinesAreFound(t *testing.T) {
+	x := func(n int) string { return strings.Repeat("x", n) }
+	for sample, want := range map[string][]int{
+		"//" + x(158):   nil,
+		"//" + x(159):   {2},
+		"\t//" + x(155): {2},
+
+		"var s = `" + x(160) + "`":                {2},
+		"type T struct{ A int `" + x(160) + "` }": nil,
+		"type T struct{ A int `a` } //" + x(160):  {2},
+	} {
+		assert.Equal(t, want, sampleFiles(t, sample)[0].longLines(), sample)
+	}
 }
