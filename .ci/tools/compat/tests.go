@@ -25,6 +25,7 @@ var checks = []string{
 	"TestReleasedSQLiteJournalsOpen",
 	"TestReleasedStreamsContinue",
 	"TestReleasedSortedStreamsContinue",
+	"TestReleasedOvertakenStreamsContinue",
 }
 
 // postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
@@ -38,6 +39,7 @@ var writers = []string{
 	"TestWriteReleasedJournals",
 	"TestWriteReleasedStreams",
 	"TestWriteReleasedSortedStreams",
+	"TestWriteReleasedOvertakenStreams",
 }
 
 const writeEnv = "OTTLA_WRITE_RELEASED"
