@@ -17,7 +17,7 @@ jobs:
         stage: [full, interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, crowds, bank, cluster, memory, schemas, hosts, mixed, logins, journal, streams, old, queues, control, languages, console, dev, bench, build-cost, applications, image, clients, known-bugs, days, alerts]
     steps:
       - uses: actions/checkout@v6
-        with: { persist-credentials: false }
+        with: { persist-credentials: false, fetch-depth: 0 } # some stages compare with the last release
       - uses: actions/setup-go@v6
         with: { go-version: 1.26.x }
       - uses: actions/setup-java@v5
