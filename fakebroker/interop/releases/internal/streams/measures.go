@@ -113,7 +113,9 @@ func (r *run) measureDelays(inputEnd time.Duration) {
 	}
 	slices.Sort(delays)
 
-	r.outcome.Set(medianDelay, max(0, delays[len(delays)/2]).Seconds())
-	r.outcome.Set(firstResult, (results[0].when - since).Seconds())
 	r.outcome.Set(lastResult, max(0, results[len(results)-1].when-max(inputEnd, since)).Seconds())
+	if r.bad == nil { // otherwise these only say how many results came before the failure, which nothing promises
+		r.outcome.Set(medianDelay, max(0, delays[len(delays)/2]).Seconds())
+		r.outcome.Set(firstResult, (results[0].when - since).Seconds())
+	}
 }
