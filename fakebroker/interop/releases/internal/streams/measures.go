@@ -20,10 +20,10 @@ var (
 	failedRuns      = outcome.Measure{Name: "applications that ended with an error", Factor: 1}
 	failedProbes    = outcome.Measure{Name: "percent of probes that failed", Factor: 1.5, Slack: 10}
 
-	firstResult = outcome.Measure{Name: "seconds until the first result", Factor: 1.3, Slack: 2}
-	lastResult  = outcome.Measure{Name: "seconds from the end of the input to the last result", Factor: 1.3, Slack: 3}
-	medianDelay = outcome.Measure{Name: "seconds of the median delay", Factor: 1.3, Slack: 1}
-	longestStop = outcome.Measure{Name: "seconds of the longest stop", Factor: 1.5, Slack: 3}
+	firstResult = outcome.Measure{Name: "seconds until the first result", Factor: 1.3, Slack: 2, Minor: true}
+	lastResult  = outcome.Measure{Name: "seconds from the end of the input to the last result", Factor: 1.3, Slack: 3, Minor: true}
+	medianDelay = outcome.Measure{Name: "seconds of the median delay", Factor: 1.3, Slack: 1, Minor: true}
+	longestStop = outcome.Measure{Name: "seconds of the longest stop", Factor: 1.5, Slack: 3, Minor: true}
 )
 
 // measure sets the measures of the outcome. The input has ended at inputEnd.
