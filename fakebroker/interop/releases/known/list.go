@@ -1,0 +1,202 @@
+package known
+
+// Regressions has the open ones by area, and then the mended ones.
+var Regressions = []Regression{{
+	Cause:   "a broker that slows down gradually leaves the window small, and records expire",
+	Release: "v0.2.0", Area: "producer", Seed: 69,
+	Only:    "records=600,kilobytes=1000,slow=3.2s,slow.later=true,slow.rise=2.4s",
+	Measure: "failed records", AtMost: 0,
+}, {
+	Cause:   "the window allows two full requests, although the broker works on many at once",
+	Release: "v0.2.0", Area: "producer", Seed: 534,
+	Only:    "program=bulk,records=58,kilobytes=14000,slow=92ms",
+	Measure: "seconds of the median delay", AtMost: 0.38,
+}, {
+	Cause:   "a request that is not full waits for a slow broker's response, although it works on many at once",
+	Release: "v0.2.0", Area: "producer", Seed: 481,
+	Only:    "program=Send,kilobytes=375,slow=1.2s,BatchSize=4500,deadline=5.3s",
+	Measure: "failed records", AtMost: 2,
+}, {
+	Cause:   "a job's first records wait for one more response of a slow broker",
+	Release: "v0.2.0", Area: "producer", Seed: 766,
+	Only:    "program=bulk,kilobytes=3250,slow=150ms,Flush=true",
+	Measure: "seconds of the median delay", AtMost: 0.45,
+}, {
+	Cause:   "retries send several times as many bytes while a broker refuses records",
+	Release: "v0.2.0", Area: "producer", Seed: 728,
+	Only:    "partitions=3,fault1=true,fault1.kind=errors,fault1.for=3m50s,kilobytes=250,deploy=true",
+	Measure: "megabytes on the link", AtMost: 8,
+}, {
+	Cause:   "Health.OK is true for a client that reaches only its seed",
+	Release: "v0.2.0", Area: "producer", Seed: 725,
+	Only:    "fault2=true,fault2.kind=unreachable,fault2.for=2m0s,fault2.refused=true,probes=true",
+	Measure: "share of passed readiness probes while Kafka is of no use", AtMost: 0.3,
+}, {
+	Cause:   "Latest reads the history of a partition that was offline when the group started",
+	Release: "v0.2.0", Area: "consumer", Seed: 679,
+	Only: "partitions=5,threeBrokers=true,oneReplica=true,fromLatest=true,fault1=true," +
+		"fault1.for=3m30s,history=9,deploy=true,deploy.at=0.76",
+	Measure: "records that must not arrive, and do", AtMost: 0,
+}, {
+	Cause:   "a share group drops more jobs in a short outage of the handler's database",
+	Release: "v0.2.0", Area: "consumer", Seed: 58,
+	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
+	Measure: "records that are lost or never done", AtMost: 140,
+}, {
+	Cause:   "in a share group, one unknown schema id stops all workers for a minute",
+	Release: "v0.2.0", Area: "typed", Seed: 57,
+	Only:    "program=share,garbage=0.061,garbage.unknownID=true",
+	Measure: "seconds of the longest delay", AtMost: 10,
+}, {
+	Cause:   "one topic whose type does not fit stops the other topics",
+	Release: "v0.2.0", Area: "typed", Seed: 10,
+	Only:    "topics=2,types.otherTopics=Audit",
+	Measure: "records that are lost or never done", AtMost: 0,
+	Needs: "types.otherTopics=*",
+}, {
+	Cause:   "a record of another type waits until the process has decoded one of its own type",
+	Release: "v0.2.0", Area: "typed", Seed: 107,
+	Only:    "types.oneIn=11,history=7,handlerDecodes=true",
+	Measure: "records that are lost or never done", AtMost: 0,
+	Needs: "types.oneIn=*",
+}, {
+	Cause:   "NewTable waits for ever on a record that does not fit, and that a newer one has replaced",
+	Release: "v0.2.0", Area: "typed", Seed: 26,
+	Only:    "program=Table,reader.version=3,history=17,versions=true",
+	Measure: "seconds to load a table", AtMost: 5,
+	Needs: "reader.version=3",
+}, {
+	Cause:   "two changes of a row with two inputs swap places behind a repartition",
+	Release: "v0.2.0", Area: "streams", Seed: 1807,
+	Only:    "orders-per-customer=1,in0.lag=820ms,step1=JoinTables,step4=Table",
+	Measure: "rows that do not fit their parent table", AtMost: 0,
+}, {
+	Cause:   "a backlog swaps the records of one partition that meets another input",
+	Release: "v0.2.0", Area: "streams", Seed: 1348,
+	Only: "gap=48ms,orders-per-customer=1,input=backlog,backlog=4m10s,step3=Merge,in3.skew=10ms," +
+		"step4=Process,step4.key=state",
+	Measure: "wrong results", AtMost: 0,
+}, {
+	Cause:   "behind a slow function, no results come until a block of records is full",
+	Release: "v0.2.0", Area: "streams", Seed: 10,
+	Only:    "input=backlog,step1=Map,step1.takes=51ms,step4=Process",
+	Measure: "seconds until the first result", AtMost: 2.5,
+	Needs: "step?.takes=*",
+}, {
+	Cause:   "blocks also hold results back without a slow function",
+	Release: "v0.2.0", Area: "streams", Seed: 343,
+	Only:    "events=225,related=0.07,gap=450ms,step2=JoinForeign,in2.delay=1.4s",
+	Measure: "seconds of the median delay", AtMost: 1,
+}, {
+	Cause:   "skipping a bad record by its offset loses or repeats good ones",
+	Release: "v0.2.0", Area: "streams", Seed: 1154,
+	Only:    "bad=true,events=340,in0.delay=76ms,step2=Join,slow-broker=260ms",
+	Measure: "good records lost or repeated at a skip", AtMost: 0,
+}, {
+	Cause:   "with one wrong clock, live records of one partition overtake each other behind a repartition",
+	Release: "v0.2.0", Area: "streams", Seed: 169,
+	Only: "events-per-order=1,orders-per-customer=8,live=1.2s,in0.skew=290ms,step3=Fold," +
+		"step3.key=order,step4=Table,step4.key=customer",
+	Measure: "wrong final rows", AtMost: 0,
+}, {
+	Cause:   "other records overtake those of a slow producer, which then miss timers and joins",
+	Release: "v0.2.0", Area: "streams", Seed: 331,
+	Only:    "events-per-order=5,live=3.9s,in0.key=nothing,in0.delay=530ms,step3=Timeout,step3.length=140ms",
+	Measure: "lost results", AtMost: 0,
+}, {
+	Cause:   "with EventTime, records of equal times have another order",
+	Release: "v0.2.0", Area: "streams", Seed: 347,
+	Only:    "event-time=true,live=3.1s,step3=JoinForeign,in3.lag=1.8s,step4=Process,incident1=kill",
+	Measure: "lost results", AtMost: 2,
+}, {
+	Cause:   "with a slow clock before a join, more records come too late to be sorted; the root is unknown",
+	Release: "v0.2.0", Area: "streams", Seed: 876,
+	Only: "gap=50ms,events-per-order=3,orders-per-customer=3,in0.key=customer,in0.lag=5ms," +
+		"in0.skew=160ms,step2=Join,in2.key=producer",
+	Measure: "lost results", AtMost: 8,
+}, {
+	Cause:  "small requests queue up at a slow broker that works on one at a time",
+	Mended: true, Release: "v0.3.0", Area: "producer", Seed: 54,
+	Only:    "length=7.9s,partitions=3,slow=1.8s,slow.serial=true",
+	Measure: "seconds of the median delay", AtMost: 5,
+}, {
+	Cause:  "a slow PipeBatches on a link with low bandwidth stalls",
+	Mended: true, Release: "v0.3.0", Area: "producer", Seed: 37,
+	Only:    "program=PipeBatches,kilobytes=550,handler=2.7s,kilobytesPerSecond=27",
+	Measure: "records that are lost or never done", AtMost: 0,
+}, {
+	Cause:  "a classic group reads added partitions only after minutes",
+	Mended: true, Release: "v0.3.0", Area: "consumer", Seed: 26,
+	Only:    "keys=3,oldKafka=true,recipe=true,recipe.kind=addPartitions",
+	Measure: "seconds of the longest delay", AtMost: 60,
+}, {
+	Cause:  "behind a slow function, a join meets its table in the wrong order",
+	Mended: true, Release: "v0.3.0", Area: "streams", Seed: 53,
+	Only:    "in0.delay=150ms,step2=Map,step2.takes=42ms,step3=Join",
+	Measure: "wrong results", AtMost: 4,
+}}
+
+var consumers = []string{"consumer", "typed", "producer"} // the area producer has the pipes
+
+// Prices are in the order of upgrading.md.
+var Prices = []Price{{
+	Name:      "OutageAfter is deprecated",
+	Reason:    "A count of failures in a row cannot tell an outage from bad records. The option still works.",
+	Release:   "v0.2.0",
+	Upgrading: "use `OutageAfter`",
+}, {
+	Name:      "Health.OK stays true through the trouble of other systems",
+	Reason:    "A readiness probe that fails for them takes all pods out of service, and cures nothing.",
+	Release:   "v0.2.0",
+	Upgrading: "alert on `Health.OK`",
+}, {
+	Name:      "one warning for all waits",
+	Reason:    "Each wait had its own text and pace, and some had none.",
+	Release:   "v0.2.0",
+	Upgrading: "search the log for warnings about waiting",
+}, {
+	Name:      "Tx.Submit does not wait for the network",
+	Reason:    "Waiting made each transaction slow on a distant cluster. The scenarios end their transactions by size.",
+	Release:   "v0.2.0",
+	Upgrading: "fill a transaction in your own loop",
+}, {
+	Name:      "a rebalance does not wait for a failing or busy key",
+	Reason:    "One such key held up its partition for minutes. The next owner repeats the records after it.",
+	Release:   "v0.2.0",
+	Upgrading: "need a rebalance to wait",
+	Areas:     []string{"consumer", "typed"},
+	Measures:  []string{"repeated records"},
+	Remedy:    "DrainTimeout=4m30s,new.DrainTimeout=4m30s,MaxPollInterval=0s,new.MaxPollInterval=0s",
+}, {
+	Name:      "a record waits if its schema cannot fit the Go type",
+	Reason:    "A wrong deployment moved the whole topic to the dead-letter topic.",
+	Release:   "v0.2.0",
+	Upgrading: "have a Go type that does not fit its schema",
+	Areas:     []string{"typed"},
+	Measures: []string{
+		"records that are lost or never done", "live records that Latest skips", "repeated records",
+		"seconds of the median delay",
+		"seconds of the longest delay", "heartbeats", "other requests", "megabytes on the link", "connections",
+	},
+	Remedy: "reader.version=2",
+}, {
+	Name:      "UseLatest checks values against the program's own schema",
+	Reason:    "A value that the program's schema lacks was written without a word.",
+	Release:   "v0.2.0",
+	Upgrading: "write Avro with `UseLatest`",
+}, {
+	Name:      "a consumer checks its topics every 15 s",
+	Reason:    "It found added partitions only after up to five minutes.",
+	Release:   "v0.2.0",
+	Upgrading: "count or limit Metadata requests",
+	Areas:     consumers,
+	Measures:  []string{"lookups of metadata and coordinators"},
+}, {
+	Name:      "streams write their time marks more often",
+	Reason:    "Results behind a repartition come up to a second sooner. Both releases promise to wait only 200 ms.",
+	Release:   "v0.2.0",
+	Upgrading: "run a stream with a repartition",
+	Areas:     []string{"streams"},
+	Measures:  []string{"lost results", "wrong results", "wrong final rows"},
+	Remedy:    "grace=1s",
+}}

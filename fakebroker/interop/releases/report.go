@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
+)
+
+// report returns what there is to say of a seed, which is mostly nothing.
+func (c *comparison) report(s scenario.Scenario, r result) string {
+	seed := fmt.Sprintf("%s seed %d", s.Area, s.Seed)
+	switch {
+	case r.flag != nil:
+		return c.describe(r.flag)
+	case r.open != nil:
+		return fmt.Sprintf("%s is worse only with a choice that an open regression needs: %s\n", seed, strings.Join(r.open, "; "))
+	case r.prices != nil:
+		return fmt.Sprintf("%s pays an accepted price: %s\n", seed, strings.Join(r.prices, "; "))
+	}
+
+	for _, release := range c.releases { // that can be a mistake in the scenario
+		if o := c.outcome(release, s, 0); o.HasCrashed() {
+			return fmt.Sprintf("%s crashes with %s: %s\n", seed, release.name, o.Error)
+		}
+	}
+	return ""
+}
+
+// describe returns the report of a flagged seed.
+func (c *comparison) describe(f *flaggedResult) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s seed %d is worse than with %s\n", f.drawn.Area, f.drawn.Seed, f.release.name)
+	for _, measure := range f.measures {
+		fmt.Fprintf(&b, "    %s\n", c.figures(f.release, f.drawn, measure))
+	}
+
+	if f.small == f.drawn {
+		b.WriteString("  It could not be made smaller:\n")
+	} else {
+		b.WriteString("  Made smaller:\n")
+	}
+	for _, sentence := range c.outcome(f.release, f.small, 0).Story {
+		fmt.Fprintf(&b, "    %s\n", sentence)
+	}
+	if f.small != f.drawn {
+		for _, measure := range c.worse(f.release, f.small, 1, nil) {
+			fmt.Fprintf(&b, "    => %s\n", c.figures(f.release, f.small, measure))
+		}
+	}
+	if err := c.outcome(c.change, f.small, 0).Error; err != "" {
+		fmt.Fprintf(&b, "    => the last error: %s\n", err)
+	}
+
+	fmt.Fprintf(&b, "  %s\n\n", logCommand(f.release, f.small))
+	return b.String()
+}
+
+// figures returns a measure of the first run on both sides.
+func (c *comparison) figures(release *side, s scenario.Scenario, measure string) string {
+	before, now := c.outcome(release, s, 0), c.outcome(c.change, s, 0)
+	return fmt.Sprintf("%s: %s with %s, %s with %s", measure, figure(before, measure), release.name, figure(now, measure), c.change.name)
+}
+
+func figure(o *outcome.Outcome, measure string) string {
+	value, ok := o.Values[measure]
+	switch {
+	case !ok:
+		return "unknown"
+	case value.Is >= 100:
+		return fmt.Sprintf("%.0f", value.Is)
+	}
+	return fmt.Sprintf("%.3g", value.Is)
+}
+
+func logCommand(release *side, s scenario.Scenario) string {
+	command := s.LogCommand() + " -releases " + release.name
+	if *change != "" {
+		command += " -change " + *change
+	}
+	return command
+}
+
+// show prints the first run of one scenario on each side.
+func show(ctx context.Context, sides *sides, s scenario.Scenario) error {
+	all := append(slices.Clone(sides.releases), sides.change)
+	outcomes := make([]*outcome.Outcome, len(all))
+	measures := map[string]bool{}
+	for i, side := range all {
+		var run scenario.Run
+		if *withLog {
+			fmt.Printf("== the log with %s\n", side.name)
+			run.Log = os.Stdout
+		}
+		o, err := side.run(ctx, s, run)
+		if err != nil {
+			return err
+		}
+		outcomes[i] = o
+		for name := range o.Values {
+			measures[name] = true
+		}
+	}
+
+	longest := slices.MaxFunc(outcomes, func(a, b *outcome.Outcome) int { return len(a.Story) - len(b.Story) })
+	fmt.Printf("== the scenario\n%s\nIts choices: %s\n", strings.Join(longest.Story, "\n"), s.With(longest.Choices).Only)
+	fmt.Println("== the measures")
+	for _, side := range all {
+		fmt.Printf("%10s ", side.name)
+	}
+	fmt.Println()
+	for _, name := range slices.Sorted(maps.Keys(measures)) {
+		for _, o := range outcomes {
+			fmt.Printf("%10s ", figure(o, name))
+		}
+		fmt.Println("", name)
+	}
+
+	for i, o := range outcomes {
+		if o.Needs != "" {
+			fmt.Printf("%s lacks %s\n", all[i].name, o.Needs)
+		} else if o.Error != "" {
+			fmt.Printf("the last error with %s: %s\n", all[i].name, o.Error)
+		}
+	}
+	return nil
+}
