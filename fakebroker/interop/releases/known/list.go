@@ -43,10 +43,17 @@ var Regressions = []Regression{{
 	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
 	Measure: "records that are lost or never done", AtMost: 140,
 }, {
+	Cause:   "with a slow broker, dead letters are written sooner, so an unmarked outage makes more of them",
+	Release: "v0.2.0", Area: "consumer", Seed: 346,
+	Only: "fault2=true,fault2.kind=database,fault2.for=55s,fault2.error=plain,records=520,slow=500ms," +
+		"slow.serial=true",
+	Measure: "good records that are dead letters", AtMost: 200,
+}, {
 	Cause:   "in a share group, one unknown schema id stops all workers for a minute",
 	Release: "v0.2.0", Area: "typed", Seed: 57,
 	Only:    "program=share,garbage=0.061,garbage.unknownID=true",
 	Measure: "seconds of the longest delay", AtMost: 10,
+	Needs: "garbage.unknownID=true",
 }, {
 	Cause:   "one topic whose type does not fit stops the other topics",
 	Release: "v0.2.0", Area: "typed", Seed: 10,
