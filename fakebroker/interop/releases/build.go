@@ -14,9 +14,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/known"
 )
 
 // scenarios is the directory of this program and its scenarios, below the repository's root.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/known"
 )
 
 // runsToFlag is how often the change must be worse. If a scenario ends well or badly by the toss of a coin, the change

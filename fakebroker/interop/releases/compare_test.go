@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/known"
 )
 
 var (

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/known"
 )
 
 // result is what the comparison says of one seed.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/known"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 )
 
 func TestMendedRegressionsStayMended(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 // rowsFrom returns the rows of the table in upgrading.md for the upgrade from a release, without their first bar.
 func rowsFrom(t *testing.T, release string) []string {
-	page, err := os.ReadFile("../../../../client/docs/upgrading.md")
+	page, err := os.ReadFile("../../../../../client/docs/upgrading.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(page), "\n## From "+release+" to ")
 	require.True(t, found, "upgrading.md has no section for the upgrade from %s", release)
