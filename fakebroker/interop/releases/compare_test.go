@@ -176,6 +176,23 @@ func TestAnOpenRegressionHidesNoOther(t *testing.T) {
 	assert.Equal(t, "kill=true", judge(frequent, func(p program) bool { return p.kill }).flag.small.Only)
 }
 
+func TestACrashDoesNotMendAnOpenRegression(t *testing.T) {
+	countOpen := func(change func(program, *outcome.Outcome)) int {
+		c := compare(t, change)
+		c.regressions = []known.Regression{{Release: "v2", Area: "producer", Seed: 1, Measure: lost.Name}}
+		open, err := checkOpenRegressions(t.Context(), c.sides, "producer")
+		require.NoError(t, err)
+		return open
+	}
+
+	assert.Equal(t, 0, countOpen(healthy))
+	assert.Equal(t, 1, countOpen(func(_ program, o *outcome.Outcome) { o.Set(lost, 3) }))
+	assert.Equal(t, 1, countOpen(func(_ program, o *outcome.Outcome) {
+		clear(o.Values)
+		o.Set(outcome.Crashed, 1)
+	}))
+}
+
 func TestARunThatCannotStartIsAnError(t *testing.T) {
 	broken := errors.New("no such file")
 	c := compare(t, healthy)

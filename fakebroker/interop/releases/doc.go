@@ -17,7 +17,7 @@
 //	streams   applications of txn/stream                                internal/streams
 //
 // The scenarios are compiled once for each side, with that side's SDK and wire. All sides get the broker and the
-// schema registry of the oldest release, so a flag is about the SDK. Scenarios may therefore use only that release's
+// schema registry of the older release, so a flag is about the SDK. Scenarios may therefore use only that release's
 // API. A file with the build constraint !before_VERSION adds newer options.
 //
 // # Flags

@@ -97,7 +97,8 @@ func checkOpenRegressions(ctx context.Context, sides *sides, area string) (int, 
 		c := sides.newComparison(ctx)
 		release := sides.releases[i]
 		s := scenario.Scenario{Area: r.Area, Seed: r.Seed, Only: r.Only}
-		shows := c.worse(release, s, runsToFlag/2, []string{r.Measure}) != nil
+		_, measured := c.outcome(c.change, s, 0).Values[r.Measure] // a crash has no measures, and mends nothing
+		shows := !measured || c.worse(release, s, runsToExplain, []string{r.Measure}) != nil
 		figures := c.figures(release, s, r.Measure)
 		if c.err != nil {
 			return 0, c.err

@@ -148,7 +148,7 @@ var consumers = []string{"consumer", "typed", "producer"} // the area producer h
 // Prices are in the order of upgrading.md.
 var Prices = []Price{{
 	Name:      "OutageAfter is deprecated",
-	Reason:    "A count of failures in a row cannot tell an outage from bad records. The option still works.",
+	Reason:    "It infers an outage, and its successor is a plain limit. The option still works.",
 	Release:   "v0.2.0",
 	Upgrading: "use `OutageAfter`",
 }, {
@@ -158,17 +158,17 @@ var Prices = []Price{{
 	Upgrading: "alert on `Health.OK`",
 }, {
 	Name:      "one warning for all waits",
-	Reason:    "Each wait had its own text and pace, and some had none.",
+	Reason:    "One search of the log finds all work that does not move.",
 	Release:   "v0.2.0",
 	Upgrading: "search the log for warnings about waiting",
 }, {
 	Name:      "Tx.Submit does not wait for the network",
-	Reason:    "Waiting made each transaction slow on a distant cluster. The scenarios end their transactions by size.",
+	Reason:    "The link does not set the pace of the program's loop, so that loop must limit the size.",
 	Release:   "v0.2.0",
 	Upgrading: "fill a transaction in your own loop",
 }, {
 	Name:      "a rebalance does not wait for a failing or busy key",
-	Reason:    "One such key held up its partition for minutes. The next owner repeats the records after it.",
+	Reason:    "One such key can hold up its partition for minutes. The next owner repeats the records after it.",
 	Release:   "v0.2.0",
 	Upgrading: "need a rebalance to wait",
 	Areas:     []string{"consumer", "typed"},
@@ -176,7 +176,7 @@ var Prices = []Price{{
 	Remedy:    "DrainTimeout=4m30s,new.DrainTimeout=4m30s,MaxPollInterval=0s,new.MaxPollInterval=0s",
 }, {
 	Name:      "a record waits if its schema cannot fit the Go type",
-	Reason:    "A wrong deployment moved the whole topic to the dead-letter topic.",
+	Reason:    "A wrong deployment must not move the whole topic to the dead-letter topic.",
 	Release:   "v0.2.0",
 	Upgrading: "have a Go type that does not fit its schema",
 	Areas:     []string{"typed"},
@@ -187,13 +187,13 @@ var Prices = []Price{{
 	},
 	Remedy: "reader.version=2",
 }, {
-	Name:      "UseLatest checks values against the program's own schema",
-	Reason:    "A value that the program's schema lacks was written without a word.",
+	Name:      "with UseLatest, a value that the program's own schema lacks is deprecated",
+	Reason:    "A value is converted from that schema, so it must fit there. Other values are still written.",
 	Release:   "v0.2.0",
 	Upgrading: "write Avro with `UseLatest`",
 }, {
 	Name:      "a consumer checks its topics every 15 s",
-	Reason:    "It found added partitions only after up to five minutes.",
+	Reason:    "The next refresh of metadata can be five minutes away, and added partitions wait for it.",
 	Release:   "v0.2.0",
 	Upgrading: "count or limit Metadata requests",
 	Areas:     consumers,

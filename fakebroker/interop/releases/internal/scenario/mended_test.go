@@ -2,6 +2,8 @@ package scenario
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
@@ -22,6 +24,14 @@ func TestMendedRegressionsStayMended(t *testing.T) {
 			o, err := s.Run(t.Context(), binary, Run{})
 			if err != nil {
 				t.Fatal(err)
+			}
+
+			// A choice that was renamed would be ignored, and leave a scenario in which nothing happens.
+			made := strings.Split(s.With(o.Choices).Only, ",")
+			for choice := range strings.SplitSeq(r.Only, ",") {
+				if !slices.Contains(made, choice) {
+					t.Errorf("the scenario does not make the choice %s, only %s", choice, made)
+				}
 			}
 
 			value, measured := o.Values[r.Measure]

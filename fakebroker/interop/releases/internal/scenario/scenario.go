@@ -26,7 +26,7 @@ var Areas = []string{"streams", "producer", "consumer", "typed"}
 type Scenario struct {
 	Area string
 	Seed uint64
-	Only string // if set, the choices that are not plain, as in "brokers=3,fault1=kill"; "none" has no such choice
+	Only string // if set, the choices that are not plain, as in "pods=2,slow=1.5s"; "none" has no such choice
 	Also string // choices in the same form, which replace those of Seed and Only
 }
 
@@ -98,7 +98,7 @@ func (s Scenario) Run(ctx context.Context, binary string, run Run) (*outcome.Out
 	limited, cancel := context.WithTimeout(ctx, hangsAfter)
 	defer cancel()
 	cmd := exec.CommandContext(limited, binary, "-test.run=^TestScenario$")
-	// One thread and few collections halve the CPU time.
+	// Virtual time needs only one thread, and a short run needs few collections.
 	cmd.Env = append(os.Environ(), requestVariable+"="+string(text), "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=400MiB")
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr

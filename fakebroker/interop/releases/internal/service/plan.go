@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/idle"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/txn"
 )
@@ -106,14 +107,7 @@ func (f *fixture) startCluster() {
 	opts := []fakebroker.Option{
 		fakebroker.Brokers(f.brokers),
 		fakebroker.GroupConfig(service, "share.auto.offset.reset", "earliest"),
-		fakebroker.Properties(map[string]string{ // clients cannot see these, and they spare most of an idle cluster's CPU
-			"offsets.topic.num.partitions":                  "1",
-			"transaction.state.log.num.partitions":          "1",
-			"share.coordinator.state.topic.num.partitions":  "1",
-			"metadata.max.idle.interval.ms":                 "0",
-			"replica.fetch.wait.max.ms":                     "5000",
-			"replica.high.watermark.checkpoint.interval.ms": "60000",
-		}),
+		idle.Cheaply,
 	}
 	for _, name := range f.topics {
 		spec := fakebroker.TopicSpec{Name: name, Partitions: f.partitions, Replicas: f.replicas}

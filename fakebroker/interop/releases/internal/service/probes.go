@@ -15,7 +15,7 @@ type state int
 
 const (
 	flowing  state = iota // records were done since the last probe
-	idle                  // there is nothing to do, and no fault
+	atRest                // there is nothing to do, and no fault
 	cutOff                // records have waited or failed for long, and the whole cluster is the reason
 	inOutage              // records have waited for long, for any other reason
 	unclear
@@ -76,7 +76,7 @@ func (f *fixture) state(probedEvery time.Duration) state {
 		return flowing
 	}
 	if !slices.ContainsFunc(f.items, (*item).isOpen) && len(f.faults) == 0 && f.network.slowdown.takes == 0 {
-		return idle
+		return atRest
 	}
 
 	isOverdue := func(it *item) bool {
@@ -107,7 +107,7 @@ func (f *fixture) auditProbes() {
 	}
 	p := &f.probes
 	set(unreadyWhileFlowing, p[flowing].unready, p[flowing].all)
-	set(unreadyWhileIdle, p[idle].unready, p[idle].all)
+	set(unreadyWhileIdle, p[atRest].unready, p[atRest].all)
 	set(readyWhileCutOff, p[cutOff].all-p[cutOff].unready, p[cutOff].all)
 	set(deadWhileFlowing, p[flowing].dead, p[flowing].all)
 	set(deadInOutage, p[cutOff].dead+p[inOutage].dead, p[cutOff].all+p[inOutage].all)

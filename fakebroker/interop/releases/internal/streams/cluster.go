@@ -7,24 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/idle"
 )
 
-// idleCheaply has settings that clients cannot see, and that spare most of the CPU of a cluster with little traffic.
-var idleCheaply = fakebroker.Properties(map[string]string{
-	"offsets.topic.num.partitions":                  "1",
-	"transaction.state.log.num.partitions":          "1",
-	"share.coordinator.state.topic.num.partitions":  "1",
-	"metadata.max.idle.interval.ms":                 "0",
-	"replica.fetch.wait.max.ms":                     "5000",
-	"replica.high.watermark.checkpoint.interval.ms": "60000",
-})
-
 func startCluster(inputs []*input) *fakebroker.Cluster {
-	opts := []fakebroker.Option{idleCheaply, fakebroker.Topic(outputTopic, 1), fakebroker.Topic(tapsTopic, 1)}
+	opts := []fakebroker.Option{idle.Cheaply, fakebroker.Topic(outputTopic, 1), fakebroker.Topic(tapsTopic, 1)}
 	for _, in := range inputs {
 		opts = append(opts, fakebroker.Topic(in.topic, in.partitions))
 	}
-	if draw.Chance("three-brokers", 0.05) { // rare, because replication triples the CPU time
+	if draw.Chance("three-brokers", 0.05) { // rare, because replication costs much CPU
 		draw.Say("The cluster has three brokers.")
 		opts = append(opts, fakebroker.Brokers(3))
 	}
