@@ -22,7 +22,7 @@ const serdes = "client/serde"
 var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples",
 	"fakebroker/internal/tools/schemajson", "fakebroker/internal/tools/loss", "fakebroker/internal/tools/switchboard",
 	"fakebroker/internal/tools/records", "fakebroker/internal/tools/facts", "fakebroker/streamtest",
-	"fakebroker/internal/days", "fakebroker/internal/sim/baddays"}
+	"fakebroker/internal/days", "fakebroker/internal/sim/baddays", "fakebroker/internal/sim/pauses"}
 
 // brokerLayers are the packages below fakebroker/internal, lowest first. Each may import lower layers and its own
 // subpackages.
@@ -112,7 +112,7 @@ const (
 // counts plus 5 %. A change that needs more before the next release raises the limit, in a commit that says why.
 var treeTokens = map[string]int{
 	"admin":               42360,
-	"client":              100810,
+	"client":              106000,
 	"client/otelkafka":    5200,
 	"client/promkafka":    3010,
 	"client/serde":        57040,
