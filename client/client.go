@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,6 +37,8 @@ type Client struct {
 	roles       roles
 	waits       waitTable
 	reached     reachedAddresses
+	dials       dialHistory
+	watching    sync.Once // starts watchFailovers
 	probes      probes
 	apiVersions apiVersionsCache
 	life        core.Goroutines
@@ -66,6 +69,9 @@ func New(opts ...Option) (*Client, error) {
 		if opt != nil {
 			opt(&cfg)
 		}
+	}
+	if cfg.TLS == cfg.defaultTLS && cfg.Security.UsesTLS() && !reflect.ValueOf(cfg.SSL).IsZero() {
+		cfg.TLS = nil // TLS(nil) only turns it on, and the ssl.* properties say how
 	}
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -168,6 +174,20 @@ func (c *Client) issue(broker int32, p core.Purpose, call *core.Call) {
 	l.issue(call)
 }
 
+// issueUnordered is issue for a call that no later one depends on, so it may get a new connection. It returns the link.
+func (c *Client) issueUnordered(broker int32, p core.Purpose, call *core.Call) *link {
+	l, err := c.link(broker, p)
+	if err != nil {
+		l = c.newLink(broker, p) // a temporary link, only to build the error
+		l.refuse(call, err, "")
+		return l
+	}
+	l = c.replaceIfDead(l)
+	call.State.Unordered = true
+	l.issue(call)
+	return l
+}
+
 // link returns the link for a broker and purpose, and creates it if needed. It fails if the broker is unknown or the
 // client is closed.
 func (c *Client) link(broker int32, p core.Purpose) (*link, error) {
@@ -226,6 +246,9 @@ func (c *Client) adoptSeeds(top *Topology) {
 				c.links[linkKey{id, p}] = l
 				l.mu.Lock()
 				l.broker = id
+				if l.conn != nil {
+					c.dials.worked.Store(true)
+				}
 				l.mu.Unlock()
 				l.usage.Store(c.usages.of(id, p))
 			} else {

@@ -110,7 +110,8 @@ type Config struct {
 	warnings []string
 	java     javaLogin // authentication settings from Properties
 
-	seedSecurity Security // the listener name that stood in front of a seed
+	defaultTLS   *tls.Config // what TLS(nil) has put into TLS
+	seedSecurity Security    // the listener name that stood in front of a seed
 }
 
 // DefaultConfig returns the defaults of Apache Kafka 4.x. KEYS.md lists the few that differ, with the reason.

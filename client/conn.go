@@ -36,6 +36,7 @@ type conn struct {
 
 	// Guarded by link.mu.
 	readErr     error     // why reading stopped; set before the link is woken
+	brokenOff   error     // why link.breakOff has closed the socket
 	written     uint64    // number of the last write that completed
 	stopped     bool      // the writer has stopped, so it reads no more buffers
 	waiting     bool      // the reader waits for written or stopped to change
@@ -225,6 +226,9 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l.failures = 0
 	l.served = sent.At
 	call := sent.Value
+	l.latency = now.Sub(sent.At) - l.heldFor(call)
+	replaced := l.replaces
+	l.replaces = nil
 	measured := l.measure(sent, len(frame), began, now)
 	c.extendWrites(now) // a broker reads the next request only now
 	// Done returns the request's buffers to the caller, so wait until the socket no longer reads them.
@@ -240,6 +244,9 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l.mu.Unlock()
 	if idle {
 		l.signal()
+	}
+	if replaced != nil {
+		replaced.outrun()
 	}
 	r := core.Reply{Version: sent.Version, Written: true, Latency: now.Sub(sent.At), Held: held, Size: call.State.Size}
 	r.Window = measured

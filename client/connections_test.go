@@ -225,12 +225,14 @@ func TestMetadataIsRefreshedWhenItIsOld(t *testing.T) {
 		peer.SetTopic("orders", 2, 1)
 		time.Sleep(301 * time.Second)
 		require.Len(t, peer.Requests(wire.KeyMetadata), 2)
-		peer.SetTopic("orders", 1, 1) // a broker that is behind
 		c.RefreshMetadata()
 		c.RefreshMetadata()
 		time.Sleep(time.Second)
 		n := len(peer.Requests(wire.KeyMetadata)) // one more if the second refresh was wanted during the first
 		require.True(t, n == 3 || n == 4, n)
+		peer.SetTopic("orders", 1, 1) // a broker that is behind
+		c.RefreshMetadata()
+		time.Sleep(time.Second)
 		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 1, 7, nil)
 		synctest.Wait()
 		stop()

@@ -223,7 +223,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 
 // lookUp sends one FindCoordinator request.
 func (c *Client) lookUp(ctx context.Context, broker int32, kind CoordinatorKind, keys []string) ([]message.Coordinator, int16, error) {
-	reply, err := c.issueAndWait(ctx, broker, core.Metadata, lookupCall(kind, keys))
+	broker, reply, err := c.askAny(ctx, broker, *lookupCall(kind, keys))
 	if err != nil {
 		return nil, 0, err
 	}

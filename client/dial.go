@@ -92,7 +92,12 @@ func (l *link) dial(ctx context.Context) (*conn, error) {
 	})
 	if err != nil {
 		drop()
-		return nil, l.c.explain(ctx, stage, addr, id, err)
+		err = l.c.explain(ctx, stage, addr, id, err)
+		if failed, ok := err.(*dialError); ok {
+			l.judge(failed)
+			l.c.meta.blameCluster(failed)
+		}
+		return nil, err
 	}
 	c.nc.SetDeadline(time.Time{})
 	return c, nil
@@ -262,6 +267,11 @@ func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *m
 	}
 	c.versions, c.nextCorr = limitVersions(h.Versions(), cl.cfg.MaxVersions), h.NextCorrelation()
 	c.session = machine.NewSession(sent, time.Now(), h.SessionLifetime(), false, cl.randomFraction())
+	if broker >= 0 { // a bootstrap server gets only Metadata requests, until its response has been checked
+		if err := c.checkCluster(version); err != nil {
+			return h, "handshake", err
+		}
+	}
 	cl.learnFeatures(h.Features())
 	if hello.Mechanism != "" {
 		cl.loggedIn.Store(true)

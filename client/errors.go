@@ -30,10 +30,14 @@ var (
 	// ErrUnknownTopic means that a topic does not exist.
 	ErrUnknownTopic = errors.New("unknown topic")
 	// ErrWrongCluster means that a broker has a different cluster id than the first broker that the client reached.
+	// The client does not use that broker. If it reaches none of its own cluster, calls fail with this error: at once
+	// if they need new metadata, and otherwise at their timeouts. Buffered records and consumers wait for its return.
 	ErrWrongCluster = errors.New("broker belongs to another cluster")
 	// ErrUnknownBroker means that the cluster has no broker with this id.
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
-	// ErrTLS means that the TLS handshake failed: a certificate, a name, a version, or a port without TLS.
+	// ErrTLS means that the TLS handshake failed: a certificate, a name, a version, or a port without TLS. If this
+	// client has never been connected to a broker, calls fail with it at once. Otherwise they retry, until no broker's
+	// handshake has succeeded for two minutes.
 	ErrTLS = errors.New("TLS handshake failed")
 	// ErrAuth means that SASL authentication failed: the credentials are wrong, or the broker does not offer the
 	// mechanism. If this client has never authenticated successfully, calls fail with it at once. Otherwise they retry
@@ -109,8 +113,8 @@ func isAny(err error, targets ...error) bool {
 }
 
 // Retriable reports whether the same request may succeed later. It is true for a lost connection, the timeout of one
-// attempt, and Kafka's retriable error codes. It is false for a closed client, the end of your ctx, and a failure of
-// the client's first authentication (see ErrAuth).
+// attempt, and Kafka's retriable error codes. It is false for a closed client, the end of your ctx, and for a refused
+// login or certificate of a client that has never been connected (see ErrAuth and ErrTLS).
 func Retriable(err error) bool {
 	if err == nil {
 		return false
@@ -124,7 +128,8 @@ func Retriable(err error) bool {
 	if errors.As(err, &credentials) {
 		return !errors.Is(err, ErrClosed)
 	}
-	if errors.As(err, &login) && login.temporary {
+	_, temporary := errors.AsType[*temporaryError](err)
+	if temporary || (errors.As(err, &login) && login.temporary) {
 		return !isAny(err, ErrClosed, context.Canceled)
 	}
 	if errors.As(err, &noBroker) || errors.As(err, &unresolved) {

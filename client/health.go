@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 
 // Health is the state of a client. OK is for a readiness probe, and Waits is for alarms.
 type Health struct {
-	OK          bool          // a broker responded, no Problems, and MetadataAge < metadata.max.age.ms + default.api.timeout.ms
+	OK          bool          // a broker has responded, and there are no Problems; otherwise Err or Problems say why
 	ClusterID   string        // empty before the first metadata
 	Brokers     int           // in the metadata
 	Connected   []int32       // ids of brokers with at least one connection, sorted
@@ -22,7 +23,7 @@ type Health struct {
 	TotalLag    int64         // over the partitions being consumed
 	RoundTrip   time.Duration // of the request that Health sent
 	Err         error         // of the request that Health sent
-	Problems    []string      // why a consumer or a stream task cannot read; see consumer.Health
+	Problems    []string      // stale metadata, or why a consumer or a stream task cannot read; see consumer.Health
 	Waits       []Wait        // work that does not move, oldest first
 }
 
@@ -61,9 +62,14 @@ func (c *Client) Health(ctx context.Context) Health {
 	h.Problems = c.meter.Problems()
 	h.Waits = m.Waits
 
-	// The request may have waited behind others, or at the one broker that is silent.
-	responds := err == nil || slices.ContainsFunc(c.allLinks(), func(l *link) bool { return l.servedSince(began) })
 	// APITimeout allows for a refresh that is in progress.
-	h.OK = responds && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout && len(h.Problems) == 0
+	if h.MetadataAge >= c.cfg.MetadataMaxAge+c.cfg.APITimeout {
+		h.Problems = append(h.Problems, fmt.Sprintf("the metadata has not been refreshed for %s, and metadata.max.age.ms is %s",
+			h.MetadataAge.Round(time.Second), c.cfg.MetadataMaxAge))
+	}
+
+	// The request may have waited behind others, or at a broker that is silent. A bootstrap server takes no records.
+	responds := err == nil || slices.ContainsFunc(c.allLinks(), func(l *link) bool { return l.id() >= 0 && l.servedSince(began) })
+	h.OK = responds && len(h.Problems) == 0
 	return h
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/hooks"
@@ -20,6 +21,11 @@ func init() {
 	hooks.SimilarTopic = func(ctx context.Context, cl any, name string) string {
 		return similarTopic(ctx, cl.(*Client), name)
 	}
+	hooks.IssueAndWait = func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error) {
+		return cl.(*Client).issueAndWait(ctx, broker, p, call)
+	}
+	hooks.WrongClusterFor = func(cl any) time.Duration { return cl.(*Client).meta.strandedFor() }
+	hooks.AddKnownTopics = func(cl any, names []string) { cl.(*Client).meta.addKnownTopics(names) }
 }
 
 func (c internalAPI) Issue(broker int32, p core.Purpose, call *core.Call) { c.issue(broker, p, call) }

@@ -94,6 +94,18 @@ func (c internalAPI) AddTopics(names ...string) {
 	m.kick()
 }
 
+// addKnownTopics is AddTopics for topics that have existed. One that is gone is not created again.
+func (m *metadata) addKnownTopics(names []string) {
+	m.mu.Lock()
+	for _, name := range names {
+		i := m.track(name)
+		i.holders++
+		i.seen = true
+	}
+	m.mu.Unlock()
+	m.kick()
+}
+
 // RemoveTopics undoes one AddTopics of each name.
 func (c internalAPI) RemoveTopics(names ...string) {
 	m := &c.meta

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -48,7 +49,11 @@ type link struct {
 	failures int
 	lastErr  error // of the newest attempt to connect
 	trouble  linkTrouble
-	served   time.Time // when the last request that has had its response was sent
+	served   time.Time     // when the last request that has had its response was sent
+	latency  time.Duration // of that request, without the time that the broker was allowed to hold it
+	replaces *link         // whose connection seemed dead; nil after the first response
+
+	cancelDial context.CancelCauseFunc // ends the running attempt to connect; nil if there is none
 
 	gauge       window.Gauge
 	sender      window.Sender
@@ -66,7 +71,7 @@ type inflight interface {
 	Postpone(time.Duration)
 	Answer(now time.Time, correlationID int32) (machine.Sent[*core.Call], error)
 	Oldest() (machine.Sent[*core.Call], bool)
-	Drain() (machine.Sent[*core.Call], bool)
+	Values() []*core.Call
 	Deadline() time.Time
 	Expired(now time.Time) (machine.Sent[*core.Call], bool)
 	Idle(now time.Time) bool
@@ -103,7 +108,7 @@ func (l *link) timeoutOf(call *core.Call) time.Duration {
 
 func (l *link) issue(call *core.Call) {
 	now := time.Now()
-	call.State = core.CallState{Deadline: now.Add(l.timeoutOf(call))}
+	call.State = core.CallState{Deadline: now.Add(l.timeoutOf(call)), Unordered: call.State.Unordered}
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
@@ -184,11 +189,13 @@ func (l *link) run() {
 	l.c.countWorker(l, 1)
 	defer l.c.countWorker(l, -1)
 	l.c.waits.startLogging()
+	l.c.watching.Do(func() { l.c.life.Go(l.c.watchFailovers) })
 	for l.hasWork() {
 		c := l.connect()
 		l.mu.Lock()
 		l.ahead = false
 		l.trouble.dialing = time.Time{}
+		l.cancelDial = nil
 		l.mu.Unlock()
 		if c != nil {
 			timedOut, cause := l.serve(c)

@@ -41,7 +41,7 @@ func (l *link) connect() *conn {
 				began = now
 				result = make(chan dialed, 1)
 				target, _ = l.c.addrOf(l.id())
-				l.startDial(ctx, failures, result)
+				l.startDial(ctx, cancel, failures, result)
 			} else if next.IsZero() || retryAt.Before(next) {
 				next = retryAt
 			}
@@ -74,8 +74,9 @@ func (l *link) connect() *conn {
 }
 
 // startDial dials on a new goroutine, which ends with ctx or after socket.connection.setup.timeout.ms.
-func (l *link) startDial(ctx context.Context, failures int, result chan<- dialed) {
+func (l *link) startDial(ctx context.Context, cancel context.CancelCauseFunc, failures int, result chan<- dialed) {
 	l.mu.Lock()
+	l.cancelDial = cancel
 	l.trouble.dialing = time.Now()
 	l.mu.Unlock()
 
@@ -105,6 +106,7 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 		l.mu.Lock()
 		l.lastErr = nil
 		l.mu.Unlock()
+		l.c.dials.succeeded(id, now.Sub(began))
 		l.usage.Load().connections.Add(1)
 		l.c.telemetry.onConnect(d.conn.versions)
 		l.c.log.Debug("kafka: connected", "broker", id, "purpose", l.label, "addr", d.conn.addr, "took", now.Sub(began))
@@ -114,6 +116,7 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 		return nil
 	}
 	l.c.traffic.dialErrors.Add(1)
+	l.c.dials.disturbed.Store(true)
 	l.backOff(now, d.err)
 	hint := hintOf(d.err)
 	l.c.log.Debug("kafka: attempt to connect failed", "broker", id, "purpose", l.label, "addr", addr, "error", d.err, "hint", hint)

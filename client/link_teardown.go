@@ -46,14 +46,13 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	if c.readErr != nil && errors.Is(cause, net.ErrClosed) {
 		cause = c.readErr // the write failed because the reader closed the socket; use the reader's error
 	}
+	cause = cmp.Or(c.brokenOff, cause)
 	l.conn = nil
-	var calls []*core.Call
-	for s, ok := l.inflight.Drain(); ok; s, ok = l.inflight.Drain() {
-		calls = append(calls, s.Value)
-	}
+	calls := l.inflight.Values()
+	l.inflight = newInflight(0)
 	measured := l.measureEnd(calls, tooSlow)
 	normal := len(calls) == 0 && (isOrderly(cause) || (hangUp(cause) && (c.responses > 0 || len(l.queue) == 0)))
-	normal = normal || errors.Is(cause, errAbandoned)
+	normal = normal || isAny(cause, errAbandoned, errReplaced)
 	var queued []*core.Call
 	if !normal || l.closed {
 		queued, l.queue = l.queue, nil
@@ -62,6 +61,9 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	l.mu.Unlock()
 
 	l.c.traffic.connections.Add(-1)
+	if !isOrderly(cause) {
+		l.c.dials.disturbed.Store(true)
+	}
 	unexpected := !normal && !closed
 	if unexpected {
 		l.backOff(now, cause)
@@ -109,15 +111,20 @@ func (l *link) measureEnd(calls []*core.Call, tooSlow bool) window.Window {
 // discardUnsent makes Close drop the bytes that the system has not sent yet. They would compete with their own retry
 // for a link with low bandwidth.
 func discardUnsent(nc net.Conn) {
+	if socket, ok := socketOf(nc).(interface{ SetLinger(seconds int) error }); ok {
+		socket.SetLinger(0)
+	}
+}
+
+// socketOf returns the connection that the dialer has opened, without TLS.
+func socketOf(nc net.Conn) net.Conn {
 	if secure, ok := nc.(*tls.Conn); ok {
 		nc = secure.NetConn()
 	}
 	if watched, ok := nc.(*watchedConn); ok {
 		nc = watched.Conn
 	}
-	if socket, ok := nc.(interface{ SetLinger(seconds int) error }); ok {
-		socket.SetLinger(0)
-	}
+	return nc
 }
 
 // endError returns the error for one call of a connection that closed with cause.
@@ -125,7 +132,7 @@ func endError(cause error, timedOut bool) error {
 	switch {
 	case errors.Is(cause, ErrClosed):
 		return ErrClosed
-	case timedOut:
+	case timedOut, errors.Is(cause, errTakenOver):
 		return cause
 	case errors.Is(cause, ErrTimeout):
 		// Another call timed out, and that closed the connection.

@@ -50,7 +50,7 @@ func (l *link) cannotConnect(began time.Time, err error, hint string) {
 	l.mu.Unlock()
 
 	addr, gone := l.c.addrOf(broker)
-	lasting := !Retriable(err) || errors.Is(err, ErrAuth)
+	lasting := !Retriable(err) || isAny(err, ErrAuth, ErrTLS, ErrWrongCluster)
 	if first && lasting && gone == nil {
 		l.c.waits.warn("kafka: cannot connect", "cause", causeOf(err), "addr", addr, "error", err, "hint", hint)
 	}

@@ -19,7 +19,8 @@ type metadata struct {
 	top  atomic.Pointer[Topology]
 	wake chan struct{} // wakes the goroutine; capacity 1
 
-	firstLink atomic.Pointer[link] // has the Metadata request of a client without metadata; nil between rounds
+	firstLink atomic.Pointer[link]     // has the Metadata request of a client without metadata; nil between rounds
+	stranded  atomic.Pointer[stranded] // nil unless the client reaches only another cluster
 
 	mu      sync.Mutex
 	refresh machine.Refresh
@@ -33,6 +34,7 @@ type metadata struct {
 	source  int32          // the broker that sent the latest response
 	failed  int            // number of failed rounds
 	cluster string         // the pinned cluster id
+	pinned  time.Time      // when it was first seen
 	seen    map[int32]bool // ids of all brokers that metadata has ever listed
 	failing time.Time      // since when no bootstrap server's name has resolved
 
@@ -203,6 +205,9 @@ func (m *metadata) run() {
 		if current != nil {
 			m.sendNext(now, current)
 			results, due = current.results, current.Due()
+			if recheck := now.Add(recheckLate); due.After(recheck) {
+				due = recheck
+			}
 		}
 		if !due.IsZero() {
 			timer.Reset(max(due.Sub(now), 0))

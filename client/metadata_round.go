@@ -20,6 +20,7 @@ type round struct {
 	selection
 	results chan metadataResult // buffered for all candidates, so Done never blocks
 	began   time.Time
+	last    int32 // the broker that was tried last
 	errs    []error
 }
 
@@ -34,8 +35,8 @@ func (m *metadata) begin(now time.Time) *round {
 		c.log.Debug("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the bootstrap servers", "seeds", c.cfg.Seeds)
 	}
 	r := &round{began: now}
-	if !m.refresh.Wanted() {
-		m.full = true // a refresh for metadata.max.age.ms covers all topics
+	if !m.refresh.Wanted() || m.refresh.Age(now) >= c.cfg.MetadataMaxAge {
+		m.full = true // a refresh for metadata.max.age.ms covers all topics, also while a missing one is polled
 	}
 	r.selection = m.selectTopics(now, m.full || startOver)
 	m.full = false
@@ -53,7 +54,8 @@ func (m *metadata) begin(now time.Time) *round {
 			seeds = append(seeds, machine.SeedID(i))
 		}
 	}
-	brokers := machine.Brokers{Known: known, Connected: c.metadataConnections(), Silent: c.timedOutBrokers(), Seeds: seeds}
+	silent := append(c.timedOutBrokers(), c.lateBrokers(now)...)
+	brokers := machine.Brokers{Known: known, Connected: c.metadataConnections(), Silent: silent, Seeds: seeds}
 	if m.refresh.Doubts() {
 		brokers.Doubted = []int32{m.source}
 		if m.source < 0 { // a bootstrap server, whose link has got the broker's id since
@@ -61,6 +63,10 @@ func (m *metadata) begin(now time.Time) *round {
 		}
 	}
 	candidates := brokers.Candidates(c.cfg.Rebootstrap, startOver, &m.refresh.Rand)
+	if startOver && m.cluster != "" { // the bootstrap servers may be those that another cluster has taken
+		brokers.Seeds, brokers.Connected = nil, nil
+		candidates = append(candidates, brokers.Candidates(false, false, &m.refresh.Rand)...)
+	}
 	r.Round, r.results = machine.NewRound(now, candidates), make(chan metadataResult, len(candidates))
 	m.refresh.Started(now)
 	return r
@@ -95,6 +101,9 @@ func (c *Client) metadataConnections() []int32 {
 
 // sendNext sends the Metadata request to the round's next candidate, if that is due.
 func (m *metadata) sendNext(now time.Time, r *round) {
+	if l := m.c.existing(r.last, core.Metadata); l != nil && r.last >= 0 && l.lateFor(now) > 0 {
+		r.Hurry(now)
+	}
 	broker, due := r.Next(now, func(id int32) bool {
 		l := m.c.existing(id, core.Metadata)
 		return l != nil && l.inBackoff(now)
@@ -102,6 +111,7 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 	if !due {
 		return
 	}
+	r.last = broker
 	topics, create := r.names, r.create
 	call := &core.Call{Key: wire.KeyMetadata, MinVersion: 1}
 	call.Append = func(dst []byte, version int16) ([]byte, error) {
@@ -115,7 +125,7 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 		return req.AppendTo(dst, version)
 	}
 	call.Done = func(reply core.Reply) { r.results <- metadataResult{broker, reply} }
-	m.c.issue(broker, core.Metadata, call)
+	m.c.issueUnordered(broker, core.Metadata, call)
 	if m.top.Load().At.IsZero() {
 		m.firstLink.Store(m.c.existing(broker, core.Metadata))
 		m.mu.Lock()
@@ -150,6 +160,14 @@ func (m *metadata) handleResult(r *round, a metadataResult) *round {
 // roundFailed records that the round has ended with err.
 func (m *metadata) roundFailed(err error) {
 	now := time.Now()
+	if wrong, ok := errors.AsType[*wrongClusterError](err); ok {
+		m.strand(now, wrong)
+	}
+	_, reported := errors.AsType[*dialError](err) // by its link
+	if !Retriable(err) && !reported && !errors.Is(err, ErrClosed) {
+		m.c.waits.warn("kafka: cannot get metadata", "cause", causeOf(err), "error", err)
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.full = true
@@ -160,9 +178,12 @@ func (m *metadata) roundFailed(err error) {
 	m.changed.Notify()
 }
 
-// roundError picks the error that represents a failed round. An authentication failure comes first, because the other
-// brokers will fail in the same way. Next is the last retriable error, and then the first error.
+// roundError picks the error that represents a failed round. Another cluster comes first. Next is an authentication
+// failure, because the other brokers will fail in the same way, then the last retriable error, and then the first error.
 func roundError(errs []error) error {
+	if wrong, ok := errors.AsType[*wrongClusterError](errors.Join(errs...)); ok {
+		return &OpError{Op: "Metadata", Partition: -1, Attempts: 1, Hint: wrongClusterHint, Err: wrong}
+	}
 	for _, err := range errs {
 		if errors.Is(err, ErrAuth) {
 			return err
@@ -213,6 +234,11 @@ func (m *metadata) applyResponse(r *round, a metadataResult) error {
 		return err
 	}
 	m.c.checkAddresses(before, next)
+	if tp, found := next.wentBack(before); found {
+		m.c.waits.warn("kafka: leader epochs have gone back, as after a restore from a backup; the client follows the "+
+			"cluster, and records and offsets that were written since the backup are lost", "cluster", next.ClusterID,
+			"topic", tp.Topic, "partition", tp.Partition)
+	}
 	m.c.traffic.metadataUpdates.Add(1)
 	m.observe(MetadataEvent{Topology: next, Took: now.Sub(r.began)})
 	return nil
@@ -237,6 +263,10 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	}
 	next := m.top.Load().merge(now, resp, func(topic string) bool { return m.topics[topic] != nil })
 	complete := m.recordResult(now, next, s)
+	if next.disputed {
+		complete, m.full = false, true // ask another broker
+	}
+	m.stranded.Store(nil)
 	m.refresh.Succeeded(now, complete, !s.partial)
 	m.lastErr = nil
 	m.failing = time.Time{}
@@ -249,23 +279,4 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 
 func (m *metadata) failure(broker int32, err error, hint string) error {
 	return m.c.brokerError(wire.KeyMetadata, broker, err, hint)
-}
-
-// checkCluster pins the first cluster id that it sees, and rejects any other. An address may be reassigned to a broker
-// of another cluster, and records must not go there. The caller holds m.mu.
-func (m *metadata) checkCluster(broker int32, id *string) error {
-	if !m.c.cfg.CheckCluster || id == nil {
-		return nil
-	}
-	if m.cluster == "" {
-		m.cluster = *id
-	}
-	if m.cluster == *id {
-		return nil
-	}
-	if l := m.c.existing(broker, core.Metadata); l != nil {
-		l.retire()
-	}
-	return m.failure(broker, fmt.Errorf("%w: it says cluster %s, this client belongs to %s", ErrWrongCluster, *id, m.cluster),
-		"an address of the old cluster is used by another one now; correct bootstrap.servers, or set metadata.cluster.check.enable=false if that is intended")
 }

@@ -60,14 +60,15 @@ func Dialer(dial func(ctx context.Context, network, addr string) (net.Conn, erro
 	return func(c *Config) { c.Dialer = dial }
 }
 
-// TLS encrypts connections. nil means the system's roots and a checked host name. The configuration is cloned
-// for each connection and ServerName is set to the broker's host when it is empty.
+// TLS encrypts connections. nil means the ssl.* properties, or else the system's roots and a checked host name. The
+// configuration is cloned for each connection and ServerName is set to the broker's host when it is empty.
 func TLS(config *tls.Config) Option {
 	return func(c *Config) {
-		if config == nil {
-			config = &tls.Config{MinVersion: tls.VersionTLS12}
-		}
 		c.TLS = config
+		if config == nil {
+			c.defaultTLS = &tls.Config{MinVersion: tls.VersionTLS12}
+			c.TLS = c.defaultTLS
+		}
 		c.Security = security(true, c.Security.UsesSASL())
 	}
 }

@@ -127,18 +127,19 @@ func endedBy(cause, last error) error {
 
 // attempt sends a request to one broker once, and decodes the response.
 func (c *Client) attempt(ctx context.Context, broker int32, to Target, req message.Request) (message.Response, error) {
-	timeout := to.timeout
-	if timeout <= 0 {
-		timeout = c.cfg.RequestTimeout
+	call := core.Call{Key: req.Key(), MinVersion: to.minVersion, MaxVersion: to.maxVersion, Append: req.AppendTo,
+		Timeout: to.timeout, CoordinatorKind: int8(to.coord), CoordinatorKey: to.key}
+	var reply core.Reply
+	var err error
+	if to.kind == toAny && onlyReads(call.Key) {
+		broker, reply, err = c.askAny(ctx, broker, call)
+	} else {
+		reply, err = c.issueAndWait(ctx, broker, to.purpose, &call)
 	}
-	if d, ok := ctx.Deadline(); ok {
-		timeout = max(min(timeout, time.Until(d)), time.Millisecond)
-	}
-	reply, err := c.issueAndWait(ctx, broker, to.purpose, &core.Call{Key: req.Key(), MinVersion: to.minVersion, MaxVersion: to.maxVersion,
-		Append: req.AppendTo, Timeout: timeout})
 	if err != nil {
 		return nil, err
 	}
+
 	resp := req.NewResponse()
 	if err := c.decode(broker, reply, resp); err != nil {
 		return nil, err
@@ -149,11 +150,12 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 	return resp, nil
 }
 
-// issueAndWait issues a call and waits for its reply. If ctx ends first, a later response is dropped.
+// issueAndWait issues a call and waits for its reply. If ctx ends first, a call that is still queued is not sent,
+// and a later response is dropped. The connection stays open, because others share it.
 func (c *Client) issueAndWait(ctx context.Context, broker int32, p core.Purpose, call *core.Call) (core.Reply, error) {
 	done := make(chan core.Reply, 1)
 	call.Done = func(r core.Reply) { done <- r }
-	c.issue(broker, p, call)
+	l := c.issueUnordered(broker, p, call)
 	select {
 	case r := <-done:
 		return r, r.Err
@@ -163,8 +165,12 @@ func (c *Client) issueAndWait(ctx context.Context, broker int32, p core.Purpose,
 	case r := <-done: // prefer a reply that arrived at the same moment
 		return r, r.Err
 	default:
-		return core.Reply{}, context.Cause(ctx)
 	}
+
+	// A change that was only canceled stays ahead of the caller's next one.
+	overdue := ctx.Err() == context.DeadlineExceeded || onlyReads(call.Key)
+	l.withdraw(call, context.Cause(ctx), overdue)
+	return core.Reply{}, context.Cause(ctx)
 }
 
 // invalidate drops the cached coordinator or refreshes metadata, if err shows that they are stale.
@@ -237,39 +243,4 @@ func (c *Client) leader(ctx context.Context, to Target) (int32, error) {
 		return -1, fmt.Errorf("%w: topic %q has %d partitions, there is no partition %d", errcode.UnknownTopicOrPartition, to.topic, n, to.partition)
 	}
 	return leader, nil
-}
-
-// anyBroker chooses the least loaded broker with an open metadata connection, or else a random one that is not in
-// back-off.
-//
-// It never chooses a bootstrap server. The first Metadata response renames or closes that link, so a later call with
-// its id would open a second connection.
-func (c *Client) anyBroker(ctx context.Context) (int32, error) {
-	top, err := c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, "no broker has responded")
-	if err != nil {
-		return -1, err
-	}
-	best, load := int32(-1), -1
-	for _, id := range c.metadataConnections() {
-		_, known := top.Brokers[id]
-		if l := c.existing(id, core.Metadata); l != nil && known {
-			if up, n := l.connected(); up && (load < 0 || n < load) {
-				best, load = id, n
-			}
-		}
-	}
-	if load >= 0 {
-		return best, nil
-	}
-	nodes := top.Nodes()
-	c.randMu.Lock()
-	first := c.rand.Intn(len(nodes))
-	c.randMu.Unlock()
-	for i := range nodes {
-		id := nodes[(first+i)%len(nodes)].ID
-		if l := c.existing(id, core.Metadata); l == nil || !l.inBackoff(time.Now()) {
-			return id, nil
-		}
-	}
-	return nodes[first].ID, nil
 }

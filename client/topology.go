@@ -32,9 +32,8 @@ type Partition struct {
 	Offline     []int32
 	Err         errcode.Code // LEADER_NOT_AVAILABLE and such; None when fine
 
-	// tentative is set if LeaderEpoch came without a topic id. It may then belong to a deleted topic of the same name.
-	tentative bool
-	disputes  uint8 // responses in a row that named a lower epoch
+	hinted  bool     // LeaderEpoch is from a Produce or Fetch response, whose older versions have no topic id
+	dispute *dispute // nil unless the last response named a lower epoch
 }
 
 // Topic is what metadata says of one topic. ID is zero when the broker is too old for topic ids (before 2.8).
@@ -73,6 +72,8 @@ type Topology struct {
 
 	topics map[string]*Topic
 	ids    map[wire.UUID]*Topic
+
+	disputed bool // the latest response had a lower leader epoch than the known one, for a topic with an id
 }
 
 // newTopology returns the empty topology that a client starts with.

@@ -48,7 +48,8 @@ func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep fun
 		if name == "" || !keep(name) {
 			continue
 		}
-		next.topics[name] = mergeTopic(t.topics[name], name, received)
+		next.topics[name] = mergeTopic(now, t.topics[name], name, received)
+		next.disputed = next.disputed || next.topics[name].disputed()
 	}
 	for _, topic := range next.topics {
 		if !topic.ID.IsZero() {
@@ -68,7 +69,7 @@ func (t *Topology) nameOf(received *message.MetadataResponseTopic) string {
 	return ""
 }
 
-func mergeTopic(old *Topic, name string, received *message.MetadataResponseTopic) *Topic {
+func mergeTopic(now time.Time, old *Topic, name string, received *message.MetadataResponseTopic) *Topic {
 	topic := &Topic{Name: name, ID: received.TopicId, Internal: received.IsInternal, Err: errcode.Code(received.ErrorCode)}
 	same := old != nil && (old.ID == topic.ID || old.ID.IsZero() || topic.ID.IsZero())
 	if topic.Err != errcode.None {
@@ -87,10 +88,9 @@ func mergeTopic(old *Topic, name string, received *message.MetadataResponseTopic
 			continue
 		}
 		fresh := Partition{ID: p.PartitionIndex, Leader: p.LeaderId, LeaderEpoch: p.LeaderEpoch,
-			Replicas: p.ReplicaNodes, ISR: p.IsrNodes, Offline: p.OfflineReplicas, Err: errcode.Code(p.ErrorCode),
-			tentative: topic.ID.IsZero()}
+			Replicas: p.ReplicaNodes, ISR: p.IsrNodes, Offline: p.OfflineReplicas, Err: errcode.Code(p.ErrorCode)}
 		if same {
-			fresh = mergePartition(old.Partition(fresh.ID), fresh)
+			fresh = mergePartition(now, old.Partition(fresh.ID), fresh, !old.ID.IsZero() && !topic.ID.IsZero())
 		}
 		topic.Partitions = append(topic.Partitions, fresh)
 	}
@@ -98,25 +98,65 @@ func mergeTopic(old *Topic, name string, received *message.MetadataResponseTopic
 	return topic
 }
 
-// disputesToYield is how many consecutive responses must have a lower leader epoch before it replaces a tentative one.
-// Repeated refreshes go to different brokers (machine.Refresh.Doubts).
-const disputesToYield = 3
+// dispute counts the responses in a row that have named a lower leader epoch than the known one.
+type dispute struct {
+	responses int
+	since     time.Time
+}
+
+const (
+	// disputesToYield is how many of them replace the known epoch. Repeated refreshes go to different brokers
+	// (machine.Refresh.Doubts).
+	disputesToYield = 3
+	// disputeTime is how long they must last if the topic is known to be the same. Brokers that only lag catch up sooner.
+	disputeTime = 15 * time.Second
+	// hintDisputeTime replaces it for an epoch that no Metadata response has confirmed.
+	hintDisputeTime = 3 * time.Second
+)
 
 // mergePartition chooses between the known state of a partition and that in a response. A lower leader epoch usually
-// means that the broker's metadata is stale. But epochs restart at 0 in a recreated topic. Without a topic id, only
-// repetition tells the two apart.
-func mergePartition(known *Partition, fresh Partition) Partition {
+// means that the broker's metadata is stale. But epochs also go back when a cluster is restored from a backup, and
+// restart at 0 in a recreated topic, which may have no id. Only repetition tells these apart.
+func mergePartition(now time.Time, known *Partition, fresh Partition, sameID bool) Partition {
 	if known == nil || fresh.LeaderEpoch < 0 || fresh.LeaderEpoch >= known.LeaderEpoch {
 		return fresh
 	}
+
+	d := dispute{since: now}
+	if known.dispute != nil {
+		d = *known.dispute
+	}
+	d.responses++
+	patience := disputeTime
+	if !sameID {
+		patience = 0
+	} else if known.hinted {
+		patience = hintDisputeTime
+	}
+	if d.responses >= disputesToYield && now.Sub(d.since) >= patience {
+		return fresh
+	}
 	kept := *known
-	if kept.tentative {
-		kept.disputes++
-		if kept.disputes == disputesToYield {
-			return fresh
+	kept.dispute = &d
+	return kept
+}
+
+func (t *Topic) disputed() bool {
+	return !t.ID.IsZero() && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.dispute != nil })
+}
+
+// wentBack returns a partition whose leader epoch is lower than before, although its topic has the same id.
+func (t *Topology) wentBack(before *Topology) (_ TopicPartition, found bool) {
+	for id, topic := range t.ids {
+		for _, p := range topic.Partitions {
+			old := before.ids[id].Partition(p.ID)
+			confirmed := old != nil && !old.hinted
+			if confirmed && p.LeaderEpoch >= 0 && p.LeaderEpoch < old.LeaderEpoch {
+				return TopicPartition{Topic: topic.Name, Partition: p.ID}, true
+			}
 		}
 	}
-	return kept
+	return TopicPartition{}, false
 }
 
 // withLeaders is the topology after the hints of a produce or fetch response (KIP-951), or t itself when no hint is
@@ -155,7 +195,7 @@ func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topo
 		p.Leader = h.Leader
 		p.LeaderEpoch = h.Epoch
 		p.Err = errcode.None
-		p.tentative, p.disputes = true, 0 // older versions of a response name the topic, and not its id
+		p.hinted, p.dispute = true, nil
 	}
 	return next
 }

@@ -56,17 +56,18 @@ func TestLeaderEpochsNeverGoBack(t *testing.T) {
 	require.Len(t, again.Brokers, 1)
 }
 
-func TestRepeatedLowerEpochCountsOnlyIfNoTopicIDVouchesForTheHigher(t *testing.T) {
-	// epochsAfter returns the known epoch after each response.
+func TestRepeatedLowerEpochCountsLaterIfATopicIDVouchesForTheHigher(t *testing.T) {
+	// epochsAfter returns the known epoch after each response. They are two seconds apart.
 	epochsAfter := func(top *Topology, id byte, responses ...int32) (epochs []int32) {
-		for _, said := range responses {
-			top = top.merge(t0, responseOf([]int32{1}, topicOf("a", id, 0, said)), every)
+		for i, said := range responses {
+			top = top.merge(t0.Add(time.Duration(i)*2*time.Second), responseOf([]int32{1}, topicOf("a", id, 0, said)), every)
 			_, epoch, _ := top.Leader("a", 0)
 			epochs = append(epochs, epoch)
 		}
 		return epochs
 	}
 	require.Equal(t, []int32{7, 7, 7, 7, 7}, epochsAfter(newTopology(), 1, 7, 1, 1, 1, 1), "with an id")
+	require.Equal(t, []int32{7, 7, 7, 7, 7, 7, 7, 7, 7, 1}, epochsAfter(newTopology(), 1, 7, 1, 1, 1, 1, 1, 1, 1, 1, 1), "restored")
 	require.Equal(t, []int32{7, 7, 7, 1, 1}, epochsAfter(newTopology(), 0, 7, 1, 1, 1, 1), "without an id")
 	require.Equal(t, []int32{7, 7, 7, 7, 7, 7}, epochsAfter(newTopology(), 0, 7, 1, 1, 7, 1, 1), "not in a row")
 

@@ -62,9 +62,8 @@ func (t *waitTable) init(c *Client) {
 	t.Classify = classify
 	t.log.To = c.log
 	t.log.SimilarTopic = func(name string) string {
-		ctx, cancel := context.WithCancel(c.ctx) // a deadline would close the connection that other requests share
+		ctx, cancel := context.WithTimeout(c.ctx, waitsEvery)
 		defer cancel()
-		defer time.AfterFunc(waitsEvery, cancel).Stop()
 		return similarTopic(ctx, c, name)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 )
 
@@ -20,6 +21,7 @@ type Health struct {
 	// Stuck is how long records have waited while the application made no move: no handler returned, no loop went on,
 	// and no delivery was acknowledged or renewed. Waits that you chose do not count, nor do the consumer's own waits
 	// for the cluster. It is exact to within 5 s, and zero in a share group, whose members do not know what is waiting.
+	// It also grows while the client reaches only another cluster (client.ErrWrongCluster), which a restart may cure.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows
 	// meanwhile, but a restart does not help. So a liveness probe should pass while Outage is positive.
@@ -43,6 +45,9 @@ type Health struct {
 // Health returns the state of the consumer. It covers the retry topics, sends no request and does not block.
 func (c *Consumer) Health() Health {
 	h, _ := c.health()
+	if wrong := seam.WrongClusterFor(c.cl); wrong > 0 {
+		h.Stuck, h.Outage = max(h.Stuck, wrong), 0
+	}
 	return h
 }
 

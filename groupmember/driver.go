@@ -191,6 +191,7 @@ func (m *Member) issue(req *machine.Request) {
 	}
 	seam.Issue(m.cl, req.Broker, purpose, &seam.Call{
 		Key: req.Body.Key(), MinVersion: req.MinVersion, Timeout: req.Timeout, Append: req.Append,
+		CoordinatorKey: m.cfg.GroupID,
 		Done: func(r seam.Reply) {
 			if req.Held {
 				m.held.Add(-1)

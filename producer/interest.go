@@ -59,6 +59,43 @@ func (p *Producer) interestIn(name string) *interest {
 	return it
 }
 
+// wakeUps counts the lookups of idle topics that have followed each other without a pause.
+type wakeUps struct {
+	inARow int
+	ended  time.Time // the last of them
+}
+
+// sweepAfter is how many of those show that the program goes through its topics, one after the other.
+const sweepAfter = 4
+
+// noteWakeUp records that a record has waited for the view of an idle topic. If the program spends its time on such
+// waits, one request gets the views of all other idle topics.
+func (p *Producer) noteWakeUp(began time.Time) {
+	p.topicsMu.Lock()
+	defer p.topicsMu.Unlock()
+	now, w := time.Now(), &p.wakeUps
+	pause := began.Sub(w.ended)
+	w.ended = now
+	switch {
+	case pause > now.Sub(began):
+		w.inARow = 1
+	case pause >= 0: // otherwise it has run beside the last one
+		w.inARow++
+	}
+	if w.inARow != sweepAfter || p.wanted == nil {
+		return
+	}
+
+	var idle []string
+	for name := range *p.topics.Load() {
+		if p.wanted[name] == nil {
+			p.wanted[name] = &interest{triedAt: now}
+			idle = append(idle, name)
+		}
+	}
+	seam.AddKnownTopics(p.cl, idle...)
+}
+
 // dropUnwanted stops tracking a topic that is no longer needed. The caller holds topicsMu.
 func (p *Producer) dropUnwanted(name string, it *interest) {
 	if it.calls == 0 && !it.used && time.Since(it.triedAt) >= idleTopic {

@@ -41,6 +41,7 @@ type Producer struct {
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
 	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu
+	wakeUps   wakeUps              // under topicsMu
 	unknown   map[string]*trouble  // topics that calls have needed, and that have no metadata; under topicsMu
 	topics    atomic.Pointer[map[string]*topic]
 	lastTopic atomic.Pointer[topic] // the last topic used, to save a map lookup

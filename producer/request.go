@@ -20,6 +20,9 @@ type request struct {
 	m     *machine.Request
 	call  seam.Call
 	reply seam.Reply
+	// broker and parts are for moved, which may run while the batches of a revoked request are reused.
+	broker int32
+	parts  []*part
 	// written is issued, begun or revoked. A request can be revoked until the connection begins to write it.
 	written atomic.Int32
 }
@@ -51,6 +54,7 @@ func (l *loop) send(mr *machine.Request) {
 		mr.Owner = r
 		r.call.AppendVec = r.appendTo
 		r.call.Done = r.done
+		r.call.Moved = r.moved
 	}
 	p := l.p
 	r.call.Key = wire.KeyProduce
@@ -61,12 +65,14 @@ func (l *loop) send(mr *machine.Request) {
 	if p.txnID != nil {
 		l.boundVersions(&r.call)
 	}
+	r.broker, r.parts = mr.Broker, r.parts[:0]
 	mixed := false
 	first := topicOf(mr.Batches[0])
 	for _, mb := range mr.Batches {
 		t := topicOf(mb)
 		mixed = mixed || t != first
 		b := batchOf(mb)
+		r.parts = append(r.parts, b.part)
 		l.rebuild(b)
 		b.topicID = *t.id.Load()
 		if b.topicID.IsZero() {
@@ -169,6 +175,25 @@ func (r *request) done(reply seam.Reply) {
 	}
 	r.reply = reply
 	r.p.loop.replied(r)
+}
+
+// moved is the request's seam.Call.Moved. Without idempotence a retry can duplicate records, and some services move
+// leaders while writes succeed. So the broker must then have left the cluster, and each partition needs a new leader.
+func (r *request) moved() bool {
+	top, idempotent := r.p.cl.Topology(), r.p.cfg.Idempotence
+	if _, listed := top.Brokers[r.broker]; listed && !idempotent {
+		return false
+	}
+	for _, pt := range r.parts {
+		now := top.Topic(pt.topic.name).Partition(pt.index)
+		if now == nil || now.Leader == r.broker {
+			return false
+		}
+		if now.Leader < 0 && !idempotent {
+			return false
+		}
+	}
+	return true
 }
 
 // revoke cancels a request, unless the connection has begun to write it. The machine is told in the next step. The

@@ -178,6 +178,7 @@ func (p *Producer) refreshStale(ctx context.Context, t *topic) {
 	if !t.stale.Load() {
 		return
 	}
+	defer p.noteWakeUp(time.Now())
 	p.want(t.name, false)
 	brief, cancel := context.WithTimeout(ctx, staleWait)
 	defer cancel()

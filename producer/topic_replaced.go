@@ -27,7 +27,7 @@ func (t *topic) detectReplacement(known *client.Topic, version int64) bool {
 	}
 	parts := *t.parts.Load()
 	for i := range known.Partitions {
-		// The client lowers a leader epoch only when it concludes that the topic was recreated.
+		// The client lowers a leader epoch only when it concludes that the topic was recreated or restored.
 		if kp := &known.Partitions[i]; int(kp.ID) < len(parts) && kp.LeaderEpoch >= 0 && kp.LeaderEpoch < parts[kp.ID].epoch {
 			return true
 		}
@@ -43,7 +43,7 @@ func (t *topic) detectReplacement(known *client.Topic, version int64) bool {
 
 // restart resets the partitions of a recreated topic. The caller must then set the leader of each.
 func (l *loop) restart(t *topic) {
-	l.p.cl.Logger().Info("kafka: the topic seems to have been created again, and the producer goes on with the new one",
+	l.p.cl.Logger().Info("kafka: the topic seems to have been created again or restored, and the producer goes on with the new one",
 		"topic", t.name)
 	t.fewer = 0
 	t.limit.Forget()

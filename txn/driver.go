@@ -182,6 +182,7 @@ func (s *Session) issue(r *machine.Request) {
 	a := r.Owner.(*attempt)
 	clientseam.Issue(s.cl, r.Broker, clientseam.Transactions, &clientseam.Call{
 		Key: r.Body.Key(), MinVersion: r.MinVersion, MaxVersion: r.MaxVersion, Timeout: r.Timeout,
+		CoordinatorKind: int8(r.Coordinator.Kind), CoordinatorKey: r.Coordinator.Key,
 		Append: func(dst []byte, version int16) ([]byte, error) {
 			if !a.state.CompareAndSwap(issued, begun) {
 				return dst, errRevoked

@@ -101,6 +101,15 @@ func (f *Inflight[T]) Oldest() (s Sent[T], ok bool) {
 	return f.ring[f.head], true
 }
 
+// Values returns the Value of each request, oldest first.
+func (f *Inflight[T]) Values() []T {
+	values := make([]T, f.n)
+	for i := range values {
+		values[i] = f.at(i).Value
+	}
+	return values
+}
+
 func (f *Inflight[T]) pop() Sent[T] {
 	s := f.ring[f.head]
 	f.ring[f.head] = Sent[T]{} // let go of the driver's value

@@ -24,6 +24,13 @@ func NewRound(now time.Time, candidates []int32) Round {
 // Due returns when to try the next candidate. Zero means only after a request has failed.
 func (r *Round) Due() time.Time { return r.due }
 
+// Hurry makes the next candidate due now, because the broker that was tried last is silent.
+func (r *Round) Hurry(now time.Time) {
+	if r.due.After(now) {
+		r.due = now
+	}
+}
+
 // Next returns the broker to try now, if any. It skips brokers in reconnect back-off (resting) while there are others,
 // so that a round does not wait for a dead broker.
 func (r *Round) Next(now time.Time, resting func(broker int32) bool) (broker int32, ok bool) {

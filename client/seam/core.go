@@ -1,6 +1,7 @@
 package seam
 
 import (
+	"context"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -53,6 +54,15 @@ func Issue(cl *client.Client, broker int32, p Purpose, call *Call) {
 	hooks.Of(cl).Issue(broker, p, call)
 }
 
+// IssueAndWait is Issue for a caller that waits, and sets call.Done itself. If ctx ends first, a request that is not
+// written yet is withdrawn. A later call may then overtake it.
+func IssueAndWait(ctx context.Context, cl *client.Client, broker int32, p Purpose, call *Call) (Reply, error) {
+	return hooks.IssueAndWait(ctx, cl, broker, p, call)
+}
+
+// WrongClusterFor returns for how long the client has reached only another cluster than its own, or zero.
+func WrongClusterFor(cl *client.Client) time.Duration { return hooks.WrongClusterFor(cl) }
+
 // Connect begins to open the connection of a broker and purpose, for a call that will follow soon. It makes one attempt,
 // and does not block.
 func Connect(cl *client.Client, broker int32, p Purpose) { hooks.Of(cl).Connect(broker, p) }
@@ -81,6 +91,9 @@ func NewBudget(limit int64) *Budget { return core.NewBudget(limit) }
 
 // AddTopics makes the client track the metadata of these topics, and request it soon. It does not block.
 func AddTopics(cl *client.Client, names ...string) { hooks.Of(cl).AddTopics(names...) }
+
+// AddKnownTopics is AddTopics for topics that have existed. Only NeedTopics lets a request create them again.
+func AddKnownTopics(cl *client.Client, names ...string) { hooks.AddKnownTopics(cl, names) }
 
 // RemoveTopics undoes one AddTopics of each name.
 func RemoveTopics(cl *client.Client, names ...string) { hooks.Of(cl).RemoveTopics(names...) }

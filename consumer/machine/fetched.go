@@ -288,7 +288,7 @@ func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcod
 		f.reset(p, "the offset is out of range", &RangeError{p.TopicPartition, p.next.Offset, p.logStart, p.highWatermark}, eff)
 	case errcode.OffsetNotAvailable, errcode.UnknownLeaderEpoch, errcode.UnknownServerError:
 		f.retry(p, now, b.id, code, false, eff)
-		eff.Refresh = eff.Refresh || (code == errcode.UnknownLeaderEpoch && p.topicID.IsZero()) // see lookupError
+		eff.Refresh = eff.Refresh || code == errcode.UnknownLeaderEpoch // see lookupError
 	case errcode.TopicAuthorizationFailed:
 		f.retry(p, now, b.id, code, true, eff)
 		eff.Refresh = true

@@ -193,7 +193,7 @@ func (f *Fetcher) lookupError(p *partition, now time.Time, broker int32, code er
 		f.retry(p, now, broker, code, true, eff)
 	case errcode.OffsetNotAvailable, errcode.UnknownLeaderEpoch, errcode.UnknownServerError:
 		f.retry(p, now, broker, code, false, eff)
-		eff.Refresh = eff.Refresh || code == errcode.UnknownLeaderEpoch // the epoch may be that of a deleted topic
+		eff.Refresh = eff.Refresh || code == errcode.UnknownLeaderEpoch // the epoch may be that of a deleted topic, or from before a restore
 	default:
 		if !code.Retriable() {
 			f.halt(p, fmt.Errorf("looking up a position: %w", code), eff)

@@ -44,12 +44,16 @@ func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	if p.preferred >= 0 && !f.view.Broker(p.preferred) {
 		p.dropPreferred(eff)
 	}
-	// Brokers learn of changes at different times, so ignore a lower leader epoch. Without topic ids it may belong to a
-	// new topic; then trust the client, which has accepted it.
+	// Brokers learn of changes at different times, so ignore a lower leader epoch while the known leader works. Otherwise
+	// trust the client, which has accepted it: the cluster was restored, or a topic without an id was created again.
 	l := f.view.Leader(p.TopicPartition)
 	olderEpoch := l.Epoch >= 0 && l.Epoch < p.leaderEpoch
-	if l.Broker < 0 || (olderEpoch && !p.topicID.IsZero()) {
+	works := !p.topicID.IsZero() && p.failing.IsZero()
+	if l.Broker < 0 || (olderEpoch && works) {
 		return
+	}
+	if l.Broker != p.leader {
+		p.busy = false // the old leader may never respond to its lookup
 	}
 	elected := l.Epoch >= 0 && l.Epoch != p.leaderEpoch
 	if l.Broker != p.leader || elected {

@@ -76,6 +76,13 @@ type Call struct {
 	// NoResponse is set for requests without a response (Produce with acks=0). Done then runs when the socket has taken
 	// the bytes.
 	NoResponse bool
+	// CoordinatorKind and CoordinatorKey name the group or transactional id whose coordinator the call is for, and
+	// Moved reports whether the call's partitions have other leaders. If a broker is silent, its connection is closed
+	// before the timeout once all its calls belong to another one. A call with neither does when its broker has left the
+	// metadata. Moved may run at any time before Done. It must not block, and may call only Client.Topology.
+	CoordinatorKind int8
+	CoordinatorKey  string
+	Moved           func() bool
 	// Done receives the reply, exactly once. It runs on the connection's reader goroutine after a response, on its
 	// writer goroutine after a failure, or inside Issue if the call is rejected at once. It must not block, but may
 	// call Issue.
@@ -97,6 +104,8 @@ type CallState struct {
 	Write       uint64 // number of the socket write that contained it
 	Start       int64  // its offset in that write
 	Responded   int64  // bytes of the link's requests that had their responses when it was written
+	Unordered   bool   // a later call may overtake it on another connection
+	Overdue     bool   // its caller has given up
 }
 
 // Reply is the outcome of a Call.

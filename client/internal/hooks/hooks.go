@@ -40,6 +40,15 @@ var Of func(cl any) Core
 // WaitsOf returns the table of waits of a *client.Client, and its log.
 var WaitsOf func(cl any) (*waits.Table, *waits.Log)
 
+// IssueAndWait is seam.IssueAndWait.
+var IssueAndWait func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error)
+
+// WrongClusterFor is seam.WrongClusterFor.
+var WrongClusterFor func(cl any) time.Duration
+
+// AddKnownTopics is seam.AddKnownTopics.
+var AddKnownTopics func(cl any, names []string)
+
 // SimilarTopic is seam.SimilarTopic.
 var SimilarTopic func(ctx context.Context, cl any, name string) string
 

@@ -85,8 +85,7 @@ func (w *worker) poll(until int64) {
 const confirmEvery = 10
 
 // confirm requests high watermarks, which is quicker than waiting for a fetch that finds nothing. It returns when to
-// call it again. The request has no deadline of its own: one that passes closes a connection that the whole client
-// shares. While it hangs, fetches confirm the other partitions.
+// call it again. While the request hangs, fetches confirm the other partitions.
 func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again int64) {
 	switch {
 	case len(partitions) == 0 || w.confirming:

@@ -1,0 +1,121 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// recheckLate is how often a request that any broker could serve checks whether its broker is late.
+const recheckLate = lateAfter / 4
+
+// onlyReads reports whether a request may go to two brokers at once. An unused producer id does no harm.
+func onlyReads(key wire.Key) bool {
+	switch key {
+	case wire.KeyMetadata, wire.KeyFindCoordinator, wire.KeyApiVersions, wire.KeyInitProducerId, wire.KeyOffsetFetch:
+		return true
+	}
+	return strings.HasPrefix(key.String(), "Describe") || strings.HasPrefix(key.String(), "List")
+}
+
+// anyBroker waits for the list of brokers, and chooses one.
+func (c *Client) anyBroker(ctx context.Context) (int32, error) {
+	top, err := c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, "no broker has responded")
+	if err != nil {
+		return -1, err
+	}
+	id, found := c.chooseBroker(top, c.lateBrokers(time.Now()))
+	if !found {
+		id, _ = c.chooseBroker(top, nil)
+	}
+	return id, nil
+}
+
+// chooseBroker returns the least loaded broker with an open metadata connection, or else a random one that is not in
+// back-off. It returns none of avoid.
+//
+// It never chooses a bootstrap server. The first Metadata response renames or closes that link, so a later call with
+// its id would open a second connection.
+func (c *Client) chooseBroker(top *Topology, avoid []int32) (id int32, found bool) {
+	nodes := slices.DeleteFunc(top.Nodes(), func(n Node) bool { return slices.Contains(avoid, n.ID) })
+	if len(nodes) == 0 {
+		return -1, false
+	}
+
+	best, load := int32(-1), -1
+	for _, node := range nodes {
+		if l := c.existing(node.ID, core.Metadata); l != nil {
+			if up, n := l.connected(); up && (load < 0 || n < load) {
+				best, load = node.ID, n
+			}
+		}
+	}
+	if load >= 0 {
+		return best, true
+	}
+
+	c.randMu.Lock()
+	first := c.rand.Intn(len(nodes))
+	c.randMu.Unlock()
+	for i := range nodes {
+		id := nodes[(first+i)%len(nodes)].ID
+		if l := c.existing(id, core.Metadata); l == nil || !l.inBackoff(time.Now()) {
+			return id, true
+		}
+	}
+	return nodes[first].ID, true
+}
+
+// maxAsked limits the brokers that one request goes to. If so many are late, the fault is probably on this side.
+const maxAsked = 3
+
+// askAny is issueAndWait for a request that only reads, and that any broker can serve. While all brokers that have
+// the request are late, it asks one more. It returns the first response, with the broker that has sent it.
+func (c *Client) askAny(ctx context.Context, broker int32, request core.Call) (int32, core.Reply, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type outcome struct {
+		metadataResult
+		err error
+	}
+	outcomes := make(chan outcome, maxAsked)
+	var asked []int32
+	ask := func(id int32) {
+		asked = append(asked, id)
+		call := request
+		go func() { // ends with ctx
+			reply, err := c.issueAndWait(ctx, id, core.Metadata, &call)
+			outcomes <- outcome{metadataResult{id, reply}, err}
+		}()
+	}
+	ask(broker)
+
+	recheck := time.NewTicker(recheckLate)
+	defer recheck.Stop()
+	for ended := 0; ; {
+		select {
+		case now := <-recheck.C:
+			late := c.lateBrokers(now)
+			if len(asked) == maxAsked || !slices.Contains(late, asked[len(asked)-1]) {
+				continue
+			}
+			if id, found := c.chooseBroker(c.Topology(), append(late, asked...)); found {
+				ask(id)
+			}
+		case o := <-outcomes:
+			ended++
+			if o.err != nil && ended < len(asked) {
+				continue
+			}
+			cancel()
+			for range len(asked) - ended { // the caller may change its request afterwards
+				<-outcomes
+			}
+			return o.broker, o.reply, o.err
+		}
+	}
+}
