@@ -100,25 +100,10 @@ type route struct {
 // onceBy is once on any connection.
 func onceBy[R message.Response](ctx context.Context, a *Admin, by route, req message.Request) (R, error) {
 	var none R
-	done := make(chan seam.Reply, 1)
-	timeout := a.cl.Config().RequestTimeout
-	if end, ok := ctx.Deadline(); ok {
-		timeout = max(min(timeout, time.Until(end)), time.Millisecond)
-	}
-	seam.Issue(a.cl, by.broker, by.purpose, &seam.Call{Key: req.Key(), MinVersion: by.least, MaxVersion: by.most,
-		Append: req.AppendTo, Timeout: timeout, Done: func(r seam.Reply) { done <- r }})
-	var reply seam.Reply
-	select {
-	case reply = <-done:
-	case <-ctx.Done():
-		select {
-		case reply = <-done: // prefer a reply that arrived at the same moment
-		default:
-			return none, context.Cause(ctx)
-		}
-	}
-	if reply.Err != nil {
-		return none, tooOld(reply.Err, req.Key(), by.least)
+	call := &seam.Call{Key: req.Key(), MinVersion: by.least, MaxVersion: by.most, Append: req.AppendTo}
+	reply, err := seam.IssueAndWait(ctx, a.cl, by.broker, by.purpose, call)
+	if err != nil {
+		return none, tooOld(err, req.Key(), by.least)
 	}
 	resp, err := seam.Answer(req, reply)
 	if err != nil {

@@ -79,11 +79,7 @@ func lagStep(ctx context.Context, parts int) (context.Context, func()) {
 	if !ok || parts == 1 {
 		return ctx, func() {}
 	}
-	// Cancel instead of setting a deadline. A request would time out at a deadline, which closes the connection that
-	// all groups share.
-	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(time.Until(end)/time.Duration(parts), func() { cancel(errLagStep) })
-	return ctx, func() { timer.Stop(); cancel(nil) }
+	return context.WithTimeoutCause(ctx, time.Until(end)/time.Duration(parts), errLagStep)
 }
 
 // lag describes the groups and fetches their offsets, within 1/parts of the time left. Then it lists the end offsets.

@@ -37,9 +37,8 @@ type topicSize struct {
 
 // disks requests the sizes when the page is opened. The watcher does not poll them: the response lists every replica.
 func (v *view) disks() (any, error) {
-	ctx, cancel := context.WithCancelCause(v.ctx())
-	defer cancel(nil)
-	defer time.AfterFunc(apiWait, func() { cancel(fmt.Errorf("no response within %v", apiWait)) }).Stop()
+	ctx, cancel := context.WithTimeoutCause(v.ctx(), apiWait, fmt.Errorf("no response within %v", apiWait))
+	defer cancel()
 	dirs, err := v.c.admin.DescribeLogDirs(ctx)
 	if err != nil && len(dirs) == 0 {
 		return nil, err

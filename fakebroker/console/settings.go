@@ -17,9 +17,8 @@ import (
 
 // Kept describes the topic's retention in words. It is empty if the cluster does not respond within pageWait.
 func (v *view) Kept() string {
-	ctx, cancel := context.WithCancel(v.ctx())
+	ctx, cancel := context.WithTimeout(v.ctx(), pageWait)
 	defer cancel()
-	defer time.AfterFunc(pageWait, cancel).Stop() // not a deadline, which would close the connection to a slow cluster
 	rows, err := v.c.admin.DescribeConfigs(ctx, admin.TopicConfigs(v.Name))
 	if err != nil {
 		return ""

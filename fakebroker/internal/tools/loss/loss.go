@@ -39,9 +39,8 @@ const timeout = 5 * time.Second
 // Losses returns what the change would destroy. A failed lookup is no error: the loss then says what is unknown. A
 // topic that does not exist has nothing to lose.
 func (c Change) Losses(ctx context.Context, adm *admin.Admin) []Loss {
-	ctx, cancel := context.WithCancelCause(ctx) // not a deadline, which would close the connection to a slow cluster
-	defer cancel(nil)
-	defer time.AfterFunc(timeout, func() { cancel(fmt.Errorf("no response within %v", timeout)) }).Stop()
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
+	defer cancel()
 	l := lookup{adm.SkipOffline(), time.Now()}
 	losses := slices.Concat(l.partitions(ctx, c.Partitions), l.configs(ctx, c.Configs))
 	return append(c.internal(ctx, l), losses...) // last, because a broker that hangs would use up the timeout
