@@ -90,7 +90,7 @@ type Config struct {
 
 	keyFormat, valueFormat format // how Any decodes (key.deserializer, value.deserializer)
 
-	maxBytesSet, partitionBytesSet bool // by the option or the property, perhaps to the default
+	maxBytesSet, partitionBytesSet, heartbeatSet bool // by the option or the property, perhaps to the default
 
 	retriesOf   *Consumer                // set in the consumer of the retry topics: the application's consumer
 	retryDelays map[string]time.Duration // of its topics, with retriesOf
@@ -128,7 +128,8 @@ type GroupConfig struct {
 	// consumer protocol, the broker's setting counts.
 	SessionTimeout time.Duration
 	// HeartbeatInterval is how often a member reports to the group that it is alive (heartbeat.interval.ms, 3 s). With
-	// the consumer protocol, the broker's setting counts.
+	// the consumer protocol, the broker's setting counts. That and the default are upper limits: to learn of a rebalance
+	// soon, a member sends one heartbeat a second, and five after a change. At rest it sends at most five in each interval.
 	HeartbeatInterval time.Duration
 
 	// MaxPollInterval is how long the application may take for one record of Run or Serve, or for what a loop or Poll

@@ -29,9 +29,10 @@ func Assignors(names ...string) Option { return func(c *Config) { c.Group.Assign
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.Group.SessionTimeout = d } }
 
 // HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less
-// than a third of SessionTimeout.
+// than a third of SessionTimeout. It counts only with the classic protocol, and turns the extra heartbeats off; see
+// [GroupConfig].
 func HeartbeatInterval(d time.Duration) Option {
-	return func(c *Config) { c.Group.HeartbeatInterval = d }
+	return func(c *Config) { c.Group.HeartbeatInterval, c.heartbeatSet = d, true }
 }
 
 // MaxPollInterval sets how long the application may take for the records that it has (max.poll.interval.ms).
@@ -105,6 +106,9 @@ func (c *Config) member() groupmember.Config {
 	m.RemoteAssignor = g.RemoteAssignor
 	m.SessionTimeout = g.SessionTimeout
 	m.HeartbeatInterval = g.HeartbeatInterval
+	if c.heartbeatSet {
+		groupmember.HeartbeatInterval(g.HeartbeatInterval)(&m)
+	}
 	m.RebalanceTimeout = g.MaxPollInterval
 	m.DiscoverEvery = c.DiscoverEvery
 	m.ExcludeInternal = c.ExcludeInternal

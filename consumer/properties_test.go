@@ -64,7 +64,9 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		c, err := load(map[string]string{key: def})
 		require.NoError(t, err, key)
 		want := consumer.DefaultConfig()
-		switch key { // a size that is set does not follow the link
+		switch key { // a size that is set does not follow the link, and an interval that is set is kept
+		case "heartbeat.interval.ms":
+			consumer.HeartbeatInterval(want.Group.HeartbeatInterval)(&want)
 		case "fetch.max.bytes":
 			consumer.MaxBytes(want.MaxBytes)(&want)
 		case "max.partition.fetch.bytes":
@@ -97,7 +99,8 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 	want.APITimeout, want.MaxDecompressed = 12*time.Millisecond, 13
 	want.Group.ID, want.Group.AutoCommit, want.Group.Protocol, want.Group.Assignors = "g", false, "consumer", []string{"sticky", "range"}
 	g := &want.Group
-	g.InstanceID, g.RemoteAssignor, g.SessionTimeout, g.HeartbeatInterval = "i", "uniform", 9*time.Second, 700*time.Millisecond
+	g.InstanceID, g.RemoteAssignor, g.SessionTimeout = "i", "uniform", 9*time.Second
+	consumer.HeartbeatInterval(700 * time.Millisecond)(&want)
 	g.MaxPollInterval, g.AutoCommitInterval, want.ExcludeInternal = 80*time.Second, 60*time.Millisecond, false
 	require.Equal(t, want, c)
 	consumer.Topics("orders")(&c)

@@ -113,6 +113,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	cfg.FailFast = of.FailFast
 	cfg.MaxBytes, cfg.MaxPartitionBytes = of.MaxBytes, min(of.MaxPartitionBytes, retryFetchBytes)
 	cfg.maxBytesSet = of.maxBytesSet
+	cfg.heartbeatSet = of.heartbeatSet
 	if budget := c.cl.Config().MemoryBudget; budget > 0 { // waiting retries must not take the main consumer's memory
 		cfg.MaxPartitionBytes = int(min(int64(cfg.MaxPartitionBytes), max(budget/256, 1)))
 	}

@@ -37,7 +37,9 @@ type Config struct {
 	// With ProtocolConsumer the broker has its own, group.consumer.session.timeout.ms (45 s), which should not be
 	// shorter.
 	SessionTimeout time.Duration
-	// HeartbeatInterval is the time between heartbeats (heartbeat.interval.ms, 3 s). With ProtocolConsumer the broker sets it.
+	// HeartbeatInterval is the time between heartbeats (heartbeat.interval.ms). With ProtocolConsumer the broker sets it.
+	// The default of 3 s and the broker's value are upper limits: to learn of a rebalance soon, a member sends one
+	// heartbeat a second, and five after a change. At rest it sends at most five in each interval.
 	HeartbeatInterval time.Duration
 	// RebalanceTimeout is how long a member may take to give up partitions (max.poll.interval.ms, 5 minutes).
 	RebalanceTimeout time.Duration
@@ -51,6 +53,7 @@ type Config struct {
 	OnEnd func(error)
 
 	assignorsSet bool
+	heartbeatSet bool     // by the option or the property, perhaps to the default
 	owned        bool     // a consumer owns the member and closes it; see seam.Owned
 	problems     []error  // errors of options, for Validate
 	warnings     []string // about properties that are ignored

@@ -124,7 +124,9 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 	b, err := h.protocol.heartbeat(ctx, schedule.Epoch, schedule.Unsure)
 	h.change(func() {
 		if err == nil {
-			pause = h.schedule.Answered(sent, b.epoch, time.Duration(b.intervalMs)*time.Millisecond, b.idle)
+			interval := time.Duration(b.intervalMs) * time.Millisecond
+			pause = h.schedule.Answered(sent, b.epoch, interval, b.idle)
+			pause = h.schedule.Sooner(time.Now(), pause, interval)
 		} else {
 			action, pause = h.schedule.Failed(time.Now(), err, ctx.Err() == nil && seam.Final(err))
 			if action == machine.JoinAgain {
@@ -162,7 +164,8 @@ func (h *heartbeater) send(ctx context.Context, req message.Request) (message.Re
 	}
 	h.sent = true
 	got := make(chan seam.Reply, 1)
-	seam.Issue(h.cl, h.coordinator, seam.Group, &seam.Call{Key: req.Key(), Append: req.AppendTo, Done: func(r seam.Reply) { got <- r }})
+	seam.Issue(h.cl, h.coordinator, seam.Group, &seam.Call{Key: req.Key(), Append: req.AppendTo,
+		CoordinatorKey: h.cfg.GroupID, Done: func(r seam.Reply) { got <- r }})
 	select {
 	case r := <-got:
 		if r.Err != nil {

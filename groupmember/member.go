@@ -141,6 +141,7 @@ func (c *Config) machine(of client.Config) machine.Config {
 		RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax,
 		Rack: cmp.Or(c.Rack, of.Rack), Seed: cmp.Or(of.Seed, rand.Uint64()),
 	}
+	mc.DefaultHeartbeat = !c.heartbeatSet && c.HeartbeatInterval == DefaultConfig().HeartbeatInterval
 	if mc.Protocol == machine.Auto && c.ownAssignors() {
 		mc.Protocol = machine.Classic
 	}

@@ -36,8 +36,11 @@ func RemoteAssignor(name string) Option { return func(c *Config) { c.RemoteAssig
 // SessionTimeout sets how long a member may send no heartbeat before the group drops it (session.timeout.ms, 45 s).
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.SessionTimeout = d } }
 
-// HeartbeatInterval sets the time between heartbeats (heartbeat.interval.ms, 3 s).
-func HeartbeatInterval(d time.Duration) Option { return func(c *Config) { c.HeartbeatInterval = d } }
+// HeartbeatInterval sets the time between heartbeats of the classic protocol (heartbeat.interval.ms). The member then
+// sends no extra ones; see [Config].
+func HeartbeatInterval(d time.Duration) Option {
+	return func(c *Config) { c.HeartbeatInterval, c.heartbeatSet = d, true }
+}
 
 // RebalanceTimeout sets how long giving up partitions may take (max.poll.interval.ms, 5 minutes).
 func RebalanceTimeout(d time.Duration) Option { return func(c *Config) { c.RebalanceTimeout = d } }

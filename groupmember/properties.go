@@ -14,6 +14,7 @@ func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		c.problems = append(c.problems, seam.Apply(keys, c, properties)...)
 		c.warnings = append(c.warnings, seam.Ignored(properties)...)
+		c.heartbeatSet = c.heartbeatSet || properties["heartbeat.interval.ms"] != ""
 	}
 }
 

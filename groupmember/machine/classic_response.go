@@ -47,6 +47,7 @@ func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.Join
 	c.generation.ID, c.generation.MemberID = resp.GenerationId, resp.MemberId
 	c.heard(now) // the coordinator starts the session when it responds
 	c.nextHeartbeat = now.Add(c.cfg.Heartbeat)
+	c.changedAt = now
 	if c.leaving && resp.Leader != resp.MemberId {
 		return // a leaving follower needs no assignment
 	}
@@ -88,6 +89,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 		return
 	}
 	c.phase, c.reason = stable, "assignment received"
+	c.watchForRebalance(now, req)
 	c.last, c.lastGeneration = target, c.generation.ID
 	c.finish(now, eff)
 	if gone := without(c.owned, target); len(gone) > 0 {
@@ -118,12 +120,20 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 		if code == errcode.RebalanceInProgress && c.phase == stable && c.rejoinReason == "" {
 			c.rejoinReason = "the group rebalances"
 		}
+		c.watchForRebalance(now, req)
 	case errcode.IllegalGeneration:
 		if c.phase != joining { // otherwise the JoinGroup response with the new generation is on its way
 			c.onError(now, req, code, eff)
 		}
 	default:
 		c.onError(now, req, code, eff)
+	}
+}
+
+// watchForRebalance plans an extra heartbeat, unless the member knows of a rebalance already.
+func (c *classic) watchForRebalance(now time.Time, req *Request) {
+	if c.cfg.DefaultHeartbeat && c.phase == stable && c.rejoinReason == "" {
+		c.planExtraHeartbeat(now, req, c.cfg.Heartbeat)
 	}
 }
 

@@ -248,6 +248,9 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 		c.reason = "joined"
 	}
 	c.heard(req.sent)
+	if r.MemberEpoch != c.generation.ID {
+		c.changedAt = now
+	}
 	c.generation.ID = r.MemberEpoch
 	if interval := time.Duration(r.HeartbeatIntervalMs) * time.Millisecond; interval > 0 && interval != c.interval {
 		c.interval = interval
@@ -266,7 +269,9 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 		slices.SortFunc(c.target, func(a, b idPartition) int { return cmp.Or(a.id.Compare(b.id), cmp.Compare(a.partition, b.partition)) })
 		c.waiting, c.reason = true, "assignment received"
 		c.findAt = time.Time{}
+		c.changedAt = now
 	}
+	c.planExtraHeartbeat(now, req, c.interval)
 	c.now = c.now || !slices.Equal(c.owned, c.acknowledged) || c.changed
 }
 

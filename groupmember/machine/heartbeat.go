@@ -19,6 +19,7 @@ type Pulse struct {
 	Unsure bool
 
 	heard    time.Time // send time of the last successful heartbeat
+	changed  time.Time // send time of the last one whose response had a new epoch
 	failures int       // heartbeats in a row that failed
 	idle     int       // successful heartbeats in a row without an assignment
 }
@@ -40,6 +41,9 @@ const firstIdleInterval = 50 * time.Millisecond
 // Answered records a successful heartbeat, and returns the wait before the next one. idle says that the member has no
 // assignment.
 func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, idle bool) time.Duration {
+	if epoch != p.Epoch {
+		p.changed = sent
+	}
 	p.Epoch = epoch
 	p.Unsure = false
 	p.heard = sent
@@ -51,6 +55,12 @@ func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, id
 	}
 	p.idle++
 	return machine.Backoff{First: firstIdleInterval, Most: interval}.Exact(p.idle)
+}
+
+// Sooner shortens the wait that Answered has returned, so that the member learns of a change soon. now is when the
+// response came, and interval is the coordinator's.
+func (p *Pulse) Sooner(now time.Time, wait, interval time.Duration) time.Duration {
+	return min(wait, extraHeartbeatAfter(now.Sub(p.changed), now.Sub(p.heard), interval))
 }
 
 // Deadline returns until when the member waits for a response. After that, the group may reassign its work.

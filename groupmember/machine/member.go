@@ -24,6 +24,8 @@ type Config struct {
 	Session   time.Duration // session.timeout.ms
 	Heartbeat time.Duration // heartbeat.interval.ms
 	Rebalance time.Duration // max.poll.interval.ms
+	// DefaultHeartbeat says that the program has not chosen Heartbeat, so a classic member may send more often.
+	DefaultHeartbeat bool
 
 	RetryBackoff    time.Duration
 	RetryBackoffMax time.Duration
@@ -91,6 +93,7 @@ type Member struct {
 	alive         time.Time // the latest time at which the coordinator certainly heard from the member, or zero
 	takenSince    time.Time // since when the coordinator says that another member has the instance id, or zero
 	nextHeartbeat time.Time
+	changedAt     time.Time        // when the generation or the assignment last changed
 	owned         []TopicPartition // the owner's partitions, sorted
 	revoking      *Revocation      // waits for the owner's confirmation
 	serial        uint64
