@@ -20,6 +20,8 @@ import (
 type Service struct {
 	// Cluster has options for the cluster, such as further topics.
 	Cluster []fakebroker.Option
+	// Operator has options for the day's own clients.
+	Operator []client.Option
 	// Topics get the traffic. Most trouble is at the first; the last is the one that may be missing.
 	Topics []string
 	// Output is the topic that a consumer writes its results to, if there is one.
@@ -128,6 +130,7 @@ func (r *Run) complete(s *fakebroker.Settings) {
 func (r *Run) Client(opts ...client.Option) *client.Client {
 	opts = append(opts, client.ReconnectBackoff(time.Second, 5*time.Second)) // cheaper in an outage
 	opts = append(opts, client.Cluster(r.Cluster), client.ClientID(operator), client.Logger(nil), client.Jitter(1))
+	opts = append(opts, r.Service.Operator...)
 	if authenticates(r.Service) {
 		opts = append(opts, client.SASL(sasl.Plain(sasl.User(operator, operator))))
 	}

@@ -132,11 +132,11 @@ func quota(r *Run) {
 	r.must(err)
 }
 
-// ofService selects the requests that do not come from the day's own client.
-func ofService(p fault.Point) bool { return p.ClientID != operator }
+// OfService selects the requests that do not come from the day's own client.
+func OfService(p fault.Point) bool { return p.ClientID != operator }
 
 func slowBroker(r *Run) {
-	defer r.Cluster.Inject(fault.Any().When(ofService).Delay(5 * time.Second)).Remove()
+	defer r.Cluster.Inject(fault.Any().When(OfService).Delay(5 * time.Second)).Remove()
 	time.Sleep(Length)
 }
 
@@ -168,7 +168,7 @@ func expiredLogin(r *Run) {
 			ErrorMessage: new("Authentication failed: Invalid username or password"),
 		}
 	}
-	defer r.Cluster.Inject(fault.On(wire.KeySaslAuthenticate).When(ofService).Respond(refuse)).Remove()
+	defer r.Cluster.Inject(fault.On(wire.KeySaslAuthenticate).When(OfService).Respond(refuse)).Remove()
 	r.Cluster.ExpireLogins()
 	time.Sleep(Length)
 }

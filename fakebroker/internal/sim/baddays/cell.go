@@ -3,6 +3,7 @@ package baddays
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"fmt"
 	"runtime/metrics"
@@ -30,6 +31,7 @@ type Cell struct {
 	program program
 	day     day
 	db      *sql.DB
+	tls     *tls.Config // of the processes; nil without TLS
 
 	hung     atomic.Bool  // a call has hung
 	attempts atomic.Int64 // records that handlers got
@@ -98,7 +100,11 @@ func (c *Cell) live(t *testing.T) {
 		}
 	}
 	c.fates = map[*days.Record]fate{}
-	c.Run = days.New(t, c.day.Day, c.service())
+	service := c.service()
+	if c.day.is("new_ca") {
+		c.withAuthorities(service)
+	}
+	c.Run = days.New(t, c.day.Day, service)
 
 	ctx, stop := context.WithCancel(t.Context())
 	var observers sync.WaitGroup

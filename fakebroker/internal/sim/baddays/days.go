@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -47,7 +48,7 @@ func allDays() (all []day) {
 	for _, d := range days.WithDeploys(days.OfCluster) {
 		all = append(all, day{Day: d})
 	}
-	for _, d := range ofApplication {
+	for _, d := range slices.Concat(ofChanges, ofApplication) {
 		for _, variant := range days.WithDeploys([]days.Day{d.Day}) {
 			d.Day = variant
 			all = append(all, d)

@@ -77,6 +77,9 @@ func (c *Cell) runProcess(ctx context.Context, of *days.Process) error {
 	if c.day.is("expired_login") {
 		opts = append(opts, client.SASL(sasl.SCRAM256(sasl.User(group, group))))
 	}
+	if c.tls != nil {
+		opts = append(opts, client.TLS(c.tls))
+	}
 	var err error
 	p.client, err = client.New(opts...)
 	if err != nil {

@@ -218,7 +218,7 @@ const failureThreshold = 3
 func (c *Cell) wrongReadiness() string {
 	consumes := !c.program.produces
 	outside := c.program.member != alone && c.day.is("no_coordinator", "no_coordinator_at_start")
-	must := outside || c.day.is("blackout", "expired_login")
+	must := outside || c.day.is("blackout", "new_ca", "expired_login")
 	may := must || (consumes && c.day.is("lost_right", "missing_topic", "hung_call"))
 	for _, p := range c.processes {
 		failures := 0

@@ -64,7 +64,7 @@ func (c *Cell) findWaits() (long []wait) {
 // the wait also ends with the last of the failures that follow.
 func (c *Cell) waitOf(rec *days.Record, ofKey []*days.Record) wait {
 	w := wait{rec.Due, c.Run.Ended + 2*time.Minute}
-	if c.day.is("blackout") {
+	if c.day.is("blackout", "new_ca") {
 		w.from = rec.Made // the consumer cannot know that nothing was written
 	}
 	for _, other := range ofKey {

@@ -33,6 +33,7 @@ var someCells = append([]string{
 	"send/too_few_replicas", "submit/blackout_and_deploy", "send/expired_login", "run/database_down",
 	"run_classic/no_coordinator_at_start", "retries/bad_deploy", "sink/database_slow", "loop_classic/no_leader",
 	"pool/hung_call", "pool_share/poison_record", "table/lost_right", "stream/good_day",
+	"run/new_ca", "submit/restored_cluster",
 }, quickCells...)
 
 func TestSample(t *testing.T) {

@@ -1,0 +1,119 @@
+package changes
+
+import (
+	"context"
+	"crypto/tls"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+)
+
+// withTLS runs a test on three brokers. Those for whose host untrusted is true show a certificate of another authority.
+func withTLS(t *testing.T, f func(w *world, ca *fakebroker.Authority, distrust func(untrusted func(host string) bool))) {
+	var current atomic.Pointer[func(string) bool]
+	var good, bad *tls.Config
+	server := &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if untrusted := current.Load(); untrusted != nil && (*untrusted)(hello.ServerName) {
+			return bad, nil
+		}
+		return good, nil
+	}}
+	inWorld(t, append(threeBrokers, fakebroker.TLS(server), fakebroker.Topic("out", 1)), func(w *world) {
+		ca := fakebroker.NewAuthority()
+		good, bad = ca.Server(), fakebroker.NewAuthority().Server()
+		f(w, ca, func(untrusted func(string) bool) {
+			current.Store(&untrusted)
+			w.k.Disconnect()
+		})
+	})
+}
+
+func all(string) bool  { return true }
+func none(string) bool { return false }
+
+func (w *world) pipe(cl *client.Client) <-chan error {
+	s, err := txn.New(w.ctx, cl, "pipe")
+	require.NoError(w, err)
+	c, err := consumer.New(cl, consumer.Group("pipe"), consumer.Topics("t"), consumer.From(consumer.Earliest),
+		consumer.Isolation(consumer.ReadCommitted))
+	require.NoError(w, err)
+	ended := make(chan error, 1)
+	go func() {
+		ended <- s.Pipe(w.ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+			return tx.Submit(ctx, producer.Record{Topic: "out", Value: r.Value}, nil)
+		})
+	}()
+	return ended
+}
+
+func TestNewAuthorityIsAWaitForTwoMinutes(t *testing.T) {
+	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
+		cl := w.client(client.TLS(ca.Trust()))
+		p := w.producer(cl)
+		_, run := w.run(cl)
+		pipe := w.pipe(cl)
+		w.sendToAll(p, "before")
+		time.Sleep(10 * time.Second)
+
+		distrust(all)
+		time.AfterFunc(20*time.Second, func() {
+			require.Equal(w, "tls", cl.Metrics().Waits[0].Cause)
+			require.Len(w, w.stored(w.k, 0), 1, "the certificate was not accepted")
+			distrust(none)
+		})
+		w.sendToAll(p, "during")
+		require.NoError(w, w.k.AwaitCommitted(w.within(30*time.Second), "pipe", "t"))
+		time.Sleep(5 * time.Second)
+		require.Equal(w, 3, w.count("during"))
+		require.Contains(w, w.log(), "not signed by an authority trusted here")
+
+		distrust(all)
+		took := timed(func() {
+			require.ErrorIs(w, <-run, client.ErrTLS)
+			require.ErrorIs(w, <-pipe, client.ErrTLS)
+		})
+		require.InDelta(w, 130, took.Seconds(), 10)
+	})
+}
+
+func TestOneBadCertificateEndsNothing(t *testing.T) {
+	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
+		cl := w.client(client.TLS(ca.Trust()))
+		_, run := w.run(cl)
+		time.Sleep(10 * time.Second)
+		require.NoError(w, w.k.MoveLeader(w.ctx, "__consumer_offsets", 0, 2))
+		distrust(func(host string) bool { return host == cl.Topology().Brokers[2].Host })
+		time.Sleep(5 * time.Minute)
+		require.Empty(w, run)
+		require.Contains(w, w.log(), "cause=tls")
+	})
+}
+
+func TestUntrustedCertificateFailsANewClientAtOnce(t *testing.T) {
+	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
+		distrust(all)
+		p := w.producer(w.client(client.TLS(ca.Trust())))
+		require.Less(w, timed(func() { require.ErrorIs(w, w.send(p, 0, "", time.Minute), client.ErrTLS) }), time.Second)
+	})
+}
+
+func TestTLSWithoutAConfigUsesTheProperties(t *testing.T) {
+	withTLS(t, func(w *world, ca *fakebroker.Authority, _ func(func(string) bool)) {
+		file := filepath.Join(w.TempDir(), "ca.pem")
+		require.NoError(w, os.WriteFile(file, ca.PEM(), 0o600))
+		trust := client.Properties(map[string]string{"ssl.ca.location": file})
+		require.NoError(w, w.client(client.TLS(nil), trust).Health(w.ctx).Err)
+		require.NoError(w, w.client(trust, client.TLS(nil)).Health(w.ctx).Err)
+		require.ErrorIs(w, w.client(client.TLS(nil)).Health(w.ctx).Err, client.ErrTLS)
+	})
+}
