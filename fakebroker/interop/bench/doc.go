@@ -13,7 +13,7 @@
 //	-out FILE -rounds 2         add two rounds to earlier results
 //	-out FILE -rounds 0         make the tables and the chart again
 //
-// The rows with brokers at a distance are in the directory distance.
+// The rows with brokers at a distance are in the directory distance, and those of deploys in the directory pauses.
 //
 // # Tuning
 //
@@ -50,17 +50,20 @@
 // All producers wait for all replicas in sync, and are idempotent. Only kafka-go cannot be, and it has no transactions.
 //
 //   - The rows run, records, pool, handler, submit and send have default settings, 12 partitions, and records of 200
-//     bytes with 10,000 keys. The exceptions: franz-go does not compress, and kafka-go lingers for 1 ms in place of a
-//     second.
+//     bytes with 10,000 keys. The exceptions: franz-go does not compress. confluent-kafka-go and sarama are made
+//     idempotent, which limits sarama to one request in flight. sarama and kafka-go wait for all replicas. sarama is
+//     told the broker's version. confluent-kafka-go turns Nagle's algorithm off, and its delivery reports have no key
+//     or value. kafka-go lingers for 1 ms in place of a second.
 //   - The rows produce, consume and exactly-once have 6 partitions and no keys; produce-wide has 1,000 and keys.
 //     Producers linger for 5 ms, fill batches of 0.5 to 1 MB, and keep up to 100,000 records in flight. Transactions
 //     take 100 ms. Consumers have default settings; librdkafka pauses for 10 ms in place of a second if its queue is
 //     full.
 //   - In the row run, the peers have their plain loop, since none has workers with order per key. In the row handler,
-//     they get a goroutine for each of the 12 partitions, and commit records before these are handled. Run has its
+//     they get 16 goroutines, each for some of the keys, and commit records before these are handled. Run has its
 //     default of 16 workers, and commits only what is handled.
-//   - The row pool is the manual's pool of 50 workers on Deliveries, with an empty handler. franz-go has the same pool
-//     with AutoCommitMarks and MarkCommitRecords. Each record must come once, in any order. No other peer takes part.
+//   - The row pool is the manual's pool of 50 workers on Deliveries, with an empty handler. franz-go feeds 50 workers
+//     through a channel, with AutoCommitMarks and MarkCommitRecords. Each record must come once, in any order. No other
+//     peer takes part.
 //   - The rows latency have producer and consumer in one process, with records of 1 KiB. The time runs from before
 //     Submit until the consumer has the record.
 //

@@ -94,8 +94,8 @@ func everydayRows(add addRow) {
 	pool.job.Pool = true
 	add("pool", "group, Deliveries, 50 workers", pool, cpu(1))
 	run.job.Handler = true
-	run.job.Records = 9000
-	run.few = 9000
+	run.job.Records = 60_000
+	run.few = 60_000
 	add("handler", "group, Run, JSON and 1 ms of waiting", run, wall(0), cpu(0))
 	add("submit", "Submit, defaults", everyday(work.Produce, 800_000, 120_000), cpu(0.4), wall(0.7))
 	add("send", "Send from 100 goroutines", everyday(work.Send, 50_000, 10_000), cpu(0.5), wall(0.7))

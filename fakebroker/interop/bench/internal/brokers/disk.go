@@ -19,6 +19,8 @@ type OnDisk struct {
 	Dir         string // a new directory is made in it
 	Nodes       int
 	Certificate *Certificate // adds a listener with TLS
+	// DefaultGroups keeps Kafka's delays before it assigns partitions. Otherwise a new member gets them at once.
+	DefaultGroups bool
 }
 
 // KafkaLibs returns the directory of Apache Kafka's jars.
@@ -98,6 +100,11 @@ func (d OnDisk) properties(i int, ports []int, data string) string {
 		listeners += fmt.Sprintf(",SSL://%s\nssl.keystore.type=PEM\nssl.keystore.location=%s",
 			address(ports[3*i+2]), filepath.Join(d.Certificate.Dir, keyStore))
 	}
+	groups := "group.initial.rebalance.delay.ms=0\ngroup.consumer.assignment.interval.ms=0\n" +
+		"group.consumer.assignor.offload.enable=false"
+	if d.DefaultGroups {
+		groups = ""
+	}
 	return strings.Join([]string{
 		"process.roles=broker,controller", fmt.Sprint("node.id=", i+1), "log.dirs=" + data, listeners,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
@@ -107,9 +114,7 @@ func (d OnDisk) properties(i int, ports []int, data string) string {
 		fmt.Sprint("offsets.topic.replication.factor=", d.Nodes), "offsets.topic.num.partitions=4",
 		fmt.Sprint("transaction.state.log.replication.factor=", d.Nodes), "transaction.state.log.num.partitions=4",
 		"transaction.state.log.min.isr=1",
-		// A new member of a group gets its partitions at once.
-		"group.initial.rebalance.delay.ms=0", "group.consumer.assignment.interval.ms=0",
-		"group.consumer.assignor.offload.enable=false",
+		groups,
 		// A deleted topic frees its disk space at once.
 		"log.segment.delete.delay.ms=50", "log.initial.task.delay.ms=100",
 	}, "\n") + "\n"

@@ -79,20 +79,23 @@ func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 func (franz) pool(ctx context.Context, cl *kgo.Client, handle work.Handler) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	free := make(chan struct{}, work.PoolSize)
+	records := make(chan *kgo.Record, work.PoolSize)
+	defer close(records)
+	for range work.PoolSize {
+		workers.Go(func() {
+			for r := range records {
+				handle(r.Partition, r.Offset, r.Key, r.Value)
+				cl.MarkCommitRecords(r)
+			}
+		})
+	}
+
 	for {
 		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return err
 		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			free <- struct{}{}
-			workers.Go(func() {
-				defer func() { <-free }()
-				handle(r.Partition, r.Offset, r.Key, r.Value)
-				cl.MarkCommitRecords(r)
-			})
-		})
+		fetches.EachRecord(func(r *kgo.Record) { records <- r })
 	}
 }
 

@@ -102,22 +102,27 @@ func (o ottla) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 
 // pool is the pool of the manual.
 func (ottla) pool(ctx context.Context, c *consumer.Consumer, handle work.Handler) error {
+	process := func(d consumer.Delivery) {
+		defer d.Release()
+		handle(d.Partition, d.Offset, d.Key, d.Value)
+		d.Accept()
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	var workers sync.WaitGroup
-	defer workers.Wait()
-	free := make(chan struct{}, work.PoolSize)
-	for d, err := range c.Deliveries(ctx) {
-		if err != nil {
-			return err
-		}
-		free <- struct{}{}
+	for range work.PoolSize {
 		workers.Go(func() {
-			defer func() { <-free }()
-			defer d.Release()
-			handle(d.Partition, d.Offset, d.Key, d.Value)
-			d.Accept()
+			for d, err := range c.Deliveries(ctx) {
+				if err != nil {
+					stop(err)
+					return
+				}
+				process(d)
+			}
 		})
 	}
-	return ctx.Err()
+	workers.Wait()
+	return context.Cause(ctx)
 }
 
 func (o ottla) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {

@@ -17,7 +17,7 @@ func consume(c Client, j Job, m *Meter) error {
 		handle = checkingOnce(j, m, end)
 	}
 	if j.Handler && !j.Workers {
-		handle = byPartition(j, handle)
+		handle = byKey(j, handle)
 	}
 	m.Start()
 	go func() {
@@ -39,14 +39,15 @@ func (o outcome) set(err error) {
 // checking returns a handler that checks sizes and order, and stops the meter at the last record.
 func checking(j Job, m *Meter, end outcome) Handler {
 	var seen atomic.Int64
-	next := make([]int64, max(j.Partitions, customers)) // by partition, or with Workers by key
+	next := make([]int64, max(j.Partitions, customers)) // by partition, or by key
+	keyOrder := j.Workers || j.Handler
 	return func(partition int32, offset int64, key, value []byte) {
 		lane := int(partition)
-		if j.Workers {
+		if keyOrder {
 			lane = customerOf(key)
 		}
 		want := next[lane]
-		outOfOrder := offset < want || (offset > want && !j.Workers)
+		outOfOrder := offset < want || (offset > want && !keyOrder)
 		if outOfOrder || len(value) != j.Size {
 			end.set(fmt.Errorf("partition %d: got offset %d with %d bytes, expected offset %d with %d bytes",
 				partition, offset, len(value), want, j.Size))
@@ -104,21 +105,27 @@ func decodeAndWait(value []byte) error {
 	return err
 }
 
-// byPartition gives each partition a goroutine, for clients whose loop is serial. The queues have room for the whole
-// topic, so that no partition waits for another.
-func byPartition(j Job, handle Handler) Handler {
+// runWorkers is the default of Run's Concurrency.
+const runWorkers = 16
+
+// byKey spreads the keys over as many goroutines as Run has, for clients whose loop is serial. The queues have room for
+// twice their share of the topic, so that no worker waits for another.
+func byKey(j Job, handle Handler) Handler {
 	type record struct {
-		offset int64
-		value  []byte
+		partition  int32
+		offset     int64
+		key, value []byte
 	}
-	queues := make([]chan record, j.Partitions)
-	for p := range queues {
-		queues[p] = make(chan record, j.Records)
+	queues := make([]chan record, runWorkers)
+	for i := range queues {
+		queues[i] = make(chan record, 2*j.Records/runWorkers+1000)
 		go func() { // ends with the process
-			for r := range queues[p] {
-				handle(int32(p), r.offset, nil, r.value)
+			for r := range queues[i] {
+				handle(r.partition, r.offset, r.key, r.value)
 			}
 		}()
 	}
-	return func(partition int32, offset int64, _, value []byte) { queues[partition] <- record{offset, value} }
+	return func(partition int32, offset int64, key, value []byte) {
+		queues[customerOf(key)%runWorkers] <- record{partition, offset, key, value}
+	}
 }

@@ -45,7 +45,7 @@ type Job struct {
 	Linger     time.Duration
 	Defaults   bool   `json:",omitempty"` // the client keeps its own linger, batch size and buffer
 	Workers    bool   `json:",omitempty"` // the client runs handlers side by side, in the order of each key
-	Pool       bool   `json:",omitempty"` // each record gets a goroutine, up to PoolSize at once, and is acknowledged
+	Pool       bool   `json:",omitempty"` // PoolSize workers take the records in any order, and acknowledge each
 	Handler    bool   `json:",omitempty"` // each record is decoded as JSON, and then waits for 1 ms
 	Profile    string `json:",omitempty"` // the path of the profiles, without .cpu.pprof and .heap.pprof
 }
