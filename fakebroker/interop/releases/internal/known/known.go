@@ -42,7 +42,7 @@ type Price struct {
 	Remedy   string   // choices that follow the row's advice, and must cure the measure; empty if there is no cure
 }
 
-// Covers reports whether the price can explain that a measure is worse than with a release.
+// Covers reports whether the price can explain that a measure is worse than with a release: its own, or an earlier one.
 func (p Price) Covers(release, area, measure string) bool {
-	return p.Release == release && slices.Contains(p.Areas, area) && slices.Contains(p.Measures, measure)
+	return p.Release >= release && slices.Contains(p.Areas, area) && slices.Contains(p.Measures, measure)
 }

@@ -147,6 +147,20 @@ var consumers = []string{"consumer", "typed", "producer"} // the area producer h
 
 // Prices are in the order of upgrading.md.
 var Prices = []Price{{
+	Name:      "members send extra heartbeats",
+	Reason:    "A member learns of a rebalance only by a heartbeat, and records wait until then.",
+	Release:   "v0.3.0",
+	Upgrading: "count or limit heartbeats",
+	Areas:     append(consumers, "streams"),
+	Measures:  []string{"heartbeats"},
+}, {
+	Name:      "a late request makes the client ask who leads",
+	Reason:    "A silent broker closes no connection, and the cluster replaces it long before a request times out.",
+	Release:   "v0.3.0",
+	Upgrading: "count or limit lookups",
+	Areas:     consumers,
+	Measures:  []string{"lookups of metadata and coordinators"},
+}, {
 	Name:      "OutageAfter is deprecated",
 	Reason:    "It infers an outage, and its successor is a plain limit. The option still works.",
 	Release:   "v0.2.0",
