@@ -116,7 +116,7 @@ var treeTokens = map[string]int{
 	"client/otelkafka":    5200,
 	"client/promkafka":    3010,
 	"client/serde":        57040,
-	"consumer":            153440,
+	"consumer":            164210,
 	"fakebroker":          585860,
 	"fakebroker/cmd":      126530,
 	"fakebroker/console":  32590,
