@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -36,6 +37,7 @@ type classic struct {
 	phase        phase
 	cooperative  bool
 	rejoinReason string // why the member must rejoin; empty if it need not
+	insists      bool   // the next join has to start a rebalance
 
 	last           []TopicPartition // of the last assignment, for Assignor.UserData
 	lastGeneration int32
@@ -136,6 +138,10 @@ func (c *classic) join(now time.Time, eff *Effects) {
 		if c.cooperative {
 			s.Owned = c.owned
 		}
+		// A follower starts a rebalance only if its bytes have changed, and version 0 lacks the generation.
+		if c.insists && s.UserData == nil && c.subscriptionVersion() == 0 {
+			s.UserData = binary.BigEndian.AppendUint32(nil, uint32(c.lastGeneration))
+		}
 		metadata := appendSubscription(nil, c.subscriptionVersion(), s)
 		req.Protocols = append(req.Protocols, message.JoinGroupRequestProtocol{Name: a.Name(), Metadata: metadata})
 	}
@@ -228,11 +234,15 @@ func (c *classic) reset() {
 	c.inFlight[kindHeartbeat] = nil
 }
 
-func (c *classic) subscribed() { c.rejoin("subscription changed") }
+func (c *classic) subscribed() {
+	if c.phase != unjoined {
+		c.rejoinReason = "subscription changed"
+	}
+}
 
 func (c *classic) rejoin(reason string) {
 	if c.phase != unjoined {
-		c.rejoinReason = reason
+		c.rejoinReason, c.insists = reason, true
 	}
 }
 

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -90,6 +91,10 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	}
 	c.phase, c.reason = stable, "assignment received"
 	c.watchForRebalance(now, req)
+	c.insists = c.insists && c.rejoinReason != ""
+	if c.cfg.InstanceID != "" && c.lastGeneration == NoGeneration {
+		target = c.dropForeign(target)
+	}
 	c.last, c.lastGeneration = target, c.generation.ID
 	c.finish(now, eff)
 	if gone := without(c.owned, target); len(gone) > 0 {
@@ -106,6 +111,17 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	if string(userData) == secondDue && (c.leader == nil || c.leader.skip) { // before 3.2 a leader returns as a follower
 		c.rejoinReason = "the leader restarted between two cooperative rebalances"
 	}
+}
+
+// dropForeign removes the topics that the member does not subscribe to from its first assignment, and asks for a
+// rebalance if there are any. A static member returns to the assignment of its previous process.
+func (c *classic) dropForeign(target []TopicPartition) []TopicPartition {
+	all := len(target)
+	target = slices.DeleteFunc(target, func(tp TopicPartition) bool { return !slices.Contains(c.topics, tp.Topic) })
+	if len(target) < all {
+		c.rejoin("a static member has returned with other topics")
+	}
+	return target
 }
 
 // onHeartbeatResponse handles a Heartbeat response.

@@ -159,9 +159,8 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 	body.InstanceId = optional(c.cfg.InstanceID)
 	if c.full || c.changed {
 		body.SubscribedTopicNames = append([]string{}, c.topics...)
-		if c.regex != "" || c.changed {
-			body.SubscribedTopicRegex = new(c.regex) // a copy: the connection reads the request later
-		}
+		// Also an empty one: none would mean "unchanged", and a static member returns to its old subscription.
+		body.SubscribedTopicRegex = new(c.regex) // a copy: the connection reads the request later
 	}
 	if c.full {
 		body.RebalanceTimeoutMs = millis(c.cfg.Rebalance)
