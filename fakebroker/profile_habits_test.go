@@ -65,7 +65,20 @@ func TestTheHabitsOfEventHubs(t *testing.T) {
 		require.EqualValues(t, 1, end.Offset)
 		require.EqualValues(t, -1, end.LeaderEpoch)
 
+		epochs := message.NewOffsetForLeaderEpochRequest()
+		epochs.Topics = []message.OffsetForLeaderTopic{{Topic: "in",
+			Partitions: []message.OffsetForLeaderPartition{{CurrentLeaderEpoch: -1}}}}
+		epochEnd := call[*message.OffsetForLeaderEpochResponse](c, 3, epochs).Topics[0].Partitions[0]
+		require.EqualValues(t, -1, epochEnd.LeaderEpoch)
+		require.EqualValues(t, -1, epochEnd.EndOffset)
+
 		cl := quietClient(t, k)
+		_, err := admin.New(cl).AlterGroupOffsets(t.Context(), "g", map[admin.TopicPartition]admin.NewOffset{{Topic: "in"}: {Offset: 1}})
+		require.NoError(t, err)
+		committed := message.NewOffsetFetchRequest()
+		committed.GroupId, committed.Topics = "g", nil
+		require.Zero(t, call[*message.OffsetFetchResponse](c, 7, committed).Topics[0].Partitions[0].CommittedLeaderEpoch)
+
 		send := func(size int, opts ...producer.Option) error {
 			p, err := producer.New(cl, opts...)
 			require.NoError(t, err)
@@ -74,7 +87,7 @@ func TestTheHabitsOfEventHubs(t *testing.T) {
 			return err
 		}
 		require.NoError(t, send(1000, producer.Compression(producer.Gzip)))
-		err := send(1000, producer.Compression(producer.Zstd))
+		err = send(1000, producer.Compression(producer.Zstd))
 		require.ErrorIs(t, err, errcode.UnsupportedForMessageFormat)
 		require.ErrorContains(t, err, "hint: the broker may not accept compression.type=zstd")
 		require.NoError(t, send(1_040_000))

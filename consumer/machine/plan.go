@@ -124,6 +124,9 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *rou
 		}
 		return p.paused
 	}
+	if p.state == validating && p.leaderEpoch < 0 {
+		p.state = fetching // a cluster without leader epochs, such as Event Hubs, may still return one with an offset
+	}
 	r := at(from)
 	switch {
 	case !p.retryAt.IsZero():

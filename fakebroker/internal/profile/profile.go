@@ -25,7 +25,7 @@ type Profile struct {
 
 	HangsUpAtNewVersion bool             // closes the connection at an ApiVersions that is too new, instead of refusing it
 	RespondsToAcksZero  bool             // sends a response to Produce with acks=0
-	NoLeaderEpochs      bool             // ListOffsets and OffsetFetch return epoch -1
+	NoLeaderEpochs      bool             // lookups of offsets and epochs return -1, but OffsetFetch returns epoch 0
 	UnsortedAborts      bool             // Fetch lists aborted transactions in reverse order
 	MaxRequestBytes     int              // closes the connection at a larger request
 	LoginsPerSecond     int              // authentications per second and broker; more are refused

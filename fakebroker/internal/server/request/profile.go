@@ -93,21 +93,30 @@ func (m *profileView) amend(resp message.Response) {
 		}
 	case *message.OffsetFetchResponse:
 		if m.NoLeaderEpochs {
-			dropCommittedEpochs(resp)
+			zeroCommittedEpochs(resp)
+		}
+	case *message.OffsetForLeaderEpochResponse:
+		for i := 0; m.NoLeaderEpochs && i < len(resp.Topics); i++ {
+			for j := range resp.Topics[i].Partitions {
+				p := &resp.Topics[i].Partitions[j]
+				p.LeaderEpoch, p.EndOffset = -1, -1
+			}
 		}
 	}
 }
 
-func dropCommittedEpochs(resp *message.OffsetFetchResponse) {
+// zeroCommittedEpochs gives each offset the leader epoch 0, as Event Hubs does although its leaders have none
+// (https://github.com/confluentinc/librdkafka/issues/4384).
+func zeroCommittedEpochs(resp *message.OffsetFetchResponse) {
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
-			t.Partitions[i].CommittedLeaderEpoch = -1
+			t.Partitions[i].CommittedLeaderEpoch = 0
 		}
 	}
 	for _, g := range resp.Groups {
 		for _, t := range g.Topics {
 			for i := range t.Partitions {
-				t.Partitions[i].CommittedLeaderEpoch = -1
+				t.Partitions[i].CommittedLeaderEpoch = 0
 			}
 		}
 	}
