@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
@@ -62,6 +63,10 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 // record, the error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches
 // ErrTopicReplaced.
 //
+// With Run and RunBatches, no commit passes an earlier record that is unfinished. CommitRecords does not wait for
+// such a record: it commits up to there, and the rest is committed when that record is done. If the handler then
+// returns an error, its record is retried as usual.
+//
 // Set ManualCommit if you process records after the loop has requested more. Otherwise automatic commits run ahead of
 // yours, and the log warns. A record from a retry topic needs no commit, and moves no offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
@@ -69,7 +74,8 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err != nil {
 		return err
 	}
-	offsets, lowest := map[TopicPartition]Offset{}, map[TopicPartition]int64{}
+	var own []claims.Confirmation
+	lowest := map[TopicPartition]int64{}
 	for i := range list {
 		r := &list[i]
 		tp := r.TopicPartition()
@@ -82,20 +88,18 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		if err := r.claim.GoneErr(); err != nil {
 			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, c.cfg.Group.ID, err)
 		}
-		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {
-			offsets[tp] = r.claim.Offset(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
-		}
+		own = append(own, claims.Confirmation{Of: r.claim, Next: position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}})
 		if first, ok := lowest[tp]; !ok || r.Offset < first {
 			lowest[tp] = r.Offset
 		}
 	}
-	if len(offsets) == 0 && len(list) > 0 {
+	if len(own) == 0 && len(list) > 0 {
 		return nil
 	}
 	for tp, offset := range lowest {
 		g.WarnIfOvertaken(tp, offset)
 	}
-	return g.CommitOffsets(ctx, offsets)
+	return g.CommitRecords(ctx, own)
 }
 
 // Committed returns the committed offsets of some partitions, or of all partitions of this consumer. The result lacks

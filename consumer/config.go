@@ -92,6 +92,8 @@ type Config struct {
 
 	maxBytesSet, partitionBytesSet, heartbeatSet bool // by the option or the property, perhaps to the default
 
+	fromSet, groupSet bool // by the options
+
 	retriesOf   *Consumer                // set in the consumer of the retry topics: the application's consumer
 	retryDelays map[string]time.Duration // of its topics, with retriesOf
 	readOnly    bool                     // for a dry run of Redrive: offsets are not even repeated
@@ -168,6 +170,8 @@ type GroupConfig struct {
 const (
 	defaultMaxBytes       = 50 << 20
 	defaultPartitionBytes = 1 << 20
+
+	defaultMaxPollInterval = 5 * time.Minute
 )
 
 // fitsMaxBytes reports whether the limit of a fetch response follows the link.
@@ -240,7 +244,7 @@ func DefaultConfig() Config {
 		APITimeout:        60 * time.Second,
 		Group: GroupConfig{
 			Protocol: "auto", SessionTimeout: 45 * time.Second, HeartbeatInterval: 3 * time.Second,
-			MaxPollInterval: 5 * time.Minute, AutoCommit: true,
+			MaxPollInterval: defaultMaxPollInterval, AutoCommit: true,
 			AutoCommitInterval: 5 * time.Second, AcquireMode: "auto", AcknowledgementMode: "auto",
 		},
 	}

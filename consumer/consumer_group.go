@@ -143,7 +143,10 @@ func (s *grouped) rewind(r *Record) bool {
 	return r.claim != nil && r.claim.Group == s.g && r.claim.RewindTo(position{Offset: r.Offset, Epoch: -1})
 }
 
-func (s *grouped) reachedEnds() func() bool { return s.doneUpTo((*fetch.Cell).Until) }
+func (s *grouped) reachedEnds() func() bool {
+	done := s.doneUpTo((*fetch.Cell).Until)
+	return func() bool { return done() && s.g.Settled() }
+}
 
 func (s *grouped) caughtUp(ends *ends) func() bool {
 	return s.doneUpTo(func(cell *fetch.Cell) int64 { return (*ends)[cell.TopicPartition].In(cell) })

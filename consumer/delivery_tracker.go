@@ -290,6 +290,8 @@ func (t *deliveryTracker) whyHeldBack(first machine.Job[Record]) (string, error)
 		return "", nil // the application has not requested it yet
 	case releases > 0:
 		return fmt.Sprintf("it was released %d times; Reject it if it cannot be processed", releases), nil
+	case time.Since(t.head.since) < t.d.c.cfg.usualCall() && !t.full && !t.d.c.handlerFails():
+		return "", nil
 	}
 	return "its delivery is not acknowledged; call Accept, Release or Reject for each delivery", nil
 }

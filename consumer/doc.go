@@ -28,7 +28,8 @@
 //   - [ShareGroup] makes a queue, whose members acknowledge single records (Apache Kafka 4.2).
 //
 // Without Group the consumer reads all partitions of its topics. [UntilEnd] ends the loop at the end of the log.
-// [NewTyped] decodes keys and values. For exactly once, pass the consumer to txn.Session.Pipe.
+// [NewTyped] decodes keys and values, and a [Mux] has a typed handler for each topic. For exactly once, pass the
+// consumer to txn.Session.Pipe.
 //
 // # What to know
 //

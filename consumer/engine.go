@@ -62,6 +62,9 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 		paused := func(r *Record) bool { return e.owner.group.Paused(r.TopicPartition()) }
 		cfg.Delay = &dispatch.Delay[Record]{Unwrap: e.unwrap, Paused: paused}
 	}
+	if e.policy.Released {
+		cfg.Spares = e.sparesOthers
+	}
 	e.queue = dispatch.New(cfg)
 	return e
 }

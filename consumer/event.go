@@ -99,6 +99,9 @@ func (c *Consumer) notice(n machine.Notice) {
 		owner.driver.Notify(n) // so that one goroutine calls OnEvent
 		return
 	}
+	if n.Kind == machine.NoticeHalted && c.group != nil {
+		c.group.CommitReplaced()
+	}
 	e := Event{Kind: EventKind(n.Kind), TopicPartition: n.TopicPartition, Broker: n.Broker, Old: Position(n.Old), New: Position(n.New), Where: Where{n.Where},
 		Reason: n.Reason, Err: publicError(n.Err)}
 	if n.Open != nil {

@@ -126,3 +126,24 @@ func ExampleRedrive() {
 	// map[orders:3] <nil>
 	// map[] <nil>
 }
+
+func ExampleMux() {
+	ctx := context.Background()
+	cl, end := broker(ctx)
+	defer end()
+	c := billing(cl)
+	defer c.Close()
+
+	mux := consumer.NewMux(c)
+	consumer.Handle(mux, "orders", consumer.String, consumer.String,
+		func(_ context.Context, r consumer.TypedRecord[string, string]) error {
+			fmt.Println("billing", r.Value)
+			return nil
+		})
+	fmt.Println(mux.Run(ctx))
+	// Unordered output:
+	// billing o1
+	// billing o2
+	// billing o3
+	// <nil>
+}

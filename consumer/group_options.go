@@ -9,7 +9,7 @@ import (
 
 // Group names the group (group.id). With Topics the consumer is a member of the group and gets its share of the
 // partitions. With Assign it reads the partitions that you name, and keeps their offsets in the group.
-func Group(id string) Option { return func(c *Config) { c.Group.ID = id } }
+func Group(id string) Option { return func(c *Config) { c.Group.ID, c.groupSet = id, true } }
 
 // InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its
 // partitions back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a
@@ -36,7 +36,7 @@ func HeartbeatInterval(d time.Duration) Option {
 }
 
 // MaxPollInterval sets how long the application may take for the records that it has (max.poll.interval.ms).
-// StallPolicy sets what happens then.
+// StallPolicy sets what happens then. If you raise it, a record is not reported as slow until it has taken that long.
 func MaxPollInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.MaxPollInterval = d }
 }
@@ -48,8 +48,8 @@ func StallPolicy(a StallAction) Option { return func(c *Config) { c.Group.StallP
 func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = f } }
 
 // DrainTimeout sets how long records in progress may take when a partition must be given up. After that, another member
-// processes them again. By default, a call that runs may take nine tenths of MaxPollInterval, and Run starts further
-// calls for 20 s at most, or for about 5 s once only one key is left. Very slow calls get three times their length.
+// processes them again. The default is nine tenths of MaxPollInterval. But by default, Run does not wait for the whole
+// backlog of a key that fails, or has over a fifth of the records: it starts further calls for 5 to 20 s.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits
@@ -59,7 +59,8 @@ func AutoCommit(every time.Duration) Option {
 }
 
 // ManualCommit switches automatic commits off (enable.auto.commit=false). Only Commit, CommitAsync, CommitOffsets and
-// CommitRecords commit.
+// CommitRecords commit progress. The consumer still commits the unchanged offsets of quiet partitions again, so that
+// they do not expire, and a member commits where it starts.
 func ManualCommit() Option { return func(c *Config) { c.Group.AutoCommit = false } }
 
 // OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call Seek.

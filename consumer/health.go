@@ -20,7 +20,8 @@ type Health struct {
 	Reading bool
 	// Stuck is how long records have waited while the application made no move: no handler returned, no loop went on,
 	// and no delivery was acknowledged or renewed. Waits that you chose do not count, nor do the consumer's own waits
-	// for the cluster. It is exact to within 5 s, and zero in a share group, whose members do not know what is waiting.
+	// for the cluster. It is exact to within 5 s. Members of a share group do not know what is waiting: there it is
+	// the time of a call that has exceeded MaxPollInterval, and otherwise zero.
 	// It also grows while the client reaches only another cluster (client.ErrWrongCluster), which a restart may cure.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows

@@ -44,7 +44,7 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // position (auto.offset.reset). The default is Latest, as in Kafka. Partitions that are younger than the consumer or
 // its group are read from their first record. But if one member's subscription auto-creates a topic, the other members
 // take it for an old one: create topics first, or use Earliest.
-func From(w Where) Option { return func(c *Config) { c.From = w } }
+func From(w Where) Option { return func(c *Config) { c.From, c.fromSet = w, true } }
 
 // UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns
 // io.EOF there. The next call reads what has been written since. Calls in a row that find nothing take up to half a
@@ -57,8 +57,8 @@ func From(w Where) Option { return func(c *Config) { c.From = w } }
 // A partition whose leader does not respond delays the others by about a second. It ends where its log ends when the
 // leader responds. If that takes longer than EndOffsets would wait, the loop ends with an error.
 //
-// In a group a loop ends when this member has read its own partitions. If the group gives it none, the loop ends after
-// a few seconds.
+// In a group a loop ends when this member has read its own partitions. It also waits until the group has settled,
+// since the partitions of a member that has died come only after its session timeout.
 func UntilEnd() Option { return func(c *Config) { c.UntilEnd = true } }
 
 // OnTopicReplaced sets what to do when a topic was deleted and created again. The default is ReplacedStop.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
@@ -237,5 +236,5 @@ func (p *pump) finish(err error) error {
 }
 
 // hangsAfter returns how long a handler call has lasted when it counts as hanging. Handlers that often take
-// progress.ReportAfter are merely slow, so it is twice as long as any call that has succeeded. p.mu is held.
-func (p *pump) hangsAfter() time.Duration { return max(progress.ReportAfter, 2*p.longest) }
+// long are merely slow, so it is twice as long as any call that has succeeded. p.mu is held.
+func (p *pump) hangsAfter() time.Duration { return max(p.c.cfg.usualCall(), 2*p.longest) }

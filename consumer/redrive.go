@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
@@ -54,6 +56,9 @@ type redrive struct {
 	result   Redriven
 	warned   bool
 	failedIn string // the group of the dead letters so far
+
+	partitions map[string]int32 // how many each topic has; see isGone
+	gone       map[TopicPartition]bool
 }
 
 // Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep key, value and
@@ -64,10 +69,11 @@ type redrive struct {
 // continues there; see RedriveGroup. After an error or a crash, the next call may repeat up to 500 records. Do not run
 // two calls for a group at once.
 //
-// Redrive deletes nothing. It skips, with a warning, records that name no topic, and dead letters of share groups that
-// have no copy of the record.
+// Redrive deletes nothing. It skips, with a warning, records that name no topic, those of a topic or partition that no
+// longer exists, and dead letters of share groups that have no copy of the record.
 func Redrive(ctx context.Context, cl *client.Client, deadLetterTopic string, opts ...RedriveOption) (Redriven, error) {
 	r := &redrive{result: Redriven{Sent: map[string]int{}}}
+	r.partitions, r.gone = map[string]int32{}, map[TopicPartition]bool{}
 	for _, o := range opts {
 		if o != nil {
 			o(r)
@@ -150,7 +156,7 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	var out []producer.Record
 	for _, dead := range list {
 		back, ok := r.recordToSend(dead)
-		if !ok {
+		if !ok || r.isGone(ctx, back) {
 			r.result.Skipped++
 			continue
 		}
@@ -175,6 +181,37 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 		return first
 	}
 	return r.c.Commit(ctx)
+}
+
+// creationTime is how long the brokers get to create a missing topic by themselves.
+const creationTime = 10 * time.Second
+
+// isGone reports whether the partition of a record does not exist any more. The producer would wait for it, and then
+// fail every call of Redrive at the same dead letter.
+func (r *redrive) isGone(ctx context.Context, back producer.Record) bool {
+	partition, _ := back.Partition()
+	tp := TopicPartition{Topic: back.Topic, Partition: max(partition, 0)}
+	if gone, known := r.gone[tp]; known || r.dryRun {
+		return gone
+	}
+
+	if _, known := r.partitions[tp.Topic]; !known {
+		waiting, cancel := context.WithTimeout(ctx, creationTime)
+		defer cancel()
+		_, _ = r.c.cl.AwaitTopics(waiting, tp.Topic) // the lookup decides
+		found, _ := topics.Now(ctx, r.c.cl, []string{tp.Topic})
+		r.partitions[tp.Topic] = math.MaxInt32 // after an error, the producer reports it
+		if t, known := found[tp.Topic]; known {
+			r.partitions[tp.Topic] = t.Partitions
+		}
+	}
+
+	r.gone[tp] = tp.Partition >= r.partitions[tp.Topic]
+	if r.gone[tp] {
+		r.c.cl.Logger().Warn("kafka consumer: Redrive skips the dead letters of a partition that does not exist; to "+
+			"send them later, use a new RedriveGroup", "topic", tp.Topic, "partition", tp.Partition)
+	}
+	return r.gone[tp]
 }
 
 // forOneGroup reports whether all dead letters must be of one group. With RedriveIf they stay for the other groups,

@@ -37,6 +37,7 @@ func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 				"leave it out of Topics, Pattern and Assign", t.Name)
 		}
 	}
+	p.strays = newStrays(c)
 	p.slots = make(chan struct{}, p.run.Concurrency)
 	p.quit, p.giveUp = context.WithCancelCause(context.Background())
 	defer p.giveUp(nil)
@@ -82,18 +83,40 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	if err := letter.CheckRetention(ctx, p.quit, c.cl, p.run.retries()); err != nil {
 		return err, nil
 	}
+
+	for {
+		var blocker *stray
+		blocker, err, lost = c.joinRetries(ctx, p)
+		if blocker == nil || lost != nil {
+			return err, lost
+		}
+		if err := p.strays.stayOut(ctx, p.quit, blocker); err != nil {
+			return err, nil
+		}
+	}
+}
+
+// joinRetries is one membership in the group of the retry topics. If that has ended to let another consumer have a
+// record, it returns the record.
+func (c *Consumer) joinRetries(ctx context.Context, p plan) (blocker *stray, err, lost error) {
 	r, err := New(c.cl, func(cfg *Config) { c.configureRetries(cfg, p.run) })
 	if err != nil {
-		return err, nil
+		return nil, err, nil
 	}
 	c.retries.Store(r)
 	c.staticRetries.Store(r.cfg.Group.InstanceID != "")
 	defer c.retries.CompareAndSwap(r, nil)
 	if c.closing.Load() || c.killed.Err() != nil { // Close may have run before r was stored
-		return ErrClosed, r.Close()
+		return nil, ErrClosed, r.Close()
 	}
+
+	left := p.strays.leaveWhenBlocked(r)
 	err = newEngine(ctx, r, p).runInGroup()
-	return err, r.Close()
+	blocker = left()
+	if !errors.Is(err, ErrClosed) || c.closing.Load() {
+		blocker = nil
+	}
+	return blocker, err, r.Close()
 }
 
 // configureRetries turns the default Config into that of the retry topics' consumer.

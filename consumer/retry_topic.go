@@ -28,6 +28,9 @@ import (
 // due, so a wait needs no goroutine and delays no rebalance. With UntilEnd, Run processes the retries that are due and
 // leaves the others for a later call.
 //
+// If consumers of one group read different topics, each passes the others' retries on, which makes them late. Give each
+// its own retry topics, or use one consumer with a Mux.
+//
 // RetryTopic makes 1 the default of Attempts.
 func RetryTopic(topic string, delay time.Duration) RunOption {
 	return func(o *RunOptions) {
@@ -56,6 +59,9 @@ func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
 	if f.IsForeign(e.owner.cfg.Group.ID) {
 		return now
 	}
+	if e.strays.parks(r, f) {
+		return parked
+	}
 	return f.Wake(now, r.Timestamp, e.run.retries()[e.run.stageOf(r.Topic)].Delay)
 }
 
@@ -64,7 +70,10 @@ func (e *engine) unwrap(j *job) {
 	f, at := letter.FailureOf(j.Record.Headers), e.run.stageOf(j.Record.Topic)
 	j.Due = f.Due(j.Record.Timestamp, e.run.retries()[at].Delay)
 	j.Attempts, j.Err = f.Attempts(), f.Err()
-	j.Stage = cmp.Or(f.Stage(), at+1)
+	j.Stage, j.Passed = cmp.Or(f.Stage(), at+1), f.Passed()
+	if f.Topic() == "" {
+		j.Passed = -1
+	}
 	if f.IsForeign(e.owner.cfg.Group.ID) {
 		j.Foreign = f.Group()
 	}
@@ -75,8 +84,8 @@ func (e *engine) unwrap(j *job) {
 
 // divertRetries handles records of a retry topic that the handler must not get. It writes those that are not due yet to
 // a retry topic again. Those of another group become dead letters: that group may be gone, or be this one under its old
-// name. If it finds any, it returns true, and the call's other records are rescheduled at once. Those pass the
-// interceptors here. No lock is held.
+// name. Those of a topic that another member reads are passed on. If it finds any, it returns true, and the call's
+// other records are rescheduled. Those pass the interceptors here. No lock is held.
 func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (some bool) {
 	var leaving []*job
 	var letters []producer.Record
@@ -99,8 +108,17 @@ func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (som
 			topic := retry.TopicFor(e.run.retries(), left).Name
 			leaving = append(leaving, j)
 			letters = append(letters, letter.Retry(e.deadLetter(j, topic), j.Stage, j.Due))
-		case j.Raw:
-			j.Record, j.Raw = e.owner.intercept(j.Record), false
+		default:
+			switch e.strays.fateOf(ctx, j) {
+			case passOn:
+				leaving, letters = append(leaving, j), append(letters, e.passedOn(j))
+			case undecided:
+				o.Wait, some = askAgain, true
+			case handleHere:
+				if j.Raw {
+					j.Record, j.Raw = e.owner.intercept(j.Record), false
+				}
+			}
 		}
 	}
 	e.writeLetters(ctx, leaving, letters, o)

@@ -72,6 +72,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		if d.Attempts > j.Attempts {
 			j.Attempts, j.Err = d.Attempts, d.Err
 		}
+		j.Limited = d.Limited
 		switch d.Action {
 		case retry.Done:
 			j.Done, j.Handled = true, true

@@ -48,7 +48,11 @@ func (e *engine) warnHeldBack(now time.Time) {
 		}
 		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {
 			if j := failed[&t.part]; j != nil && j.Seq == first.Seq {
-				const advice = "use RetryTopic for long waits, or Unavailable if another system is down"
+				advice := "use RetryTopic for long waits, or Unavailable if another system is down"
+				if j.Limited {
+					advice = e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, " +
+						"or return Permanent for bad records"
+				}
 				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, advice), j.Err
 			}
 			return t.whyHeldBack(now, first.Item.Offset), nil

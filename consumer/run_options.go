@@ -14,8 +14,8 @@ type RunOptions struct {
 	// Concurrency is how many records are processed at the same time, over all partitions (16). With RunBatches it
 	// counts batches (1).
 	Concurrency int
-	// Buffer is how many records of one partition may wait or be processed (1000). Then Run fetches no more of it.
-	// RunBatches raises it to what its batches need.
+	// Buffer is how far Run may get ahead of the oldest unfinished record of a partition (1000 records). Then it
+	// fetches no more of it. RunBatches raises it to what its batches need.
 	Buffer int
 	// Attempts is how often a record is tried before it goes to a retry topic or the dead-letter topic, the first time
 	// included (10; with RetryTopic 1).
@@ -53,8 +53,8 @@ func DefaultRunOptions() RunOptions {
 // Concurrency sets how many records Run processes at the same time (16), or how many batches RunBatches does (1).
 func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
 
-// Buffer sets how many records of one partition may wait or be processed (1000). When it is full, Run stops fetching
-// that partition (backpressure).
+// Buffer sets how far Run may get ahead of the oldest unfinished record of a partition (1000 records). The finished
+// records after that one count too. When the buffer is full, Run stops fetching that partition (backpressure).
 func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
 
 // Attempts sets how often Run tries a record, the first time included (10; with RetryTopic 1). Each RetryTopic adds one
@@ -79,7 +79,10 @@ func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLet
 
 // DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter
 // topic: at most n records in any minute go there, or are given up by a share group. A further record is tried again
-// with its backoff, while other records continue. Errors marked with Permanent do not count, and 0 is no limit.
+// with its backoff. Errors marked with Permanent do not count, and 0 is no limit.
+//
+// Such a record holds up its key, and after Buffer more records its whole partition. So more than n bad records a
+// minute delay the good ones. With a RetryTopic they wait there, and delay only other retries.
 func DeadLettersPerMinute(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
@@ -40,12 +41,13 @@ func (s *shared) run(ctx context.Context, p plan) error {
 	defer e.end(nil)
 	e.room = make(chan struct{}, 1)
 	s.abandoned.Store(new(e.abandonedCalls))
-	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true, Wake: e.room}
+	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true, Wake: e.room, Calls: e.sharedCalls}
 	if err := s.member.Enter(reader); err != nil {
 		return err
 	}
 	defer s.member.Leave(reader) // releases the records that no handler has finished
 	defer e.handlers.Wait()
+	defer e.end(nil) // wakes the workers that sit out a backoff
 	return e.stopWorkers(s.offer(e, reader))
 }
 
@@ -75,6 +77,26 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 			return err
 		}
 	}
+}
+
+// sharedCalls implements share.Reader.Calls.
+func (e *engine) sharedCalls() share.Calls {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	calls := share.Calls{Began: map[*share.Acquisition]time.Time{}, Workers: e.run.Concurrency, HangsAfter: e.hangsAfter()}
+	for w := range e.workers {
+		if w.call != nil {
+			calls.Began[w.call[0].From.Claim.(*acquiredRecord).l] = w.since
+		}
+	}
+	return calls
+}
+
+// sparesOthers reports whether the outage is that of a decoder. It may concern only one schema, and a share group has
+// no order to keep. So other records start as long as the failed ones leave a worker free.
+func (e *engine) sparesOthers() bool {
+	_, err := e.c.retrier.Down()
+	return errors.As(err, new(*DecodeError))
 }
 
 // abandonedCalls reports the handler calls that still hold a worker, although their record is no longer this member's.
@@ -143,8 +165,7 @@ func (e *engine) giveBack(j *job, err error, o *outcome) {
 	if o.reject {
 		fate = "rejected"
 	} else if !j.Done {
-		fate = "tried again here, because of the limit on records that are given up"
-		share.Acknowledge(l, machine.Renew) // MaxPollInterval is for one attempt
+		fate = "tried again here, because " + limit.String()
 	}
 	if d.Retries() {
 		e.c.countRetries(r.Topic, 1)
@@ -154,4 +175,12 @@ func (e *engine) giveBack(j *job, err error, o *outcome) {
 	e.c.driver.Note(machine.NoticeFailed, r.TopicPartition(), text, d.Err)
 	seam.Warn(e.c.cl, 1, "kafka consumer: a handler has failed in a share group", "group", e.c.cfg.ShareGroup,
 		"topic", r.Topic, "partition", r.Partition, "text", text, "error", d.Err)
+
+	// Without a limit, nothing else slows down an outage with plain errors, which uses up the deliveries of all jobs.
+	unlimited := limit.Records == 0 && failure.Delay == 0 && d.Retries()
+	if unlimited && j.Done && e.c.retrier.InARow() > share.DeliveryLimit(l) {
+		rest := min(o.Wait, retry.DefaultBackoffMax, e.c.cfg.Group.MaxPollInterval/10)
+		_ = wait.Sleep(e.live, rest)
+		o.Wait -= rest
+	}
 }

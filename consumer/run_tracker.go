@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"maps"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -19,23 +20,27 @@ type runTracker struct {
 	handling       context.Context // passed to handlers; ends with the claim, or with Run
 	cancelHandling context.CancelCauseFunc
 	part           dispatch.Partition[Record] // its place in the queue
+	confirmed      map[int64]bool             // unfinished records that the application has committed, by offset
 
 	drainBegan time.Time
 	drainUntil time.Time // no call starts after it
+	drainRest  int       // see evenRest
 }
 
 // A drain waits for the calls that run. The next owner would repeat what is finished after an unfinished record, so a
 // drain also starts the calls that close such gaps. But a hot or failing key can have hundreds, and the whole group may
 // be waiting. So they start only for drainGrace, plus drainCalls times the longest call that succeeds meanwhile. While
-// calls succeed side by side, no single key is to blame, and that time begins anew, up to drainLimit.
+// calls succeed side by side, no single key is to blame, and that time begins anew, up to drainLimit. If the keys are
+// used evenly, they have merely drifted apart, and the drain lasts until the gaps are closed.
 const (
 	drainGrace = 5 * time.Second
 	drainCalls = 3
 	drainLimit = 20 * time.Second // leaves Close the time to commit
+	evenKeys   = 5                // no key has more than one in so many records
 )
 
 func (e *engine) track(b buffer) tracker {
-	t := &runTracker{buffer: b, e: e}
+	t := &runTracker{buffer: b, e: e, confirmed: map[int64]bool{}}
 	t.maxRecords, t.maxBytes = e.bufferLimits()
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
 	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
@@ -47,12 +52,23 @@ func trackerOf(j *job) *runTracker { return j.From.Claim.(*runTracker) }
 func (t *runTracker) add(list []Record, size, more int) {
 	e, now := t.e, time.Now()
 	if e.batch == nil && !e.delayed {
+		t.makeRoom(size / len(list))
 		t.work.Add(list, size, e.queue.Quick() && e.open() && len(list)+more >= streak.Worth)
 	} else {
 		t.addTimed(now, list)
 	}
 	t.changed(now)
 	e.spawn(now)
+}
+
+// makeRoom lets the buffer hold a record of that size for each worker, also when it is half empty. All buffers together
+// stay within what the consumer may fetch ahead.
+func (t *runTracker) makeRoom(recordSize int) {
+	e := t.e
+	wanted := 2 * int64(min(e.run.Concurrency, t.maxRecords)) * int64(recordSize)
+	if wanted > int64(t.maxBytes) && e.c.cfg.fitsPartitionBytes() {
+		t.maxBytes = max(e.c.cfg.MaxPartitionBytes, int(min(wanted, int64(e.c.driver.Limit()/2/len(e.trackers)))))
+	}
 }
 
 // addTimed adds records with the time of their arrival, or in a retry topic with the time when they are due.
@@ -73,6 +89,9 @@ func (t *runTracker) changed(now time.Time) {
 	if t.active() {
 		t.throttle(t.work.Bytes())
 		t.e.queue.Enqueue(now, &t.part)
+	}
+	if t.e.delayed {
+		t.e.strays.noteHead(t)
 	}
 }
 
@@ -106,10 +125,15 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	if j.Done && t.active() {
 		t.work.Finish(j.Seq)
 	}
+	delete(t.confirmed, j.Offset)
 	if t.draining && j.Handled {
 		t.extendDrain(drainGrace + drainCalls*o.took)
+		lasted := now.Sub(t.drainBegan).Truncate(time.Second)
 		if t.part.Calling() {
-			t.extendDrain(min(now.Sub(t.drainBegan).Truncate(time.Second)+drainGrace, drainLimit))
+			t.extendDrain(min(lasted+drainGrace, drainLimit))
+		}
+		if t.drainRest > 0 && time.Duration(t.drainRest)*o.took < t.e.c.cfg.Group.drain() {
+			t.extendDrain(lasted + drainGrace + drainCalls*o.took.Truncate(time.Second))
 		}
 	}
 	t.changed(now)
@@ -143,17 +167,61 @@ func (t *runTracker) Status() claims.Status {
 	return s
 }
 
+// Confirm implements claims.Unordered.
+func (t *runTracker) Confirm(offset int64) bool {
+	defer t.lock()()
+	if t.part.Obsolete() {
+		return false
+	}
+
+	now := time.Now()
+	t.work.Spread() // a streak does not show which of its records runs
+	t.changed(now)
+	t.e.spawn(now)
+	t.confirmed[offset] = true
+	return true
+}
+
+// Confirmed implements claims.Unordered.
+func (t *runTracker) Confirmed() position {
+	defer t.lock()()
+	frontier := t.work.Frontier()
+	maps.DeleteFunc(t.confirmed, func(offset int64, _ bool) bool { return offset < frontier.Offset })
+	if t.work.Work.Len() == 0 {
+		return frontier
+	}
+	return t.work.FrontierWith(func(r *Record) bool { return t.confirmed[r.Offset] })
+}
+
 func (t *runTracker) Drain() {
 	defer t.lock()()
 	t.drain(t.e.flushes())
-	t.drainBegan = time.Now()
+	t.drainBegan, t.drainRest = time.Now(), t.evenRest()
 	t.extendDrain(cmp.Or(t.e.c.cfg.Group.DrainTimeout, drainGrace))
 	t.e.spawn(t.drainBegan)
+}
+
+// evenRest returns how many calls in a row close the gaps: the unfinished records of the key that is furthest behind.
+// It returns zero if that key is a hot one.
+func (t *runTracker) evenRest() (longest int) {
+	counts := map[string]int{}
+	t.work.FrontierWith(func(r *Record) bool {
+		if r.Key != nil {
+			counts[string(r.Key)]++
+			longest = max(longest, counts[string(r.Key)])
+		}
+		return true
+	})
+	if longest*evenKeys > t.work.Len() {
+		return 0
+	}
+	return longest
 }
 
 func (t *runTracker) Reset() {
 	defer t.lock()()
 	t.reset()
+	clear(t.confirmed)
 	t.e.queue.Reset(&t.part)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -32,7 +33,7 @@ var errExplicit = errors.New("consumer: share.acknowledgement.mode is explicit, 
 //
 // A new share group starts at the end of the log, and does so again until it has acknowledged a record. The config
 // share.auto.offset.reset of the group changes that.
-func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup = id } }
+func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup, c.groupSet = id, true } }
 
 func newShareConsumer(c *Consumer) *share.Consumer {
 	cfg := &c.cfg
@@ -43,7 +44,8 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 		MinBytes: cfg.MinBytes, MaxBytes: int(cfg.machine(c.cl.Config()).MaxBytes), FitMaxBytes: cfg.fitsMaxBytes(),
 		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
 		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
-		Paused: &c.pausedAll, GaveUp: c.reportGivenUp, Accepted: c.retrier.Succeeded, WaitedUntil: c.retrier.WaitedUntil,
+		UsualCall: cfg.usualCall(),
+		Paused:    &c.pausedAll, GaveUp: c.reportGivenUp, Accepted: c.retrier.Succeeded, WaitedUntil: c.retrier.WaitedUntil,
 		Note: c.driver.Note, Refused: answerError,
 		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
 		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {
@@ -84,6 +86,14 @@ func (s *shared) health(h *Health) (obstacles []progress.Obstacle, ended error) 
 	h.Joined, h.Reading, ended = s.member.Health()
 	if abandoned := s.abandoned.Load(); abandoned != nil {
 		obstacles = (*abandoned)()
+	}
+
+	stuck, all := s.member.Stuck(time.Now())
+	h.Stuck = stuck
+	if all {
+		err := fmt.Errorf("all handler calls exceed max.poll.interval.ms, one by %s; give the handler a time limit",
+			(stuck - s.c.cfg.Group.MaxPollInterval).Round(time.Second))
+		obstacles = append(obstacles, progress.Problem(progress.Unready, err))
 	}
 	return append(obstacles, s.member.Obstacles(time.Now(), s.c.handlerFails())...), ended
 }

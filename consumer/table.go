@@ -129,7 +129,7 @@ func (t *Table[K, V]) All() iter.Seq2[K, V] {
 func (t *Table[K, V]) CaughtUp(ctx context.Context) error { return t.follower.CaughtUp(ctx) }
 
 // Err says why the table may lack or have outdated rows, and is nil while it follows its topic. The Health of the
-// client reports the same. Err sends no request. After Close it is ErrClosed.
+// client has the same, but stays OK through a row that cannot be decoded. Err sends no request. After Close it is ErrClosed.
 func (t *Table[K, V]) Err() error { return t.follower.Err() }
 
 // Close stops following the topic. The table keeps its rows. Close waits for a running decoder, at most

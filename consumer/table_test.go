@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -202,7 +201,11 @@ func TestATableReportsRowsThatCannotBeDecoded(t *testing.T) {
 		var bad *consumer.DecodeError
 		require.ErrorAs(t, table.Err(), &bad)
 		require.Equal(t, int64(3), bad.Record.Offset)
-		require.Contains(t, fmt.Sprint(fl.cl.Health(t.Context()).Problems), "orders-0 offset 3")
+		time.Sleep(time.Minute)
+		health := fl.cl.Health(t.Context())
+		require.True(t, health.OK, "all processes have the bad row")
+		require.Len(t, health.Waits, 1)
+		require.ErrorContains(t, health.Waits[0].Err, "orders-0 offset 3")
 		_, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, consumer.JSON[int])
 		require.ErrorAs(t, err, &bad)
 

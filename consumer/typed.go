@@ -42,13 +42,18 @@ func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, Type
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)
 	}
-	return t.Consumer.Run(ctx, func(ctx context.Context, r Record) error {
+	return t.Consumer.Run(ctx, t.decoding(handle), opts...)
+}
+
+// decoding returns a handler of Run that decodes each record for handle.
+func (t *Typed[K, V]) decoding(handle func(context.Context, TypedRecord[K, V]) error) Handler {
+	return func(ctx context.Context, r Record) error {
 		typed, err := t.decode(r)
 		if err != nil {
 			return Permanent(err) // Unavailable takes precedence over Permanent
 		}
 		return handle(ctx, typed)
-	}, opts...)
+	}
 }
 
 // RunBatches is Consumer.RunBatches with decoded records. A record that cannot be decoded is treated as in Run, and

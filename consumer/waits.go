@@ -198,10 +198,19 @@ func (c *Config) blockedAfter() time.Duration {
 	return c.Standstill
 }
 
+// usualCall returns how long the application may take for a record before that is a wait. A program that has raised
+// MaxPollInterval has declared that its records may take so long.
+func (c *Config) usualCall() time.Duration {
+	if limit := c.Group.MaxPollInterval; limit > defaultMaxPollInterval {
+		return limit
+	}
+	return progress.ReportAfter
+}
+
 // processingObstacles reports that records have arrived, and none is finished. It sets Stuck and Outage of h.
 func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.Wait) (list []progress.Obstacle) {
-	var still time.Duration
-	still, h.Stuck = m.progress.Still(now)
+	still, stuck := m.progress.Still(now)
+	h.Stuck = max(h.Stuck, stuck) // a share group has set its own
 	downSince, down := m.retrier.Down()
 	if down != nil && m.cfg.retriesOf == nil {
 		h.Outage = now.Sub(downSince)
@@ -224,7 +233,7 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 	case m.retrier.LastFailure().Until.After(since): // the caller adds the handler's error
 	case m.waitsForCluster(others):
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; their results wait for the cluster", err)}
-	case still < m.progress.HangsAfter():
+	case still < max(m.progress.HangsAfter(), m.cfg.usualCall()):
 		o.Role = ""
 	}
 

@@ -308,6 +308,19 @@ func (w *Work[T]) Pass(to Position) {
 // Frontier returns the position that may be committed. Its offset is -1 while it is unknown.
 func (w *Work[T]) Frontier() Position { return w.frontier }
 
+// FrontierWith returns what Frontier would be if the records for which done returns true were finished too.
+func (w *Work[T]) FrontierWith(done func(*T) bool) Position {
+	frontier := w.frontier
+	for i := range w.tasks.len() {
+		t := w.tasks.at(i)
+		if t.state != finished && !done(&t.item) {
+			break
+		}
+		frontier = t.next
+	}
+	return frontier
+}
+
 // Len returns the number of records that the frontier has not passed yet.
 func (w *Work[T]) Len() int { return w.tasks.len() }
 

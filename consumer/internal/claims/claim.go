@@ -36,6 +36,9 @@ type Claim struct {
 	startReported bool  // the application has got such an error
 
 	committed    position // the group's offset, as far as known; Offset is -1 if none
+	confirmed    position // after the highest record of Run that the application has committed; Offset is -1 if none
+	unordered    bool     // Run or RunBatches has its records
+	replays      bool     // a pump has got records below committed, so the next commit goes backwards
 	stored       groupOffset
 	limit        *position // set by a Seek during the drain: no commit may pass it
 	first        int64     // first offset that was delivered; -1 if none
@@ -46,7 +49,7 @@ type Claim struct {
 
 func newClaim(g *Group, tp TopicPartition, ownership context.Context) *Claim {
 	cl := &Claim{TopicPartition: tp, Group: g, Ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
-	cl.assignedAt = time.Now()
+	cl.assignedAt, cl.confirmed = time.Now(), nowhere
 	cl.topicGeneration = &TopicGeneration{Claim: cl}
 	cl.Lifetime, cl.end = context.WithCancelCause(context.Background())
 	cl.Ending, cl.beginEnding = context.WithCancelCause(context.Background())
@@ -67,6 +70,10 @@ func (cl *Claim) revoked() bool { return cl.machine.State() > machine.ClaimReadi
 // alive reports whether offsets of the partition may still be committed. It also checks the member's context, which
 // ends before the rebalance listener hears of a loss. g.mu is held.
 func (cl *Claim) alive() bool { return cl.machine.State() != machine.ClaimEnded && !cl.Lost() }
+
+// beforeFinal reports whether the final commit is yet to be chosen. A commit that is queued behind that one may find
+// the partition given up, and would warn for nothing. g.mu is held.
+func (cl *Claim) beforeFinal() bool { return cl.machine.State() < machine.ClaimCommitting }
 
 // Lost reports whether the member has lost the partition without an orderly revocation. It takes no lock.
 func (cl *Claim) Lost() bool {
@@ -92,6 +99,14 @@ func (cl *Claim) done() position {
 
 // inUse reports whether the application is still processing records of the partition. g.mu is held.
 func (cl *Claim) inUse() bool { return cl.tracker.Status().Busy }
+
+// forgetRecords resets the tracker, after a seek or when the topic was replaced. g.mu is held.
+func (cl *Claim) forgetRecords() {
+	cl.tracker.Reset()
+	if cl.limit == nil { // otherwise the final commit still has to go up to that
+		cl.confirmed = nowhere
+	}
+}
 
 // track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.mu is held.
 func (cl *Claim) track(t Tracker, cause error) {

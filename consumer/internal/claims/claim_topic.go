@@ -26,7 +26,7 @@ func (cl *Claim) followTopic() {
 		cl.loop.forgetTransaction()
 		cl.first = -1
 		cl.deliveredEnd = -1
-		cl.tracker.Reset()
+		cl.forgetRecords()
 	}
 }
 

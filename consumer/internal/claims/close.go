@@ -19,6 +19,9 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		g.MarkIdle() // called from inside the loop, which cannot request more before this returns
 	}
 
+	if ctx.Err() == nil {
+		g.CommitReplaced()
+	}
 	defer g.limitDrains(ctx)()
 	switch {
 	case g.Manual():

@@ -112,10 +112,14 @@ func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 	if err := g.commit(ctx, maps.Clone(offsets)); err != nil {
 		return err
 	}
-
-	g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.loop.committed = o.At })
-	g.changed.Notify()
+	g.noteTold(offsets)
 	return nil
+}
+
+// noteTold records that offsets which the application has chosen are committed.
+func (g *Group) noteTold(offsets map[TopicPartition]Offset) {
+	g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.loop.committed, cl.replays = o.At, false })
+	g.changed.Notify()
 }
 
 // overtakenEvery is the interval between the warnings of WarnIfOvertaken.
@@ -200,10 +204,14 @@ func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 // held.
 func (cl *Claim) uncommitted() (p position, uncommitted bool) {
 	p = cl.done()
+	if confirmed := cl.confirmedUpTo(); confirmed.Offset > p.Offset {
+		p = confirmed
+	}
 	if p.Offset < 0 || p.Offset == cl.committed.Offset {
 		return p, false
 	}
-	return p, p.Offset > cl.committed.Offset || cl.limited(cl.Cell.Position()).Offset < cl.committed.Offset
+	back := cl.replays || cl.limited(cl.Cell.Position()).Offset < cl.committed.Offset // a pump reads ahead at once
+	return p, p.Offset > cl.committed.Offset || back
 }
 
 // autoCommit makes one automatic commit, unless the previous one is still in flight.
@@ -213,10 +221,9 @@ func (g *Group) autoCommit() {
 
 	offsets := g.doneOffsets(false)
 	g.mu.Lock()
-	// A commit that is queued behind the final one may find the partition given up, and would warn for nothing.
 	maps.DeleteFunc(offsets, func(tp TopicPartition, _ Offset) bool {
 		cl := g.claims[tp]
-		if cl == nil || cl.machine.State() >= machine.ClaimCommitting {
+		if cl == nil || !cl.beforeFinal() {
 			return true
 		}
 		cl.stored.active = true
@@ -235,8 +242,16 @@ func (g *Group) autoCommit() {
 
 // commitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
 func (g *Group) commitLast(ctx context.Context) error {
-	offsets := g.doneOffsets(false)
-	if len(offsets) == 0 || g.closing() {
+	var offsets map[TopicPartition]Offset
+	if g.Config.AutoCommit {
+		offsets = g.doneOffsets(false)
+	} else {
+		g.mu.Lock()
+		offsets, _ = g.confirmedOffsets()
+		g.mu.Unlock()
+	}
+	replaced := g.CommitReplaced() // the process may end without Close, so this waits for that commit too
+	if (len(offsets) == 0 && !replaced) || g.closing() {
 		return nil // Close commits, or has done so
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))

@@ -34,6 +34,8 @@ type Group struct {
 	standalone    *standalone     // set by New, for manually assigned partitions
 	origins       *topics.Origins // which partitions are younger than the group
 
+	hadAssignment atomic.Bool // a static member has got its first one
+
 	draining   atomic.Int32          // partitions being drained; while positive, readers notify changed
 	left       atomic.Bool           // the member left after a stall; the next read rejoins
 	idle       atomic.Bool           // see Idle
@@ -62,6 +64,9 @@ type Group struct {
 	failure    error         // errors of the final commits, for Close to return
 	delivered  []*fetch.Cell // partitions of the records that a loop has delivered last
 	closed     bool          // Close has ended all claims, and nothing can be committed any more
+
+	commitsRest bool // commitRest runs
+	settling    settling
 }
 
 // New makes a group. It joins with the first call that needs a member.

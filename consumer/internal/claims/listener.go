@@ -20,18 +20,23 @@ type listener struct{ g *Group }
 
 // Assigned creates claims for new partitions. It calls OnAssigned first, so that a Seek there decides where they start.
 func (l listener) Assigned(a groupmember.Assignment) {
-	g := l.g
+	g, m := l.g, l.g.current()
+	returns := a.Generation.InstanceID != "" && a.Generation.Protocol == groupmember.ProtocolClassic
+	if returns && !g.hadAssignment.Swap(true) {
+		g.work.Go(func() { g.checkSubscription(m, a.All) }) // ends with one response, or with g.ctx
+	}
+
 	switch {
 	case len(a.Added) > 0:
 		g.Config.Client.Logger().Info("kafka consumer: got partitions", "group", g.Config.ID, "partitions", topics.Format(a.Added), "all", len(a.All))
 	case len(a.All) == 0:
 		g.Config.Client.Logger().Info("kafka consumer: in the group, without partitions for now", "group", g.Config.ID)
+		g.settled(m, emptyFor)
 		return
 	default:
 		return
 	}
 
-	m := g.current()
 	held := map[TopicPartition]context.Context{}
 	for _, tp := range a.Added {
 		held[tp] = m.Claim(tp)

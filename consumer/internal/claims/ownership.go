@@ -203,10 +203,12 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, cl := range claims {
-		if !cl.step(machine.ClaimReleased, cause).Commit || !g.Config.AutoCommit || g.txn != nil {
+		if !cl.step(machine.ClaimReleased, cause).Commit || g.txn != nil {
 			continue
 		}
-		if p, uncommitted := cl.uncommitted(); uncommitted {
+		if !g.Config.AutoCommit {
+			cl.addConfirmed(offsets)
+		} else if p, uncommitted := cl.uncommitted(); uncommitted {
 			offsets[cl.TopicPartition] = cl.topicGeneration.Offset(p)
 		}
 	}

@@ -46,6 +46,7 @@ func (g *Group) attach(cl *Claim) {
 	if t := g.pump.Attach(cl, cl.done()); t != nil {
 		cl.track(t, nil)
 		cl.confirmable = g.deliveries
+		_, cl.unordered = t.(Unordered)
 	}
 }
 
@@ -66,6 +67,12 @@ func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*TopicGen
 		cl.rewind(position{Offset: first, Epoch: -1})
 		return
 	}
+	if first < max(cl.committed.Offset, cl.deliveredEnd) { // after a seek, an offset reset or a truncation
+		cl.replays = true
+	}
+	if first < cl.deliveredEnd {
+		cl.confirmed = nowhere
+	}
 	cl.noteDelivered(first, last)
 	add(cl.topicGeneration)
 }
@@ -76,9 +83,7 @@ func (g *Group) Uninstall(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		g.SetReadErr(err)
 	}
-	if g.Config.AutoCommit {
-		err = errors.Join(err, g.commitLast(ctx))
-	}
+	err = errors.Join(err, g.commitLast(ctx))
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -109,7 +114,8 @@ func (g *Group) removePump() {
 			cl.rewind(done)
 		}
 		cl.track(&cl.loop, context.Canceled)
-		cl.confirmable = false
+		cl.confirmable, cl.unordered = false, false
+		cl.confirmed = nowhere
 	}
 
 	g.pump, g.deliveries = nil, false

@@ -3,6 +3,8 @@ package claims
 import (
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Brokers delete an offset offsets.retention.minutes after its commit, once its group is empty. So the offset of a
@@ -17,8 +19,8 @@ const (
 	repeatEvery = 30 * time.Second
 	// lateFor is how long after a commit a broker may still apply an earlier one, whose request had timed out.
 	lateFor = 2 * time.Minute
-	// maxRecent limits groupOffset.recent.
-	maxRecent = 32
+	// maxDoubtful limits groupOffset.doubtful.
+	maxDoubtful = 32
 )
 
 // groupOffset is what a claim knows of its offset at the broker, beside Claim.committed.
@@ -27,8 +29,10 @@ type groupOffset struct {
 	active bool    // the claim has delivered a record, or queued a commit, since the last lookup began
 	repeat *Offset // for the next transaction to commit; nil if none is due
 
-	recent      []int64 // the claim's last commits
-	committedAt time.Time
+	startOf wire.UUID // see CommitReplaced
+
+	doubtful  []int64 // without a membership: the last commits of which a request may still be on its way
+	doubtedAt time.Time
 
 	err     error // with which the broker has refused the last commit
 	failing time.Time
@@ -86,10 +90,15 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 		g.txn.clear = outcome
 	}
 	g.mu.Unlock()
-	g.enqueue(offsets, func(err error) {
+	done := func(err error) {
 		g.noteRefusal(offsets, err)
 		close(outcome)
-	})
+	}
+	if g.Manual() {
+		g.standalone.commitAsync(queuedCommit{offsets, done, true})
+	} else {
+		g.enqueue(offsets, done)
+	}
 }
 
 // mayRepeat notes the offset that the broker holds, and reports whether to commit it again. g.mu is held.
@@ -103,8 +112,8 @@ func (cl *Claim) mayRepeat(o Offset) bool {
 	}
 
 	// Only its owner can commit for a member's partition. Without a membership, a change is a reset or another
-	// consumer's commit, unless this claim has just committed that very offset.
-	late := slices.Contains(s.recent, o.At) && time.Since(s.committedAt) < lateFor
+	// consumer's commit, unless a request of this claim with that very offset has had no response.
+	late := slices.Contains(s.doubtful, o.At) && time.Since(s.doubtedAt) < lateFor
 	if late || !g.Manual() {
 		cl.committed = positionOf(o) // so the next commit puts it right
 	}
@@ -112,11 +121,19 @@ func (cl *Claim) mayRepeat(o Offset) bool {
 	return false
 }
 
+// noteDoubtful records a commit that the broker may yet apply after a later one. g.mu is held.
+func (cl *Claim) noteDoubtful(o Offset) {
+	s := &cl.stored
+	s.doubtful = append(s.doubtful[max(len(s.doubtful)-maxDoubtful, 0):], o.At)
+	s.doubtedAt = time.Now()
+}
+
 // noteCommitted records a new offset that the broker has stored. g.mu is held.
 func (cl *Claim) noteCommitted(p position) {
 	cl.committed = p
 	s := &cl.stored
 	s.seen, s.repeat = p.Offset, nil
-	s.recent = append(s.recent[max(len(s.recent)-maxRecent, 0):], p.Offset)
-	s.committedAt = time.Now()
+	if cl.replays { // a commit from before the seek may have been in flight
+		cl.replays = p.Offset > max(cl.done().Offset, cl.confirmedUpTo().Offset)
+	}
 }

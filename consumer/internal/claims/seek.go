@@ -39,7 +39,7 @@ func (cl *Claim) steer(ev machine.Event) {
 	case machine.ClaimDraining:
 		cl.limitCommits(seek.To)
 	}
-	cl.tracker.Reset()
+	cl.forgetRecords()
 	g.Wake()
 }
 
@@ -122,7 +122,7 @@ func (cl *Claim) readAgain(to position) bool {
 			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
 		}
 		cl.rewind(to)
-		cl.tracker.Reset()
+		cl.forgetRecords()
 	}
 	return true
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -21,7 +22,11 @@ func (g *Group) commit(ctx context.Context, offsets map[TopicPartition]Offset) e
 		g.noteActive(offsets)
 		g.send(offsets, func(err error) { outcome <- err })
 	}
+	return g.awaitOutcome(ctx, outcome, len(offsets))
+}
 
+// awaitOutcome waits for the outcome of a commit of that many partitions.
+func (g *Group) awaitOutcome(ctx context.Context, outcome chan error, partitions int) error {
 	select {
 	case err := <-outcome:
 		return err
@@ -31,7 +36,7 @@ func (g *Group) commit(ctx context.Context, offsets map[TopicPartition]Offset) e
 		return <-outcome
 	}
 	cause := seam.Explain(g.Config.Client, context.Cause(ctx), client.Wait{Group: g.Config.ID, Partition: -1})
-	return g.WrapError("commit", fmt.Errorf("the commit of %d partitions has no outcome yet: %w", len(offsets), cause))
+	return g.WrapError("commit", fmt.Errorf("the commit of %d partitions has no outcome yet: %w", partitions, cause))
 }
 
 // noteActive must precede a commit that is not queued under g.order. Otherwise the repeat of an older offset could
@@ -83,7 +88,7 @@ func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
 // enqueue passes a commit to the member. The group is joined.
 func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 	if g.Manual() {
-		g.standalone.commitAsync(offsets, done)
+		g.standalone.commitAsync(queuedCommit{offsets: offsets, done: done})
 	} else {
 		g.current().CommitAsync(offsets, done)
 	}
@@ -92,9 +97,10 @@ func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 // noteRefusal keeps the error of a commit that a broker has refused for good, until another one succeeds. Errors that
 // may pass are waits of their requests, and a group in use is no trouble for its offsets.
 func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error) {
-	refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, client.ErrTimeout) && !errors.Is(err, ErrGroupInUse)
+	of := errorsByPartition(err)
 	g.eachClaim(offsets, func(cl *Claim, _ Offset) {
-		s := &cl.stored
+		s, err := &cl.stored, of(cl.TopicPartition)
+		refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, client.ErrTimeout) && !errors.Is(err, ErrGroupInUse)
 		if s.err == nil {
 			s.failing = time.Now()
 		}
@@ -105,10 +111,40 @@ func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error) {
 	})
 }
 
-// reportFailure reports a commit that has failed, as one event for each partition. err may be nil.
+// errorsByPartition splits the error of a commit. The result returns nil for a partition that has been committed.
+func errorsByPartition(err error) func(TopicPartition) error {
+	own, whole := map[TopicPartition]error{}, false
+	parts := []error{err}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		parts = joined.Unwrap()
+	}
+	for _, part := range parts {
+		op, ok := part.(*client.OpError)
+		// Without a membership, an error that ends all attempts names only one of its partitions.
+		named := ok && op.Topic != ""
+		whole = whole || !named || endsAttempts(part)
+		if ok {
+			own[TopicPartition{Topic: op.Topic, Partition: op.Partition}] = part
+		}
+	}
+
+	return func(tp TopicPartition) error {
+		if whole {
+			return err
+		}
+		return own[tp]
+	}
+}
+
+func endsAttempts(err error) bool {
+	return errors.Is(err, client.ErrTimeout) || errors.Is(err, ErrGroupInUse) || errors.Is(err, fetch.ErrClosed)
+}
+
+// reportFailure reports a commit that has failed, as one event for each partition that has. err may be nil.
 func (g *Group) reportFailure(offsets map[TopicPartition]Offset, err error) {
+	of := errorsByPartition(err)
 	for tp, o := range offsets {
-		if err != nil {
+		if of(tp) != nil {
 			g.Config.Driver.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
 		}
 	}

@@ -33,12 +33,15 @@ type standalone struct {
 	mu    sync.Mutex
 	queue []queuedCommit // commits that are not sent yet
 	busy  bool           // a goroutine is sending them
+
+	retries int64 // see wasRetried; belongs to that goroutine
 }
 
 // queuedCommit is one queued call of CommitAsync.
 type queuedCommit struct {
 	offsets map[TopicPartition]Offset
 	done    func(error)
+	repeats bool // it only keeps the offsets from expiring, which a group with members does by itself
 }
 
 // errRemoved is the cause of a handler's context after Remove took its partition away.
@@ -84,9 +87,9 @@ func (s *standalone) shutDown(ctx context.Context) error {
 }
 
 // commitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.
-func (s *standalone) commitAsync(offsets map[TopicPartition]Offset, done func(error)) {
+func (s *standalone) commitAsync(c queuedCommit) {
 	s.mu.Lock()
-	s.queue = append(s.queue, queuedCommit{offsets, done})
+	s.queue = append(s.queue, c)
 	start := !s.busy
 	s.busy = true
 	s.mu.Unlock()
@@ -112,7 +115,10 @@ func (s *standalone) sendQueued() {
 		for _, c := range list {
 			maps.Copy(all, c.offsets)
 		}
-		failed := s.commit(all)
+		failed := s.commit(maps.Clone(all))
+		if len(failed) > 0 || s.wasRetried(began) {
+			s.g.eachClaim(all, (*Claim).noteDoubtful)
+		}
 
 		for _, c := range list {
 			var errs []error
@@ -121,15 +127,30 @@ func (s *standalone) sendQueued() {
 					errs = append(errs, err)
 				}
 			}
-			if errs != nil {
+			err := errors.Join(errs...)
+			switch {
+			case c.repeats && errors.Is(err, ErrGroupInUse):
+			case err != nil:
 				meter.CommitErrors.Add(1)
-			} else if len(c.offsets) > 0 {
+			case len(c.offsets) > 0:
 				meter.Commits.Add(1)
 				meter.CommitLatency.Add(time.Since(began))
 			}
-			c.done(errors.Join(errs...))
+			c.done(err)
 		}
 	}
+}
+
+// wasRetried reports whether the client may have sent the commit that began then more than once. It counts the retries
+// of all its requests, and each of them follows a backoff.
+func (s *standalone) wasRetried(began time.Time) bool {
+	cl := s.g.Config.Client
+	if time.Since(began) < cl.Config().RetryBackoff/2 {
+		return false
+	}
+	before := s.retries
+	s.retries = cl.Metrics().RequestRetries
+	return s.retries > before
 }
 
 // commit commits offsets, and retries retriable errors until default.api.timeout.ms. It empties rest, and returns the

@@ -92,12 +92,14 @@ func (g *Group) resolve(claims []*Claim) error {
 	g.Config.Driver.Connect(partitionsOf(claims))
 	found, err := g.lookUp(ctx, claims)
 	var fresh []*Claim
+	pending := map[TopicPartition]bool{}
 	// Under g.order, a Close that comes at once finds the repeats queued.
 	g.order.Lock()
 	g.startWith(claims, func(cl *Claim) (start, bool) {
 		o, known := found[cl.TopicPartition]
 		if known && o.At < 0 {
 			fresh = append(fresh, cl)
+			pending[cl.TopicPartition] = o.Metadata == topics.Pending
 		}
 		p := positionOf(o)
 		// Offsets are deleted with their topic, so this one is of the present topic.
@@ -105,7 +107,7 @@ func (g *Group) resolve(claims []*Claim) error {
 	})
 	g.repeat(claims, found)
 	g.order.Unlock()
-	return cmp.Or(g.startWithoutOffset(ctx, fresh), err)
+	return cmp.Or(g.startWithoutOffset(ctx, fresh, pending), err)
 }
 
 func partitionsOf(claims []*Claim) (list []TopicPartition) {
@@ -141,46 +143,82 @@ func (g *Group) lookUp(ctx context.Context, claims []*Claim) (found map[TopicPar
 
 // startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or
 // a time), the offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a
-// later offset, and skip the records in between.
-func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim) error {
+// later offset, and skip the records in between. pending says which of them have the offset of topics.Pending.
+func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending map[TopicPartition]bool) error {
 	timestamp, moves := g.Config.From.Moves(time.Now())
 	if !moves || len(claims) == 0 {
 		g.startWith(claims, func(*Claim) (start, bool) { return start{from: g.Config.Start, committed: nowhere}, true })
 		return nil
 	}
 
-	young, err := g.origins.Younger(ctx, partitionsOf(claims))
+	ages, err := g.origins.Ages(ctx, pending)
 	if err != nil {
 		return err
 	}
-	timestamps := topics.At(timestamp, partitionsOf(claims))
-	for tp := range timestamps {
-		if young[tp] {
-			timestamps[tp] = offsets.Earliest
-		}
+	timestamps, unmarked := map[TopicPartition]int64{}, map[TopicPartition]bool{}
+	for tp := range pending {
+		timestamps[tp] = ages[tp].Start(timestamp)
+		unmarked[tp] = timestamps[tp] == timestamp && !pending[tp]
 	}
 
-	// With manual assignment and manual commits, the application may not want to write to the group at all.
-	commits := !g.Manual() || g.Config.AutoCommit
-	return firstOffsets(ctx, &g.Config, timestamps, func(found map[TopicPartition]Offset) error {
-		if commits && len(found) > 0 {
+	take := func(found map[TopicPartition]Offset) error {
+		g.markPending(claims, unmarked, found)
+		if g.commitsStarts() && len(found) > 0 {
 			if err := g.commit(ctx, found); err != nil {
 				return fmt.Errorf("committing the start before the first fetch: %w", err)
 			}
 		}
 
+		g.warnOfDoubt(ages, found)
 		g.startWith(claims, func(cl *Claim) (start, bool) {
 			o, known := found[cl.TopicPartition]
 			p := positionOf(o)
 			at := start{from: machine.AtPosition(p), committed: cl.committed}
-			if young[cl.TopicPartition] {
+			if age := ages[cl.TopicPartition]; age.Young && age.Doubtful == 0 {
 				at.notice = &machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1,
 					Old: nowhere, New: p, Where: machine.Earliest, Reason: "all its records are younger than the group"}
 			}
 			return at, known
 		})
 		return nil
-	})
+	}
+	return firstOffsets(ctx, &g.Config, timestamps, take)
+}
+
+// markPending commits topics.Pending for the unmarked claims whose start was not found, and clears unmarked. Otherwise
+// the next member would take them for partitions that were added to the topic.
+func (g *Group) markPending(claims []*Claim, unmarked map[TopicPartition]bool, found map[TopicPartition]Offset) {
+	marks := map[TopicPartition]Offset{}
+	g.order.Lock()
+	defer g.order.Unlock()
+	g.mu.Lock()
+	for _, cl := range claims {
+		if _, known := found[cl.TopicPartition]; unmarked[cl.TopicPartition] && !known && cl.starting() {
+			marks[cl.TopicPartition] = Offset{At: -1, Metadata: topics.Pending}
+		}
+	}
+	g.mu.Unlock()
+
+	clear(unmarked)
+	if len(marks) > 0 && !g.Manual() {
+		g.enqueue(marks, func(error) {}) // the next attempt sees whether it has worked
+	}
+}
+
+// warnOfDoubt warns about the records that are read although From may be meant to skip them.
+func (g *Group) warnOfDoubt(ages map[TopicPartition]topics.Age, starting map[TopicPartition]Offset) {
+	var parts []TopicPartition
+	var records int64
+	for _, tp := range slices.SortedFunc(maps.Keys(starting), TopicPartition.Compare) {
+		if n := ages[tp].Doubtful; n > 0 {
+			parts, records = append(parts, tp), records+n
+		}
+	}
+	if records > 0 {
+		g.Config.Client.Logger().Warn("kafka consumer: partitions without an offset may have been added to their topic, "+
+			"so they are read from the start, with records that may be older than the group; to skip those, "+
+			"reset the offsets of the group", "group", g.Config.ID, "partitions", topics.Format(parts), "records", records)
+	}
 }
 
 // firstOffsets makes one attempt to look up start offsets by timestamp, and passes them to take as the leaders respond.

@@ -80,8 +80,18 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 	return list
 }
 
-// DoneUpTo reports whether this member has processed all its partitions up to their ends. It uses *empty to remember
-// since when the member has been stable without partitions.
+// Settled reports whether the group holds no further partitions back for this member, as far as it can say so.
+func (g *Group) Settled() bool {
+	m := g.current()
+	if m == nil {
+		return true
+	}
+	final, known := g.settled(m, 0)
+	return final || !known
+}
+
+// DoneUpTo reports whether this member has processed all its partitions up to their ends. One without partitions first
+// waits until the group has settled. *empty remembers since when the member has been stable without partitions.
 func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	n := len(g.claims)
@@ -94,22 +104,31 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	}
 
 	g.mu.Unlock()
-	switch m := g.current(); {
+	m := g.current()
+	switch {
 	case n == 0 && g.closing(): // the partitions were given up, not finished
 		return false
 	case g.standalone != nil:
 		return !addedAgain
-	case m == nil || m.State() != groupmember.StateStable || n > 0:
+	case m == nil || m.State() != groupmember.StateStable:
 		*empty = time.Time{}
-		return n > 0 && m.State() == groupmember.StateStable
-	case empty.IsZero():
+		return false
+	case n > 0:
+		*empty = time.Time{}
+		return true
+	}
+
+	if final, known := g.settled(m, 0); known {
+		return final
+	}
+	if empty.IsZero() {
 		*empty = time.Now()
 	}
 	return time.Since(*empty) >= g.assignmentWait()
 }
 
-// assignmentWait returns how long a member waits for partitions before it assumes that others have them all. With
-// KIP-848, a new member may get its partitions only with its next heartbeat, by default after 5 s.
+// assignmentWait returns how long a member waits for partitions if the coordinator cannot say whether more will come.
+// A classic group is stable between the two steps of a cooperative rebalance.
 func (g *Group) assignmentWait() time.Duration {
 	if g.Config.Member.Protocol != "classic" {
 		return 7 * time.Second

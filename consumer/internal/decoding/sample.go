@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/compress"
-	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -20,7 +19,6 @@ import (
 const (
 	sampledPartitions = 2
 	runRecords        = 8
-	runBytes          = 64 << 10 // a broker returns the first batch even if it is larger
 	sampleTimeout     = 10 * time.Second
 	lookupTimeout     = sampleTimeout / 3 // so that a broker that hangs leaves time for the partitions of the others
 )
@@ -59,7 +57,7 @@ func sample(ctx context.Context, cl *client.Client, topic string, keys bool) (li
 		return nil
 	}
 	for _, at := range drawPlaces(ctx, cl, topology, topic) {
-		list = append(list, firstRecords(fetchRun(ctx, cl, topology, at), at, keys)...)
+		list = append(list, firstRecords(topics.FetchAt(ctx, cl, topology, at.TopicPartition, at.offset), at, keys)...)
 	}
 	return list
 }
@@ -97,30 +95,6 @@ func drawPlaces(ctx context.Context, cl *client.Client, topology *client.Topolog
 		}
 	}
 	return places
-}
-
-// fetchRun returns the batches at a place, or nil.
-func fetchRun(ctx context.Context, cl *client.Client, topology *client.Topology, at place) []byte {
-	leader, epoch, _ := topology.Leader(at.Topic, at.Partition)
-	var p message.FetchRequestFetchPartition
-	p.SetDefaults()
-	p.Partition = at.Partition
-	p.CurrentLeaderEpoch = epoch
-	p.FetchOffset = at.offset
-	p.PartitionMaxBytes = runBytes
-	req := message.NewFetchRequest()
-	req.Topics = []message.FetchRequestFetchTopic{{Topic: at.Topic, TopicId: topology.Topic(at.Topic).ID,
-		Partitions: []message.FetchRequestFetchPartition{p}}}
-	resp, err := cl.Request(ctx, client.Broker(leader), req)
-	if err != nil {
-		return nil
-	}
-	for _, t := range resp.(*message.FetchResponse).Responses {
-		if len(t.Partitions) > 0 {
-			return t.Partitions[0].Records
-		}
-	}
-	return nil
 }
 
 // firstRecords returns the first records from a place on whose keys, or values, are not null.

@@ -11,6 +11,8 @@ type Config[T any] struct {
 	// Describe returns the arguments of machine.Work.Offer for a record.
 	Describe func(*T) (key []byte, size int, next machine.Position)
 	Outage   Outage
+	// Spares reports whether the records of Queue.Offer may start in spite of the outage. It may be nil.
+	Spares func() bool
 
 	Batch *Batch    // nil if each call gets one record
 	Delay *Delay[T] // nil unless the records are from retry topics

@@ -68,9 +68,17 @@ func (q *Queue[T]) Pending(now time.Time) int {
 	case n == 0 || !q.cfg.Outage.InOutage():
 		return n
 	case q.dueOrSetAlarm(now, q.cfg.Outage.NextProbe(now, len(q.inOutage) > 0)):
-		return 1
+		return max(1, q.spared())
 	}
-	return 0
+	return q.spared()
+}
+
+// spared returns how many units may start in an outage without being its probe.
+func (q *Queue[T]) spared() int {
+	if q.cfg.Spares == nil || len(q.retries) == 0 || !q.cfg.Spares() {
+		return 0
+	}
+	return len(q.retries)
 }
 
 // pendingNew is Pending for the records that have not been tried yet.
@@ -89,6 +97,10 @@ func (q *Queue[T]) pendingNew(now time.Time) int {
 func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 	var suspected, givesUp bool
 	down := q.cfg.Outage.InOutage()
+	for down && len(u.Jobs) == 0 && q.spared() > 0 {
+		u.resume(&q.retries)
+	}
+	down = down && len(u.Jobs) == 0
 	if down {
 		suspected, givesUp = q.cfg.Outage.Suspicion(now)
 	}

@@ -27,10 +27,12 @@ type Job[T any] struct {
 	Record   T      // as the handler gets it
 	Attempts int    // failed attempts so far
 	Err      error  // error of the last attempt
+	Limited  bool   // it has no attempt left, and only the limit on dead letters keeps it
 
 	Stage   int       // how many retry topics it has been written to
 	Due     time.Time // zero unless it is from a retry topic
 	Foreign string    // the other group that wrote it to the retry topic, or ""
+	Passed  int       // how often it was passed on between the readers of a retry topic; -1 if it names no topic
 	Raw     bool      // it is a retry that has yet to pass the interceptors
 
 	SplitAfter bool // the batch is split after this record

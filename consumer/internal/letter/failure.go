@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Failure is what the headers of a letter say about its latest failure.
@@ -29,6 +30,17 @@ func (f Failure) Attempts() int { return f.count(headerCount) }
 
 // Stage returns the number of the retry topic that the record is at, or 0.
 func (f Failure) Stage() int { return f.count(headerRetryCount) }
+
+// Passed returns how often the record was passed on by consumers that do not read its topic.
+func (f Failure) Passed() int { return f.count(headerPassed) }
+
+// Topic returns the topic in which the record has failed, or "" if the headers name none.
+func (f Failure) Topic() string {
+	if name := string(f.headers.Get(headerTopic)); wire.ValidTopicName(name) {
+		return name
+	}
+	return ""
+}
 
 // Err returns the last error of the handler.
 func (f Failure) Err() error { return errors.New(string(f.headers.Get(headerMessage))) }

@@ -29,6 +29,9 @@ const (
 
 	headerRetryAt    = prefix + "retry.at"    // not before this time, in milliseconds since 1970
 	headerRetryCount = prefix + "retry.count" // number of its RetryTopic option, starting at 1
+
+	// headerPassed is how often consumers that do not read the record's topic have written it to its retry topic again.
+	headerPassed = prefix + "retry.passed"
 )
 
 // maxMessage bounds the error's text in a letter.
@@ -69,6 +72,12 @@ func Dead(r Record, topic, group string, attempts int, cause error) producer.Rec
 func Retry(l producer.Record, stage int, due time.Time) producer.Record {
 	at := due.Add(time.Millisecond - 1).UnixMilli() // rounded up, so that the retry is never early
 	l.Headers = append(l.Headers, numberHeader(headerRetryAt, at), numberHeader(headerRetryCount, int64(stage)))
+	return l
+}
+
+// Passed adds to the result of Retry that it is passed on for the nth time.
+func Passed(l producer.Record, n int) producer.Record {
+	l.Headers = append(l.Headers, numberHeader(headerPassed, int64(n)))
 	return l
 }
 

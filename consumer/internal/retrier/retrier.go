@@ -3,6 +3,7 @@ package retrier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -113,7 +114,9 @@ func (r *Retrier) Decide(p *retry.Policy, whole retry.Failure, each []retry.Fail
 	r.step(func(now time.Time) {
 		all = r.state.Decide(now, p, whole, each, records)
 		for _, d := range all {
-			if d.Retries() {
+			if d.Limited {
+				r.last.note(now.Add(d.Wait), fmt.Errorf("%w (no dead letter yet: %s)", d.Err, p.Limit))
+			} else if d.Retries() {
 				r.last.note(now.Add(d.Wait), d.Err)
 			} else if d.Err != nil && !d.AwaitsOutage() {
 				r.last.note(now, d.Err)
@@ -150,6 +153,13 @@ func (r *Retrier) Succeeded() {
 	if r.failing.Load() {
 		r.step(func(time.Time) { r.state.Succeeded() })
 	}
+}
+
+// InARow is retry.State.InARow.
+func (r *Retrier) InARow() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.InARow()
 }
 
 // LastFailure returns the last error of a handler.

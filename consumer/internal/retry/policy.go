@@ -68,6 +68,8 @@ type Decision struct {
 	Topic string
 	// Late means that Topic has a longer delay than Wait. So the records before this one may hold it up.
 	Late bool
+	// Limited means that the record would be a dead letter, and is retried only because of the Limit.
+	Limited bool
 	// Suspected means that only OutageAfter has made this an outage. The record may be at fault after all, so Action
 	// gives it up now and then.
 	Suspected bool

@@ -147,6 +147,7 @@ func (s *State) countAttempt(now time.Time, p *Policy, f Failure, r Record) Deci
 	limited := d.Action == ToDeadLetter && !f.Permanent && s.limiter.exhausted(now)
 	if limited {
 		d.Action, d.Wait = RetryAt, f.Delay
+		d.Limited = true
 	}
 	if d.Action == RetryAt && d.Wait == 0 {
 		exact := p.Backoff.Exact(d.Attempts)
@@ -197,6 +198,9 @@ func (s *State) Succeeded() {
 
 // Failing reports whether Succeeded would change anything.
 func (s *State) Failing() bool { return s.lost.last != nil }
+
+// InARow returns how many records were given up since the last success.
+func (s *State) InARow() int { return s.lost.records }
 
 // Problem describes a long series of records that were given up. It returns "" if there is none.
 func (s *State) Problem(now time.Time) string {

@@ -55,6 +55,9 @@ func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
 	} else {
 		c.pace.Finished(now)
 	}
+	if kind == machine.Accept && l.Item.reader.Calls == nil {
+		c.longest = max(c.longest, now.Sub(l.Item.since))
+	}
 
 	// Only the first acknowledgement counts. A second one is a mistake only if it claims that the record is finished.
 	if l.State != machine.Answered && !l.Item.releasing {

@@ -26,6 +26,7 @@ type Config struct {
 	MaxDecompressed          int
 	CheckCRC                 bool
 	MaxWait, MaxPollInterval time.Duration
+	UsualCall                time.Duration // a record that takes no longer is no wait
 	CloseDrain               time.Duration // how long Close waits for readers if its ctx has no deadline
 
 	Paused      *atomic.Bool                                                 // by PauseAll

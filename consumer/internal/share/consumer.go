@@ -58,6 +58,7 @@ type Consumer struct {
 	idle         int       // records that the readers wait for
 	activeAt     time.Time // when the application last took or renewed a record
 	renewedAt    time.Time
+	longest      time.Duration  // of the records that a loop has accepted
 	suspects     []*Acquisition // records that have failed several times
 	givenUp      []*Acquisition // see unlock
 	pace         machine.Pace

@@ -41,7 +41,7 @@ func (c *Consumer) acquisitions(yield func(*Acquisition) bool) {
 
 // keepLocks renews acquisition locks after half of their time, and drops the records whose lock has expired.
 func (c *Consumer) keepLocks() {
-	waitedUntil := c.cfg.WaitedUntil()
+	waitedUntil, calls := c.cfg.WaitedUntil(), c.calls()
 	c.mu.Lock()
 	defer c.unlock()
 	now := time.Now()
@@ -49,10 +49,20 @@ func (c *Consumer) keepLocks() {
 
 	// The wait for another system does not count. Each lock that ends would cost a good record one of its deliveries.
 	inTime := func(since time.Time) bool { return min(now.Sub(since), now.Sub(waitedUntil)) < c.cfg.MaxPollInterval }
+	hung := map[*Reader]bool{}
+	for r, of := range calls {
+		hung[r] = of.allExceed(c.cfg.MaxPollInterval, now)
+	}
+
 	for l := range c.acquisitions {
 		left, r := l.Until.Sub(now), l.Item.reader
 		kept := r != nil && r.Keeps && !l.Item.releasing
 		overdue := !inTime(l.Item.since.Add(l.Item.renewedAfter))
+		if of, queues := calls[r]; queues { // only the time in a call counts, as long as a worker will become free
+			began, called := of.Began[l]
+			overdue = hung[r] || (called && now.Sub(began) >= c.cfg.MaxPollInterval)
+		}
+
 		switch {
 		case left <= 0 && kept && overdue:
 			cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not "+

@@ -61,11 +61,47 @@ type Reader struct {
 	Ahead bool // a fast application gets more records than it requests, since handing them over costs more than they do
 	Most  int  // records to fetch at a time; zero for max.poll.records
 
+	// Calls is set if workers process the records. It is called without the consumer's lock.
+	Calls func() Calls
+
 	// Wake has the capacity 1, or is nil. A signal makes Take return without records.
 	Wake chan struct{}
 
 	id   string       // of the goroutine
 	last *Acquisition // the record that it took last; nil while it waits
+}
+
+// Calls is what the workers of a reader do. Its other records wait in its queue.
+type Calls struct {
+	Began      map[*Acquisition]time.Time // of the calls that run
+	Workers    int                        // how many may run at once
+	HangsAfter time.Duration              // a shorter call is no wait
+}
+
+// allExceed reports whether each worker has been in its call for that long.
+func (c Calls) allExceed(limit time.Duration, now time.Time) bool {
+	n := 0
+	for _, began := range c.Began {
+		if now.Sub(began) >= limit {
+			n++
+		}
+	}
+	return n >= c.Workers
+}
+
+// calls returns the Calls of the readers that have workers. No lock is held.
+func (c *Consumer) calls() map[*Reader]Calls {
+	c.mu.Lock()
+	readers := slices.Clone(c.readers)
+	c.mu.Unlock()
+
+	all := map[*Reader]Calls{}
+	for _, r := range readers {
+		if r.Calls != nil {
+			all[r] = r.Calls()
+		}
+	}
+	return all
 }
 
 // Enter registers a reader, and joins the group if necessary. Unless it fails, call Leave from the same goroutine.

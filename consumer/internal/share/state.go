@@ -47,7 +47,7 @@ func (c *Consumer) Fetched() (list []client.TopicPartition) {
 // Obstacles returns the partitions that cannot be fetched, and the records that take long. Those that the application
 // renews itself count only if its handler fails.
 func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.Obstacle) {
-	inOutage := now.Sub(c.cfg.WaitedUntil()) < progress.ReportAfter
+	inOutage, calls := now.Sub(c.cfg.WaitedUntil()) < progress.ReportAfter, c.calls()
 	top := c.cfg.Client.Topology()
 	for _, name := range c.cfg.Subscribed.Load().Topics {
 		for _, p := range cmp.Or(top.Topic(name), &client.Topic{}).Partitions {
@@ -73,7 +73,7 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 	for l := range c.acquisitions {
 		p, age := l.Item.part, now.Sub(l.Item.since)
 		// While the handler fails, a record may have waited at the broker for long, or in earlier deliveries.
-		long := age >= progress.ReportAfter || (handlerFails && !l.Item.releasing)
+		long := c.takesLong(l, calls, now) || (handlerFails && !l.Item.releasing)
 		if !long || inOutage || reported[p] {
 			continue
 		}
@@ -92,6 +92,50 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 		list = append(list, progress.At(p.TopicPartition, l.Item.since, cause, err))
 	}
 	return list
+}
+
+// takesLong reports whether a record has been with the application for longer than is usual. c.mu is held.
+func (c *Consumer) takesLong(l *Acquisition, calls map[*Reader]Calls, now time.Time) bool {
+	age := now.Sub(l.Item.since)
+	of, queues := calls[l.Item.reader]
+	began, called := of.Began[l]
+	switch {
+	case l.Item.releasing:
+		return age >= progress.ReportAfter
+	case called:
+		return now.Sub(began) >= of.HangsAfter
+	case queues:
+		return age >= of.HangsAfter && !c.cfg.Paused.Load()
+	}
+	return age >= max(c.cfg.UsualCall, 2*c.longest)
+}
+
+// Stuck returns how long the application has had a record, if that exceeds max.poll.interval.ms. all says that it
+// cannot process any other.
+func (c *Consumer) Stuck(now time.Time) (stuck time.Duration, all bool) {
+	waitedUntil, calls := c.cfg.WaitedUntil(), c.calls()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	limit := c.cfg.MaxPollInterval
+	all = len(c.readers) > 0
+	for _, r := range c.readers {
+		of, queues := calls[r]
+		for _, began := range of.Began {
+			stuck = max(stuck, now.Sub(began))
+		}
+
+		var inLoop time.Duration
+		if r.Keeps && !queues && r.last != nil {
+			inLoop = min(now.Sub(r.last.Item.since), now.Sub(waitedUntil))
+		}
+		stuck = max(stuck, inLoop)
+		all = all && (inLoop >= limit || (queues && of.allExceed(limit, now)))
+	}
+
+	if stuck < limit {
+		return 0, false
+	}
+	return stuck, all
 }
 
 // windowWarning is half of the records that a broker delivers, by default, from the first unfinished one of a

@@ -49,9 +49,11 @@ func Load(ctx context.Context, cfg Config) (*Follower, error) {
 	f.current.Store(p)
 	f.life, f.end = context.WithCancelCause(context.Background())
 	unreport := seam.MeterOf(cfg.Client).ProblemsFrom(f.problems)
+	unwait := seam.WaitsFrom(cfg.Client, f.waits)
 	go func() { // ends with Shutdown, or with the client
 		defer close(f.closed)
 		defer unreport()
+		defer unwait()
 		f.follow()
 	}()
 	return f, nil
@@ -140,12 +142,23 @@ func (f *Follower) Err() error {
 	return nil
 }
 
-// problems returns the table's entries for the client's Health. The table's consumer reports its own.
+// problems returns what makes the client unready: the table does not follow its topic. The table's consumer reports its
+// own problems, and the outage of a decoder.
 func (f *Follower) problems() []string {
-	if err := f.current.Load().err(); err != nil {
+	if err := context.Cause(f.current.Load().life); err != nil {
 		return []string{fmt.Sprintf("table %s: %v", f.cfg.Topic, err)}
 	}
 	return nil
+}
+
+// waits returns a row that cannot be decoded. It is an alarm, and no reason to be unready: all processes have it.
+func (f *Follower) waits() []client.Wait {
+	err := f.current.Load().rows.Undecodable()
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("a table lacks a row until its key gets another record: %w", err)
+	return []client.Wait{{Role: "consumer", Topic: f.cfg.Topic, Partition: -1, Cause: "handler", Err: err}}
 }
 
 // Shutdown stops following, and waits for a running decoder until ctx ends.

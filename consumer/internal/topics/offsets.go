@@ -91,7 +91,7 @@ func lookupFailed(ctx context.Context, op string, err error, attempts int, elaps
 // that take has not got.
 func ListOnce(ctx context.Context, cl *client.Client, stable bool,
 	timestamps map[topicPartition]int64, take func(Listed)) error {
-	topology, err := cl.AwaitTopics(ctx, Names(slices.Collect(maps.Keys(timestamps)))...)
+	topology, err := awaitLeaders(ctx, cl, slices.Collect(maps.Keys(timestamps)))
 	if err != nil {
 		return err
 	}
@@ -153,6 +153,34 @@ func ListOnce(ctx context.Context, cl *client.Client, stable bool,
 		cl.RefreshMetadata()
 	}
 	return err
+}
+
+// awaitLeaders is Client.AwaitTopics. But once one of the partitions has a leader, the other topics delay it by no more
+// than Patience.
+func awaitLeaders(ctx context.Context, cl *client.Client, parts []topicPartition) (*client.Topology, error) {
+	names := Names(parts)
+	if len(names) < 2 {
+		return cl.AwaitTopics(ctx, names...)
+	}
+	someLed := func() bool {
+		return slices.ContainsFunc(parts, func(tp topicPartition) bool {
+			_, _, led := cl.Topology().Leader(tp.Topic, tp.Partition)
+			return led
+		})
+	}
+
+	waiting, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() { // ends with this function
+		for wait.Sleep(waiting, Patience) == nil && !someLed() {
+		}
+		stop()
+	}()
+	topology, err := cl.AwaitTopics(waiting, names...)
+	if err != nil && ctx.Err() == nil && someLed() {
+		return cl.Topology(), nil
+	}
+	return topology, err
 }
 
 func listError(tp topicPartition, code errcode.Code) error {

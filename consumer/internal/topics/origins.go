@@ -25,8 +25,9 @@ import (
 // Brokers do not report the age of a group or a partition. The consumer uses two clues:
 //
 //   - The partitions and ids of its topics when it subscribed. Anything new since then is younger than the group.
-//   - The group's offsets when this consumer joined. A group commits its start offsets for all partitions of a topic.
-//     So a partition without an offset, next to others with one, was created while the group had no members.
+//   - The group's offsets when this consumer joined. A member commits a start offset, or Pending, for each
+//     partition. So one without an offset, next to others with one, was created while the group had no members, unless
+//     another client has run the group; see predates.
 //
 // It cannot detect a topic that was deleted and created again while the group had no members. The brokers have deleted
 // the offsets then, so the group looks new, and From decides. Nor does a member know that another one's subscription
@@ -41,10 +42,13 @@ type Origins struct {
 	mu      sync.Mutex
 	ready   chan struct{} // closed when the fields below are filled; nil before the first lookup
 	topics  map[string]Snapshot
-	listed  bool                    // topics has every topic that the cluster had
-	offsets map[topicPartition]bool // partitions for which the group had an offset; -1 stands for any of a topic
-	next    *sharedLookup           // the request that is still gathering names, or nil
+	listed  bool // topics has every topic that the cluster had
+	offsets groupOffsets
+	next    *sharedLookup // the request that is still gathering names, or nil
 }
+
+// groupOffsets are the offsets of a group, by topic and partition.
+type groupOffsets map[string]map[int32]offsets.Offset
 
 // sharedLookup is one metadata request for several callers.
 type sharedLookup struct {
@@ -98,14 +102,18 @@ func (o *Origins) recordOffsets() error {
 	if err != nil {
 		return err
 	}
-	had := map[topicPartition]bool{}
+	had := groupOffsets{}
 	for tp, p := range found {
 		if p.Err != nil {
 			return p.Err
 		}
-		if p.At >= 0 {
-			had[tp], had[topicPartition{Topic: tp.Topic, Partition: -1}] = true, true
+		if p.At < 0 && p.Metadata != Pending {
+			continue
 		}
+		if had[tp.Topic] == nil {
+			had[tp.Topic] = map[int32]offsets.Offset{}
+		}
+		had[tp.Topic][tp.Partition] = p.Offset
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -167,39 +175,91 @@ func (o *Origins) retry(request func() error) error {
 	return nil
 }
 
-// Younger reports which of the partitions were created after the group subscribed. None of them has a committed offset.
-func (o *Origins) Younger(ctx context.Context, parts []topicPartition) (map[topicPartition]bool, error) {
+// Age is what is known of a partition without an offset. The zero value is one that was there before the group.
+type Age struct {
+	Young bool // it was created after the group subscribed, or may have been
+	// Doubtful is how many records of a young partition are older than the group's last run.
+	Doubtful int64
+	// since is a time at which the group ran without committing the partition, in milliseconds; zero if there is none.
+	since int64
+}
+
+// Start returns the timestamp to start at, as ListOffsets takes it. from is that of Config.From.
+func (a Age) Start(from int64) int64 {
+	switch {
+	case a.Young:
+		return offsets.Earliest
+	case a.since > 0 && (from < 0 || a.since < from):
+		return a.since
+	}
+	return from
+}
+
+// Ages returns the age of partitions without a committed offset. Their values say whether they have Pending.
+func (o *Origins) Ages(ctx context.Context, parts map[topicPartition]bool) (map[topicPartition]Age, error) {
+	ages, gaps, err := o.compare(ctx, parts)
+	if err != nil || len(gaps) == 0 {
+		return ages, err
+	}
+
+	ran, doubted := map[string]int64{}, map[topicPartition]int64{}
+	for tp, others := range gaps {
+		if _, known := ran[tp.Topic]; !known {
+			ran[tp.Topic] = lastRun(ctx, o.Client, tp.Topic, others)
+		}
+		switch last := ran[tp.Topic]; {
+		case last <= 0:
+			doubted[tp] = offsets.Latest
+		case predates(tp.Partition, others):
+			ages[tp] = Age{since: last}
+		default:
+			doubted[tp] = last
+		}
+	}
+	for tp, n := range countOlder(ctx, o.Client, doubted) {
+		ages[tp] = Age{Young: true, Doubtful: n}
+	}
+	return ages, nil
+}
+
+// compare finds the partitions that are younger than the clues. Those for which only the group's offsets say so are in
+// gaps too, with the offsets of their topic.
+func (o *Origins) compare(ctx context.Context, parts map[topicPartition]bool) (ages map[topicPartition]Age,
+	gaps map[topicPartition]map[int32]offsets.Offset, err error) {
 	o.mu.Lock()
 	ready := o.ready
 	o.mu.Unlock()
 	if ready == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	select {
 	case <-ready:
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return nil, nil, context.Cause(ctx)
 	}
-	now, err := o.lookUp(ctx, Names(parts))
+	now, err := o.lookUp(ctx, Names(slices.Collect(maps.Keys(parts))))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	out := map[topicPartition]bool{}
+
+	ages, gaps = map[topicPartition]Age{}, map[topicPartition]map[int32]offsets.Offset{}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, tp := range parts {
+	for tp, pending := range parts {
 		then, known := o.topics[tp.Topic]
-		id := now[tp.Topic].ID
-		switch {
-		case o.offsets[topicPartition{Topic: tp.Topic, Partition: -1}] && !o.offsets[tp]:
-			out[tp] = true
+		id, others := now[tp.Topic].ID, o.offsets[tp.Topic]
+		_, had := others[tp.Partition]
+		switch replaced := !id.IsZero() && id != then.ID; {
+		case pending:
+		case known && (tp.Partition >= then.Partitions || replaced):
+			ages[tp] = Age{Young: true}
+		case others != nil && !had:
+			ages[tp], gaps[tp] = Age{Young: true}, others
 		case !known:
-			out[tp] = o.listed
-		default:
-			out[tp] = tp.Partition >= then.Partitions || (!id.IsZero() && id != then.ID)
+			ages[tp] = Age{Young: o.listed}
 		}
 	}
-	return out, nil
+	return ages, gaps, nil
 }
 
 // lookUp is Now. A response lists all partitions of a topic, so with many of them, calls in quick succession

@@ -15,7 +15,7 @@ import (
 const lateCommit = 1500 * ms
 
 // commitAfter commits as a step says, once a record is handled. Automatic commits may run beside it.
-func (r *reader) commitAfter(ctx context.Context, s step, rec consumer.Record, in *input) (err error) {
+func (r *reader) commitAfter(ctx context.Context, s step, rec consumer.Record) (err error) {
 	w := r.w
 	if s.Commit == "" || !w.commits() {
 		return nil
@@ -29,10 +29,8 @@ func (r *reader) commitAfter(ctx context.Context, s step, rec consumer.Record, i
 	case "CommitAsync":
 		r.c.CommitAsync(nil)
 	case "CommitRecords":
-		r.skipsTo(s, in)
 		err = r.c.CommitRecords(ctx, rec)
 	case "late":
-		r.skipsTo(s, in)
 		select {
 		case r.toConfirm <- rec:
 		default: // the worker is busy, and a later record will do
@@ -40,13 +38,6 @@ func (r *reader) commitAfter(ctx context.Context, s step, rec consumer.Record, i
 	}
 	w.locked(func() { r.commitErr = err })
 	return err
-}
-
-// skipsTo notes that a commit of a record includes those before it. With Run, other handlers may still have them.
-func (r *reader) skipsTo(s step, in *input) {
-	if s.runs() {
-		r.w.locked(func() { r.sub.excuse(in.life, in.partition, in.offset) })
-	}
 }
 
 // confirmLate is a worker that commits records after their loop or handler has gone on, as ports from sarama do.

@@ -34,7 +34,7 @@ func (r *reader) handle(ctx context.Context, s step, rec consumer.Record, submit
 		return err
 	}
 	r.handled(in, submit != nil)
-	return r.commitAfter(ctx, s, rec, in)
+	return r.commitAfter(ctx, s, rec)
 }
 
 // finish is the body of a loop. A loop cannot give a record back, so the record is done whatever happens.
@@ -49,7 +49,7 @@ func (r *reader) finish(ctx context.Context, s step, rec consumer.Record) error 
 		_ = r.p.sendOne(ctx, -1) // checkSends looks at the result
 	}
 	r.handled(in, false)
-	_ = r.commitAfter(ctx, s, rec, in) // a later commit includes the record
+	_ = r.commitAfter(ctx, s, rec) // a later commit includes the record
 	if errors.Is(err, errQuit) {
 		return err
 	}

@@ -1,0 +1,117 @@
+package claims
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/groups"
+	"github.com/ottla-kafka/ottla/groupmember"
+)
+
+// This file has what a member cannot tell from its own assignment, and asks the coordinator.
+
+// share is what a member has in one generation.
+type share struct {
+	generation groupmember.Generation
+	partitions int
+}
+
+// settling says whether a group of KIP-848 has given this member all that it is to get. A member is stable as soon as
+// it has the partitions that are free, while the coordinator holds back those of a slow or dead member.
+type settling struct {
+	final   share // the last one that was seen in a stable group
+	asking  bool  // awaitSettled runs
+	refused bool  // the coordinator does not describe the group
+}
+
+// emptyFor is how long a member is without partitions before it asks why. They usually come with the next heartbeat.
+const emptyFor = 7 * time.Second
+
+var errHeldBack = errors.New("the member waits for its group to rebalance; another member may be slow or dead")
+
+// settled reports whether the member's partitions are final. known is false if the coordinator cannot say so. It does
+// not block, and begins to ask after the given time.
+func (g *Group) settled(m *groupmember.Member, after time.Duration) (final, known bool) {
+	generation := m.Generation()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	s := &g.settling
+	switch {
+	case generation.Protocol != groupmember.ProtocolConsumer || s.refused:
+		return false, false
+	case s.final == share{generation, len(g.claims)}:
+		return true, true
+	case !s.asking:
+		s.asking = g.work.Go(func() { g.awaitSettled(after) }) // ends with g.ctx
+	}
+	return false, true
+}
+
+// awaitSettled describes the group until it is stable. Meanwhile that is a wait of the member. After a delay, it asks
+// only while the member has no partitions.
+func (g *Group) awaitSettled(after time.Duration) {
+	work := seam.Track(g.Config.Client, client.Wait{Role: "member", Group: g.Config.ID, Partition: -1, Cause: "rebalance"})
+	defer work.Moved()
+	result := settling{}
+	defer func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.settling = result
+		g.Config.Driver.WakeReader()
+	}()
+
+	wanted := func() bool { return after == 0 || g.countClaims() == 0 }
+	for began := time.Now(); time.Since(began) < after && wanted() && wait.Sleep(g.ctx, after/20) == nil; {
+	}
+	pauses := clientmachine.Backoff{First: 250 * time.Millisecond, Most: 2 * time.Second}
+	for round := 1; wanted() && g.current().Generation().ID >= 0; round++ {
+		now := share{g.current().Generation(), g.countClaims()}
+		d, err := groups.Describe(g.ctx, g.Config.Client, g.Config.ID)
+		switch {
+		case groups.Refused(err):
+			result.refused = true
+			return
+		case d.Stable && d.Partitions(now.generation.MemberID) == now.partitions:
+			result.final = now
+			return
+		case err == nil:
+			work.Waiting(errHeldBack)
+		}
+		if wait.Sleep(g.ctx, pauses.Exact(round)) != nil {
+			return
+		}
+	}
+}
+
+// checkSubscription starts a rebalance if a static member of the classic protocol has returned with a topic that no
+// member is assigned. The coordinator starts none for a changed subscription (KAFKA-12759).
+func (g *Group) checkSubscription(m *groupmember.Member, own []TopicPartition) {
+	topics := g.Config.Subscribed.Load()
+	lacking := func() (names []string) {
+		for _, t := range g.Config.Client.Topology().Topics() {
+			name := t.Name
+			has := slices.ContainsFunc(own, func(tp TopicPartition) bool { return tp.Topic == name })
+			if topics.Has(name) && len(t.Partitions) > 0 && !has {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+
+	generation := m.Generation()
+	for wait.Sleep(g.ctx, time.Second) == nil && m.Generation() == generation && len(lacking()) > 0 {
+		d, err := groups.Describe(g.ctx, g.Config.Client, g.Config.ID)
+		if err != nil && !groups.Refused(err) {
+			continue
+		}
+		if d.Stable && slices.ContainsFunc(lacking(), func(name string) bool { return !d.Assigns(name) }) {
+			m.Rejoin("a static member has returned with a topic that no member reads")
+		}
+		return
+	}
+}

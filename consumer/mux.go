@@ -1,0 +1,118 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+)
+
+// A Mux gives the records of one consumer to a typed handler for each topic, as http.ServeMux does with requests:
+//
+//	mux := consumer.NewMux(c)
+//	consumer.Handle(mux, "orders", consumer.String, consumer.JSON[Order], bill)
+//	consumer.Handle(mux, "refunds", consumer.String, consumer.JSON[Refund], refund)
+//	err := mux.Run(ctx, consumer.RetryTopic("billing-retry-1m", time.Minute), consumer.DeadLetter("billing-dead"))
+//
+// All topics share the consumer's group, middleware, retry topics and dead-letter topic.
+type Mux struct {
+	c        *Consumer
+	handlers map[string]Handler
+	mistake  error // the first of Handle
+}
+
+// NewMux returns a Mux without handlers that reads with c.
+func NewMux(c *Consumer) *Mux { return &Mux{c: c, handlers: map[string]Handler{}} }
+
+// Handle sets the handler of a topic, and the decoders of its keys and values. A record that cannot be decoded is
+// treated as in Typed.Run. Call Handle before Mux.Run, from one goroutine. That returns an error if a topic got two
+// handlers, or a function is nil.
+func Handle[K, V any](m *Mux, topic string, key Decoder[K], value Decoder[V],
+	handle func(context.Context, TypedRecord[K, V]) error) {
+	complete := key != nil && value != nil && handle != nil
+	m.add(topic, complete, NewTyped(m.c, key, value).decoding(handle))
+}
+
+// add is the part of Handle that is not compiled again for each K and V.
+func (m *Mux) add(topic string, complete bool, handle Handler) {
+	switch invalid := validTopic(topic); {
+	case m.mistake != nil:
+	case invalid != nil:
+		m.mistake = fmt.Errorf("consumer: Handle: %q %w", topic, invalid)
+	case !complete:
+		m.mistake = fmt.Errorf("consumer: Handle: a decoder or the handler of topic %s is nil", topic)
+	case m.handlers[topic] != nil:
+		m.mistake = fmt.Errorf("consumer: Handle: topic %s has two handlers", topic)
+	default:
+		m.handlers[topic] = handle
+	}
+}
+
+// Run is Consumer.Run with the handler of each record's topic. It fails at once if the consumer reads a topic without
+// a handler. If such a topic comes later, as by Pattern or Subscribe, its records fail with a plain error.
+func (m *Mux) Run(ctx context.Context, opts ...RunOption) error {
+	if m.mistake != nil {
+		return m.mistake
+	}
+	o := DefaultRunOptions()
+	if err := o.apply(opts); err != nil {
+		return err
+	}
+
+	handlers := maps.Clone(m.handlers)
+	lacking := slices.DeleteFunc(m.topics(ctx, o.DeadLetter), func(topic string) bool { return handlers[topic] != nil })
+	if len(lacking) > 0 {
+		return fmt.Errorf("consumer: Run: %w", noHandler(lacking...))
+	}
+	m.warnOfUnread()
+
+	return m.c.Run(ctx, func(ctx context.Context, r Record) error {
+		if handle := handlers[r.Topic]; handle != nil {
+			return handle(ctx, r)
+		}
+		return noHandler(r.Topic) // not Permanent: the next deploy may have the handler
+	}, opts...)
+}
+
+func noHandler(topics ...string) error {
+	return fmt.Errorf("the Mux has no handler for %s: call Handle for each topic that the consumer reads",
+		strings.Join(topics, ", "))
+}
+
+// matchTimeout limits how long Mux.Run waits for the topics that match a pattern.
+const matchTimeout = 5 * time.Second
+
+// topics returns the topics of which the handlers will get records, as far as they are known.
+func (m *Mux) topics(ctx context.Context, deadLetter string) []string {
+	s := m.c.subscribed.Load()
+	if s == nil {
+		return topics.Names(m.c.source.partitions())
+	}
+
+	names := slices.Clone(s.Topics)
+	if s.Pattern != nil {
+		ctx, cancel := context.WithTimeout(ctx, matchTimeout)
+		defer cancel()
+		found, _ := topics.Describe(ctx, m.c.cl, s) // Run waits for the cluster, and reports that
+		delete(found, deadLetter)                   // see ownLetters
+		names = slices.AppendSeq(names, maps.Keys(found))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// warnOfUnread warns about handlers whose topic the consumer does not subscribe to. They may still get retries.
+func (m *Mux) warnOfUnread() {
+	s := m.c.subscribed.Load()
+	if s == nil {
+		return
+	}
+	if unread := slices.DeleteFunc(slices.Sorted(maps.Keys(m.handlers)), s.Has); len(unread) > 0 {
+		m.c.cl.Logger().Warn("kafka consumer: the Mux has handlers for topics that the consumer does not read; add them "+
+			"to Topics", "group", m.c.cfg.groupName(), "topics", strings.Join(unread, ", "))
+	}
+}
