@@ -1,0 +1,103 @@
+//go:build explore
+
+package deploys
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// settled reports whether a commit may pass the record. world.mu is held.
+func (in *record) settled() bool { return !in.owed || in.done || in.retryTopic != "" }
+
+// checkDelivery checks a record that a handler gets.
+func (w *world) checkDelivery(m *member, in *record, attempt int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	warned := func(text string) bool { return len(w.trace.Lines("WARN", text)) > 0 }
+	reads := func(o *member) bool {
+		return slices.Contains(o.topics, in.Topic) && !o.stopping.Load() && time.Since(o.began) > settleTime
+	}
+
+	switch foreign := !slices.Contains(m.topics, in.Topic); {
+	case foreign && attempt == 1:
+		w.failLocked("a handler gets a topic that it has not asked for", "%s: %v", m.name, in.TopicPartition)
+	case foreign && slices.ContainsFunc(w.members, reads) && !w.replaced:
+		w.failLocked("a retry goes to the handler of another topic", "%s: %v", m.name, in.TopicPartition)
+	case foreign && !warned("no member"):
+		w.failLocked("a retry of a dropped topic has no warning", "%s: %v", m.name, in.TopicPartition)
+	case w.Latest && in.history && !(w.Migrated && in.Partition > 1 && warned("older than")):
+		if !w.Migrated || in.Partition != 0 || in.written.Equal(w.began) {
+			w.failLocked("Latest reads a record from before the group", "%s: %v@%d", m.name, in.TopicPartition, in.offset)
+		}
+	case time.Now().Before(in.notBefore):
+		w.failLocked("a retry is early", "%v@%d by %v", in.TopicPartition, in.offset, time.Until(in.notBefore))
+	}
+}
+
+func (w *world) checkCommit(e consumer.CommitEvent) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, in := range w.records {
+		passed := e.Err == nil && e.Offsets[in.TopicPartition].At > in.offset
+		if passed && !in.settled() && !in.replayed {
+			w.failLocked("a commit passes an unfinished record", "%v@%d", in.TopicPartition, in.offset)
+		}
+	}
+}
+
+// checkJob checks a call that has returned nil. began is when it was made.
+func (w *world) checkJob(m *member, began time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !m.release.has("UntilEnd") {
+		w.failLocked("reading ends without an error", "%s, %s", m.name, m.release.Way)
+	}
+	for _, in := range w.records {
+		its := w.Pods == 1 && slices.Contains(m.topics, in.Topic) && in.written.Before(began)
+		if its && !in.settled() && !w.replaced {
+			w.failLocked("a job ends before its records are done", "%s: %v@%d", m.name, in.TopicPartition, in.offset)
+		}
+	}
+}
+
+// missing returns a record that the last release has yet to process, or nil.
+func (w *world) missing() *record {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, in := range w.records {
+		stranded := in.retryTopic != "" && in.retryTopic != w.last().Retry && !w.shares()
+		if in.owed && !in.done && !stranded && slices.Contains(w.last().Topics, in.Topic) {
+			return in
+		}
+	}
+	return nil
+}
+
+func (w *world) checkProgress() {
+	for end := time.Now().Add(progressLimit); w.missing() != nil && time.Now().Before(end) && sleep(w.ctx, sec); {
+	}
+	switch in := w.missing(); {
+	case in == nil:
+	case in.replayed:
+		w.fail("a replay is cancelled", "%v@%d", in.TopicPartition, in.offset)
+	default:
+		w.fail("a record is never processed", "%v@%d, retry topic %q", in.TopicPartition, in.offset, in.retryTopic)
+	}
+
+	r := w.last()
+	byHand := r.InHandler == "CommitRecords" && r.runs() && r.Retry == ""
+	if w.shares() || (r.has("ManualCommit") && !byHand) || w.Latest {
+		return
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, 2*time.Minute)
+	defer cancel()
+	for _, topic := range r.Topics {
+		if err := w.k.AwaitCommitted(ctx, group, topic); err != nil {
+			w.fail("the lag stays", "%v", err)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+//go:build explore
+
+package deploys
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+func TestExplore(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // it is cheaper, and a seed is more likely to repeat
+	seeds, found := wiretest.Seeds(t, 40), map[string][]uint64{}
+	for _, seed := range seeds {
+		p := draw(seed)
+		finding, trace := run(t, p)
+		if finding != "" {
+			found[finding] = append(found[finding], seed)
+		}
+		if len(seeds) == 1 {
+			t.Logf("%s\n%s", strings.ReplaceAll(fmt.Sprintf("%+v", p), "{Rollout", "\n{Rollout"), trace)
+		}
+	}
+
+	for _, finding := range slices.Sorted(maps.Keys(found)) {
+		list := found[finding]
+		t.Errorf("%s: %d seeds, first %v; see one with OTTLA_EFFORT=seed=%d and -v",
+			finding, len(list), list[:min(len(list), 10)], list[0])
+	}
+}
+
+// A new method of the consumer needs an entry in ways or methods.
+func TestEachMethodIsDrawn(t *testing.T) {
+	others := strings.Fields(`Abandon Close SeekToBeginning Position Resume ResumeAll` + // used by the steps and methods
+		` Client Config Wrap Leave Shutdown RecordsUntil Assign Remove Unassign Seek SeekToEnd`) // see packages sdk and crowd
+	for m := range reflect.TypeFor[*consumer.Consumer]().Methods() {
+		require.True(t, ways[m.Name] != nil || methods[m.Name] != nil || slices.Contains(others, m.Name), m.Name)
+	}
+}
