@@ -11,7 +11,7 @@ import (
 )
 
 // programs are a producer, Run with a DLQ, Run with retry topics, and Pipe.
-var programs = []string{"send", "run", "retries", "pipe"}
+var programs = []string{"send", "in_memory", "retries", "pipe"}
 
 const (
 	cluster = "KafkaClusterBlocksWork"
@@ -49,12 +49,12 @@ var expectations = []struct {
 	{"slow_broker", "pipe", may(cluster), ""},                      // a transaction takes about 30 s
 	{"lost_right expired_login missing_topic", "", must(access), ""},
 
-	{"database_down database_slow", "run pipe", must(handler, dead), ""},
+	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
 	{"database_down database_slow hung_call", "", must(handler), ""},
-	{"poison_record", "run", must(dead, handler, lags), ""}, // its attempts hold other records back
+	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
 	{"bad_deploy", "", must(dead), ""},
-	{"hot_key_and_deploy", "run retries pipe", may(lags), ""}, // the new owner counts from zero
-	{"hot_key", "run retries pipe", must(lags), ""},
+	{"hot_key_and_deploy", "in_memory retries pipe", may(lags), ""}, // the new owner counts from zero
+	{"hot_key", "in_memory retries pipe", must(lags), ""},
 }
 
 func expectationOf(t *testing.T, program, day string) expectation {

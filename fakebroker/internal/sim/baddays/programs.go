@@ -63,7 +63,12 @@ var recipes = []program{
 		main: (*process).journalEachRecord},
 
 	{name: "run", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
-		main: func(p *process, ctx context.Context) error { return p.run(ctx, p.client, p.handle) }},
+		retries: []string{"billing-retry-1m"},
+		main:    func(p *process, ctx context.Context) error { return p.run(ctx, p.client, p.handle) }},
+	{name: "in_memory", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
+		main: reading((*process).runInMemory)},
+	{name: "mux", member: inGroup, topics: []string{"orders", "refunds", "payouts"}, dead: "billing-dead", calls: true,
+		retries: []string{"billing-retry-1m", "billing-retry-1h"}, value: jsonOrder, main: (*process).runThreeTopics},
 	{name: "retries", member: inGroup, topics: twoTopics, dead: "billing-dead", calls: true,
 		retries: []string{"billing-retry-1m", "billing-retry-1h"}, main: reading((*process).runWithRetryTopics)},
 	{name: "typed", member: inGroup, topics: []string{topic}, calls: true, value: avroOrder, main: (*process).runTyped},

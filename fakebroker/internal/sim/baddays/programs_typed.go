@@ -66,3 +66,31 @@ func (r registry) RoundTrip(*http.Request) (*http.Response, error) {
 	err := json.NewEncoder(response).Encode(map[string]any{"id": 1, "schema": orderSchema})
 	return response.Result(), err
 }
+
+// The other types of the program with a Mux.
+type (
+	// Refund is the value of the second topic.
+	Refund struct{ ID string }
+	// Payout is the value of the third.
+	Payout struct{ ID string }
+
+	typed[V any] = func(context.Context, consumer.TypedRecord[string, V]) error
+)
+
+func jsonOrder(rec *days.Record) (string, []byte) {
+	return rec.Key, []byte(`{"ID":"order-` + rec.ID + `"}`)
+}
+
+func (p *process) runThreeTopics(ctx context.Context) error {
+	return p.runMux(ctx, p.client, only[Order](p, "orders"), only[Refund](p, "refunds"), only[Payout](p, "payouts"))
+}
+
+// only returns the handler of one topic. A record of another one is never finished.
+func only[V any](p *process, topic string) typed[V] {
+	return func(ctx context.Context, r consumer.TypedRecord[string, V]) error {
+		if r.Raw.Topic != topic {
+			return nil
+		}
+		return p.handle(ctx, r.Raw)
+	}
+}

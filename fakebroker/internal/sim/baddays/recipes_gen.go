@@ -52,7 +52,31 @@ func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer
 			return consumer.Permanent(errors.New("an empty order")) // a dead letter at once; other errors are retried
 		}
 		return handle(ctx, r)
-	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	}, consumer.RetryTopic("billing-retry-1m", time.Minute), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+}
+
+// From client/docs/consuming.md.
+func (proc *process) runMux(ctx context.Context, cl *client.Client, bill typed[Order], refund typed[Refund], pay typed[Payout]) error {
+	c, err := proc.newConsumer(cl, consumer.Topics("orders", "refunds", "payouts"), consumer.Group("billing"),
+		consumer.From(consumer.Earliest))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+
+	mux := consumer.NewMux(c)
+	consumer.Handle(mux, "orders", consumer.String, consumer.JSON[Order], bill)
+	consumer.Handle(mux, "refunds", consumer.String, consumer.JSON[Refund], refund)
+	consumer.Handle(mux, "payouts", consumer.String, consumer.JSON[Payout], pay)
+	return mux.Run(ctx,
+		consumer.RetryTopic("billing-retry-1m", time.Minute),
+		consumer.RetryTopic("billing-retry-1h", time.Hour),
+		consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
+}
+
+// From client/docs/retries.md.
+func (proc *process) runInMemory(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
+	return c.Run(ctx, handle, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 }
 
 // From client/docs/retries.md.

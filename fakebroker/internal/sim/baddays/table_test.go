@@ -34,6 +34,7 @@ var someCells = append([]string{
 	"run_classic/no_coordinator_at_start", "retries/bad_deploy", "sink/database_slow", "loop_classic/no_leader",
 	"pool/hung_call", "pool_share/poison_record", "table/lost_right", "stream/good_day",
 	"run/new_ca", "submit/restored_cluster",
+	"in_memory/database_down", "mux/poison_record",
 }, quickCells...)
 
 func TestSample(t *testing.T) {
