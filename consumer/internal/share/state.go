@@ -129,7 +129,8 @@ func (c *Consumer) Stuck(now time.Time) (stuck time.Duration, all bool) {
 			inLoop = min(now.Sub(r.last.Item.since), now.Sub(waitedUntil))
 		}
 		stuck = max(stuck, inLoop)
-		all = all && (inLoop >= limit || (queues && of.allExceed(limit, now)))
+		hung := inLoop >= limit || (queues && of.allExceed(limit, now))
+		all = all && hung
 	}
 
 	if stuck < limit {

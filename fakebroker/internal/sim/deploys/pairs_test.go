@@ -99,6 +99,8 @@ func poll[T any](next func() (T, error), f func(T) error) error {
 	}
 }
 
+func slowCallback(ctx context.Context, _ []consumer.TopicPartition) { sleep(ctx, sec) }
+
 // options are those that a release may add.
 var options = map[string]consumer.Option{
 	"AutoCommit":        consumer.AutoCommit(sec),
@@ -113,10 +115,10 @@ var options = map[string]consumer.Option{
 	"MaxPartitionBytes": consumer.MaxPartitionBytes(100),
 	"MaxUnacknowledged": consumer.MaxUnacknowledged(2),
 	"MinBytes":          consumer.MinBytes(1000),
-	"OnAssigned":        consumer.OnAssigned(func(context.Context, []consumer.TopicPartition) { time.Sleep(sec) }),
+	"OnAssigned":        consumer.OnAssigned(slowCallback),
 	"OnEvent":           consumer.OnEvent(func(consumer.Event) {}),
 	"OnLost":            consumer.OnLost(func(context.Context, []consumer.TopicPartition, error) {}),
-	"OnRevoked":         consumer.OnRevoked(func(context.Context, []consumer.TopicPartition) { time.Sleep(sec) }),
+	"OnRevoked":         consumer.OnRevoked(slowCallback),
 	"OnStall":           consumer.OnStall(func(consumer.Stall) {}),
 	"OnTopicReplaced":   consumer.OnTopicReplaced(consumer.ReplacedAdopt),
 	"Rack":              consumer.Rack("elsewhere"),
