@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
