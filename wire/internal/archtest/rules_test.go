@@ -124,7 +124,7 @@ var treeTokens = map[string]int{
 	"fakebroker/registry": 61370,
 	"groupmember":         37210,
 	"producer":            49740,
-	"txn":                 44970,
+	"txn":                 49960,
 	"txn/stream":          95910,
 	"wire":                61810,
 }
