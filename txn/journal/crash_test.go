@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -20,22 +21,37 @@ import (
 // Processes that share a name die, are suspended and lose responses at every step. At the end the orders in the
 // database and those in the topic are the same, in the same order for each key.
 func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, 5) {
-		if diff := play(t, seed, ""); diff != "" {
-			t.Fatalf("seed %d: %s", seed, diff)
-		}
+	for name, way := range map[string]way{
+		"Do":      {},
+		"Commit":  {given: 2},
+		"both":    {given: 1},
+		"cut off": {given: 1, cutOff: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, seed := range wiretest.Seeds(t, 3) {
+				if diff := play(t, seed, "", way); diff != "" {
+					t.Fatalf("seed %d: %s", seed, diff)
+				}
+			}
+		})
 	}
 }
 
+// way is how the processes use the journal.
+type way struct {
+	given  int  // of two orders, how many have a transaction that the program begins
+	cutOff bool // the processes have ConnectInBackground, and each loses Kafka from time to time
+}
+
 // safeguards have the first seed of those that need them.
-var safeguards = map[string]uint64{"generation": 5, "second look": 16, "witness": 0, "lock of the look-up": 7, "wait for open numbers": 0, "older rows of other members": 0}
+var safeguards = map[string]uint64{"generation": 23, "second look": 18, "witness": 0, "lock of the look-up": 8, "wait for open numbers": 0, "older rows of other members": 0}
 
 // Without any one of its safeguards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	for safeguard, first := range safeguards {
 		t.Run(safeguard, func(t *testing.T) {
 			for seed := first; seed < first+1000; seed++ {
-				if diff := play(t, seed, safeguard); diff != "" {
+				if diff := play(t, seed, safeguard, way{}); diff != "" {
 					t.Logf("seed %d: %s", seed, diff)
 					return
 				}
@@ -52,9 +68,9 @@ const (
 )
 
 // play is one history. It returns the first difference.
-func play(t *testing.T, seed uint64, without string) (diff string) {
+func play(t *testing.T, seed uint64, without string, way way) (diff string) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{rnd: rand.New(rand.NewPCG(seed, 1)), db: newMemory(lease/2, without), topic: newTopic(without), without: without, promised: map[string]bool{}, calm: 4}
+		w := &world{way: way, rnd: rand.New(rand.NewPCG(seed, 1)), db: newMemory(lease/2, without), topic: newTopic(without), without: without, promised: map[string]bool{}, calm: 4}
 		if without != "" {
 			w.calm = 1 // so that it shows soon
 		}
@@ -75,6 +91,7 @@ func play(t *testing.T, seed uint64, without string) (diff string) {
 
 // world is what the processes share.
 type world struct {
+	way
 	without string
 	calm    int // how rare trouble is
 	db      *memory
@@ -100,6 +117,7 @@ func (w *world) live(orders int, faults bool) {
 	defer cancel()
 	cfg := DefaultConfig()
 	cfg.Lease, cfg.closeTimeout = lease, 2*lease
+	cfg.background = w.cutOff
 	j, err := open(ctx, view{w.db, p}, p, "orders", cfg, slog.New(slog.DiscardHandler), w.without == "wait for open numbers")
 	if err != nil {
 		return
@@ -136,23 +154,46 @@ func (w *world) order(ctx context.Context, j *Journal) {
 	w.mu.Lock()
 	w.count++
 	key, value := fmt.Sprint("k", w.rnd.IntN(4)), fmt.Sprint(w.count)
+	given := w.count%2 < w.given
+	var opts []DoOption
+	if w.cutOff && w.count%3 > 0 {
+		opts = append(opts, NoWait())
+	}
 	w.mu.Unlock()
+	if w.cutOff { // so that orders arrive during a handover
+		time.Sleep(time.Duration(w.draw(int(lease / 4))))
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	err := j.Do(ctx, func(ctx context.Context, tx *Tx) error {
-		if err := tx.t.(*memoryTx).put(key, value); err != nil {
-			return err
-		}
-		return tx.Submit(producer.Record{Topic: "orders", Key: []byte(key), Value: []byte(value)})
-	})
+	err := commitOrder(ctx, j, producer.Record{Topic: "orders", Key: []byte(key), Value: []byte(value)}, given, opts)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !errors.Is(err, ErrOutcomeUnknown) {
 		w.promised[value] = err == nil || errors.Is(err, ErrPending)
 	}
-	if err == nil && !slices.Contains(w.topic.values(key), value) {
+	if err == nil && opts == nil && !slices.Contains(w.topic.values(key), value) {
 		w.early = append(w.early, value)
 	}
+}
+
+func commitOrder(ctx context.Context, j *Journal, r producer.Record, given bool, opts []DoOption) error {
+	if !given {
+		return j.Do(ctx, func(ctx context.Context, tx *Tx) error {
+			if err := tx.t.(*memoryTx).put(string(r.Key), string(r.Value)); err != nil {
+				return err
+			}
+			return tx.Submit(r)
+		}, opts...)
+	}
+	t, err := j.db.begin(ctx)
+	if err == nil {
+		err = t.(*memoryTx).put(string(r.Key), string(r.Value))
+	}
+	if err != nil {
+		return errors.Join(err, t.Rollback())
+	}
+	return j.commitGiven(ctx, t, []producer.Record{r}, opts...)
 }
 
 // compare returns the first difference between the database, the topic and what Do has said.
@@ -191,6 +232,7 @@ type process struct {
 	mu    sync.Mutex
 	dead  bool
 	until time.Time // it stands still
+	away  time.Time // until then it does not reach Kafka
 }
 
 func (p *process) gone() bool {
@@ -221,6 +263,22 @@ func (p *process) call(ctx context.Context, f func() error) error {
 	}
 	time.Sleep(p.upTo(time.Millisecond))
 	return errors.Join(err, p.moment(ctx))
+}
+
+// callKafka is call, but waits while the process is cut off.
+func (p *process) callKafka(ctx context.Context, f func() error) error {
+	p.mu.Lock()
+	if p.w.cutOff && time.Now().After(p.away) && p.chance(20) == 0 {
+		p.away = time.Now().Add(p.upTo(5 * lease))
+	}
+	pause := time.Until(p.away)
+	p.mu.Unlock()
+	if pause > 0 {
+		if err := wait.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+	return p.call(ctx, f)
 }
 
 // stand makes the process stand still.

@@ -8,8 +8,28 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Database is a database with the tables of the journal. Postgres and SQLite make one.
-type Database struct{ store }
+// Database is a database with the tables of the journal. Postgres, SQLite and pgxjournal.Postgres make one.
+type Database struct {
+	names   names
+	store   store
+	dialect dialect // for transactions that the program has begun
+	pgx     bool    // the store begins transactions of pgx
+}
+
+// names is what Open needs of a database. After either call, the database may end a transaction of the store that is
+// idle for that long.
+type names interface {
+	// register adds a journal name, and returns the values that were registered first.
+	register(ctx context.Context, name string, r registration, idle time.Duration) (registration, error)
+	// registered returns the zero value for a new name.
+	registered(ctx context.Context, name string, idle time.Duration) (registration, error)
+}
+
+// registration is what the database knows of a journal name.
+type registration struct {
+	cluster string // the id of its Kafka cluster
+	mark    string // a random text that distinguishes these tables from recreated ones
+}
 
 // member is one sender slot of a journal. Each process holds one, and sends with its transactional id.
 type member struct {
@@ -35,10 +55,6 @@ type waitingRows struct {
 // store is what the journal needs of a database. Its methods are safe for concurrent use. After an error, a change may
 // or may not have been made.
 type store interface {
-	// register adds a journal name with its Kafka cluster, and returns the values that were registered first. mark is a
-	// random text that distinguishes these tables from recreated ones. From now on the database may end a transaction
-	// of the store that is idle for that long.
-	register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error)
 	members(ctx context.Context, name string) ([]memberLease, error)
 	// take raises the member's generation to m.generation, if it is one less; generation 1 creates the member. It waits
 	// for all transactions that inserted rows with the old generation. top is a number above those of their rows.
@@ -53,7 +69,7 @@ type store interface {
 	begin(ctx context.Context) (transaction, error)
 	// landed reports whether row n was committed. If its transaction is still open, landed waits for it to end.
 	landed(ctx context.Context, m member, n int64) (bool, error)
-	// rows returns the first rows with from < n <= upTo, at most limit of them.
+	// rows returns the first rows with from < n <= upTo, at most limit of them. It may stop after maxBatch bytes.
 	rows(ctx context.Context, m member, from, upTo int64, limit int) ([]row, error)
 	// older returns, for each row with from < n <= upTo, the last rows of other members that have one of its keys and a
 	// lower number.
@@ -70,19 +86,30 @@ type store interface {
 	owner(ctx context.Context, name, topic, group string) (owner string, inherited bool, err error)
 }
 
-// transaction is a database transaction of Do.
+// entry is what a transaction adds to the journal.
+type entry struct {
+	member
+	holder  string // no other database has it, not even a copy
+	keys    []int64
+	records []byte
+	idle    time.Duration // the database may end the transaction if no commit follows within this time
+}
+
+// transaction is a database transaction of Do or Commit.
 type transaction interface {
 	// insert adds the row of the transaction. The database chooses its number: higher than any that is committed. The
 	// result lists other members' last committed rows with one of the keys, if the transaction can see them. ok is
-	// false, and nothing inserted, if the member has another generation. The database may end the transaction if no
-	// commit follows within idle.
-	insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error)
+	// false, and nothing inserted, if the member has another generation or holder.
+	insert(ctx context.Context, e entry) (r row, ok bool, err error)
+	// holds reports whether the transaction sees any member of this holder.
+	holds(ctx context.Context, name, holder string) (bool, error)
 	// advance moves a position forward. ok is false if it is there already. Others who move the same position wait
 	// until the transaction ends.
 	advance(ctx context.Context, name string, to position) (ok bool, err error)
 	// Commit and Rollback are those of sql.Tx.
 	Commit() error
 	Rollback() error
+	// sqlTx returns nil for a transaction of pgx.
 	sqlTx() *sql.Tx
 }
 
@@ -90,6 +117,8 @@ type transaction interface {
 type kafka interface {
 	// take fences all other processes from sending as the member. It ends a transaction that one of them has left open.
 	take(ctx context.Context, m member) (link, error)
+	// reach returns nil when a broker of the journal's cluster has responded.
+	reach(ctx context.Context) error
 	// trouble returns why no broker responds. It returns nil if one does, or if that is not known.
 	trouble() error
 }

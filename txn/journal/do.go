@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,17 +20,18 @@ import (
 // Do rolls back if f returns an error or panics. Any number of calls may run at the same time. Records with the same
 // key reach Kafka in the order in which the database has committed them, also across processes.
 func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) error, opts ...DoOption) error {
-	var o doOptions
-	for _, f := range opts {
-		f(&o)
+	if j.pgx {
+		return j.needsStd("Do")
 	}
-	if err := j.enter(); err != nil {
+	return j.do(ctx, f, opts...)
+}
+
+func (j *Journal) do(ctx context.Context, f func(ctx context.Context, tx *Tx) error, opts ...DoOption) error {
+	ctx, leave, err := j.enter(ctx)
+	if err != nil {
 		return err
 	}
-	defer j.calls.Add(-1)
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(j.life, func() { cancel(ErrClosed) })()
+	defer leave()
 	if err := j.awaitSender(ctx); err != nil { // before the transaction begins: it may take a while
 		return err
 	}
@@ -45,12 +47,7 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	if tx.refused != nil { // f has ignored the error of Submit
 		return tx.refused
 	}
-	if len(tx.records) == 0 {
-		return commitAlone(t)
-	}
-	slices.Sort(tx.keys)
-	tx.keys = slices.Compact(tx.keys)
-	return j.commit(ctx, tx, o)
+	return j.commit(ctx, tx, opts)
 }
 
 // commitAlone commits a transaction without records. It has no row to look up, so only an explicit error of the
@@ -65,21 +62,30 @@ func commitAlone(t transaction) error {
 
 // commit inserts the journal row and commits. The insert comes last, so that an earlier transaction on the same data
 // has a lower row number.
-func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
-	s := j.current()
-	t := s.enter()
-	r, ok, err := tx.t.insert(ctx, s.member, tx.keys, tx.records, j.cfg.valid())
+func (j *Journal) commit(ctx context.Context, tx *Tx, opts []DoOption) error {
+	if len(tx.records) == 0 {
+		return commitAlone(tx.t)
+	}
+	var o doOptions
+	for _, f := range opts {
+		f(&o)
+	}
+	slices.Sort(tx.keys)
+	keys := slices.Compact(tx.keys)
+
+	s, t := j.newTicket()
+	r, ok, err := tx.t.insert(ctx, entry{s.member, j.holder, keys, tx.records, j.cfg.valid()})
 	if err != nil {
 		s.rolledBack(t)
-		return err
+		return j.insertFailed(tx, err)
 	}
 	if !ok {
 		s.rolledBack(t)
-		s.stop(errLost)
-		return ErrLeaseLost
+		return j.memberMissing(ctx, tx, s)
 	}
 	s.numbered(t, r.n)
-	w := &waiting{s: s, t: t, row: r, sent: make(chan struct{})}
+
+	w := &waiting{s: s, t: t, row: r}
 	if err := tx.t.Commit(); err == nil {
 		w.committed()
 	} else if refusesCommit(err) {
@@ -96,13 +102,12 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
 
 // waiting is a row that a call of Do waits for, until it is in Kafka.
 type waiting struct {
-	s    *sender
-	t    *ticket
-	row  row
-	sent chan struct{}
+	s   *sender
+	t   *ticket
+	row row
 }
 
-func (w *waiting) committed() { w.s.committed(w.t, w.row, func() { close(w.sent) }) }
+func (w *waiting) committed() { w.s.committed(w.t, w.row) }
 
 // find finds out whether a database commit that failed with cause was applied after all. All rows with higher numbers
 // wait for the result.
@@ -142,6 +147,7 @@ func (w *waiting) lookUp(cause error) error {
 			return cause
 		default: // the member's new holder may have sent the row and deleted it
 			s.stop(errLost)
+			s.rolledBack(w.t)
 			return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 		}
 	}
@@ -150,12 +156,22 @@ func (w *waiting) lookUp(cause error) error {
 // wait waits until the row is in Kafka.
 func (w *waiting) wait(ctx context.Context) error {
 	s := w.s
+	sent := make(chan struct{})
+	defer s.watch(w.row.n, func() { close(sent) })()
 	select {
-	case <-w.sent:
+	case <-sent:
 		return nil
 	case <-ctx.Done():
 		return s.pending(context.Cause(ctx))
 	case <-s.life.Done():
+	}
+	if errors.Is(context.Cause(s.life), errHandedOver) { // follow polls for all calls
+		select {
+		case <-sent:
+			return nil
+		case <-ctx.Done():
+			return s.pending(context.Cause(ctx))
+		}
 	}
 	for round := 1; ; round++ { // the member is lost: poll until its new holder deletes the row
 		first, err := s.j.db.first(ctx, s.name, s.number)
@@ -176,13 +192,17 @@ func (s *sender) pending(cause error) error {
 	return fmt.Errorf("%w: %w", ErrPending, cause)
 }
 
-// enter and the next three methods call the queue's methods under s.mu.
-
-func (s *sender) enter() *ticket {
+// newTicket holds j.mu, so that a sender gets no ticket after it was replaced.
+func (j *Journal) newTicket() (*sender, *ticket) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	s := j.own
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.q.enter()
+	return s, s.q.enter()
 }
+
+// The next methods call the queue's methods under s.mu.
 
 func (s *sender) numbered(t *ticket, n int64) {
 	s.mu.Lock()
@@ -197,9 +217,20 @@ func (s *sender) rolledBack(t *ticket) {
 	poke(s.wake)
 }
 
-func (s *sender) committed(t *ticket, r row, done func()) {
+func (s *sender) committed(t *ticket, r row) {
 	s.mu.Lock()
-	s.q.committed(t, r, done)
+	s.q.committed(t, r)
 	s.mu.Unlock()
 	poke(s.wake)
+}
+
+func (s *sender) watch(n int64, done func()) (stop func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.q.watch(n, done)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.q.unwatch(n)
+	}
 }

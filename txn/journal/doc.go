@@ -18,6 +18,9 @@
 // not repeat the call. After any other error neither is committed, except for [ErrOutcomeUnknown], when the database
 // did not respond.
 //
+// [Journal.Commit] does the same for a transaction that you have begun, for example with GORM. The module
+// txn/journal/pgxjournal has all calls for pgx's own interface.
+//
 // [Journal.Pipe] does the same for records that you read from Kafka: each one changes the database once, and its output
 // is in Kafka once.
 //
@@ -34,7 +37,7 @@
 //   - Every isolation level of the database works; see Postgres.
 //   - Readers need isolation.level=read_committed.
 //   - With [NoWait], Do returns when the database has committed. It then works while Kafka is down; the rows wait in
-//     the database.
+//     the database. With [ConnectInBackground], Open works then too.
 //   - A record that Kafka always rejects, for example because its topic does not exist, blocks those after it. A
 //     warning and Health name its row. Remove the cause, or delete the row: DELETE FROM ottla_journal WHERE n = 17.
 //   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-".
@@ -46,13 +49,16 @@
 // restore from a backup, or an unclean leader election in Kafka.
 //
 // If a process dies between Kafka's commit and the deletion of the rows, those rows are sent again in two cases. No
-// process opens the name for offsets.retention.minutes (7 days). Or the next process reaches a former group coordinator
-// behind a network partition.
+// process of the name reaches Kafka for offsets.retention.minutes (7 days). Or the next process reaches a former group
+// coordinator behind a network partition.
 //
 // # Cost
 //
 // Do adds one round trip to the database transaction, and then waits for Kafka. After a Kafka transaction with several
 // calls, the next one starts up to 10 ms later, so that it can include more.
+//
+// A process caches at most 16 MiB of unsent rows, and reads the others back in parts of 4 MiB. Processes whose rows have
+// the same keys take turns, with one Kafka transaction for each turn. So a backlog of few keys drains slowly.
 package journal
 
 // For maintainers.
@@ -72,6 +78,7 @@ package journal
 //  4. It reads the witness, which no other process can change now, and sends the rows above it.
 //
 // A running member repeats steps 2 to 4 after every error of Kafka, so a lost response needs no code of its own.
+// handover.go has how a process gives its member away while it lives.
 //
 // Each of these safeguards is needed. A test removes them one at a time, and finds a difference between database and
 // topic:

@@ -48,13 +48,14 @@ func (j *Journal) Health(ctx context.Context) (Health, error) {
 	}
 	here := map[int]bool{}
 	for _, s := range j.senders() {
-		here[s.number] = s.life.Err() == nil
+		here[s.number] = here[s.number] || s.life.Err() == nil
 		if h.Trouble == nil {
 			h.Trouble = s.obstacle()
 		}
 	}
 	for _, o := range all {
-		m := Member{Number: o.number, Holder: o.holder, State: "running", Here: here[o.number], Rows: waiting[o.number].rows, Oldest: waiting[o.number].oldest}
+		holder, _, _ := strings.Cut(o.holder, holderSeparator)
+		m := Member{Number: o.number, Holder: holder, State: "running", Here: here[o.number], Rows: waiting[o.number].rows, Oldest: waiting[o.number].oldest}
 		switch {
 		case o.released:
 			m.State = "free"

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
@@ -25,11 +28,14 @@ type Journal struct {
 	log   *slog.Logger
 	hasty bool // for tests; see queue.hasty
 
-	maxRecord int // in bytes
+	dialect   dialect // of the Database
+	pgx       bool    // of the Database
+	holder    string  // of this journal's members
+	maxRecord int     // in bytes
 
 	life       context.Context // ends with Close
 	end        context.CancelCauseFunc
-	calls      atomic.Int64   // running calls of Do
+	calls      atomic.Int64   // running calls of Do and Commit
 	work       sync.WaitGroup // goroutines
 	memberLost chan struct{}  // wakes renewLeases when this process has lost its member
 
@@ -37,8 +43,10 @@ type Journal struct {
 
 	mu      sync.Mutex
 	own     *sender
-	changed wait.Signal     // notified when own changes
-	adopts  map[int]*sender // senders for dead processes' members, by number; nil while being taken
+	changed wait.Signal      // notified when own changes
+	adopts  map[int]*sender  // senders for dead processes' members, by number; nil while being taken
+	extra   map[*sender]bool // the successor of own, and its predecessors whose rows are not sent yet; see handover.go
+	gaveUp  time.Time        // when this process last left rows to the others
 	closed  bool
 	warning wait.Every // limits warnings about the database
 
@@ -49,6 +57,8 @@ type Journal struct {
 
 // Open joins the processes that share a name, or is the first of them. The name, such as "orders", belongs to one
 // database and one Kafka cluster. Open makes no tables; see PostgresSchema and SQLiteSchema.
+//
+// Open fails if it cannot reach Kafka, unless you pass [ConnectInBackground].
 //
 // If a process dies, the others, or the next Open, send its remaining rows within Lease.
 func Open(ctx context.Context, cl *client.Client, db Database, name string, opts ...Option) (*Journal, error) {
@@ -66,23 +76,16 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	ctx, cancel := context.WithCancelCause(ctx) // otherwise the session would be retried even after the client has closed
 	defer cancel(nil)
 	defer seam.Attach(cl, seam.Member, func(context.Context) error { cancel(client.ErrClosed); return nil })()
-	cluster, err := admin.New(cl).DescribeCluster(ctx)
+	k, err := findCluster(ctx, cl, db.names, name, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("journal %q: %w", name, err)
+		return nil, err
 	}
-	first, mark, err := db.register(ctx, name, cluster.ID, rand.Text(), cfg.valid())
-	if err != nil {
-		return nil, fmt.Errorf("journal %q: %w", name, err)
-	}
-	if first != cluster.ID {
-		return nil, fmt.Errorf("journal %q belongs to the Kafka cluster %s, and this client is connected to %s: take another name for it",
-			name, first, cluster.ID)
-	}
-	k := sessions{cl: cl, mark: mark, opts: []txn.Option{cfg.session()}}
 	j, err := open(ctx, db.store, k, name, cfg, cl.Logger(), false)
 	if err != nil {
 		return nil, err
 	}
+	j.dialect, j.pgx = db.dialect, db.pgx
+
 	j.mu.Lock() // a concurrent Close of the client must wait until detach is set
 	defer j.mu.Unlock()
 	unregister := j.registerMetrics(cl)
@@ -91,8 +94,37 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	return j, nil
 }
 
+// findCluster checks the tables, and registers a new name with the client's cluster.
+func findCluster(ctx context.Context, cl *client.Client, db names, name string, cfg Config) (sessions, error) {
+	k := sessions{cl: cl, name: name, opts: []txn.Option{cfg.session()}}
+	if cfg.background {
+		r, err := db.registered(ctx, name, cfg.valid())
+		if err != nil {
+			return k, fmt.Errorf("journal %q: %w", name, err)
+		}
+		if r.mark != "" {
+			k.cluster, k.mark = r.cluster, r.mark
+			return k, nil
+		}
+	}
+
+	cluster, err := admin.New(cl).DescribeCluster(ctx)
+	if err != nil && cfg.background {
+		return k, fmt.Errorf("journal %q: the first Open of a name needs Kafka: %w", name, err)
+	}
+	if err != nil {
+		return k, fmt.Errorf("journal %q: %w", name, err)
+	}
+	r, err := db.register(ctx, name, registration{cluster.ID, rand.Text()}, cfg.valid())
+	if err != nil {
+		return k, fmt.Errorf("journal %q: %w", name, err)
+	}
+	k.mark = r.mark
+	return k, sameCluster(name, r.cluster, cluster.ID)
+}
+
 func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
-	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty,
+	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, holder: newHolder(), extra: map[*sender]bool{},
 		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
 	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
@@ -104,6 +136,10 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 	}
 	j.work.Go(j.renewLeases) // ends with j.life
 	j.work.Go(j.adopt)       // ends with j.life
+	if cfg.background {
+		j.work.Go(j.handOverWhenStalled) // ends with j.life
+		return j, nil
+	}
 	select {
 	case <-s.begun:
 		return j, nil
@@ -126,20 +162,28 @@ func (j *Journal) awaitSender(ctx context.Context) error {
 	return nil
 }
 
-func (j *Journal) enter() error {
+// enter counts a call until leave. The context that it returns also ends with the journal.
+func (j *Journal) enter(ctx context.Context) (_ context.Context, leave func(), err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.closed {
-		return ErrClosed
+		return nil, nil, ErrClosed
 	}
 	j.calls.Add(1)
-	return nil
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(j.life, func() { cancel(ErrClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+		j.calls.Add(-1)
+	}, nil
 }
 
 // Close waits until everything is in Kafka, and gives this process's place to others. It works when all contexts of the program have
 // ended, and takes at most client.CloseTimeout (30 s). Closing the client closes its journals first.
 //
-// The error says if records are left. They are in the database. The other processes send them, or the next Open.
+// The error says if records are left. It is then [ErrPending], unless the database fails too. The records are in the
+// database. The other processes send them, or the next Open.
 func (j *Journal) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), j.cfg.closeTimeout)
 	defer cancel()
@@ -159,6 +203,7 @@ func (j *Journal) Shutdown(ctx context.Context) error {
 		j.mu.Unlock()
 		detach()
 		close(j.over)
+		return j.closeErr
 	}
 	select {
 	case <-j.over:
@@ -169,7 +214,7 @@ func (j *Journal) Shutdown(ctx context.Context) error {
 }
 
 func (j *Journal) shutDown(ctx context.Context) error {
-	finished := func() bool { return j.calls.Load() == 0 && j.current().idle() }
+	finished := func() bool { return j.calls.Load() == 0 && j.idle() }
 	_ = j.await(ctx, func() bool { return finished() || j.life.Err() != nil })
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxPause)
 	defer cancel()
@@ -180,10 +225,13 @@ func (j *Journal) shutDown(ctx context.Context) error {
 	j.work.Wait()
 	own := j.current()
 	own.work.Wait()
+
+	last, cancel = context.WithTimeout(context.WithoutCancel(ctx), maxPause) // the abort in Kafka may have used up the first
+	defer cancel()
 	if err := own.giveBack(last); err != nil {
 		return fmt.Errorf("journal %q: others take over what is left when the lease of this process ends (%s): %w", j.name, j.cfg.Lease, err)
 	}
-	if !own.idle() {
+	if !j.idle() {
 		return fmt.Errorf("journal %q: %w: another process sends the rest, or the next Open", j.name, ErrPending)
 	}
 	return nil
@@ -203,6 +251,14 @@ func (j *Journal) current() *sender {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.own
+}
+
+// idle reports whether the senders of this process's own rows are idle.
+func (j *Journal) idle() bool {
+	j.mu.Lock()
+	all := slices.AppendSeq([]*sender{j.own}, maps.Keys(j.extra))
+	j.mu.Unlock()
+	return !slices.ContainsFunc(all, func(s *sender) bool { return !s.idle() })
 }
 
 // idle reports whether all rows are in Kafka, or another process has taken them over.

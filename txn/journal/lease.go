@@ -2,16 +2,32 @@ package journal
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
-// join takes a released member, or creates a new one.
+// join gives the process a member of its own.
 func (j *Journal) join(ctx context.Context) (*sender, error) {
+	s, err := j.takeMember(ctx)
+	if err != nil {
+		return nil, err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.own = s
+	j.changed.Notify()
+	return s, nil
+}
+
+// takeMember takes a released member, or creates a new one.
+func (j *Journal) takeMember(ctx context.Context) (*sender, error) {
 	for {
 		all, err := j.db.members(ctx, j.name)
 		if err != nil {
@@ -25,7 +41,7 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 			}
 			m.number = max(m.number, o.number+1)
 		}
-		top, ok, err := j.db.take(ctx, m, holder(), j.cfg.valid())
+		top, ok, err := j.db.take(ctx, m, j.holder, j.cfg.valid())
 		if err != nil {
 			return nil, err
 		}
@@ -34,19 +50,28 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 		}
 		s := j.newSender(m, top, false)
 		context.AfterFunc(s.life, func() { poke(j.memberLost) })
-		j.mu.Lock()
-		j.own = s
-		j.changed.Notify()
-		j.mu.Unlock()
+		if j.cfg.background {
+			s.skipIfEmpty(ctx, top)
+		}
 		return s, nil
 	}
 }
 
-// holder returns this process's host and pid, for Health.
-func holder() string {
-	host, _ := os.Hostname()
-	return fmt.Sprintf("%s pid %d", host, os.Getpid())
+// skipIfEmpty lets a new sender be idle without a session, so that Close need not wait for Kafka.
+func (s *sender) skipIfEmpty(ctx context.Context, top int64) {
+	if first, err := s.j.db.first(ctx, s.name, s.number); err == nil && first == 0 {
+		s.arrived(top)
+	}
 }
+
+// newHolder returns this process's host and pid, for Health. A random text follows, by which Commit recognizes the
+// journal's database.
+func newHolder() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s pid %d%s%.12s", host, os.Getpid(), holderSeparator, rand.Text())
+}
+
+const holderSeparator = " #"
 
 // renewLeases renews the leases of all members that this process holds, and joins again when it has lost its own.
 func (j *Journal) renewLeases() {
@@ -68,7 +93,7 @@ func (j *Journal) renewLeases() {
 			}
 		}
 		lost := j.current()
-		if lost.life.Err() == nil || j.life.Err() != nil {
+		if lost.life.Err() == nil || j.life.Err() != nil || lost != j.current() { // the last: it was handed over
 			continue
 		}
 		j.log.Info("kafka journal: this process did not renew its lease in time, and joins again", "name", j.name, "member", lost.number, "lease", j.cfg.Lease)
@@ -81,7 +106,7 @@ func (j *Journal) renewLeases() {
 func (j *Journal) senders() []*sender {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	all := []*sender{j.own}
+	all := slices.AppendSeq([]*sender{j.own}, maps.Keys(j.extra))
 	for _, s := range j.adopts {
 		if s != nil {
 			all = append(all, s)
@@ -95,6 +120,7 @@ func (j *Journal) adopt() {
 	t := time.NewTicker(j.cfg.step())
 	defer t.Stop()
 	for before := map[member]bool{}; ; {
+		able := len(before) > 0 && j.mayAdopt() // first, because it may wait
 		all, err := j.db.members(j.life, j.name)
 		if j.failed("look for dead processes", err) {
 			all = nil
@@ -105,7 +131,7 @@ func (j *Journal) adopt() {
 				continue
 			}
 			late[o.member] = true
-			if !before[o.member] { // wait for a second check: after a database outage all leases look expired
+			if !able || !before[o.member] { // wait for a second check: after a database outage all leases look expired
 				continue
 			}
 			j.mu.Lock()
@@ -136,7 +162,7 @@ func (j *Journal) finish(o memberLease) {
 	}()
 	m := o.member
 	m.generation++
-	top, ok, err := j.db.take(j.life, m, holder(), j.cfg.valid())
+	top, ok, err := j.db.take(j.life, m, j.holder, j.cfg.valid())
 	if j.failed("take over from a dead process", err) || !ok {
 		return
 	}

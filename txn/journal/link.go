@@ -18,19 +18,43 @@ import (
 // marker, the witness, needs no topic of its own, and a row's topics say where to find it.
 type sessions struct {
 	cl   *client.Client
-	mark string // stored as the offsets' metadata, so that offsets of recreated tables are ignored
-	opts []txn.Option
+	name string
+	// cluster is the id of the journal's cluster, or empty if Open has checked it.
+	cluster string
+	mark    string // stored as the offsets' metadata, so that offsets of recreated tables are ignored
+	opts    []txn.Option
 }
 
 // idOf is a member's transactional id, and its group.
 func idOf(name string, number int) string { return fmt.Sprintf("journal-%s-%d", name, number) }
 
 func (k sessions) take(ctx context.Context, m member) (link, error) {
+	if k.cluster != "" {
+		if err := k.reach(ctx); err != nil {
+			return nil, err
+		}
+	}
 	s, err := txn.New(ctx, k.cl, idOf(m.name, m.number), k.opts...)
 	if err != nil {
 		return nil, err
 	}
 	return session{s, k}, nil
+}
+
+func (k sessions) reach(ctx context.Context) error {
+	found, err := admin.New(k.cl).DescribeCluster(ctx)
+	if err != nil || k.cluster == "" {
+		return err
+	}
+	return sameCluster(k.name, k.cluster, found.ID)
+}
+
+func sameCluster(name, registered, found string) error {
+	if registered == found {
+		return nil
+	}
+	return fmt.Errorf("journal %q belongs to the Kafka cluster %s, and this client is connected to %s: "+
+		"correct the address, or take another name for it", name, registered, found)
 }
 
 func (k sessions) trouble() error {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -17,6 +18,7 @@ type memory struct {
 	idle    time.Duration
 
 	mu      sync.Mutex
+	name    registration
 	top     int64
 	members map[int]*seat
 	rows    []saved
@@ -57,9 +59,18 @@ type view struct {
 	p *process
 }
 
-func (v view) register(context.Context, string, string, string, time.Duration) (string, string, error) {
-	return "", "", nil
+func (v view) register(_ context.Context, _ string, r registration, _ time.Duration) (registration, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.name = cmp.Or(v.name, r)
+	return v.name, nil
 }
+
+func (v view) registered(ctx context.Context, name string, idle time.Duration) (registration, error) {
+	return v.register(ctx, name, registration{}, idle)
+}
+
+func (v view) database() Database { return Database{names: v, store: v} }
 
 func (v view) members(ctx context.Context, name string) (all []memberLease, err error) {
 	err = v.p.call(ctx, func() error {
@@ -272,8 +283,8 @@ func (t *memoryTx) put(key, value string) error {
 	})
 }
 
-func (t *memoryTx) insert(ctx context.Context, m member, keys []int64, records []byte, _ time.Duration) (r row, ok bool, err error) {
-	v := t.v
+func (t *memoryTx) insert(ctx context.Context, e entry) (r row, ok bool, err error) {
+	v, m, keys, records := t.v, e.member, e.keys, e.records
 	err = v.p.call(ctx, func() error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -292,6 +303,8 @@ func (t *memoryTx) insert(ctx context.Context, m member, keys []int64, records [
 	})
 	return r, ok, err
 }
+
+func (t *memoryTx) holds(context.Context, string, string) (bool, error) { return true, nil }
 
 func (t *memoryTx) advance(_ context.Context, _ string, to position) (bool, error) {
 	if err := t.put(fmt.Sprint(to.key, " ", to.partition, " ", to.incarnation), fmt.Sprint(to.next)); err != nil {

@@ -17,6 +17,7 @@ type Config struct {
 	// Producer are options for the producer that sends the records, such as compression and the size limit.
 	Producer []producer.Option
 
+	background                   bool          // ConnectInBackground
 	closeTimeout, requestTimeout time.Duration // the client's
 	seed                         uint64        // the client's
 }
@@ -31,6 +32,16 @@ func Lease(d time.Duration) Option { return func(c *Config) { c.Lease = d } }
 func Producer(opts ...producer.Option) Option {
 	return func(c *Config) { c.Producer = append(c.Producer, opts...) }
 }
+
+// ConnectInBackground lets a process start and stay in service while it cannot reach Kafka. Use it with [NoWait].
+//
+// Open then needs only the database, unless it is the first Open of the name: that one records the Kafka cluster. The
+// journal connects in the background, and sends nothing to another cluster. So a wrong address or login does not fail
+// Open. The log, the client's metrics and [Journal.Health] report it.
+//
+// If the process cannot send for half of [Lease], it leaves its rows to the other processes, and does so again for as
+// long as that lasts. Records with the same keys then wait for up to about twice Lease.
+func ConnectInBackground() Option { return func(c *Config) { c.background = true } }
 
 // session is the option for the transactional sessions. Rows are gathered already, so they need not linger.
 func (c Config) session() txn.Option {
@@ -72,10 +83,10 @@ func (c Config) validate(name string) error {
 	return errors.Join(append(errs, p.Validate())...)
 }
 
-// DoOption changes one call of Do.
+// DoOption changes one call of Do or Commit.
 type DoOption func(*doOptions)
 
 type doOptions struct{ noWait bool }
 
-// NoWait lets Do return when the database has committed. Kafka follows.
+// NoWait lets Do or Commit return when the database has committed. Kafka follows.
 func NoWait() DoOption { return func(o *doOptions) { o.noWait = true } }

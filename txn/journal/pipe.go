@@ -45,6 +45,13 @@ var errDone = errors.New("journal: the record is done already")
 //   - when handle fails otherwise, with a *txn.HandlerError. The next Pipe begins with that record;
 //   - when the consumer cannot read a partition any more, and for the other reasons of Consumer.Serve.
 func (j *Journal) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error) error {
+	if j.pgx {
+		return j.needsStd("Pipe")
+	}
+	return j.pipe(ctx, c, handle)
+}
+
+func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Record) error) error {
 	retries := &retries{}
 	defer retries.ForPipe(c, "", 0, 0)()
 	defer retries.excuse(c)()
@@ -170,7 +177,7 @@ func (in *input) attempt(ctx context.Context, r consumer.Record) error {
 		}
 		in.at.key = key
 	}
-	return in.j.Do(ctx, func(ctx context.Context, tx *Tx) error {
+	return in.j.do(ctx, func(ctx context.Context, tx *Tx) error {
 		fresh, err := tx.t.advance(ctx, in.j.name, in.at)
 		if err != nil {
 			return err

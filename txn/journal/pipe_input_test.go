@@ -159,15 +159,8 @@ func TestOpenEndsWhenItsClientIsClosed(t *testing.T) {
 		time.AfterFunc(time.Second, func() { s.cl.Close() })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		_, err := Open(ctx, s.cl, Database{anyCluster{view{s.w.db, &process{w: s.w}}}}, "orders")
+		_, err := Open(ctx, s.cl, view{s.w.db, &process{w: s.w}}.database(), "orders")
 		require.ErrorIs(t, err, client.ErrClosed)
 		require.NoError(t, ctx.Err())
 	})
-}
-
-// anyCluster is a store that accepts any cluster id.
-type anyCluster struct{ view }
-
-func (anyCluster) register(_ context.Context, _, cluster, mark string, _ time.Duration) (string, string, error) {
-	return cluster, mark, nil
 }

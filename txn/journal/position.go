@@ -70,10 +70,10 @@ func (s sqlStore) owner(ctx context.Context, name, topic, group string) (owner s
 }
 
 func (t sqlTransaction) advance(ctx context.Context, name string, to position) (bool, error) {
-	n, err := affected(t.ExecContext(ctx, `INSERT INTO ottla_journal_position AS p (name, topic, part, incarnation, next) VALUES ($1, $2, $3, $4, $5)
+	n, err := t.Exec(ctx, `INSERT INTO ottla_journal_position AS p (name, topic, part, incarnation, next) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (name, topic, part) DO UPDATE
 		SET incarnation = COALESCE(NULLIF(excluded.incarnation, ''), p.incarnation), next = excluded.next
 		WHERE p.next < excluded.next OR p.incarnation <> excluded.incarnation AND p.incarnation <> '' AND excluded.incarnation <> ''`,
-		name, to.key, to.partition, to.incarnation, to.next))
+		name, to.key, to.partition, to.incarnation, to.next)
 	return n == 1, err
 }

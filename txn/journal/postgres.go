@@ -3,12 +3,13 @@ package journal
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
 
 // PostgresSchema makes the tables in PostgreSQL, unless they are there. Run it once, with db.Exec or in a migration.
@@ -33,8 +34,12 @@ CREATE SEQUENCE IF NOT EXISTS ottla_journal_number;
 // Your transactions keep their isolation level, whichever it is. Above READ COMMITTED, repeat a call of Do that fails
 // with SQLSTATE 40001, as you would any transaction. The journal's own tables cause no such failure while the process
 // has its lease.
-func Postgres(db *sql.DB) Database {
-	return Database{sqlStore{db, &postgres{}, "PostgresSchema", postgresMissing, postgresNow}}
+//
+// The module txn/journal/pgxjournal has the same for a pool of pgx.
+func Postgres(db *sql.DB) Database { return postgresWith(newStdPool(db)) }
+
+func postgresWith(db driver.Pool) Database {
+	return sqlStore{db, &postgres{}, "PostgresSchema", postgresMissing, postgresNow}.database()
 }
 
 type postgres struct {
@@ -45,9 +50,9 @@ type postgres struct {
 // readCommitted is true in a transaction whose statements see all that is committed.
 const readCommitted = `current_setting('transaction_isolation') IN ('read committed', 'read uncommitted')`
 
-func (p *postgres) prepare(ctx context.Context, db *sql.DB, idle time.Duration) error {
+func (p *postgres) prepare(ctx context.Context, db driver.Pool, idle time.Duration) error {
 	var fine bool
-	if err := db.QueryRowContext(ctx, `SELECT `+readCommitted).Scan(&fine); err != nil || fine {
+	if err := db.Query(ctx, scanInto(&fine), `SELECT `+readCommitted); err != nil || fine {
 		return err
 	}
 	// The timeout frees the locks of a process that is suspended before its commit.
@@ -58,17 +63,17 @@ func (p *postgres) prepare(ctx context.Context, db *sql.DB, idle time.Duration) 
 }
 
 // run uses READ COMMITTED. At a higher level the journal's statements fail on each other, and make those of Do fail.
-func (p *postgres) run(ctx context.Context, db *sql.DB, statement func(querier) error) error {
+func (p *postgres) run(ctx context.Context, db driver.Pool, statement func(driver.Querier) error) error {
 	relax := p.relax.Load()
 	if relax == nil {
 		return statement(db)
 	}
-	tx, err := db.BeginTx(ctx, nil)
+	tx, err := db.Begin(ctx)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	if _, err := tx.ExecContext(ctx, *relax); err != nil {
+	if _, err := tx.Exec(ctx, *relax); err != nil {
 		return err
 	}
 	if err := statement(tx); err != nil {
@@ -84,48 +89,54 @@ const (
 
 // claim draws the number in the statement that changes the member. So both become durable together, and a crash cannot
 // issue the number again.
-func (p *postgres) claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error) {
-	err = p.run(ctx, db, func(q querier) error {
-		return q.QueryRowContext(ctx, statement+` RETURNING nextval('ottla_journal_number')`, args...).Scan(&top)
+func (p *postgres) claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error) {
+	err = p.run(ctx, db, func(q driver.Querier) error {
+		return q.Query(ctx, scanInto(&top), statement+` RETURNING nextval('ottla_journal_number')`, args...)
 	})
-	if errors.Is(err, sql.ErrNoRows) {
-		return 0, false, nil
-	}
-	return top, err == nil, err
+	return top, top != 0 && err == nil, err
 }
 
 // postgresInsert takes one round trip. The key share lock keeps the generation until the transaction ends. It lets the
 // lease be renewed meanwhile, since only the generation is part of a unique index. The timeout ends the transaction of
 // a process that is suspended before its commit, because others wait for its lock.
 //
+// newest steps through the index, from one member's newest row of a key to the next member's. So a long backlog of one
+// key does not slow it down.
+//
 // Above READ COMMITTED it does not look for older rows, and returns NULL for them. The snapshot could miss some, and
 // under SERIALIZABLE the read would conflict with the inserts of others.
 const postgresInsert = `
-WITH me AS (
+WITH RECURSIVE me AS (
 	SELECT nextval('ottla_journal_number') AS n, set_config('idle_in_transaction_session_timeout', $4::TEXT, true) AS idle
-	FROM ottla_journal_member WHERE name = $1::TEXT AND number = $2::INT AND generation = $3::BIGINT FOR KEY SHARE),
+	FROM ottla_journal_member WHERE name = $1::TEXT AND number = $2::INT AND generation = $3::BIGINT AND holder = $7::TEXT
+	FOR KEY SHARE),
 keys AS (
 	SELECT key::BIGINT AS key, part::INT AS part FROM unnest(string_to_array($5::TEXT, ',')) WITH ORDINALITY AS k (key, part)),
 added AS (
 	INSERT INTO ottla_journal (name, member, n, part, key, created, records)
 	SELECT $1::TEXT, $2::INT, me.n, keys.part, keys.key, ` + postgresNow + `, CASE keys.part WHEN 1 THEN $6::BYTEA END FROM me, keys),
+newest AS (
+	SELECT key, 2147483647 AS member, NULL::BIGINT AS n FROM keys WHERE key <> 0
+	UNION ALL
+	SELECT newest.key, o.member, o.n FROM newest, LATERAL (
+		SELECT j.member, j.n FROM ottla_journal j WHERE j.key = newest.key AND j.member < newest.member
+		ORDER BY j.member DESC, j.n DESC LIMIT 1) o),
 older AS (
-	SELECT j.member, max(j.n) AS n FROM ottla_journal j
-	WHERE j.key = ANY (string_to_array($5::TEXT, ',')::BIGINT[]) AND j.key <> 0 AND j.member <> $2::INT GROUP BY j.member)
+	SELECT member, max(n) AS n FROM newest WHERE n IS NOT NULL AND member <> $2::INT GROUP BY member)
 SELECT me.n, CASE WHEN ` + readCommitted + ` THEN COALESCE((SELECT string_agg(member || ' ' || n, ' ') FROM older), '') END FROM me`
 
-func (*postgres) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error) {
-	texts := make([]string, len(keys))
-	for i, k := range keys {
+func (*postgres) insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool, err error) {
+	texts := make([]string, len(e.keys))
+	for i, k := range e.keys {
 		texts[i] = strconv.FormatInt(k, 10)
 	}
 	var others sql.NullString
-	err = tx.QueryRowContext(ctx, postgresInsert, m.name, m.number, m.generation,
-		strconv.FormatInt(idle.Milliseconds(), 10), strings.Join(texts, ","), records).Scan(&r.n, &others)
-	if errors.Is(err, sql.ErrNoRows) {
-		return row{}, false, nil
+	err = tx.Query(ctx, scanInto(&r.n, &others), postgresInsert, e.name, e.number, e.generation,
+		strconv.FormatInt(e.idle.Milliseconds(), 10), strings.Join(texts, ","), e.records, e.holder)
+	if err != nil || r.n == 0 {
+		return row{}, false, err
 	}
-	r.records, r.olderUnknown = records, !others.Valid
+	r.records, r.olderUnknown = e.records, !others.Valid
 	for f := strings.Fields(others.String); len(f) >= 2 && err == nil; f = f[2:] {
 		var p place
 		_, err = fmt.Sscan(f[0]+" "+f[1], &p.member, &p.n)

@@ -11,15 +11,15 @@ import (
 // The database is the real queue. This one caches the newest rows, so that they need not be read back, and tracks which
 // numbers may still be committed.
 type queue struct {
-	top   int64              // the highest number that is known to be committed
-	sent  int64              // all rows up to it are in Kafka
-	gap   int64              // rows up to it may be missing in ready; the database has them
-	open  map[*ticket]bool   // transactions that may commit a row
-	ready []row              // committed, above gap, in the order of their numbers
-	bytes int                // of the records in ready
-	crowd int                // rows and tickets when Kafka last committed: the expected size of a batch
-	hasty bool               // ignore open tickets; tests set it to show that they are needed
-	waits map[int64][]func() // called when the row of that number is in Kafka
+	top   int64            // the highest number that is known to be committed
+	sent  int64            // all rows up to it are in Kafka
+	gap   int64            // rows up to it may be missing in ready; the database has them
+	open  map[*ticket]bool // transactions that may commit a row
+	ready []row            // committed, above gap, in the order of their numbers
+	bytes int              // of memory that ready holds
+	crowd int              // rows and tickets when Kafka last committed: the expected size of a batch
+	hasty bool             // ignore open tickets; tests set it to show that they are needed
+	waits map[int64]func() // called when the row of that number is in Kafka
 }
 
 // ticket is a database transaction from the insert of its row to its end.
@@ -36,6 +36,9 @@ type row struct {
 	olderUnknown bool // older still has to be looked up
 }
 
+// memory estimates the bytes that a row holds. Most of those of a small row are not its records.
+func (r row) memory() int { return cap(r.records) + 16*cap(r.older) + 80 }
+
 // place identifies a row of any member.
 type place struct {
 	member int
@@ -46,7 +49,7 @@ type place struct {
 const maxReady = 16 << 20
 
 func newQueue(top int64) queue {
-	return queue{top: top, gap: top, open: map[*ticket]bool{}, waits: map[int64][]func(){}}
+	return queue{top: top, gap: top, open: map[*ticket]bool{}, waits: map[int64]func(){}}
 }
 
 // enter is called before a row is inserted. The database gives the row a higher number than all that are committed.
@@ -59,17 +62,14 @@ func (q *queue) enter() *ticket {
 // numbered notes the number that the database has chosen.
 func (t *ticket) numbered(n int64) { t.bound = n - 1 }
 
-// committed ends a ticket whose transaction has committed. done, if not nil, is called once the row is in Kafka.
-func (q *queue) committed(t *ticket, r row, done func()) {
+// committed ends a ticket whose transaction has committed.
+func (q *queue) committed(t *ticket, r row) {
 	delete(q.open, t)
 	q.top = max(q.top, r.n)
-	if done != nil {
-		q.waits[r.n] = append(q.waits[r.n], done)
-	}
 	if r.n <= q.gap {
 		return
 	}
-	q.bytes += len(r.records)
+	q.bytes += r.memory()
 	if q.bytes > maxReady {
 		q.forget()
 		return
@@ -77,6 +77,17 @@ func (q *queue) committed(t *ticket, r row, done func()) {
 	at, _ := slices.BinarySearchFunc(q.ready, r.n, func(r row, n int64) int { return cmp.Compare(r.n, n) })
 	q.ready = slices.Insert(q.ready, at, r)
 }
+
+// watch calls done once the committed row n is in Kafka, unless unwatch comes first.
+func (q *queue) watch(n int64, done func()) {
+	if n <= q.sent {
+		done()
+		return
+	}
+	q.waits[n] = done
+}
+
+func (q *queue) unwatch(n int64) { delete(q.waits, n) }
 
 // rolledBack ends a ticket whose transaction has left no row.
 func (q *queue) rolledBack(t *ticket) { delete(q.open, t) }
@@ -129,15 +140,13 @@ func (q *queue) arrived(n int64) {
 	q.sent, q.crowd = n, len(q.ready)+len(q.open)
 	i := 0
 	for ; i < len(q.ready) && q.ready[i].n <= n; i++ {
-		q.bytes -= len(q.ready[i].records)
+		q.bytes -= q.ready[i].memory()
 	}
 	q.ready = slices.Delete(q.ready, 0, i)
 	for at, done := range q.waits {
 		if at <= n {
 			delete(q.waits, at)
-			for _, f := range done {
-				f()
-			}
+			done()
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 func TestTheSenderWaitsForAsManyRowsAsThereWereCallers(t *testing.T) {
 	q := newQueue(0)
 	commit := func(size int) bool {
-		q.committed(q.enter(), row{n: q.top + 1, records: make([]byte, size)}, nil)
+		q.committed(q.enter(), row{n: q.top + 1, records: make([]byte, size)})
 		return q.gathered()
 	}
 	commit(1)

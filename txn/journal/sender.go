@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -19,8 +20,10 @@ import (
 type sender struct {
 	member
 	j       *Journal
-	adopted bool // the member is a dead process's; the sender ends when all is sent
-	most    int  // rows in the next transaction, 0 for any number; only run uses it
+	adopted bool  // the member is a dead process's; the sender ends when all is sent
+	most    int   // rows in the next transaction, 0 for any number; only run uses it
+	page    []row // read back, and not sent yet; only run uses it
+	perPage int   // rows to read back next; only run uses it
 
 	life     context.Context // ends with the journal, or when the member is lost
 	stop     context.CancelCauseFunc
@@ -32,7 +35,8 @@ type sender struct {
 	q       queue
 	began   bool // a transactional session was started once
 	begun   chan struct{}
-	trouble error // why nothing is sent at the moment
+	trouble error     // why nothing is sent at the moment
+	trying  time.Time // since when the sender has waited for Kafka without progress; zero if it does not
 }
 
 // errLost: another process has taken the member.
@@ -42,12 +46,15 @@ var errLost = errors.New("another process has taken over")
 var errDrained = errors.New("everything is sent")
 
 func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
-	s := &sender{member: m, j: j, adopted: adopted, q: newQueue(top), begun: make(chan struct{}),
+	s := &sender{member: m, j: j, adopted: adopted, perPage: firstPage, q: newQueue(top), begun: make(chan struct{}),
 		wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1)}
 	s.q.hasty = j.hasty
 	s.life, s.stop = context.WithCancelCause(j.life)
 	s.work.Go(s.run)   // ends with s.life
 	s.work.Go(s.sweep) // ends with s.life
+	if adopted && j.cfg.background {
+		s.work.Go(s.stopWhenCutOff) // ends with s.life
+	}
 	return s
 }
 
@@ -88,6 +95,8 @@ func (j *Journal) backoff(failures int) time.Duration {
 
 // send starts a transactional session, and sends rows until an error. It follows steps 2 to 4 in doc.go.
 func (s *sender) send() error {
+	s.page = nil
+	s.beginTrying()
 	l, err := s.j.kafka.take(s.life, s.member)
 	if err != nil {
 		return err
@@ -150,6 +159,7 @@ func (s *sender) sendRows(l link, rows []row) error {
 	last := rows[len(rows)-1].n
 	records, err := unpack(rows)
 	if err == nil {
+		s.beginTrying()
 		err = l.send(s.life, records, last)
 	}
 	if err != nil {
@@ -163,16 +173,17 @@ func (s *sender) sendRows(l link, rows []row) error {
 	if s.most > maxPage {
 		s.most = 0
 	}
+	s.endTrying()
 	s.j.sentRows.Add(int64(len(rows)))
 	s.j.sentBatches.Add(1)
 	s.arrived(last)
 	return nil
 }
 
-// maxBatch bounds the records of a Kafka transaction, in bytes; maxPage bounds the rows that are read back at a time.
 const (
-	maxBatch = 4 << 20
-	maxPage  = 200
+	maxBatch  = 4 << 20 // bytes of records in a Kafka transaction
+	firstPage = 200     // rows that are read back at a time, until their size is known
+	maxPage   = 2000    // the same, for small rows
 )
 
 // next waits for rows that can be sent.
@@ -200,6 +211,7 @@ func (s *sender) next(l link) ([]row, error) {
 		case drained:
 			return nil, errDrained
 		default:
+			s.endTrying()
 			select {
 			case <-s.wake:
 			case <-s.life.Done():
@@ -211,7 +223,13 @@ func (s *sender) next(l link) ([]row, error) {
 
 // readBack reads rows from the database, and returns those that Kafka does not have yet.
 func (s *sender) readBack(l link, from, upTo int64) ([]row, error) {
-	rows, err := s.j.db.rows(s.life, s.member, from, upTo, maxPage)
+	// Rows that wait for other members are sent in many small parts. Reading the rest again would cost more than those.
+	s.page = slices.DeleteFunc(s.page, func(r row) bool { return r.n <= from })
+	if len(s.page) > 0 {
+		return s.page, nil
+	}
+
+	rows, err := s.j.db.rows(s.life, s.member, from, upTo, s.perPage)
 	if err != nil {
 		return nil, err
 	}
@@ -219,16 +237,29 @@ func (s *sender) readBack(l link, from, upTo int64) ([]row, error) {
 		s.arrived(upTo)
 		return nil, nil
 	}
+	s.perPage = pageLike(rows)
+
 	topics, err := topicsOf(rows)
 	if err != nil {
 		return nil, err
 	}
+	s.beginTrying()
 	sent, err := l.witness(s.life, topics)
 	if err != nil {
 		return nil, err
 	}
 	s.arrived(sent)
-	return slices.DeleteFunc(rows, func(r row) bool { return r.n <= sent }), nil
+	s.page = slices.DeleteFunc(rows, func(r row) bool { return r.n <= sent })
+	return s.page, nil
+}
+
+// pageLike returns how many rows of this size make a Kafka transaction.
+func pageLike(rows []row) int {
+	size := 0
+	for _, r := range rows {
+		size += len(r.records)
+	}
+	return min(maxBatch/(size/len(rows)+1)+1, maxPage)
 }
 
 // unblocked returns the first rows that need not wait for older ones of other members. It waits until that is at least one.
@@ -239,7 +270,7 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 			return nil, err
 		}
 		for i := range rows {
-			rows[i].older = older[rows[i].n]
+			rows[i].older, rows[i].olderUnknown = older[rows[i].n], false
 		}
 	}
 	for round := 1; ; round++ {
@@ -247,6 +278,7 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 		if err != nil || n > 0 {
 			return rows[:n], err
 		}
+		s.endTrying()
 		if round == longWait {
 			s.reportError(errOlderRows)
 		}
@@ -275,7 +307,7 @@ func (s *sender) countFree(rows []row) (int, error) {
 			if err != nil {
 				return 0, err
 			}
-			first = cmp.Or(first, o.n+1)
+			first = cmp.Or(first, math.MaxInt64) // all older rows were committed before this query
 			left[o.member] = first
 			if first <= o.n {
 				return i, nil

@@ -5,11 +5,13 @@ import (
 	"database/sql"
 	"fmt"
 	"time"
+
+	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
 
-// sqlStore implements store with database/sql. Statements that differ between databases are in dialect.
+// sqlStore implements store in SQL. Statements that differ between databases are in dialect.
 type sqlStore struct {
-	db *sql.DB
+	db driver.Pool
 	dialect
 
 	schema  string // the name of the constant that makes the tables
@@ -17,84 +19,80 @@ type sqlStore struct {
 	now     string // an expression for the time in milliseconds since 1970
 }
 
+func (s sqlStore) database() Database {
+	_, std := s.db.(stdPool)
+	return Database{names: s, store: s, dialect: s.dialect, pgx: !std}
+}
+
 // dialect is the SQL that differs between databases.
 type dialect interface {
 	// prepare checks the database's default isolation level, for run. The database may end a transaction of run that is
 	// idle for that long.
-	prepare(ctx context.Context, db *sql.DB, idle time.Duration) error
+	prepare(ctx context.Context, db driver.Pool, idle time.Duration) error
 	// run executes one statement of the journal's own, so that it conflicts with no transaction of Do.
-	run(ctx context.Context, db *sql.DB, statement func(querier) error) error
+	run(ctx context.Context, db driver.Pool, statement func(driver.Querier) error) error
 	// claim runs a statement that changes one member, and returns the next number if it has changed one.
-	claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error)
-	insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error)
-}
-
-// querier is an *sql.DB or an *sql.Tx.
-type querier interface {
-	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}
-
-// affected takes the results of ExecContext, and returns how many rows the statement has changed.
-func affected(res sql.Result, err error) (int64, error) {
-	if err != nil {
-		return 0, err
-	}
-	return res.RowsAffected()
+	claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error)
+	insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool, err error)
 }
 
 // exec runs a statement, and returns how many rows it has changed.
 func (s sqlStore) exec(ctx context.Context, statement string, args ...any) (n int64, err error) {
-	err = s.run(ctx, s.db, func(q querier) (err error) {
-		n, err = affected(q.ExecContext(ctx, statement, args...))
+	err = s.run(ctx, s.db, func(q driver.Querier) (err error) {
+		n, err = q.Exec(ctx, statement, args...)
 		return err
 	})
 	return n, err
 }
 
 // query runs a query, and calls scan for each row.
-func (s sqlStore) query(ctx context.Context, scan func(*sql.Rows) error, query string, args ...any) error {
-	return s.run(ctx, s.db, func(q querier) error {
-		rows, err := q.QueryContext(ctx, query, args...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
-			if err := scan(rows); err != nil {
-				return err
-			}
-		}
-		return rows.Err()
-	})
+func (s sqlStore) query(ctx context.Context, scan func(driver.Row) error, query string, args ...any) error {
+	return s.run(ctx, s.db, func(q driver.Querier) error { return q.Query(ctx, scan, query, args...) })
 }
 
-// scanInto is the scan of a query with one row.
-func scanInto(values ...any) func(*sql.Rows) error {
-	return func(rows *sql.Rows) error { return rows.Scan(values...) }
+// scanInto is the scan of a query with at most one row.
+func scanInto(values ...any) func(driver.Row) error {
+	return func(r driver.Row) error { return r.Scan(values...) }
 }
 
-func (s sqlStore) register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error) {
-	if err = s.prepare(ctx, s.db, idle); err != nil {
-		return "", "", err
+// check prepares the dialect, and fails if the tables are missing.
+func (s sqlStore) check(ctx context.Context, idle time.Duration) error {
+	if err := s.prepare(ctx, s.db, idle); err != nil {
+		return err
 	}
 	var gone bool
-	if err = s.query(ctx, scanInto(&gone), s.missing); err != nil {
-		return "", "", err
+	if err := s.query(ctx, scanInto(&gone), s.missing); err != nil || !gone {
+		return err
 	}
-	if gone {
-		return "", "", fmt.Errorf("the database has no table ottla_journal; make the tables once, with db.Exec(journal.%s)", s.schema)
+	return fmt.Errorf("the database has no table ottla_journal; make the tables once, with db.Exec(journal.%s)", s.schema)
+}
+
+func (s sqlStore) register(ctx context.Context, name string, r registration, idle time.Duration) (registration, error) {
+	if err := s.check(ctx, idle); err != nil {
+		return registration{}, err
 	}
-	_, err = s.exec(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, name, cluster, mark)
-	if err == nil {
-		err = s.query(ctx, scanInto(&ofCluster, &ofMark), `SELECT cluster, mark FROM ottla_journal_name WHERE name = $1`, name)
+	_, err := s.exec(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`,
+		name, r.cluster, r.mark)
+	if err != nil {
+		return registration{}, err
 	}
-	return ofCluster, ofMark, err
+	return s.readName(ctx, name)
+}
+
+func (s sqlStore) registered(ctx context.Context, name string, idle time.Duration) (registration, error) {
+	if err := s.check(ctx, idle); err != nil {
+		return registration{}, err
+	}
+	return s.readName(ctx, name)
+}
+
+func (s sqlStore) readName(ctx context.Context, name string) (r registration, err error) {
+	err = s.query(ctx, scanInto(&r.cluster, &r.mark), `SELECT cluster, mark FROM ottla_journal_name WHERE name = $1`, name)
+	return r, err
 }
 
 func (s sqlStore) members(ctx context.Context, name string) (all []memberLease, err error) {
-	err = s.query(ctx, func(rows *sql.Rows) error {
+	err = s.query(ctx, func(rows driver.Row) error {
 		o := memberLease{member: member{name: name}}
 		err := rows.Scan(&o.number, &o.generation, &o.holder, &o.released, &o.expired)
 		all = append(all, o)
@@ -143,21 +141,26 @@ func (s sqlStore) current(ctx context.Context, m member) (ok bool, err error) {
 
 // landed inserts the same row and rolls that back: an insert waits for an open transaction that has inserted the row before.
 func (s sqlStore) landed(ctx context.Context, m member, n int64) (bool, error) {
-	tx, err := s.db.BeginTx(ctx, nil)
+	tx, err := s.db.Begin(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer tx.Rollback()
-	inserted, err := affected(tx.ExecContext(ctx,
+	inserted, err := tx.Exec(ctx,
 		`INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`,
-		m.name, m.number, n))
+		m.name, m.number, n)
 	return inserted == 0, err
 }
 
 func (s sqlStore) rows(ctx context.Context, m member, from, upTo int64, limit int) (all []row, err error) {
-	err = s.query(ctx, func(rows *sql.Rows) error {
+	size := 0
+	err = s.query(ctx, func(rows driver.Row) error {
+		if size >= maxBatch {
+			return nil
+		}
 		r := row{olderUnknown: true}
 		err := rows.Scan(&r.n, &r.records)
+		size += len(r.records)
 		all = append(all, r)
 		return err
 	}, `SELECT n, records FROM ottla_journal WHERE name = $1 AND member = $2 AND n > $3 AND n <= $4 AND part = 1 ORDER BY n LIMIT $5`,
@@ -165,17 +168,27 @@ func (s sqlStore) rows(ctx context.Context, m member, from, upTo int64, limit in
 	return all, err
 }
 
+// olderRows finds each older row with one step in the index, however many rows have its key. It skips the members that
+// have no rows before the last one of the range.
+const olderRows = `SELECT j.n, o.member, max((
+		SELECT k.n FROM ottla_journal k WHERE k.key = j.key AND k.member = o.member AND k.n < j.n ORDER BY k.n DESC LIMIT 1))
+	FROM ottla_journal j, (
+		SELECT m.number AS member FROM ottla_journal_member m WHERE m.name = $1 AND m.number <> $2
+		AND (SELECT min(f.n) FROM ottla_journal f WHERE f.name = $1 AND f.member = m.number) < $4) o
+	WHERE j.name = $1 AND j.member = $2 AND j.n > $3 AND j.n <= $4 AND j.key <> 0 GROUP BY j.n, o.member`
+
 func (s sqlStore) older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error) {
 	all := map[int64][]place{}
-	return all, s.query(ctx, func(rows *sql.Rows) error {
+	return all, s.query(ctx, func(rows driver.Row) error {
 		var n int64
-		var p place
-		err := rows.Scan(&n, &p.member, &p.n)
-		all[n] = append(all[n], p)
+		var other int
+		var last sql.NullInt64
+		err := rows.Scan(&n, &other, &last)
+		if last.Valid {
+			all[n] = append(all[n], place{other, last.Int64})
+		}
 		return err
-	}, `SELECT j.n, o.member, max(o.n) FROM ottla_journal j
-		JOIN ottla_journal o ON o.key = j.key AND o.member <> j.member AND o.n < j.n
-		WHERE j.name = $1 AND j.member = $2 AND j.n > $3 AND j.n <= $4 AND j.key <> 0 GROUP BY j.n, o.member`, m.name, m.number, from, upTo)
+	}, olderRows, m.name, m.number, from, upTo)
 }
 
 func (s sqlStore) first(ctx context.Context, name string, number int) (n int64, err error) {
@@ -185,7 +198,7 @@ func (s sqlStore) first(ctx context.Context, name string, number int) (n int64, 
 
 func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows, error) {
 	all := map[int]waitingRows{}
-	return all, s.query(ctx, func(found *sql.Rows) error {
+	return all, s.query(ctx, func(found driver.Row) error {
 		var number, rows int
 		var millis int64
 		err := found.Scan(&number, &rows, &millis)
@@ -200,17 +213,26 @@ func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {
 }
 
 func (s sqlStore) begin(ctx context.Context) (transaction, error) {
-	tx, err := s.db.BeginTx(ctx, nil)
+	tx, err := s.db.Begin(ctx)
 	return sqlTransaction{tx, s.dialect}, err
 }
 
 type sqlTransaction struct {
-	*sql.Tx
+	driver.Tx
 	dialect
 }
 
-func (t sqlTransaction) sqlTx() *sql.Tx { return t.Tx }
+func (t sqlTransaction) sqlTx() *sql.Tx {
+	std, _ := t.Tx.(stdTx)
+	return std.tx
+}
 
-func (t sqlTransaction) insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error) {
-	return t.dialect.insert(ctx, t.Tx, m, keys, records, idle)
+func (t sqlTransaction) insert(ctx context.Context, e entry) (r row, ok bool, err error) {
+	return t.dialect.insert(ctx, t.Tx, e)
+}
+
+func (t sqlTransaction) holds(ctx context.Context, name, holder string) (ok bool, err error) {
+	err = t.Query(ctx, scanInto(&ok),
+		`SELECT count(*) > 0 FROM ottla_journal_member WHERE name = $1 AND holder = $2`, name, holder)
+	return ok, err
 }

@@ -22,6 +22,11 @@ func isConflict(err error) bool {
 	return state == "40001" || state == "40P01" // serialization failure, deadlock
 }
 
+// isMissingTable reports whether a statement names a table that the database does not have.
+func isMissingTable(err error) bool {
+	return stateOf(err) == "42P01" || strings.Contains(err.Error(), "no such table") // PostgreSQL, SQLite
+}
+
 // refusesCommit reports whether an error of COMMIT proves a rollback.
 func refusesCommit(err error) bool {
 	if errors.Is(err, sql.ErrTxDone) || isConflict(err) {

@@ -3,8 +3,9 @@ package journal
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"time"
+
+	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
 
 // SQLiteSchema makes the tables in SQLite, unless they are there. Run it once, with db.Exec or in a migration.
@@ -30,7 +31,7 @@ INSERT INTO ottla_journal_number (id, n) VALUES (1, 0) ON CONFLICT DO NOTHING;
 // SQLite lets one transaction write at a time. Open the database so that the others wait, instead of failing: with modernc.org/sqlite
 // that is "file:orders.db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)".
 func SQLite(db *sql.DB) Database {
-	return Database{sqlStore{db, sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow}}
+	return sqlStore{newStdPool(db), sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow}.database()
 }
 
 type sqlite struct{}
@@ -41,24 +42,24 @@ const (
 )
 
 // prepare has nothing to do: SQLite has one isolation level, and one writer at a time.
-func (sqlite) prepare(context.Context, *sql.DB, time.Duration) error { return nil }
+func (sqlite) prepare(context.Context, driver.Pool, time.Duration) error { return nil }
 
-func (sqlite) run(_ context.Context, db *sql.DB, statement func(querier) error) error {
+func (sqlite) run(_ context.Context, db driver.Pool, statement func(driver.Querier) error) error {
 	return statement(db)
 }
 
 const sqliteNumber = `UPDATE ottla_journal_number SET n = n + 1 RETURNING n`
 
-func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error) {
-	tx, err := db.BeginTx(ctx, nil)
+func (sqlite) claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error) {
+	tx, err := db.Begin(ctx)
 	if err != nil {
 		return 0, false, err
 	}
 	defer tx.Rollback()
-	if n, err := affected(tx.ExecContext(ctx, statement, args...)); err != nil || n == 0 {
+	if n, err := tx.Exec(ctx, statement, args...); err != nil || n == 0 {
 		return 0, false, err
 	}
-	if err := tx.QueryRowContext(ctx, sqliteNumber).Scan(&top); err != nil {
+	if err := tx.Query(ctx, scanInto(&top), sqliteNumber); err != nil {
 		return 0, false, err
 	}
 	err = tx.Commit()
@@ -66,27 +67,26 @@ func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...a
 }
 
 // insert needs no locks of its own, because SQLite has one writer at a time.
-func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, _ time.Duration) (r row, ok bool, err error) {
-	r.records = records
-	err = tx.QueryRowContext(ctx, `UPDATE ottla_journal_number SET n = n + 1
-		WHERE EXISTS (SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3) RETURNING n`,
-		m.name, m.number, m.generation).Scan(&r.n)
-	if errors.Is(err, sql.ErrNoRows) {
-		return row{}, false, nil
-	}
-	if err != nil {
+func (sqlite) insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool, err error) {
+	err = tx.Query(ctx, scanInto(&r.n), `UPDATE ottla_journal_number SET n = n + 1 WHERE EXISTS (
+		SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3 AND holder = $4) RETURNING n`,
+		e.name, e.number, e.generation, e.holder)
+	if err != nil || r.n == 0 {
 		return row{}, false, err
 	}
-	for i, key := range keys {
+
+	r.records = e.records
+	records := e.records
+	for i, key := range e.keys {
 		if key != 0 {
-			r.older, err = appendOlder(ctx, tx, m, key, r.older)
+			r.older, err = appendOlder(ctx, tx, e.member, key, r.older)
 			if err != nil {
 				return row{}, false, err
 			}
 		}
-		if _, err = tx.ExecContext(ctx,
+		if _, err = tx.Exec(ctx,
 			`INSERT INTO ottla_journal (name, member, n, part, key, created, records) VALUES ($1, $2, $3, $4, $5, `+sqliteNow+`, $6)`,
-			m.name, m.number, r.n, i+1, key, records); err != nil {
+			e.name, e.number, r.n, i+1, key, records); err != nil {
 			return row{}, false, err
 		}
 		records = nil // the first part has all of them
@@ -94,18 +94,17 @@ func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, re
 	return r, true, nil
 }
 
-func appendOlder(ctx context.Context, tx *sql.Tx, m member, key int64, older []place) ([]place, error) {
-	rows, err := tx.QueryContext(ctx, `SELECT member, max(n) FROM ottla_journal WHERE key = $1 AND member <> $2 GROUP BY member`, key, m.number)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var p place
-		if err := rows.Scan(&p.member, &p.n); err != nil {
-			return nil, err
+// appendOlder takes one step in the index for each other member, however many rows have the key.
+func appendOlder(ctx context.Context, tx driver.Tx, m member, key int64, older []place) ([]place, error) {
+	err := tx.Query(ctx, func(found driver.Row) error {
+		var other int
+		var last sql.NullInt64
+		err := found.Scan(&other, &last)
+		if last.Valid {
+			older = append(older, place{other, last.Int64})
 		}
-		older = append(older, p)
-	}
-	return older, rows.Err()
+		return err
+	}, `SELECT number, (SELECT max(n) FROM ottla_journal WHERE key = $1 AND member = number)
+		FROM ottla_journal_member WHERE name = $2 AND number <> $3`, key, m.name, m.number)
+	return older, err
 }

@@ -47,7 +47,7 @@ func (k *topic) values(key string) (all []string) {
 
 func (p *process) take(ctx context.Context, m member) (link, error) {
 	l := &memoryLink{p: p, k: p.w.topic, member: m.number}
-	return l, p.call(ctx, func() error {
+	return l, p.callKafka(ctx, func() error {
 		l.k.mu.Lock()
 		defer l.k.mu.Unlock()
 		l.k.epochs[m.number]++
@@ -55,6 +55,10 @@ func (p *process) take(ctx context.Context, m member) (link, error) {
 		delete(l.k.open, m.number)
 		return nil
 	})
+}
+
+func (p *process) reach(ctx context.Context) error {
+	return p.callKafka(ctx, func() error { return nil })
 }
 
 func (p *process) trouble() error { return nil }
@@ -69,7 +73,7 @@ func (l *memoryLink) close() {}
 
 // step is a request of a transaction.
 func (l *memoryLink) step(ctx context.Context, f func()) error {
-	return l.p.call(ctx, func() error {
+	return l.p.callKafka(ctx, func() error {
 		l.k.mu.Lock()
 		defer l.k.mu.Unlock()
 		if l.k.epochs[l.member] != l.epoch {
@@ -81,7 +85,7 @@ func (l *memoryLink) step(ctx context.Context, f func()) error {
 }
 
 func (l *memoryLink) witness(ctx context.Context, topics []string) (n int64, err error) {
-	err = l.p.call(ctx, func() error {
+	err = l.p.callKafka(ctx, func() error {
 		l.k.mu.Lock()
 		defer l.k.mu.Unlock()
 		if l.k.without != "witness" && slices.Contains(topics, "orders") {

@@ -18,6 +18,7 @@ type Tx struct {
 	j       *Journal
 	keys    []int64
 	records []byte
+	given   bool  // the program has begun it
 	refused error // of the first Submit that failed
 }
 

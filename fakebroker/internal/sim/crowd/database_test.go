@@ -61,7 +61,7 @@ func (t *tables) execute(statement string, args row) []row {
 		return changed
 	case is("SELECT count(*) = 1 FROM ottla_journal_member"):
 		return []row{{true}}
-	case is("SELECT member, max(n) "), is("SELECT j.n, o.member"): // the rows of other processes
+	case is("SELECT number, (SELECT max(n) "), is("SELECT j.n, o.member"): // the rows of other processes
 		return nil
 
 	case is("UPDATE ottla_journal_number "):

@@ -7,6 +7,7 @@ import (
 	"database/sql"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 )
 
@@ -18,11 +19,11 @@ func startJournal(l *life) []subject {
 	j, err := journal.Open(context.Background(), cl, journal.SQLite(db), newID())
 	l.must(err)
 	l.closesInAnyOrder(c.Close, j.Close)
-	return []subject{own, journalCalls(c).on(j), {calls: inputCalls.on(c).calls}}
+	return []subject{own, journalCalls(c, db).on(j), {calls: inputCalls.on(c).calls}}
 }
 
 // journalCalls has no table for journal.Tx, which belongs to the one goroutine that Do gives it to.
-func journalCalls(c *consumer.Consumer) table[*journal.Journal] {
+func journalCalls(c *consumer.Consumer, db *sql.DB) table[*journal.Journal] {
 	return table[*journal.Journal]{
 		plain:   "Health",
 		closers: "Close Shutdown",
@@ -39,6 +40,18 @@ func journalCalls(c *consumer.Consumer) table[*journal.Journal] {
 				return j.Do(l.ctx(), func(_ context.Context, tx *journal.Tx) error {
 					return oneOf(tx.Submit(l.record()), errHandler)
 				}, journal.NoWait())
+			},
+			"Commit": func(l *life, j *journal.Journal) error {
+				ctx := l.ctx()
+				tx, err := db.BeginTx(ctx, nil)
+				if err != nil {
+					return err
+				}
+				r := l.record()
+				if err := j.Commit(ctx, tx, []producer.Record{r}); err != nil {
+					return err
+				}
+				return l.result(r, nil)
 			},
 			"Pipe": func(l *life, j *journal.Journal) error {
 				return j.Pipe(l.ctx(), c, func(_ context.Context, tx *journal.Tx, _ consumer.Record) error {

@@ -96,7 +96,7 @@ var statements = []statement{
 		there := slices.ContainsFunc(t.rows, func(r journalRow) bool { return r.n == a[2] })
 		return change(!there, func() {}) // the journal rolls this insert back
 	}},
-	{"SELECT member, max(n) ", func(*tables, string, row) []row { return nil }},
+	{"SELECT number, (SELECT max(n) ", func(*tables, string, row) []row { return nil }},
 	{"SELECT j.n, o.member, ", func(*tables, string, row) []row { return nil }},
 	{"SELECT n, records ", func(t *tables, _ string, a row) (all []row) {
 		for _, r := range t.rows {

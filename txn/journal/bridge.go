@@ -1,0 +1,48 @@
+package journal
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
+)
+
+func init() { driver.Bridge = bridge{} }
+
+// bridge has the calls of the module pgxjournal. Its methods are as fixed as package driver.
+type bridge struct{}
+
+func (bridge) Postgres(pool driver.Pool) Database { return postgresWith(pool) }
+
+func (bridge) Do(ctx context.Context, j *Journal, f func(context.Context, *Tx) error, opts []DoOption) error {
+	if !j.pgx {
+		return j.needsPgx("Do")
+	}
+	return j.do(ctx, f, opts...)
+}
+
+func (bridge) Pipe(ctx context.Context, j *Journal, c *consumer.Consumer,
+	handle func(context.Context, *Tx, consumer.Record) error) error {
+	if !j.pgx {
+		return j.needsPgx("Pipe")
+	}
+	return j.pipe(ctx, c, handle)
+}
+
+func (bridge) Commit(ctx context.Context, j *Journal, tx driver.Tx, records []producer.Record, opts []DoOption) error {
+	return j.commitGiven(ctx, sqlTransaction{tx, j.dialect}, records, opts...)
+}
+
+// Begun returns the transaction that the pool has begun for Do or Pipe.
+func (bridge) Begun(tx *Tx) driver.Tx { return tx.t.(sqlTransaction).Tx }
+
+func (j *Journal) needsPgx(call string) error {
+	return fmt.Errorf("journal %q was opened with database/sql: call its method %s, or open it with pgxjournal.Postgres",
+		j.name, call)
+}
+
+func (j *Journal) needsStd(call string) error {
+	return fmt.Errorf("journal %q was opened with pgx, and has no *sql.Tx: call pgxjournal.%s", j.name, call)
+}
