@@ -13,7 +13,7 @@ import (
 
 // compare prints how many orders the database and the topic have, and how many of them differ.
 func compare(ctx context.Context, broker *fakebroker.Cluster, file string) error {
-	db, err := open(file)
+	db, _, err := open(file)
 	if err != nil {
 		return err
 	}

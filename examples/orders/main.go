@@ -1,7 +1,8 @@
 // Command orders shows that an order is in the database and in Kafka, or in neither, whatever happens to the service that takes it:
 //
-//	go run -C examples/orders .             10,000 orders over HTTP, while the service is killed again and again
-//	go run -C examples/orders . -n 100000   more of them
+//	go run -C examples/orders .                       10,000 orders over HTTP, while the service is killed again and again
+//	go run -C examples/orders . -n 100000             more of them
+//	go run -C examples/orders . ADDR KAFKA DATABASE   only the service; DATABASE is a postgres:// URL or a file of SQLite
 //
 // The service is in service.go. This file starts a broker, calls the service, kills it (kill -9), and compares at the end.
 package main
@@ -30,10 +31,11 @@ const clients = 16
 func main() {
 	n := flag.Int64("n", 10_000, "how many orders")
 	every := flag.Duration("kill", time.Second, "how long the service lives")
+	lease := flag.Duration("lease", 10*time.Second, "for the service alone: how soon others send the orders of a dead one")
 	flag.Parse()
 	var err error
-	if flag.NArg() == 3 { // the child that start makes
-		err = service(flag.Arg(0), flag.Arg(1), flag.Arg(2))
+	if flag.NArg() == 3 {
+		err = service(flag.Arg(0), flag.Arg(1), flag.Arg(2), *lease)
 	} else {
 		err = run(*n, *every)
 	}
@@ -60,7 +62,7 @@ func run(n int64, every time.Duration) error {
 	}
 	file := filepath.Join(dir, "orders.db")
 	start := func() (*exec.Cmd, error) {
-		cmd := exec.Command(os.Args[0], addr, broker.Addrs()[0], file)
+		cmd := exec.Command(os.Args[0], "-lease", "1s", addr, broker.Addrs()[0], file)
 		cmd.Stderr = os.Stderr
 		return cmd, cmd.Start()
 	}
