@@ -36,15 +36,17 @@ var (
 
 // others are the packages of other modules that a block may use without an import.
 var others = strings.Fields(`bytes cmp context crypto/tls crypto/x509 database/sql encoding/json errors fmt io log
-	log/slog maps net net/http os os/signal slices strconv strings sync sync/atomic syscall testing testing/synctest time
+	log/slog maps math net net/http os os/signal slices strconv strings sync sync/atomic syscall testing testing/synctest time
 	github.com/IBM/sarama github.com/twmb/franz-go/pkg/kgo github.com/twmb/franz-go/pkg/kfake github.com/segmentio/kafka-go
+	github.com/jackc/pgx/v5 github.com/jackc/pgx/v5/pgxpool gorm.io/gorm github.com/prometheus/client_golang/prometheus
 	github.com/stretchr/testify/require github.com/stretchr/testify/assert`)
 
 // ours are the public packages of Ottla that the manual is about.
 var ours = strings.Fields(`admin client client/sasl client/sasl/gssapi client/sasl/oidc client/serde
 	client/serde/avroserde client/serde/jsonserde client/serde/protoserde consumer fakebroker fakebroker/console
 	fakebroker/fault fakebroker/harness fakebroker/history fakebroker/registry fakebroker/streamtest groupmember producer
-	producer/partition txn txn/journal txn/stream wire wire/acl wire/compress wire/errcode wire/message wire/record`)
+	producer/partition txn txn/journal txn/journal/pgxjournal txn/stream wire wire/acl wire/compress
+	wire/errcode wire/message wire/record`)
 
 // library has the types of ours and others.
 type library struct {

@@ -195,17 +195,14 @@ func (proc *process) pipe(ctx context.Context, cl *client.Client, s *txn.Session
 	}, txn.DeadLetter("orders-dead"), txn.DeadLettersPerMinute(10))
 }
 
-// From client/docs/transactions.md.
+// From client/docs/outbox.md.
 func (proc *process) journalize(ctx context.Context, j *journal.Journal, r producer.Record) (err error) {
 	err = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
 		if _, err := tx.ExecContext(ctx, `INSERT INTO orders (id, item) VALUES ($1, $2)`, "42", "book"); err != nil {
 			return err
 		}
 		return tx.Submit(r)
-	})
-	if errors.Is(err, journal.ErrPending) {
-		err = nil // the database has committed, and Kafka follows
-	}
+	}, journal.NoWait())
 	return err
 }
 

@@ -45,7 +45,7 @@ var blocks = []struct{ page, from, head, tail string }{
 		"runJobs(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error", ""},
 	{"transactions.md", `c, err := consumer.New(cl, consumer.Group("billing")`,
 		"pipe(ctx context.Context, cl *client.Client, s *txn.Session) error", ""},
-	{"transactions.md", "err = j.Do(",
+	{"outbox.md", "err = j.Do(",
 		"journalize(ctx context.Context, j *journal.Journal, r producer.Record) (err error)", "return err"},
 	{"streams-joins.md", `orders := stream.From[string, Order](app, "orders").Table(`, "join(app *stream.App)", ""},
 }
