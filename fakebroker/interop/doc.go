@@ -45,6 +45,8 @@
 //	journal_test.go        processes that share a journal in PostgreSQL are killed; database and topic are equal afterwards
 //	                       journal_databases_test.go has the SQL of each database and examples/orders
 //	                       journal_isolation_test.go has each isolation level of PostgreSQL
+//	                       journal_ways_test.go has Commit, pgx and the last release; journal_outage_test.go an outage of Kafka
+//	journals/              stored journals, pgx, backlogs and the manual's recipes, without Apache Kafka
 //	streams_shop_test.go   processes of package stream are killed and frozen; streams_takeover_test.go continues the work of
 //	                       Kafka Streams, and streams_bench_test.go measures both: .ci/run streams
 //	                       streams_enrich_test.go compares examples/enrich with a join of SQLite

@@ -150,16 +150,20 @@ func requireBothOrNeither(t *testing.T, j *journal.Journal, db *sql.DB) {
 	require.Eventually(t, func() bool { return count(t, db, `SELECT count(*) FROM orders`) == 1 }, testTimeout, time.Millisecond)
 }
 
-// examples/orders is a module of its own, so its test is here.
-func TestOrdersExample(t *testing.T) {
-	long(t)
-	t.Parallel()
-	bin := filepath.Join(t.TempDir(), "orders")
+func buildOrders(t *testing.T) (bin string) {
+	bin = filepath.Join(t.TempDir(), "orders")
 	cmd := exec.Command("go", "build", "-o", bin, ".")
 	cmd.Dir = root + "/examples/orders"
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	r := run(t, exec.Command(bin, "-n", "500", "-kill", "2s"), "")
+	return bin
+}
+
+// examples/orders is a module of its own, so its test is here.
+func TestOrdersExample(t *testing.T) {
+	long(t)
+	t.Parallel()
+	r := run(t, exec.Command(buildOrders(t), "-n", "500", "-kill", "2s"), "")
 	require.Zero(t, r.code, "%s", r.stderr)
 	require.Contains(t, r.stdout, "database 500 · topic 500 · differences 0\n")
 }

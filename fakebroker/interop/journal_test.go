@@ -7,19 +7,21 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os/exec"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -35,19 +37,32 @@ func takeOrders(ctx context.Context, w job) error {
 	if err != nil {
 		return err
 	}
+	pool, err := pgxpool.New(ctx, w.State+"&pool_max_conns=12")
+	if err != nil {
+		return err
+	}
 	cl, err := client.New(client.Seeds(w.Addr), client.Dialer(dialLossy))
 	if err != nil {
 		return err
 	}
-	j, err := journal.Open(ctx, cl, journal.Postgres(db), w.Name, journal.Lease(journalLease))
+	tables, opts := journal.Postgres(db), []journal.Option{journal.Lease(journalLease)}
+	if strings.HasPrefix(w.Way, "pgx") {
+		tables = pgxjournal.Postgres(pool)
+	}
+	if strings.HasSuffix(w.Way, "Commit") { // so that processes with and without it meet
+		opts = append(opts, journal.ConnectInBackground())
+	}
+	j, err := journal.Open(ctx, cl, tables, w.Name, opts...)
 	if err != nil {
 		return err
 	}
+
 	var all sync.WaitGroup
 	for range journalHandlers {
 		all.Go(func() {
 			for ctx.Err() == nil {
-				takeOrder(ctx, j, w)
+				key := fmt.Sprint("account-", rand.IntN(journalKeys))
+				_ = journalWays[w.Way](accounts{j, db, pool, w.Out}, ctx, key) // the caller sees an error, and the test compares
 			}
 		})
 	}
@@ -75,20 +90,7 @@ func (c lossyConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func takeOrder(ctx context.Context, j *journal.Journal, w job) {
-	key := fmt.Sprint("account-", rand.IntN(journalKeys))
-	_ = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error { // whoever asks sees an error, and the test compares
-		var version int
-		err := tx.QueryRowContext(ctx, `INSERT INTO accounts (key, version) VALUES ($1, 1)
-			ON CONFLICT (key) DO UPDATE SET version = accounts.version + 1 RETURNING version`, key).Scan(&version)
-		if err != nil {
-			return err
-		}
-		return tx.Submit(producer.Record{Topic: w.Out, Key: []byte(key), Value: fmt.Append(nil, version)})
-	})
-}
-
-// Two processes share a journal. They are killed, they stand still for longer than their lease, and the database ends their connections.
+// Two processes share a journal, and use it in each way in turn. They are killed, they stand still for longer than their lease, and the database ends their connections.
 // Answers of Kafka get lost. Afterwards each change of an account is in the topic, once and in order.
 // OTTLA_EFFORT sets the number of orders for each broker.
 func TestJournalSurvivesItsProcesses(t *testing.T) {
@@ -98,6 +100,12 @@ func TestJournalSurvivesItsProcesses(t *testing.T) {
 }
 
 func journalSurvives(t *testing.T, addr string) {
+	next := allJournalWays()
+	workersSurvive(t, addr, func(_ int, w job) *exec.Cmd { return next(w) })
+}
+
+// workersSurvive calls worker for each start of process 0 or 1.
+func workersSurvive(t *testing.T, addr string, worker func(i int, w job) *exec.Cmd) {
 	dsn := startPostgres(t)
 	db, err := sql.Open("pgx", dsn)
 	require.NoError(t, err)
@@ -110,7 +118,7 @@ func journalSurvives(t *testing.T, addr string) {
 
 	w := job{Kind: "journal", Addr: addr, Out: topic, Name: topic, State: dsn}
 	started := time.Now()
-	trouble := disturb(t, db, w)
+	trouble := disturb(t, db, func(i int) *exec.Cmd { return worker(i, w) })
 	t.Logf("%s in %s", trouble, time.Since(started).Round(time.Second))
 
 	j, err := journal.Open(t.Context(), cl, journal.Postgres(db), w.Name, journal.Lease(journalLease)) // sends what the dead have left
@@ -121,11 +129,11 @@ func journalSurvives(t *testing.T, addr string) {
 }
 
 // disturb runs two processes until there are enough orders, and does to them what happens to processes.
-func disturb(t *testing.T, db *sql.DB, w job) string {
+func disturb(t *testing.T, db *sql.DB, worker func(i int) *exec.Cmd) string {
 	var kills, pauses, cuts int
 	two := make([]*process, 2)
 	start := func(i int) {
-		p, err := launch(goWorker(w))
+		p, err := launch(worker(i))
 		require.NoError(t, err)
 		two[i] = p
 	}

@@ -26,6 +26,7 @@ type job struct {
 	Name           string // the same after a restart: its transactional id and client id
 	Protocol       string // of the group
 	State          string // a folder that outlives the worker; the database of a journal
+	Way            string // of a journal: one of journalWays
 }
 
 // workerEnv makes the test's binary a worker: it has the job in JSON.

@@ -25,8 +25,10 @@ var postgres = dialect{
 
 func TestReleasedPostgresJournalsOpen(t *testing.T) { postgres.requireSamplesOpen(t) }
 
-// openPostgres starts an empty PostgreSQL that listens on a socket in its own directory.
-func openPostgres(t *testing.T) *sql.DB {
+func openPostgres(t *testing.T) *sql.DB { return openDatabase(t, "pgx", startPostgres(t)) }
+
+// startPostgres starts an empty PostgreSQL that listens on a socket in its own directory.
+func startPostgres(t *testing.T) (dsn string) {
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin")
 	require.NoError(t, err)
 	require.NotEmpty(t, found, "no PostgreSQL; .ci/install installs it")
@@ -47,5 +49,5 @@ func openPostgres(t *testing.T) *sql.DB {
 	run(append(ctl, "init", "-o", "-U ottla -A trust --no-sync")...)
 	run(append(ctl, "start", "-l", "log", "-o", "-F -h '' -k '"+dir+"'")...)
 	t.Cleanup(func() { run(append(ctl, "stop", "-m", "immediate")...) })
-	return openDatabase(t, "pgx", "user=ottla dbname=postgres host='"+dir+"'")
+	return "user=ottla dbname=postgres host='" + dir + "'"
 }

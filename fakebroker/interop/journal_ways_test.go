@@ -1,0 +1,133 @@
+package interop
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+)
+
+const nextVersion = `INSERT INTO accounts (key, version) VALUES ($1, 1)
+	ON CONFLICT (key) DO UPDATE SET version = accounts.version + 1 RETURNING version`
+
+// accounts is a process's view of the table of that name.
+type accounts struct {
+	j     *journal.Journal
+	db    *sql.DB
+	pool  *pgxpool.Pool
+	topic string
+}
+
+// journalWays are the ways in which a process changes an account, and tells Kafka.
+var journalWays = map[string]func(accounts, context.Context, string) error{
+	"Do": accounts.do, "Commit": accounts.commit, "pgx Do": accounts.pgxDo, "pgx Commit": accounts.pgxCommit,
+}
+
+// change returns the record for the result of nextVersion.
+func (a accounts) change(key string, row interface{ Scan(...any) error }) (producer.Record, error) {
+	var version int
+	err := row.Scan(&version)
+	return producer.Record{Topic: a.topic, Key: []byte(key), Value: fmt.Append(nil, version)}, err
+}
+
+func (a accounts) do(ctx context.Context, key string) error {
+	return a.j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+		r, err := a.change(key, tx.QueryRowContext(ctx, nextVersion, key))
+		if err != nil {
+			return err
+		}
+		return tx.Submit(r)
+	})
+}
+
+func (a accounts) commit(ctx context.Context, key string) error {
+	tx, err := a.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	r, err := a.change(key, tx.QueryRowContext(ctx, nextVersion, key))
+	if err != nil {
+		return err
+	}
+	return a.j.Commit(ctx, tx, []producer.Record{r})
+}
+
+func (a accounts) pgxDo(ctx context.Context, key string) error {
+	return pgxjournal.Do(ctx, a.j, func(ctx context.Context, tx pgxjournal.Tx) error {
+		r, err := a.change(key, tx.QueryRow(ctx, nextVersion, key))
+		if err != nil {
+			return err
+		}
+		return tx.Submit(r)
+	})
+}
+
+func (a accounts) pgxCommit(ctx context.Context, key string) error {
+	tx, err := a.pool.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback(ctx)
+	r, err := a.change(key, tx.QueryRow(ctx, nextVersion, key))
+	if err != nil {
+		return err
+	}
+	return pgxjournal.Commit(ctx, a.j, tx, []producer.Record{r})
+}
+
+// inTurn returns workers of these ways, one after the other.
+func inTurn(ways ...string) func(job) *exec.Cmd {
+	started := 0
+	return func(w job) *exec.Cmd {
+		w.Way = ways[started%len(ways)]
+		started++
+		return goWorker(w)
+	}
+}
+
+func TestJournalSurvivesInEachWay(t *testing.T) {
+	long(t)
+	t.Parallel()
+	for way := range journalWays {
+		t.Run(way, func(t *testing.T) { workersSurvive(t, kafkaAddr, func(_ int, w job) *exec.Cmd { return inTurn(way)(w) }) })
+	}
+}
+
+// One of the two processes is of the last release, as in a rolling upgrade. The test needs the git history.
+func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
+	long(t)
+	t.Parallel()
+	baseline, err := os.ReadFile(root + "/fakebroker/testdata/released/baseline.txt")
+	require.NoError(t, err)
+	commit := strings.TrimSpace(string(baseline))
+	tree := t.TempDir()
+	const script = `git archive "$1" | tar -x -C "$2"
+		cp -R fakebroker/interop/peers/testdata/journal "$2/fakebroker/interop/worker"
+		go build -C "$2/fakebroker/interop" -trimpath -o "$2/worker" ./worker`
+	build := exec.Command("bash", "-eo", "pipefail", "-c", script, "bash", commit, tree)
+	build.Dir = root
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	present := allJournalWays()
+	workersSurvive(t, kafkaAddr, func(i int, w job) *exec.Cmd {
+		if i == 0 {
+			return exec.Command(filepath.Join(tree, "worker"), w.Addr, w.State, w.Name, nextVersion)
+		}
+		return present(w)
+	})
+}
+
+func allJournalWays() func(job) *exec.Cmd { return inTurn("pgx Commit", "Do", "pgx Do", "Commit") }

@@ -1,0 +1,158 @@
+//go:build unix
+
+package journals
+
+import (
+	"context"
+	"database/sql"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+	gormpostgres "gorm.io/driver/postgres"
+	"gorm.io/gorm"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/journals/internal/shopdb"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+)
+
+func TestRecipesAreThoseOfTheManual(t *testing.T) {
+	code := strings.Join(strings.Fields(readFile(t, "recipes_test.go")), " ")
+	page := readFile(t, "../../../client/docs/outbox.md")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
+	require.NotEmpty(t, blocks)
+	for _, b := range blocks {
+		found := strings.Contains(code, strings.Join(strings.Fields(b[1]), " "))
+		require.True(t, found, "copy this block of outbox.md to recipes_test.go:\n%s", b[1])
+	}
+}
+
+func (s *shop) requireRecipesWork() {
+	ctx := s.t.Context()
+	require.NoError(s.t, sqlcRecipe(ctx, s.cl, s.pool, shopdb.New(s.pool)))
+
+	http.DefaultServeMux = http.NewServeMux() // for -count
+	require.NoError(s.t, openRecipe(ctx, s.cutOff().cl, s.db, func(j *journal.Journal) error {
+		for _, path := range []string{"/ready", "/live"} {
+			response := httptest.NewRecorder()
+			http.DefaultServeMux.ServeHTTP(response, httptest.NewRequest("GET", path, nil))
+			require.Equal(s.t, http.StatusOK, response.Code, path)
+		}
+		require.NoError(s.t, doRecipe(ctx, j))
+		s.exec(`UPDATE ottla_journal SET created = created - 90000`)
+
+		registry := prometheus.NewRegistry()
+		prometheus.DefaultRegisterer = registry
+		gaugeRecipe(j)
+		metrics, err := registry.Gather()
+		require.InDelta(s.t, 120, metrics[0].Metric[0].GetGauge().GetValue(), 30)
+		return err
+	}))
+
+	j := s.open(way{}, journal.Lease(3*time.Second))
+	for _, prepare := range []bool{false, true} {
+		s.exec(`DELETE FROM orders WHERE id = '44'`)
+		orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: s.db}), &gorm.Config{PrepareStmt: prepare})
+		require.NoError(s.t, err)
+		require.NoError(s.t, gormRecipe(ctx, j, orm))
+	}
+	require.Equal(s.t, 3, s.count(`SELECT count(*) FROM orders`))
+	s.read("orders", 4)
+
+	s.exec(`ALTER TABLE invoices DROP CONSTRAINT invoices_pkey`) // order 44 came twice
+	c := s.consumer()
+	defer c.Close()
+	require.NoError(s.t, inboxRecipe(ctx, j, c))
+	require.Equal(s.t, 4, s.count(`SELECT count(*) FROM invoices`))
+	s.read("invoices", 4)
+}
+
+func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
+	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", journal.ConnectInBackground()) // one name for all pods
+	if err != nil {
+		return err
+	}
+	defer j.Close()
+	http.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
+		if err := db.PingContext(r.Context()); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	http.HandleFunc("GET /live", func(http.ResponseWriter, *http.Request) {})
+	return serve(j)
+}
+
+func doRecipe(ctx context.Context, j *journal.Journal) (err error) {
+	err = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+		if _, err := tx.ExecContext(ctx, `INSERT INTO orders (id, item) VALUES ($1, $2)`, "42", "book"); err != nil {
+			return err
+		}
+		return tx.Submit(producer.Record{Topic: "orders", Key: []byte("42"), Value: []byte("book")})
+	}, journal.NoWait())
+	return err
+}
+
+type CreateOrderParams = shopdb.CreateOrderParams
+
+func sqlcRecipe(ctx context.Context, cl *client.Client, pool *pgxpool.Pool, queries *shopdb.Queries) error {
+	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders", journal.ConnectInBackground())
+	if err != nil {
+		return err
+	}
+	defer j.Close()
+	return pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
+		if err := queries.WithTx(tx).CreateOrder(ctx, CreateOrderParams{ID: "43", Item: "pen"}); err != nil {
+			return err
+		}
+		return tx.Submit(producer.Record{Topic: "orders", Key: []byte("43"), Value: []byte("pen")})
+	}, journal.NoWait())
+}
+
+type Order struct{ ID, Item string }
+
+func gormRecipe(ctx context.Context, j *journal.Journal, orm *gorm.DB) error {
+	tx := orm.WithContext(ctx).Begin() // not orm.Transaction, which commits by itself
+	defer tx.Rollback()
+	if err := tx.Create(&Order{ID: "44", Item: "ink"}).Error; err != nil {
+		return err
+	}
+	begun := tx.Statement.ConnPool
+	if prepared, ok := begun.(*gorm.PreparedStmtTX); ok { // with PrepareStmt
+		begun = prepared.Tx
+	}
+	records := []producer.Record{{Topic: "orders", Key: []byte("44"), Value: []byte("ink")}}
+	return j.Commit(ctx, begun.(*sql.Tx), records, journal.NoWait())
+}
+
+func inboxRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer) error {
+	return j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
+		if _, err := tx.ExecContext(ctx, `INSERT INTO invoices (id) VALUES ($1)`, string(r.Key)); err != nil {
+			return err
+		}
+		return tx.Submit(producer.Record{Topic: "invoices", Key: r.Key, Value: r.Value})
+	})
+}
+
+func gaugeRecipe(j *journal.Journal) {
+	oldest := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "outbox_oldest_seconds"}, func() float64 {
+		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		defer cancel()
+		h, err := j.Health(ctx) // counts the rows of all pods, so keep it out of probes
+		if err != nil {
+			return math.Inf(1)
+		}
+		return h.Oldest.Seconds()
+	})
+	prometheus.MustRegister(oldest)
+}
