@@ -45,5 +45,6 @@ func (c *Config) Lint() []string {
 // startsAtEndByDefault reports whether the program has said nothing about where to start.
 func (c *Config) startsAtEndByDefault() bool {
 	lacksStart := slices.ContainsFunc(c.Assigned, func(a Assignment) bool { return a.Start.IsZero() })
-	return c.From == Latest && !c.fromSet && (c.subscribes() || lacksStart)
+	byDefault := c.From == Latest && !c.fromSet
+	return byDefault && (c.subscribes() || lacksStart)
 }

@@ -28,7 +28,8 @@ const ageTimeout = 5 * time.Second
 // predates reports whether a partition existed when the group committed the other offsets of its topic.
 func predates(partition int32, others map[int32]offsets.Offset) bool {
 	for p, o := range others {
-		if partition == 0 || (p > partition && o.Epoch < 0 && o.At >= 0) {
+		ofOtherClient := o.At >= 0 && o.Epoch < 0
+		if partition == 0 || (p > partition && ofOtherClient) {
 			return true
 		}
 	}
