@@ -93,6 +93,11 @@ func (c *crashTest) explore(t *testing.T, from moment, budget int) {
 	runParallel(t, len(chosen), func(i int) {
 		t.Run(chosen[i].name(), func(t *testing.T) { c.try(t, from, chosen[i]) })
 	})
+	// A run can end before the request that the first one sent last, so a small sample may have hit nothing.
+	if len(chosen) < len(points) && len(c.covered) == 0 && !t.Failed() {
+		t.Run(points[0].name(), func(t *testing.T) { c.try(t, from, points[0]) })
+	}
+
 	left := max(budget-len(points), 0)
 	points = slices.DeleteFunc(points, func(p *point) bool { return !p.successor() })
 	if selectedDepth(t) < 2 {
