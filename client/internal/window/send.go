@@ -1,6 +1,9 @@
 package window
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// quick is the time, without the round trip, up to which a request shows no limit of the link or of the broker.
@@ -15,6 +18,13 @@ const (
 	roundTripGain = 4
 	// brokerTime is what a near broker may add to the round trip, before its responses count as late.
 	brokerTime = 5 * time.Millisecond
+
+	// fullRequest is Kafka's default max.request.size.
+	fullRequest = 1 << 20
+	// lifetime is how long the least response time lasts if no response confirms it, as in BBR.
+	lifetime = 10 * time.Second
+	// rest is how many lifetimes longer the next probe waits if one has found no change. It leaves the link idle.
+	rest = 5
 )
 
 // Sender has the window for the Produce requests of one connection. Its rule is that of TCP BBR: the window is a small
@@ -24,6 +34,9 @@ const (
 // So the window need not know why responses are slow. On a link with low bandwidth a larger request takes longer, the
 // rate stays the same, and so does the window. A slow broker takes as long for any request, so both grow.
 //
+// The least response time expires, because a broker may slow down. Then the window shrinks for a probe, so that one
+// response shows it without a queue.
+//
 // The zero value knows nothing. Only one goroutine may use it at a time.
 type Sender struct {
 	needed float64
@@ -32,6 +45,11 @@ type Sender struct {
 	// Of the slow responses since the last quick one. Before that, the broker was not slow.
 	quickest Sample
 	probed   float64 // the most bytes that they have allowed
+
+	unqueued time.Duration // the response time of a request that waits for no other, without the round trip
+	age      time.Duration // for how long responses have taken longer than unqueued or quickest
+	probe    int           // the window until those two are measured again, or zero
+	doubted  Sample        // the request that has started the probe
 }
 
 // Add notes a request that has its response. own has its bytes, and its time without the wait for earlier requests. all
@@ -41,27 +59,112 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 		s.Restart()
 		return
 	}
-	s.needed = min(all.rate()*(roundTripGain*roundTrip+brokerTime).Seconds(), roundTripGain*float64(all.Bytes))
-
 	transfer := Sample{Bytes: all.Bytes, Took: max(all.Took-roundTrip, resolution)}
-	if transfer.Took < quick {
-		if all.Bytes >= least/2 { // the handshake has taken about as long as a smaller request, on any link
-			s.proven = max(s.proven, transfer.rate()*(roundTrip+timeGain*quick).Seconds())
-		}
-		s.quickest = Sample{}
-		s.probed = 0
-		return
+	alone := own.Bytes == all.Bytes
+	probing := s.probe > 0
+	endsProbe := probing && (alone || all.Bytes <= s.probe)
+	if endsProbe {
+		s.endProbe(transfer, roundTrip)
+	}
+	if alone || endsProbe || transfer.Took < s.unqueued {
+		s.unqueued = transfer.Took
 	}
 
 	gain := time.Duration(timeGain)
-	if own.Bytes >= 3*s.quickest.Bytes && transfer.Took < s.quickest.Took*5/4 { // the size has made no difference
+	if own.Bytes >= 2*s.quickest.Bytes && transfer.Took < s.quickest.Took*5/4 { // the size has made no difference
 		gain *= timeGain
 	}
-	if s.quickest.Took == 0 || transfer.Took < s.quickest.Took {
-		s.quickest = transfer
+	if transfer.Took < quick {
+		s.addQuick(all, transfer, roundTrip)
+	} else {
+		shortOnAnyLink := endsProbe || all.Bytes <= least
+		if s.quickest.Took == 0 || transfer.Took < s.quickest.Took || shortOnAnyLink {
+			s.quickest = transfer
+		}
+		spaced := Sample{Bytes: own.Bytes, Took: max(own.Took, quick)} // responses may arrive in a bunch
+		s.probed = max(s.probed, max(spaced.rate(), all.rate())*(gain*(roundTrip+s.quickest.Took)).Seconds())
 	}
-	own.Took = max(own.Took, quick) // responses may arrive in a bunch
-	s.probed = max(s.probed, own.rate()*(roundTrip+gain*s.quickest.Took).Seconds())
+
+	if !probing { // a probe does not try to fill the link
+		s.needed = s.neededFor(own, all, roundTrip, gain)
+		s.expire(own, transfer, roundTrip)
+	}
+}
+
+// neededFor returns the bytes that keep the link and the broker busy.
+//
+// A broker that works on one request at a time needs two: one to work on, and one on its way. That is the usual window. If
+// a response follows the last one sooner than a request takes, the broker works on many at once. Its time then counts
+// like the round trip.
+func (s *Sender) neededFor(own, all Sample, roundTrip, gain time.Duration) float64 {
+	busy := brokerTime
+	switch {
+	case own.Took < s.unqueued/3:
+		busy = max(busy, gain*s.unqueued)
+	case own.Bytes < all.Bytes:
+		busy = max(busy, 2*s.unqueued)
+	}
+	return min(all.rate()*(roundTripGain*roundTrip+busy).Seconds(), float64(gain)*float64(all.Bytes))
+}
+
+// addQuick notes a response that shows no limit. It proves that the link carries at least its rate.
+func (s *Sender) addQuick(all, transfer Sample, roundTrip time.Duration) {
+	if all.Bytes < least/2 { // the handshake has taken about as long as such a request, on any link
+		transfer.Took = max(all.Took, resolution)
+	}
+	s.proven = max(s.proven, transfer.rate()*(roundTrip+timeGain*quick).Seconds())
+	s.quickest = Sample{}
+	s.probed = 0
+}
+
+// expire starts a probe if the window is in use, and rests on a response time that may be out of date.
+func (s *Sender) expire(own, transfer Sample, roundTrip time.Duration) {
+	slower := s.quickest.Took > 0 && transfer.Took > 2*s.quickest.Took
+	if !slower && roundTrip+transfer.Took <= (roundTrip+s.unqueued)*5/4 {
+		s.age = min(s.age, 0)
+		return
+	}
+	s.age += own.Took
+
+	probe := fullRequest
+	if s.allowed() < fullRequest { // the link may have low bandwidth
+		probe = least
+	}
+	// If the link is the limit, the whole window takes only timeGain times as long as the quickest.
+	response := roundTrip + s.basis(probe)
+	outdated := slower && probe == least && own.Took > response*timeGain*3/2
+	inUse := transfer.Bytes+own.Bytes > min(s.allowed(), fullRequest*3/2) // another such request would not fit
+	if inUse && (outdated || s.age > lifetimeOf(response)) {
+		s.probe, s.doubted = probe, transfer
+	}
+}
+
+// basis returns the time that a probe of that size measures again.
+func (s *Sender) basis(probe int) time.Duration {
+	if probe == least {
+		return s.quickest.Took
+	}
+	return s.unqueued
+}
+
+func lifetimeOf(response time.Duration) time.Duration { return max(lifetime, timeGain*response) }
+
+// endProbe compares a probe with the time that was assumed, and with that of the whole window before it.
+func (s *Sender) endProbe(probe Sample, roundTrip time.Duration) {
+	s.age = 0
+	if probe.Took <= s.basis(s.probe)*5/4 {
+		s.age = -rest * lifetimeOf(roundTrip+probe.Took)
+	}
+
+	switch {
+	case s.probe != least:
+	case probe.Took < s.doubted.Took/timeGain: // the size decides, so the link may have less bandwidth than it had
+		s.proven, s.probed = 0, 0
+	default: // the broker's time is in both, so their difference shows the link
+		link := Sample{Bytes: s.doubted.Bytes - probe.Bytes, Took: max(s.doubted.Took-probe.Took, s.doubted.Took/timeGain)}
+		s.probed = max(s.probed, link.rate()*(timeGain*(roundTrip+probe.Took)).Seconds())
+	}
+	s.probe = 0
 }
 
 // Restart forgets what was measured, after a request has exceeded its timeout.
@@ -69,9 +172,11 @@ func (s *Sender) Restart() { *s = Sender{} }
 
 // Slow reports whether the link or the broker may be slow: the latest response was not quick, or none has shown
 // the bandwidth yet.
-func (s *Sender) Slow() bool { return s.quickest.Took > 0 || s.proven == 0 }
+func (s *Sender) Slow() bool { return s.quickest.Took > 0 || s.proven < fullRequest }
+
+func (s *Sender) allowed() int { return max(bytes(max(s.proven, s.probed)), least) }
 
 // Window returns the bounds for the bytes in flight.
 func (s *Sender) Window(roundTrip time.Duration) Window {
-	return Window{needed: bytes(s.needed), allowed: max(bytes(max(s.proven, s.probed)), least), distant: roundTrip >= near}
+	return Window{needed: bytes(s.needed), allowed: cmp.Or(s.probe, s.allowed()), distant: roundTrip >= near}
 }

@@ -79,3 +79,34 @@ func TestARequestThatExceedsItsTimeoutRestartsTheWindow(t *testing.T) {
 	w.sendFull(1)
 	require.Equal(t, 16<<10, w.size())
 }
+
+func TestTheWindowFollowsABrokerThatSlowsDown(t *testing.T) {
+	for _, delay := range []time.Duration{600 * time.Millisecond, 2 * time.Second, 12 * time.Second} {
+		w := way{rate: 1e9, roundTrip: 20 * time.Millisecond, delay: 150 * time.Millisecond}
+		w.send(10_000)
+		w.delay = delay
+		w.sendFull(4 + int(10*time.Second/delay))
+		require.InEpsilon(t, usual, w.size(), 0.05, "delay %s", delay)
+	}
+}
+
+func TestTheWindowFollowsALinkThatLosesBandwidth(t *testing.T) {
+	w := way{rate: 100e3, roundTrip: 20 * time.Millisecond}
+	w.sendFull(5)
+	w.rate = 10e3
+	w.sendFull(5)
+	require.Less(t, w.size(), 70_000)
+}
+
+func TestALinkIsRarelyProbed(t *testing.T) {
+	w := way{rate: 50e3, roundTrip: 300 * time.Millisecond}
+	w.sendFull(1)
+	probes := 0
+	for passed := time.Duration(0); passed < 10*time.Minute; passed += w.time(w.size()) {
+		if w.size() == 16<<10 {
+			probes++
+		}
+		w.sendFull(1)
+	}
+	require.InDelta(t, 10, probes, 3)
+}
