@@ -10,11 +10,12 @@ type broker struct {
 	// inFlightBytes is the size of their batches. window limits it, unless it is zero.
 	inFlightBytes, window int
 	responses             int
-	slow                  bool // the last request took slowResponse or longer
+	pace                  pace
 	// preparing counts batches of its partitions that are being compressed.
 	preparing int
 	active    []*Partition // partitions with an open batch or queued batches
 	start     int          // index in active where the next request starts, for fairness
+	retries   []time.Time  // when its partitions retry; a few for each length of back-off
 	dirty     bool         // state has changed, so Step must call drain
 	wakeAt    time.Time    // when Step must call drain even without an event
 }

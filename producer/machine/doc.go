@@ -43,7 +43,7 @@
 // # The window
 //
 // Each broker has a window of bytes in flight, which the driver measures. A grown batch above it is split before it is
-// sent, unless it is in doubt.
+// sent, unless it is in doubt. A request that is not full waits for a slow broker that works on one at a time; see pace.go.
 //
 // # Broker restarts
 //

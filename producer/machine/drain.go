@@ -205,6 +205,7 @@ func (m *Machine) buildRequest(now time.Time, b *broker, wanted bool) bool {
 	}
 
 	r.sentAt = now
+	b.pace.sent(now, b.inFlight)
 	b.inFlight++
 	b.inFlightBytes += r.Size
 	m.eff.Send = append(m.eff.Send, r)

@@ -14,8 +14,9 @@ var errMissing = errors.New("the response does not mention the partition")
 // expire fails batches that are older than delivery.timeout.ms, and computes when the next one expires. A partition's
 // queue is ordered by age, so only its head is examined.
 func (m *Machine) expire(now time.Time) {
-	next := never
+	next, partitions := never, 0
 	m.eachPartition(func(p *Partition) {
+		partitions++
 		n := len(m.eff.Verdicts)
 		for _, b := range p.queue {
 			if b.state == resolved {
@@ -55,7 +56,16 @@ func (m *Machine) expire(now time.Time) {
 		}
 	})
 	m.expireAt = next
+
+	pause := time.Duration(partitions/partitionsPerMillisecond) * time.Millisecond
+	if next.After(now) && next.Sub(now) < pause {
+		m.expireAt = now.Add(pause)
+	}
 }
+
+// partitionsPerMillisecond sets the pause between two scans for expired batches: 100 ms for 3,000 busy partitions.
+// Without it, an outage would cost a scan of all partitions for each batch.
+const partitionsPerMillisecond = 30
 
 // watchAge makes sure that expire runs when the oldest record of b expires.
 func (m *Machine) watchAge(b *Batch) {

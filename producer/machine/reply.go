@@ -12,11 +12,8 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 	r := e.Request
 	r.pipeline.inFlight--
 	r.pipeline.inFlightBytes -= r.Size
-	if r.Window > 0 && m.cfg.Window > 0 {
-		r.pipeline.window = r.Window
-		r.pipeline.responses++
-	}
-	r.pipeline.slow = now.Sub(r.sentAt) >= slowResponse
+	r.pipeline.resize(r)
+	r.pipeline.pace.ended(now, r)
 	r.pipeline.dirty = true
 
 	for i, b := range r.Batches {
@@ -229,7 +226,7 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 		p.counted = true
 		p.failures++
 		if b.pipeline == p.broker { // no back-off if a new leader is already known
-			p.retryAt = now.Add(m.backoff(p.failures))
+			p.retryAt = p.broker.retryAt(now, p.failures)
 		}
 	}
 	p.recovering = true

@@ -2,23 +2,42 @@ package machine
 
 import (
 	"math"
+	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // limit returns how many bytes may be in flight to the broker.
 //
 // A window below two full requests is for the sake of records that come later. There are none in a transaction, which
 // waits as a whole, or after Closing. Then it would only cost a slow broker more requests. But a producer that has
-// measured the link keeps its window: if the time of Close is too short, the first requests still get through.
+// measured a link with low bandwidth keeps its window: if the time of Close is too short, the first requests still get
+// through.
 func (b *broker) limit() int {
-	m := b.machine
+	m, full := b.machine, b.machine.cfg.MaxRequestSize
 	switch {
 	case b.window == 0:
 		return math.MaxInt32
+	case m.closing && (b.window >= full/2 || b.pace.slowBroker):
+		return max(b.window, m.cfg.MaxInFlight*full)
 	case m.cfg.Transactional, m.closing && b.responses < probes:
-		return max(b.window, 2*m.cfg.MaxRequestSize)
+		return max(b.window, 2*full)
 	}
 	return b.window
+}
+
+// resize applies the window that the driver has measured with a request. A refusal does not enlarge it, because the
+// refused batches would be sent again and again in that size.
+func (b *broker) resize(r *Request) {
+	if r.Window == 0 || b.machine.cfg.Window == 0 {
+		return
+	}
+	b.responses++
+	accepted := func(res Result) bool { return res.Code == errcode.None }
+	if r.Window < b.window || slices.ContainsFunc(r.Results, accepted) {
+		b.window = r.Window
+	}
 }
 
 // probes is how many responses it takes for the window to grow to full requests.
@@ -41,14 +60,20 @@ func (b *broker) hasRoom() bool {
 	return b.limit()-b.inFlightBytes >= min(b.limit()/2, b.machine.cfg.MaxRequestSize)
 }
 
-// slowResponse is longer than the round trip of any usual link, that of a satellite included.
-const slowResponse = time.Second
-
-// wantsRequest reports whether another request is worth sending now. A slow broker takes as long for a small request as
-// for a full one, and handles one at a time. So small ones wait for its response, as in Nagle's algorithm.
+// wantsRequest reports whether another request is worth sending now. If only time is missing for that, it sets wakeAt.
 func (b *broker) wantsRequest(now time.Time) bool {
-	slowAndBusy := b.window > 0 && b.slow && b.inFlight > 0
-	return b.hasRoom() && (!slowAndBusy || b.machine.fillsRequest(now, b))
+	m := b.machine
+	if !b.hasRoom() {
+		return false
+	}
+
+	at := b.pace.smallRequestAt(now, b.inFlight, m.cfg.MaxInFlight)
+	lastRecords := m.closing && !Never(at)
+	if b.window == 0 || lastRecords || !now.Before(at) {
+		return true
+	}
+	b.wakeAt = earlier(b.wakeAt, at)
+	return m.fillsRequest(now, b)
 }
 
 // admits reports whether x fits into the request r, and into the window. One batch may exceed both. wanted is the
