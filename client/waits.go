@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -83,7 +84,9 @@ func (t *waitTable) startLogging() {
 }
 
 func (t *waitTable) public() (list []Wait) {
-	for _, w := range t.List(time.Now()) {
+	all := t.List(time.Now())
+	list = slices.Grow(list, len(all))
+	for _, w := range all {
 		list = append(list, Wait(w))
 	}
 	return list

@@ -92,19 +92,17 @@ func (t *Table) List(now time.Time) []Wait {
 	all = slices.DeleteFunc(all, func(w Wait) bool { return now.Sub(w.Since) < listAfter })
 	slices.SortFunc(all, compare)
 
-	var failed []Wait
 	explained := map[unit]bool{} // has the units with a wait that has no error of its own
-	for _, w := range all {
-		if w.failed() {
-			failed = append(failed, w)
-		} else if w.Err == nil {
+	for i := range all {
+		if w := &all[i]; w.Err == nil {
 			explained[w.unit()] = false
 		}
 	}
+	failed := indexFailed(all, explained)
 	for i := range all {
 		w := &all[i]
 		if w.Cause == "" {
-			w.Err = lastError(w, slices.Values(failed))
+			w.Err = lastError(w, failed.candidates(w))
 		}
 		if _, asked := explained[w.unit()]; asked && w.Err != nil {
 			explained[w.unit()] = true
@@ -119,8 +117,45 @@ func (t *Table) List(now time.Time) []Wait {
 	return all
 }
 
+// failures has the waits with an error from the cluster that others may depend on. With thousands of partitions, comparing
+// each wait with each of them would take most of a second.
+type failures struct {
+	shared []Wait        // the oldest of all, and those of connections and requests
+	oldest map[unit]Wait // of each unit that is asked for
+}
+
+// indexFailed indexes a list that is sorted by age.
+func indexFailed(list []Wait, asked map[unit]bool) failures {
+	f := failures{oldest: map[unit]Wait{}}
+	for _, w := range list {
+		if !w.failed() {
+			continue
+		}
+		if w.Role == Connection || w.Role == Request || len(f.shared) == 0 {
+			f.shared = append(f.shared, w)
+		}
+		if _, isAsked := asked[w.unit()]; isAsked && f.oldest[w.unit()].Err == nil {
+			f.oldest[w.unit()] = w
+		}
+	}
+	return f
+}
+
+// candidates yields the waits among which lastError finds the same as among all.
+func (f failures) candidates(w *Wait) iter.Seq[Wait] {
+	return func(yield func(Wait) bool) {
+		if o, known := f.oldest[w.unit()]; known && !yield(o) {
+			return
+		}
+		slices.Values(f.shared)(yield)
+	}
+}
+
 func compare(a, b Wait) int {
-	return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Role, b.Role), cmp.Compare(a.Group, b.Group),
+	if byAge := a.Since.Compare(b.Since); byAge != 0 {
+		return byAge
+	}
+	return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Group, b.Group),
 		cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Broker, b.Broker))
 }
 
