@@ -40,6 +40,7 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 		b.part.topic.meter.SentRecords.Add(records)
 		b.part.topic.meter.SentBytes.Add(bytes)
 		b.part.trouble, b.part.refusals = trouble{}, trouble{}
+		b.part.stall.moved = true
 		p.reportBatch(b)
 	} else {
 		l.failBatch(b, v)

@@ -196,8 +196,9 @@ func TestRecordOfAnEndedSendIsLogged(t *testing.T) {
 		require.ErrorIs(t, err, producer.ErrOutcomeUnknown)
 		require.Empty(t, out.Lines("lost"))
 		time.Sleep(5 * time.Second)
-		require.Len(t, out.Lines("were lost", "TOPIC_AUTHORIZATION_FAILED", "topics=orders"), 1)
-		require.Error(t, p.Close())
+		require.Len(t, out.Lines("have failed", "TOPIC_AUTHORIZATION_FAILED", "topics=orders"), 1)
+		require.Empty(t, out.Lines("lost"))
+		require.NoError(t, p.Close(), "the caller has had its error")
 	})
 }
 

@@ -42,9 +42,9 @@ type Config struct {
 	// Retries limits how often a record is sent again (retries, no limit). DeliveryTimeout is the better limit.
 	Retries int
 	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
-	// 5). Unless you change it or set the property, full requests exceed it as far as a long link needs. Without
-	// Idempotence, each partition has only one batch in flight, so retries keep the order. The Java producer can reorder
-	// records in that case.
+	// 5). Unless you change it or set the property, full requests exceed it as far as a long link or a broker on
+	// object storage needs. Without Idempotence, each partition has only one batch in flight, so retries keep the order.
+	// The Java producer can reorder records in that case.
 	MaxInFlight int
 
 	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait.
@@ -84,8 +84,8 @@ type Config struct {
 	// Adaptive sends fewer records without a key to partitions whose broker is slow
 	// (partitioner.adaptive.partitioning.enable, true).
 	Adaptive bool
-	// AvailabilityTimeout makes records without a key avoid a partition whose broker has accepted nothing for this long. Zero
-	// turns that off (partitioner.availability.timeout.ms, 0).
+	// AvailabilityTimeout makes records without a key avoid a partition whose broker has accepted nothing for this long
+	// (partitioner.availability.timeout.ms, 0). Zero means 3 s with Adaptive, and never without it.
 	AvailabilityTimeout time.Duration
 	// RackAware makes records without a key prefer partitions whose leader is in the client's rack
 	// (partitioner.rack.aware, false).

@@ -67,8 +67,9 @@ func newLoop(p *Producer, m *machine.Machine) *loop {
 
 // link is what the producer knows of the way to one broker.
 type link struct {
-	near atomic.Bool // a response has shown a short round trip
-	used bool        // a record was meant for the broker; only for the loop
+	near  atomic.Bool // a response has shown a short round trip
+	used  bool        // a record was meant for the broker; only for the loop
+	stall stall
 }
 
 func (l *loop) linkTo(broker int32) *link {

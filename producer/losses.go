@@ -110,14 +110,14 @@ func (l *loop) noteFailure(pt *part, failed *ledger, v *machine.Verdict, err err
 			gaveUp++
 		}
 	}
-	lost, warning := all-failed.Async-len(failed.Waiters)+gaveUp, lostWarning
+	lost, warning := all-failed.Async-len(failed.Waiters), lostWarning
 	if lost == 0 || p.txnID != nil { // package txn sees every failure
 		lost, warning = 0, failedWarning
 	}
 	p.countFailed(topic, all-gaveUp, warning, err)
 
 	if p.closed.Load() {
-		lost = all
+		lost = all - gaveUp
 	}
 	if lost > 0 {
 		p.losses.add(lost, v.Outcome, topic, err)

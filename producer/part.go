@@ -31,6 +31,7 @@ type part struct {
 
 	queued  atomic.Int32 // batches that have not completed, for adaptive partitioning
 	blocked atomic.Int64 // since when (Unix ns) a batch has waited to be sent; 0 if none does
+	stall   stall
 	rack    atomic.Pointer[string]
 	link    atomic.Pointer[link] // to its leader
 
@@ -299,12 +300,6 @@ func (pt *part) gather(close bool, into *[]*machine.Batch) (e machine.Event) {
 		e.Opened = pt.open.opened
 	}
 	return e
-}
-
-// stalled reports whether a batch has waited longer than d to be sent.
-func (pt *part) stalled(d time.Duration) bool {
-	since := pt.blocked.Load()
-	return since != 0 && time.Since(time.Unix(0, since)) > d
 }
 
 // takeChunk returns the caller's chunk if it can hold n bytes, or else a new one. If buffer.memory is exhausted, it

@@ -66,7 +66,7 @@ var keys = seam.Table[Config]{
 	{Key: "partitioner.adaptive.partitioning.enable", Default: "true",
 		Doc: "send fewer records without a key to slow brokers", Field: func(c *Config) any { return &c.Adaptive }},
 	{Key: "partitioner.availability.timeout.ms", Default: "0",
-		Doc:   "avoid partitions whose broker has accepted nothing for this long",
+		Doc:   "avoid partitions whose broker has accepted nothing for this long; 0 is 3 s if adaptive",
 		Field: func(c *Config) any { return &c.AvailabilityTimeout }},
 	{Key: "partitioner.rack.aware", Default: "false", Doc: "prefer partitions whose leader is in client.rack",
 		Field: func(c *Config) any { return &c.RackAware }},

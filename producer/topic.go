@@ -319,10 +319,7 @@ func (t *topic) nextSticky(p *Producer, old *part) {
 		loads = make([]sticky.Load, 0, len(parts))
 	}
 	add := func(pt *part) {
-		l := sticky.Load{Partition: pt.index, Queued: int(pt.queued.Load())}
-		if p.cfg.AvailabilityTimeout > 0 {
-			l.Stalled = pt.stalled(p.cfg.AvailabilityTimeout)
-		}
+		l := sticky.Load{Partition: pt.index, Queued: int(pt.queued.Load()), Stalled: pt.stalled()}
 		if rack := pt.rack.Load(); rack != nil {
 			l.Rack = *rack
 		}
@@ -332,6 +329,10 @@ func (t *topic) nextSticky(p *Producer, old *part) {
 		if pt := parts[i]; pt != old || len(view.Available) == 1 {
 			add(pt)
 		}
+	}
+	takesRecords := func(l sticky.Load) bool { return !l.Stalled }
+	if old != nil && !slices.ContainsFunc(loads, takesRecords) && slices.Contains(view.Available, old.index) {
+		add(old) // it may be the only one that is not stalled
 	}
 	if len(loads) == 0 {
 		for _, pt := range parts {

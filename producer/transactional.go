@@ -87,7 +87,14 @@ func (t *transactional) SendAll(ctx context.Context, txn uint64, records iter.Se
 	return t.sendAll(ctx, records, txn)
 }
 
-func (t *transactional) FlushWait(ctx context.Context) error { return t.Producer.Flush(ctx) }
+func (t *transactional) FlushWait(ctx context.Context) error {
+	err := t.Producer.Flush(ctx)
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	t.resample()
+	return t.explain(context.Cause(ctx), "")
+}
 
 func (t *transactional) Close(ctx context.Context) error {
 	t.Seal()

@@ -50,6 +50,9 @@ const repeatedAfter = 10 * time.Second
 
 // noteAttempts records the failures of a request at its partitions.
 func (r *request) noteAttempts() {
+	if r.m.Err == nil {
+		r.p.loop.linkTo(r.m.Broker).stall.moved = true
+	}
 	for i, mb := range r.m.Batches {
 		err := r.m.Err
 		if err == nil {
@@ -84,10 +87,13 @@ func (r *request) resultError(i int) error {
 var errNoLeader = errors.New("the partition has no leader")
 
 // wait describes what the records of a partition wait for. err is the error of their last attempt, or nil.
-func (pt *part) wait(err error) client.Wait {
+func (pt *part) wait(err error) client.Wait { return pt.waitAt(pt.p.cl.BrokerName, err) }
+
+// waitAt is wait with a function that names a broker.
+func (pt *part) waitAt(name func(int32) string, err error) client.Wait {
 	w := client.Wait{Role: "producer", Group: pt.p.transactionalID(), Topic: pt.topic.name, Partition: pt.index, Err: err}
 	if pt.leader >= 0 {
-		w.Broker = pt.p.cl.BrokerName(pt.leader)
+		w.Broker = name(pt.leader)
 		return w
 	}
 
@@ -106,7 +112,11 @@ func (pt *part) wait(err error) client.Wait {
 
 // oldest returns since when the partition's oldest record has been due, or zero if it has none.
 func (pt *part) oldest() (since time.Time) {
-	pt.m.Each(func(b *machine.Batch) { since = cmp.Or(since, b.Created) })
+	pt.m.Each(func(b *machine.Batch) {
+		if since.IsZero() {
+			since = b.Created
+		}
+	})
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
 	if since.IsZero() && pt.open != nil {
@@ -129,19 +139,34 @@ type waitSample struct {
 // sampleWaits publishes a new sample. It runs in the loop.
 func (p *Producer) sampleWaits() {
 	now := time.Now()
-	s := waitSample{reasons: map[string]error{}}
+	s := waitSample{waits: make([]client.Wait, 0, len(p.sampled.Load().waits)), reasons: map[string]error{}}
+	names := map[int32]string{} // thousands of partitions may wait for a few brokers
+	nameOnce := func(id int32) string {
+		if names[id] == "" {
+			names[id] = p.cl.BrokerName(id)
+		}
+		return names[id]
+	}
+
+	stalledBrokers := map[int32]bool{}
 	for pt := range p.partitions {
-		since, err := pt.trouble.wait(now, pt.oldest())
+		oldest := pt.oldest()
+		since, err := pt.trouble.wait(now, oldest)
+		if pt.sampleStall(now, since, oldest) {
+			stalledBrokers[pt.leader] = true
+		}
+
 		began, refusal := pt.refusals.wait(now, time.Time{})
 		refused := err == nil && refusal != nil
 		if refused {
 			since, err = began, refusal
 		}
-		if since.IsZero() || now.Sub(since) < time.Second { // most records are younger, and cost nothing here
+		young := now.Sub(since) < time.Second && err == nil // most records are, and cost nothing here
+		if since.IsZero() || young {
 			continue
 		}
 
-		w := pt.wait(err)
+		w := pt.waitAt(nameOnce, err)
 		w.Since = since
 		s.waits = append(s.waits, w)
 		// A refusal says nothing about a record that still waits.
@@ -151,14 +176,20 @@ func (p *Producer) sampleWaits() {
 		}
 	}
 	p.sampled.Store(&s)
+	p.leaveStalled(stalledBrokers)
 }
 
-// waits returns the producer's waits. If the loop is busy, those of the partitions are from the last call.
-func (p *Producer) waits() (list []client.Wait) {
+// resample publishes a new sample at once, unless the loop is busy.
+func (p *Producer) resample() {
 	p.loop.control(p.sampleWaits)
 	if !p.closed.Load() {
 		p.loop.runInline()
 	}
+}
+
+// waits returns the producer's waits. If the loop is busy, those of the partitions are from the last call.
+func (p *Producer) waits() (list []client.Wait) {
+	p.resample()
 	list = slices.Clone(p.sampled.Load().waits)
 
 	now := time.Now()
@@ -187,7 +218,12 @@ func (p *Producer) topicWait(name string, t *trouble, since time.Time) client.Wa
 	return client.Wait{Role: "producer", Group: p.transactionalID(), Topic: name, Partition: -1, Since: since, Err: t.err}
 }
 
-func (p *Producer) transactionalID() string { return *cmp.Or(p.txnID, new("")) }
+func (p *Producer) transactionalID() string {
+	if p.txnID == nil {
+		return ""
+	}
+	return *p.txnID
+}
 
 // noteUnknown records that a call needs a topic for which the producer has no metadata.
 func (p *Producer) noteUnknown(name string) {

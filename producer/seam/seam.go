@@ -50,7 +50,8 @@ type Transactional interface {
 	Send(ctx context.Context, txn uint64, r producer.Record) (producer.Ack, error)
 	SendAll(ctx context.Context, txn uint64, records iter.Seq[producer.Record]) (acked int, err error)
 
-	// FlushWait is Producer.Flush; the others are the producer's methods of the same name.
+	// FlushWait is Producer.Flush. If ctx has ended, also before the call, its error says what the records wait for.
+	// The others are the producer's methods of the same name.
 	FlushWait(ctx context.Context) error
 	Warm(ctx context.Context, topics ...string) error
 	Partitions(ctx context.Context, topic string) (int32, error)

@@ -9,7 +9,7 @@ type Load struct {
 	Queued int
 	// Rack is the rack of the leader. It is empty if unknown.
 	Rack string
-	// Stalled means that the broker has accepted nothing for partitioner.availability.timeout.ms.
+	// Stalled means that the broker has accepted nothing for a while.
 	Stalled bool
 }
 
