@@ -48,7 +48,8 @@ var (
 	// ErrOutcomeUnknown matches every error of class OutcomeUnknown.
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
 
-	// ErrOpen: the transaction is still open. Begin returns it while one is, and so does Tx.Committed.
+	// ErrOpen: the transaction is still open. Begin returns it while one is, and so does Tx.Committed. Do returns it
+	// if it cannot wait for that transaction.
 	ErrOpen = errors.New("a transaction is open")
 	// ErrEnded: the transaction has ended and takes no more records or offsets.
 	ErrEnded = errors.New("transaction has ended")

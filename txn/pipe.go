@@ -82,7 +82,7 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 
 // PipeBatches is Pipe for handlers that process many records at once, for example with one query to a database. handle gets the
 // records that have arrived, at most max.poll.records, of all partitions, in the order of each partition. It may keep or sort
-// the slice.
+// the slice. After a call that has exceeded transaction.timeout.ms, handle gets fewer records.
 //
 // With DeadLetter, handle may name the failed records in a consumer.BatchErrors. Otherwise they are found by halving the batch. Each
 // failure aborts the transaction, so handle gets the other records again in both cases.
@@ -112,6 +112,7 @@ type pipe struct {
 	idle        int             // rounds in a row that had nothing to commit
 
 	recordLimit int // of the next round; see fitRecords
+	callLimit   callLimit
 
 	retries  retries
 	reported error // the last error that concerned the whole consumer

@@ -136,7 +136,7 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 	}
 
 	for t.reading.Err() == nil {
-		take := min(most, t.room(n))
+		take := min(most, t.room(n), cmp.Or(t.p.callLimit.most, most))
 		if take == 0 {
 			break
 		}
@@ -147,7 +147,12 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 			}
 		}
 		n += len(rs)
-		if err := t.process(rs, true, call); err != nil {
+		began := time.Now()
+		err := t.process(rs, true, call)
+		if len(rs) > 0 {
+			t.p.callLimit.called(len(rs), time.Since(began), time.Since(t.tx.size.began), t.p.s.cfg.Timeout)
+		}
+		if err != nil {
 			return n, err
 		}
 		if readErr != nil {
@@ -243,6 +248,7 @@ func (t *round) abort(cause error) error {
 		return errors.Join(cause, p.s.intakes.rewind(p.bounded))
 	}
 	t.unwatchTx()
+	p.callLimit.aborted(time.Since(t.tx.size.began), p.s.cfg.Timeout)
 	p.unclear = true // the next round calls Begin before it reads, which finishes an incomplete abort
 	if err := t.tx.Abort(p.bounded); err != nil {
 		cause = errors.Join(cause, err)

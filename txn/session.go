@@ -35,7 +35,8 @@ type Session struct {
 	changed wait.Signal       // wakes await
 	timer   *time.Timer       // steps machine.Woke
 
-	byteLimit sizeLimit // of the next transaction; protected by mu
+	byteLimit sizeLimit     // of the next transaction; protected by mu
+	turn      chan struct{} // capacity 1: held by the call of Do that begins next, so that the others wait in order
 
 	fences     atomic.Bool // a group coordinator is known to fence by generation; see checkAge
 	firstGroup sync.Once   // starts reachGroup
@@ -86,7 +87,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error)
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
+	s := &Session{cl: cl, cfg: cfg, turn: make(chan struct{}, 1), closed: make(chan struct{}), detach: func() {}}
 	s.work = clientseam.Track(cl, transactionWait(cfg.ID))
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
@@ -152,9 +153,9 @@ func (s *Session) busy() bool {
 	return s.isIn(machine.Initializing, machine.Committing, machine.Aborting)
 }
 
-// interrupted returns the cause of ctx, with the error of the last attempt.
+// interrupted returns the cause of a ctx that has ended, with the last errors of the records and of the coordinator.
 func (s *Session) interrupted(ctx context.Context) error {
-	return clientseam.Explain(s.cl, context.Cause(ctx), transactionWait(s.cfg.ID))
+	return clientseam.Explain(s.cl, s.p.FlushWait(ctx), transactionWait(s.cfg.ID))
 }
 
 func transactionWait(id string) client.Wait {
@@ -163,7 +164,10 @@ func transactionWait(id string) client.Wait {
 
 // Begin starts a transaction. If the last transaction is still ending, Begin waits for it. If the commit of the last
 // one had no response, Begin finds out how it ended; see Tx.Committed. Otherwise Begin does no I/O.
-func (s *Session) Begin(ctx context.Context) (*Tx, error) {
+func (s *Session) Begin(ctx context.Context) (*Tx, error) { return s.begin(ctx, false) }
+
+// begin is Begin. ofDo marks the transaction as one that other calls of Do wait for.
+func (s *Session) begin(ctx context.Context, ofDo bool) (*Tx, error) {
 	if ctx.Err() != nil {
 		if st := s.state(); st != machine.InTransaction && st != machine.Doomed { // leave an open transaction alone
 			s.intakes.void(context.Cause(ctx))
@@ -195,6 +199,7 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 			continue
 		}
 		tx := newTx(s)
+		tx.ofDo = ofDo
 		s.tx = tx
 		s.stepLocked(machine.Begun{})
 		s.unlock()

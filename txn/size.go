@@ -73,3 +73,35 @@ type txSize struct {
 }
 
 func (z *txSize) isFull() bool { return z.bytes.Load() >= z.limit }
+
+// callLimit is how many records one call of a batch handler may get. The clock cannot end a transaction during a call, so
+// a slow handler could exceed transaction.timeout.ms with each retry, however little it writes.
+//
+// Only a timeout sets a limit, because a handler may take as long for one record as for many.
+type callLimit struct {
+	most int // zero if there is none
+
+	records int           // of the last call
+	took    time.Duration // likewise
+	endedAt time.Duration // the age of its transaction when it returned
+}
+
+// called notes a call, and raises the limit if the call has left time.
+func (l *callLimit) called(records int, took, age, timeout time.Duration) {
+	l.records = records
+	l.took, l.endedAt = took, age
+	if l.most == 0 || took >= timeout/2 {
+		return
+	}
+	growth := min(max(1.25, float64(timeout/3)/float64(max(took, 1))), 4)
+	l.most = max(l.most, int(math.Ceil(growth*float64(records))))
+}
+
+// aborted notes that the transaction of the last call was aborted at that age. The next call may take a third of the timeout.
+func (l *callLimit) aborted(age, timeout time.Duration) {
+	isCause := l.took > timeout/3 && l.endedAt > timeout*2/3
+	if isCause && age >= timeout && l.records > 1 {
+		l.most = max(1, int(float64(l.records)*float64(timeout/3)/float64(l.took)))
+	}
+	l.records = 0
+}

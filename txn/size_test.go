@@ -20,12 +20,13 @@ import (
 
 // backlog is a pipe that starts behind its input, on three brokers.
 type backlog struct {
-	records, size int
-	quota         float64 // for its writes to each broker
-	timeout       time.Duration
-	trouble       func(*fakebroker.Cluster)
-	batches       bool // PipeBatches, not Pipe
-	profile       string
+	records, size      int
+	quota              float64 // for its writes to each broker
+	timeout            time.Duration
+	trouble            func(*fakebroker.Cluster)
+	batches            bool // PipeBatches, not Pipe
+	profile            string
+	perCall, perRecord time.Duration // that the batch handler takes
 
 	within time.Duration
 	aborts int // at most
@@ -73,7 +74,9 @@ func (b backlog) run(t *testing.T) {
 		err = s.Pipe(ctx, c, forward, opts...)
 	} else {
 		err = s.PipeBatches(ctx, c, func(ctx context.Context, tx *txn.Tx, rs []consumer.Record) error {
+			time.Sleep(b.perCall)
 			for _, r := range rs {
+				time.Sleep(b.perRecord)
 				if err := forward(ctx, tx, r); err != nil {
 					return err
 				}
@@ -109,6 +112,12 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 			within: 5 * time.Minute},
 		"large batches": {records: 600, size: 30_000, quota: 50_000, timeout: time.Minute, batches: true,
 			within: 10 * time.Minute, aborts: 3},
+		"slow handler with small results": {records: 1500, size: 20, quota: unlimited, timeout: 10 * time.Second,
+			batches: true, perRecord: 100 * time.Millisecond, within: 4 * time.Minute, aborts: 3},
+		"slow handler with larger results": {records: 1500, size: 100, quota: unlimited, timeout: 10 * time.Second,
+			batches: true, perRecord: 100 * time.Millisecond, within: 4 * time.Minute, aborts: 3},
+		"handler that is as slow for one record": {records: 3000, size: 20, quota: unlimited, timeout: 10 * time.Second,
+			batches: true, perCall: 6 * time.Second, within: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, b.run) })
 	}

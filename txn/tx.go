@@ -21,6 +21,7 @@ type Tx struct {
 	life   context.Context // ends with the transaction, or when it can only be aborted
 	cancel context.CancelCauseFunc
 	late   *lateness // nil outside of Pipe
+	ofDo   bool
 	size   txSize
 
 	committing chan struct{} // capacity 1: held by Commit, so that one call cannot recall or hurry the commit of another

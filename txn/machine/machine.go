@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Config holds the settings of a Machine. Package txn validates it.
@@ -315,6 +316,10 @@ func (m *Machine) reached(now time.Time, sure bool) {
 // epoch.
 func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 	err := &Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err}
+	if e.Code == errcode.InvalidProducerEpoch { // the coordinator raises the epoch when it aborts a transaction for its age
+		err.Err = m.overdue(now, e.Err)
+	}
+
 	switch classify(produce, e.Code) {
 	case fatal:
 		m.setFatal(err)

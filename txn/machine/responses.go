@@ -206,12 +206,12 @@ func (m *Machine) onEndTxnResponse(now time.Time, e *Answered, resp *message.End
 	}
 }
 
-// overdue adds ErrTimedOut to code if, by the local clock, the transaction was open for too long.
-func (m *Machine) overdue(now time.Time, code errcode.Code) error {
+// overdue adds ErrTimedOut to err if, by the local clock, the transaction was open for too long.
+func (m *Machine) overdue(now time.Time, err error) error {
 	if open := now.Sub(m.tx.begun); !m.tx.begun.IsZero() && open >= m.cfg.Timeout {
-		return fmt.Errorf("%w (it was for %s): %w", ErrTimedOut, open.Round(time.Millisecond), code)
+		return fmt.Errorf("%w (it was for %s): %w", ErrTimedOut, open.Round(time.Millisecond), err)
 	}
-	return code
+	return err
 }
 
 // ErrTimedOut is the cause when the coordinator aborted a transaction that took too long.

@@ -1,0 +1,150 @@
+package txn_test
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// writing returns a function for Do that takes some time, and writes one record.
+func writing(value string, takes time.Duration) func(context.Context, *txn.Tx) error {
+	return func(ctx context.Context, tx *txn.Tx) error {
+		time.Sleep(takes)
+		return tx.Submit(ctx, text("audit", value), nil)
+	}
+}
+
+func within(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// Together they take longer than a third of the timeout.
+func TestConcurrentCallsOfDoTakeTurns(t *testing.T) {
+	inBubbles(t, func(t *testing.T, level int16) {
+		_, cl := cluster(t, level)
+		s := open(t, cl, "billing")
+		var calls sync.WaitGroup
+		var want []string
+		for i := range 8 {
+			want = append(want, strconv.Itoa(i))
+			calls.Go(func() { assert.NoError(t, s.Do(t.Context(), writing(strconv.Itoa(i), 5*time.Second))) })
+			synctest.Wait()
+		}
+		calls.Wait()
+		require.Equal(t, want, committed(t, cl, "audit"))
+	})
+}
+
+func TestDoWaitsForACallWhoseCommitFails(t *testing.T) {
+	inBubbles(t, func(t *testing.T, level int16) {
+		k, cl := cluster(t, level)
+		s := open(t, cl, "billing")
+		k.Inject(fault.Produce().Error(errcode.InvalidRecord).Times(1))
+		go func() { assert.Error(t, s.Do(t.Context(), writing("refused", time.Second))) }()
+		synctest.Wait()
+		require.NoError(t, s.Do(t.Context(), writing("next", 0)))
+		require.Equal(t, []string{"next"}, committed(t, cl, "audit"))
+	})
+}
+
+func TestADoThatGivesUpLeavesTheOtherAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cl := cluster(t, 2)
+		s := open(t, cl, "billing")
+		var calls sync.WaitGroup
+		calls.Go(func() { assert.NoError(t, s.Do(t.Context(), writing("first", 5*time.Second))) })
+		synctest.Wait()
+		for _, limit := range []time.Duration{2 * time.Second, time.Second} { // the second waits behind the first
+			calls.Go(func() {
+				began := time.Now()
+				err := s.Do(within(t, limit), writing("late", 0))
+				assert.ErrorIs(t, err, context.DeadlineExceeded)
+				assert.Equal(t, txn.Abortable, txn.Class(err))
+				assert.Equal(t, limit, time.Since(began))
+			})
+			synctest.Wait()
+		}
+		calls.Wait()
+		require.Equal(t, []string{"first"}, committed(t, cl, "audit"))
+	})
+}
+
+func TestANestedDoDoesNotHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cl := cluster(t, 2)
+		s := open(t, cl, "billing", txn.TransactionTimeout(30*time.Second))
+		requireOpenAfter := func(ctx context.Context, d time.Duration) {
+			began := time.Now()
+			require.ErrorIs(t, s.Do(ctx, writing("inner", 0)), txn.ErrOpen)
+			require.Equal(t, d, time.Since(began))
+		}
+		require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
+			requireOpenAfter(ctx, 0)
+			requireOpenAfter(t.Context(), 10*time.Second)
+			require.NoError(t, writing("outer", 0)(ctx, tx))
+			require.NoError(t, tx.Commit(ctx))
+			return s.Do(context.WithoutCancel(ctx), writing("after", 0))
+		}))
+
+		tx, err := s.Begin(t.Context())
+		require.NoError(t, err)
+		requireOpenAfter(t.Context(), 0)
+		require.NoError(t, tx.Abort(t.Context()))
+		require.Equal(t, []string{"outer", "after"}, committed(t, cl, "audit"))
+	})
+}
+
+func TestCloseEndsTheCallsOfDoThatWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cl := cluster(t, 2)
+		s := open(t, cl, "billing")
+		var calls sync.WaitGroup
+		for range 3 {
+			calls.Go(func() { assert.Error(t, s.Do(t.Context(), writing("v", time.Second))) })
+		}
+		synctest.Wait()
+		began := time.Now()
+		require.NoError(t, s.Close())
+		calls.Wait()
+		require.Equal(t, time.Second, time.Since(began))
+	})
+}
+
+func TestADoThatGivesUpHasTheBrokersRefusal(t *testing.T) {
+	inBubbles(t, func(t *testing.T, level int16) {
+		k, cl := cluster(t, level)
+		s := open(t, cl, "billing")
+		require.NoError(t, s.Do(t.Context(), writing("v", 0)))
+		k.Inject(fault.Produce().Error(errcode.NotEnoughReplicas))
+		for _, limit := range []time.Duration{500 * time.Millisecond, 5 * time.Second} {
+			err := s.Do(within(t, limit), writing("v", 0))
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.ErrorIs(t, err, errcode.NotEnoughReplicas)
+		}
+	})
+}
+
+func TestARecordOfATransactionThatTookTooLongSaysSo(t *testing.T) {
+	inBubbles(t, func(t *testing.T, level int16) {
+		_, cl := cluster(t, level)
+		s := open(t, cl, "billing", txn.TransactionTimeout(10*time.Second))
+		err := s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
+			_, err := tx.Send(ctx, text("audit", "early"))
+			require.NoError(t, err)
+			return writing("late", 30*time.Second)(ctx, tx)
+		})
+		require.ErrorIs(t, err, txn.ErrTimedOut)
+	})
+}
