@@ -20,6 +20,9 @@
 // RoundTrips has three built-in brokers, or one, and no limit of bandwidth. Time is virtual, so a figure counts waits and
 // round trips, and no CPU. The order of goroutines still varies, and with it the figures.
 //
+// A broker on object storage is imitated: each Produce request is held for 400 ms, and any number at once. There franz-go
+// gets as large a buffer as Ottla.
+//
 // Bandwidth has the same brokers at a round trip of 20 ms, behind one link that all connections share. The backlog is
 // what the link carries in 60 seconds, but at most 400 MB. The share is the bytes of the keys and values, divided by
 // what the link could have carried in the same time.

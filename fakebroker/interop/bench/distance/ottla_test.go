@@ -15,7 +15,7 @@ import (
 )
 
 func (w *world) producer() *producer.Producer {
-	p, err := producer.New(w.ottla())
+	p, err := producer.New(w.ottla(), w.ourOptions...)
 	require.NoError(w.t, err)
 	return p
 }

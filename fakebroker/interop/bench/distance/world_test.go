@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 var value = make([]byte, 1000)
@@ -27,6 +28,9 @@ type world struct {
 	dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	in, out string // topics; the names of groups and transactional ids begin with in
 	closers []func()
+
+	ourOptions   []producer.Option
+	theirOptions []kgo.Opt
 }
 
 // work is what a row does with one client. n counts records, transactions or groups.
@@ -65,6 +69,7 @@ func (w *world) franz(more ...kgo.Opt) *kgo.Client {
 }
 
 func (w *world) franzOptions(more ...kgo.Opt) []kgo.Opt {
+	more = append(more, w.theirOptions...)
 	return append(more, kgo.SeedBrokers(w.seeds...), kgo.Dialer(w.dial),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
