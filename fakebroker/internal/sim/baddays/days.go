@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 )
 
@@ -41,6 +42,7 @@ var ofApplication = []day{
 	{Day: handlerDay("registry_down", days.All, "registry"), registryDown: true},
 	{Day: days.Day{Name: "backlog", Trouble: backlog, Timeout: time.Minute}},
 	{Day: days.Day{Name: "large_records", Trouble: days.Wait, Shape: func(rec *days.Record) { rec.Size = 100_000 }}},
+	{Day: days.Day{Name: "gradual_slowdown", Trouble: slowDown, Shape: growLate, Touches: days.All}},
 }
 
 // allDays returns each day without and with a deploy.
@@ -138,6 +140,21 @@ func lockHotRow(ctx context.Context, c *Cell, rec *days.Record) error {
 		days.Sleep(ctx, 2*time.Second)
 	}
 	return ctx.Err()
+}
+
+// slowDown raises the time of each Produce request to 1.5 s, within a minute.
+func slowDown(r *days.Run) {
+	began := time.Now()
+	delay := func(fault.Point) { time.Sleep(min(time.Since(began), time.Minute) / 40) }
+	defer r.Cluster.Inject(fault.Produce().OnArrival(delay)).Remove()
+	days.Wait(r)
+}
+
+// growLate makes records large once the broker is slow. So no earlier burst has shown what the link carries.
+func growLate(rec *days.Record) {
+	if rec.Made > days.Length/2 {
+		rec.Size = 10_000
+	}
 }
 
 func backlog(r *days.Run) {
