@@ -66,6 +66,11 @@ func (c *comparison) explains(price known.Price, release *side, s scenario.Scena
 	if !price.Covers(release.name, s.Area, measure) {
 		return false
 	}
+	for _, needed := range price.Needs {
+		if !slices.ContainsFunc(c.choices(release, s), matching(needed)) {
+			return false
+		}
+	}
 	if price.Remedy == "" {
 		return true
 	}
@@ -87,10 +92,7 @@ func (c *comparison) withoutOpenRegressions(release *side, s scenario.Scenario) 
 	var causes []string
 	choices := c.choices(release, s)
 	for _, r := range c.regressions {
-		isNeeded := func(choice draw.Choice) bool {
-			matches, _ := path.Match(r.Needs, choice.String()) // a bad pattern matches nothing, so the seed is flagged
-			return matches
-		}
+		isNeeded := matching(r.Needs)
 		if r.IsOpen(release.name, s.Area) && slices.ContainsFunc(choices, isNeeded) {
 			choices = slices.DeleteFunc(choices, isNeeded)
 			causes = append(causes, r.Cause)
@@ -100,4 +102,12 @@ func (c *comparison) withoutOpenRegressions(release *side, s scenario.Scenario) 
 		return s, nil
 	}
 	return s.With(choices), causes
+}
+
+// matching returns a test for the choices that match a pattern.
+func matching(pattern string) func(draw.Choice) bool {
+	return func(choice draw.Choice) bool {
+		matches, _ := path.Match(pattern, choice.String()) // a bad pattern matches nothing, so the seed is flagged
+		return matches
+	}
 }

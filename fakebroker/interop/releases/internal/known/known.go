@@ -39,6 +39,7 @@ type Price struct {
 
 	Areas    []string
 	Measures []string // that it makes worse; none if no scenario measures it
+	Needs    []string // choices without which it cannot show, as in "slow=*"
 	Remedy   string   // choices that follow the row's advice, and must cure the measure; empty if there is no cure
 }
 

@@ -2,31 +2,6 @@ package known
 
 // Regressions has the open ones by area, and then the mended ones.
 var Regressions = []Regression{{
-	Cause:   "a broker that slows down gradually leaves the window small, and records expire",
-	Release: "v0.2.0", Area: "producer", Seed: 69,
-	Only:    "records=600,kilobytes=1000,slow=3.2s,slow.later=true,slow.rise=2.4s",
-	Measure: "failed records", AtMost: 0,
-}, {
-	Cause:   "the window allows two full requests, although the broker works on many at once",
-	Release: "v0.2.0", Area: "producer", Seed: 534,
-	Only:    "program=bulk,records=58,kilobytes=14000,slow=92ms",
-	Measure: "seconds of the median delay", AtMost: 0.38,
-}, {
-	Cause:   "a request that is not full waits for a slow broker's response, although it works on many at once",
-	Release: "v0.2.0", Area: "producer", Seed: 481,
-	Only:    "program=Send,kilobytes=375,slow=1.2s,BatchSize=4500,deadline=5.3s",
-	Measure: "failed records", AtMost: 2,
-}, {
-	Cause:   "a job's first records wait for one more response of a slow broker",
-	Release: "v0.2.0", Area: "producer", Seed: 766,
-	Only:    "program=bulk,kilobytes=3250,slow=150ms,Flush=true",
-	Measure: "seconds of the median delay", AtMost: 0.45,
-}, {
-	Cause:   "retries send several times as many bytes while a broker refuses records",
-	Release: "v0.2.0", Area: "producer", Seed: 728,
-	Only:    "partitions=3,fault1=true,fault1.kind=errors,fault1.for=3m50s,kilobytes=250,deploy=true",
-	Measure: "megabytes on the link", AtMost: 8,
-}, {
 	Cause:   "Health.OK is true for a client that reaches only its seed",
 	Release: "v0.2.0", Area: "producer", Seed: 725,
 	Only:    "fault2=true,fault2.kind=unreachable,fault2.for=2m0s,fault2.refused=true,probes=true",
@@ -42,12 +17,6 @@ var Regressions = []Regression{{
 	Release: "v0.2.0", Area: "consumer", Seed: 58,
 	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
 	Measure: "records that are lost or never done", AtMost: 140,
-}, {
-	Cause:   "with a slow broker, dead letters are written sooner, so an unmarked outage makes more of them",
-	Release: "v0.2.0", Area: "consumer", Seed: 346,
-	Only: "fault2=true,fault2.kind=database,fault2.for=55s,fault2.error=plain,records=520,slow=500ms," +
-		"slow.serial=true",
-	Measure: "good records that are dead letters", AtMost: 200,
 }, {
 	Cause:   "in a share group, one unknown schema id stops all workers for a minute",
 	Release: "v0.2.0", Area: "typed", Seed: 57,
@@ -122,6 +91,26 @@ var Regressions = []Regression{{
 		"in0.skew=160ms,step2=Join,in2.key=producer",
 	Measure: "lost results", AtMost: 8,
 }, {
+	Cause:  "a broker that slows down gradually leaves the window small, and records expire",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 69,
+	Only:    "records=600,kilobytes=1000,slow=3.2s,slow.later=true,slow.rise=2.4s",
+	Measure: "failed records", AtMost: 0,
+}, {
+	Cause:  "the window allows two full requests, although the broker works on many at once",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 534,
+	Only:    "program=bulk,records=58,kilobytes=14000,slow=92ms",
+	Measure: "seconds of the median delay", AtMost: 0.38,
+}, {
+	Cause:  "a request that is not full waits for a slow broker's response, although it works on many at once",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 481,
+	Only:    "program=Send,kilobytes=375,slow=1.2s,BatchSize=4500,deadline=5.3s",
+	Measure: "failed records", AtMost: 2,
+}, {
+	Cause:  "retries send several times as many bytes while a broker refuses records",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 728,
+	Only:    "partitions=3,fault1=true,fault1.kind=errors,fault1.for=3m50s,kilobytes=250,deploy=true",
+	Measure: "megabytes on the link", AtMost: 8,
+}, {
 	Cause:  "small requests queue up at a slow broker that works on one at a time",
 	Mended: true, Release: "v0.3.0", Area: "producer", Seed: 54,
 	Only:    "length=7.9s,partitions=3,slow=1.8s,slow.serial=true",
@@ -154,6 +143,11 @@ var Prices = []Price{{
 	Areas:     append(consumers, "streams"),
 	Measures:  []string{"heartbeats"},
 }, {
+	Name:      "Do waits for another Do",
+	Reason:    "With another ctx, a nested call cannot be told from that of another goroutine.",
+	Release:   "v0.3.0",
+	Upgrading: "call `Do` inside `Do`",
+}, {
 	Name:      "a late request makes the client ask who leads",
 	Reason:    "A silent broker closes no connection, and the cluster replaces it long before a request times out.",
 	Release:   "v0.3.0",
@@ -180,6 +174,29 @@ var Prices = []Price{{
 	Reason:    "The link does not set the pace of the program's loop, so that loop must limit the size.",
 	Release:   "v0.2.0",
 	Upgrading: "fill a transaction in your own loop",
+}, {
+	Name:      "a new connection begins with small requests",
+	Reason:    "A slow first response may come from a link with low bandwidth, where live records would wait behind a large one.",
+	Release:   "v0.2.0",
+	Upgrading: "run short jobs against a slow broker",
+	Areas:     []string{"producer"},
+	Measures:  []string{"seconds of the median delay", "seconds of the longest delay"},
+	Needs:     []string{"program=bulk", "slow=*"},
+	Remedy:    "BatchSize=900000,new.BatchSize=900000",
+}, {
+	Name:      "a pipe begins with small transactions",
+	Reason:    "A quota allows a burst. So a quick transaction only shows that one of four times its size ends in time.",
+	Release:   "v0.2.0",
+	Upgrading: "start `Pipe` on a backlog",
+}, {
+	Name:      "small requests do not queue up at a slow broker",
+	Reason:    "That queue delayed all records. By chance it also slowed the dead letters of an outage, as no quick broker does.",
+	Release:   "v0.2.0",
+	Upgrading: "have a DLQ on slow brokers",
+	Areas:     []string{"consumer", "typed"},
+	Measures:  []string{"good records that are dead letters"},
+	Needs:     []string{"slow.serial=true"},
+	Remedy:    "DeadLettersPerMinute=10,new.DeadLettersPerMinute=10",
 }, {
 	Name:      "a rebalance does not wait for a failing or busy key",
 	Reason:    "One such key can hold up its partition for minutes. The next owner repeats the records after it.",
