@@ -60,7 +60,8 @@ type Consumer struct {
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock   chan struct{}
-	staticRetries atomic.Bool // a static member has joined the group of the retry topics
+	staticRetries atomic.Bool               // a static member has joined the group of the retry topics
+	yieldsUntil   atomic.Pointer[time.Time] // see yieldsRetries
 
 	life     context.Context // ends with Close
 	end      context.CancelFunc

@@ -335,3 +335,18 @@ func TestARestartOnEventHubsSkipsNothing(t *testing.T) {
 		require.EqualValues(t, 30, seen.of("orders", 0).Load())
 	}, fakebroker.Profile("eventhubs-premium"))
 }
+
+func TestAJobThatIsLeftWithItsRetriesHasNotStalled(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(10, ownKey)
+		c := fl.member(quiet, consumer.UntilEnd(), consumer.MaxPollInterval(20*time.Second))
+		opts := []consumer.RunOption{consumer.RetryTopic("retry", 30*time.Second), consumer.Concurrency(1)}
+		require.NoError(t, c.Run(t.Context(), failAll, opts...))
+		require.NoError(t, c.Close())
+
+		time.Sleep(30 * time.Second)
+		c, log := fl.logged(quiet, consumer.UntilEnd(), consumer.MaxPollInterval(20*time.Second))
+		require.NoError(t, c.Run(t.Context(), taking(5*time.Second), opts...))
+		require.Empty(t, log.String())
+	}, fakebroker.Topic("retry", 1))
+}

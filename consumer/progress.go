@@ -85,6 +85,9 @@ func (m *monitor) sample(parts []PartitionState, now time.Time) {
 
 	// With UntilEnd, Run may be left with its retry topics. Records after the end are for a later call.
 	onlyRetries := !m.reader.Entered() && m.retries.Load() != nil
+	if onlyRetries {
+		m.group.Tick() // this consumer has not stalled
+	}
 	before := now.Add(-progressEvery)
 	if m.acknowledged.Swap(false) || onlyRetries || m.driver.WaitsForLink(before) {
 		m.progress.KeepAlive()

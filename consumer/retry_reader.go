@@ -80,6 +80,9 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	case <-p.quit.Done():
 		return context.Cause(p.quit), nil
 	}
+	if c.yieldsRetries() {
+		return nil, nil
+	}
 	if err := letter.CheckRetention(ctx, p.quit, c.cl, p.run.retries()); err != nil {
 		return err, nil
 	}
@@ -113,6 +116,9 @@ func (c *Consumer) joinRetries(ctx context.Context, p plan) (blocker *stray, err
 	left := p.strays.leaveWhenBlocked(r)
 	err = newEngine(ctx, r, p).runInGroup()
 	blocker = left()
+	if c.yieldsRetries() {
+		r.leaveForOthers() // a static member would keep its partitions
+	}
 	if !errors.Is(err, ErrClosed) || c.closing.Load() {
 		blocker = nil
 	}

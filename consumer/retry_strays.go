@@ -23,12 +23,17 @@ import (
 //  2. If it keeps coming back, its readers have no partition of the retry topic. The consumer parks it, so that no later
 //     record starts. It leaves the group of the retry topics until another member has committed the record.
 //  3. If none has after stayOutFor, the consumer returns and begins again at 1, so that its own retries move.
+//
+// A job with UntilEnd parks nothing, since it would never come to the retries after that record. It leaves the group at
+// its end, and its calls in the next jobsYieldFor read no retry topics.
 
 const (
 	maxPasses  = 4               // with several partitions, before a stray is parked
 	askAgain   = 2 * time.Second // between two descriptions of the group
 	leaveAfter = 2 * time.Second // lets the other partitions of a member that has just joined make progress
 	stayOutFor = time.Minute
+
+	jobsYieldFor = 30 * time.Second
 )
 
 // parked is the time at which a parked record is scheduled.
@@ -156,6 +161,10 @@ func (e *engine) passedOn(j *job) producer.Record {
 		}
 	}
 
+	if e.c.cfg.UntilEnd && (len(others) == 0 || j.Passed >= maxPasses) {
+		e.owner.yieldsUntil.Store(new(time.Now().Add(jobsYieldFor)))
+	}
+
 	again := letter.Retry(e.deadLetter(j, from.Topic), j.Stage, j.Due)
 	if len(others) == 0 {
 		return letter.Passed(again, maxPasses).To(from.Partition)
@@ -163,8 +172,7 @@ func (e *engine) passedOn(j *job) producer.Record {
 	return letter.Passed(again, j.Passed+1).To(others[rand.IntN(len(others))])
 }
 
-// parks reports whether a record of a retry topic is parked. A job with UntilEnd would never come to the retries after
-// it. The engine's mutex is held.
+// parks reports whether a record of a retry topic is parked. The engine's mutex is held.
 func (s *strays) parks(r *Record, f letter.Failure) bool {
 	subscription := s.c.subscribed.Load()
 	if s.c.cfg.UntilEnd || subscription == nil || f.Passed() < maxPasses {
@@ -214,6 +222,12 @@ func (s *strays) leaveWhenBlocked(r *Consumer) (stop func() *stray) {
 		cancel()
 		return <-left
 	}
+}
+
+// yieldsRetries reports whether a job leaves the retry topics to the other consumers of its group for now.
+func (c *Consumer) yieldsRetries() bool {
+	until := c.yieldsUntil.Load()
+	return until != nil && time.Now().Before(*until)
 }
 
 // leaveForOthers is Leave with the time limit of Close, which returns its error.

@@ -19,10 +19,8 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		g.MarkIdle() // called from inside the loop, which cannot request more before this returns
 	}
 
-	if ctx.Err() == nil {
-		g.CommitReplaced()
-	}
 	defer g.limitDrains(ctx)()
+	g.awaitReplaced(ctx)
 	switch {
 	case g.Manual():
 		lost = g.standalone.shutDown(ctx)

@@ -242,6 +242,13 @@ func (g *Group) autoCommit() {
 
 // commitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
 func (g *Group) commitLast(ctx context.Context) error {
+	if g.closing() {
+		return nil // Close commits, or has done so
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))
+	defer cancel()
+	g.awaitReplaced(ctx) // the process may end without Close
+
 	var offsets map[TopicPartition]Offset
 	if g.Config.AutoCommit {
 		offsets = g.doneOffsets(false)
@@ -250,12 +257,9 @@ func (g *Group) commitLast(ctx context.Context) error {
 		offsets, _ = g.confirmedOffsets()
 		g.mu.Unlock()
 	}
-	replaced := g.CommitReplaced() // the process may end without Close, so this waits for that commit too
-	if (len(offsets) == 0 && !replaced) || g.closing() {
-		return nil // Close commits, or has done so
+	if len(offsets) == 0 || g.closing() {
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))
-	defer cancel()
 	err := g.commit(ctx, offsets)
 	g.reportFailure(offsets, err)
 	return err

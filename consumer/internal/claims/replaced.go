@@ -1,10 +1,12 @@
 package claims
 
 import (
+	"context"
 	"errors"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // commitsStarts reports whether the start of a partition without an offset is committed at once. With manual
@@ -40,7 +42,20 @@ func (g *Group) CommitReplaced() (some bool) {
 	g.mu.Unlock()
 
 	if len(offsets) > 0 { // not send: the claim's own offsets are those of the old topic
-		g.enqueue(offsets, func(err error) { g.reportFailure(offsets, err) })
+		g.enqueue(offsets, func(err error) {
+			if err != nil { // so that the next call tries again
+				g.eachClaim(offsets, func(cl *Claim, _ Offset) { cl.stored.startOf = wire.UUID{} })
+			}
+			g.reportFailure(offsets, err)
+		})
 	}
 	return some
+}
+
+// awaitReplaced is CommitReplaced, and waits for the outcome. A last commit of the old topic's offsets would otherwise
+// take its place in the queue.
+func (g *Group) awaitReplaced(ctx context.Context) {
+	if ctx.Err() == nil && g.CommitReplaced() {
+		_ = g.commit(ctx, nil) // the failure is reported as an event
+	}
 }

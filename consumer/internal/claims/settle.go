@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -24,7 +25,7 @@ type share struct {
 // settling says whether a group of KIP-848 has given this member all that it is to get. A member is stable as soon as
 // it has the partitions that are free, while the coordinator holds back those of a slow or dead member.
 type settling struct {
-	final   share // the last one that was seen in a stable group
+	final   share // the last one that was seen to be complete
 	asking  bool  // awaitSettled runs
 	refused bool  // the coordinator does not describe the group
 }
@@ -52,7 +53,7 @@ func (g *Group) settled(m *groupmember.Member, after time.Duration) (final, know
 	return false, true
 }
 
-// awaitSettled describes the group until it is stable. Meanwhile that is a wait of the member. After a delay, it asks
+// awaitSettled describes the group until it has settled. Meanwhile that is a wait of the member. After a delay, it asks
 // only while the member has no partitions.
 func (g *Group) awaitSettled(after time.Duration) {
 	work := seam.Track(g.Config.Client, client.Wait{Role: "member", Group: g.Config.ID, Partition: -1, Cause: "rebalance"})
@@ -69,14 +70,16 @@ func (g *Group) awaitSettled(after time.Duration) {
 	for began := time.Now(); time.Since(began) < after && wanted() && wait.Sleep(g.ctx, after/20) == nil; {
 	}
 	pauses := clientmachine.Backoff{First: 250 * time.Millisecond, Most: 2 * time.Second}
+	var first int32 // the epoch that the others have to reach; members that come and go must not put the end off
 	for round := 1; wanted() && g.current().Generation().ID >= 0; round++ {
 		now := share{g.current().Generation(), g.countClaims()}
 		d, err := groups.Describe(g.ctx, g.Config.Client, g.Config.ID)
+		first = cmp.Or(first, d.Epoch)
 		switch {
 		case groups.Refused(err):
 			result.refused = true
 			return
-		case d.Stable && d.Partitions(now.generation.MemberID) == now.partitions:
+		case d.Settled(now.generation.MemberID, now.partitions, first):
 			result.final = now
 			return
 		case err == nil:

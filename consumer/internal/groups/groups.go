@@ -15,7 +15,8 @@ import (
 
 // Description is a group at one time. A group that does not exist has no members.
 type Description struct {
-	Stable bool // all members have what they are to get
+	Stable bool  // all members have what they are to get
+	Epoch  int32 // only with KIP-848
 	// Vague means that a classic group rebalances. The coordinator then shows no subscriptions and no assignments.
 	Vague   bool
 	Members []Member
@@ -27,6 +28,10 @@ type Member struct {
 	Topics   []string
 	Pattern  string         // only with KIP-848
 	Assigned map[string]int // the number of its partitions, by topic
+
+	// With KIP-848:
+	Epoch  int32 // negative for a static member that has left, and may return
+	Target int   // how many partitions it is to get
 }
 
 // Subscribes reports whether a member subscribes to a topic.
@@ -42,16 +47,22 @@ func (d *Description) Assigns(topic string) bool {
 	return slices.ContainsFunc(d.Members, func(m Member) bool { return m.Assigned[topic] > 0 })
 }
 
-// Partitions returns how many partitions a member has, or -1 if it is not in the group.
-func (d *Description) Partitions(memberID string) (n int) {
-	i := slices.IndexFunc(d.Members, func(m Member) bool { return m.ID == memberID })
-	if i < 0 {
-		return -1
+// Settled reports whether a member of KIP-848 has all that it is to get, which is that many partitions. The other
+// members must have reached an epoch: one that has not is slow or dead, and its partitions may yet come.
+func (d *Description) Settled(memberID string, partitions int, epoch int32) (settled bool) {
+	for _, m := range d.Members {
+		assigned := 0
+		for _, count := range m.Assigned {
+			assigned += count
+		}
+		switch {
+		case m.ID == memberID:
+			settled = m.Epoch == d.Epoch && assigned == partitions && m.Target == partitions
+		case m.Epoch >= 0 && m.Epoch < epoch:
+			return false
+		}
 	}
-	for _, count := range d.Members[i].Assigned {
-		n += count
-	}
-	return n
+	return settled
 }
 
 // Describe describes a group. Its members are allowed to: the ACL Read implies Describe.
@@ -83,8 +94,12 @@ func describeConsumer(ctx context.Context, cl *client.Client, group string) (d D
 
 	for _, g := range resp.(*message.ConsumerGroupDescribeResponse).Groups {
 		d.Stable, err = g.GroupState == "Stable", errcode.Code(g.ErrorCode).Err()
+		d.Epoch = g.GroupEpoch
 		for _, of := range g.Members {
-			m := Member{ID: of.MemberId, Topics: of.SubscribedTopicNames, Assigned: map[string]int{}}
+			m := Member{ID: of.MemberId, Epoch: of.MemberEpoch, Topics: of.SubscribedTopicNames, Assigned: map[string]int{}}
+			for _, t := range of.TargetAssignment.TopicPartitions {
+				m.Target += len(t.Partitions)
+			}
 			if of.SubscribedTopicRegex != nil {
 				m.Pattern = *of.SubscribedTopicRegex
 			}

@@ -46,3 +46,17 @@ func TestEachMethodIsDrawn(t *testing.T) {
 		require.True(t, ways[m.Name] != nil || methods[m.Name] != nil || slices.Contains(others, m.Name), m.Name)
 	}
 }
+
+// These seeds drew programs that failed, and that the sample does not have.
+func TestSeedsOfFixedFaults(t *testing.T) {
+	for fault, seeds := range map[string][]uint64{
+		"jobs that share a retry topic keep it from each other": {209, 289, 343},
+		"an old offset displaces the start of a replaced topic": {309},
+		"a job waits for a group that keeps changing":           {402, 622},
+	} {
+		for _, seed := range seeds {
+			finding, _ := run(t, draw(seed))
+			require.Empty(t, finding, "%s: seed %d", fault, seed)
+		}
+	}
+}
