@@ -267,9 +267,8 @@ func TestLatestSkipsTheHistoryOfAPartitionThatWasOffline(t *testing.T) {
 			require.NoError(t, first.Close())
 			_, seen := fl.fresh("consumer", quiet)
 
+			fl.writeTo("orders", offline, 1) // producers may reach the partition first
 			refusal.Remove()
-			time.Sleep(10 * time.Second)
-			fl.writeTo("orders", offline, 1)
 			time.Sleep(15 * time.Second)
 			require.EqualValues(t, 1, seen.of("orders", offline).Load())
 		})

@@ -177,10 +177,11 @@ func (e *engine) giveBack(j *job, err error, o *outcome) {
 		"topic", r.Topic, "partition", r.Partition, "text", text, "error", d.Err)
 
 	// Without a limit, nothing else slows down an outage with plain errors, which uses up the deliveries of all jobs.
-	unlimited := limit.Records == 0 && failure.Delay == 0 && d.Retries()
-	if unlimited && j.Done && e.c.retrier.InARow() > share.DeliveryLimit(l) {
-		rest := min(o.Wait, retry.DefaultBackoffMax, e.c.cfg.Group.MaxPollInterval/10)
+	// So while no job succeeds, the worker sits out the backoff.
+	plain := !failure.Permanent && failure.Delay == 0
+	if limit.Records == 0 && plain && e.c.retrier.InARow() > share.DeliveryLimit(l) {
+		rest := min(e.policy.Backoff.Exact(d.Attempts), retry.DefaultBackoffMax, e.c.cfg.Group.MaxPollInterval/10)
 		_ = wait.Sleep(e.live, rest)
-		o.Wait -= rest
+		o.Wait = max(o.Wait-rest, 0)
 	}
 }

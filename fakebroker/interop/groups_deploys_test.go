@@ -158,7 +158,9 @@ func TestChangeStaticTopics(t *testing.T) {
 			leader := start("a", before...)
 			s.awaitReading(leader, 2*each)
 			follower := start("b", before...)
-			s.await("a rebalance", func() bool { return len(follower.Partitions())+len(leader.Partitions()) == 2*each && len(follower.Partitions()) > 0 })
+			s.await("a rebalance", func() bool {
+				return len(follower.Partitions())+len(leader.Partitions()) == 2*each && len(follower.Partitions()) > 0
+			})
 			require.NoError(t, follower.Close())
 			follower = start("b", after...)
 			s.await("the new assignment", func() bool {
@@ -218,8 +220,8 @@ func TestChangeToLatest(t *testing.T) {
 	_, err := s.admin.AlterGroupOffsets(s.ctx, s.name, req)
 	require.NoError(t, err)
 	tool := s.consumer(consumer.Assign(orders, 2), consumer.ManualCommit())
-	require.NoError(t, tool.CommitOffsets(s.ctx,
-		map[consumer.TopicPartition]consumer.Offset{{Topic: orders, Partition: 2}: {At: -1, Metadata: "start pending"}}))
+	pending := consumer.Offset{At: -1, Metadata: fmt.Sprint("start pending since ", time.Now().UnixMilli())}
+	require.NoError(t, tool.CommitOffsets(s.ctx, map[consumer.TopicPartition]consumer.Offset{{Topic: orders, Partition: 2}: pending}))
 	require.NoError(t, tool.Close())
 
 	var done atomic.Int64

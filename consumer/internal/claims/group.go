@@ -34,7 +34,8 @@ type Group struct {
 	standalone    *standalone     // set by New, for manually assigned partitions
 	origins       *topics.Origins // which partitions are younger than the group
 
-	hadAssignment atomic.Bool // a static member has got its first one
+	hadAssignment atomic.Bool               // a static member has got its first one
+	subscribedAt  atomic.Pointer[time.Time] // of the last subscription; set before the member starts
 
 	draining   atomic.Int32          // partitions being drained; while positive, readers notify changed
 	left       atomic.Bool           // the member left after a stall; the next read rejoins

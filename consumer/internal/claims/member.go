@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -66,6 +67,7 @@ func (g *Group) subscribing(names []string) {
 	if g.Config.From.Relative() { // otherwise the start does not depend on when it is looked up
 		g.origins.Record(names)
 	}
+	g.subscribedAt.Store(new(time.Now()))
 }
 
 // join starts the membership, unless it has started already.

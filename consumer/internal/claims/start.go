@@ -92,14 +92,14 @@ func (g *Group) resolve(claims []*Claim) error {
 	g.Config.Driver.Connect(partitionsOf(claims))
 	found, err := g.lookUp(ctx, claims)
 	var fresh []*Claim
-	pending := map[TopicPartition]bool{}
+	pending := map[TopicPartition]int64{}
 	// Under g.order, a Close that comes at once finds the repeats queued.
 	g.order.Lock()
 	g.startWith(claims, func(cl *Claim) (start, bool) {
 		o, known := found[cl.TopicPartition]
 		if known && o.At < 0 {
 			fresh = append(fresh, cl)
-			pending[cl.TopicPartition] = o.Metadata == topics.Pending
+			pending[cl.TopicPartition] = topics.PendingSince(o.Metadata)
 		}
 		p := positionOf(o)
 		// Offsets are deleted with their topic, so this one is of the present topic.
@@ -143,8 +143,8 @@ func (g *Group) lookUp(ctx context.Context, claims []*Claim) (found map[TopicPar
 
 // startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or
 // a time), the offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a
-// later offset, and skip the records in between. pending says which of them have the offset of topics.Pending.
-func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending map[TopicPartition]bool) error {
+// later offset, and skip the records in between. pending has topics.PendingSince for each of them.
+func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending map[TopicPartition]int64) error {
 	timestamp, moves := g.Config.From.Moves(time.Now())
 	if !moves || len(claims) == 0 {
 		g.startWith(claims, func(*Claim) (start, bool) { return start{from: g.Config.Start, committed: nowhere}, true })
@@ -158,7 +158,7 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 	timestamps, unmarked := map[TopicPartition]int64{}, map[TopicPartition]bool{}
 	for tp := range pending {
 		timestamps[tp] = ages[tp].Start(timestamp)
-		unmarked[tp] = timestamps[tp] == timestamp && !pending[tp]
+		unmarked[tp] = timestamps[tp] == timestamp && pending[tp] == 0
 	}
 
 	take := func(found map[TopicPartition]Offset) error {
@@ -188,19 +188,22 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 // markPending commits topics.Pending for the unmarked claims whose start was not found, and clears unmarked. Otherwise
 // the next member would take them for partitions that were added to the topic.
 func (g *Group) markPending(claims []*Claim, unmarked map[TopicPartition]bool, found map[TopicPartition]Offset) {
-	marks := map[TopicPartition]Offset{}
+	if g.Manual() {
+		return
+	}
+	marks, mark := map[TopicPartition]Offset{}, Offset{At: -1, Metadata: topics.Pending(*g.subscribedAt.Load())}
 	g.order.Lock()
 	defer g.order.Unlock()
 	g.mu.Lock()
 	for _, cl := range claims {
 		if _, known := found[cl.TopicPartition]; unmarked[cl.TopicPartition] && !known && cl.starting() {
-			marks[cl.TopicPartition] = Offset{At: -1, Metadata: topics.Pending}
+			marks[cl.TopicPartition] = mark
 		}
 	}
 	g.mu.Unlock()
 
 	clear(unmarked)
-	if len(marks) > 0 && !g.Manual() {
+	if len(marks) > 0 {
 		g.enqueue(marks, func(error) {}) // the next attempt sees whether it has worked
 	}
 }

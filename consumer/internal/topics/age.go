@@ -2,6 +2,8 @@ package topics
 
 import (
 	"context"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -18,9 +20,21 @@ import (
 // partitions are added at the end. An offset with a leader epoch proves nothing for that. It may be of an earlier
 // release of this package, which has left the start of a partition without a leader uncommitted.
 
-// Pending is the metadata of the offset -1 that a group commits for a partition whose start it cannot look up yet. It
-// says that the partition is as old as the group. All clients take such an offset for none.
-const Pending = "start pending"
+const pendingPrefix = "start pending since "
+
+// Pending returns the metadata of the offset -1 that a group commits for a partition whose start it cannot look up yet.
+// It says that the partition is as old as the group, and when the group subscribed. Clients take -1 for no offset.
+func Pending(since time.Time) string { return pendingPrefix + strconv.FormatInt(since.UnixMilli(), 10) }
+
+// PendingSince returns the time of Pending in milliseconds, or zero for any other metadata.
+func PendingSince(metadata string) int64 {
+	text, pending := strings.CutPrefix(metadata, pendingPrefix)
+	since, err := strconv.ParseInt(text, 10, 64)
+	if !pending || err != nil {
+		return 0
+	}
+	return max(since, 0)
+}
 
 // ageTimeout limits the lookups of timestamps. Without them, a partition is read from its start.
 const ageTimeout = 5 * time.Second

@@ -107,7 +107,7 @@ func (o *Origins) recordOffsets() error {
 		if p.Err != nil {
 			return p.Err
 		}
-		if p.At < 0 && p.Metadata != Pending {
+		if p.At < 0 && PendingSince(p.Metadata) == 0 {
 			continue
 		}
 		if had[tp.Topic] == nil {
@@ -180,7 +180,8 @@ type Age struct {
 	Young bool // it was created after the group subscribed, or may have been
 	// Doubtful is how many records of a young partition are older than the group's last run.
 	Doubtful int64
-	// since is a time at which the group ran without committing the partition, in milliseconds; zero if there is none.
+	// since is a time at which the group ran without an offset for the partition, in milliseconds, or zero. Latest
+	// skips no record from then on.
 	since int64
 }
 
@@ -189,14 +190,14 @@ func (a Age) Start(from int64) int64 {
 	switch {
 	case a.Young:
 		return offsets.Earliest
-	case a.since > 0 && (from < 0 || a.since < from):
+	case a.since > 0 && from == offsets.Latest:
 		return a.since
 	}
 	return from
 }
 
-// Ages returns the age of partitions without a committed offset. Their values say whether they have Pending.
-func (o *Origins) Ages(ctx context.Context, parts map[topicPartition]bool) (map[topicPartition]Age, error) {
+// Ages returns the age of partitions without a committed offset. Their values are the results of PendingSince.
+func (o *Origins) Ages(ctx context.Context, parts map[topicPartition]int64) (map[topicPartition]Age, error) {
 	ages, gaps, err := o.compare(ctx, parts)
 	if err != nil || len(gaps) == 0 {
 		return ages, err
@@ -224,7 +225,7 @@ func (o *Origins) Ages(ctx context.Context, parts map[topicPartition]bool) (map[
 
 // compare finds the partitions that are younger than the clues. Those for which only the group's offsets say so are in
 // gaps too, with the offsets of their topic.
-func (o *Origins) compare(ctx context.Context, parts map[topicPartition]bool) (ages map[topicPartition]Age,
+func (o *Origins) compare(ctx context.Context, parts map[topicPartition]int64) (ages map[topicPartition]Age,
 	gaps map[topicPartition]map[int32]offsets.Offset, err error) {
 	o.mu.Lock()
 	ready := o.ready
@@ -250,7 +251,8 @@ func (o *Origins) compare(ctx context.Context, parts map[topicPartition]bool) (a
 		id, others := now[tp.Topic].ID, o.offsets[tp.Topic]
 		_, had := others[tp.Partition]
 		switch replaced := !id.IsZero() && id != then.ID; {
-		case pending:
+		case pending > 0:
+			ages[tp] = Age{since: pending + 1}
 		case known && (tp.Partition >= then.Partitions || replaced):
 			ages[tp] = Age{Young: true}
 		case others != nil && !had:

@@ -7,23 +7,6 @@ var Regressions = []Regression{{
 	Only:    "fault2=true,fault2.kind=unreachable,fault2.for=2m0s,fault2.refused=true,probes=true",
 	Measure: "share of passed readiness probes while Kafka is of no use", AtMost: 0.3,
 }, {
-	Cause:   "Latest reads the history of a partition that was offline when the group started",
-	Release: "v0.2.0", Area: "consumer", Seed: 679,
-	Only: "partitions=5,threeBrokers=true,oneReplica=true,fromLatest=true,fault1=true," +
-		"fault1.for=3m30s,history=9,deploy=true,deploy.at=0.76",
-	Measure: "records that must not arrive, and do", AtMost: 0,
-}, {
-	Cause:   "a share group drops more jobs in a short outage of the handler's database",
-	Release: "v0.2.0", Area: "consumer", Seed: 58,
-	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
-	Measure: "records that are lost or never done", AtMost: 140,
-}, {
-	Cause:   "in a share group, one unknown schema id stops all workers for a minute",
-	Release: "v0.2.0", Area: "typed", Seed: 57,
-	Only:    "program=share,garbage=0.061,garbage.unknownID=true",
-	Measure: "seconds of the longest delay", AtMost: 10,
-	Needs: "garbage.unknownID=true",
-}, {
 	Cause:   "one topic whose type does not fit stops the other topics",
 	Release: "v0.2.0", Area: "typed", Seed: 10,
 	Only:    "topics=2,types.otherTopics=Audit",
@@ -130,6 +113,23 @@ var Regressions = []Regression{{
 	Mended: true, Release: "v0.3.0", Area: "streams", Seed: 53,
 	Only:    "in0.delay=150ms,step2=Map,step2.takes=42ms,step3=Join",
 	Measure: "wrong results", AtMost: 4,
+}, {
+	Cause:  "Latest reads the history of a partition that was offline when the group started",
+	Mended: true, Release: "v0.2.0", Area: "consumer", Seed: 679,
+	Only: "partitions=5,threeBrokers=true,oneReplica=true,fromLatest=true,fault1=true," +
+		"fault1.for=3m30s,history=9,deploy=true,deploy.at=0.76",
+	Measure: "records that must not arrive, and do", AtMost: 0,
+}, {
+	Cause:  "a share group drops more jobs in a short outage of the handler's database",
+	Mended: true, Release: "v0.2.0", Area: "consumer", Seed: 58,
+	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
+	Measure: "records that are lost or never done", AtMost: 140,
+}, {
+	Cause:  "in a share group, one unknown schema id stops all workers for a minute",
+	Mended: true, Release: "v0.2.0", Area: "typed", Seed: 57,
+	Only:    "program=share,garbage=0.061,garbage.unknownID=true",
+	Measure: "seconds of the longest delay", AtMost: 10,
+	Needs: "garbage.unknownID=true",
 }}
 
 var consumers = []string{"consumer", "typed", "producer"} // the area producer has the pipes
