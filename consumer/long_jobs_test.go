@@ -229,3 +229,51 @@ func TestRedriveGetsPastTheDeadLetterOfADeletedTopic(t *testing.T) {
 		require.Less(t, time.Since(began), 30*time.Second)
 	}, fakebroker.Topic("refunds", 1), fakebroker.Topic("dead", 1), fakebroker.Config("auto.create.topics.enable", "false"))
 }
+
+// The options are those of the first example of consuming.md. The table of bad days has its outage.
+func TestBadRecordsInARetryTopicDelayNoGoodOne(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(300, func(int) string { return "bad" })
+		var good tally
+		running(t, fl.member(quiet), func(ctx context.Context, r consumer.Record) error {
+			if string(r.Key) == "bad" {
+				return errWrite
+			}
+			return good.handle(ctx, r)
+		}, consumer.RetryTopic("retry", time.Minute), consumer.DeadLetter("dead"), consumer.DeadLettersPerMinute(10))
+
+		for i := range 3 {
+			time.Sleep(45 * time.Second)
+			write(t, fl.cl, "orders", 1200*i, 1200)
+			time.Sleep(time.Second)
+			good.once(t, 1200*(i+1))
+		}
+	}, fakebroker.Topic("retry", 1), fakebroker.Topic("dead", 1))
+}
+
+// The middleware is that of handler-errors.md.
+func TestADeployThatPanicsDoesNotEmptyAQueue(t *testing.T) {
+	share(t, 100, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		c := sharer(t, cl, slowPolls, consumer.Use(func(next consumer.Handler) consumer.Handler {
+			return func(ctx context.Context, r consumer.Record) (err error) {
+				defer func() {
+					if v := recover(); v != nil {
+						err = fmt.Errorf("panic: %v", v)
+					}
+				}()
+				return next(ctx, r)
+			}
+		}))
+		var l tally
+		mended := time.Now().Add(110 * time.Second)
+		stop := running(t, c, func(ctx context.Context, r consumer.Record) error {
+			if time.Now().Before(mended) {
+				panic("a bad deploy")
+			}
+			return l.handle(ctx, r)
+		}, consumer.DeadLettersPerMinute(10))
+		defer stop()
+		time.Sleep(150 * time.Second)
+		l.once(t, 80)
+	})
+}
