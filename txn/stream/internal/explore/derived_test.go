@@ -28,9 +28,11 @@ func init() {
 				return nil
 			}},
 		operator{name: "MapTable", keyed: true, loop: mapTableLoop,
-			build: func(_ *builder, s flow, name string) flow {
+			build: func(b *builder, s flow, name string) flow {
+				f := func(id int64, v value) (value, bool) { return value{N: mix(id, v.N)}, kept(v) }
+				b.derive(name, func(l *life) rows { return l.rows(name + "-rows").mapped(f) })
 				return stream.MapTable(s.Table(name+"-rows"), name, func(k key, v value) (value, bool) {
-					return value{N: mix(k.ID, v.N)}, kept(v)
+					return f(k.ID, v)
 				}).Changes()
 			}},
 		operator{name: "Expire", keyed: true, loop: expireLoop,

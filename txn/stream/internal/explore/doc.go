@@ -5,6 +5,9 @@
 // The results must equal those of a plain loop over the inputs. Or Run must refuse, with a reason that a trouble
 // allows. The application must also catch up in time, and Health must then report no problem.
 //
+// Each derived table must also fit the final rows of its parents, whatever the log has warned of; see fits_test.go.
+// Every third seed checks only that. It puts any operator behind any other, with slow producers and wrong clocks.
+//
 // To add an operator, give it an entry in operators_test.go: how to build it, and its plain loop. To add a trouble,
 // give it an entry in troubles_test.go, or in inputs_test.go if it is about times.
 // A run of many seeds fails unless it has reached each entry.

@@ -47,7 +47,7 @@ func TestApplications(t *testing.T) {
 		for _, op := range operators {
 			require.Positive(t, reached[op.name], op.name)
 		}
-		for _, trouble := range slices.Concat(troubles, realInputs) {
+		for _, trouble := range slices.Concat(troubles, realInputs, freeTroubles) {
 			require.Positive(t, reached[trouble.name], trouble.name)
 		}
 	}
@@ -93,7 +93,10 @@ func (l *life) run() (outcome string) {
 		require.NotEmpty(l.t, l.log.Lines(text), "no warning has %q", text)
 	}
 	excused := slices.ContainsFunc(l.excuses, func(text string) bool { return len(l.log.Lines(text)) > 0 })
-	if !l.unchecked && !excused {
+	if isPlaced := len(l.place)+len(l.spell) == 0; isPlaced && !l.unchecked { // joins need co-partitioned inputs
+		l.requireFits()
+	}
+	if !l.unchecked && !l.free && !excused {
 		want, got := l.compare()
 		require.Equal(l.t, want, got)
 	}
@@ -106,6 +109,10 @@ func (l *life) run() (outcome string) {
 // settle writes the remaining inputs, and waits until the results are there. Then it waits for any that are too many.
 func (l *life) settle() {
 	l.pass(time.Until(l.inputs[len(l.inputs)-1].at))
+	if l.free {
+		l.pass(time.Until(l.end) + time.Minute)
+		return
+	}
 	for began := time.Now(); time.Since(began) < catchUp && !l.refused(); l.pass(10 * time.Second) {
 		if want, got := l.compare(); slices.Equal(want, got) {
 			break

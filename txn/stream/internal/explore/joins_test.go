@@ -38,6 +38,10 @@ func (r rows) named(v value) *value {
 
 func buildForeign(b *builder, s flow, name string) flow {
 	b.onlyLast = b.disordered()
+	b.derive(name, func(l *life) rows {
+		others := l.rows(name + "-t")
+		return l.rows(name + "-a").mapped(func(_ int64, v value) (value, bool) { return leftOrInner(v, others.named(v)) })
+	})
 	return stream.JoinForeign(s.Table(name+"-a"), b.from("t").Table(name+"-t"), name, foreignKey, leftOrInner).Changes()
 }
 

@@ -39,7 +39,7 @@ type operator struct {
 	name     string
 	shuffles bool // later operators get their records through a repartition topic
 	keyed    bool // it needs all records of a key in one task
-	last     bool // its results are not in the order of their times, so no operator follows
+	last     bool // its results are not in the order of their times, so the plain loop of no operator can follow
 	reads    string
 	build    func(b *builder, s flow, name string) flow
 	loop     func(in, other []fact) []fact // other is the topic that it reads
@@ -134,6 +134,7 @@ var operators = []operator{
 		}},
 	{name: "JoinTables", keyed: true, last: true, reads: "t", loop: joinTablesLoop,
 		build: func(b *builder, s flow, name string) flow {
+			b.derive(name, func(l *life) rows { return outerJoin(l.rows(name+"-a"), l.rows(name+"-t")) })
 			return stream.JoinTables(s.Table(name+"-a"), b.from("t").Table(name+"-t"), name, pair).Changes()
 		}},
 	{name: "JoinForeign", keyed: true, last: true, reads: "t", loop: foreignLoop, build: buildForeign},
@@ -150,6 +151,9 @@ var operators = []operator{
 			if b.withoutLast {
 				return nil
 			}
+			b.fits = append(b.fits, func(l *life) []string {
+				return differences(name, l.rows(name+"-rows").sumsOfGroups(), l.rows(name).withoutZeros())
+			})
 			return stream.Regroup(table, name, groupOf, plus, minus).Changes()
 		}},
 	{name: "Window", keyed: true, last: true, loop: windowLoop,

@@ -37,6 +37,8 @@ type scenario struct {
 	excuses    []string                                       // a warning with one stands for the results
 	byTime     bool                                           // the plain loop sorts the inputs
 	unchecked  bool                                           // the manual promises no results
+	free       bool                                           // the chain has no plain loop; see drawFreeChain
+	hasGrace   bool                                           // of a free chain
 
 	mu    sync.Mutex
 	hooks map[int64]func() error // by the number of an input; called after its results were emitted
@@ -70,6 +72,25 @@ func draw(seed uint64, now time.Time) *scenario {
 		version: version{grace: time.Second}, spell: map[string]string{}, hooks: map[int64]func() error{},
 		place: map[string]func([]byte, int32) int32{}}
 	s.partitions = 1 + s.Int32N(4)
+	if seed%3 == 0 {
+		s.drawFreeChain()
+		s.drawInputs()
+		s.drawFreeTroubles()
+	} else {
+		s.drawChain()
+		s.drawInputs()
+		s.drawTroubles()
+	}
+	for _, t := range s.troubles {
+		if t.prepare != nil {
+			t.prepare(s)
+		}
+	}
+	return s
+}
+
+// drawChain draws operators whose results a plain loop knows.
+func (s *scenario) drawChain() {
 	for left := 1 + s.IntN(4); left > 0 && !s.ends(); left-- {
 		op := operators[s.IntN(len(operators))]
 		if len(s.chain) == 0 && s.IntN(3) == 0 {
@@ -79,7 +100,9 @@ func draw(seed uint64, now time.Time) *scenario {
 			s.chain = append(s.chain, op)
 		}
 	}
-	s.drawInputs()
+}
+
+func (s *scenario) drawTroubles() {
 	for _, i := range s.Perm(len(troubles))[:s.IntN(5)] {
 		t := troubles[i]
 		alone := t.alone || slices.ContainsFunc(s.troubles, func(t trouble) bool { return t.alone })
@@ -91,12 +114,6 @@ func draw(seed uint64, now time.Time) *scenario {
 	if t := realInputs[s.IntN(len(realInputs))]; s.IntN(2) == 0 && (t.fits == nil || t.fits(s)) {
 		s.troubles = []trouble{t}
 	}
-	for _, t := range s.troubles {
-		if t.prepare != nil {
-			t.prepare(s)
-		}
-	}
-	return s
 }
 
 func named(name string) operator {
@@ -193,6 +210,8 @@ type builder struct {
 	version
 	app      *stream.App
 	onlyLast bool // only the last result of each key counts
+	built    int  // operators of the chain
+	fits     []fit
 }
 
 func (b *builder) windows() stream.Windows {
@@ -218,6 +237,7 @@ func (s *scenario) build(v version) *builder {
 	out := in
 	for i, op := range s.chain {
 		out = op.build(b, out, fmt.Sprint(strings.ToLower(op.name), i))
+		b.built++
 	}
 	if out != nil {
 		out.To("out")
