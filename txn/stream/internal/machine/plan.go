@@ -115,6 +115,10 @@ type Feed struct {
 	fillsJoin  bool // it is no repartition topic, and the rows of a Join come from it, in any stage
 	dated      bool // a reader has EventTime
 	dropsNulls bool // see findUnusedNulls
+
+	keepsOrder  bool // without Grace, no record overtakes another of its partition; see findOrigins
+	mixesInputs bool // it gets the changes of rows that several inputs change, an input topic among them
+	converges   bool // its order changes only the results on the way, and no final row; see keepsDisorder
 }
 
 // NewPlan checks a graph and cuts it into stages. The error lists all mistakes.
@@ -137,6 +141,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findFeeds()
 	p.findStages()
 	p.findOrder()
+	p.findOrigins()
 	p.findUnusedNulls()
 	return p, p.check()
 }
@@ -237,6 +242,19 @@ func (p *Plan) findStages() {
 func stateful(n *Node) bool   { return n.Keyed || n.Timed }
 func needsOrder(n *Node) bool { return n.Timed || (n.Keyed && !n.AnyOrder) }
 
+// keepsDisorder reports whether a record that misses its turn can leave a node with a wrong result for good.
+func (p *Plan) keepsDisorder(n *Node) bool {
+	switch feeds := p.feeds[n.ID]; {
+	case len(n.Stores) == 0 || n.Stores[0].MaxAge > 0: // a Join or an expiry depends on the moment
+		return needsOrder(n)
+	case n.Stores[0].From != nil: // a derived table ends up fitting its parents
+		return false
+	case len(feeds) == 1 && feeds[0].Writer == nil: // the partition fixes the order of each key
+		return n.Timed
+	}
+	return needsOrder(n)
+}
+
 // leadsTo reports whether n matches, or a node after it.
 func (p *Plan) leadsTo(n *Node, match func(*Node) bool) bool {
 	return match(n) || p.follows(n, match, nil)
@@ -267,6 +285,7 @@ func (p *Plan) findOrder() {
 
 	needsMarks := func(n *Node) bool { return n.Timed || p.feeds[n.ID][0].stage.Ordered }
 	for _, f := range p.Inputs {
+		f.converges = !slices.ContainsFunc(f.readers, func(n *Node) bool { return p.follows(n, p.keepsDisorder, nil) })
 		if f.Writer != nil {
 			f.sorted = p.follows(f.Writer, needsOrder, nil)
 			f.marked = f.stage.Ordered || p.follows(f.Writer, needsMarks, nil)

@@ -143,7 +143,7 @@ func (st *StageTask) enqueue(in *Input) {
 	if in.hasNoPredecessor(&r.Record) {
 		e.Key = uint64(r.Offset)
 	}
-	if !st.task.overtakes() {
+	if !st.task.overtakes() || (in.feed.keepsOrder && st.task.layout.Plan.Grace == 0) {
 		e.Key = 0
 	}
 

@@ -15,11 +15,10 @@ type Shuffle struct {
 	inputs     inputs
 	reader     *Input // the task's partition of the topic; nil if the topic has fewer partitions than there are tasks
 
-	// The records are taken in blocks, and the lowest time of the last block is promised for all later records. The
-	// highest time would be wrong after a single record from a fast clock.
-	promise, lowest int64 // of the last block, and of this one
-	records         int   // of this block
-	blockBegan      int64
+	promise    int64 // no later record has an earlier time, as far as the last block shows; see block.go
+	lowest     int64 // the lowest time of this block, or never
+	records    int   // of this block
+	blockBegan int64 // the clock at its first record, or at the end of the last block
 
 	unmarked bool // the promise has changed since the last mark
 	markedAt int64
@@ -27,10 +26,6 @@ type Shuffle struct {
 	headers producer.Headers
 	buf     []byte
 }
-
-// A block ends with largeBlock records, which is more than a producer's batch has by default. So that the readers of a
-// slow task need not wait for that, smallBlock records do after a second.
-const largeBlock, smallBlock = 5000, 100
 
 // Write writes a record to the partition of its key.
 func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
@@ -40,7 +35,7 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 	}
 	headers = s.feed.Writer.Headers(headers)
 	if s.stageTask.task.sorts(s.feed) {
-		s.buf = s.stageTask.appendTurn(s.buf[:0], at, min(at, s.floor()))
+		s.buf = s.stageTask.appendTurn(s.buf[:0], s.feed, at, min(at, s.floor()))
 		s.headers = append(append(s.headers[:0], headers...), producer.Header{Key: turnHeader, Value: s.buf})
 		headers = s.headers
 	}
@@ -48,22 +43,6 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 	r := producer.Record{Topic: s.feed.Topic, Key: key, Value: value, Headers: headers, Timestamp: time.UnixMilli(at)}
 	s.stageTask.Write(r.To(partition))
 	s.addToBlock(at)
-}
-
-func (s *Shuffle) addToBlock(at int64) {
-	now := s.stageTask.task.now
-	if s.records == 0 {
-		s.lowest = at
-		s.blockBegan = now
-	}
-	s.records++
-	s.lowest = min(s.lowest, at)
-
-	if s.records >= largeBlock || (s.records >= smallBlock && now-s.blockBegan >= slowestMarks) {
-		s.promise = min(s.lowest, now) - s.stageTask.task.layout.Plan.Grace
-		s.records = 0
-		s.unmarked = true
-	}
 }
 
 // floor returns the event time below which no result is held back, by an upstream task or by a timer or window.
@@ -125,12 +104,13 @@ func (s *Shuffle) freshen(now int64) {
 
 // mark writes a mark if one is due. The operators of the stage task must have fired all that is due.
 func (s *Shuffle) mark(now int64) {
+	s.endShortBlock(now)
 	if s.nextMark(now) > now {
 		return
 	}
 	t := s.stageTask.task
 	m := mark{task: t.Number}
-	m.Time = min(s.promise, s.lowest, s.floor())
+	m.Time = min(s.promise, s.lowest, s.floor(), s.inputs.earliestQueued())
 	m.CaughtUp = min(s.inputs.caughtUp(), now)
 	t.Responds = t.Responds || s.wanted() <= m.CaughtUp
 	if s.reader != nil {

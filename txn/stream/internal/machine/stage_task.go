@@ -102,7 +102,7 @@ func (st *StageTask) Shuffle(n *Node) *Shuffle {
 	}
 	return Once(st, f, func() *Shuffle {
 		return &Shuffle{stageTask: st, feed: f, partitions: l.Topics[f.Topic].Partitions,
-			inputs: st.inputsOf(l.Plan.above(n)), promise: -1}
+			inputs: st.inputsOf(l.Plan.above(n)), promise: -1, lowest: never}
 	})
 }
 

@@ -29,6 +29,9 @@ func (st *StageTask) findGroups() {
 	if len(all.inputs) > 0 {
 		st.groups = append(st.groups, all)
 	}
+	for _, g := range st.groups {
+		g.merge.Prompt = !slices.ContainsFunc(g.inputs, func(in *Input) bool { return !in.feed.converges })
+	}
 }
 
 // take processes the earliest record that need not wait. It reports whether there was one, or marks may have moved.

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
@@ -17,7 +18,7 @@ import (
 const turnHeader = "__stream.turn"
 
 // appendTurn appends the header's value for a result of the current item.
-func (st *StageTask) appendTurn(b []byte, time, floor int64) []byte {
+func (st *StageTask) appendTurn(b []byte, to *Feed, time, floor int64) []byte {
 	entered, timestamp := st.task.now, time
 	var undated, origin int64
 	if in := st.current.input; in != nil { // so each later stage waits for the same records, and not for more
@@ -26,7 +27,9 @@ func (st *StageTask) appendTurn(b []byte, time, floor int64) []byte {
 		if in.head().undated {
 			undated = 1
 		}
-		if len(st.schedules) == 0 { // the result of a timer must keep its place among those of records
+		// The changes of one row must share an origin. If timers or several partitions cause them, that is zero.
+		hasManyCauses := len(st.schedules) > 0 || (to.mixesInputs && st.task.layout.Plan.Grace == 0)
+		if !hasManyCauses {
 			origin = in.origin()
 		}
 	}
@@ -54,6 +57,50 @@ func (in *Input) origin() int64 {
 // hasNoPredecessor reports whether only its time orders a record. Records without a key do not share one.
 func (in *Input) hasNoPredecessor(r *consumer.Record) bool {
 	return r.Key == nil && in.feed.Writer == nil && in.task.layout.Plan.Grace > 0
+}
+
+// findOrigins decides which records must keep their order on their way through a repartition.
+func (p *Plan) findOrigins() {
+	causes := make([][]*Feed, len(p.nodes)) // by Node.ID: the feeds whose records make results of the node
+	mixed := make([]bool, len(p.nodes))
+	isInputTopic := func(f *Feed) bool { return f.Writer == nil }
+	for _, n := range p.nodes {
+		for _, parent := range n.causes() {
+			causes[n.ID] = appendNew(causes[n.ID], causes[parent.ID]...)
+			mixed[n.ID] = mixed[n.ID] || mixed[parent.ID]
+		}
+		if len(n.Stores) > 0 && len(causes[n.ID]) > 1 {
+			mixed[n.ID] = slices.ContainsFunc(causes[n.ID], isInputTopic)
+		}
+
+		f := p.reads[n.ID]
+		if f == nil {
+			continue
+		}
+		// Records with different keys may get the same one here, as the events of an outbox do. Their order would be
+		// lost if the stage sorted them first.
+		if n.Role == Rekey && f.sorted {
+			for _, from := range causes[n.ID] {
+				from.keepsOrder = isInputTopic(from) && !p.sortsForState(from)
+			}
+		}
+		f.mixesInputs = mixed[n.ID]
+		causes[n.ID], mixed[n.ID] = []*Feed{f}, false
+	}
+}
+
+// causes returns the parents whose records make results. A change of the table of a Join makes none.
+func (n *Node) causes() []*Node {
+	if n.Lookup != nil && len(n.Stores) == 0 {
+		return n.Parents[:1]
+	}
+	return n.Parents
+}
+
+// sortsForState reports whether an operator in a feed's own stage needs its records in order. Their keys then say which
+// of them belong together, and a join or a timer must not get a slow producer's record after those of other keys.
+func (p *Plan) sortsForState(f *Feed) bool {
+	return slices.ContainsFunc(p.nodes, func(n *Node) bool { return needsOrder(n) && slices.Contains(p.feeds[n.ID], f) })
 }
 
 // readTurn moves the header into the other fields. It returns false if the writer does not sort, or is no task.

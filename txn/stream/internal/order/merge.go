@@ -5,7 +5,9 @@ import "cmp"
 // Merge takes the records of some partitions in the order of their places.
 type Merge struct {
 	Partitions []*Partition // of equal places, the record of the first goes first; then that of the lowest writer
-	movedAt    int64        // how far the writers were caught up when the oldest record last went in its turn
+	// Prompt means that a record waits for no earlier one that comes after its own wait; see OverdueAfter.
+	Prompt  bool
+	movedAt int64 // how far the writers were caught up when the oldest record last went in its turn
 	// overtookAt is what movedAt was when a record last overtook an earlier one. All records that were there by then
 	// have had their wait. If each got a new one, they would go more slowly than they come.
 	overtookAt int64
@@ -24,7 +26,7 @@ func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 	switch {
 	case first == nil:
 	case next == nil:
-		next = m.admit(m.firstBefore(oldest), now)
+		next = m.overdue(oldest, now)
 		if next != nil {
 			m.overtookAt = m.movedAt
 		}
@@ -35,12 +37,26 @@ func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 	return next, next == first
 }
 
+// overdue returns the record that goes although an earlier one still waits, or nil.
+func (m *Merge) overdue(oldest *Entry, now int64) *Entry {
+	e := m.firstBefore(oldest)
+	// The oldest record has waited for all that are earlier than itself, and so for all that are earlier than e.
+	sharesWait := m.Prompt && oldest.Lead == 0 && e.Wait <= oldest.Wait
+	if sharesWait && m.admit(oldest, now) == oldest {
+		return e
+	}
+	return m.admit(e, now)
+}
+
 // firstBefore returns the earliest record that the oldest one must let go first, or that one. Under steady traffic with
 // old times there is always an earlier record that is not due. So those count that are close to it in time, or have
 // come within its wait. Each of them waits for those that have come within its own.
 func (m *Merge) firstBefore(oldest *Entry) *Entry {
 	waitEnds := max(oldest.due(), m.movedAt) // in a backlog all records are long due, and have waited for the stage
 	overdueAt := waitEnds + OverdueAfter
+	if m.Prompt {
+		overdueAt = waitEnds
+	}
 	counts := func(e *Entry) bool {
 		isClose := oldest.Time-e.Time <= OverdueAfter && e.after < overdueAt-oldest.Lead
 		return isClose || e.after < waitEnds

@@ -28,6 +28,22 @@ func record(writer int32, key uint64, time, entered int64) logged {
 
 func caughtUp(writer int32, at int64) logged { return logged{writer: writer, mark: &Mark{-1, at}} }
 
+// An upstream task has held a record back that is ahead, so it has entered before its predecessor. The oldest record
+// lets it go first, but not that predecessor.
+func TestARecordKeepsItsKeysOrderWhileAnOverdueOneGoes(t *testing.T) {
+	r := newReader(t, 1, 100, record(0, 1, 10_100, 10_000), caughtUp(0, 10_030),
+		record(0, 2, 5000, 10_035), record(0, 2, 10_021, 10_000))
+	for r.read() {
+		r.merge.survey(Never / 2)
+	}
+	for r.take() {
+	}
+	r.log = append(r.log, caughtUp(0, 20_000))
+	for r.take() {
+	}
+	require.Less(t, slices.Index(r.taken, 2), slices.Index(r.taken, 3), r.taken)
+}
+
 // reader reads a log as a task does.
 type reader struct {
 	t               *testing.T

@@ -130,6 +130,20 @@ func (p *Partition) Lowest() int64 {
 	return offset
 }
 
+// Earliest returns the lowest time of the records that wait, or Never. Those without a valid time do not count.
+func (p *Partition) Earliest() int64 {
+	time := int64(Never)
+	for i := range p.queues {
+		q := &p.queues[i]
+		for _, e := range q.entries[q.head:] {
+			if !e.taken && e.own.Time >= 0 {
+				time = min(time, e.own.Time)
+			}
+		}
+	}
+	return time
+}
+
 // Blocks reports whether the last Merge.Next has waited for more of this partition.
 func (p *Partition) Blocks() bool { return p.awaited != nil }
 

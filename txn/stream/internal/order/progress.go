@@ -109,8 +109,8 @@ func NewPartition(writers, budget int, offset int64, metadata string) (p *Partit
 	p = &Partition{Awaited: Never, queues: make([]queue, writers), budget: budget}
 	for i := range p.queues {
 		first := offset + next()
-		p.queues[i] = queue{partition: p, newest: map[uint64]*Entry{}, mark: Mark{Time: -1}, processed: ranges{first},
-			upTo: first, end: first}
+		p.queues[i] = queue{partition: p, writer: i, newest: map[uint64]*Entry{}, mark: Mark{Time: -1},
+			processed: ranges{first}, upTo: first, end: first}
 	}
 	for i := 0; i < writers && len(b) > 0; i++ {
 		r := &p.queues[i].processed

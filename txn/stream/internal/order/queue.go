@@ -45,8 +45,7 @@ type Entry struct {
 	mark     Mark   // the writer's last one before it
 	after    int64  // Partition.caughtUp when it was added
 	from     int64  // the offset after the writer's previous record
-	follower *Entry // the next record of its key, if that waits for this one
-	follows  bool   // it is a follower, and so not in queue.sorted
+	follower *Entry // the next record of its key. That enters queue.sorted when this one is taken
 	taken    bool
 }
 
@@ -74,6 +73,7 @@ type Mark struct {
 // queue has the records of one writer in one partition.
 type queue struct {
 	partition *Partition
+	writer    int
 	entries   []*Entry // by offset, from the first that is not committed
 	head      int      // the index of the first entry that waits
 	sorted    []*Entry // those that wait and follow no other, in the order in which they go
@@ -101,8 +101,7 @@ func (q *queue) enlist(e *Entry) {
 
 	previous := q.newest[e.Key]
 	q.newest[e.Key] = e
-	e.follows = previous != nil && (previous.follows || e.isBefore(previous.Place))
-	if e.follows {
+	if previous != nil {
 		previous.follower = e
 	} else {
 		q.insertSorted(e)
@@ -184,7 +183,6 @@ func (q *queue) take(e *Entry) {
 		delete(q.newest, e.Key)
 	}
 	if next := e.follower; next != nil {
-		next.follows = false
 		q.insertSorted(next)
 	}
 }
@@ -229,7 +227,16 @@ func (q *queue) mayPrecede(e *Entry) bool {
 	case e.queue == q && e.Wait == 0: // only a late record could, and a transaction may be open in the partition
 		return false
 	}
-	return q.mark.Time <= e.Time && q.mark.CaughtUp < e.due()
+	return !q.hasPromisedAfter(e) && q.mark.CaughtUp < e.due()
+}
+
+// hasPromisedAfter reports whether the writer's later records go after an entry. A bulk load has thousands of records with
+// the very time of the promise. Of those, the lowest writer's go first, unless they have timestamps that decide.
+func (q *queue) hasPromisedAfter(e *Entry) bool {
+	if q.mark.Time != e.Time {
+		return q.mark.Time > e.Time
+	}
+	return e.Timestamp == e.Time && q.partition == e.queue.partition && q.writer >= e.queue.writer
 }
 
 // isFull reports whether the queue holds its share of the memory, so that nothing waits for more of it.
