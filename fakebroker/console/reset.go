@@ -18,7 +18,8 @@ import (
 type plan struct {
 	Rows []move `json:"rows"`
 	loss.Reset
-	Blocked string `json:"blocked,omitempty"` // why it cannot be executed now
+	Blocked string   `json:"blocked,omitempty"` // why it cannot be executed now
+	Notes   []string `json:"notes,omitempty"`   // about a stream application
 }
 
 type move struct {
@@ -75,7 +76,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 		return nil, badRequest("the group has no offset for partition %s of %s", cmp.Or(partition, "0"), cmp.Or(topic, "any topic"))
 	}
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
-	p := &plan{Reset: loss.OfReset(planned)}
+	p := &plan{Reset: loss.OfReset(planned), Notes: loss.OfStreamReset(v.ctx(), v.c.admin, planned)}
 	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
 		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
 	} else if err != nil {

@@ -57,6 +57,7 @@ func TestAnUnwindingHandlerCommitsNothing(t *testing.T) {
 			})
 			require.ErrorContains(t, c.run(app).failure(t), "has panicked")
 		}
+		require.Len(t, c.log.Lines(`at="the record at offset 0 of in-0"`), 3)
 		app, counts := counter()
 		c.runFor(app, time.Second)
 		require.EqualValues(t, 1, c.count(counts, "k"))

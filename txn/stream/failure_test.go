@@ -161,7 +161,8 @@ func TestOtherFailuresEndRunAndNameTheRecord(t *testing.T) {
 				c.send("in", "k", v)
 			}
 			err := c.run(app).failure(t)
-			require.EqualError(t, err, want)
+			require.EqualError(t, err, want+". To skip only this record, stop all instances and run "+
+				"'ottla groups reset-offsets app --topic in:0 --to-offset 2 --execute'")
 			require.ErrorIs(t, err, boom)
 			require.Empty(t, app.Status())
 

@@ -38,6 +38,7 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 	// Values keep the formats of their changelogs, so the task in the middle need not decode them.
 	rowsOfA, rowsOfB := a.formats, b.formats
 	asked, requests := foreignTopic[F](app, label, a.node, name+"-requests", rowsOfA.value.Format.Name)
+	requests.Shape += rowsOfA.value.Format.Shape()
 	paired := app.add(label, requests, b.node)
 	paired.Lookup = b.node
 	pairs := app.addStore(paired, name+"-pairs", foreign.PairStore())
@@ -45,6 +46,7 @@ func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F
 	pairs.Formats = rowsOfB.key.Format.Name + ", " + rowsOfA.value.Format.Name
 	answered, responses := foreignTopic[K](app, label, paired, name+"-responses",
 		rowsOfA.value.Format.Name+" and "+rowsOfB.value.Format.Name)
+	responses.Shape += rowsOfA.value.Format.Shape() + rowsOfB.value.Format.Shape()
 	out := newTable[K, R](app, name, label, responses)
 	versions := app.addStore(out.node, name+"-versions", foreign.VersionStore())
 	versions.Keys = out.store.Keys

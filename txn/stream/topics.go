@@ -45,7 +45,11 @@ func (f *topicFormat) describe(n *machine.Node, role machine.Role) {
 	n.KeyFormat = f.key.ID
 	n.Formats = f.String()
 	n.Keys = f.key
-	n.Problem = f.check(role != machine.Source && role != machine.Sink)
+	isInternal := role != machine.Source && role != machine.Sink
+	if isInternal {
+		n.Shape = f.key.Shape() + ", " + f.value.Shape()
+	}
+	n.Problem = f.check(isInternal)
 	n.Reframed.Key = n.Reframed.Key || f.key.Custom || role == machine.Rekey
 	n.Reframed.Value = n.Reframed.Value || f.value.Custom
 }

@@ -170,3 +170,56 @@ func TestStreamsResetTakesAnApplicationThatHasStoppedInABacklog(t *testing.T) {
 	succeeds(t, "streams", "reset", "shop", "--yes")
 	require.Equal(t, before, k.topicNames(t))
 }
+
+func TestStreamsResetNamesTheInputsThatHaveLostRecords(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1))
+	k.send(t, "in", time.Now(), "book")
+	_, stop := k.count(t, "shop", "counts", "in", "out")
+	stop()
+	_, _, errs := typed(t, "", "streams", "reset", "shop")
+	require.NotContains(t, errs, "warning")
+
+	succeeds(t, "topics", "delete-records", "in", "--all", "--yes")
+	_, _, errs = typed(t, "", "streams", "reset", "shop")
+	require.Contains(t, errs, `warning: the inputs ["in"] no longer begin at offset 0`)
+}
+
+func TestTheCommandInAStreamsErrorSkipsOneRecordAndOtherResetsWarn(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("in", 1), fakebroker.Topic("rows", 1))
+	p, err := producer.New(k.cl)
+	require.NoError(t, err)
+	defer p.Close()
+	begin := time.Now().Add(-time.Minute)
+	for _, n := range []int{3, 1, 2, 4} { // so 1 is processed, 2 fails, and 3 still waits at offset 0
+		_, err := p.Send(t.Context(), producer.Record{Topic: "in", Key: fmt.Append(nil, n), Value: fmt.Append(nil, n),
+			Timestamp: begin.Add(time.Duration(n) * time.Second)})
+		require.NoError(t, err)
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var seen []string
+	app := stream.New("shop", stream.CommitEvery(time.Millisecond))
+	joined := stream.Join(stream.From[string, string](app, "in"), stream.From[string, string](app, "rows").Table("rows"),
+		func(v string, _ *string) (string, bool) { return v, true })
+	stream.Map(joined, func(r stream.Record[string, string], _ func(string)) error {
+		if r.Value == "2" {
+			return errors.New("bad")
+		}
+		if seen = append(seen, r.Value); r.Value == "4" {
+			stop()
+		}
+		return nil
+	})
+	_, command, _ := strings.Cut(app.Run(ctx, k.cl).Error(), "'ottla ")
+
+	_, _, errs := typed(t, "", "groups", "reset-offsets", "shop", "--topic", "in", "--to-latest")
+	require.Contains(t, errs, "warning: the stream application has processed some records of in-0 after offset 0")
+	code, _, errs := typed(t, "", strings.Fields(strings.TrimSuffix(command, "'"))...)
+	require.Zero(t, code, errs)
+	require.Contains(t, errs, "at offset 2 of in-0. It will skip only that record")
+	require.NotContains(t, errs, "warning")
+
+	require.ErrorIs(t, app.Run(ctx, k.cl), context.Canceled)
+	require.Equal(t, []string{"1", "3", "4"}, seen)
+}

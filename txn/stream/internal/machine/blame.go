@@ -119,6 +119,8 @@ func (t *Task) Blame(refusal error) *Failure {
 	if t.last.label != "" {
 		f.Err = fmt.Errorf("%s, at its time %s: %w", t.last.label, timeText(id.offset), f.cause)
 		f.cause = f.Err
+	} else {
+		f.Record = Position{&id.TopicPartition, id.offset}
 	}
 
 	switch earlier := t.poison[id]; {

@@ -36,7 +36,7 @@ func FuzzMark(f *testing.F) {
 }
 
 func FuzzTurn(f *testing.F) {
-	good := (&StageTask{task: &Task{Number: 2, now: 9}}).appendTurn(nil, 5, 3)
+	good := (&StageTask{task: &Task{Number: 2, now: 9}}).appendTurn(nil, nil, 5, 3)
 	released := good[:4]
 	for _, b := range [][]byte{good, released, good[:1], {6, 0, 0, 0}, nil} {
 		f.Add(b)

@@ -57,6 +57,8 @@ type Failure struct {
 	// Postponed means that nothing is wrong with the item. It is delivered again after an abort; see
 	// Schedule.FireBefore.
 	Postponed bool
+	// Record is the record that has failed. Its offset is -1 if that was a row, or no item.
+	Record Position
 	Fate
 
 	cause      error // Err without the name of the item
@@ -100,7 +102,7 @@ func (st *StageTask) Fail(err error) {
 	if err == nil || st.failure != nil {
 		return
 	}
-	f := &Failure{Err: err, Clean: st.task.effects() == st.effectsBefore, cause: err}
+	f := &Failure{Err: err, Clean: st.task.effects() == st.effectsBefore, Record: st.Source(), cause: err}
 	f.Attempts, st.task.succeeds = st.current.attempts, false
 	st.failure = f
 	switch {

@@ -58,6 +58,9 @@ type Input struct {
 	// Last stable offsets: an old one, for as long as records are below it, and the newest.
 	oldEnd, newEnd watermark
 
+	failed int64   // the offset of a record that has ended Run, or -1; see skip.go
+	skips  []int64 // the offsets of the records that an operator has asked to leave out
+
 	marks *marks // nil unless the feed has them
 }
 

@@ -21,7 +21,8 @@ import (
 //	=read/TOPIC/PARTITION,ID,OFFSET[,1]          an input; with 1, records above the offset are processed
 //	=gone/STORE/KIND,ID,COUNT,ROUND,NUMBERS...   a store that this version of the program does not have
 //
-// The first release ignores notes, and drops them. Notes that do not fit are left out. So any note may be missing.
+// skip.go, load_first.go and contents.go have more. A release ignores the notes that it does not know, and drops them.
+// Notes that do not fit are left out. So any note may be missing.
 const (
 	planNote = "plan"
 	turnNote = "turn/"
@@ -41,17 +42,23 @@ func shortID(id wire.UUID) int64 {
 	return int64(crc32.ChecksumIEEE(id[:])) + 1
 }
 
-func readNoteOf(tp client.TopicPartition) string {
-	return readNote + tp.Topic + "/" + strconv.Itoa(int(tp.Partition))
+// noteOf returns the name of a note about a partition.
+func noteOf(kind string, tp client.TopicPartition) string {
+	return kind + tp.Topic + "/" + strconv.Itoa(int(tp.Partition))
 }
 
+func appendNote(b []byte, name string, numbers []int64) []byte {
+	b = append(append(b, " ="...), name...)
+	for _, n := range numbers {
+		b = strconv.AppendInt(append(b, ','), n, 10)
+	}
+	return b
+}
+
+// appendNotes adds the notes that fit, the most important first.
 func (t *Task) appendNotes(b []byte) []byte {
 	note := func(name string, numbers ...int64) {
-		longer := append(append(b, " ="...), name...)
-		for _, n := range numbers {
-			longer = strconv.AppendInt(append(longer, ','), n, 10)
-		}
-		if len(longer) <= maxMetadata {
+		if longer := appendNote(b, name, numbers); len(longer) <= maxMetadata {
 			b = longer
 		}
 	}
@@ -70,13 +77,22 @@ func (t *Task) appendNotes(b []byte) []byte {
 	for _, in := range t.Inputs {
 		id, offset := shortID(t.layout.Topics[in.Topic].ID), in.unprocessed().Offset
 		if scattered, _ := in.queues.Metadata(offset); scattered != "" {
-			note(readNoteOf(in.TopicPartition), id, offset, 1)
+			note(noteOf(readNote, in.TopicPartition), id, offset, 1)
 		} else if offset >= 0 {
-			note(readNoteOf(in.TopicPartition), id, offset)
+			note(noteOf(readNote, in.TopicPartition), id, offset)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.gone)) {
 		note(name, t.gone[name]...)
+	}
+
+	for _, in := range t.Inputs {
+		in.noteFailures(note)
+	}
+	for _, f := range t.layout.Plan.Inputs {
+		if f.Writer != nil {
+			note(typeNote+f.Topic, f.contents...)
+		}
 	}
 	return b
 }
@@ -124,6 +140,18 @@ func (m Metadata) goneStores(p *Plan) map[string][]int64 {
 
 func (p *Plan) hasStore(name string) bool {
 	return slices.ContainsFunc(p.Stores, func(s *Store) bool { return s.Name == name })
+}
+
+// FormerStores returns the names of the stores that the commit has, or remembers from an earlier version.
+func (m Metadata) FormerStores() []string {
+	names := slices.Collect(maps.Keys(m.Stores))
+	for note := range m.notes {
+		if rest, ok := strings.CutPrefix(note, goneNote); ok {
+			name, _, _ := strings.Cut(rest, "/")
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // numbersOf returns the last numbers of a store, also from before a version of the program that lacked it.
@@ -183,7 +211,7 @@ func (s Shortfall) Check(id wire.UUID, start int64) error {
 // input that was replaced is new, and is read from its start.
 func (l *Layout) Recover(task int32, committed Offsets, m Metadata) (recovered []client.TopicPartition, err error) {
 	for _, tp := range l.Partitions(task)[1:] {
-		note := m.notes[readNoteOf(tp)]
+		note := m.notes[noteOf(readNote, tp)]
 		if _, has := committed[tp]; has || len(note) < 2 {
 			continue
 		}

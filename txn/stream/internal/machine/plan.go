@@ -32,6 +32,7 @@ type Node struct {
 	KeyFormat string // of Topic; see format.Format.ID
 	Formats   string // of Topic, for people
 	Keys      Keys   // of Topic
+	Shape     string // of the keys and values of Topic; see format.Format.Shape
 	// Problem is a mistake that matters only if Topic is used.
 	Problem error
 	// Reframed says whether the bytes of keys and values may differ in their framing from those that an input had.
@@ -116,6 +117,8 @@ type Feed struct {
 	dated      bool // a reader has EventTime
 	dropsNulls bool // see findUnusedNulls
 
+	contents []int64 // the numbers of its typeNote
+
 	keepsOrder  bool // without Grace, no record overtakes another of its partition; see findOrigins
 	mixesInputs bool // it gets the changes of rows that several inputs change, an input topic among them
 	converges   bool // its order changes only the results on the way, and no final row; see keepsDisorder
@@ -143,6 +146,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findOrder()
 	p.findOrigins()
 	p.findUnusedNulls()
+	p.findContents()
 	return p, p.check()
 }
 

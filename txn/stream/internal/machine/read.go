@@ -103,6 +103,9 @@ func (in *Input) findFront() bool {
 		if r.Offset < in.read.Offset && !in.startOver(r.Offset) {
 			return false
 		}
+		if slices.Contains(in.skips, r.Offset) {
+			continue
+		}
 		if in.feed.Writer != nil && IsMark(r) && in.readMark(r) {
 			continue
 		}

@@ -1,6 +1,10 @@
 package machine
 
-import "github.com/ottla-kafka/ottla/client"
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/client"
+)
 
 // Position is the place of a record in an input. The zero value is none.
 type Position struct {
@@ -14,6 +18,12 @@ func (p Position) Place() (client.TopicPartition, int64) {
 		return client.TopicPartition{}, -1
 	}
 	return *p.partition, p.offset
+}
+
+// String names the record, never its content.
+func (p Position) String() string {
+	tp, offset := p.Place()
+	return fmt.Sprintf("the record at offset %d of %s", offset, tp)
 }
 
 // Source returns the position of the current item. A row that is due has none.

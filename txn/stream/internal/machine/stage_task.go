@@ -30,7 +30,8 @@ type StageTask struct {
 	firing        postponement // of the outermost FireBefore that may postpone the item; its key is not a copy
 	outermost     int64        // counts the items that are not within another
 	current       item
-	effectsBefore int64 // of the task, when the outermost item began
+	decoding      Position // the record that a decoder has, which may be no item yet
+	effectsBefore int64    // of the task, when the outermost item began
 	failure       *Failure
 }
 
@@ -196,19 +197,22 @@ func (st *StageTask) decode(in *Input, r *consumer.Record) {
 		defer func() {
 			if v := recover(); v != nil {
 				in.headErr = panicError(v)
+				st.decoding = Position{}
 			}
 		}()
 	}
 
 	in.headTime = -1
+	st.decoding = Position{&in.TopicPartition, r.Offset}
 	for _, reader := range in.readers {
 		var time int64
 		time, in.headErr = reader.Decode(r)
 		if in.headErr != nil {
-			return
+			break
 		}
 		in.headTime = max(in.headTime, time)
 	}
+	st.decoding = Position{}
 }
 
 // process passes the head of an input to the operators, and removes it unless it fails.

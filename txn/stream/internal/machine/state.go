@@ -76,9 +76,7 @@ func NewState(l *Layout, task int32, disk Disk, now int64) *State {
 	return s
 }
 
-func (t *Table) prefix() string {
-	return string(binary.BigEndian.AppendUint32([]byte(t.Topic+"\x00"), uint32(t.Partition)))
-}
+func (t *Table) prefix() string { return prefixOnDisk(t.TopicPartition) }
 
 func (s *State) load(t *Table) (ok bool) {
 	if s.disk != nil {
@@ -93,19 +91,18 @@ func (s *State) load(t *Table) (ok bool) {
 }
 
 // Stale says why a table cannot be continued from its position, or returns "".
-func (s *State) Stale(t *Table, now int64) string {
-	switch topic := s.layout.Topics[t.Topic]; {
-	case t.position == 0 && t.count == 0:
-	case t.topicID != topic.ID:
+func (s *State) Stale(t *Table, now int64) string { return t.stale(s.layout.Topics[t.Topic], now) }
+
+func (c extent) stale(topic Topic, now int64) string {
+	switch {
+	case c.position == 0 && c.count == 0: // an empty copy lacks nothing that the changelog has lost
+	case c.topicID != topic.ID:
 		return "the changelog was deleted and created again"
-	case now-t.syncedAt > topic.DeleteRetention:
+	case now-c.syncedAt > topic.DeleteRetention:
 		return "it is older than delete.retention.ms, so it may have missed tombstones"
 	}
 	return ""
 }
-
-// clearBatch is how many rows Clear deletes from the disk at once.
-const clearBatch = 10_000
 
 // Clear empties a table. No transaction may be open.
 func (s *State) Clear(t *Table, now int64) {
@@ -114,18 +111,12 @@ func (s *State) Clear(t *Table, now int64) {
 	t.index.forgetFloors()
 	t.extent = extent{topicID: s.layout.Topics[t.Topic].ID, syncedAt: now, newest: -1}
 	t.saved = t.extent
-	// The position is the first key. So after a crash in between, the next start clears the rest.
-	for from := t.prefix(); s.disk != nil && s.err == nil; {
-		batch := map[string][]byte{}
-		s.fail(s.disk.Scan([]byte(from), []byte(t.prefix()+"\xff"), func(key, _ []byte) bool {
-			from = string(key)
-			batch[from] = nil
-			return len(batch) < clearBatch
-		}))
-		if len(batch) == 0 {
+	for c := CopyOn(s.disk, t.TopicPartition); s.disk != nil && s.err == nil; {
+		done, err := c.DeleteSome()
+		s.fail(err)
+		if done {
 			return
 		}
-		s.fail(s.disk.Apply(batch))
 	}
 }
 

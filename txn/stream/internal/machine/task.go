@@ -142,6 +142,7 @@ func (t *Task) newInput(tp client.TopicPartition, f *Feed, committed Offsets) (*
 	}
 	in.committed = in.read.Offset
 	in.received = in.read.Offset
+	in.recallFailures()
 	if t.layout.marked(f) {
 		in.marks = &marks{wanted: make([]int64, t.layout.Tasks), limit: -1, goal: -1}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// checkConsistency compares a restored task with what its last commit depended on. It recovers lost offsets, and fails
-// if rows or repartitioned records are lost.
+// checkConsistency compares a restored task with what its last commit depended on. It follows offsets that were moved,
+// recovers lost ones, and fails if rows or repartitioned records are lost.
 func (w *worker) checkConsistency(ctx context.Context, t *task, m machine.Metadata) error {
 	for _, short := range t.state.Shortfalls(m) {
 		var topics map[string]admin.Topic
@@ -28,6 +28,9 @@ func (w *worker) checkConsistency(ctx context.Context, t *task, m machine.Metada
 		}
 	}
 
+	for _, text := range w.layout.FollowResets(t.number, t.committed, m) {
+		w.log.Warn("kafka streams: "+text, "task", t.number)
+	}
 	recovered, err := w.layout.Recover(t.number, t.committed, m)
 	if len(recovered) > 0 {
 		w.warn(0, "the group has lost offsets, and the task goes on from those in its last commit. To "+

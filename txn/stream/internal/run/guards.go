@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,8 @@ import (
 // checkHistory fails if a change of the program would strand state, or records in a repartition topic.
 func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, offsets []admin.GroupOffset) error {
 	last, names := map[string]machine.Saved{}, laidOut(plan)
-	var left []consumer.Assignment
+	var commits []machine.Metadata
+	var left []string
 	for _, o := range offsets {
 		switch {
 		case o.Topic == plan.TasksTopic():
@@ -26,22 +28,23 @@ func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, of
 				return fmt.Errorf("task %d: %w", o.Partition, err)
 			}
 			maps.Copy(last, m.Stores)
-		case isLeft(plan, o.Topic):
-			left = append(left, consumer.Assignment{TopicPartition: o.TopicPartition, Start: consumer.AtOffset(o.Offset)})
+			commits = append(commits, m)
+		case isLeft(plan, o.Topic) && !slices.Contains(left, o.Topic):
+			left = append(left, o.Topic)
 		}
 	}
 
+	if err := checkContents(ctx, cl, plan, offsets, commits); err != nil {
+		return err
+	}
 	if len(last) == 0 && len(left) == 0 {
 		return nil
 	}
 	for store := range last {
 		names = append(names, machine.ChangelogOf(plan.App, store))
 	}
-	for _, a := range left {
-		names = append(names, a.Topic)
-	}
 
-	found, err := describe(ctx, admin.New(cl), names...)
+	found, err := describe(ctx, admin.New(cl), append(names, left...)...)
 	if err != nil {
 		return err
 	}
@@ -52,16 +55,91 @@ func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, of
 			"when no older instance runs", "application", plan.App, "topics", unused)
 	}
 
-	left = slices.DeleteFunc(left, func(a consumer.Assignment) bool { return !exists(a.Topic) })
-	err = peek(ctx, cl, left, func(r *consumer.Record) bool {
-		if !machine.IsMark(r) {
-			errs = append(errs, fmt.Errorf("the program no longer reads the repartition topic %q, which has unprocessed "+
-				"records from offset %d of partition %d. Use the old name, or let the old version process them first. To drop "+
-				"them, delete the topic", r.Topic, r.Offset, r.Partition))
+	for _, topic := range left {
+		if exists(topic) {
+			errs = append(errs, checkLeft(ctx, cl, plan, topic, offsets, commits))
 		}
-		return machine.IsMark(r)
+	}
+	return errors.Join(errs...)
+}
+
+// checkLeft fails if the program still needs the records of a repartition topic that it no longer reads.
+func checkLeft(ctx context.Context, cl *client.Client, plan *machine.Plan, topic string, offsets []admin.GroupOffset,
+	commits []machine.Metadata) error {
+	r, err := firstUnprocessed(ctx, cl, topic, offsets)
+	if r == nil {
+		return err
+	}
+
+	isNew := func(f *machine.Feed) bool { return f.Writer != nil && len(assignmentsOf(f.Topic, offsets)) == 0 }
+	mayBeRenamed := slices.ContainsFunc(plan.Inputs, isNew)
+	needsThem := func(m machine.Metadata) bool {
+		inputs := m.Inputs() // the first release names none
+		hasRead := len(inputs) == 0 || slices.Contains(inputs, topic)
+		return hasRead && (mayBeRenamed || !plan.HasRemovedBranch(topic, m))
+	}
+	if len(commits) == 0 || slices.ContainsFunc(commits, needsThem) {
+		return fmt.Errorf("the program no longer reads the repartition topic %q, which has unprocessed records from "+
+			"offset %d of partition %d. Use the old name, or pause the producers until the old version has processed "+
+			"them. To drop them, delete the topic", r.Topic, r.Offset, r.Partition)
+	}
+
+	cl.Logger().Warn("kafka streams: the program no longer reads this repartition topic, so its last records stay "+
+		"unprocessed. Delete it when no older instance runs", "application", plan.App, "topic", topic)
+	return nil
+}
+
+// checkContents warns if the program may read records of a repartition topic that another version has made differently,
+// or may write such records for it.
+func checkContents(ctx context.Context, cl *client.Client, plan *machine.Plan, offsets []admin.GroupOffset,
+	commits []machine.Metadata) error {
+	for _, f := range plan.Inputs {
+		change := ""
+		for _, m := range commits {
+			change = cmp.Or(change, f.Change(m))
+		}
+		if change == "" {
+			continue
+		}
+
+		while := "the other version still runs"
+		if groups, err := admin.New(cl).DescribeGroups(ctx, plan.App); err != nil || len(groups[0].Members) == 0 {
+			r, err := firstUnprocessed(ctx, cl, f.Topic, offsets)
+			if err != nil {
+				return err
+			}
+			if r == nil {
+				continue
+			}
+			while = "it has unprocessed records"
+		}
+		cl.Logger().Warn("kafka streams: what passes a repartition topic has changed, so one version may misread the "+
+			"records of the other. Unless each can read both, pause the producers, and stop the old version when it has no lag",
+			"application", plan.App, "topic", f.Topic, "change", change, "while", while)
+	}
+	return nil
+}
+
+// assignmentsOf returns the partitions of a topic in which the group has offsets.
+func assignmentsOf(topic string, offsets []admin.GroupOffset) (list []consumer.Assignment) {
+	for _, o := range offsets {
+		if o.Topic == topic {
+			list = append(list, consumer.Assignment{TopicPartition: o.TopicPartition, Start: consumer.AtOffset(o.Offset)})
+		}
+	}
+	return list
+}
+
+// firstUnprocessed returns a record of a repartition topic that the group's offsets have not passed, or nil.
+func firstUnprocessed(ctx context.Context, cl *client.Client, topic string,
+	offsets []admin.GroupOffset) (first *consumer.Record, err error) {
+	err = peek(ctx, cl, assignmentsOf(topic, offsets), func(r *consumer.Record) bool {
+		if !machine.IsMark(r) {
+			first = r
+		}
+		return first == nil
 	})
-	return errors.Join(append(errs, err)...)
+	return first, err
 }
 
 // peekLimit limits peek. A partition without a leader must not keep the others from starting.

@@ -80,7 +80,8 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 		if !errors.Is(err, errGrown) {
 			return err
 		}
-		i.log.Info("kafka streams: restarting the workers", "reason", err)
+		i.log.Warn("kafka streams: restarting the workers. The first records of the new partitions may come too late "+
+			"for their turn", "reason", err)
 	}
 }
 
@@ -109,7 +110,9 @@ func (i *instance) run(ctx context.Context) error {
 	errs := make([]error, i.Workers)
 	others.Go(func() { stop(i.restorer.run(restoring)) }) // ends after the workers
 	others.Go(func() { stop(i.watch(running, sampled)) }) // ends with running
+	others.Go(func() { stop(i.watchPartitions(running)) })
 	others.Go(func() { i.watchSorters(running) })
+	others.Go(func() { i.sweepDisk(running) })
 	if err := i.awaitWarm(running); err != nil {
 		stop(err)
 	}
@@ -151,6 +154,27 @@ func (i *instance) watch(ctx context.Context, sampled bool) error {
 		}
 		i.trim(ctx, deleted)
 		i.checkPeers(ctx)
+	}
+	return context.Cause(ctx)
+}
+
+// Until an instance knows of a new partition, its tasks count as caught up without that partition's records. So it looks
+// for new ones each growthEvery while it processes records, and otherwise each idleGrowthEvery.
+const growthEvery, idleGrowthEvery = time.Second, 5 * time.Second
+
+// watchPartitions returns when an input has more partitions than the layout.
+func (i *instance) watchPartitions(ctx context.Context) error {
+	for checkedAt := clock(); wait.Sleep(ctx, growthEvery) == nil; {
+		if !i.statuses.hasProcessedSince(checkedAt) && clock()-checkedAt < idleGrowthEvery.Milliseconds() {
+			continue
+		}
+		checkedAt = clock()
+		found, _ := describe(ctx, i.adm, i.layout.Plan.Sources...) // watch reports what is wrong
+		for name, t := range found {
+			if err := i.checkGrowth(name, t); err != nil && t.ID == i.layout.Topics[name].ID {
+				return err
+			}
+		}
 	}
 	return context.Cause(ctx)
 }

@@ -2,7 +2,6 @@ package run
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 
 	"github.com/ottla-kafka/ottla/producer"
@@ -73,18 +72,20 @@ func isRefusal(err error) bool {
 	return tooLarge || is(errcode.InvalidRecord) || is(errcode.InvalidTimestamp)
 }
 
-// trace takes the next step to the item that a refusal is about. The caller aborts the transaction.
-func (w *worker) trace(refusal error) {
+// trace takes the next step to the item that a refusal is about. The caller aborts the transaction. If the item is
+// found and ends the application, trace returns its task and its failure.
+func (w *worker) trace(refusal error) (number int32, final *machine.Failure) {
 	w.narrow()
 	if w.items() > 1 {
-		return
+		return 0, nil
 	}
 	for _, t := range w.tasks {
 		if t.core == nil || t.core.Items == 0 {
 			continue
 		}
 		if f := t.core.Blame(refusal); !f.Diverted && !f.Retried {
-			w.fail(fmt.Errorf("task %d: %w", t.number, f))
+			return t.number, f
 		}
 	}
+	return 0, nil
 }

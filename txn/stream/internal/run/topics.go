@@ -306,9 +306,16 @@ func (i *instance) checkTopics(ctx context.Context) error {
 			i.log.Warn("kafka streams: a topic of the application does not exist any more", "topic", name)
 		case now.ID != i.layout.Topics[name].ID:
 			return fmt.Errorf("the topic %q was deleted and created again", name)
-		case int32(len(now.Partitions)) > i.layout.Topics[name].Partitions:
-			return fmt.Errorf("%w: %q has %d", errGrown, name, len(now.Partitions))
+		default:
+			err = cmp.Or(err, i.checkGrowth(name, now))
 		}
+	}
+	return err
+}
+
+func (i *instance) checkGrowth(name string, now admin.Topic) error {
+	if int32(len(now.Partitions)) > i.layout.Topics[name].Partitions {
+		return fmt.Errorf("%w: %q has %d", errGrown, name, len(now.Partitions))
 	}
 	return nil
 }

@@ -329,8 +329,11 @@ func (w *worker) writeChanges(table *machine.Table, position *atomic.Int64) (err
 // abort aborts the transaction after an error of Kafka, and pauses before the work is done again.
 func (w *worker) abort(cause error) {
 	if isRefusal(cause) && w.items() > 0 && w.ctx.Err() == nil {
-		w.trace(cause)
+		number, final := w.trace(cause)
 		w.rollBack(txn.Class(cause) != txn.Abortable)
+		if final != nil {
+			w.endWith(number, final)
+		}
 		return
 	}
 	// A broker that has aborted the transaction for its age only reports a wrong epoch.

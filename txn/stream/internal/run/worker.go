@@ -99,8 +99,7 @@ func (w *worker) loop() {
 	stopped := false
 	defer func() {
 		if !stopped {
-			w.fail(errUnwound)
-			w.undo()
+			w.unwind()
 		}
 	}()
 	for w.ctx.Err() == nil && w.err == nil {
@@ -259,7 +258,11 @@ func (w *worker) failed(t *task, f *machine.Failure) bool {
 			return true
 		}
 	default:
-		w.fail(fmt.Errorf("task %d: %w", t.number, f))
+		if !f.Clean {
+			w.undo()
+		}
+		w.endWith(t.number, f)
+		return false
 	}
 
 	if f.Clean {

@@ -49,6 +49,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		plan, planErr := c.plan(ctx, s, to)
 		if len(plan.Rows) > 0 {
 			warnOfReset(ctx, s, plan)
+			WarnOfStreamReset(ctx, s, plan)
 		}
 		executed := false
 		if c.Execute && planErr == nil {
@@ -82,6 +83,13 @@ func warnOfReset(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
 	if _, err := describeGroups(ctx, s, []string{plan.Group}); errors.Is(err, errcode.GroupIdNotFound) {
 		missing, _, _ := strings.Cut(err.Error(), "\n") // without the advice
 		s.Notef("warning: the reset creates the group: %s", missing)
+	}
+}
+
+// WarnOfStreamReset says what else a plan does, if the group is that of a stream application.
+func WarnOfStreamReset(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
+	for _, note := range loss.OfStreamReset(ctx, s.Admin, plan) {
+		s.Notef("%s", note)
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 )
 
 // reset moves the offsets of groups in topics. Without topics it moves all committed offsets.
-func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []string, heads string) error {
-	plans, err := c.plan(ctx, groups, topics)
+func (c *kafkaGroups) reset(ctx context.Context, all []admin.Group, topics []string, heads string) error {
+	plans, err := c.plan(ctx, all, topics)
 	if err != nil {
 		return err
 	}
@@ -23,6 +23,7 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 	var file strings.Builder // for --export
 	for _, plan := range plans {
 		plan.Share = c.kind == admin.ShareGroup
+		groups.WarnOfStreamReset(ctx, c.Session, plan)
 		if c.Execute {
 			if _, err := plan.Execute(ctx, c.Admin); err != nil {
 				return err

@@ -22,6 +22,7 @@ type facts struct {
 	members            int
 	topics             []string        // that are named like its changelogs and repartition topics
 	configured         map[string]bool // the topics that have the configs of a repartition topic
+	truncated          []string        // the inputs that no longer begin at offset 0
 	own                history
 	rivals             []history // of the other groups that such a topic may be named after
 }
@@ -108,8 +109,29 @@ func (f *facts) readGroup(ctx context.Context, s *cli.Session) error {
 	offsets, err := list(ctx, f.app)
 	if err == nil {
 		f.own, err = historyOf(f.app, offsets)
+		f.readStarts(ctx, s, offsets)
 	}
 	return err
+}
+
+// readStarts finds the inputs that have lost records, as to retention.
+func (f *facts) readStarts(ctx context.Context, s *cli.Session, offsets []admin.GroupOffset) {
+	var inputs []admin.TopicPartition
+	for _, o := range offsets {
+		if o.Topic != f.app+"-"+tasks && kindOf(f.app, o.Topic) != repartition {
+			inputs = append(inputs, o.TopicPartition)
+		}
+	}
+	if inputs == nil {
+		return
+	}
+
+	starts, _ := s.Admin.ListOffsets(ctx, admin.Earliest, inputs...) // an input that is offline does not stop a reset
+	for _, start := range starts {
+		if start.Offset > 0 && !slices.Contains(f.truncated, start.Topic) {
+			f.truncated = append(f.truncated, start.Topic)
+		}
+	}
 }
 
 // checkUnwritten tells the tasks topic of an application, which never gets a record, from a user's topic of that name.

@@ -47,6 +47,10 @@ func (c *resetCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		return err
 	}
 	items, err := f.plan(c.DeleteTopic, c.KeepTopic)
+	if len(f.truncated) > 0 {
+		s.Notef("warning: the inputs %q no longer begin at offset 0. The state that their deleted records have built "+
+			"cannot be built again", f.truncated)
+	}
 	if err == nil && c.Yes {
 		err = execute(ctx, s, items)
 	}

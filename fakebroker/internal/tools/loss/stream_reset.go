@@ -1,0 +1,60 @@
+package loss
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+)
+
+// OfStreamReset describes what a plan does to an application of txn/stream, beyond OfReset. Such an application may have
+// processed records above its offsets, and a reset drops their list. The manual's page streams-offsets.md has the formats.
+func OfStreamReset(ctx context.Context, adm *admin.Admin, plan admin.ResetPlan) (notes []string) {
+	if plan.Share {
+		return nil
+	}
+	offsets, _ := adm.ListGroupOffsetsNow(ctx, plan.Group) // the plan reports a group that cannot be read
+	var words []string
+	hasList := map[admin.TopicPartition]bool{}
+	for _, o := range offsets {
+		if o.Topic == plan.Group+"-tasks" {
+			words = append(words, strings.Fields(o.Metadata)...)
+		}
+		hasList[o.TopicPartition] = strings.HasPrefix(o.Metadata, "done=")
+	}
+	if words == nil {
+		return nil
+	}
+
+	for _, r := range plan.Rows {
+		failed, skipsIt := skippedRecord(words, r)
+		switch {
+		case skipsIt:
+			notes = append(notes, fmt.Sprintf("the stream application has ended at the record at offset %d of %v. It will "+
+				"skip only that record, and lose or repeat no other", failed, r.TopicPartition))
+		case hasList[r.TopicPartition] && r.Err == nil:
+			notes = append(notes, fmt.Sprintf("warning: the stream application has processed some records of %v after "+
+				"offset %d, and the reset drops their list. Those from offset %d on would count twice, and the "+
+				"unprocessed ones below it would be lost", r.TopicPartition, r.Committed, r.Offset))
+		}
+	}
+	return notes
+}
+
+// skippedRecord returns the record that has ended the application, if the application takes a row as the request to skip
+// it. words are those of the tasks' metadata.
+func skippedRecord(words []string, r admin.ResetRow) (failed int64, ok bool) {
+	for _, word := range words {
+		fields := strings.Split(word, ",") // =failed/TOPIC/PARTITION/LIST, ID, OFFSET, FAILED
+		if len(fields) < 4 || !strings.HasPrefix(word, fmt.Sprintf("=failed/%s/%d/", r.Topic, r.Partition)) {
+			continue
+		}
+		offset, _ := strconv.ParseInt(fields[2], 10, 64)
+		failed, err := strconv.ParseInt(fields[3], 10, 64)
+		isShifted := offset >= 0 && r.Offset == offset+1
+		return failed, err == nil && (isShifted || r.Offset == failed+1)
+	}
+	return 0, false
+}
