@@ -1,7 +1,9 @@
 package interop
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"runtime"
@@ -10,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -40,6 +43,8 @@ func TestStreamScenarios(t *testing.T) {
 		"a backlog of payments":    scene.backlogOfPayments,
 		"times in whole seconds":   scene.wholeSeconds,
 		"a host that is ahead":     scene.hostAhead,
+		"a row with two inputs":    scene.rowWithTwoInputs,
+		"a skipped record":         scene.skippedRecord,
 		"keys of another spelling": scene.otherSpelling,
 		"an input that grows":      scene.grownInput,
 		"a tombstone of yesterday": scene.oldTombstone,
@@ -186,6 +191,72 @@ func (s scene) backlogOfPayments() {
 		stream.Process(stream.KeyBy(in, "orders", id).Merge(payments), "unpaid", remind).To(s.topic("out"))
 	}, stream.Workers(2)), len(want))
 	requireSameLines(s.t, "reminders", want, s.lines(s.t, "out"))
+}
+
+// rowWithTwoInputs makes each address just before its order, with a producer that lingers. The copy behind the
+// repartition must end with the address.
+func (s scene) rowWithTwoInputs() {
+	const orders = 100
+	app := s.app(func(app *stream.App, in textStream) {
+		addresses := stream.From[string, string](app, s.topic("rows")).Table("addresses")
+		both := stream.JoinTables(in.Table("orders"), addresses, "both", func(order, address *string) (string, bool) {
+			if order == nil || address == nil {
+				return *cmp.Or(order, address) + " alone", true
+			}
+			return *order + " joined", true
+		})
+		id := func(v string) string { return strings.Fields(v)[0] }
+		stream.KeyBy(both.Changes(), "id", id).Table("copy").Changes().To(s.topic("out"))
+	})
+	quick, err := producer.New(s.cl, producer.Linger(0))
+	require.NoError(s.t, err)
+	defer quick.Close()
+	slow, err := producer.New(s.cl, producer.Linger(100*time.Millisecond))
+	require.NoError(s.t, err)
+	defer slow.Close()
+
+	sent := false
+	require.NoError(s.t, s.runUntil(app, func() bool {
+		for i := 0; i < orders && !sent && app.Ready(); i++ {
+			r := textAt(fmt.Sprint(i), fmt.Sprint(i), time.Now())
+			r.Topic = s.topic("rows")
+			require.NoError(s.t, slow.Submit(s.t.Context(), r, nil))
+			r.Topic, r.Timestamp = s.topic("in"), r.Timestamp.Add(2*time.Millisecond)
+			require.NoError(s.t, quick.Submit(s.t.Context(), r, nil))
+			time.Sleep(20 * time.Millisecond)
+			sent = i == orders-1
+		}
+		return len(s.lines(s.t, "out")) == 2*orders
+	}))
+
+	last := map[string]string{}
+	s.each(s.t, "out", func(r consumer.Record) { last[string(r.Key)] = string(r.Value) })
+	for id, row := range last {
+		assert.Equal(s.t, id+" joined", row)
+	}
+}
+
+// skippedRecord follows the advice of the error. The first record still waits when the second one fails.
+func (s scene) skippedRecord() {
+	at := time.Now().Add(-time.Minute)
+	s.send("in", textAt("c", "last", at.Add(2*time.Second)).To(0), textAt("b", "bad", at.Add(time.Second)).To(0),
+		textAt("a", "first", at).To(0))
+	app := s.app(func(app *stream.App, in textStream) {
+		rows := stream.From[string, string](app, s.topic("rows")).Table("rows")
+		joined := stream.Join(in, rows, func(v string, _ *string) (string, bool) { return v, true })
+		stream.Map(joined, func(r textRecord, emit func(string)) error {
+			if r.Value == "bad" {
+				return errors.New("bad")
+			}
+			emit(r.Value)
+			return nil
+		}).To(s.topic("out"))
+	})
+	s.requireRefusal(app, ":0 --to-offset 2 --execute")
+	_, err := admin.New(s.cl).ResetGroupOffsets(s.t.Context(), s.name, admin.AtOffset(2), admin.TopicPartition{Topic: s.topic("in")})
+	require.NoError(s.t, err)
+	s.runFor(app, 2)
+	requireSameLines(s.t, "results", []string{"a first", "c last"}, s.lines(s.t, "out"))
 }
 
 func (s scene) wholeSeconds() {

@@ -115,7 +115,7 @@ func (a *App) Status() (list []Status) {
 }
 
 // Ready reports whether Run has joined the group, and has restored its tasks. It may have none. In a rolling upgrade,
-// stop an old process only when the new one is ready.
+// stop an old process only when the new one is ready, so make it part of the readiness probe.
 func (a *App) Ready() bool { return a.statuses.Ready() }
 
 // add adds a node to the graph.

@@ -155,7 +155,8 @@ func Warm() Option { return func(c *config) { c.run.Warm = true } }
 // module txn/stream/pebblestore has a Store. Close it after Run has returned.
 //
 // A copy on disk is discarded and read again if it is older than its changelog's delete.retention.ms (one day), or if
-// the changelog was replaced.
+// the changelog was replaced. Such copies of tasks that have moved are deleted within an hour. So are the stores that
+// the program no longer has, once their changelogs are deleted.
 func OnDisk(s Store) Option {
 	return func(c *config) {
 		c.check(s != nil, "OnDisk: the Store is nil")

@@ -22,6 +22,7 @@ var ErrNotHere = run.ErrNotHere
 //
 // With Warm, it finds any key; the rows of other processes lag by one transaction. Otherwise the error matches
 // ErrNotHere for a key that another process may have. So it does before Run, after it, and during a restore.
+// While the brokers are away, Get may wait for them, and then fails in that way, also with Warm. A View keeps answering.
 //
 // State in memory is read by its worker, between two batches of records. ctx limits that wait. So do not call Get from
 // a function of the App, which would wait for itself: use Join.
