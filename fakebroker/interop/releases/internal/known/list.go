@@ -25,55 +25,6 @@ var Regressions = []Regression{{
 	Measure: "seconds to load a table", AtMost: 5,
 	Needs: "reader.version=3",
 }, {
-	Cause:   "two changes of a row with two inputs swap places behind a repartition",
-	Release: "v0.2.0", Area: "streams", Seed: 1807,
-	Only:    "orders-per-customer=1,in0.lag=820ms,step1=JoinTables,step4=Table",
-	Measure: "rows that do not fit their parent table", AtMost: 0,
-}, {
-	Cause:   "a backlog swaps the records of one partition that meets another input",
-	Release: "v0.2.0", Area: "streams", Seed: 1348,
-	Only: "gap=48ms,orders-per-customer=1,input=backlog,backlog=4m10s,step3=Merge,in3.skew=10ms," +
-		"step4=Process,step4.key=state",
-	Measure: "wrong results", AtMost: 0,
-}, {
-	Cause:   "behind a slow function, no results come until a block of records is full",
-	Release: "v0.2.0", Area: "streams", Seed: 10,
-	Only:    "input=backlog,step1=Map,step1.takes=51ms,step4=Process",
-	Measure: "seconds until the first result", AtMost: 2.5,
-	Needs: "step?.takes=*",
-}, {
-	Cause:   "blocks also hold results back without a slow function",
-	Release: "v0.2.0", Area: "streams", Seed: 343,
-	Only:    "events=225,related=0.07,gap=450ms,step2=JoinForeign,in2.delay=1.4s",
-	Measure: "seconds of the median delay", AtMost: 1,
-}, {
-	Cause:   "skipping a bad record by its offset loses or repeats good ones",
-	Release: "v0.2.0", Area: "streams", Seed: 1154,
-	Only:    "bad=true,events=340,in0.delay=76ms,step2=Join,slow-broker=260ms",
-	Measure: "good records lost or repeated at a skip", AtMost: 0,
-}, {
-	Cause:   "with one wrong clock, live records of one partition overtake each other behind a repartition",
-	Release: "v0.2.0", Area: "streams", Seed: 169,
-	Only: "events-per-order=1,orders-per-customer=8,live=1.2s,in0.skew=290ms,step3=Fold," +
-		"step3.key=order,step4=Table,step4.key=customer",
-	Measure: "wrong final rows", AtMost: 0,
-}, {
-	Cause:   "other records overtake those of a slow producer, which then miss timers and joins",
-	Release: "v0.2.0", Area: "streams", Seed: 331,
-	Only:    "events-per-order=5,live=3.9s,in0.key=nothing,in0.delay=530ms,step3=Timeout,step3.length=140ms",
-	Measure: "lost results", AtMost: 0,
-}, {
-	Cause:   "with EventTime, records of equal times have another order",
-	Release: "v0.2.0", Area: "streams", Seed: 347,
-	Only:    "event-time=true,live=3.1s,step3=JoinForeign,in3.lag=1.8s,step4=Process,incident1=kill",
-	Measure: "lost results", AtMost: 2,
-}, {
-	Cause:   "with a slow clock before a join, more records come too late to be sorted; the root is unknown",
-	Release: "v0.2.0", Area: "streams", Seed: 876,
-	Only: "gap=50ms,events-per-order=3,orders-per-customer=3,in0.key=customer,in0.lag=5ms," +
-		"in0.skew=160ms,step2=Join,in2.key=producer",
-	Measure: "lost results", AtMost: 8,
-}, {
 	Cause:  "a broker that slows down gradually leaves the window small, and records expire",
 	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 69,
 	Only:    "records=600,kilobytes=1000,slow=3.2s,slow.later=true,slow.rise=2.4s",
@@ -109,6 +60,32 @@ var Regressions = []Regression{{
 	Only:    "keys=3,oldKafka=true,recipe=true,recipe.kind=addPartitions",
 	Measure: "seconds of the longest delay", AtMost: 60,
 }, {
+	Cause:  "two changes of a row with two inputs swap places behind a repartition",
+	Mended: true, Release: "v0.2.0", Area: "streams", Seed: 1807,
+	Only:    "orders-per-customer=1,in0.lag=820ms,step1=JoinTables,step4=Table",
+	Measure: "rows that do not fit their parent table", AtMost: 0,
+}, {
+	Cause:  "a backlog swaps the records of one partition that meets another input",
+	Mended: true, Release: "v0.2.0", Area: "streams", Seed: 1348,
+	Only: "gap=48ms,orders-per-customer=1,input=backlog,backlog=4m10s,step3=Merge,in3.skew=10ms," +
+		"step4=Process,step4.key=state",
+	Measure: "wrong results", AtMost: 0,
+}, {
+	Cause:  "behind a slow function, no results come until a block of records is full",
+	Mended: true, Release: "v0.2.0", Area: "streams", Seed: 10,
+	Only:    "input=backlog,step1=Map,step1.takes=51ms,step4=Process",
+	Measure: "seconds until the first result", AtMost: 2.5,
+}, {
+	Cause:  "the results of a foreign-key join wait for a producer that is steadily slow",
+	Mended: true, Release: "v0.2.0", Area: "streams", Seed: 343,
+	Only:    "events=225,related=0.07,gap=450ms,step2=JoinForeign,in2.delay=1.4s",
+	Measure: "seconds of the median delay", AtMost: 1,
+}, {
+	Cause:  "skipping a bad record by its offset loses or repeats good ones",
+	Mended: true, Release: "v0.2.0", Area: "streams", Seed: 1154,
+	Only:    "bad=true,events=340,in0.delay=76ms,step2=Join,slow-broker=260ms",
+	Measure: "good records lost or repeated at a skip", AtMost: 0,
+}, {
 	Cause:  "behind a slow function, a join meets its table in the wrong order",
 	Mended: true, Release: "v0.3.0", Area: "streams", Seed: 53,
 	Only:    "in0.delay=150ms,step2=Map,step2.takes=42ms,step3=Join",
@@ -134,6 +111,8 @@ var Regressions = []Regression{{
 
 var consumers = []string{"consumer", "typed", "producer"} // the area producer has the pipes
 
+var streamResults = []string{"lost results", "wrong results", "wrong final rows"}
+
 // Prices are in the order of upgrading.md.
 var Prices = []Price{{
 	Name:      "members send extra heartbeats",
@@ -154,6 +133,15 @@ var Prices = []Price{{
 	Upgrading: "count or limit lookups",
 	Areas:     consumers,
 	Measures:  []string{"lookups of metadata and coordinators"},
+}, {
+	Name: "in a backlog, a partition keeps its order on its way to a new key",
+	Reason: "A slow clock and a slow producer leave the same log, so only one of them can be right. The order of the " +
+		"partition is what a live run gives. Seed 1348 shows the gain, and with a delay in place of its skew the loss.",
+	Release:   "v0.3.0",
+	Upgrading: "merge a stream's inputs before `KeyBy`",
+	Areas:     []string{"streams"},
+	Measures:  streamResults,
+	Remedy:    "grace=1s",
 }, {
 	Name:      "OutageAfter is deprecated",
 	Reason:    "It infers an outage, and its successor is a plain limit. The option still works.",
@@ -230,11 +218,30 @@ var Prices = []Price{{
 	Areas:     consumers,
 	Measures:  []string{"lookups of metadata and coordinators"},
 }, {
-	Name:      "streams write their time marks more often",
-	Reason:    "Results behind a repartition come up to a second sooner. Both releases promise to wait only 200 ms.",
+	Name: "streams write their time marks more often",
+	Reason: "Results behind a repartition come up to a second sooner. Both releases promise to wait only 200 ms. " +
+		"A later record is sorted only in part, which can be worse than not at all, as in seed 331.",
 	Release:   "v0.2.0",
 	Upgrading: "run a stream with a repartition",
 	Areas:     []string{"streams"},
-	Measures:  []string{"lost results", "wrong results", "wrong final rows"},
+	Measures:  streamResults,
 	Remedy:    "grace=1s",
+}, {
+	Name: "streams sort the keys of one partition by their timestamps",
+	Reason: "A slow clock and a slow producer leave the same log, so only one of them can be right. Seeds 169 and 876 " +
+		"show the loss, and with a delay in place of their skew the gain.",
+	Release:   "v0.2.0",
+	Upgrading: "run a stream whose producers' clocks differ",
+	Areas:     []string{"streams"},
+	Measures:  streamResults,
+	Remedy:    "in0.skew=0s,in1.skew=0s,in2.skew=0s,in3.skew=0s,in4.skew=0s",
+}, {
+	Name: "timestamps decide between equal event times",
+	Reason: "With times in whole seconds, nothing else gives the true order. Only a Join takes its table first. " +
+		"Seed 347 shows the loss, where a table's records are written late.",
+	Release:   "v0.2.0",
+	Upgrading: "run a stream with `EventTime`",
+	Areas:     []string{"streams"},
+	Measures:  streamResults,
+	Remedy:    "event-time=false",
 }}
