@@ -15,7 +15,12 @@ import (
 const typeNote = "type/"
 
 // The indexes of its numbers.
-const typeHash, typeBefore, typeAfter, typeStores = 0, 1, 2, 3
+const (
+	typeHash = iota
+	typeBefore
+	typeAfter
+	typeStores
+)
 
 func hashOf(text string) int64 { return int64(crc32.ChecksumIEEE([]byte(text))) }
 
