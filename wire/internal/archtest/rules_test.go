@@ -125,7 +125,7 @@ var treeTokens = map[string]int{
 	"groupmember":         37210,
 	"producer":            49740,
 	"txn":                 49960,
-	"txn/stream":          95910,
+	"txn/stream":          98500,
 	"wire":                61810,
 }
 
