@@ -11,7 +11,7 @@
 //     driver rolls the State back, and makes a new Task from the committed offsets.
 //   - A Disk has only committed rows, together with the changelog offsets that they stand for.
 //   - An operator's time never passes a record that an upstream task has yet to write; see marks.go.
-//   - State gets its records in an order that no task's speed changes; see package order, and read.go.
+//   - State gets its records in an order that no task's speed changes; see package order, and queues.go.
 //
 // The manual's page streams-formats.md has the formats of the internal topics.
 package machine

@@ -17,7 +17,7 @@ type Reader interface {
 }
 
 // Input is a partition that a task reads. A record is first in fetched. If the input is merged with others or sorted,
-// it then waits in queues; see read.go.
+// it then waits in queues; see queues.go.
 type Input struct {
 	client.TopicPartition
 	Gaps Gaps

@@ -21,7 +21,7 @@ import (
 //	=read/TOPIC/PARTITION,ID,OFFSET[,1]          an input; with 1, records above the offset are processed
 //	=gone/STORE/KIND,ID,COUNT,ROUND,NUMBERS...   a store that this version of the program does not have
 //
-// skip.go, load_first.go and contents.go have more. A release ignores the notes that it does not know, and drops them.
+// skip.go, first_load.go and contents.go have more. A release ignores the notes that it does not know, and drops them.
 // Notes that do not fit are left out. So any note may be missing.
 const (
 	planNote = "plan"
