@@ -54,6 +54,7 @@ func (s *Shuffle) endShortBlock(now int64) {
 	s.unmarked = s.unmarked || s.promise > before
 }
 
+// endBlock promises the lowest time of the block, less Grace, and begins the next one.
 func (s *Shuffle) endBlock(now int64) {
 	s.promise = min(s.lowest, now) - s.stageTask.task.layout.Plan.Grace
 	s.lowest = never

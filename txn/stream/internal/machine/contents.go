@@ -37,7 +37,8 @@ func (p *Plan) findContents() {
 			switch {
 			case len(n.Stores) > 0 && p.follows(f.Writer, isIt, isBehindState):
 				f.contents = append(f.contents, hashOf(n.Stores[0].Name))
-			case len(n.Stores) > 0 || n.Role != Operator:
+			case len(n.Stores) > 0 || n.Role != Operator: // only operators without state can move
+				continue
 			case p.follows(f.Writer, isIt, nil):
 				f.contents[typeAfter]++
 			case p.follows(n, func(other *Node) bool { return other == f.Writer }, nil):

@@ -18,7 +18,7 @@ func (st *StageTask) noteOrder(in *Input, g *group) {
 	}
 	// The rows of a first load are meant to go before older records, and Versioned keeps the rows that those need.
 	remember := st.load.inputs == nil && !in.feed.versioned
-	var log any
+	var log any // within a partition of an input topic, a key has the same order in every run
 	if in.feed.Writer == nil {
 		log = in
 	}
@@ -46,11 +46,12 @@ func (st *StageTask) OutOfOrder() {
 	}
 
 	c.Records++
-	switch {
-	case c.First != "":
-	case in == nil:
+	if c.First != "" { // the warning names only one
+		return
+	}
+	if in == nil {
 		c.First = fmt.Sprint("a result of a timer or window of ", st)
-	default:
+	} else {
 		c.First = fmt.Sprint(in.head(), ", with the time ", timeText(in.headTime))
 	}
 }

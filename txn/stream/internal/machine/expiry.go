@@ -4,7 +4,8 @@ package machine
 // needs no changelog. A nil Expiry does nothing.
 type Expiry struct{ schedule *Schedule }
 
-// Expiry returns that of a store, or nil. expire deletes a row, unless it fails.
+// Expiry schedules the deletion of a store's old rows. It returns nil if the store has no MaxAge.
+// expire deletes a row, unless it fails.
 func (st *StageTask) Expiry(n *Node, s *Store, expire func(key []byte, at int64)) *Expiry {
 	if s.MaxAge == 0 {
 		return nil
@@ -34,6 +35,7 @@ func (s *Store) Expired(since, now int64) bool { return s.MaxAge > 0 && since+s.
 // cannot read the extent, and restores the copy.
 const agedMark = "a"
 
+// extentMark returns what follows the extent of the store's copies on disk.
 func (s *Store) extentMark() string {
 	if s.MaxAge > 0 {
 		return agedMark

@@ -57,6 +57,7 @@ func (t *Task) loadedNotes() (notes []string) {
 // holds reports whether an input waits for the load.
 func (l *firstLoad) holds(in *Input) bool { return l.inputs != nil && !slices.Contains(l.inputs, in) }
 
+// want makes the task find out when the tables have all that was written before the load began.
 func (l *firstLoad) want() { l.inputs.want(l.since + 1) }
 
 // checkFirstLoads reports the tables that cannot be loaded before the records that look them up.

@@ -10,7 +10,7 @@ import (
 type group struct {
 	inputs inputs // those of tables first, because a row goes before a record with the same place
 	merge  order.Merge
-	latest order.Latest
+	latest order.Latest // the last place of each key, to count the records that miss their turn
 }
 
 // findGroups puts the inputs of an ordered stage task into one group, and each other input into a group of its own.
@@ -58,6 +58,7 @@ func (st *StageTask) take(now int64) bool {
 // nextOf reads the inputs of a group until it knows the one whose record goes next. It returns nil if that must wait.
 func (st *StageTask) nextOf(g *group, now int64) *Input {
 	merged := len(g.inputs) > 1
+	// readMore reads beyond the usual share of memory, for a queue that the merge waits for.
 	readMore := func(in *Input) bool {
 		if !in.queues.Blocks() || in.seekForWriter() {
 			return false
@@ -74,7 +75,7 @@ func (st *StageTask) nextOf(g *group, now int64) *Input {
 			if st.load.holds(in) {
 				continue
 			}
-			if in.next != nil {
+			if in.next != nil { // its record bypasses the queues
 				return in
 			}
 

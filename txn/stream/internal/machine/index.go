@@ -27,6 +27,7 @@ type floor struct {
 	exact bool  // key is the section's first
 }
 
+// forgetFloors makes the next search begin at the start of each section, after rows may have come back.
 func (x *index) forgetFloors() {
 	for section := range x.floors {
 		x.floors[section] = floor{key: string(rune(section))}

@@ -20,48 +20,54 @@ type Reader interface {
 // it then waits in queues; see queues.go.
 type Input struct {
 	client.TopicPartition
-	Gaps Gaps
-
 	task    *Task
 	feed    *Feed
-	readers []Reader
+	readers []Reader // one for each operator that reads the feed
+
+	// Fetch.
 
 	fetched        []batch
-	records, bytes int // in fetched
-	items          int // of Task.Items
-	kept           kept
-	hasBacklog     bool // the stage task has last left records in fetched
-
-	queues *order.Partition
-	read   consumer.Position // after the records that have left fetched; the offset is -1 if unknown
-	seeks  bool              // see Seek
-
-	front    front        // the first record of fetched
-	next     *order.Entry // the record to process next, of queues or of front; nil if there is none
-	headTime int64        // the event time of the record that the readers have
-	headErr  error        // why that cannot be decoded
-
-	valueAt   int64 // see isUndated
-	isPresent bool  // see isFuture
-
-	committed int64  // -1 if the group has no offset
-	metadata  string // of the offset at which the task has started
-	received  int64  // all records below this offset were fetched
-
-	latest        watermark // the newest high watermark
-	target        watermark // the one that read is to reach. Under load, read never reaches the newest
-	readAt        int64     // all records that were written before this time have left fetched
-	wanted        int64     // the earliest time at which the task needs to be caught up; see Task.Plan
-	lastFetchedAt int64     // when the last record for the operators was fetched
-	stuck         standstill
-
-	// Last stable offsets: an old one, for as long as records are below it, and the newest.
+	records, bytes int   // in fetched. Beyond a limit, the driver pauses the partition
+	received       int64 // all records below this offset were fetched
+	lastFetchedAt  int64 // when the last record for the operators was fetched; it tells a quiet input
+	seeks          bool  // the consumer must continue at read, because a full queue has passed over records
+	// Last stable offsets: an old one, for as long as records are below it, and the newest. They say when records have entered.
 	oldEnd, newEnd watermark
+	// Gaps is where fetches have skipped offsets of a joined table, whose old rows may be lost to compaction.
+	Gaps Gaps
 
-	failed int64   // the offset of a record that has ended Run, or -1; see skip.go
-	skips  []int64 // the offsets of the records that an operator has asked to leave out
+	// Queue.
 
-	marks *marks // nil unless the feed has them
+	front      front // the first record of fetched, without its turn
+	queues     *order.Partition
+	read       consumer.Position // after the records that have left fetched; the offset is -1 if unknown
+	hasBacklog bool              // the stage task has last left records in fetched, so it may not have seen all marks
+	skips      []int64           // the offsets of the records that an operator has asked to leave out
+
+	// Wait.
+
+	latest watermark  // the newest high watermark
+	target watermark  // the one that read is to reach. Under load, read never reaches the newest
+	readAt int64      // all records that were written before this time have left fetched
+	marks  *marks     // what the writers have promised and requested; nil if the feed has no marks
+	wanted int64      // the earliest time at which the task needs the input to be caught up, or never
+	stuck  standstill // since when it has been wanted without progress, for a warning
+
+	// Process.
+
+	next      *order.Entry // the head: an entry of queues, or that of front; nil if there is none
+	headTime  int64        // the event time of the record that the readers have last decoded
+	headErr   error        // why that cannot be decoded
+	valueAt   int64        // the timestamp of the last record with a value. Tombstones soon after it move no time
+	isPresent bool         // some record was less than a day ahead of the clock, so one that is further ahead is wrong
+
+	// Commit and abort.
+
+	committed int64  // the group's offset; -1 if it has none
+	metadata  string // of the offset at which the task has started
+	items     int    // how many of Task.Items are its records, for the search for a refused one
+	failed    int64  // the offset of a record that has ended Run, or -1. Commits note it until they have passed it
+	kept      kept   // what the open transaction has taken, so that an abort needs no fetch
 }
 
 // watermark is an end of the partition at a time.
@@ -114,6 +120,7 @@ func (in *Input) EndsAt(offset, at int64) {
 	}
 }
 
+// count adds records to the size of fetched.
 func (in *Input) count(records []consumer.Record) {
 	in.records += len(records)
 	for i := range records {
@@ -121,7 +128,7 @@ func (in *Input) count(records []consumer.Record) {
 	}
 }
 
-// Full reports whether the partition should be paused.
+// Full reports whether fetched is at its limit, so that the driver should pause the partition.
 func (in *Input) Full() bool { return in.records >= maxFetchedRecords || in.bytes >= maxFetchedBytes }
 
 // Received records the consumer's position. It also passes transaction markers and aborted records.
@@ -169,6 +176,7 @@ func (in *Input) advance() {
 		in.read = consumer.Position{Offset: in.received, Epoch: -1}
 	}
 
+	// All that was written before a watermark was requested lies below it.
 	before := in.readAt
 	if in.read.Offset >= in.target.offset {
 		in.readAt = max(in.readAt, in.target.at)
@@ -199,7 +207,7 @@ func (in *Input) moved() bool { return in.unprocessed().Offset != in.committed |
 // head returns the record that is processed next.
 func (in *Input) head() *record { return in.next.Record.(*record) }
 
-// pop removes the head.
+// pop removes the head, which is processed. Its writer's later marks may count from now on.
 func (in *Input) pop() {
 	if in.queues.Draining {
 		in.kept.wholeQueues = false // put back, such records would be sorted
@@ -214,7 +222,7 @@ func (in *Input) pop() {
 // firstFetched returns the first record of fetched.
 func (in *Input) firstFetched() *consumer.Record { return &in.fetched[0].records[0] }
 
-// dequeue removes the first record of fetched.
+// dequeue removes the first record of fetched, which is now queued, processed or of no use.
 func (in *Input) dequeue() {
 	r := in.firstFetched()
 	size := len(r.Key) + len(r.Value)
@@ -245,6 +253,7 @@ func (in *Input) caughtUp() int64 {
 // inputs are those from which the records of a node come.
 type inputs []*Input
 
+// caughtUp returns the time at which all of them are caught up.
 func (list inputs) caughtUp() int64 {
 	at := int64(never)
 	for _, in := range list {

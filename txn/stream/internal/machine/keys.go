@@ -38,7 +38,8 @@ func (p *Plan) Routes() (list []Route) {
 func (p *Plan) KeysAt(set []*Feed) Keys {
 	for _, r := range p.Routes() {
 		switch {
-		case r.Feed.joined[0] != set[0]:
+		case r.Feed.joined[0] != set[0]: // the store of other feeds
+			continue
 		case r.Feed.Writer != nil:
 			return r.Feed.Keys()
 		default:

@@ -40,6 +40,7 @@ func (l *Layout) markEvery() int64 {
 	return max(min(tasks*tasks*1000/400, slowestMarks), l.Plan.CommitEvery)
 }
 
+// mark is the content of a mark.
 type mark struct {
 	task int32
 	order.Mark
@@ -51,6 +52,7 @@ func IsMark(r *consumer.Record) bool {
 	return r.Key == nil && len(r.Headers) == 1 && r.Headers[0].Key == markHeader
 }
 
+// record encodes the mark for a repartition topic.
 func (m mark) record(topic string) producer.Record {
 	b := binary.BigEndian.AppendUint32([]byte{markVersion}, uint32(m.task))
 	b = AppendNumbers(b, m.Time, m.CaughtUp, m.wanted, m.Time)
@@ -110,7 +112,7 @@ func (in *Input) settleMarks() {
 	m.caughtUp = never
 	for task := range m.wanted {
 		settled, _ := in.queues.Marks(task)
-		if settled.CaughtUp >= m.goalAt {
+		if settled.CaughtUp >= m.goalAt { // a quiet task has an old time, but can send nothing below the goal
 			settled.Time = max(settled.Time, m.goal)
 		}
 		limit = min(limit, settled.Time)

@@ -86,6 +86,7 @@ func ParseMetadata(text string) (Metadata, error) {
 	return m, nil
 }
 
+// metadata returns the text to commit with the offset of the tasks topic.
 func (t *Task) metadata() string {
 	b := []byte(t.metadataVersion())
 	for _, s := range t.layout.Plan.Stores {
@@ -109,7 +110,8 @@ func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool
 		switch saved, known := last[s.Name]; {
 		case !known && !exists(s.Topic):
 			added = append(added, s.Name)
-		case !known:
+		case !known: // it has come back, or is that of Kafka Streams
+			continue
 		case saved.Kind != s.Kind && exists(s.Topic):
 			errs.addf("the store %q has rows of kind %s, and this program needs %s. To begin with empty state, "+
 				"stop all instances and delete the topic %q", s.Name, saved.Kind, s.Kind, s.Topic)

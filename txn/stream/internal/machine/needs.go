@@ -51,10 +51,11 @@ func (t *Task) Plan(now int64) Needs {
 		switch {
 		case in.wanted > now:
 			needs.Wake = min(needs.Wake, in.wanted)
-		case in.marks != nil || len(in.fetched) > 0:
+		case in.marks != nil || len(in.fetched) > 0: // marks or records must come or go first, and wake the task
+			continue
 		case in.latest.at < in.wanted:
 			needs.Confirm = append(needs.Confirm, in.TopicPartition)
-		default:
+		default: // the watermark is known, and only a transaction marker or a fetch lies before it
 			needs.Wake = min(needs.Wake, now+positionEvery)
 		}
 	}
@@ -82,6 +83,8 @@ func (s *Shuffle) passWishesOn() {
 	}
 }
 
+// want notes when the inputs must be caught up: for a first load, for the next timer, and for the operators' times to
+// reach the highest record.
 func (st *StageTask) want(now int64) {
 	st.load.want()
 	for _, s := range st.schedules {
@@ -109,7 +112,7 @@ func (p *Plan) ChosenDelay() int64 { return p.Grace * int64(len(p.Stages)) }
 // standstill says since when an input has been waited for without any progress.
 type standstill struct{ since, progress int64 }
 
-// watch notes progress.
+// watch notes when the input has last moved, or has not been waited for. Problems reports one that stands still.
 func (in *Input) watch(now int64) {
 	progress := in.readAt + in.read.Offset // it changes whenever one of them does
 	if in.marks != nil {

@@ -196,7 +196,7 @@ func (s *State) Shortfalls(m Metadata) (list []Shortfall) {
 func (s Shortfall) Check(id wire.UUID, start int64) error {
 	cause := "the topic was deleted and created again"
 	switch {
-	case shortID(id) != s.id || s.position == 0:
+	case shortID(id) != s.id || s.position == 0: // without topic ids, only an empty changelog shows that
 	case start > 0:
 		cause = fmt.Sprintf("all below offset %d was deleted", start)
 	default:

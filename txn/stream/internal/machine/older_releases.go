@@ -37,13 +37,13 @@ func (t *Task) metadataVersion() string {
 	version := plainVersion
 	for _, in := range t.Inputs {
 		text, overtaken := in.queues.Metadata(in.unprocessed().Offset)
-		switch {
-		case text == "":
-		case overtaken || in.feed.Writer == nil:
-			return overtakenVersion
-		default:
-			version = scatteredVersion
+		if text == "" { // every release can continue a plain offset
+			continue
 		}
+		if overtaken || in.feed.Writer == nil {
+			return overtakenVersion
+		}
+		version = scatteredVersion
 	}
 	return version
 }

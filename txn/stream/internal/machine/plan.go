@@ -115,7 +115,7 @@ type Feed struct {
 	joinRows   bool // a Join looks them up
 	fillsJoin  bool // it is no repartition topic, and the rows of a Join come from it, in any stage
 	dated      bool // a reader has EventTime
-	dropsNulls bool // see findUnusedNulls
+	dropsNulls bool // it has EventTime, and all operators skip its tombstones
 
 	contents []int64 // the numbers of its typeNote
 
@@ -171,6 +171,7 @@ func (p *Plan) follows(n *Node, match, stop func(*Node) bool) bool {
 	for next := slices.Clone(p.children[n.ID]); len(next) > 0; next = next[1:] {
 		switch c := next[0]; {
 		case seen[c.ID] || (stop != nil && stop(c)):
+			continue
 		case match(c):
 			return true
 		default:
@@ -180,6 +181,8 @@ func (p *Plan) follows(n *Node, match, stop func(*Node) bool) bool {
 	return false
 }
 
+// findFeeds makes a feed of each topic that is read, and finds those of each node. A KeyBy needs a topic only if an
+// operator that needs the key follows before the next repartition.
 func (p *Plan) findFeeds() {
 	keyed := func(n *Node) bool { return n.Keyed }
 	shuffles := func(n *Node) bool { return n.Role == Repartition || n.Role == Rekey }
@@ -243,7 +246,9 @@ func (p *Plan) findStages() {
 	}
 }
 
-func stateful(n *Node) bool   { return n.Keyed || n.Timed }
+func stateful(n *Node) bool { return n.Keyed || n.Timed }
+
+// needsOrder reports whether the results of a node depend on the order of its records.
 func needsOrder(n *Node) bool { return n.Timed || (n.Keyed && !n.AnyOrder) }
 
 // keepsDisorder reports whether a record that misses its turn can leave a node with a wrong result for good.
@@ -298,6 +303,7 @@ func (p *Plan) findOrder() {
 	}
 }
 
+// writerOf returns the stage that writes a repartition topic.
 func (p *Plan) writerOf(f *Feed) *Stage { return p.above(f.Writer)[0].stage }
 
 // downstream returns a stage and all that read what it writes, directly or not.
@@ -328,6 +334,7 @@ type mistakes []error
 
 func (m *mistakes) addf(format string, args ...any) { *m = append(*m, fmt.Errorf(format, args...)) }
 
+// check reports the mistakes in the graph, such as two uses of one topic.
 func (p *Plan) check() error {
 	errs := p.checkFirstLoads()
 	owners := map[string]string{}

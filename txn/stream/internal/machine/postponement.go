@@ -41,7 +41,7 @@ func (s *Schedule) FireBefore(key []byte, time int64) {
 		st.firing = postponement{s.Table.TopicPartition, key, time}
 		fired := s.fireUpTo(key, time, st.task.env.Overdue)
 		switch {
-		case fired || st.Failed():
+		case fired || st.Failed(): // the item continues, or has ended anyway
 		case clean:
 			st.postpone(st.firing.detached())
 		default:
@@ -51,8 +51,10 @@ func (s *Schedule) FireBefore(key []byte, time int64) {
 	}
 }
 
+// isFiring reports whether timers are firing within a record that they may postpone.
 func (st *StageTask) isFiring() bool { return st.firing.table.Topic != "" }
 
+// detached returns a copy that outlasts the buffer of its key.
 func (p postponement) detached() *postponement {
 	p.key = slices.Clone(p.key)
 	return &p

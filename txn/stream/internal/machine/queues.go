@@ -15,21 +15,21 @@ import (
 //
 //	sorted   it waits in the queue of its writer, beside others
 //	alone    it cannot be sorted, but must wait for the other inputs. It is the only record in the queues
-//	direct   it waits for nothing, or cannot be decoded. It is processed from fetched
+//	bypass   it waits for nothing, or cannot be decoded. It is processed from fetched
 //
 // Before one of the last two, the queues are Draining.
 
 // record is a fetched record without its turn.
 type record struct {
 	consumer.Record
-	undated bool // see isUndated
+	undated bool // it is a tombstone without an event time, and moves no time
 }
 
 // front is the first record of Input.fetched.
 type front struct {
 	record
-	entry   order.Entry
-	writer  int32
+	entry   order.Entry // its place among the others
+	writer  int32       // from its turn; zero without one
 	hasTurn bool
 }
 
@@ -59,34 +59,38 @@ func (in *Input) openQueues(offset int64, metadata string) error {
 	return nil
 }
 
-// read moves one record from fetched to the queues, and reports whether it has. For a direct record it sets in.next.
-// merged means that other inputs take turns with this one.
+// read moves one record from fetched to the queues, and reports whether it has. For one that bypasses them it sets
+// in.next. merged means that other inputs take turns with this one.
 func (st *StageTask) read(in *Input, merged bool) bool {
+	// A record that cannot be sorted is at the front or in the queues. Another one might overtake it, or be overtaken.
 	if in.queues.IsDraining() {
 		return false
 	}
 	in.queues.Draining = false
-	if !in.findFront() {
+	if !in.findFront() { // fetched had only marks and processed records, or nothing
 		return false
 	}
 
 	f := &in.front
 	sorted := merged || st.task.layout.sortsAlone(in.feed)
+	// A program that does not sort writes no turn, and maybe no marks. Waiting for those would last for ever.
 	if in.feed.Writer != nil {
 		sorted = f.hasTurn && st.task.sorts(in.feed)
 	}
-	direct := !sorted && !merged
-	if !direct && in.feed.dated {
+	bypasses := !sorted && !merged
+	// With EventTime, the place of a record is in its value. One that cannot be decoded has none, and fails at once.
+	if !bypasses && in.feed.dated {
 		st.decode(in, &f.Record)
 		f.entry.Time = in.headTime
-		direct = in.headErr != nil
+		bypasses = in.headErr != nil
 	}
 
-	in.queues.Draining = direct || !sorted
+	// Only the offset can say that such a record is processed, so all records before it must be processed first.
+	in.queues.Draining = bypasses || !sorted
 	if in.queues.Draining && !in.queues.IsEmpty() {
 		return false
 	}
-	if direct {
+	if bypasses { // it stays in fetched until it is processed, which saves a copy
 		in.next = &f.entry
 		return false
 	}
@@ -142,6 +146,8 @@ func (st *StageTask) enqueue(in *Input) {
 	for _, h := range r.Headers {
 		e.Size += len(h.Key) + len(h.Value)
 	}
+
+	// Entries with the same Key keep their order. So far it is the origin from the turn, or zero.
 	e.Key ^= maphash.Bytes(keySeed, r.Key)
 	if in.hasNoPredecessor(&r.Record) {
 		e.Key = uint64(r.Offset)

@@ -32,6 +32,7 @@ func (t *Task) CountItems(counts map[Origin]int) {
 	})
 }
 
+// eachCount yields the counter of items of each input and schedule.
 func (t *Task) eachCount(f func(Origin, *int)) {
 	for _, st := range t.StageTasks {
 		for _, in := range st.inputs {
@@ -43,7 +44,7 @@ func (t *Task) eachCount(f func(Origin, *int)) {
 	}
 }
 
-// begin counts the current item.
+// begin counts the current item, and remembers it for Blame.
 func (st *StageTask) begin() {
 	t, it := st.task, st.current
 	t.Items++

@@ -13,6 +13,7 @@ type kept struct {
 	wholeQueues    bool // the queues can put back all records that the transaction has taken
 }
 
+// drop frees the batches. After an abort, their records are fetched again.
 func (k *kept) drop() { k.batches, k.whole = nil, false }
 
 // left counts a record that has left fetched.
@@ -24,7 +25,7 @@ func (k *kept) left(bytes int) {
 	}
 }
 
-// keep begins a transaction.
+// keep begins a transaction: it remembers the fetched records, which an abort may have to put back.
 func (in *Input) keep() {
 	in.kept = kept{wholeQueues: true}
 	if in.queues.IsEmpty() && !in.seeks {
@@ -39,14 +40,19 @@ func (in *Input) Inherit(old *Input) bool {
 	in.Gaps = old.Gaps
 	switch {
 	case old.kept.wholeQueues && old.queues.RollBack():
+		// All that the transaction has taken came from the queues, and is back in them. So reading continues where it
+		// was. The marks after those records count only when they are processed again.
 		in.queues = old.queues
 		in.fetched = old.fetched
 		in.read = old.read
 		in.seeks = old.seeks
 		in.settleMarks()
 	case old.kept.whole:
+		// Some records have bypassed the queues, which cannot put those back. But the queues were empty at the last
+		// commit, so the kept batches have all records from the committed offset on.
 		in.fetched = old.kept.batches
 	default:
+		// The transaction has taken more than memory keeps, or both ways at once. Going on would lose those records.
 		return false
 	}
 

@@ -48,6 +48,7 @@ type rows struct {
 	undo    []byte
 }
 
+// find returns the row of a key if it is in memory, or nil.
 func (s *rows) find(key []byte) (r *row) {
 	if s.byKey != nil {
 		return s.byKey[string(key)]
@@ -89,7 +90,7 @@ func (s *rows) get(key []byte) *row {
 	return s.insert(s.fromDisk(string(key), stored))
 }
 
-// On disk, a value begins with the row's time.
+// fromDisk decodes a row. On disk, a value begins with the row's time.
 func (s *rows) fromDisk(key string, stored []byte) *row {
 	if len(stored) >= 8 {
 		return &row{key: key, value: stored[8:], time: int64(binary.BigEndian.Uint64(stored))}
@@ -194,6 +195,7 @@ func (s *rows) rollBack() {
 	s.end()
 }
 
+// end forgets the changes of the transaction. With a disk, it frees the rows too.
 func (s *rows) end() {
 	clear(s.changes)
 	s.changes, s.undo = s.changes[:0], s.undo[:0]

@@ -25,6 +25,7 @@ func (c *Clock) Observe(time int64) int64 {
 	return time
 }
 
+// refresh moves Now toward Seen, as far as the marks of upstream tasks and the rows of earlier operators allow.
 func (c *Clock) refresh() {
 	if c.Now < c.Seen {
 		c.stageTask.highest = max(c.stageTask.highest, c.Seen)
@@ -56,10 +57,10 @@ type Schedule struct {
 	// Letter completes the dead letter of a row whose Fire has failed. r has the record's key and the row's value. It may be nil.
 	Letter func(r *consumer.Record)
 
-	key     []byte
-	items   int   // of Task.Items
-	reached int64 // StageTask.outermost when FireBefore was last called; zero if it never is
-	fired   order.Latest
+	key     []byte       // buffer for the key of the row that fires
+	items   int          // of Task.Items
+	reached int64        // StageTask.outermost when FireBefore was last called; zero if it never is
+	fired   order.Latest // the timers that have fired, to count the records that come after them
 }
 
 // wallDelay returns how long after its time a row is due by the wall clock.
@@ -84,21 +85,26 @@ func (s *Schedule) fireDue(stop func() bool) bool {
 	c, st := s.Clock, s.Clock.stageTask
 	for c.refresh(); ; {
 		upTo := s.DueUpTo()
+		// On a quiet input no record moves the time. The clock itself would not do: a backlog may cancel the row.
 		if delay, ok := s.wallDelay(); ok {
 			upTo = max(upTo, c.inputs.caughtUp()-delay)
 		}
 		first, time, ok := s.Table.index.first(s.Section, upTo)
-		if !ok {
+		if !ok { // no row is due
 			return true
 		}
+
+		// The row fires after the commit. If later operators went past its time meanwhile, its result would be late.
 		if st.Failed() || stop() {
 			st.hold = min(st.hold, time)
 			return false
 		}
+		// Only Idle has made it due. Event time must follow, or a record that comes now would open its window again.
 		if s.Idle > 0 && time > c.Now-s.Delay {
 			c.Now = max(c.Now, c.inputs.caughtUp()-s.Idle)
 			s.DueUpTo()
 		}
+
 		if s.key == nil {
 			s.key = []byte{} // an empty key is not null
 		}
@@ -107,7 +113,7 @@ func (s *Schedule) fireDue(stop func() bool) bool {
 	}
 }
 
-// FireRow fires one row now.
+// FireRow fires one row now: as an item of its own, or within the record that has made it due.
 func (s *Schedule) FireRow(key []byte, time int64) {
 	st := s.Clock.stageTask
 	outer, hold := st.current, st.hold

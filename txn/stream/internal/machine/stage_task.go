@@ -13,8 +13,8 @@ type StageTask struct {
 	inputs    inputs
 	schedules []*Schedule // upstream ones first
 	shuffles  []*Shuffle  // those that send marks
-	built     map[any]any
-	ordered   bool // an input waits for older records of the others
+	built     map[any]any // the operators; see Once
+	ordered   bool        // an input waits for older records of the others
 
 	highest int64 // the highest event time so far
 	// hold is an event time that no clock may pass, because an operator has yet to send results from then on.
@@ -22,17 +22,17 @@ type StageTask struct {
 
 	onTimeAt int64 // when the last record entered the application that was not ahead of the clock; see isStray
 
-	groups []*group
-	load   firstLoad
+	groups []*group  // each input is in one
+	load   firstLoad // holds inputs back for LoadFirst
 
-	early         []item // see findEarly
-	postponed     *postponement
-	firing        postponement // of the outermost FireBefore that may postpone the item; its key is not a copy
-	outermost     int64        // counts the items that are not within another
+	early         []item        // timers that fire as items of their own, because one may have a result that is refused
+	postponed     *postponement // the timers that fire before the next record
+	firing        postponement  // of the outermost FireBefore that may postpone the item; its key is not a copy
+	outermost     int64         // counts the items that are not within another
 	current       item
 	decoding      Position // the record that a decoder has, which may be no item yet
 	effectsBefore int64    // of the task, when the outermost item began
-	failure       *Failure
+	failure       *Failure // of the current item; nil while it succeeds
 }
 
 // Once returns what build returns, and calls it only once for a key.
@@ -107,6 +107,7 @@ func (st *StageTask) Shuffle(n *Node) *Shuffle {
 	})
 }
 
+// inputsOf returns the stage task's partitions of some feeds.
 func (st *StageTask) inputsOf(feeds []*Feed) (list inputs) {
 	for _, f := range feeds {
 		for _, in := range st.inputs {
@@ -139,12 +140,13 @@ func (st *StageTask) Step(now int64) (more bool, failure *Failure) {
 			return false, &Failure{Err: err}
 		}
 		failure, st.failure = st.failure, nil
-		if failure != nil && failure.Postponed && failure.Clean {
+		if failure != nil && failure.Postponed && failure.Clean { // its timers fire after the commit
 			return true, nil
 		}
 		if failure != nil && failure.Clean {
 			st.task.forgetLast()
 		}
+		// A clean item that is diverted needs no abort: the next round writes its dead letter.
 		if failure == nil || !failure.Diverted || !failure.Clean {
 			return more, failure
 		}
@@ -165,6 +167,8 @@ func (st *StageTask) guarded(now int64) (more bool) {
 	return st.work(now)
 }
 
+// work takes items until one fails, the Env wants to commit, or all wait. Rows that are due go before the next record.
+// Marks are written last, when no row is due, so that they promise nothing that a timer would break.
 func (st *StageTask) work(now int64) (more bool) {
 	for st.firePostponed() && st.fireDue() {
 		more = st.task.yield()
@@ -181,6 +185,7 @@ func (st *StageTask) work(now int64) (more bool) {
 	return true
 }
 
+// fireDue fires the due rows of all operators, upstream ones first. It returns false if it has stopped early.
 func (st *StageTask) fireDue() bool {
 	st.hold = never
 	for _, s := range st.schedules {
@@ -191,7 +196,7 @@ func (st *StageTask) fireDue() bool {
 	return !st.Failed()
 }
 
-// decode gives a record to the readers of its input.
+// decode gives a record to the readers of its input, and sets headTime and headErr.
 func (st *StageTask) decode(in *Input, r *consumer.Record) {
 	if st.task.layout.Plan.RecoverPanics {
 		defer func() {
@@ -233,6 +238,7 @@ func (st *StageTask) process(in *Input, g *group) {
 	st.current = item{}
 }
 
+// deliver decodes the head of an input and passes it to the operators, unless it goes to the dead-letter topic.
 func (st *StageTask) deliver(in *Input, g *group) {
 	st.begin()
 	if st.divert() {

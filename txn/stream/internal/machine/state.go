@@ -76,8 +76,10 @@ func NewState(l *Layout, task int32, disk Disk, now int64) *State {
 	return s
 }
 
+// prefix returns how the table's keys begin on a Disk.
 func (t *Table) prefix() string { return prefixOnDisk(t.TopicPartition) }
 
+// load reads the extent of a table from the disk. It returns false if there is none that this program can continue.
 func (s *State) load(t *Table) (ok bool) {
 	if s.disk != nil {
 		stored, err := s.disk.Get([]byte(t.prefix() + "p"))
@@ -93,9 +95,12 @@ func (s *State) load(t *Table) (ok bool) {
 // Stale says why a table cannot be continued from its position, or returns "".
 func (s *State) Stale(t *Table, now int64) string { return t.stale(s.layout.Topics[t.Topic], now) }
 
+// stale implements State.Stale. topic is the changelog as it is now.
 func (c extent) stale(topic Topic, now int64) string {
+	if c.position == 0 && c.count == 0 { // an empty copy has no row that the changelog has lost
+		return ""
+	}
 	switch {
-	case c.position == 0 && c.count == 0: // an empty copy lacks nothing that the changelog has lost
 	case c.topicID != topic.ID:
 		return "the changelog was deleted and created again"
 	case now-c.syncedAt > topic.DeleteRetention:
@@ -188,6 +193,7 @@ func (s *State) Size() (rows, bytes int64) {
 // Err returns the first error of the disk. After one, rows may seem to be missing, and the State is of no more use.
 func (s *State) Err() error { return s.err }
 
+// fail keeps the first error of the disk, for Err.
 func (s *State) fail(err error) {
 	if s.err == nil && err != nil {
 		s.err = fmt.Errorf("the store on disk has failed: %w", err)

@@ -55,10 +55,10 @@ type Task struct {
 
 	last, beforeLast begun // of Items
 
-	shuffles []*Shuffle // those that send marks, upstream ones first
-	saved    Metadata
-	gone     map[string][]int64 // see goneStores
-	kept     map[*Store][]*int64
+	shuffles []*Shuffle          // those that send marks, upstream ones first
+	saved    Metadata            // of the commit from which it has started
+	gone     map[string][]int64  // the notes about stores that this version of the program lacks
+	kept     map[*Store][]*int64 // the operators' numbers, such as their times, which each commit saves
 
 	hasCommitted     bool  // before it was built
 	written          int64 // records
@@ -134,6 +134,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	return t, nil
 }
 
+// newInput returns an input at its committed offset.
 func (t *Task) newInput(tp client.TopicPartition, f *Feed, committed Offsets) (*Input, error) {
 	in := &Input{TopicPartition: tp, task: t, feed: f, read: consumer.Position{Offset: -1, Epoch: -1}, wanted: never}
 	if o, ok := committed[tp]; ok {
@@ -178,8 +179,10 @@ func (in *Input) Start() consumer.Where {
 	return consumer.AtPosition(in.read)
 }
 
+// yield reports whether the step must end, so that the driver can commit.
 func (t *Task) yield() bool { return t.Urgent || t.env.Yield() }
 
+// effects counts the records that were written and the rows that were changed. Only differences of it matter.
 func (t *Task) effects() int64 { return t.written + t.state.puts }
 
 // Changed reports whether the task has something to commit.

@@ -20,7 +20,7 @@
 // 12 waits until both are caught up after 14, and offset 7 says that only of B. Then 9 comes, later than its wait
 // allows. It goes next, after 10 and 11, and [Latest] counts it if one of those has its key. With A's next mark, 12 and
 // 13 go. So 12 overtakes 40, whose clock is wrong, unless they have the same key. 40 goes when no earlier record is
-// left, or when it is overdue.
+// left, or when it is overdue: see [OverdueAfter].
 //
 // # Progress
 //

@@ -23,8 +23,11 @@ func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 	oldest := m.survey(now)
 	first := m.first(anyEntry)
 	next = m.admit(first, now)
+	if first == nil { // admit has noted that all queues are awaited
+		return next, true
+	}
+
 	switch {
-	case first == nil:
 	case next == nil:
 		next = m.overdue(oldest, now)
 		if next != nil {
@@ -54,18 +57,22 @@ func (m *Merge) overdue(oldest *Entry, now int64) *Entry {
 func (m *Merge) firstBefore(oldest *Entry) *Entry {
 	waitEnds := max(oldest.due(), m.movedAt) // in a backlog all records are long due, and have waited for the stage
 	overdueAt := waitEnds + OverdueAfter
-	if m.Prompt {
+	if m.Prompt { // a record that comes after the wait spoils no final row, so the delay would gain nothing
 		overdueAt = waitEnds
 	}
 	counts := func(e *Entry) bool {
+		// A record of a producer that is a little slow counts, also if it has come after the wait. One that is an hour
+		// old does not, or a single host with a wrong clock would hold up all others for as long as it writes.
 		isClose := oldest.Time-e.Time <= OverdueAfter && e.after < overdueAt-oldest.Lead
 		return isClose || e.after < waitEnds
 	}
 	for {
 		e := cmp.Or(m.first(counts), oldest)
+		// Either all that e must wait for has been considered, or the series has gone on for too long.
 		if e.due() <= waitEnds || waitEnds >= overdueAt {
 			return e
 		}
+		// e has come later than the oldest. A still earlier record may have come within its wait, and e must not pass that.
 		waitEnds = e.due()
 	}
 }

@@ -16,7 +16,7 @@ type Copy interface {
 	Close() error
 }
 
-// Copies are those of a global table. Each call of Run loads one with its own client. It is safe for concurrent use.
+// Copies holds the loaded copies of one global table. Each call of Run loads one with its own client. It is safe for concurrent use.
 type Copies struct {
 	Topic string
 	Load  func(context.Context, *client.Client) (Copy, error)
