@@ -156,7 +156,7 @@ func TestABranchIsRemovedUnderTraffic(t *testing.T) {
 	const leftBehind = "its last records stay unprocessed"
 	old := [2]string{"by-value", "sums"}
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		stop := c.traffic()
+		defer c.traffic()()
 		processes := []*process{c.run(branches(old)), c.run(branches(old))}
 		for i := range 4 { // a rolling deployment, and then a rolling restart
 			time.Sleep(6 * time.Second)
@@ -166,7 +166,6 @@ func TestABranchIsRemovedUnderTraffic(t *testing.T) {
 			processes[i%2].stop()
 			processes[i%2] = next
 		}
-		stop()
 		require.NotEmpty(t, c.log.Lines(leftBehind))
 	})
 

@@ -24,7 +24,7 @@ type GlobalTable[K comparable, V any] struct {
 // results than a live run. Join and JoinForeign follow the times.
 //
 // The table is a consumer.Table. If the newest record of a key cannot be decoded, Run does not start, also with
-// DeadLetter. If such a record comes later, it removes its row, and the client's Health reports it.
+// DeadLetter. If such a record comes later, it removes its row, and the log warns.
 func Global[K comparable, V any](a *App, topic string) *GlobalTable[K, V] {
 	f := formatsOf[K, V](a, topic)
 	a.check(wire.ValidTopicName(topic), "Global: %q is no valid name of a topic", topic)

@@ -277,7 +277,8 @@ func TestABadRowOfAGlobalTableIsReported(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.send("customers", "ann", "bad")
 		time.Sleep(10 * time.Second)
-		require.Contains(t, fmt.Sprint(p.cl.Health(t.Context()).Problems), "cannot read it")
+		require.Contains(t, fmt.Sprint(c.warnings()), "cannot read it")
+		require.True(t, p.cl.Health(t.Context()).OK, "the other rows can be looked up")
 		require.ErrorIs(t, p.stop(), context.Canceled)
 
 		err := c.run(app).failure(t)

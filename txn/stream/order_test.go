@@ -206,6 +206,7 @@ func TestSortingBeginsAndEndsInARollingUpgrade(t *testing.T) {
 		require.Greater(t, len(c.read("out")), count-20, "records wait for marks that do not come")
 		old.stop()
 		require.Contains(t, work(20), "2")
+		require.Empty(t, c.warnings())
 		c.run(sums(stream.ArrivalOrder()))
 		work(10)
 		sorting.stop()
@@ -217,7 +218,7 @@ func TestSortingBeginsAndEndsInARollingUpgrade(t *testing.T) {
 		for _, r := range out {
 			require.Empty(t, r.Headers)
 		}
-		require.Empty(t, c.warnings())
+		require.Equal(t, c.log.Lines(tooLate), c.warnings(), "only records beside those that are not sorted miss their turn")
 	})
 }
 
