@@ -137,6 +137,12 @@ func (j *Journal) mayAdopt() bool {
 	if !j.cfg.background {
 		return true
 	}
+	select {
+	case <-j.current().begun:
+	default: // it may reach a bootstrap server, and no other broker
+		return false
+	}
+
 	j.mu.Lock()
 	gaveUp := j.gaveUp
 	j.mu.Unlock()
@@ -168,9 +174,8 @@ func (s *sender) stopWhenCutOff() {
 
 // reachesBroker reports whether a broker responds within the client's request timeout.
 func (s *sender) reachesBroker() bool {
-	ctx, cancel := context.WithCancel(s.life) // a deadline would close the connection that other requests share
+	ctx, cancel := context.WithTimeout(s.life, s.j.cfg.producer().RequestTimeout)
 	defer cancel()
-	defer time.AfterFunc(s.j.cfg.producer().RequestTimeout, cancel).Stop()
 	return s.j.kafka.reach(ctx) == nil
 }
 

@@ -185,6 +185,20 @@ func TestAPodThatIsCutOffGivesBackWhatItHasAdopted(t *testing.T) {
 	})
 }
 
+// A broker responds to the pod, but its coordinator does not.
+func TestAPodWithoutASessionAdoptsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		require.NoError(t, s.startPod(s.k, false).Close())
+		s.k.Inject(fault.InitProducerID().Hang())
+		lame, dies := s.startPod(s.k, false), s.startPod(s.k, true)
+		require.NoError(t, s.order(t.Context(), dies.Journal, NoWait()))
+		dies.abandon()
+		time.Sleep(2 * DefaultConfig().Lease)
+		require.Len(t, lame.senders(), 1)
+	})
+}
+
 // If each pod gave up after a few seconds, none would finish a transaction.
 func TestSlowBrokersGetAllRows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

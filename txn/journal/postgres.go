@@ -101,7 +101,8 @@ func (p *postgres) claim(ctx context.Context, db driver.Pool, statement string, 
 // a process that is suspended before its commit, because others wait for its lock.
 //
 // newest steps through the index, from one member's newest row of a key to the next member's. So a long backlog of one
-// key does not slow it down.
+// key does not slow it down. The subquery around $5 hides the number of keys from the planner. Otherwise it would plan
+// each call again, which costs more than the call.
 //
 // Above READ COMMITTED it does not look for older rows, and returns NULL for them. The snapshot could miss some, and
 // under SERIALIZABLE the read would conflict with the inserts of others.
@@ -111,7 +112,8 @@ WITH RECURSIVE me AS (
 	FROM ottla_journal_member WHERE name = $1::TEXT AND number = $2::INT AND generation = $3::BIGINT AND holder = $7::TEXT
 	FOR KEY SHARE),
 keys AS (
-	SELECT key::BIGINT AS key, part::INT AS part FROM unnest(string_to_array($5::TEXT, ',')) WITH ORDINALITY AS k (key, part)),
+	SELECT key::BIGINT AS key, part::INT AS part
+	FROM unnest(string_to_array((SELECT $5::TEXT), ',')) WITH ORDINALITY AS k (key, part)),
 added AS (
 	INSERT INTO ottla_journal (name, member, n, part, key, created, records)
 	SELECT $1::TEXT, $2::INT, me.n, keys.part, keys.key, ` + postgresNow + `, CASE keys.part WHEN 1 THEN $6::BYTEA END FROM me, keys),
