@@ -1,11 +1,13 @@
 package interop
 
 import (
+	"database/sql"
 	"fmt"
 	"io"
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -59,7 +61,12 @@ func (d *deployment) deploy() {
 		addr := fmt.Sprint("127.0.0.1:", reserve(d.t, 1))
 		p, err := launch(exec.Command(d.args[0], addr, d.args[1], d.args[2]))
 		require.NoError(d.t, err)
-		d.t.Cleanup(p.kill)
+		d.t.Cleanup(func() {
+			p.kill()
+			if d.t.Failed() {
+				d.t.Logf("pod %s said: %s", addr, p.log)
+			}
+		})
 		p.addr = addr
 		eventually(d.t, "the pod is ready", func() bool {
 			require.True(d.t, p.alive(), "%s", p.log)
@@ -72,6 +79,21 @@ func (d *deployment) deploy() {
 			require.NoError(d.t, old.stop(), "%s", old.log)
 		}
 	}
+}
+
+// killBetweenTransactions holds the requests back for a moment, until Kafka has completed all transactions. A single
+// node of Apache Kafka 4.4.0 that ends a transaction while it starts may write no markers for it. Its records then
+// hang, or the producer's next commit includes them.
+func (d *deployment) killBetweenTransactions(kafka *process, adm *admin.Admin, db *sql.DB) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	eventually(d.t, "the journal is empty", func() bool { return count(d.t, db, `SELECT count(*) FROM ottla_journal`) == 0 })
+	eventually(d.t, "the transactions are complete", func() bool {
+		all, err := adm.ListTransactions(d.t.Context(), admin.TransactionFilter{})
+		require.NoError(d.t, err)
+		return !slices.ContainsFunc(all, func(t admin.ListedTransaction) bool { return t.State == admin.TransactionPrepareCommit })
+	})
+	kafka.kill()
 }
 
 // examples/orders takes 50 orders a second while Apache Kafka is down, and is deployed meanwhile. The orders of a
@@ -114,7 +136,7 @@ func TestOrdersThroughAnOutage(t *testing.T) {
 	})
 
 	time.Sleep(5 * time.Second)
-	kafka.kill()
+	d.killBetweenTransactions(kafka, admin.New(cl), db)
 	over := time.Now().Add(outage)
 	time.Sleep(outage / 2)
 	d.deploy()
