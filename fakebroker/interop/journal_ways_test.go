@@ -101,7 +101,9 @@ func TestJournalSurvivesInEachWay(t *testing.T) {
 	long(t)
 	t.Parallel()
 	for way := range journalWays {
-		t.Run(way, func(t *testing.T) { workersSurvive(t, kafkaAddr, func(_ int, w job) *exec.Cmd { return inTurn(way)(w) }) })
+		t.Run(way, func(t *testing.T) {
+			workersSurvive(t, kafkaAddr, func(_ int, w job) *exec.Cmd { return inTurn(way)(w) })
+		})
 	}
 }
 
