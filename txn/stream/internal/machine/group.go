@@ -96,7 +96,7 @@ func (st *StageTask) nextOf(g *group, now int64) *Input {
 // choose makes an entry the next one of its input, and returns that.
 func (st *StageTask) choose(g *group, e *order.Entry, inTurn bool) (chosen *Input) {
 	for _, in := range g.inputs {
-		if in.TopicPartition == e.Record.(*record).TopicPartition() {
+		if in.queues.Has(e) {
 			chosen = in
 		}
 		isSorted := in.marks != nil && !in.queues.Draining && !st.load.holds(in)

@@ -108,6 +108,9 @@ func (p *Partition) Take(e *Entry) (settles bool) {
 // crowdOut notes that a record cannot wait. A time that is ahead does not make all records until then suspect.
 func (p *Partition) crowdOut(e *Entry) { p.CrowdedTo = max(p.CrowdedTo, min(e.own.Time, e.Entered)) }
 
+// Has reports whether an entry was added to this partition.
+func (p *Partition) Has(e *Entry) bool { return e.queue.partition == p }
+
 // Waits reports whether a record is queued.
 func (p *Partition) Waits() bool { return p.waiting > 0 }
 
