@@ -234,7 +234,16 @@ var Prices = []Price{{
 	Upgrading: "run a stream whose producers' clocks differ",
 	Areas:     []string{"streams"},
 	Measures:  streamResults,
-	Remedy:    "in0.skew=0s,in1.skew=0s,in2.skew=0s,in3.skew=0s,in4.skew=0s",
+	Remedy:    "in0.skew=0s,in1.skew=0s,in2.skew=0s,in3.skew=0s,in4.skew=0s,grace=2s", // sorting needs both
+}, {
+	Name: "sorted state waits for a producer that is steadily slow",
+	Reason: "It waits up to 2 s, and fewer results are then wrong. Where only derived tables follow, it does not wait. " +
+		"Seed 343 with all its choices shows the delay.",
+	Release:   "v0.2.0",
+	Upgrading: "run a stream with a repartition",
+	Areas:     []string{"streams"},
+	Measures:  []string{"seconds of the median delay"},
+	Remedy:    "in0.delay=0s,in1.delay=0s,in2.delay=0s,in3.delay=0s,in4.delay=0s",
 }, {
 	Name: "timestamps decide between equal event times",
 	Reason: "With times in whole seconds, nothing else gives the true order. Only a Join takes its table first. " +
