@@ -78,3 +78,14 @@ func TestSubmitDoesNotWaitForASlowBroker(t *testing.T) {
 		}))
 	})
 }
+
+func TestRefusedRecordsOfATransactionAreRetriedInSmallRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("out", 1))
+		time.AfterFunc(20*time.Second, k.Inject(fault.Produce().Error(errcode.NotEnoughReplicas)).Remove)
+		metrics, err := submitAll(t, k, 600, func(int) []byte { return nil })
+		require.NoError(t, err)
+		require.EqualValues(t, 600, metrics.SentRecords)
+		require.Less(t, metrics.SendRetries, int64(5000), "20 retries of all records have 12,000")
+	})
+}

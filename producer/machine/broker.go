@@ -10,6 +10,7 @@ type broker struct {
 	// inFlightBytes is the size of their batches. window limits it, unless it is zero.
 	inFlightBytes, window int
 	responses             int
+	refusing              bool // the last response has refused all its batches
 	pace                  pace
 	// preparing counts batches of its partitions that are being compressed.
 	preparing int

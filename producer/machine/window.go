@@ -19,6 +19,8 @@ func (b *broker) limit() int {
 	switch {
 	case b.window == 0:
 		return math.MaxInt32
+	case b.refusing:
+		return b.window
 	case m.closing && (b.window >= full/2 || b.pace.slowBroker):
 		return max(b.window, m.cfg.MaxInFlight*full)
 	case m.cfg.Transactional, m.closing && b.responses < probes:
@@ -27,15 +29,16 @@ func (b *broker) limit() int {
 	return b.window
 }
 
-// resize applies the window that the driver has measured with a request. A refusal does not enlarge it, because the
-// refused batches would be sent again and again in that size.
+// resize applies the window that the driver has measured with a request. A broker that refuses all batches gets no larger
+// one, because they would be sent again and again in that size.
 func (b *broker) resize(r *Request) {
 	if r.Window == 0 || b.machine.cfg.Window == 0 {
 		return
 	}
 	b.responses++
-	accepted := func(res Result) bool { return res.Code == errcode.None }
-	if r.Window < b.window || slices.ContainsFunc(r.Results, accepted) {
+	goesOn := func(res Result) bool { return res.Code == errcode.None || res.Code == errcode.ConcurrentTransactions }
+	b.refusing = r.Err == nil && !slices.ContainsFunc(r.Results, goesOn)
+	if r.Window < b.window || !b.refusing {
 		b.window = r.Window
 	}
 }
