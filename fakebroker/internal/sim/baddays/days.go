@@ -42,7 +42,8 @@ var ofApplication = []day{
 	{Day: handlerDay("registry_down", days.All, "registry"), registryDown: true},
 	{Day: days.Day{Name: "backlog", Trouble: backlog, Timeout: time.Minute}},
 	{Day: days.Day{Name: "large_records", Trouble: days.Wait, Shape: func(rec *days.Record) { rec.Size = 100_000 }}},
-	{Day: days.Day{Name: "gradual_slowdown", Trouble: slowDown, Shape: growLate, Touches: days.All}},
+	{Day: days.Day{Name: "gradual_slowdown", AtStart: true, Trouble: slowDown, Shape: growLate,
+		Timeout: 45 * time.Second}}, // a stream writes each record several times
 }
 
 // allDays returns each day without and with a deploy.
@@ -142,10 +143,10 @@ func lockHotRow(ctx context.Context, c *Cell, rec *days.Record) error {
 	return ctx.Err()
 }
 
-// slowDown raises the time of each Produce request to 1.5 s, within a minute.
+// slowDown raises the time of each Produce request to 1.5 s, within two minutes.
 func slowDown(r *days.Run) {
 	began := time.Now()
-	delay := func(fault.Point) { time.Sleep(min(time.Since(began), time.Minute) / 40) }
+	delay := func(fault.Point) { time.Sleep(min(time.Since(began), 2*time.Minute) / 80) }
 	defer r.Cluster.Inject(fault.Produce().OnArrival(delay)).Remove()
 	days.Wait(r)
 }
@@ -153,7 +154,7 @@ func slowDown(r *days.Run) {
 // growLate makes records large once the broker is slow. So no earlier burst has shown what the link carries.
 func growLate(rec *days.Record) {
 	if rec.Made > days.Length/2 {
-		rec.Size = 10_000
+		rec.Size = 50_000
 	}
 }
 
