@@ -2,6 +2,11 @@ package known
 
 // Regressions has the open ones by area, and then the mended ones.
 var Regressions = []Regression{{
+	Cause:   "while its time rises steeply, a broker that works on many requests at once looks as if they queued up",
+	Release: "v0.2.0", Area: "producer", Seed: 4198,
+	Only:    "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
+	Measure: "failed records", AtMost: 23,
+}, {
 	Cause:   "Health.OK is true for a client that reaches only its seed",
 	Release: "v0.2.0", Area: "producer", Seed: 725,
 	Only:    "fault2=true,fault2.kind=unreachable,fault2.for=2m0s,fault2.refused=true,probes=true",
@@ -44,6 +49,12 @@ var Regressions = []Regression{{
 	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 728,
 	Only:    "partitions=3,fault1=true,fault1.kind=errors,fault1.for=3m50s,kilobytes=250,deploy=true",
 	Measure: "megabytes on the link", AtMost: 8,
+}, {
+	Cause:  "a transaction retries its refused records in full requests",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 4145,
+	Only: "program=Do,partitions=3,pods=2,fault1=true,fault1.kind=errors,fault1.for=2m30s,kilobytes=221,oldKafka=true," +
+		"pods.apart=16s",
+	Measure: "megabytes on the link", AtMost: 10,
 }, {
 	Cause:  "small requests queue up at a slow broker that works on one at a time",
 	Mended: true, Release: "v0.3.0", Area: "producer", Seed: 54,
