@@ -2,6 +2,7 @@ package window
 
 import (
 	"cmp"
+	"math"
 	"time"
 )
 
@@ -46,7 +47,7 @@ type Sender struct {
 	quickest Sample
 	probed   float64 // the most bytes that they have allowed
 
-	unqueued time.Duration // the response time of a request that waits for no other, without the round trip
+	unqueued Sample        // a request that has waited for no other, without the round trip
 	age      time.Duration // for how long responses have taken longer than unqueued or quickest
 	probe    int           // the window until those two are measured again, or zero
 	doubted  Sample        // the request that has started the probe
@@ -66,12 +67,13 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 	if endsProbe {
 		s.endProbe(transfer, roundTrip)
 	}
-	if alone || endsProbe || transfer.Took < s.unqueued {
-		s.unqueued = transfer.Took
+	if alone || endsProbe || transfer.Took < s.unqueued.Took {
+		s.unqueued = Sample{Bytes: own.Bytes, Took: transfer.Took}
 	}
 
 	gain := time.Duration(timeGain)
-	if own.Bytes >= 2*s.quickest.Bytes && transfer.Took < s.quickest.Took*5/4 { // the size has made no difference
+	asLong := transfer.Took > s.quickest.Took/2 && transfer.Took < s.quickest.Took*5/4
+	if own.Bytes >= 2*s.quickest.Bytes && asLong { // the size has made no difference
 		gain *= timeGain
 	}
 	if transfer.Took < quick {
@@ -97,12 +99,13 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 // a response follows the last one sooner than a request takes, the broker works on many at once. Its time then counts
 // like the round trip.
 func (s *Sender) neededFor(own, all Sample, roundTrip, gain time.Duration) float64 {
-	busy := brokerTime
+	busy, unqueued := brokerTime, s.unqueued.Took
 	switch {
-	case own.Took < s.unqueued/3:
-		busy = max(busy, gain*s.unqueued)
-	case own.Bytes < all.Bytes:
-		busy = max(busy, 2*s.unqueued)
+	case own.Bytes < s.unqueued.Bytes/2: // a small request follows soon on any link
+	case own.Took < unqueued/3:
+		busy = max(busy, gain*unqueued)
+	case own.Took < unqueued*2/3:
+		busy = max(busy, 2*unqueued)
 	}
 	return min(all.rate()*(roundTripGain*roundTrip+busy).Seconds(), float64(gain)*float64(all.Bytes))
 }
@@ -120,11 +123,16 @@ func (s *Sender) addQuick(all, transfer Sample, roundTrip time.Duration) {
 // expire starts a probe if the window is in use, and rests on a response time that may be out of date.
 func (s *Sender) expire(own, transfer Sample, roundTrip time.Duration) {
 	slower := s.quickest.Took > 0 && transfer.Took > 2*s.quickest.Took
-	if !slower && roundTrip+transfer.Took <= (roundTrip+s.unqueued)*5/4 {
+	if !slower && roundTrip+transfer.Took <= (roundTrip+s.unqueued.Took)*5/4 {
 		s.age = min(s.age, 0)
 		return
 	}
-	s.age += own.Took
+	// A time in proportion to the size is most likely that of the link, unless the broker has slowed down by just as much.
+	if slower && math.Abs(transfer.rate()/s.quickest.rate()-1) < 0.1 {
+		s.age += own.Took / rest
+	} else {
+		s.age += own.Took
+	}
 
 	probe := fullRequest
 	if s.allowed() < fullRequest { // the link may have low bandwidth
@@ -144,7 +152,7 @@ func (s *Sender) basis(probe int) time.Duration {
 	if probe == least {
 		return s.quickest.Took
 	}
-	return s.unqueued
+	return s.unqueued.Took
 }
 
 func lifetimeOf(response time.Duration) time.Duration { return max(lifetime, timeGain*response) }

@@ -108,5 +108,5 @@ func TestALinkIsRarelyProbed(t *testing.T) {
 		}
 		w.sendFull(1)
 	}
-	require.InDelta(t, 10, probes, 3)
+	require.InDelta(t, 2, probes, 1)
 }
