@@ -2,7 +2,8 @@
 //
 // Each worker is one goroutine, with a member of the group, a transactional session and a consumer of the inputs. The
 // group assigns only the partitions of the tasks topic, and its generation fences the transactions. The restorer is one
-// goroutine of a Run. It owns all copies of state that no worker has. Run itself watches the topics.
+// goroutine of a Run. It owns all copies of state that no worker has. Other goroutines of a Run watch the topics and the
+// other instances, and sweep the disk.
 //
 // Invariants:
 //
