@@ -42,8 +42,7 @@ var ofApplication = []day{
 	{Day: handlerDay("registry_down", days.All, "registry"), registryDown: true},
 	{Day: days.Day{Name: "backlog", Trouble: backlog, Timeout: time.Minute}},
 	{Day: days.Day{Name: "large_records", Trouble: days.Wait, Shape: func(rec *days.Record) { rec.Size = 100_000 }}},
-	{Day: days.Day{Name: "gradual_slowdown", AtStart: true, Trouble: slowDown, Shape: growLate,
-		Timeout: 45 * time.Second}}, // a stream writes each record several times
+	{Day: days.Day{Name: "gradual_slowdown", AtStart: true, Trouble: slowDown, Shape: growLate}},
 }
 
 // allDays returns each day without and with a deploy.

@@ -14,6 +14,7 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"whole.lost", "loop+", "no_leader_at_start+", "with Latest, a partition starts at the end once it has a leader"},
 	{"whole.reported", "pool_share,run_share,graceful_share,table", "retention_passes+",
 		"without an offset of its own, a consumer cannot know what is deleted"},
+	{"contained", "stream+", "gradual_slowdown+", "each stage waits for the slow writes of the one before"},
 	{"whole.lost,contained", "stream+", "new_partitions+", "keys move away from their state, so a table needs a reset"},
 	{"probed.ready", "job+", "slow_broker+", "a consumer that is leaving its group cannot read"},
 
