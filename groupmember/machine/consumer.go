@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"time"
 
@@ -107,7 +108,19 @@ func (c *consumer) resolve() (want []TopicPartition, missing []wire.UUID) {
 		}
 		want = append(want, TopicPartition{Topic: name, Partition: p.partition})
 	}
+	if c.cfg.InstanceID != "" {
+		want = slices.DeleteFunc(want, c.foreign())
+	}
 	return sorted(want), missing
+}
+
+// foreign returns a function that reports whether the subscription lacks a partition's topic. A static member returns
+// to its old assignment until the coordinator has matched its new pattern.
+func (c *consumer) foreign() func(TopicPartition) bool {
+	pattern, err := regexp.Compile("^(?:" + c.regex + ")$")
+	return func(tp TopicPartition) bool {
+		return err == nil && !pattern.MatchString(tp.Topic) && !slices.Contains(c.topics, tp.Topic)
+	}
 }
 
 // name returns the name of a topic id. It caches names, so that a metadata response that lacks a topic revokes nothing.
@@ -305,7 +318,12 @@ func (c *consumer) reset() {
 	c.acknowledged = nil
 }
 
-func (c *consumer) subscribed() { c.changed, c.now = true, true }
+func (c *consumer) subscribed() {
+	c.changed, c.now = true, true
+	if c.cfg.InstanceID != "" && len(c.owned) < len(c.target) {
+		c.waiting = true // the partitions that were foreign may be wanted now
+	}
+}
 
 func (c *consumer) rejoin(string) { c.now = true }
 

@@ -56,8 +56,11 @@ func (w *world) checkJob(m *member, began time.Time) {
 	if !m.release.has("UntilEnd") {
 		w.failLocked("reading ends without an error", "%s, %s", m.name, m.release.Way)
 	}
+	// A static member that a release has dropped keeps its partitions for its session.
+	dropped := w.Static && slices.ContainsFunc(w.Releases, func(r release) bool { return r.Subscribe == "split" })
+	alone := w.Pods == 1 && !dropped
 	for _, in := range w.records {
-		its := w.Pods == 1 && slices.Contains(m.topics, in.Topic) && in.written.Before(began)
+		its := alone && slices.Contains(m.topics, in.Topic) && in.written.Before(began)
 		if its && !in.settled() && !w.replaced {
 			w.failLocked("a job ends before its records are done", "%s: %v@%d", m.name, in.TopicPartition, in.offset)
 		}

@@ -152,8 +152,9 @@ func (m *member) stop(kill bool) {
 	err := c.Close()
 	m.cancel()
 	m.work.Wait()
-	_ = m.cl.Close() // the consumer is closed, unless it was restarting
-	if err != nil && !m.w.wasReplaced() {
+	_ = m.cl.Close()                                                              // the consumer is closed, unless it was restarting
+	open := m.release.Way == "PollDeliveries" && errors.Is(err, consumer.ErrLost) // Close does not wait for its caller
+	if err != nil && !open && !m.w.wasReplaced() {
 		m.w.fail("Close fails", "%s: %v", m.name, err)
 	}
 	m.w.locked(func() { m.w.members = slices.DeleteFunc(m.w.members, func(o *member) bool { return o == m }) })

@@ -230,7 +230,7 @@ func (w *world) stopAll(kill bool) {
 // follow lets the release work for a while, and carries out its event. rest are the releases after it.
 func (w *world) follow(r release, rest []release) {
 	switch {
-	case r.Then == "seek" && !w.shares() && !w.Latest:
+	case r.Then == "seek" && !w.shares() && !w.Latest && !w.wasReplaced():
 		w.replay(r, rest)
 	case r.Then == "replace" && slices.Contains(r.Topics, "orders"):
 		w.replace()
