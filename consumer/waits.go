@@ -159,7 +159,7 @@ func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 		case p.Halted != nil:
 			err := fmt.Errorf("%s is halted until Seek: %w", tp, publicError(p.Halted))
 			list = append(list, progress.At(tp, time.Time{}, "", err).As(progress.Unready))
-		case p.Paused:
+		case p.Paused, m.justAdded(p, now):
 		case !p.Failing.IsZero():
 			err := fmt.Errorf("%s could not be fetched for %s: %w", tp, now.Sub(p.Failing).Round(time.Second), p.Err)
 			o := progress.At(tp, p.Failing, "", err)
@@ -186,6 +186,15 @@ func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 		}
 	}
 	return list
+}
+
+// justAdded reports whether the group has assigned a new partition a moment before the client's metadata had it.
+func (m *monitor) justAdded(p fetch.Info, now time.Time) bool {
+	if !m.cfg.joins() || !errors.Is(p.Err, errcode.UnknownTopicOrPartition) || now.Sub(p.Failing) >= progressEvery {
+		return false
+	}
+	topic := m.cl.Topology().Topic(p.Topic)
+	return topic != nil && len(topic.Partitions) > 0
 }
 
 const defaultStandstill = time.Minute
