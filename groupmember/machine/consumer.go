@@ -272,6 +272,7 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 		c.acknowledged = req.owned
 	}
 	if r.Assignment != nil {
+		before := c.target
 		c.target = c.target[:0:0]
 		for _, t := range r.Assignment.TopicPartitions {
 			for _, p := range t.Partitions {
@@ -279,6 +280,11 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 			}
 		}
 		slices.SortFunc(c.target, func(a, b idPartition) int { return cmp.Or(a.id.Compare(b.id), cmp.Compare(a.partition, b.partition)) })
+		// The coordinator waits to hear that foreign partitions are revoked, although the member has never taken them.
+		leftOut := c.cfg.InstanceID != "" && len(c.owned) < len(before)
+		if leftOut && !slices.Equal(before, c.target) {
+			c.full, c.now = true, true
+		}
 		c.waiting, c.reason = true, "assignment received"
 		c.findAt = time.Time{}
 		c.changedAt = now
