@@ -89,8 +89,17 @@ func member(group func(name string) consumer.Option) func(*Service) func() {
 }
 
 func readOutput(s *Service) func() {
+	read := func(ctx context.Context, c *consumer.Consumer) error {
+		for r, err := range c.Records(ctx) {
+			if err != nil {
+				return err
+			}
+			s.Handle(r.Key)
+		}
+		return nil
+	}
 	return s.run(func(ctx context.Context, cl *client.Client) error {
-		return consume(ctx, cl, s.handleAll, consumer.Topics(s.Output()), consumer.From(consumer.Earliest),
+		return consume(ctx, cl, read, consumer.Topics(s.Output()), consumer.From(consumer.Earliest),
 			consumer.Isolation(consumer.ReadCommitted))
 	})
 }
