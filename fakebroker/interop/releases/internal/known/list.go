@@ -7,11 +7,6 @@ var Regressions = []Regression{{
 	Only:    "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
 	Measure: "failed records", AtMost: 23,
 }, {
-	Cause:   "Health.OK is true for a client that reaches only its seed",
-	Release: "v0.2.0", Area: "producer", Seed: 725,
-	Only:    "fault2=true,fault2.kind=unreachable,fault2.for=2m0s,fault2.refused=true,probes=true",
-	Measure: "share of passed readiness probes while Kafka is of no use", AtMost: 0.3,
-}, {
 	Cause:   "one topic whose type does not fit stops the other topics",
 	Release: "v0.2.0", Area: "typed", Seed: 10,
 	Only:    "topics=2,types.otherTopics=Audit",
@@ -55,6 +50,11 @@ var Regressions = []Regression{{
 	Only: "program=Do,partitions=3,pods=2,fault1=true,fault1.kind=errors,fault1.for=2m30s,kilobytes=221,oldKafka=true," +
 		"pods.apart=16s",
 	Measure: "megabytes on the link", AtMost: 10,
+}, {
+	Cause:  "Health.OK is true for a client that reaches only its seed",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 725,
+	Only:    "fault2=true,fault2.kind=unreachable,fault2.for=2m0s,fault2.refused=true,probes=true",
+	Measure: "share of passed readiness probes while Kafka is of no use", AtMost: 0.3,
 }, {
 	Cause:  "small requests queue up at a slow broker that works on one at a time",
 	Mended: true, Release: "v0.3.0", Area: "producer", Seed: 54,
@@ -144,6 +144,16 @@ var Prices = []Price{{
 	Upgrading: "count or limit lookups",
 	Areas:     consumers,
 	Measures:  []string{"lookups of metadata and coordinators"},
+}, {
+	Name:      "consumers pass on the retries of other topics",
+	Reason:    "Otherwise a handler gets records that it was not written for.",
+	Release:   "v0.3.0",
+	Upgrading: "run consumers with different topics in one group",
+}, {
+	Name:      "the recipe for panics returns a plain error",
+	Reason:    "With Permanent, a bad deploy moves the whole topic to the dead-letter topic. Copies of the old recipe work as before.",
+	Release:   "v0.3.0",
+	Upgrading: "have copied the [middleware for panics]",
 }, {
 	Name: "in a backlog, a partition keeps its order on its way to a new key",
 	Reason: "A slow clock and a slow producer leave the same log, so only one of them can be right. The order of the " +
