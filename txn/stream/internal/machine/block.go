@@ -11,6 +11,8 @@ const (
 	largeBlock = 5000
 	// blockTime ends a block by the clock, so that the readers of a slow task need not wait for that many.
 	blockTime = 1000
+	// sparseTime ends a block whose records come too slowly to be a smallBlock within blockTime.
+	sparseTime = 250
 	// smallBlock is the fewest records whose lowest time is trusted. A shorter block looks at that many next ones.
 	smallBlock = 100
 )
@@ -35,7 +37,10 @@ func (s *Shuffle) endShortBlock(now int64) {
 	// The readers of a task that keeps up need no promise. Without one they also sort the records of a producer that is
 	// steadily slow.
 	isBehind := s.inputs.caughtUp() < now-order.OverdueAfter
-	if !isBehind || now-s.blockBegan < blockTime {
+	// Each stage adds the time of a block to the delay. So one that will not fill in time ends early.
+	isSparse := s.records < smallBlock*sparseTime/blockTime && now-s.blockBegan >= sparseTime
+	isOver := isSparse || now-s.blockBegan >= blockTime
+	if !isBehind || !isOver {
 		return
 	}
 
