@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,7 @@ func onlyReads(key wire.Key) bool {
 	case wire.KeyMetadata, wire.KeyFindCoordinator, wire.KeyApiVersions, wire.KeyInitProducerId, wire.KeyOffsetFetch:
 		return true
 	}
-	return strings.HasPrefix(key.String(), "Describe") || strings.HasPrefix(key.String(), "List")
+	return strings.Contains(key.String(), "Describe") || strings.HasPrefix(key.String(), "List")
 }
 
 // anyBroker waits for the list of brokers, and chooses one.
@@ -36,7 +37,8 @@ func (c *Client) anyBroker(ctx context.Context) (int32, error) {
 }
 
 // chooseBroker returns the least loaded broker with an open metadata connection, or else a random one that is not in
-// back-off. It returns none of avoid.
+// back-off. It returns none of avoid. Of equal connections it takes the one that has responded last, and is least likely
+// to be dead.
 //
 // It never chooses a bootstrap server. The first Metadata response renames or closes that link, so a later call with
 // its id would open a second connection.
@@ -46,16 +48,24 @@ func (c *Client) chooseBroker(top *Topology, avoid []int32) (id int32, found boo
 		return -1, false
 	}
 
-	best, load := int32(-1), -1
+	var best *link
+	var least int
 	for _, node := range nodes {
-		if l := c.existing(node.ID, core.Metadata); l != nil {
-			if up, n := l.connected(); up && (load < 0 || n < load) {
-				best, load = node.ID, n
-			}
+		l := c.existing(node.ID, core.Metadata)
+		if l == nil {
+			continue
+		}
+		up, load := l.connected()
+		if !up {
+			continue
+		}
+		fresher := best != nil && load == least && l.servedSince(best.lastServed())
+		if best == nil || load < least || fresher {
+			best, least = l, load
 		}
 	}
-	if load >= 0 {
-		return best, true
+	if best != nil {
+		return best.id(), true
 	}
 
 	c.randMu.Lock()
@@ -73,11 +83,13 @@ func (c *Client) chooseBroker(top *Topology, avoid []int32) (id int32, found boo
 // maxAsked limits the brokers that one request goes to. If so many are late, the fault is probably on this side.
 const maxAsked = 3
 
+var errServedElsewhere = errors.New("another broker has responded")
+
 // askAny is issueAndWait for a request that only reads, and that any broker can serve. While all brokers that have
 // the request are late, it asks one more. It returns the first response, with the broker that has sent it.
 func (c *Client) askAny(ctx context.Context, broker int32, request core.Call) (int32, core.Reply, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	type outcome struct {
 		metadataResult
 		err error
@@ -111,7 +123,7 @@ func (c *Client) askAny(ctx context.Context, broker int32, request core.Call) (i
 			if o.err != nil && ended < len(asked) {
 				continue
 			}
-			cancel()
+			cancel(errServedElsewhere)
 			for range len(asked) - ended { // the caller may change its request afterwards
 				<-outcomes
 			}

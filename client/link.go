@@ -324,10 +324,13 @@ func (l *link) connected() (up bool, load int) {
 }
 
 // servedSince reports whether the broker has responded to a request that was sent after then.
-func (l *link) servedSince(then time.Time) bool {
+func (l *link) servedSince(then time.Time) bool { return l.lastServed().After(then) }
+
+// lastServed returns when the last request that has had its response was sent.
+func (l *link) lastServed() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.served.After(then)
+	return l.served
 }
 
 // inBackoff reports whether the link is waiting to reconnect after a failure.

@@ -1,10 +1,7 @@
 package client
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -20,14 +17,9 @@ const (
 	mostUsual = 4 * time.Second
 	// usualJoin is how long a coordinator holds JoinGroup and SyncGroup in an ordinary rebalance.
 	usualJoin = 5 * time.Second
-	// deadAfter is the least silence after which a caller's deadline casts doubt on the connection.
-	deadAfter = 100 * time.Millisecond
 )
 
-var (
-	errTakenOver = fmt.Errorf("%w, and another broker has taken over", ErrTimeout)
-	errReplaced  = errors.New("it was silent, and a new one has replaced it")
-)
+var errTakenOver = fmt.Errorf("%w, and another broker has taken over", ErrTimeout)
 
 // heldFor returns how long a healthy broker may hold a call, such as a Fetch that waits for records.
 func (l *link) heldFor(call *core.Call) time.Duration {
@@ -64,16 +56,20 @@ func (l *link) silence(now time.Time) (lasted, usual time.Duration) {
 func (l *link) lateFor(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if lasted, usual := l.silence(now); lasted >= lateAfter+2*usual {
+	if lasted, usual := l.silence(now); lasted > lateAfter+2*usual {
 		return lasted
 	}
 	return 0
 }
 
-// lateBrokers returns the brokers that have a late link.
+// lateBrokers returns the brokers that have a late link, and have served no lookup meanwhile.
 func (c *Client) lateBrokers(now time.Time) (ids []int32) {
 	for _, l := range c.activeLinks() {
-		if l.lateFor(now) > 0 {
+		silence := l.lateFor(now)
+		if silence == 0 {
+			continue
+		}
+		if other := c.existing(l.id(), core.Metadata); other == nil || !other.servedSince(now.Add(-silence)) {
 			ids = append(ids, l.id())
 		}
 	}
@@ -105,62 +101,4 @@ func (l *link) breakOff(cause error, ends func(*core.Call) bool) {
 	case cancelDial != nil:
 		cancelDial(cause)
 	}
-}
-
-// withdraw notes that the caller of a call has stopped waiting. A call that is still queued is never sent. overdue
-// allows later calls to overtake one that is in flight; see replaceIfDead.
-func (l *link) withdraw(call *core.Call, cause error, overdue bool) {
-	l.mu.Lock()
-	call.State.Overdue = overdue
-	queued := len(l.queue)
-	l.queue = slices.DeleteFunc(l.queue, func(other *core.Call) bool { return other == call })
-	unsent := len(l.queue) < queued
-	l.mu.Unlock()
-
-	if unsent {
-		l.refuse(call, cause, "")
-	}
-}
-
-// seemsDead reports whether a connection that used to respond has been silent until a caller gave up. It is false if
-// any call depends on the order of the connection.
-func (l *link) seemsDead(now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	lasted, usual := l.silence(now)
-	if l.conn == nil || l.conn.responses == 0 || lasted < max(deadAfter, 4*usual) {
-		return false
-	}
-	calls := l.calls()
-	ordered := func(call *core.Call) bool { return !call.State.Unordered }
-	return slices.ContainsFunc(calls, isOverdue) && !slices.ContainsFunc(calls, ordered)
-}
-
-func isOverdue(call *core.Call) bool { return call.State.Overdue }
-
-// replaceIfDead returns the link for the next call: l, or a new one if l's connection seems dead. The broker may only be
-// slow, so callers that still wait on the old connection keep it.
-func (c *Client) replaceIfDead(l *link) *link {
-	if !l.seemsDead(time.Now()) {
-		return l
-	}
-
-	key := linkKey{l.id(), l.purpose}
-	c.linksMu.Lock()
-	if c.links[key] == l {
-		c.links[key] = c.newLink(key.broker, key.purpose)
-		c.links[key].replaces = l
-	}
-	next := c.links[key]
-	c.linksMu.Unlock()
-
-	l.retire()
-	l.breakOff(errReplaced, isOverdue)
-	return cmp.Or(next, l)
-}
-
-// outrun is called when the link that has replaced l has its first response. The broker lives, so requests that may be
-// repeated need not wait for l any longer.
-func (l *link) outrun() {
-	l.breakOff(errReplaced, func(call *core.Call) bool { return isOverdue(call) || onlyReads(call.Key) })
 }

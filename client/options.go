@@ -82,7 +82,8 @@ func SASL(mechanism sasl.Mechanism) Option {
 	}
 }
 
-// RequestTimeout bounds one attempt of one request (request.timeout.ms).
+// RequestTimeout bounds one attempt of one request (request.timeout.ms). The attempt ends sooner if its broker is
+// silent, and the cluster has replaced it.
 func RequestTimeout(d time.Duration) Option { return func(c *Config) { c.RequestTimeout = d } }
 
 // APITimeout bounds calls over all their attempts (default.api.timeout.ms); see Config.APITimeout.

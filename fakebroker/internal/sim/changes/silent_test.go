@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 const failover = 11500 * time.Millisecond
@@ -172,7 +173,9 @@ func TestChangeForAnyBrokerIsNotSentTwice(t *testing.T) {
 		var seen atomic.Int64
 		ofClient := func(p fault.Point) bool { return p.ClientID == "admin" }
 		w.k.Inject(fault.CreateTopics().When(ofClient).OnArrival(func(fault.Point) { seen.Add(1) }).Delay(8 * time.Second))
-		_, err := admin.New(w.client(client.ClientID("admin"))).CreateTopics(w.ctx, admin.NewTopic{Name: "new"})
+		cl := w.client(client.ClientID("admin"), client.Seeds(w.k.Addrs()[0]))
+		time.AfterFunc(time.Second, func() { cl.Request(w.within(time.Second), client.Broker(1), message.NewDescribeClusterRequest()) })
+		_, err := admin.New(cl).CreateTopics(w.ctx, admin.NewTopic{Name: "new"})
 		require.NoError(w, err)
 		require.EqualValues(w, 1, seen.Load())
 	})
@@ -203,12 +206,33 @@ func TestDeadConnectionIsReplacedAfterADeadline(t *testing.T) {
 		w.forgetConnections()
 		var patient sync.WaitGroup
 		patient.Go(func() {
-			_, err := cl.AwaitTopics(w.within(2*time.Second), "t")
+			_, err := cl.AwaitTopics(w.within(time.Second), "t")
+			require.NoError(w, err)
+		})
+		patient.Go(func() {
+			time.Sleep(200 * time.Millisecond)
+			_, err := admin.New(cl).CreateTopics(w.within(time.Second), admin.NewTopic{Name: "new"})
 			require.NoError(w, err)
 		})
 		require.False(w, cl.Health(w.within(500*time.Millisecond)).OK)
-		require.True(w, cl.Health(w.within(500*time.Millisecond)).OK)
 		patient.Wait()
+		require.True(w, cl.Health(w.within(500*time.Millisecond)).OK)
+	})
+}
+
+func TestOneProbeFailsWhenAllConnectionsAreDead(t *testing.T) {
+	inWorld(t, threeBrokers, func(w *world) {
+		cl := w.connectedTo(1)
+		for id := range int32(3) {
+			_, err := cl.Request(w.ctx, client.Broker(id+1), message.NewDescribeClusterRequest())
+			require.NoError(w, err)
+		}
+		w.forgetConnections()
+		require.False(w, cl.Health(w.within(time.Second)).OK)
+		for range 4 {
+			time.Sleep(10 * time.Second)
+			require.True(w, cl.Health(w.within(time.Second)).OK)
+		}
 	})
 }
 

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// A connection that stays silent until a caller gives up may be dead, as behind a NAT, or its broker may be slow. Later
+// calls get a new connection, and the callers that still wait keep the old one. If the new one responds first, the old
+// one is closed, unless the broker may be working on a change that somebody waits for.
+
+// deadAfter is the least silence that casts doubt on a connection.
+const deadAfter = 100 * time.Millisecond
+
+var errReplaced = errors.New("it was silent, and a new one has replaced it")
+
+// withdraw notes that the caller of a call has stopped waiting. A call that is still queued is never sent. overdue
+// allows later calls to overtake one that is in flight.
+func (l *link) withdraw(call *core.Call, cause error, overdue bool) {
+	l.mu.Lock()
+	call.State.Overdue = overdue
+	queued := len(l.queue)
+	l.queue = slices.DeleteFunc(l.queue, func(other *core.Call) bool { return other == call })
+	unsent := len(l.queue) < queued
+	l.mu.Unlock()
+
+	if unsent {
+		l.refuse(call, cause, "")
+	}
+	l.c.replaceIfDead(l)
+}
+
+func isOverdue(call *core.Call) bool { return call.State.Overdue }
+
+// seemsDead reports whether a connection that used to respond has been silent until a caller gave up. It is false if
+// any call depends on the order of the connection.
+func (l *link) seemsDead(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	lasted, usual := l.silence(now)
+	if l.conn == nil || l.conn.responses == 0 || lasted < max(deadAfter, 4*usual) {
+		return false
+	}
+	calls := l.calls()
+	ordered := func(call *core.Call) bool { return !call.State.Unordered }
+	return slices.ContainsFunc(calls, isOverdue) && !slices.ContainsFunc(calls, ordered)
+}
+
+// replaceIfDead returns the link for the next call: l, or a new one if l's connection seems dead.
+func (c *Client) replaceIfDead(l *link) *link {
+	if !l.seemsDead(time.Now()) {
+		return l
+	}
+
+	key := linkKey{l.id(), l.purpose}
+	c.linksMu.Lock()
+	first := c.links[key] == l
+	if first {
+		c.links[key] = c.newLink(key.broker, key.purpose)
+		c.links[key].replaces = l
+	}
+	next := cmp.Or(c.links[key], l)
+	c.linksMu.Unlock()
+
+	if first {
+		l.retire()
+		l.breakOff(errReplaced, isOverdue)
+		next.ping()
+		c.closeIdleLookups()
+	}
+	return next
+}
+
+// closeIdleLookups closes the idle connections for lookups and groups. What has killed one connection
+// has often killed all, and each would cost another caller its deadline.
+func (c *Client) closeIdleLookups() {
+	for _, l := range c.allLinks() {
+		up, load := l.connected()
+		idle := up && load == 0 && !l.servedSince(time.Now().Add(-lateAfter))
+		forLookups := l.purpose == core.Metadata || l.purpose == core.Group
+		if idle && forLookups {
+			l.retire()
+		}
+	}
+}
+
+// ping sends the cheapest request that a slow broker is slow for, which ApiVersions is not.
+func (l *link) ping() {
+	req := message.NewMetadataRequest()
+	req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
+	l.issue(&core.Call{Key: wire.KeyMetadata, MinVersion: 1, Append: req.AppendTo, Done: func(core.Reply) {},
+		State: core.CallState{Unordered: true}})
+}
+
+// outrun is called when the link that has replaced l has its first response. A broker works only on the oldest request of
+// a connection.
+func (l *link) outrun() {
+	l.mu.Lock()
+	oldest, waits := l.inflight.Oldest()
+	dead := waits && (isOverdue(oldest.Value) || onlyReads(oldest.Key))
+	l.mu.Unlock()
+	if dead {
+		l.breakOff(errReplaced, func(*core.Call) bool { return true })
+	}
+}
