@@ -119,6 +119,8 @@ type kafka interface {
 	take(ctx context.Context, m member) (link, error)
 	// reach returns nil when a broker of the journal's cluster has responded.
 	reach(ctx context.Context) error
+	// cutOff reports whether this process keeps failing to connect to a broker of the cluster.
+	cutOff() bool
 	// trouble returns why no broker responds. It returns nil if one does, or if that is not known.
 	trouble() error
 }

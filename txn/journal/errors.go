@@ -9,8 +9,8 @@ var (
 	// both the database and Kafka, or neither.
 	ErrOutcomeUnknown = errors.New("journal: the database did not say whether it has committed")
 	// ErrLeaseLost: this process was suspended for so long that others took over. Nothing of the call is committed.
-	// Call Do again.
-	ErrLeaseLost = errors.New("journal: this process did not renew its lease in time, and the transaction was rolled back; call Do again")
+	// Repeat the whole transaction.
+	ErrLeaseLost = errors.New("journal: this process did not renew its lease in time, and the transaction was rolled back; repeat it")
 	// ErrClosed: the journal was closed.
 	ErrClosed = errors.New("journal: closed")
 )

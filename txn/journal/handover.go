@@ -19,8 +19,8 @@ import (
 // errHandedOver ends a sender whose rows this process has left to the others.
 var errHandedOver = errors.New("this process cannot send, and has left its rows to the others")
 
-// maxStall is how long a process that reaches a broker keeps an adopted member without progress. It may be unable to
-// reach another broker. The timeouts of a transaction are shorter, so their errors are reported first.
+// maxStall is how long a process that connects to all brokers keeps an adopted member without progress. It may lack a
+// right that others have. The timeouts of a transaction are shorter, so their errors are reported first.
 const maxStall = 5 * time.Minute
 
 // handOverWhenStalled watches the process's own member.
@@ -146,7 +146,8 @@ func (j *Journal) mayAdopt() bool {
 	j.mu.Lock()
 	gaveUp := j.gaveUp
 	j.mu.Unlock()
-	return time.Since(gaveUp) > j.cfg.Lease && j.kafka.reach(j.life) == nil // the others get the first chance
+	rested := time.Since(gaveUp) > j.cfg.Lease // the others get the first chance
+	return rested && !j.kafka.cutOff() && j.kafka.reach(j.life) == nil
 }
 
 // stopWhenCutOff ends the sender of an adopted member if another process is more likely to succeed. A broker that is
@@ -158,7 +159,7 @@ func (s *sender) stopWhenCutOff() {
 		if stalled < j.cfg.valid() {
 			continue
 		}
-		if stalled < maxStall && s.reachesBroker() {
+		if stalled < maxStall && !j.kafka.cutOff() && s.reachesBroker() {
 			continue
 		}
 		all, err := j.db.members(s.life, j.name)

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,8 +50,8 @@ func (j *Journal) Health(ctx context.Context) (Health, error) {
 	here := map[int]bool{}
 	for _, s := range j.senders() {
 		here[s.number] = here[s.number] || s.life.Err() == nil
-		if h.Trouble == nil {
-			h.Trouble = s.obstacle()
+		if h.Trouble == nil || errors.Is(h.Trouble, errOlderRows) { // an adopted member may have those rows
+			h.Trouble = cmp.Or(s.obstacle(), h.Trouble)
 		}
 	}
 	for _, o := range all {

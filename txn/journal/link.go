@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -49,6 +51,22 @@ func (k sessions) reach(ctx context.Context) error {
 	return sameCluster(k.name, k.cluster, found.ID)
 }
 
+// cutOff is false for a slow broker, to which some connection is up while another one takes long.
+func (k sessions) cutOff() bool {
+	h := k.health()
+	return slices.ContainsFunc(h.Waits, func(w client.Wait) bool {
+		ofBroker := w.Role == "connection" && strings.HasPrefix(w.Broker, "broker ") // not a bootstrap server
+		cannotConnect := ofBroker && slices.Contains([]string{"connection", "tls", "login"}, w.Cause)
+		return cannotConnect && !slices.ContainsFunc(h.Connected, func(id int32) bool { return k.cl.BrokerName(id) == w.Broker })
+	})
+}
+
+func (k sessions) health() client.Health {
+	gone, cancel := context.WithCancel(context.Background())
+	cancel() // with an ended ctx, Health sends no request
+	return k.cl.Health(gone)
+}
+
 func sameCluster(name, registered, found string) error {
 	if registered == found {
 		return nil
@@ -58,9 +76,7 @@ func sameCluster(name, registered, found string) error {
 }
 
 func (k sessions) trouble() error {
-	gone, cancel := context.WithCancel(context.Background())
-	cancel() // with an ended ctx, Health sends no request
-	if last := k.cl.Health(gone).LastError; last != "" {
+	if last := k.health().LastError; last != "" {
 		return errors.New(last)
 	}
 	return nil

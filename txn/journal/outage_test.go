@@ -29,6 +29,7 @@ type pod struct {
 
 	mu    sync.Mutex
 	cut   bool
+	only  string // if set, the only address that is cut
 	conns []net.Conn
 }
 
@@ -41,7 +42,7 @@ func (s *shop) startPod(k *fakebroker.Cluster, cut bool) *pod {
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.cut {
+		if p.cut && (p.only == "" || p.only == addr) {
 			return nil, errors.Join(errors.New("no route to host"), conn.Close())
 		}
 		p.conns = append(p.conns, conn)
@@ -164,6 +165,29 @@ func TestOthersSendTheRowsOfAPodThatIsCutOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPodsThatCannotReachOneBrokerLeaveTheRowsToTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, fakebroker.Brokers(3))
+		pods := []*pod{s.startPod(s.k, false), s.startPod(s.k, false), s.startPod(s.k, false), s.startPod(s.k, false)}
+		s.serve(8*time.Second, pods...)
+		for _, p := range pods[1:] {
+			p.mu.Lock()
+			p.only = s.k.Addrs()[s.k.Leader("orders", 0)-1]
+			p.mu.Unlock()
+			p.setCut(true)
+		}
+
+		longest := s.serve(4*time.Minute, pods...)
+		t.Log("the longest wait of a row:", longest)
+		for _, p := range pods {
+			p.setCut(false)
+		}
+		require.Less(t, longest, 100*time.Second)
+		s.serve(time.Minute, pods[0])
+		s.requireInOrder(1, s.n)
+	})
 }
 
 func TestAPodThatIsCutOffGivesBackWhatItHasAdopted(t *testing.T) {

@@ -57,6 +57,8 @@ func (p *process) take(ctx context.Context, m member) (link, error) {
 	})
 }
 
+func (p *process) cutOff() bool { return false }
+
 func (p *process) reach(ctx context.Context) error {
 	return p.callKafka(ctx, func() error { return nil })
 }

@@ -122,7 +122,7 @@ func sqlcRecipe(ctx context.Context, cl *client.Client, pool *pgxpool.Pool, quer
 type Order struct{ ID, Item string }
 
 func gormRecipe(ctx context.Context, j *journal.Journal, orm *gorm.DB) error {
-	tx := orm.WithContext(ctx).Begin() // not orm.Transaction, which commits by itself
+	tx := orm.WithContext(ctx).Begin()
 	defer tx.Rollback()
 	if err := tx.Create(&Order{ID: "44", Item: "ink"}).Error; err != nil {
 		return err
