@@ -11,11 +11,21 @@ import (
 
 // OfStreamReset describes what a plan does to an application of txn/stream, beyond OfReset. Such an application may have
 // processed records above its offsets, and a reset drops their list. The manual's page streams-offsets.md has the formats.
-func OfStreamReset(ctx context.Context, adm *admin.Admin, plan admin.ResetPlan) (notes []string) {
+//
+// It requests the group's offsets at once, so call it before the plan is made, and its result afterwards.
+func OfStreamReset(ctx context.Context, adm *admin.Admin, group string) func(admin.ResetPlan) []string {
+	fetched := make(chan []admin.GroupOffset, 1)
+	go func() { // ends with ctx
+		offsets, _ := adm.ListGroupOffsetsNow(ctx, group) // the plan reports a group that cannot be read
+		fetched <- offsets
+	}()
+	return func(plan admin.ResetPlan) []string { return streamNotes(<-fetched, plan) }
+}
+
+func streamNotes(offsets []admin.GroupOffset, plan admin.ResetPlan) (notes []string) {
 	if plan.Share {
 		return nil
 	}
-	offsets, _ := adm.ListGroupOffsetsNow(ctx, plan.Group) // the plan reports a group that cannot be read
 	var words []string
 	hasList := map[admin.TopicPartition]bool{}
 	for _, o := range offsets {

@@ -46,10 +46,13 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.Usagef("groups reset-offsets: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		streamNotes := loss.OfStreamReset(ctx, s.Admin, c.Group)
 		plan, planErr := c.plan(ctx, s, to)
 		if len(plan.Rows) > 0 {
 			warnOfReset(ctx, s, plan)
-			WarnOfStreamReset(ctx, s, plan)
+			for _, note := range streamNotes(plan) {
+				s.Notef("%s", note)
+			}
 		}
 		executed := false
 		if c.Execute && planErr == nil {
@@ -83,13 +86,6 @@ func warnOfReset(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
 	if _, err := describeGroups(ctx, s, []string{plan.Group}); errors.Is(err, errcode.GroupIdNotFound) {
 		missing, _, _ := strings.Cut(err.Error(), "\n") // without the advice
 		s.Notef("warning: the reset creates the group: %s", missing)
-	}
-}
-
-// WarnOfStreamReset says what else a plan does, if the group is that of a stream application.
-func WarnOfStreamReset(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
-	for _, note := range loss.OfStreamReset(ctx, s.Admin, plan) {
-		s.Notef("%s", note)
 	}
 }
 

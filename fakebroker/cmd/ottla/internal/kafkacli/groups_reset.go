@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
@@ -19,11 +21,19 @@ func (c *kafkaGroups) reset(ctx context.Context, all []admin.Group, topics []str
 	if err != nil {
 		return err
 	}
+	if c.kind != admin.ShareGroup {
+		notes, _ := cli.SideBySide(plans, func(plan admin.ResetPlan) ([]string, error) {
+			return loss.OfStreamReset(ctx, c.Admin, plan.Group)(plan), nil
+		})
+		for _, note := range slices.Concat(notes...) {
+			c.Session.Notef("%s", note)
+		}
+	}
+
 	var rows [][]any
 	var file strings.Builder // for --export
 	for _, plan := range plans {
 		plan.Share = c.kind == admin.ShareGroup
-		groups.WarnOfStreamReset(ctx, c.Session, plan)
 		if c.Execute {
 			if _, err := plan.Execute(ctx, c.Admin); err != nil {
 				return err
