@@ -170,9 +170,13 @@ func TestOthersSendTheRowsOfAPodThatIsCutOff(t *testing.T) {
 func TestPodsThatCannotReachOneBrokerLeaveTheRowsToTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t, fakebroker.Brokers(3))
-		pods := []*pod{s.startPod(s.k, false), s.startPod(s.k, false), s.startPod(s.k, false), s.startPod(s.k, false)}
+		var pods []*pod
+		for range 4 { // each looks for rows to adopt before the next one, and the healthy one last
+			pods = append(pods, s.startPod(s.k, false))
+			time.Sleep(100 * time.Millisecond)
+		}
 		s.serve(8*time.Second, pods...)
-		for _, p := range pods[1:] {
+		for _, p := range pods[:3] {
 			p.mu.Lock()
 			p.only = s.k.Addrs()[s.k.Leader("orders", 0)-1]
 			p.mu.Unlock()
@@ -184,8 +188,8 @@ func TestPodsThatCannotReachOneBrokerLeaveTheRowsToTheOthers(t *testing.T) {
 		for _, p := range pods {
 			p.setCut(false)
 		}
-		require.Less(t, longest, 100*time.Second)
-		s.serve(time.Minute, pods[0])
+		require.Less(t, longest, maxStall/2)
+		s.serve(time.Minute, pods[3])
 		s.requireInOrder(1, s.n)
 	})
 }
