@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -44,7 +45,8 @@ func TestSample(t *testing.T) {
 		Only:  func(program, day string) bool { return slices.Contains(cells, program+"/"+day) },
 		Watch: func(*Cell, int, *client.Client) { samples.Add(1) },
 		After: func(t *testing.T, c *Cell) {
-			assert.Greater(t, len(c.Run.Records), 800)
+			spared := max(days.Length-(c.Run.Ended-c.Run.Began), 0) // some troubles are shorter
+			assert.Greater(t, len(c.Run.Records), 800-int(spared.Seconds()))
 			assert.True(t, samples.Swap(0) > 0 || c.program.every > 0, "only a job may end before each sample")
 		},
 	}.Run(t)
