@@ -58,6 +58,7 @@ package client
 //	link             queues the calls for one broker and purpose, and reconnects
 //	conn             one connection: the link's goroutine writes, and a second goroutine reads
 //	metadata         one goroutine keeps the Topology up to date
+//	watchFailovers   one goroutine asks who leads while a link is late, and ends the calls that belong elsewhere
 //
 // The state machines in package machine make the decisions, and the goroutines here carry them out. No goroutine blocks
 // while it holds a mutex, so all of it runs in testing/synctest.
