@@ -83,7 +83,7 @@ const (
 )
 
 // fateOf decides for a retry that is due. It may send a request, and no lock is held.
-func (s *strays) fateOf(ctx context.Context, j *job) fate {
+func fateOf(ctx context.Context, s *strays, j *job) fate {
 	topic, id := j.Record.Topic, s.c.cfg.Group.ID
 	if j.Passed < 0 || s.reads(topic) {
 		return handleHere
@@ -184,7 +184,7 @@ func (s *strays) parks(r *Record, f letter.Failure) bool {
 }
 
 // noteHead notes if all records before a parked one are done. The engine's mutex is held.
-func (s *strays) noteHead(t *runTracker) {
+func noteHead(s *strays, t *runTracker) {
 	if t.work.Running() > 0 || !t.work.Backlog().At.Equal(parked) {
 		return
 	}

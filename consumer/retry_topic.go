@@ -109,7 +109,7 @@ func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (som
 			leaving = append(leaving, j)
 			letters = append(letters, letter.Retry(e.deadLetter(j, topic), j.Stage, j.Due))
 		default:
-			switch e.strays.fateOf(ctx, j) {
+			switch fateOf(ctx, e.strays, j) {
 			case passOn:
 				leaving, letters = append(leaving, j), append(letters, e.passedOn(j))
 			case undecided:

@@ -91,7 +91,7 @@ func (t *runTracker) changed(now time.Time) {
 		t.e.queue.Enqueue(now, &t.part)
 	}
 	if t.e.delayed {
-		t.e.strays.noteHead(t)
+		noteHead(t.e.strays, t)
 	}
 }
 
