@@ -308,9 +308,8 @@ func TestHealthIsOKWhileABrokerRespondsToOtherRequests(t *testing.T) {
 		}
 		require.False(t, probe().OK)
 
-		for id := range int32(2) { // the probe blocks the connection to one of them
-			time.AfterFunc(time.Second, func() { c.Request(t.Context(), client.Broker(id+1), clusterRequest()) })
-		}
+		other := client.Broker(1).Via(seam.Fetch) // the probe asks both brokers, and blocks those connections
+		time.AfterFunc(time.Second, func() { c.Request(t.Context(), other, clusterRequest()) })
 		h := probe()
 		require.ErrorIs(t, h.Err, context.DeadlineExceeded)
 		require.True(t, h.OK)
