@@ -83,11 +83,22 @@ func (k *kafka) silence() pauses.Deploy {
 	}}
 }
 
-// measure returns a result for each library, and leaves each group with three members again.
-func (k *kafka) measure(event pauses.Deploy, delay time.Duration) []pauses.Result {
+// inTurn returns a result for each library, and leaves each group with three members again. The libraries take turns,
+// so that none waits for a processor because of another's deploy. Each group settles during the others' turns.
+func (k *kafka) inTurn(event pauses.Deploy, delay time.Duration) []pauses.Result {
+	var results []pauses.Result
+	for _, s := range k.services {
+		results = append(results, s.Measure(delay, event.Length, event.Happen))
+		s.Resize(3)
+	}
+	return results
+}
+
+// atOnce returns a result for each library, of an event that hits the cluster.
+func (k *kafka) atOnce(event pauses.Deploy, delay time.Duration) []pauses.Result {
+	k.electPreferred()
 	results := make([]pauses.Result, len(k.services))
 	k.together(func(i int, s *pauses.Service) { results[i] = s.Measure(delay, event.Length, event.Happen) })
-	k.together(func(_ int, s *pauses.Service) { s.Resize(3) })
 	return results
 }
 
@@ -109,12 +120,16 @@ func TestKafka(t *testing.T) {
 	fmt.Printf("| %s |\n|%s\n", strings.Join(head, " | "), strings.Repeat("---|", len(head)))
 	for row := range len(pauses.Deploys) + 1 {
 		byLibrary := make([][]pauses.Result, len(libraries))
+		measure := k.inTurn
+		if row == len(pauses.Deploys) {
+			measure = k.atOnce
+		}
+
 		var name string
 		for round := range rounds {
 			event := append(slices.Clone(pauses.Deploys), k.silence())[row]
 			name = event.Name
-			k.rest(row == len(pauses.Deploys))
-			for i, r := range k.measure(event, time.Second+time.Duration(round)*1150*time.Millisecond) {
+			for i, r := range measure(event, time.Second+time.Duration(round)*1150*time.Millisecond) {
 				byLibrary[i] = append(byLibrary[i], r)
 			}
 		}
@@ -126,19 +141,17 @@ func TestKafka(t *testing.T) {
 	}
 }
 
-// rest waits until the groups have settled. With elect, a node that was silent gets its partitions back.
-func (k *kafka) rest(elect bool) {
+// electPreferred gives a node that was silent its partitions back, and waits until the groups have settled.
+func (k *kafka) electPreferred() {
 	time.Sleep(settle / 2)
-	if elect {
-		var all []admin.TopicPartition
-		for _, s := range k.services {
-			for p := range int32(pauses.Partitions) {
-				all = append(all, admin.TopicPartition{Topic: s.Name, Partition: p})
-			}
+	var all []admin.TopicPartition
+	for _, s := range k.services {
+		for p := range int32(pauses.Partitions) {
+			all = append(all, admin.TopicPartition{Topic: s.Name, Partition: p})
 		}
-		_, err := k.adm.ElectLeaders(k.Context(), admin.PreferredElection, all...)
-		require.NoError(k, err)
 	}
+	_, err := k.adm.ElectLeaders(k.Context(), admin.PreferredElection, all...)
+	require.NoError(k, err)
 	time.Sleep(settle / 2)
 }
 
