@@ -166,3 +166,32 @@ func TestASeekDuringARevocationMovesTheCommitBack(t *testing.T) {
 		})
 	}
 }
+
+// The lookup of a Seek waits behind the fetch that the broker is holding.
+func TestAStopRightAfterASeekKeepsTheReplay(t *testing.T) {
+	midway := time.Date(2000, 1, 1, 0, 0, 30, 0, time.UTC)
+	for to, want := range map[consumer.Where]int64{consumer.Earliest: 0, consumer.At(midway): 4, consumer.Latest: 10} {
+		for _, runs := range []bool{false, true} {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 4)
+				time.Sleep(time.Minute)
+				write(t, fl.cl, "orders", 0, 6)
+				c := fl.member(quiet, consumer.AutoCommit(time.Second), consumer.MaxWait(20*time.Second))
+				go func() {
+					if runs {
+						_ = c.Run(t.Context(), func(context.Context, consumer.Record) error { return nil })
+						return
+					}
+					for range c.Records(t.Context()) {
+					}
+				}()
+				time.Sleep(15 * time.Second)
+				require.Equal(t, map[int32]int64{0: 10}, fl.committed(0))
+
+				require.NoError(t, c.Seek(tp("orders", 0), to))
+				require.NoError(t, c.Close())
+				require.Equal(t, map[int32]int64{0: want}, fl.committed(0), "to %s, Run: %t", to, runs)
+			})
+		}
+	}
+}

@@ -54,6 +54,7 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"an old offset displaces the start of a replaced topic":   {309},
 		"a job waits for a group that keeps changing":             {402, 622, 3294, 7454},
 		"a static member of KIP-848 returns with another pattern": {1321, 4973},
+		"a stop overtakes the lookup of a Seek":                   {3598, 10145},
 	} {
 		for _, seed := range seeds {
 			finding, _ := run(t, draw(seed))
