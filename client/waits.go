@@ -137,7 +137,7 @@ func causeOf(err error) string {
 var causeHints = map[string]string{
 	"no-response": "a broker is stopped, overloaded or cut off; a change also needs an active controller, and a write " +
 		"its replicas; see 'ottla brokers list' and 'ottla quorum describe'",
-	"schema": "correct the program's schema or Go type, or leave the topic out, as with consumer.Except",
+	"schema": "correct the program's schema or Go type, or leave the topic out",
 	"quota":  "'ottla quotas list' shows the limits",
 	"NOT_ENOUGH_REPLICAS": "fewer replicas are in sync than min.insync.replicas asks for; " +
 		"see 'ottla topics describe'",

@@ -138,16 +138,22 @@ func (s *untyped) judgeValue(r *reader, m *format.Message, cause error) error {
 	if state, _ := s.blame.failed(r.schemaName, machine.Evidence{}); state == machine.Blamed { // by GiveUpAfter
 		return cause
 	}
-	advice := "correct the program"
-	if !m.Own {
-		advice = "nothing shows that the topic has the program's type: correct the program or its topics, " +
-			"or register its schema for the topic if that type is yet to come"
-	}
-	if !m.Own && !s.hasNamedType() {
-		advice = "no record of the topic has fit so far: correct the program or its topics"
-	}
 	return &schemaError{cause: cause, misfit: true, doubt: !m.Own,
-		advice: advice + "; except in a Table, the record waits; to go on without it, pass serde.GiveUpAfter"}
+		advice: s.adviceFor(r.topic, m) + "; except in a Table, the record waits; to go on without it, pass serde.GiveUpAfter"}
+}
+
+// adviceFor says what ends the wait of a record of the type m, which does not fit.
+func (s *untyped) adviceFor(topic string, m *format.Message) string {
+	const unproven = "nothing shows that the topic has the program's type: correct the program or its topics"
+	switch {
+	case m.Own:
+		return "correct the program"
+	case !s.hasNamedType(), s.registersFor(topic):
+		return "no record of the topic has fit so far: correct the program or its topics"
+	case Type(s.format.Type) == Protobuf && !s.versionsNameTypes():
+		return unproven + "; if the topic has several messages, read them all with protoserde.New[proto.Message]"
+	}
+	return unproven + ", or register its schema for the topic if that type is yet to come"
 }
 
 // workingReaders returns the readers that have read a record of the topic, some of them twice.

@@ -40,6 +40,8 @@ func (s *untyped) isForeign(topic string, m *format.Message) bool {
 		return true
 	case m.Name == "", m.MayBeOwn, !s.hasNamedType():
 		return false
+	case s.registersFor(topic):
+		return false
 	}
 
 	ctx := context.Background() // a Decoder has none
@@ -57,6 +59,12 @@ func (s *untyped) isForeign(topic string, m *format.Message) bool {
 		return false, time.Now().Add(keep + 10*time.Since(began)), nil
 	})
 	return foreign
+}
+
+// registersFor reports whether the Serde puts its own type into the topic's subjects. A wrong program does that too, so
+// they prove nothing then.
+func (s *untyped) registersFor(topic string) bool {
+	return s.register && !s.options.UseLatest && s.writers.Peek(topic) != nil
 }
 
 // hasNamedType reports whether the program says by name which types it reads.

@@ -167,6 +167,19 @@ func TestTheRegistryShowsTheOwnType(t *testing.T) {
 	})
 }
 
+// Encoder registers the program's type for the topic, whether or not that is the right one.
+func TestAProgramIsNotItsOwnWitness(t *testing.T) {
+	placed, wrong := event{serde.Avro, "shop", "Placed"}, event{serde.Avro, "shop", "Order"}
+	for _, strategy := range []serde.Option{byTopic, byBoth} {
+		withSite(t, func(t *testing.T, s *site) {
+			data := placed.write(t, s.Registry, "orders", byBoth)
+			orders := must(avroserde.New[map[string]any](s.another(), wrong.schema("long"), strategy))
+			must(orders.Encoder(t.Context(), "orders"))
+			waits(t, "record shop.Placed")(orders.Decode("orders", nil, data))
+		})
+	}
+}
+
 func TestTheWrongMessageOfAFileWaits(t *testing.T) {
 	const file = `syntax = "proto3"; package shop; message Order {} message OrderEvent { Order order = 1; }`
 	withSite(t, func(t *testing.T, s *site) {
@@ -174,6 +187,7 @@ func TestTheWrongMessageOfAFileWaits(t *testing.T) {
 		data := encode(t, must(protoserde.New(s.Registry, written)), "orders", written)
 		orders := must(protoserde.New(s.Registry, message(file, "shop.Order", "")))
 		waits(t, "the Serde is for shop.Order")(orders.Decode("orders", nil, data))
+		waits(t, "read them all with protoserde.New[proto.Message]")(orders.Decode("orders", nil, data))
 	})
 }
 
