@@ -1,8 +1,8 @@
 # Alerts for programs that export promkafka.NewCollector. List this file under rule_files in prometheus.yml.
 #
 # An alert keeps the labels of its targets, such as job, namespace and cluster. It drops only those that tell the
-# processes of one program apart: instance, pod, node and client_id. If your targets have more of those, add them to
-# each "without", or each process gets an alert of its own.
+# processes of one program apart: instance, pod, pod_template_hash, node and client_id. If your targets have more of
+# those, add them to each "without". Otherwise each process gets an alert of its own, and a deploy resolves it.
 #
 # An alert stays quiet while one above it, with the same labels, explains it: a handler may fail because its Send does.
 # Add your own alert for up == 0, because a process that is down reports nothing.
@@ -15,7 +15,7 @@ groups:
       # another producer's transaction, while it is within the default transaction.timeout.ms.
       - record: job:kafka_client_wait_seconds:max2m
         expr: |
-          max without (instance, pod, node, client_id, role, group, topic) (
+          max without (instance, pod, pod_template_hash, node, client_id, role, group, topic) (
             max_over_time(kafka_client_wait_seconds{role!="connection", cause!~"chosen|rebalance|open-transaction"}[2m])
             or max_over_time(kafka_client_wait_seconds{cause="open-transaction"}[2m]) > 75
             or max_over_time(kafka_client_wait_seconds{cause="quota"}[2m])
@@ -53,8 +53,8 @@ groups:
         expr: |
           (
             max without (cause) (job:kafka_client_wait_seconds:max2m{cause=~"processing|handler|outage|schema"}) > 30
-            or sum without (instance, pod, node, client_id, group, topic) (rate(kafka_client_topic_handler_retries_total[2m]))
-              > 0.2 * sum without (instance, pod, node, client_id, group, topic) (rate(kafka_client_topic_fetch_records_total[2m]))
+            or sum without (instance, pod, pod_template_hash, node, client_id, group, topic) (rate(kafka_client_topic_handler_retries_total[2m]))
+              > 0.2 * sum without (instance, pod, pod_template_hash, node, client_id, group, topic) (rate(kafka_client_topic_fetch_records_total[2m]))
           )
           unless ignoring (alertname, alertstate, severity, cause, group, topic)
             ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails)", alertstate="firing"}
@@ -71,7 +71,7 @@ groups:
       # Set 60 to the delay that you accept. The new owner of a partition counts its lag from zero.
       - alert: KafkaConsumerLags
         expr: |
-          max without (instance, pod, node, client_id) (kafka_client_topic_lag_seconds) > 60
+          max without (instance, pod, pod_template_hash, node, client_id) (kafka_client_topic_lag_seconds) > 60
           unless ignoring (alertname, alertstate, severity, cause, group, topic)
             ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails|HandlerFails)", alertstate="firing"}
         for: 4m
@@ -88,10 +88,10 @@ groups:
       - alert: KafkaSendsFail
         expr: |
           (
-            sum without (instance, pod, node, client_id, group) (rate(kafka_client_topic_produce_errors_total[2m]))
-              > 0.05 * sum without (instance, pod, node, client_id, group) (rate(kafka_client_topic_produce_records_total[2m]))
-            or sum without (instance, pod, node, client_id, group) (increase(kafka_client_topic_produce_errors_total[20m])) > 2
-              unless sum without (instance, pod, node, client_id, group) (increase(kafka_client_topic_produce_records_total[20m])) > 0
+            sum without (instance, pod, pod_template_hash, node, client_id, group) (rate(kafka_client_topic_produce_errors_total[2m]))
+              > 0.05 * sum without (instance, pod, pod_template_hash, node, client_id, group) (rate(kafka_client_topic_produce_records_total[2m]))
+            or sum without (instance, pod, pod_template_hash, node, client_id, group) (increase(kafka_client_topic_produce_errors_total[20m])) > 2
+              unless sum without (instance, pod, pod_template_hash, node, client_id, group) (increase(kafka_client_topic_produce_records_total[20m])) > 0
           )
           unless ignoring (alertname, alertstate, severity, cause, group, topic)
             ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails|HandlerFails)", alertstate="firing"}
@@ -107,7 +107,7 @@ groups:
       # The second part finds dead letters from before the first scrape of a process. Its range bridges failed scrapes.
       - alert: KafkaDeadLetters
         expr: |
-          sum without (instance, pod, node, client_id) (
+          sum without (instance, pod, pod_template_hash, node, client_id) (
             increase(kafka_client_topic_dead_letters_total[10m]) > 0
             or (
               kafka_client_topic_dead_letters_total > 0

@@ -12,10 +12,10 @@ import (
 
 // In the notation of promtool, these series have one value each 10 s.
 
-// inPod returns a series with the labels that the Prometheus Operator gives to a pod of the job billing.
+// inPod returns a series with the labels that Prometheus commonly gives to a pod of the job billing.
 func inPod(namespace, pod, metric, labels, values string) object {
 	return object{"values": values, "series": fmt.Sprintf(
-		`kafka_client_%s{job="billing",namespace=%q,cluster="eu",pod=%q,instance="%[3]s:8080",client_id=%[3]q,%[4]s}`,
+		`kafka_client_%s{job="billing",namespace=%q,cluster="eu",pod=%q,pod_template_hash=%[3]q,instance="%[3]s:8080",client_id=%[3]q,%[4]s}`,
 		metric, namespace, pod, labels)}
 }
 
