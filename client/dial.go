@@ -35,9 +35,10 @@ func (e *dialError) Error() string {
 func (e *dialError) Unwrap() error { return e.err }
 
 // The client reports this name and version in ApiVersions. Brokers use them in their connection metrics (KIP-511).
+// SoftwareVersion is that of the release, so its value changes with each one.
 const (
 	SoftwareName    = "ottla-go"
-	SoftwareVersion = "0.1.0"
+	SoftwareVersion = "0.4.0"
 )
 
 // addrOf returns the current address of a broker. A negative id is a bootstrap server.

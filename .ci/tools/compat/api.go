@@ -122,13 +122,21 @@ func (a *api) breaks(golden []byte) (changes []string, packages int, err error) 
 			return nil, 0, err
 		}
 		for _, c := range apidiff.Changes(old, current).Changes {
-			if !c.Compatible {
+			if !c.Compatible && !isNewVersion(path, c.Message) {
 				changes = append(changes, path+": "+c.Message)
 			}
 		}
 	}
 	return changes, len(released.sources), nil
 }
+
+// isNewVersion reports whether a change is only that of the value of client.SoftwareVersion, which each release makes.
+// The constant must still exist, and keep its type.
+func isNewVersion(path, change string) bool {
+	return path == clientPackage && strings.HasPrefix(change, "SoftwareVersion: value changed from ")
+}
+
+const clientPackage = "github.com/ottla-kafka/ottla/client"
 
 // checker type-checks the sources of an api.
 type checker struct {
