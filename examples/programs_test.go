@@ -79,8 +79,8 @@ type process struct {
 	out    *bufio.Reader
 }
 
-func (p programs) start(t *testing.T, name string) *process {
-	run := &process{t: t, cmd: exec.Command(filepath.Join(p.dir, name))}
+func (p programs) start(t *testing.T, name string, args ...string) *process {
+	run := &process{t: t, cmd: exec.Command(filepath.Join(p.dir, name), args...)}
 	run.cmd.Stderr = &run.stderr
 	out, err := run.cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -160,7 +160,7 @@ func TestAStoppedServiceLosesNoOrder(t *testing.T) {
 func TestAStoppedWorkerHandsOver(t *testing.T) {
 	t.Parallel()
 	p := build(t, "consume")
-	_, cl := p.broker(t, fakebroker.Topic("orders", 4))
+	_, cl := p.broker(t, fakebroker.Topic("orders", 4), fakebroker.Topic("orders-dead", 1))
 	pr, err := producer.New(cl)
 	require.NoError(t, err)
 	defer pr.Close()
@@ -220,6 +220,27 @@ func TestAStoppedWorkerHandsOver(t *testing.T) {
 	require.Less(t, slowest, 20*time.Second, "a group that was not left waits 45 s")
 }
 
+// A script or an orchestrator learns of a failure only from the exit status.
+func TestProgramsThatFailExitWithAnError(t *testing.T) {
+	t.Parallel()
+	names := strings.Fields("consume enrich inorder pipeline produce retries service setup shop since sink table wordcount")
+	p := build(t, names...)
+	fakebroker.Start(t, fakebroker.Listen(p.host+":9092"), fakebroker.ACLs()) // refuses all that the programs do
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			var args []string
+			if name == "retries" {
+				args = []string{"http://" + p.host + ":8000"}
+			}
+			run := p.start(t, name, args...)
+			guard := time.AfterFunc(time.Minute, func() { run.cmd.Process.Kill() })
+			defer guard.Stop()
+			require.EqualError(t, run.cmd.Wait(), "exit status 1", "%s", &run.stderr)
+			require.Contains(t, run.stderr.String(), "AUTHORIZATION_FAILED")
+		})
+	}
+}
+
 // The smaller programs do what they say, one after the other, on one broker.
 func TestPrograms(t *testing.T) {
 	t.Parallel()
@@ -234,7 +255,7 @@ func TestPrograms(t *testing.T) {
 	}
 	require.Contains(t, all("setup"), "orders: created")
 	require.Contains(t, all("setup"), "orders: nothing to change")
-	require.Contains(t, all("produce"), " 0 <nil>\n")
+	require.Contains(t, all("produce"), ", offset 0\n")
 	require.Contains(t, all("since"), "orders book\n")
 
 	pr, err := producer.New(cl)

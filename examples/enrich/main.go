@@ -10,6 +10,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 	"os/signal"
@@ -47,6 +48,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", enrich().Run(ctx, cl))
+
+	err = enrich().Run(ctx, cl)
+	if errors.Is(err, context.Cause(ctx)) { // a signal has stopped it, and finished work is committed
+		err = nil
+	}
+	if err := errors.Join(err, cl.Close()); err != nil {
+		log.Fatal(err)
+	}
 }

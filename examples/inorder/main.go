@@ -30,8 +30,14 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", inOrder(post(*url)).Run(ctx, cl))
+
+	err = inOrder(post(*url)).Run(ctx, cl)
+	if errors.Is(err, context.Cause(ctx)) { // a signal has stopped it, and finished work is committed
+		err = nil
+	}
+	if err := errors.Join(err, cl.Close()); err != nil {
+		log.Fatal(err)
+	}
 }
 
 func post(url string) sender {

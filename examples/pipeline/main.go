@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 	"os/signal"
@@ -18,6 +19,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", capitals(ctx, cl))
+
+	err = capitals(ctx, cl)
+	if errors.Is(err, context.Cause(ctx)) { // a signal has stopped it, and finished work is committed
+		err = nil
+	}
+	if err := errors.Join(err, cl.Close()); err != nil {
+		log.Fatal(err)
+	}
 }

@@ -22,5 +22,8 @@ func main() {
 	}
 	defer p.Close() // sends what is still buffered
 	ack, err := p.Send(context.Background(), producer.Record{Topic: "orders", Key: []byte("1"), Value: []byte("book")})
-	fmt.Println(ack.Partition, ack.Offset, err)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("partition %d, offset %d\n", ack.Partition, ack.Offset)
 }

@@ -7,6 +7,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"net/http"
 	"os"
@@ -15,18 +16,38 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 )
 
 func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: retries URL")
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"))
-	if err != nil {
+	if err := run(payments{&http.Client{Timeout: 20 * time.Second}, os.Args[1]}); err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", bill(ctx, cl, payments{&http.Client{Timeout: 30 * time.Second}, os.Args[1]}))
+}
+
+// run works until an error, Ctrl-C or SIGTERM. After a signal, the running handlers finish and are committed.
+func run(api payments) error {
+	cl, err := client.New(client.Seeds("localhost:9092"))
+	if err != nil {
+		return err
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	closed := make(chan error, 1)
+	context.AfterFunc(ctx, func() {
+		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		closed <- cl.Shutdown(deadline) // closes the consumer too
+	})
+
+	err = bill(context.WithoutCancel(ctx), cl, api)
+	stop() // also shuts down after an error
+	if errors.Is(err, consumer.ErrClosed) {
+		err = nil
+	}
+	return errors.Join(err, <-closed)
 }

@@ -7,12 +7,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log"
 	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -20,34 +22,56 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"))
-	if err != nil {
+	if err := run(); err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close() // closes the producer and the consumer too, after the server has stopped
+}
+
+// run serves until an error, Ctrl-C or SIGTERM. After a signal, the running requests and handlers finish.
+func run() error {
+	cl, err := client.New(client.Seeds("localhost:9092"))
+	if err != nil {
+		return err
+	}
 	p, err := producer.New(cl)
 	if err != nil {
-		log.Fatal(err)
+		return errors.Join(err, cl.Close())
 	}
 	c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
 	if err != nil {
-		log.Fatal(err)
+		return errors.Join(err, cl.Close())
 	}
 
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
 	http.Handle("POST /orders", accept(p))
 	http.Handle("GET /ready", ready(c))
 	http.Handle("GET /live", live(c))
 	srv := &http.Server{Addr: "localhost:8080"}
+	served := make(chan error, 1)
 	go func() { // ends with Shutdown
-		if err := srv.ListenAndServe(); err != http.ErrServerClosed {
-			log.Print(err)
-			stop()
-		}
+		defer stop()
+		served <- ignore(http.ErrServerClosed, srv.ListenAndServe())
 	}()
-	log.Print("stopped: ", c.Run(ctx, ship))
-	srv.Shutdown(context.Background())
+
+	closed := make(chan error, 1)
+	context.AfterFunc(ctx, func() {
+		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		closed <- errors.Join(srv.Shutdown(deadline), cl.Shutdown(deadline)) // the server first: its requests still send
+	})
+
+	err = c.Run(context.WithoutCancel(ctx), ship)
+	stop() // also shuts down after an error
+	return errors.Join(ignore(consumer.ErrClosed, err), <-served, <-closed)
+}
+
+// ignore returns err, unless it is the expected one.
+func ignore(expected, err error) error {
+	if errors.Is(err, expected) {
+		return nil
+	}
+	return err
 }
 
 // accept responds when the brokers have the order. Sends of many requests share their requests to Kafka.

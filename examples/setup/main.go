@@ -24,6 +24,6 @@ func main() {
 		fmt.Println(row)
 	}
 	if err != nil {
-		log.Print(err)
+		log.Fatal(err)
 	}
 }

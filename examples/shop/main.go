@@ -11,6 +11,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 	"os/signal"
@@ -26,6 +27,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", shop().Run(ctx, cl))
+
+	err = shop().Run(ctx, cl)
+	if errors.Is(err, context.Cause(ctx)) { // a signal has stopped it, and finished work is committed
+		err = nil
+	}
+	if err := errors.Join(err, cl.Close()); err != nil {
+		log.Fatal(err)
+	}
 }

@@ -23,11 +23,16 @@ func main() {
 		log.Fatal(err)
 	}
 	defer c.Close()
+	incomplete := false
 	for r, err := range c.Records(context.Background()) {
 		if err != nil {
-			log.Print(err) // of one partition; the loop goes on with the others
+			log.Print(err) // after an error of one partition, the loop goes on with the others
+			incomplete = true
 			continue
 		}
 		fmt.Println(r.Timestamp.Format(time.TimeOnly), r.Topic, string(r.Value))
+	}
+	if incomplete {
+		log.Fatal("some records may be missing")
 	}
 }

@@ -7,23 +7,45 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"))
-	if err != nil {
+	if err := run(); err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", sink(ctx, cl, insert))
+}
+
+// run works until an error, Ctrl-C or SIGTERM. After a signal, the running handlers finish and are committed.
+func run() error {
+	cl, err := client.New(client.Seeds("localhost:9092"))
+	if err != nil {
+		return err
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	closed := make(chan error, 1)
+	context.AfterFunc(ctx, func() {
+		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		closed <- cl.Shutdown(deadline) // closes the consumer too
+	})
+
+	err = sink(context.WithoutCancel(ctx), cl, insert)
+	stop() // also shuts down after an error
+	if errors.Is(err, consumer.ErrClosed) {
+		err = nil
+	}
+	return errors.Join(err, <-closed)
 }
 
 // insert stands for one INSERT into a database. After a crash it may get orders again, so a real one would skip the rows that it has,

@@ -44,5 +44,5 @@ func main() {
 		log.Fatal(err)
 	}
 	http.Handle("GET /prices/{article}", handler)
-	log.Print(http.ListenAndServe("localhost:8090", nil))
+	log.Fatal(http.ListenAndServe("localhost:8090", nil))
 }

@@ -8,6 +8,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"log"
 	"os"
@@ -30,8 +31,14 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	log.Print("stopped: ", run(ctx, cl, *id))
+
+	err = run(ctx, cl, *id)
+	if errors.Is(err, context.Cause(ctx)) { // a signal has stopped it, and finished work is committed
+		err = nil
+	}
+	if err := errors.Join(err, cl.Close()); err != nil {
+		log.Fatal(err)
+	}
 }
 
 func run(ctx context.Context, cl *client.Client, id string) error {

@@ -87,7 +87,8 @@ var recipes = []program{
 	{name: "run_share", member: inShareGroup, topics: twoTopics, calls: true, main: reading((*process).runJobs)},
 	{name: "graceful_share", member: inShareGroup, topics: twoTopics, calls: true,
 		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-			return p.runGracefully(ctx, p.client, c, handle)
+			ctx, stop := context.WithCancel(ctx)
+			return p.runGracefully(ctx, stop, p.client, c, handle)
 		})},
 	{name: "table", topics: []string{"prices"}, value: price, usualDelay: time.Second, main: (*process).lookPricesUp},
 

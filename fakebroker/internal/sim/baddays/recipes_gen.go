@@ -89,13 +89,19 @@ func (proc *process) runWithRetryTopics(ctx context.Context, c *consumer.Consume
 }
 
 // From client/docs/production.md.
-func (proc *process) runGracefully(ctx context.Context, cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
-	context.AfterFunc(ctx, func() { c.Close() })
+func (proc *process) runGracefully(ctx context.Context, stop func(), cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
+	closed := make(chan error, 1)
+	context.AfterFunc(ctx, func() {
+		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		closed <- cl.Shutdown(deadline)
+	})
 	err := c.Run(context.WithoutCancel(ctx), handle)
+	stop() // also shuts down after an error
 	if errors.Is(err, consumer.ErrClosed) {
 		err = nil
 	}
-	return errors.Join(err, c.Close(), cl.Close()) // the second Close waits for the first
+	return errors.Join(err, <-closed)
 }
 
 // From client/docs/batches.md.

@@ -23,7 +23,7 @@ func (p *pod) consume(ctx context.Context, cl *client.Client) error {
 	h := p.newHandler()
 
 	switch draw.Pick("stop", "Close", "cancel", "crash") {
-	case "Close": // as in production.md
+	case "Close": // the running handlers finish, as in production.md
 		defer context.AfterFunc(ctx, func() { _ = c.Close() })() // the client's Close has the same error
 		if p.is("Run", "RunBatches", "share", "Deliveries") {
 			ctx = context.WithoutCancel(ctx)
