@@ -18,6 +18,12 @@ import (
 // Each runs a fixed number of operations:
 //
 //	go test -run '^$' -bench Cost -benchtime 1x ./fakebroker
+//
+// They read the CPU time of the whole process, so the client and all background work are included. Only CostOfAStop has its
+// data on disk.
+//
+// Some work still grows with the partitions: a full Fetch request, the checkpoint files every 5 s, the check for lagging
+// followers every 15 s, and that of retention every five minutes.
 
 // beside runs f on three brokers that have idle partitions, with three replicas each. One of them is partition 0 of "busy".
 func beside(b *testing.B, partitions int, f func(k *fakebroker.Cluster)) {

@@ -36,7 +36,7 @@
 //   - cli.md: daily jobs
 //   - copying.md: moves, compacted topics and schemas
 //   - logins.md: token commands
-//   - tools-reference.md: input, output, exit codes, empty values, and the habits of other tools
+//   - tools-reference.md: input, output, exit codes, and the habits of other tools
 //   - running.md and configuration.md: brokers on one machine or several, compose files, TLS, SASL and ACLs
 //   - control.md and any-language.md: reset, faults and waits for tests in other languages
 //   - registry.md, console.md and limits.md
@@ -78,11 +78,28 @@
 // Start each node as running.md shows. No directory needs formatting. A new cluster waits for all its voters, so that
 // two missing mounts cannot found a second one. --roles controller makes a node that is only a controller.
 //
+// With --new-cluster on one voter, a majority is enough. A node that is not in --voters is only a broker, and needs
+// --host. Pass --cluster-id only at the first start, or nodes with empty disks could found a second cluster with that id.
+//
 // --tls, --sasl and --acl also secure what nodes say to each other. They trust DIR/ca.pem, and a new certificate has
-// all hosts that the flags name. For anything else, give each node a server.properties as for Apache Kafka.
+// all hosts that the flags name, so copy the first node's DIR to the others. Nodes log in as the first user of --sasl,
+// who must be a super user. For anything else, give each node a server.properties as for Apache Kafka.
 //
 // Nodes of Ottla and of Apache Kafka 4.4 can be in one cluster. To replace one, stop it, and run 'ottla serve' with its server.properties. Wait
 // until all replicas are in sync before you take the next one. The way back is the same.
+//
+// # Lost disks, and brokers that leave
+//
+// To replace a disk, start its node with the same flags on an empty directory. Wait until all replicas are in sync before
+// you take the next one. In a dynamic quorum, also run 'ottla quorum remove-voter' and 'add-voter' for it.
+//
+// If most voters have lost their disks, a static quorum waits for all voters and copies the longest metadata log, which may
+// lack the newest changes. A dynamic one has no active controller until the directories are restored. If all have, they
+// found a cluster with a new id, which old directories refuse. So give each controller of a dynamic quorum --join.
+// A dynamic quorum stores host names, so change those of one controller at a time.
+//
+// To remove a broker, move its replicas with 'ottla topics reassign', stop it, and run 'ottla brokers unregister'. Until
+// then, new topics may get replicas on it.
 //
 // # From a static to a dynamic quorum
 //

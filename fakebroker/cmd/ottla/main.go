@@ -77,7 +77,10 @@ const examples = `Start a cluster, write a record and read it:
 
     ottla dev --topic orders:3
     echo book | ottla produce orders
-    ottla consume orders -e`
+    ottla consume orders -e
+
+An empty argument is usually a shell variable that is not set, so it is refused. Where it can do no harm, as in most
+filters of commands that only read, it means "not set".`
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == seeds.KeepCommand { // called by the go command, for `ottla test`

@@ -19,6 +19,8 @@
 //
 //	<!-- go: var insert func([]string) error -->
 //
+// The blocks of recipes.md are also run: recipes_test.go must have a copy of each.
+//
 // # Shell blocks
 //
 // In a "console" block, the lines that begin with "$ " are run. All those of a page run in order, in an empty
@@ -32,7 +34,8 @@
 // # Lists
 //
 // In a table whose first column is headed "the text has", each quotation must be part of a string of the SDK, with "…"
-// for a name or a number. errors.md must name each exported error. A test of client/promkafka writes metrics.md.
+// for a name or a number. errors.md must name each exported error, and the index each package.
+// A test of client/promkafka writes metrics.md.
 //
 // # Names and links
 //

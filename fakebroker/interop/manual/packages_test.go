@@ -36,3 +36,14 @@ func TestPackageCommentsLinkTheirMainNames(t *testing.T) {
 		assert.GreaterOrEqual(t, len(slices.Compact(names)), 10, "the names that %s/doc.go links", dir)
 	}
 }
+
+func TestTheIndexHasTheImportPaths(t *testing.T) {
+	_, table, found := strings.Cut(readPage(t, indexPage).prose, "\n## Packages\n")
+	require.True(t, found)
+	table, _, _ = strings.Cut(table, "\n## ")
+	require.Contains(t, table, "`"+modulePath+"/`")
+
+	otherModules := []string{"client/otelkafka", "client/promkafka", "txn/stream/pebblestore"}
+	listed := matches(t, "`([a-z/]+)`", table)
+	assert.ElementsMatch(t, slices.Concat(ours, otherModules), listed)
+}

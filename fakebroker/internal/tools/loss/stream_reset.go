@@ -11,7 +11,7 @@ import (
 )
 
 // OfStreamReset describes what a plan does to an application of txn/stream, beyond OfReset. Such an application may have
-// processed records above its offsets, and a reset drops their list. The manual's page streams-offsets.md has the formats.
+// processed records above its offsets, and a reset drops their list. txn/stream/FORMATS.md has the formats.
 //
 // It removes the application's tasks topic from the plan. Those offsets never move, and a commit would drop their
 // metadata, from which the application continues its windows and notices the reset.

@@ -11,5 +11,5 @@
 // may still come. So a pair has a version, which is higher than that of all earlier pairs of its row. Versions drops a
 // response with a lower version than it has seen.
 //
-// The manual's page streams-formats.md has the formats.
+// txn/stream/FORMATS.md has the formats.
 package foreign

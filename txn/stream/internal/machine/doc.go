@@ -103,7 +103,7 @@
 //   - State gets its records in an order that no task's speed changes, unless they come later than their wait.
 //   - The changes of one row pass a repartition in their order, however late their causes came.
 //
-// The manual's pages streams-formats.md and streams-offsets.md have the stored formats.
+// txn/stream/FORMATS.md has the stored formats.
 package machine
 
 import "github.com/ottla-kafka/ottla/txn/stream/internal/order"

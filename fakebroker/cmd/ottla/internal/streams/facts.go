@@ -36,7 +36,7 @@ type history struct {
 
 func (h history) claims(topic string) bool { return slices.Contains(h.topics, topic) }
 
-// historyOf reads the metadata of the tasks topic's offsets, whose format is in the manual's page streams-offsets.md.
+// historyOf reads the metadata of the tasks topic's offsets, whose format is in txn/stream/FORMATS.md.
 func historyOf(app string, offsets []admin.GroupOffset) (h history, err error) {
 	h.app = app
 	for _, o := range offsets {

@@ -1,0 +1,94 @@
+package manual
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// runGracefully is the shutdown of production.md. The end of ctx stands for the signal.
+func runGracefully(ctx context.Context, cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	closed := make(chan error, 1)
+	context.AfterFunc(ctx, func() {
+		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		closed <- cl.Shutdown(deadline)
+	})
+	err := c.Run(context.WithoutCancel(ctx), handle)
+	stop() // also shuts down after an error
+	if errors.Is(err, consumer.ErrClosed) {
+		err = nil
+	}
+	return errors.Join(err, <-closed)
+}
+
+func TestTheShutdownIsThatOfThePage(t *testing.T) {
+	flat := func(code string) string { return strings.Join(strings.Fields(code), " ") }
+	_, recipe, found := strings.Cut(readPage(t, "client/docs/production.md").blocks[0].code, "defer stop()")
+	require.True(t, found)
+	require.Contains(t, flat(readFile(t, "fakebroker/interop/manual/shutdown_test.go")), flat(recipe))
+}
+
+func TestTheShutdownFinishesTheRunningHandlers(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
+		f.send("orders", 1, producer.Record{})
+		running, signal := context.WithCancel(ctx)
+		defer signal()
+		require.NoError(f.t, runGracefully(running, cl, f.billing(), func(ctx context.Context, r consumer.Record) error {
+			signal()
+			time.Sleep(10 * time.Second)
+			_, err := f.p.Send(ctx, r.Forward("replies"))
+			return errors.Join(err, handle(ctx, r))
+		}))
+		f.expect(0, 1)
+		return f.k.AwaitCommitted(ctx, "billing", "orders")
+	})
+}
+
+// Kubernetes kills a process 30 s after the signal, so it must have reported its losses by then.
+func TestTheShutdownKeepsItsDeadlineWhileKafkaIsDown(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
+		f.send("orders", 1, producer.Record{})
+		running, signal := context.WithCancel(ctx)
+		defer signal()
+		var signalled time.Time
+		c := f.billing()
+		require.NoError(f.t, f.p.Warm(ctx, "replies"))
+		err := runGracefully(running, cl, c, func(ctx context.Context, r consumer.Record) error {
+			f.k.Net().Split(fakebroker.Clients)
+			if err := f.p.Submit(ctx, r.Forward("replies"), nil); err != nil {
+				return err
+			}
+			signalled = time.Now()
+			signal()
+			_, err := f.p.Send(ctx, r.Forward("replies"))
+			return err
+		})
+		_ = c.Close() // the examples defer it
+		require.LessOrEqual(f.t, time.Since(signalled), 25*time.Second)
+		require.ErrorAs(f.t, err, new(*producer.LostError))
+		return nil
+	})
+}
+
+func TestTheShutdownReturnsTheErrorOfRun(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
+		f.send("orders", 1, producer.Record{})
+		bad := errors.New("a bad record")
+		err := runGracefully(ctx, cl, f.billing(), func(context.Context, consumer.Record) error { return consumer.Permanent(bad) })
+		require.ErrorIs(f.t, err, bad)
+		require.NoError(f.t, ctx.Err(), "it has not waited for a signal")
+		return nil
+	})
+}
