@@ -7,22 +7,6 @@ var Regressions = []Regression{{
 	Only:    "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
 	Measure: "failed records", AtMost: 23,
 }, {
-	Cause:   "with a slow broker, the results of a join wait longer behind its repartition",
-	Release: "v0.2.0", Area: "streams", Seed: 20006,
-	Only:    "live=5.5s,step3=Join,step4=Process,probe=860ms,slow-broker=220ms,slow-broker.at=0.23",
-	Measure: "seconds of the median delay", AtMost: 4.2,
-}, {
-	Cause:   "the results of a windowed join wait about two seconds behind a repartition",
-	Release: "v0.2.0", Area: "streams", Seed: 20111,
-	Only:    "step1=JoinWithin,step1.grace=120ms,step3=Map,step3.takes=6.5ms,step4=Table,latency=13ms",
-	Measure: "seconds of the median delay", AtMost: 1.2,
-}, {
-	Cause:   "with rare commits, the last result of a chain of repartitions comes later",
-	Release: "v0.3.0", Area: "streams", Seed: 20009,
-	Only: "commit-every=1.2s,event-time=true,events=65,related=0.59,gap=110ms,events-per-order=7,orders-per-customer=5," +
-		"live=5.5s,in0.delay=8.2ms,step1=Fold,step1.key=customer,step3=JoinForeign,step4=Table",
-	Measure: "seconds from the end of the input to the last result", AtMost: 3,
-}, {
 	Cause:  "one topic whose type does not fit stops the other topics",
 	Mended: true, Release: "v0.2.0", Area: "typed", Seed: 10,
 	Only:    "topics=2,types.otherTopics=Audit",
@@ -199,6 +183,16 @@ var Prices = []Price{{
 	Measures:  append(streamResults, "repeated results"), // as in seed 20083
 	Remedy:    "grace=1s",
 }, {
+	Name: "a stream waits less for the sorting of derived tables",
+	Reason: "That wait also ended transactions early. The first result and the median now come sooner, but the last one " +
+		"waits for each commit, as in seed 20009.",
+	Release:   "v0.3.0",
+	Upgrading: "run a stream with a long `CommitEvery`",
+	Areas:     []string{"streams"},
+	Measures:  []string{"seconds from the end of the input to the last result"},
+	Needs:     []string{"commit-every=*"},
+	Remedy:    "commit-every=100ms",
+}, {
 	Name: "the registry's subjects make other types foreign",
 	Reason: "A reader of a rare type must not wait. A wrong program looks the same if the registry has one of its " +
 		"types for the topic, or under a subject that names no topic.",
@@ -332,6 +326,15 @@ var Prices = []Price{{
 	Areas:     []string{"streams"},
 	Measures:  []string{"seconds of the median delay"},
 	Remedy:    "in0.delay=0s,in1.delay=0s,in2.delay=0s,in3.delay=0s,in4.delay=0s",
+}, {
+	Name: "sorting waits for the marks of all tasks",
+	Reason: "A mark takes round trips, and follows the task's slow functions. Without that wait, results would depend on " +
+		"the speed of the tasks. Seeds 20006, 20111 and 20326 show the delay.",
+	Release:   "v0.2.0",
+	Upgrading: "run a stream with slow brokers or functions",
+	Areas:     []string{"streams"},
+	Measures:  []string{"seconds of the median delay"},
+	Remedy:    "arrival-order=true",
 }, {
 	Name: "timestamps decide between equal event times",
 	Reason: "With times in whole seconds, nothing else gives the true order. Only a Join takes its table first. " +
