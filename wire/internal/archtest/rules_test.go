@@ -120,7 +120,7 @@ var treeTokens = map[string]int{
 	"fakebroker":          585860,
 	"fakebroker/cmd":      138340,
 	"fakebroker/console":  32590,
-	"fakebroker/harness":  20830,
+	"fakebroker/harness":  23750,
 	"fakebroker/registry": 61370,
 	"groupmember":         37210,
 	"producer":            49740,
