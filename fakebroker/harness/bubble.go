@@ -16,6 +16,11 @@ type outcome struct {
 	End  ending
 	Text string
 	Idle []int // the indexes of the faults that have hit no request
+
+	Skipped bool   // the run has passed, because it had nothing to test
+	Unfit   bool   // the code cannot work in virtual time as it is, so other runs would fail in the same way
+	LogAt   int64  // the size of the process's output when the failure began; 0: unknown
+	log     string // that output, around LogAt
 }
 
 // ending is the way in which a run has ended.
@@ -48,6 +53,7 @@ type bubble struct {
 	id      atomic.Pointer[string] // as in the headers of stacks
 	seconds atomic.Int64           // of virtual time
 	result  atomic.Pointer[outcome]
+	hidden  atomic.Pointer[[]string] // the labels of goroutines that are not under test
 }
 
 // run calls f in a new bubble. It returns even if f or its goroutines never do; those stay in the process.
@@ -64,6 +70,7 @@ func (b *bubble) run(t *testing.T, f func(*testing.T) error) outcome {
 	defer ticks.Stop()
 	mutexWait, _ := time.ParseDuration(os.Getenv(mutexWaitEnv))
 	var seen int64
+	var suspect string
 	for still := time.Duration(0); still < b.Still+mutexWait; still += tick {
 		select {
 		case reason := <-ended:
@@ -73,18 +80,25 @@ func (b *bubble) run(t *testing.T, f func(*testing.T) error) outcome {
 		if now := b.seconds.Load(); now != seen {
 			seen = now
 			still = 0
+			suspect = ""
+		}
+
+		// A socket that nothing will wake needs no further wait. One look could miss bytes that are on their way.
+		if still > 0 && still%(5*tick) == 0 {
+			advice := idleSocket(b.stacks())
+			if advice != "" && advice == suspect {
+				break
+			}
+			suspect = advice
 		}
 	}
 
 	if b.result.Load() != nil {
 		return b.withLeak()
 	}
-	text := fmt.Sprintf("virtual time stands still after %s: ", b.elapsed()) +
-		"a goroutine spins, or waits for a mutex or for something outside the test"
-	if os.Getenv("OTTLA_OVERLAY") == "" {
-		text += "\nFor a mutex, run the test with 'ottla test'."
-	}
-	return outcome{End: frozen, Text: text + b.goroutines()}
+	cause, unfit := standstill(t, b.stacks())
+	text := fmt.Sprintf("virtual time stands still after %s: %s", b.elapsed(), cause)
+	return outcome{End: frozen, Text: text + b.goroutines(), Unfit: unfit}
 }
 
 // mutexWaitEnv has the real time for which 'ottla test' holds virtual time at a mutex.

@@ -2,10 +2,12 @@ package harness
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"path"
 	"runtime"
+	"runtime/pprof"
 	"slices"
 	"strings"
 )
@@ -30,16 +32,47 @@ func stateAndBubble(stack string) (state, id string) {
 	return state, id
 }
 
-// goroutines lists where the goroutines of the code under test are. Those that stop virtual time come first.
-func (b *bubble) goroutines() string {
+// stacks returns the stacks of the bubble's goroutines.
+func (b *bubble) stacks() (all []string) {
 	dump := make([]byte, 16<<20)
 	dump = dump[:runtime.Stack(dump, true)]
-	count := map[string]int{}
+	own := b.id.Load()
 	for stack := range strings.SplitSeq(string(dump), "\n\n") {
-		state, id := stateAndBubble(stack)
-		if place := placeOf(stack); id == *b.id.Load() && place != "" {
+		if _, id := stateAndBubble(stack); own != nil && id == *own {
+			all = append(all, stack)
+		}
+	}
+	return all
+}
+
+// labeled calls f with a label that its goroutines inherit. Stacks show it if GODEBUG has tracebacklabels=1.
+func labeled(ctx context.Context, label string, f func(context.Context)) {
+	pprof.Do(ctx, pprof.Labels("harness", label), f)
+}
+
+// hide leaves the goroutines with these labels out of the list, unless they stop virtual time.
+func (b *bubble) hide(labels ...string) { b.hidden.Store(&labels) }
+
+func (b *bubble) hides(stack string) bool {
+	header, _, _ := strings.Cut(stack, "\n")
+	labels := b.hidden.Load()
+	if labels == nil || !strings.Contains(header, "(durable)") {
+		return false
+	}
+	return slices.ContainsFunc(*labels, func(label string) bool { return strings.Contains(header, label) })
+}
+
+// goroutines lists where the goroutines of the code under test are. Those that stop virtual time come first.
+func (b *bubble) goroutines() string {
+	count := map[string]int{}
+	for _, stack := range b.stacks() {
+		state, _ := stateAndBubble(stack)
+		if place := placeOf(stack); place != "" && !b.hides(stack) {
 			count[fmt.Sprintf("[%s] %s", state, place)]++
 		}
+	}
+	if len(count) == 0 {
+		return ""
 	}
 
 	const most = 20
@@ -61,7 +94,7 @@ const brokerPackage = "github.com/ottla-kafka/ottla/fakebroker"
 
 // notUnderTest are the beginnings of the functions of Go's runtime, of the broker and of this package.
 var notUnderTest = []string{
-	"runtime.", "internal/", "sync.", "sync/", "time.", "context.", "testing.", "testing/", "io.", "bufio.",
+	"runtime.", "runtime/", "internal/", "sync.", "sync/", "time.", "context.", "testing.", "testing/", "io.", "bufio.",
 	"created by ", brokerPackage + ".", brokerPackage + "/internal/", brokerPackage + "/harness.",
 }
 

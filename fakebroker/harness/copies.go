@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -80,9 +79,3 @@ func runParallel(t *testing.T, n int, f func(i int)) {
 	}
 	workers.Wait()
 }
-
-// repeat returns the command that runs a subtest again.
-func repeat(t *testing.T) string { return "repeat it: go test -run '" + pattern(t.Name()) + "'" }
-
-// pattern returns the value of -run for the test with this name.
-func pattern(name string) string { return "^" + strings.ReplaceAll(name, "/", "$/^") + "$" }

@@ -19,7 +19,7 @@
 //
 //	the worker was killed before the broker applied Produce request 2 (topic invoices): not exactly once: in 3 · out 4 · duplicates 1 · lost 0
 //	  duplicate: "a" (orders-0@0, key "") is at invoices-0@0 and invoices-0@1
-//	repeat it: go test -run '^TestBilling$/^worker_killed_before_Produce-2$'
+//	repeat it: go test -C /src/billing -run '^TestBilling$/^worker_killed_before_Produce-2$' -v
 //
 // [RandomFaults] runs any test with random faults. If the test fails, it prints the few faults that cause it, as code:
 //
@@ -33,6 +33,7 @@
 // they check your producer or consumer, with any Go client, for loss, duplicates, order and progress.
 //
 // [EveryDay] runs a service through the bad days of a cluster, and reports what it has lost, repeated or left waiting.
+// With [CallDatabase], its database has bad days too.
 //
 // [CheckExactlyOnce] compares two topics at the end of a test of your own. With [Seeds] it works with any cluster.
 //

@@ -103,7 +103,7 @@ func TestACarelessPipeline(t *testing.T) {
 
 func TestEveryCrashNamesTheFirstOneThatRepeatsARecord(t *testing.T) {
 	failure := regexp.MustCompile(`(?s)the worker was killed before the broker applied Produce request 2 \(topic out\): not exactly once: in 3 · out 4 · duplicates 1 .*` +
-		`duplicate: "a" .*repeat it: go test -run '(\^TestACarelessPipeline\$/[^']+)'`)
+		`duplicate: "a" .*repeat it: [^\n]*-run '(\^TestACarelessPipeline\$/[^']+)'`)
 	out := runCareless(t, "^TestACarelessPipeline$")
 	require.Regexp(t, failure, out)
 	require.Len(t, regexp.MustCompile("repeat it").FindAllString(out, -1), 1, "the first failure ends the test")

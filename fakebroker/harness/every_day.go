@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
-	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -15,37 +15,47 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// EveryDay fails the test if a service that consumes a topic loses records, or stalls, on a bad day of its cluster.
-// Each day is a subtest with ten minutes of one trouble, and with records before, during and after it:
+// EveryDay fails the test if a service that consumes a topic loses records, or stalls, on a bad day. Each day is a
+// subtest with ten minutes of one trouble, and with records before, during and after it:
 //
 //	brokers      a rolling restart, a crash, a black hole, a blackout, a slow broker, a quota
 //	partitions   too few replicas, no leader, a full disk, a missing topic, new partitions, an open transaction
 //	groups       no coordinator; a quiet week, in which offsets expire; retention deletes records that were not read
-//	security     a lost right; an expired login, if opts have a fakebroker.User
-//	the service  it is killed while it processes a record
+//	security     a lost right to read, or to write; an expired login, if opts have a fakebroker.User
+//	the service  it is killed while it processes a record; its database fails or hangs, if it uses [CallDatabase]
 //
-// Each day runs again with a deploy in its middle, in which two processes overlap for a minute.
+// Each day runs again with a deploy in its middle. Two processes overlap for a minute, and then the ctx of the old one
+// ends while it has records in progress. The troubles of writing hit the topics that the service has written to in the
+// day's first minute.
 //
 // record returns an input record that carries this id. Its topic gets three partitions, unless opts create it. opts set
 // up the cluster, for example with further topics. Leave brokers, listeners, TLS and ACLs to the days.
 //
 // run is one process of the service, with any Go client. It must connect with client.Cluster(k), or with k.Addrs and
-// k.DialContext. It calls done with a record's id when the work for that record is safe, for example in place of the
-// write to its database. It must return when ctx ends, and leave no goroutine running. If it returns earlier, it is
-// restarted after ten seconds. One call of done takes 15 s, before the kill. Hold no mutex then, or use the overlay:
-// a goroutine that waits for a mutex stops virtual time.
+// k.DialContext. It must return when ctx ends, and leave no goroutine running. If it returns earlier, it is restarted
+// after ten seconds.
 //
-// Each day logs these figures. If it fails, it also prints the command that repeats it.
+// run calls done with a record's id when the work for that record is safe: in place of the write to its database, or
+// right after it. If it writes idempotently, it need not call done for a record that it skips. One call of done takes
+// 15 s, before the kill. Hold no mutex then, or use the overlay: a goroutine that waits for a mutex stops virtual time.
+//
+// Each day logs these figures:
 //
 //	lost       records that were never done, although later ones of their partition were; they fail the day
 //	stalled    other records that were not done eight minutes after the trouble; they fail the day
 //	repeated   records that were done more than once
 //	longest    the longest time from a record's write until it was done
 //
+// A record is neither lost nor stalled if a copy of it waits in a topic that was empty before the trouble, such as a
+// dead-letter topic.
+//
+// A failed day also prints its records, a part of the service's log, and the command that repeats it. The log is the
+// standard output and error, and t.Log. If the first day fails, which has no trouble, no other day runs.
+//
 // Each day has a process of its own, as each run of [Chaos] has. A service that hangs, spins or panics fails that day.
 //
-// The days use virtual time, so do not call EveryDay inside synctest.Test. Some clients need the overlay for that:
-// see fakebroker/docs/other-clients.md.
+// The days use virtual time, so do not call EveryDay inside synctest.Test, and let run listen on no socket. Some clients
+// need the overlay. fakebroker/docs/days.md has a whole service, and lists what the days do not test.
 func EveryDay(
 	t *testing.T,
 	record func(id string) producer.Record,
@@ -58,12 +68,17 @@ func EveryDay(
 		Topics:      []string{record("0").Topic},
 		Coordinated: true,
 		Message:     func(r *days.Record) producer.Record { return record(r.ID) },
-		Run:         func(ctx context.Context, p *days.Process) error { return run(ctx, p, p.Done) },
+		Run: func(ctx context.Context, p *days.Process) (err error) {
+			labeled(ctx, processLabel(p), func(ctx context.Context) { err = run(ctx, p, p.Done) })
+			return err
+		},
+		Foreign: true,
+		Log:     func(event string) { fmt.Fprintln(os.Stderr, "[harness]", event) },
 	}
-	all := days.WithDeploys(days.OfCluster)
+	all := days.WithDeploys(slices.Concat(days.OfCluster, days.OfForeign))
 	c := nextCall(t)
 	if hasJob() {
-		serveJob(t, c, func(i int) outcome { return liveDay(t, all[i], service) })
+		serveJob(t, c, func(i int) outcome { return liveDay(t, all[i], *service) })
 		return
 	}
 
@@ -71,84 +86,94 @@ func EveryDay(
 		if day.Fits != nil && !day.Fits(service) {
 			continue
 		}
+		hopeless := false
 		t.Run(day.Name, func(t *testing.T) {
-			o := inProcess(t, c, i)
-			if o.End != passed {
-				t.Fatalf("%s\n%s", o.Text, repeat(t))
+			o := inProcess(t, c, i, "-test.v") // so that t.Log prints at once
+			switch {
+			case o.End != passed:
+				hopeless = o.Unfit || i == 0
+				t.Fatalf("%s%s\n%s", o.Text, o.log, repeat(t))
+			case o.Skipped:
+				t.Skip(o.Text)
 			}
 			t.Log(o.Text)
 		})
+		if hopeless {
+			t.Logf("no day runs after %s, since each would fail in the same way", day.Name)
+			return
+		}
 	}
 }
 
+// CallDatabase gives the database of a service to [EveryDay]. Call it before each read or write, with the ctx of that
+// operation and the k that run has got. If it returns an error, return that in place of the operation:
+//
+//	func (s *fakeStore) Insert(ctx context.Context, o Order) error {
+//		if err := harness.CallDatabase(ctx, s.k); err != nil {
+//			return err
+//		}
+//		s.done(o.ID)
+//		return nil
+//	}
+//
+// A call takes 20 ms of virtual time, so hold no mutex during it. It returns the error of ctx if that ends first. On the
+// day database_down it fails with an error that wraps syscall.ECONNREFUSED: in the first minute a third of the calls,
+// and then all. On the day database_hangs it waits until ctx or the trouble ends. In a killed process it always fails.
+//
+// With a k that is not from EveryDay, it returns ctx.Err() at once.
+func CallDatabase(ctx context.Context, k client.ClusterSource) error {
+	if p, ok := k.(*days.Process); ok {
+		return p.CallDatabase(ctx)
+	}
+	return ctx.Err()
+}
+
+// dayLabel marks the goroutines of the day's own clients.
+const dayLabel = "the_day_itself"
+
+func processLabel(p *days.Process) string { return fmt.Sprintf("process_%d_of_the_service", p.Number) }
+
 // liveDay runs one day in this process.
-func liveDay(t *testing.T, day days.Day, service *days.Service) outcome {
-	var report dayReport
+func liveDay(t *testing.T, day days.Day, service days.Service) outcome {
+	var logSizes sync.Map // the id of a record → the size of the output when it was made
+	message := service.Message
+	service.Message = func(rec *days.Record) producer.Record {
+		logSizes.Store(rec.ID, sizeOf(os.Stderr))
+		return message(rec)
+	}
+
 	b := &bubble{limits: limits{Still: stillLimit}}
+	b.hide(dayLabel)
+	reports := make(chan *dayReport, 1)
 	o := b.run(t, func(t *testing.T) error {
-		r := days.New(t, day, service)
-		r.Live(days.Unfinished)
-		report = reportOf(r)
-		if len(report.lost)+len(report.stalled) > 0 {
+		var report *dayReport
+		labeled(t.Context(), dayLabel, func(context.Context) {
+			r := days.New(t, day, &service)
+			r.Live(owed)
+			report = reportOf(r)
+		})
+		reports <- report
+		if report.killed != nil {
+			b.hide(dayLabel, processLabel(report.killed))
+		}
+		if report.firstFailed() != nil {
 			return errors.New(report.String())
 		}
 		return nil
 	})
-	if o.End == passed {
-		o.Text = report.String()
+	if len(reports) == 0 { // the day has not come to its end
+		return o
+	}
+
+	report := <-reports
+	if first := report.firstFailed(); first != nil {
+		size, _ := logSizes.Load(first.ID)
+		o.LogAt = size.(int64)
+		return o
+	}
+	// A killed process may never end. The other days show whether the service leaves goroutines.
+	if o.End == passed || (o.End == leaked && report.killed != nil) {
+		return outcome{Text: report.String(), Skipped: report.run.Lacking != ""}
 	}
 	return o
-}
-
-// dayReport is what a service has made of a day.
-type dayReport struct {
-	records, repeated int
-	lost, stalled     []*days.Record
-	longest           time.Duration
-	ends              []error // of the processes that returned before their ctx ended
-}
-
-func reportOf(r *days.Run) (report dayReport) {
-	movedOn := map[int32]bool{} // partitions in which a later record is done
-	for _, rec := range slices.Backward(r.Select(func(rec *days.Record) bool { return !rec.Deleted })) {
-		report.records++
-		switch {
-		case rec.Times > 0:
-			movedOn[rec.Partition] = true
-			report.longest = max(report.longest, rec.Done-rec.Due)
-		case movedOn[rec.Partition]:
-			report.lost = append(report.lost, rec)
-		default:
-			report.stalled = append(report.stalled, rec)
-		}
-		if rec.Times > 1 {
-			report.repeated++
-		}
-	}
-	for _, p := range r.Processes {
-		if p.Err != nil {
-			report.ends = append(report.ends, p.Err)
-		}
-	}
-	return report
-}
-
-// String returns the figures, the first records that failed, and the last error of the service.
-func (r dayReport) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "records %d · lost %d · stalled %d · repeated %d · longest %s",
-		r.records, len(r.lost), len(r.stalled), r.repeated, r.longest.Round(time.Second))
-	describeOldest := func(what string, newestFirst []*days.Record) {
-		if n := len(newestFirst); n > 0 {
-			rec := newestFirst[n-1]
-			fmt.Fprintf(&b, "\n  first %s: id %s in %s-%d, made %s after the start",
-				what, rec.ID, rec.Topic, rec.Partition, rec.Made.Round(time.Second))
-		}
-	}
-	describeOldest("lost", r.lost)
-	describeOldest("stalled", r.stalled)
-	if n := len(r.ends); n > 0 {
-		fmt.Fprintf(&b, "\n  processes that ended with an error: %d, the last one with: %v", n, r.ends[n-1])
-	}
-	return b.String()
 }

@@ -2,8 +2,11 @@ package harness_test
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -68,7 +71,7 @@ func TestAServiceThatCommitsFirst(t *testing.T) {
 }
 
 func TestEveryDayFindsALoss(t *testing.T) {
-	failure := regexp.MustCompile(`(?s)lost [1-9]\d* · stalled 0 .*first lost: id \d+ .*repeat it: go test -run '([^']+)'`)
+	failure := regexp.MustCompile(`(?s)lost [1-9]\d* · stalled 0 .*first lost: id \d+ .*repeat it: [^\n]*-run '([^']+)'`)
 	out := runCareless(t, "^TestAServiceThatCommitsFirst$/^(good_day|service_killed)$")
 	require.Regexp(t, failure, out)
 	require.NotContains(t, out, "good_day")
@@ -114,4 +117,37 @@ func TestAServiceThatHangsAfterAnError(t *testing.T) {
 
 func TestEveryDayFindsAStall(t *testing.T) {
 	require.Regexp(t, `lost 0 · stalled \d{3} `, runCareless(t, "^TestAServiceThatHangsAfterAnError$/^lost_right$"))
+}
+
+func TestAServiceThatDoesNothing(t *testing.T) {
+	if os.Getenv(carelessEnv) == "" {
+		t.Skip("it fails: see TestAFailedDayShowsItsLogAndItsCommand")
+	}
+	t.Run("Ann's retries (default)", func(t *testing.T) {
+		harness.EveryDay(t, orderOf, func(ctx context.Context, _ client.ClusterSource, done func(string)) error {
+			t.Log("a line of the test")
+			fmt.Println("a line of the service")
+			done("order-1")
+			<-ctx.Done()
+			return nil
+		})
+	})
+}
+
+func TestAFailedDayShowsItsLogAndItsCommand(t *testing.T) {
+	out := runCareless(t, "^TestAServiceThatDoesNothing$")
+	require.Regexp(t, `(?s)no record was done.*done got "order-1".*process 1 starts.*a line of the test.*a line of the service`, out)
+	require.Equal(t, 1, strings.Count(out, "repeat it: "), "no day runs after the good one")
+
+	command := regexp.MustCompile(`repeat it: (?:go test -C|\(cd) ('.*?'|\S+) .*-run '(.*)' -v`).FindStringSubmatch(out)
+	require.NotNil(t, command, out)
+	require.FileExists(t, filepath.Join(strings.Trim(command[1], "'"), "every_day_test.go"))
+	require.Contains(t, runCareless(t, strings.ReplaceAll(command[2], `'\''`, "'")), "no record was done")
+}
+
+func TestCallDatabaseHasNoEffectOutsideTheDays(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	require.NoError(t, harness.CallDatabase(ctx, nil))
+	cancel()
+	require.ErrorIs(t, harness.CallDatabase(ctx, nil), context.Canceled)
 }

@@ -29,11 +29,20 @@ func spin() {
 	}
 }
 
+// waitForMutex needs a second of virtual time while it waits for a mutex.
+func waitForMutex() {
+	var mu sync.Mutex
+	mu.Lock()
+	time.AfterFunc(time.Second, mu.Unlock)
+	mu.Lock()
+}
+
 // misbehaviours are what the clients of these tests do when something has gone wrong.
 var misbehaviours = map[string]func(*testing.T){
 	"stall":  func(*testing.T) { <-make(chan struct{}) },
 	"leak":   func(*testing.T) { go func() { <-make(chan struct{}) }() },
 	"freeze": func(*testing.T) { <-outside },
+	"mutex":  func(*testing.T) { waitForMutex() },
 	"spin":   func(*testing.T) { spin() },
 	"panic":  func(*testing.T) { panic("out of sequence") },
 	"error":  func(t *testing.T) { t.Error("out of sequence") },
@@ -91,6 +100,9 @@ func TestAClientThatMisbehavesGetsAReport(t *testing.T) {
 		cases["RandomFaults_spin"] = `virtual time stands still.*harness_test.spin at .*` + faults
 		cases["Chaos_freeze"] = `virtual time stands still.*` + place + faults
 		cases["EveryDay_spin/good_day"] = `virtual time stands still.*harness_test.spin at `
+		if os.Getenv("OTTLA_OVERLAY") == "" {
+			cases["EveryDay_mutex/good_day"] = `waits for a mutex.*ottla test --seed 1 .*harness_test.waitForMutex at `
+		}
 	}
 	for name, want := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -4,11 +4,10 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -65,14 +64,23 @@ func serveJob[T any](t *testing.T, c call, do func(T) outcome) {
 	var input T
 	must(t, json.Unmarshal(j.Input, &input))
 
+	startSignals()
 	file := filepath.Join(dir, outcomeFile)
 	must(t, writeJSON(file, outcome{End: crashed, Text: "the process has died"}))
 	must(t, writeJSON(file, do(input)))
 	t.SkipNow() // not os.Exit, so that the test cleans up
 }
 
-// inProcess has a new process call serveJob with input.
-func inProcess[T any](t *testing.T, c call, input T) outcome {
+// startSignals has package signal make its channels and goroutines now. If a run were the first to call signal.Notify,
+// they would belong to its bubble, and the runtime would end the process.
+func startSignals() {
+	c := make(chan os.Signal, 1)
+	signal.Notify(c, os.Interrupt)
+	signal.Stop(c)
+}
+
+// inProcess has a new process call serveJob with input. flags are for the test binary.
+func inProcess[T any](t *testing.T, c call, input T, flags ...string) outcome {
 	announceBubble(t)
 	dir, err := os.MkdirTemp("", "ottla-harness-")
 	must(t, err)
@@ -84,13 +92,14 @@ func inProcess[T any](t *testing.T, c call, input T) outcome {
 	binary, err := os.Executable()
 	must(t, err)
 
-	cmd := exec.CommandContext(t.Context(), binary, argsFor(c)...)
+	cmd := exec.CommandContext(t.Context(), binary, append(flags, argsFor(c)...)...)
 	cmd.Dir = startDir
 	cmd.Stdout = output
 	cmd.Stderr = output
 	// One thread is cheaper in virtual time, and repeats better. With -race, a process would sleep at its end.
 	cmd.Env = append(cmd.Environ(), jobEnv+"="+dir, "GOMAXPROCS=1", mutexWaitEnv+"=0",
-		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
+		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"),
+		"GODEBUG="+strings.TrimSuffix("tracebacklabels=1,"+os.Getenv("GODEBUG"), ","))
 	must(t, cmd.Start())
 	exit := cmd.Wait()
 
@@ -102,6 +111,10 @@ func inProcess[T any](t *testing.T, c call, input T) outcome {
 	if exit != nil { // also after t.Error, or a data race
 		o.End = max(o.End, failed)
 		o.Text = strings.TrimSpace(fmt.Sprintf("%s\n%v:\n%s", o.Text, exit, lastWords(output)))
+		o.Text += adviceForCrash(o.Text)
+	}
+	if o.End != passed {
+		o.log = logAround(output, o.LogAt)
 	}
 	return o
 }
@@ -111,7 +124,7 @@ func announceBubble(t *testing.T) { synctest.Test(t, func(*testing.T) {}) }
 
 // argsFor returns the arguments of this process, changed to run only the test of a call.
 func argsFor(c call) []string {
-	args := []string{"-test.run=" + pattern(regexp.QuoteMeta(c.Test))}
+	args := []string{"-test.run=" + pattern(c.Test)}
 	flag.Visit(func(f *flag.Flag) {
 		name, ofTesting := strings.CutPrefix(f.Name, "test.")
 		if !ofTesting || slices.Contains([]string{"short", "timeout", "gocoverdir"}, name) {
@@ -119,21 +132,6 @@ func argsFor(c call) []string {
 		}
 	})
 	return append(args, flag.Args()...)
-}
-
-// lastWords returns the lines of a process's output that explain its failure: a panic or a race, or else the last ones.
-func lastWords(output *os.File) string {
-	const mostBytes, mostLines = 4 << 20, 30
-	size, _ := output.Seek(0, io.SeekEnd)
-	text, _ := io.ReadAll(io.NewSectionReader(output, max(0, size-mostBytes), mostBytes))
-	events := regexp.MustCompile("\x00ottla:[a-z-]+\x00") // of the overlay
-	lines := strings.Split(strings.TrimSpace(events.ReplaceAllString(string(text), "")), "\n")
-
-	first := slices.IndexFunc(lines, regexp.MustCompile(`^(panic|fatal error|WARNING): `).MatchString)
-	if first < 0 {
-		first = max(0, len(lines)-mostLines)
-	}
-	return "  " + strings.Join(lines[first:min(first+mostLines, len(lines))], "\n  ")
 }
 
 func readJSON(file string, v any) error {

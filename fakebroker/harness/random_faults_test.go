@@ -59,7 +59,7 @@ func TestACarelessProducer(t *testing.T) {
 
 func TestRandomFaultsPrintsTheFaultsThatAreEnough(t *testing.T) {
 	// Records that have to be sent again are written twice.
-	failure := regexp.MustCompile(`(6|7) orders instead of 5\n\s+These faults are enough:\n(\s+k\.Inject\(fault\.On\(wire\.KeyProduce\)\.Nth\(\d\)\..*\)\n){1,2}\s+repeat it: go test -run '(.*)'\n`)
+	failure := regexp.MustCompile(`(6|7) orders instead of 5\n\s+These faults are enough:\n(\s+k\.Inject\(fault\.On\(wire\.KeyProduce\)\.Nth\(\d\)\..*\)\n){1,2}\s+repeat it: .*-run '(.*)' -v`)
 	out := runCareless(t, "^TestACarelessProducer$")
 	require.Regexp(t, failure, out)
 	require.Regexp(t, failure, runCareless(t, failure.FindStringSubmatch(out)[3]))

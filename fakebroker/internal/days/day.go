@@ -17,6 +17,9 @@ type Day struct {
 	AtStart bool
 	// Fits reports whether the day can happen to a service. Nil: to each.
 	Fits func(*Service) bool
+	// Lacks says what a foreign service has not done before the trouble, so that the trouble cannot hit it. The day then
+	// ends early. Nil or "": nothing.
+	Lacks func(*Run) string
 	// Cluster has the options that the trouble needs. Without them the cluster has one broker, which costs the least.
 	Cluster []fakebroker.Option
 	// Prepare runs before the service starts.
@@ -50,7 +53,7 @@ var OfCluster = []Day{
 	{Name: "crash", Cluster: threeBrokers, Trouble: crash, Timeout: 15 * time.Second, Errors: unreachable},
 	{Name: "black_hole", Cluster: threeBrokers, Trouble: blackHole, Timeout: 90 * time.Second, Errors: unreachable},
 	{Name: "blackout", Trouble: blackout, Touches: All, Errors: unreachable},
-	{Name: "too_few_replicas", Cluster: threeBrokers, Prepare: twoReplicas, Trouble: stopThirdBroker,
+	{Name: "too_few_replicas", Cluster: threeBrokers, Prepare: twoReplicasAtStart, Trouble: tooFewReplicas,
 		Touches: firstWritten, Errors: names(errcode.NotEnoughReplicas)},
 	{Name: "no_leader", Cluster: threeBrokers, Prepare: oneReplica, Trouble: stopThirdBroker,
 		Touches: first, Errors: leaderless},
@@ -72,6 +75,13 @@ var OfCluster = []Day{
 	{Name: "retention_passes", Fits: Reads, Trouble: retentionPasses},
 	{Name: "open_transaction", Fits: Reads, Trouble: openTransaction, Touches: first, Errors: []string{"transaction"}},
 	{Name: "service_killed", Trouble: killService, Timeout: 75 * time.Second},
+}
+
+// OfForeign are further days for a foreign service.
+var OfForeign = []Day{
+	{Name: "lost_right_to_write", Lacks: lacksOutput, Cluster: authorizing, Trouble: lostRightToWrite},
+	{Name: "database_down", Lacks: lacksDatabase, Trouble: databaseDown},
+	{Name: "database_hangs", Lacks: lacksDatabase, Trouble: databaseHangs},
 }
 
 var (

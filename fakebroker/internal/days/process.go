@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,13 +12,15 @@ import (
 
 // Process is one process of the service. It is also that process's way to the cluster, so that a kill can cut it.
 type Process struct {
-	Run *Run
+	Run    *Run
+	Number int // from 1
 
 	// Read these when Live has returned.
 	Started time.Duration
 	Stopped time.Duration // when it was told to stop, was killed, or returned
 	Err     error         // what it returned without being told to stop
 
+	pod   *pod
 	alive context.Context
 	die   context.CancelFunc
 
@@ -46,6 +49,11 @@ func (p *Process) DialContext(ctx context.Context, network, addr string) (net.Co
 
 // kill makes the rest of the process's work invisible. Its goroutines cannot be killed, so they are told to stop.
 func (p *Process) kill() {
+	if p.Run.Service.Foreign {
+		p.Run.noteCommitted()
+	}
+	p.Run.log("process %d is killed; what it does from here on cannot reach the cluster", p.Number)
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, conn := range p.conns {
@@ -61,69 +69,119 @@ func (p *Process) Killed() bool { return p.alive.Err() != nil }
 // so a service that commits past a record in progress does so before it dies.
 const lastWrite = 15 * time.Second
 
-// Done notes that the process has finished a record. It ignores ids that are not of the traffic.
+// Done notes that the process has finished a record. An id that is not of the traffic only goes to Strays.
 func (p *Process) Done(id string) {
-	if p.Run.killing.Swap(false) {
+	r := p.Run
+	if r.killing.Swap(false) {
 		time.Sleep(lastWrite)
 		p.kill()
 	}
-	if rec := p.Run.Find(id); rec != nil && !p.Killed() {
-		p.Run.Finish(rec)
+	p.pod.busy()
+
+	switch rec := r.Find(id); {
+	case rec == nil:
+		r.noteStray(id)
+	case p.Killed():
+		r.update(func() { rec.Unheard = true })
+	default:
+		r.Finish(rec)
+		r.update(func() { rec.finisher = p.pod })
 	}
+}
+
+// AbortedID is the id of the record whose transaction is aborted.
+const AbortedID = "0"
+
+// Strays returns the first few ids that Done has got, and that are not of the traffic.
+func (r *Run) Strays() (ids []string) {
+	r.update(func() { ids = slices.Clone(r.strays) })
+	return ids
+}
+
+func (r *Run) noteStray(id string) {
+	const most = 3
+	r.update(func() {
+		if len(r.strays) < most && !slices.Contains(r.strays, id) {
+			r.strays = append(r.strays, id)
+		}
+	})
 }
 
 // pod starts a process, and another one whenever that has ended, as Kubernetes does.
 type pod struct {
-	stop     context.CancelFunc
-	replaced atomic.Bool // it starts no further process
+	ctx          context.Context
+	cancel       context.CancelFunc
+	process      atomic.Pointer[Process] // nil between two
+	replaced     atomic.Bool             // it starts no further process
+	stopWhenBusy atomic.Bool
 }
 
 func (r *Run) newPod() *pod {
-	ctx, stop := context.WithCancel(r.ctx)
-	pod := &pod{stop: stop}
+	pod := &pod{}
+	pod.ctx, pod.cancel = context.WithCancel(r.ctx)
 	r.running.Go(func() { // ends with ctx
-		for ctx.Err() == nil && !pod.replaced.Load() {
-			r.runProcess(ctx)
-			Sleep(ctx, cmp.Or(r.Service.Restart, 10*time.Second))
+		for pod.ctx.Err() == nil && !pod.replaced.Load() {
+			r.runProcess(pod)
+			Sleep(pod.ctx, cmp.Or(r.Service.Restart, 10*time.Second))
 		}
 	})
 	return pod
 }
 
-// runProcess returns when the process has ended, was killed, or was told to stop.
-func (r *Run) runProcess(pod context.Context) {
-	p := &Process{Run: r, Started: r.Now()}
-	p.alive, p.die = context.WithCancel(context.Background())
-	r.update(func() { r.Processes = append(r.Processes, p) })
-	r.newest.Store(p)
-
-	ctx, stop := context.WithCancel(pod)
-	defer stop()
-	returned := make(chan error, 1)
-	r.running.Go(func() { returned <- r.Service.Run(ctx, p) })
-	select {
-	case p.Err = <-returned:
-	case <-p.alive.Done():
-	case <-pod.Done():
+// stop ends the ctx of the pod's process, as SIGTERM does.
+func (pod *pod) stop() {
+	if p := pod.process.Swap(nil); p != nil {
+		p.Run.log("the ctx of process %d ends", p.Number)
 	}
-	if pod.Err() != nil {
+	pod.cancel()
+}
+
+// busy is called while the pod's process works on a record.
+func (pod *pod) busy() {
+	if pod.stopWhenBusy.Load() {
+		pod.stop()
+	}
+}
+
+// runProcess returns when the process has ended, was killed, or was told to stop.
+func (r *Run) runProcess(pod *pod) {
+	p := &Process{Run: r, Started: r.Now(), pod: pod}
+	p.alive, p.die = context.WithCancel(context.Background())
+	r.update(func() {
+		r.Processes = append(r.Processes, p)
+		p.Number = len(r.Processes)
+	})
+	r.newest.Store(p)
+	pod.process.Store(p)
+	defer pod.process.Store(nil)
+
+	ctx, stop := context.WithCancel(pod.ctx)
+	defer stop()
+	select {
+	case p.Err = <-p.start(ctx):
+	case <-p.alive.Done():
+	case <-pod.ctx.Done():
+	}
+	if pod.ctx.Err() != nil {
 		p.Err = nil
 	}
 	p.Stopped = r.Now()
 }
 
-// A deploy starts a new pod in the middle of the trouble, and then stops the old one.
-const (
-	DeployAfter = Length / 2
-	Overlap     = time.Minute
-)
-
-func (r *Run) deploy() {
-	time.Sleep(DeployAfter)
-	old := r.pod.Swap(r.newPod())
-	old.replaced.Store(true)
-	time.Sleep(Overlap)
-	old.stop()
+// start runs the service. The day waits until it has returned or is killed: without its cluster, it may never return.
+func (p *Process) start(ctx context.Context) <-chan error {
+	r := p.Run
+	r.log("process %d starts", p.Number)
+	returned := make(chan error, 1)
+	awaited, end := context.WithCancel(p.alive)
+	r.running.Go(func() { <-awaited.Done() })
+	go func() { // ends with the service
+		defer end()
+		err := r.Service.Run(ctx, p)
+		r.log("process %d returns: %v", p.Number, err)
+		returned <- err
+	}()
+	return returned
 }
 
 // Without stops the service, calls f, and starts the service again.
@@ -136,7 +194,7 @@ func (r *Run) Without(f func()) {
 	r.pod.Store(r.newPod())
 }
 
-// awaitProcesses waits until all processes have returned, and fails the test if one does not.
+// awaitProcesses waits until all living processes have returned, and fails the test if one does not.
 func (r *Run) awaitProcesses() {
 	const limit = 10 * time.Minute
 	waiting, returned := context.WithCancel(context.Background())
@@ -145,7 +203,7 @@ func (r *Run) awaitProcesses() {
 		r.running.Wait()
 	}()
 	if Sleep(waiting, limit) {
-		r.t.Errorf("the service has not returned %s after its ctx ended", limit)
+		r.t.Errorf("the service has not returned %s after its ctx ended: the days send no signal, so it must watch that ctx", limit)
 	}
 }
 

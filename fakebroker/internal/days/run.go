@@ -1,8 +1,8 @@
 package days
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,6 +36,11 @@ type Service struct {
 	Run func(context.Context, *Process) error
 	// Restart is the time between the end of a process and the start of the next. 0: ten seconds.
 	Restart time.Duration
+	// Foreign means that the day knows nothing of the service's code. It then finds out which topics the service writes
+	// to, and when it is busy.
+	Foreign bool
+	// Log gets a line for each event of the day. It may be nil.
+	Log func(string)
 }
 
 // Run is one day of one service. Its times count from the end of New.
@@ -50,6 +55,10 @@ type Run struct {
 	Began, Ended time.Duration // the trouble
 	Records      []*Record
 	Processes    []*Process
+	Replaced     time.Duration // when the deploy stopped a foreign service
+	Outputs      []Output      // of a foreign service
+	Lacking      string        // the result of Day.Lacks
+	strays       []string      // see Strays
 
 	t      *testing.T
 	ctx    context.Context
@@ -63,11 +72,12 @@ type Run struct {
 	missing  atomic.Bool  // the last topic does not exist
 	added    atomic.Int32 // partitions of the first topic
 	killing  atomic.Bool  // the next process that finishes a record is killed
+	database database
 	pod      atomic.Pointer[pod]
 	newest   atomic.Pointer[Process]
 	running  sync.WaitGroup // the processes
 
-	mu sync.Mutex // protects Records, their fields, and Processes
+	mu sync.Mutex // protects Records, their fields, Processes and strays
 }
 
 // operator is the client id, user and transactional id of the day's own client.
@@ -102,9 +112,16 @@ func New(t *testing.T, d Day, s *Service) *Run {
 	if d.Prepare != nil {
 		d.Prepare(r)
 	}
+	if s.Foreign {
+		// Without latency, a client that retries at once would stop virtual time, and so the end of the trouble.
+		r.Cluster.Net().Delay(latency, fakebroker.Clients)
+	}
 	r.start = time.Now()
 	return r
 }
+
+// latency is that of the network between the cluster and a foreign service.
+const latency = time.Millisecond
 
 // complete adds what the day needs to the settings of the service.
 func (r *Run) complete(s *fakebroker.Settings) {
@@ -153,25 +170,20 @@ const (
 // Live runs the day. After the traffic it waits until no record is open, for at most six minutes.
 func (r *Run) Live(open func(*Record) bool) {
 	time.AfterFunc(serviceStart, func() { r.pod.Store(r.newPod()) })
-	var traffic, deploy sync.WaitGroup
+	var traffic sync.WaitGroup
 	feeding, stopFeeding := context.WithCancel(r.ctx)
 	traffic.Go(func() { r.feed(feeding) })
 
 	time.Sleep(time.Second) // keeps the trouble and the deploy away from the moment of a burst
 	if !r.Day.AtStart {
 		time.Sleep(beforeTrouble)
+		r.observe()
 	}
-	if r.Day.Deploy {
-		deploy.Go(r.deploy)
+	if r.Lacking == "" {
+		r.liveTrouble()
+		time.Sleep(afterTrouble)
 	}
-	r.Began = r.Now()
-	r.troubled.Store(true)
-	r.Day.Trouble(r)
-	r.troubled.Store(false)
-	r.Ended = r.Now()
-	deploy.Wait()
 
-	time.Sleep(afterTrouble)
 	stopFeeding()
 	traffic.Wait()
 	for limit := r.Now() + toCatchUp; r.Now() < limit && len(r.Select(open)) > 0; {
@@ -179,6 +191,38 @@ func (r *Run) Live(open func(*Record) bool) {
 	}
 	r.pod.Load().stop()
 	r.awaitProcesses()
+}
+
+// observe notes what a foreign service does while all is well.
+func (r *Run) observe() {
+	if r.Service.Foreign {
+		r.Outputs = r.findOutputs()
+	}
+	if r.Day.Lacks != nil {
+		r.Lacking = r.Day.Lacks(r)
+	}
+}
+
+// liveTrouble returns when the trouble and the deploy are over.
+func (r *Run) liveTrouble() {
+	var deploy sync.WaitGroup
+	if r.Day.Deploy {
+		deploy.Go(r.deploy)
+	}
+	r.log("the trouble begins")
+	r.Began = r.Now()
+	r.troubled.Store(true)
+	r.Day.Trouble(r)
+	r.troubled.Store(false)
+	r.Ended = r.Now()
+	r.log("the trouble ends")
+	deploy.Wait()
+}
+
+func (r *Run) log(format string, args ...any) {
+	if r.Service.Log != nil {
+		r.Service.Log(fmt.Sprintf("after %s, ", r.Now().Round(time.Millisecond)) + fmt.Sprintf(format, args...))
+	}
 }
 
 // Now returns the time of the day.
@@ -196,5 +240,3 @@ func (r *Run) must(err error) (ok bool) {
 }
 
 func (r *Run) lastTopic() string { return r.Service.Topics[len(r.Service.Topics)-1] }
-
-func (r *Run) writtenTopic() string { return cmp.Or(r.Service.Output, r.Service.Topics[0]) }

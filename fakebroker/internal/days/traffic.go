@@ -16,6 +16,7 @@ type Record struct {
 	Size      int    // likewise, in bytes; 0: the usual size
 	Topic     string
 	Partition int32
+	Offset    int64 // once the day has written it
 	Message   producer.Record
 
 	Made    time.Duration
@@ -23,6 +24,11 @@ type Record struct {
 	Done    time.Duration // when the service first finished it
 	Times   int           // how often the service has finished it
 	Deleted bool          // Kafka deleted it before the service had finished it
+
+	Unheard   bool // a process has finished it after its kill
+	Committed bool // the groups of a foreign service had passed it at the kill
+
+	finisher *pod // that of the process which last finished it
 }
 
 // The traffic is light and comes in bursts, since each request costs CPU and virtual time costs none.
@@ -58,9 +64,9 @@ func (r *Run) Feed(n int) {
 		if skipped {
 			continue
 		}
-		r.must(r.feeder.Submit(r.ctx, rec.Message, func(_ producer.Ack, err error) {
+		r.must(r.feeder.Submit(r.ctx, rec.Message, func(ack producer.Ack, err error) {
 			if err == nil {
-				r.update(func() { rec.Due = r.Now() })
+				r.update(func() { rec.Due, rec.Offset = r.Now(), ack.Offset })
 			}
 		}))
 	}

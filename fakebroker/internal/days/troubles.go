@@ -3,6 +3,7 @@ package days
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"syscall"
 	"time"
@@ -81,10 +82,25 @@ func blackout(r *Run) {
 	r.must(r.Cluster.Restart(r.ctx))
 }
 
-// twoReplicas leaves one partition below min.insync.replicas once the third broker stops.
+// twoReplicas leaves the written partitions below min.insync.replicas once the third broker stops.
 func twoReplicas(r *Run) {
-	r.must(r.Cluster.Reassign(r.ctx, r.writtenTopic(), 0, 1, 3))
-	r.must(r.Cluster.MoveLeader(r.ctx, r.writtenTopic(), 0, 1))
+	for _, o := range r.written() {
+		r.must(r.Cluster.Reassign(r.ctx, o.Topic, o.Partition, 1, 3))
+		r.must(r.Cluster.MoveLeader(r.ctx, o.Topic, o.Partition, 1))
+	}
+}
+
+func twoReplicasAtStart(r *Run) {
+	if !r.Service.Foreign {
+		twoReplicas(r)
+	}
+}
+
+func tooFewReplicas(r *Run) {
+	if r.Service.Foreign { // its outputs were not known at the start
+		twoReplicas(r)
+	}
+	stopThirdBroker(r)
 }
 
 // oneReplica leaves one partition without a leader once the third broker stops.
@@ -102,8 +118,10 @@ func stopThirdBroker(r *Run) {
 }
 
 func fullDisk(r *Run) {
-	dir := "/kafka-logs/" + r.writtenTopic() + "-0"
-	defer r.Cluster.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskWrite, Dir: dir, Err: syscall.ENOSPC}).Heal()
+	for _, o := range r.written() {
+		dir := fmt.Sprintf("/kafka-logs/%s-%d", o.Topic, o.Partition)
+		defer r.Cluster.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskWrite, Dir: dir, Err: syscall.ENOSPC}).Heal()
+	}
 	time.Sleep(Length)
 }
 
@@ -147,17 +165,28 @@ var authorizing = []fakebroker.Option{fakebroker.ACLs(
 	acl.Allow("User:*", acl.TransactionalID("*"), acl.All),
 )}
 
-// lostRight also delays the network. Some clients fetch again at once, and without a delay virtual time would stop.
 func lostRight(r *Run) {
-	defer r.Cluster.Net().Delay(100*time.Millisecond, fakebroker.Clients).Heal()
 	operation := acl.Read
 	if r.Service.Produces {
 		operation = acl.Write
 	}
-	_, err := r.admin.CreateACLs(r.ctx, acl.Deny("User:*", acl.Topic(r.Service.Topics[0]), operation)...)
-	r.must(err)
+	deny(r, operation, r.Service.Topics[0])
+}
+
+// lostRightToWrite is a day of its own, since a service that may not read has nothing to write.
+func lostRightToWrite(r *Run) { deny(r, acl.Write, r.OutputTopics()...) }
+
+// slowLatency is for troubles in which some clients try again at once. Without a delay, virtual time would stop.
+const slowLatency = 100 * time.Millisecond
+
+func deny(r *Run, operation acl.Operation, topics ...string) {
+	defer r.Cluster.Net().Delay(slowLatency, fakebroker.Clients).Heal()
+	for _, topic := range topics {
+		_, err := r.admin.CreateACLs(r.ctx, acl.Deny("User:*", acl.Topic(topic), operation)...)
+		r.must(err)
+	}
 	time.Sleep(Length)
-	_, err = r.admin.DeleteACLs(r.ctx, acl.Filter{Permission: acl.Denied})
+	_, err := r.admin.DeleteACLs(r.ctx, acl.Filter{Permission: acl.Denied})
 	r.must(err)
 }
 
@@ -182,7 +211,16 @@ func deleteLastTopic(r *Run) {
 }
 
 func createLastTopic(r *Run) {
-	time.Sleep(Length)
+	end := r.Now() + Length
+	// kafka-go joins its group again and again while the topic is missing. Without latency that costs much CPU. It also
+	// misses a topic that appears just after a join, so chance would decide the day if that join were not held.
+	if r.Service.Foreign {
+		const held = 10 * time.Second
+		defer r.Cluster.Net().Delay(slowLatency, fakebroker.Clients).Heal()
+		time.Sleep(Length - held/2)
+		defer r.Cluster.Inject(fault.On(wire.KeyJoinGroup).Delay(held)).Remove()
+	}
+	time.Sleep(end - r.Now())
 	r.must(r.Cluster.CreateTopic(r.ctx, r.topics[r.lastTopic()]))
 	r.missing.Store(false)
 }
@@ -223,7 +261,7 @@ func openTransaction(r *Run) {
 
 	died := errors.New("the producer has died")
 	err = s.Do(r.ctx, func(ctx context.Context, tx *txn.Tx) error {
-		aborted := r.Service.Message(&Record{ID: "0", Key: "0", Topic: r.Service.Topics[0]})
+		aborted := r.Service.Message(&Record{ID: AbortedID, Key: AbortedID, Topic: r.Service.Topics[0]})
 		if _, err := tx.Send(ctx, aborted.To(0)); err != nil {
 			return err
 		}

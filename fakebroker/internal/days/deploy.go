@@ -1,0 +1,59 @@
+package days
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// A deploy starts a new pod in the middle of the trouble, and then stops the old one.
+const (
+	DeployAfter = Length / 2
+	Overlap     = time.Minute
+)
+
+func (r *Run) deploy() {
+	time.Sleep(DeployAfter)
+	old := r.pod.Swap(r.newPod())
+	old.replaced.Store(true)
+	time.Sleep(Overlap)
+	if r.Service.Foreign {
+		r.awaitWork(old)
+		r.Replaced = r.Now()
+	}
+	old.stop()
+}
+
+// awaitWork returns when a pod has records in progress, or when it has been idle for a minute.
+//
+// A call of Done or of the database shows such work. But Done comes too late for a service that writes all records of a
+// burst at once. Bursts are alike, so the last one shows when that write is about to end.
+func (r *Run) awaitWork(old *pod) {
+	time.Sleep(interval - r.Now()%interval) // until the next burst
+	old.stopWhenBusy.Store(true)
+
+	limit := time.Minute
+	// A transaction whose commit is canceled may still succeed, and the service would never say that it is done.
+	if took, ok := r.firstResult(old); ok && !r.transacts() {
+		limit = took - latency
+	}
+	Sleep(old.ctx, limit)
+}
+
+// firstResult returns the time from the last burst until a pod had finished one of its records. ok is false if the pod
+// has finished none, or if that work took no time.
+func (r *Run) firstResult(of *pod) (took time.Duration, ok bool) {
+	var finished []Record
+	r.update(func() {
+		for _, rec := range r.Records {
+			if rec.finisher == of && r.Now()-rec.Made <= interval {
+				finished = append(finished, *rec)
+			}
+		}
+	})
+	if len(finished) == 0 {
+		return 0, false
+	}
+	first := slices.MinFunc(finished, func(a, b Record) int { return cmp.Compare(a.Done, b.Done) })
+	return first.Done - first.Made, first.Done-first.Due > latency
+}
