@@ -2,6 +2,7 @@ package manual
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -131,6 +132,68 @@ func TestRecipeForAHeader(t *testing.T) {
 	r := consumer.Record{Headers: producer.Headers{{Key: "trace-id", Value: []byte("1")}, {Key: "trace-id", Value: []byte("2")}}}
 	trace := r.Headers.Get("trace-id") // the last header with that key, or nil
 	require.Equal(t, "2", string(trace))
+}
+
+func TestRecipeForTheLag(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
+		f.send("orders", 5, producer.Record{})
+		require.NoError(t, f.read(f.billing(), nil))
+		f.send("orders", 3, producer.Record{})
+
+		groups, err := admin.New(cl).Lag(ctx, "billing")
+		if err != nil {
+			return err
+		}
+		lag := groups[0].Partitions[0].Lag // -1 without a committed offset
+		require.EqualValues(t, 3, lag)
+		return nil
+	})
+}
+
+func TestRecipeForTopics(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, _ *fixture, cl *client.Client, _ consumer.Handler) error {
+		adm := admin.New(cl)
+		if _, err := adm.EnsureTopics(ctx, []admin.NewTopic{{Name: "refunds", Partitions: 6}}); err != nil {
+			return err
+		}
+		topics, err := adm.ListTopics(ctx) // sorted by Name
+		require.True(t, slices.ContainsFunc(topics, func(x admin.Topic) bool { return x.Name == "refunds" && len(x.Partitions) == 6 }))
+		return err
+	})
+}
+
+func TestRecipeForLargeRecords(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
+		videos := admin.NewTopic{Name: "videos", Configs: map[string]string{"max.message.bytes": "10000000"}}
+		if _, err := admin.New(cl).EnsureTopics(ctx, []admin.NewTopic{videos}); err != nil {
+			return err
+		}
+		p, err := producer.New(cl, producer.MaxRequestSize(10_000_000))
+		require.NoError(t, err)
+
+		video := make([]byte, 9_000_000)
+		rand.Read(video) // so that it does not compress
+		_, err = p.Send(ctx, producer.Record{Topic: "videos", Value: video})
+		require.NoError(t, f.read(consumer.New(cl, consumer.Topics("videos"), consumer.From(consumer.Earliest))))
+		f.expect(0, 1)
+		return err
+	})
+}
+
+func TestRecipeForConcurrency(t *testing.T) {
+	inVirtualTime(t, func(_ context.Context, f *fixture, _ *client.Client, note consumer.Handler) error {
+		f.send("orders", 150, producer.Record{})
+		c := f.billing()
+		handle := func(ctx context.Context, r consumer.Record) error {
+			defer func() { <-ctx.Done() }()
+			return note(ctx, r)
+		}
+		f.runFor(time.Minute, func(ctx context.Context) error {
+			return c.Run(ctx, handle, consumer.Concurrency(100)) // the default is 16
+		})
+		f.expect(0, 100)
+		return nil
+	})
 }
 
 func TestRecipeForAWholeTopic(t *testing.T) {
