@@ -114,7 +114,7 @@ func checkComparison(operator, argument, rest string, now time.Time) error {
 	case almostNumber().MatchString(argument), err == nil && len(next) == 3 && strings.Trim(next, "0123456789") == "":
 		return errors.New("write the number without a unit and without blanks")
 	case almostTime().MatchString(argument):
-		_, err := when.Time(argument, now)
+		_, err := argumentTime(argument, now)
 		return err
 	}
 	return nil
@@ -143,7 +143,8 @@ func field(path []string, operator, wanted string, now time.Time) func(*Record) 
 	if plain, err := when.Decimal(wanted); err == nil {
 		limit = number(plain)
 	}
-	limitTime, notATime := when.Time(wanted, now)
+	limitTime, notATime := argumentTime(wanted, now)
+	meansDay := !strings.ContainsAny(operator, "<>") && date().MatchString(wanted)
 	holds := func(have string, isNumber bool) bool {
 		order := strings.Compare(have, wanted)
 		switch {
@@ -152,10 +153,14 @@ func field(path []string, operator, wanted string, now time.Time) func(*Record) 
 			order = number(have).Cmp(limit)
 		case notATime == nil:
 			if t, ok := fieldTime(have, now); ok {
+				if meansDay {
+					t = t.Truncate(24 * time.Hour)
+				}
 				order = t.Compare(limitTime)
 			} else if !beginAlike(have, wanted) {
 				return operator == "!="
 			}
+		case beginAlike(have, wanted+"-") && len(wanted) == len("2026"): // a date and a year
 		case limit != nil, isNumber: // a number and a text have no order
 			return operator == "!="
 		}

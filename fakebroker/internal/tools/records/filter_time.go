@@ -11,13 +11,20 @@ import (
 
 var (
 	// almostTime matches what people write for a time. If it is none, it would be compared as text.
-	almostTime = lazy.Regexp(`(?i)^(today|yesterday|tomorrow|now[-+(].*|\d{4}-\d\d?-\d\d?|\d\d?[./-]\d\d?[./-]\d{4}|` +
+	almostTime = lazy.Regexp(`(?i)^@?(today|yesterday|tomorrow|now[-+(].*|\d{4}-\d\d?-\d\d?|\d\d?[./-]\d\d?[./-]\d{4}|` +
 		`\d\d?/\d\d?/\d\d|\d\d?(:\d\d)?[ap]m|[-+]?[\d.]+(ms|[smhdwy]|(sec|min|minute|hour|day|week|month|year)s?))$`)
 	// timeSuffix matches a word that continues a time: a time of day, or a zone.
 	timeSuffix = lazy.Regexp(`^(\d\d?:\d\d.*|(?i:\d*[ap]m)|[CEW]ES?T|A?[ECMP][SD]T|[BIJK]ST|MES?Z|[-+]\d\d:?\d\d)$`)
+	// date matches a day without a time.
+	date = lazy.Regexp(`^@?\d{4}-\d\d-\d\d$`)
 	// timeStart matches the start of a date, or of a time of day.
 	timeStart = lazy.Regexp(`^(\d{4}-|\d\d:)`)
 )
+
+// argumentTime reads the time of a comparison. It may begin with @, as the time of an offset does.
+func argumentTime(argument string, now time.Time) (time.Time, error) {
+	return when.Time(strings.TrimPrefix(argument, "@"), now)
+}
 
 // wholeTime moves words from the rest of a filter to an argument, if together they are a time: 2026-01-31 09:00 UTC.
 func wholeTime(argument, rest string, now time.Time) (whole, after string) {
@@ -26,7 +33,7 @@ func wholeTime(argument, rest string, now time.Time) (whole, after string) {
 		var next string
 		next, rest, _ = strings.Cut(rest, " ")
 		argument, rest = argument+" "+next, strings.TrimSpace(rest)
-		if _, err := when.Time(argument, now); err == nil && next != "" {
+		if _, err := argumentTime(argument, now); err == nil && next != "" {
 			whole, after = argument, rest
 		}
 	}
@@ -35,6 +42,7 @@ func wholeTime(argument, rest string, now time.Time) (whole, after string) {
 
 // checkTimeEnds returns an error if the word after a time seems to be a part of it that cannot be read.
 func checkTimeEnds(argument, next string, now time.Time) error {
+	argument = strings.TrimPrefix(argument, "@")
 	_, err := when.Time(argument, now)
 	isDateOrClock := err == nil && (timeStart().MatchString(argument) || when.IsTimeOfDay(argument))
 	if isDateOrClock && timeSuffix().MatchString(next) {
