@@ -61,6 +61,9 @@ func (v *view) offsetFlags(q records.Query) (words []string) {
 	return []string{"-o", fmt.Sprint(q.Offset)}
 }
 
+// HidesLogin reports whether the line has the flags of Config.ConnectionFlags, which leave secrets out.
+func (v *view) HidesLogin() bool { return v.c.cfg.ConnectionFlags != "" }
+
 func (v *view) connectionFlags() string {
 	cfg := v.c.cfg
 	if cfg.ConnectionFlags != "" {

@@ -50,7 +50,11 @@ func TestASearchShowsItsCommand(t *testing.T) {
 		require.Equal(s, start+"-o 0:1 -o 1:1 -o 2:1 -- orders", command("from=offset&at=99"))
 		require.Empty(s, command(""))
 		require.Empty(s, command("filter=a%1Bb"))
+		require.NotContains(s, s.get("/topics/orders?filter=a"), "login flags")
 		line = command("filter=" + url.QueryEscape(filter))
+
+		s = s.with(func(c *Config) { c.ConnectionFlags = "--profile prod" })
+		require.Contains(s, s.get("/topics/orders?filter=a"), "login flags")
 	})
 
 	const shell = "/bin/sh" // the PATH may have only Go
