@@ -222,6 +222,12 @@ func TestACopyDoesNotAdviseToMoveTheKeysOfLibrdkafka(t *testing.T) {
 }
 
 func TestAMergeOfManyPartitionsKeepsTheOrderOfTimes(t *testing.T) {
+	for _, codec := range []string{"none", "zstd"} {
+		t.Run(codec, func(t *testing.T) { testMergeOfManyPartitions(t, codec) })
+	}
+}
+
+func testMergeOfManyPartitions(t *testing.T, codec string) {
 	inBubble(t, func(t *testing.T, v virtual) {
 		// Each partition has more than its share of the merge's memory.
 		const records, size = 350, 50_000
@@ -230,8 +236,8 @@ func TestAMergeOfManyPartitionsKeepsTheOrderOfTimes(t *testing.T) {
 		for i := range int64(records) {
 			fmt.Fprintf(&input, `{"key":"%d","value":"%0*d","partition":%d,"timestamp":%d}`+"\n", i, size, 0, i%14, first+i)
 		}
-		v.must(input.String(), "produce source --input jsonl")
-		v.must("", "copy source target --repartition")
+		v.must(input.String(), "produce source --input jsonl -z "+codec)
+		require.Less(t, v.must("", "copy source target --repartition").took, 400*time.Millisecond, "no fetch waits at the end of a log")
 
 		for i, key := range strings.Fields(v.must("", `consume target -e -f %k\n`).out) {
 			require.Equal(t, strconv.Itoa(i), key)

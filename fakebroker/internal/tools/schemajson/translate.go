@@ -116,22 +116,20 @@ func (t *Translator) canDoWithout(err error) bool {
 	return isDenied(err) || (err != nil && !t.Register)
 }
 
-// ID returns the id that a schema has for a subject of the other registry.
-func (t *Translator) ID(ctx context.Context, subject string, v seam.Version) (int, error) {
-	key := translated{subject: subject, id: v.ID}
+// translate is ensure for the schema of a record.
+func (t *Translator) translate(ctx context.Context, key translated, v seam.Version) (located, error) {
 	if at, ok := t.found[key]; ok {
-		return at.ID, nil
+		return at, nil
 	}
 	history, err := t.history(ctx, v.Subject)
 	if err != nil && !t.canDoWithout(err) {
-		return 0, err
+		return located{}, err
 	}
 	own := version{Version: v}
 	if i := slices.IndexFunc(history, func(h version) bool { return h.ID == v.ID }); i >= 0 {
 		own = history[i]
 	}
-	at, err := t.ensure(ctx, key, own)
-	return at.ID, err
+	return t.ensure(ctx, key, own)
 }
 
 // ensure returns where the target has a schema. With Register, it adds the schema if need be.
@@ -141,7 +139,7 @@ func (t *Translator) ensure(ctx context.Context, key translated, v version) (loc
 	case ok || err != nil:
 		return at, err
 	case !t.Register:
-		return at, fmt.Errorf("the target's subject %s lacks this schema: register it, or add --register", key.subject)
+		return at, unsuitable{fmt.Errorf("the target's subject %s lacks this schema: register it, or add --register", key.subject)}
 	}
 
 	history := t.histories[v.Subject]
@@ -188,9 +186,9 @@ func (t *Translator) extend(ctx context.Context, key translated, v version, hist
 	}
 	switch {
 	case reached < 0 && !key.imported:
-		return fmt.Errorf("the target's subject %s lacks version %d of %s, and adding that would replace its latest "+
+		return unsuitable{fmt.Errorf("the target's subject %s lacks version %d of %s, and adding that would replace its latest "+
 			"version, %d, which the source does not have: copy to a new topic, or leave these records out with -o",
-			key.subject, v.Version.Version, v.Subject, latest.Version)
+			key.subject, v.Version.Version, v.Subject, latest.Version)}
 	case reached < 0 || v.deleted:
 		return nil
 	}

@@ -136,8 +136,8 @@ func (s *source) ranges(ctx context.Context, list []admin.TopicPartition) ([]fac
 			r.Start = skipped[i].End
 		}
 		if r.Start < log.Start || r.Start > log.End {
-			return nil, fmt.Errorf("%v has offsets %d to %d, not %d: use -o start, -o end or one of these offsets",
-				r.TopicPartition, log.Start, log.End, r.Start)
+			return nil, fmt.Errorf("%v has offsets %d to %d, not %d: %s",
+				r.TopicPartition, log.Start, log.End, r.Start, p.adviceFor(logs))
 		}
 		r.End = max(r.Start, r.End)
 	}

@@ -2,13 +2,17 @@ package records
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
@@ -160,6 +164,30 @@ func (p *positions) flagsFor(list []admin.TopicPartition) (flags string) {
 		flags += p.flag
 	}
 	return flags
+}
+
+// offsetFlags returns the flags that start partitions at their offsets.
+func offsetFlags(offsets map[int32]int64) (flags string) {
+	for _, partition := range slices.Sorted(maps.Keys(offsets)) {
+		flags += fmt.Sprintf(" -o %d:%d", partition, offsets[partition])
+	}
+	return flags
+}
+
+// adviceFor says how to start at offsets that exist. With -o P:N, -o start would repeat the other partitions.
+func (p *positions) adviceFor(logs []facts.Range) string {
+	next := maps.Clone(p.single)
+	var deleted int64
+	for _, log := range logs {
+		if n, single := next[log.Partition]; single && n < log.Start {
+			deleted += log.Start - n
+			next[log.Partition] = log.Start
+		}
+	}
+	if deleted == 0 {
+		return "use -o start, -o end or one of these offsets"
+	}
+	return fmt.Sprintf("the topic has lost %s. To continue after that, use%s", shown.Count(deleted, "offset"), offsetFlags(next))
 }
 
 // place returns the start, if a consumer can find it by itself.

@@ -24,6 +24,7 @@ type CopyCmd struct {
 	Create      bool   `help:"Create the target like the source, if it does not exist."`
 	DryRun      bool   `help:"Change nothing. Only show the plan."`
 	Repartition bool   `help:"Let the keys choose the partitions, as Java's producer does."`
+	Partitioner string `placeholder:"NAME" help:"Like --repartition, with the default partitioner of java or librdkafka."`
 	Compression string `short:"z" placeholder:"CODEC" help:"Compress with gzip, snappy, lz4, zstd or none. Default: as the source's records are."`
 	Output      string `default:"table" enum:"table,json,jsonl" help:"Print a table, or JSON that also has the offsets to continue at."`
 
@@ -53,13 +54,22 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err != nil {
 		return cli.Usagef("copy: %w", err)
 	}
+	partitioner, err := parsePartitioner(c.Partitioner)
+	if err != nil {
+		return err
+	}
+	c.Repartition = c.Repartition || partitioner != nil
 	other, err := c.Target()
 	if err != nil {
 		return err
 	}
 	return c.WithSession(ctx, io, func(from *cli.Session) error {
 		run := func(to *cli.Session) error {
-			job := copyJob{CopyCmd: c, source: source{from: from, where: where}, to: to, other: other}
+			if partitioner != nil {
+				to.Producer.Partitioner = partitioner
+			}
+			job := copyJob{CopyCmd: c, source: source{from: from, where: where}, to: to, other: other,
+				places: map[copiedSchema][]schemajson.Place{}}
 			return job.run(ctx)
 		}
 		if other == nil {
@@ -78,11 +88,13 @@ type copyJob struct {
 	plan  copyPlan
 
 	schemas schemajson.Translator // its clients are nil until a record needs them
+	places  map[copiedSchema][]schemajson.Place
 	guess   guessedRegistry
 	decoded decodeFlag // the sides of which a record has fit its schema
 
 	bad            int  // records that --bad-records has copied or skipped
 	warnedOfFilter bool // that it leaves old values in a table
+	warnedOfKeys   bool // that they are in other partitions than writers choose
 }
 
 func (j *copyJob) run(ctx context.Context) error {
@@ -97,6 +109,9 @@ func (j *copyJob) run(ctx context.Context) error {
 		return err
 	}
 	err := j.planSubjects(ctx)
+	if err == nil {
+		err = j.planKeys(ctx)
+	}
 	if j.DryRun {
 		j.from.Notef("nothing was changed: leave out --dry-run to copy")
 		return j.from.Show(j.planTable(), err)
@@ -142,6 +157,7 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 	submit := func(r *consumer.Record) error {
 		out, wanted, err := j.convert(reading, r)
 		if wanted && err == nil {
+			topic.warnedOfKey = topic.warnedOfKey || j.warnedOfKeys
 			err = topic.check(out, placeOf(r))
 		}
 		if wanted && err == nil {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -54,6 +55,9 @@ func (s *source) readByTime(ctx context.Context, ranges []facts.Range, visit fun
 	}
 	cfg, _ := s.assigned(ranges)
 	cfg.MaxPartitionBytes = min(cfg.MaxPartitionBytes, m.share)
+	if !s.from.Sets("fetch.max.wait.ms", "fetch.wait.max.ms") {
+		cfg.MaxWait = m.maxWait()
+	}
 	m.consumer, err = consumer.New(s.from.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
 		return cli.UsageError(err)
@@ -86,6 +90,15 @@ func (s *source) readByTime(ctx context.Context, ranges []facts.Range, visit fun
 		}
 	}
 	return nil
+}
+
+// maxWait returns how long a broker may hold a fetch. All records of a copy exist already. So only a fetch at the end
+// of a log waits, and the next one that the merge needs from that broker waits behind it.
+func (m *merge) maxWait() time.Duration {
+	if len(m.inputs) <= maxFetchedAhead {
+		return 20 * time.Millisecond // the consumer repeats such a fetch until the merge has read the partition
+	}
+	return time.Millisecond
 }
 
 // fill reads all inputs that have under a quarter of their share, so that they share their round trips. Afterwards each

@@ -40,10 +40,15 @@ type copyPlan struct {
 	samples       []consumer.Record // the first record of some ranges
 	inheritsCodec bool              // the producer compresses as the samples were
 	subjects      []schemajson.Step
+
+	placement keyPlacement
+	keyChange string // what happens to the bytes of the keys; empty if they stay
 }
 
-// isTable reports whether the last record of each key matters.
-func (p *copyPlan) isTable() bool { return p.sourceConfigs.compacts() || p.targetConfigs.compacts() }
+// isTable reports whether the last record of each key may matter. A missing right must not bring deleted keys back.
+func (p *copyPlan) isTable() bool {
+	return p.sourceConfigs.mayCompact() || p.targetConfigs.mayCompact()
+}
 
 // planTopics returns an error if the copy cannot work. It warns of what the copy will lack.
 func (j *copyJob) planTopics(ctx context.Context) (err error) {
@@ -79,6 +84,7 @@ func (j *copyJob) planTopics(ctx context.Context) (err error) {
 	j.warnOfEnds(ctx, list)
 
 	j.chooseCodec(j.sample(ctx))
+	j.chooseRequestSize()
 	if err := j.to.Producer.Validate(); err != nil {
 		return cli.UsageError(err)
 	}
@@ -101,11 +107,21 @@ func (j *copyJob) warnOfEnds(ctx context.Context, list []admin.TopicPartition) {
 	// The stable end comes second, so that only a transaction that is open keeps it below the other.
 	logs, _ := facts.Ranges(ctx, j.from.Admin, admin.Latest, list) // the copy reports errors
 	stable, _ := j.from.Admin.ListOffsets(ctx, admin.LastStable, list...)
+	stopsEarly := false // some partitions stop at an earlier time than others
 	for i, o := range stable {
+		if until := j.where.untilOffset; until != nil && int64(*until) < o.Offset {
+			stopsEarly = true
+		}
 		if o.Err == nil && o.Offset < logs[i].End {
+			stopsEarly = true
 			j.from.Notef("warning: %v has an open transaction at offset %d, so its copy ends there at the latest",
 				o.TopicPartition, o.Offset)
 		}
+	}
+	mergesTable := j.Repartition && len(list) > 1 && j.plan.isTable()
+	if stopsEarly && mergesTable {
+		j.from.Notef("warning: the partitions stop at different times. If a key is in two of them, a later run may replace " +
+			"its value with an older one: copy such a topic in one run")
 	}
 
 	isPart := len(list)+len(j.late) < len(j.plan.source.Partitions)
@@ -143,11 +159,13 @@ func (j *copyJob) sample(ctx context.Context) (codec compress.Codec) {
 		}
 		tp := admin.TopicPartition{Topic: batch.Topic, Partition: batch.Partition}
 		codec = cmp.Or(codec, batch.Codec)
+		first := true
 		for r := range batch.Records() {
-			if r.Offset < ends[tp] {
+			if first && r.Offset < ends[tp] {
 				j.plan.samples = append(j.plan.samples, detached(r))
 			}
-			break
+			first = false
+			j.plan.placement.add(&r, len(j.plan.source.Partitions))
 		}
 		delete(ends, tp)
 		if len(ends) == 0 || c.Remove(tp) != nil {
@@ -165,6 +183,17 @@ func (j *copyJob) chooseCodec(ofSource compress.Codec) {
 	case ofSource != compress.None && !j.to.Sets("compression.type", "compression.codec"):
 		j.to.Producer.Compression = producer.Codec(ofSource.String())
 		j.plan.inheritsCodec = true
+	}
+}
+
+// chooseRequestSize lets records be as large as both topics allow, unless a property sets the limit.
+func (j *copyJob) chooseRequestSize() {
+	const name, kafkasDefault = "max.message.bytes", 1048588
+	from, to := j.plan.sourceConfigs, j.plan.targetConfigs
+	size := min(from.limit(name), to.limit(name), j.to.Producer.BufferMemory)
+	areKnown := from.value(name) != "" && to.value(name) != ""
+	if areKnown && size > kafkasDefault && !j.to.Sets("max.request.size", "message.max.bytes") {
+		j.to.Producer.MaxRequestSize = int(size)
 	}
 }
 
@@ -193,6 +222,7 @@ func (j *copyJob) planTable() *cli.Table {
 	t.Add("target", j.To, action, len(p.target.Partitions), cli.NilIfEmpty(p.targetConfigs.value("cleanup.policy")),
 		cli.NilIfNegative(p.targetOffsets), detail)
 
+	j.addKeys(t)
 	for _, step := range p.subjects {
 		t.Add("subject", step.Subject, step.Action, nil, nil, nil, step.Detail)
 	}

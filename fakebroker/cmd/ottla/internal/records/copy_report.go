@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,17 +26,18 @@ type copyResult struct {
 // report prints the result, and the flags with which a later run continues without a gap.
 func (j *copyJob) report(ctx context.Context, at *copyProgress, failed error) error {
 	next := at.next(j.Repartition)
-	flags := j.where.flagsFor(j.late)
-	for _, partition := range slices.Sorted(maps.Keys(next)) {
-		flags += fmt.Sprintf(" -o %d:%d", partition, next[partition])
-	}
-	result := copyResult{Complete: failed == nil, BadRecords: j.bad, Continue: strings.Fields(flags)}
+	result := copyResult{Complete: failed == nil, BadRecords: j.bad}
 	if j.bad > 0 {
 		j.from.Notef("warning: --bad-records %s has applied to %s", j.BadRecords, cli.Count(j.bad, "record"))
 	}
 
 	if failed == nil {
 		result.Left = cli.NilIfNegative(j.warnOfRest(ctx, next))
+		j.addNewPartitions(ctx, next)
+	}
+	flags := j.where.flagsFor(j.late) + offsetFlags(next)
+	result.Continue = strings.Fields(flags)
+	if failed == nil {
 		j.from.Notef("to copy later records, run it again with these flags in place of its own -o:%s", flags)
 	} else {
 		j.from.Notef("the copy is not complete. To go on, run it again with these flags in place of its own -o:%s", flags)
@@ -58,6 +58,25 @@ func (j *copyJob) report(ctx context.Context, at *copyProgress, failed error) er
 	}
 	_, err := fmt.Fprintf(j.from.Out, "%s\n", cli.JSON(result))
 	return cmp.Or(failed, err)
+}
+
+// addNewPartitions adds the partitions that the source may have got since an earlier run printed its flags. Those name
+// all partitions up to the last, without -p.
+func (j *copyJob) addNewPartitions(ctx context.Context, next map[int32]int64) {
+	all := facts.Partitions(j.plan.source)
+	isNamed := func(tp admin.TopicPartition) bool { _, ok := next[tp.Partition]; return ok }
+	later := all[min(len(next), len(all)):]
+	if j.Partition != nil || len(later) == 0 || slices.ContainsFunc(later, isNamed) {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	starts, _ := j.from.Admin.ListOffsets(ctx, admin.Earliest, later...) // a run that starts too early says so
+	for _, start := range starts {
+		next[start.Partition] = max(start.Offset, 0)
+	}
+	j.from.Notef("-o has left out the partitions from %d on. They may be new, so the flags below include them", later[0].Partition)
 }
 
 // warnOfRest warns if the copy has stopped before the end of the source. It returns how many offsets are left, or -1.

@@ -86,13 +86,13 @@ func (j *copyJob) choose(ctx context.Context, r *consumer.Record, sides []copySi
 
 	// In a table, each record replaces the earlier ones of its key, and those may have matched.
 	switch {
-	case !j.plan.isTable() || !keyPasses():
+	case !j.plan.isTable() || r.Key == nil || !keyPasses():
 	case r.Value == nil:
 		return true, nil
 	case !j.warnedOfFilter:
 		j.warnedOfFilter = true
-		j.from.Notef("warning: the topic is compacted, and --filter leaves out values such as that of %v: "+
-			"if an earlier value of its key has matched, the key keeps that old value", placeOf(r))
+		j.from.Notef("warning: --filter leaves out values such as that of %v: "+
+			"if an earlier value of its key has matched, a compacted topic keeps that old value", placeOf(r))
 	}
 	return false, nil
 }
@@ -161,6 +161,9 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 	case err != nil:
 		side.bad = err
 		named := schemajson.Named(ctx, j.schemas.From, r.Topic, side.Side, data, r.Headers)
+		if named != nil {
+			j.guess.check(j.from.Streams, r.Topic, named)
+		}
 		if named != nil && (*side.decoded || named.Subject == side.Subject(r.Topic)) {
 			side.frame = named
 		}
@@ -181,7 +184,7 @@ func (j *copyJob) translate(ctx context.Context, side copySide, headers producer
 		return err
 	}
 	defer cli.ReportRegistryWait(j.from.Streams)()
-	id, err := j.schemas.ID(ctx, j.subjectFor(side), j.versionOf(side))
+	id, err := j.targetID(ctx, &j.schemas, side)
 	if err != nil {
 		return err
 	}
@@ -191,6 +194,9 @@ func (j *copyJob) translate(ctx context.Context, side copySide, headers producer
 		if h.Key == side.Header() && h.Value != nil {
 			name = &headers[i].Value
 		}
+	}
+	if side.Side == schemajson.Key && name == side.data && id != side.frame.ID {
+		j.warnOfKeys(newSchemaID) // the plan may have sampled no such key
 	}
 	*name = schemajson.WithID(*name, id)
 	return nil

@@ -1,14 +1,12 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -41,20 +39,22 @@ func (j *copyJob) connectTarget() (err error) {
 	return nil
 }
 
-// subjectFor returns the target's subject for a side that has a frame. Forwarded bytes, as in a retry topic, have the
-// subject of another topic, which must not change.
-func (j *copyJob) subjectFor(side copySide) string {
-	if subject := side.frame.Subject; subject != "" && schemajson.TopicOf(subject) == "" {
-		return subject
-	}
-	return side.Subject(j.To)
+// copiedSchema is a schema of the source, for keys or for values.
+type copiedSchema struct {
+	side schemajson.Side
+	id   int
 }
 
-// versionOf returns the schema of a side that has a frame. Registries may name no subject for a deleted version.
-func (j *copyJob) versionOf(side copySide) seam.Version {
-	v := side.frame.Version
-	v.Subject = cmp.Or(v.Subject, side.Subject(j.Topic))
-	return v
+// targetID returns the id that the schema of a side has in the target's registry.
+func (j *copyJob) targetID(ctx context.Context, t *schemajson.Translator, side copySide) (_ int, err error) {
+	key := copiedSchema{side.Side, side.frame.ID}
+	if j.places[key] == nil {
+		j.places[key], err = schemajson.Places(ctx, t.From, side.frame.Version, side.Side, j.Topic, j.To)
+		if err != nil {
+			return 0, err
+		}
+	}
+	return t.ID(ctx, j.places[key])
 }
 
 // planSubjects finds out what the target's registry lacks, and changes nothing. A topic without schemas needs no
@@ -139,7 +139,7 @@ func (j *copyJob) prepareSubjects(ctx context.Context) error {
 		}
 	}
 	for _, side := range needed {
-		if _, err := j.schemas.ID(ctx, j.subjectFor(side), j.versionOf(side)); err != nil {
+		if _, err := j.targetID(ctx, &j.schemas, side); err != nil {
 			return fmt.Errorf("the %s (%v): %w", side.Side, side.frame, err)
 		}
 	}

@@ -24,18 +24,28 @@ var copiedConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes"
 	"min.compaction.lag.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio", "max.message.bytes",
 	"compression.type", "segment.bytes", "segment.ms", "min.insync.replicas"}
 
+// keepingConfigs decide which records a topic keeps, so --create sets them also if they are defaults. The target's
+// defaults may be others, and Kafka reports even a broker's log.retention.hours as a default.
+var keepingConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
+	"min.compaction.lag.ms", "max.message.bytes"}
+
 // topicConfigs are the configs of a topic by their names.
 type topicConfigs map[string]facts.Setting
 
 func (c topicConfigs) value(name string) string { return c[name].Value }
 func (c topicConfigs) compacts() bool           { return strings.Contains(c.value("cleanup.policy"), "compact") }
 func (c topicConfigs) deletes() bool            { return strings.Contains(c.value("cleanup.policy"), "delete") }
+func (c topicConfigs) mayCompact() bool         { return c.value("cleanup.policy") == "" || c.compacts() }
+
+// limit returns a numeric config, or the largest number if it sets no limit or is unknown.
+func (c topicConfigs) limit(name string) int64 { return parseLimit(c.value(name)) }
 
 // describeConfigs warns and returns nil if the configs cannot be read. A copy needs no right to describe them.
 func describeConfigs(ctx context.Context, s *cli.Session, topic string) topicConfigs {
 	rows, err := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic))
 	if err != nil {
-		s.Notef("warning: the cleanup policy and the limits of topic %s in cluster %s are not checked: %v", topic, s.Address(), err)
+		s.Notef("warning: the cleanup policy and the limits of topic %s in cluster %s are not checked, so it counts as compacted: %v",
+			topic, s.Address(), err)
 		return nil
 	}
 	all := topicConfigs{}
@@ -84,9 +94,7 @@ func (j *copyJob) planNewTarget(ctx context.Context) error {
 	var leftOut []string
 	for _, name := range slices.Sorted(maps.Keys(p.sourceConfigs)) {
 		s := p.sourceConfigs[name]
-		// The defaults of the source's brokers count, too, if they decide which records are kept.
-		keepsRecords := strings.Contains(name, "retention.") || name == "max.message.bytes"
-		isSet := s.Source == "topic" || (s.Source != "default" && keepsRecords) || name == "cleanup.policy"
+		isSet := s.Source == "topic" || (s.Value != "" && slices.Contains(keepingConfigs, name))
 		fitsReplicas := name != "min.insync.replicas" || topic.Replicas == p.source.Replicas()
 		if isSet && slices.Contains(copiedConfigs, name) && fitsReplicas {
 			topic.Configs[name] = s.Value
@@ -98,10 +106,10 @@ func (j *copyJob) planNewTarget(ctx context.Context) error {
 		j.from.Notef("warning: --create leaves out these configs of the source: %s", strings.Join(leftOut, ", "))
 	}
 
-	_, err := j.to.Admin.ValidateTopics(ctx, topic)
+	rows, err := j.to.Admin.ValidateTopics(ctx, topic)
 	if errors.Is(err, errcode.PolicyViolation) || errors.Is(err, errcode.InvalidReplicationFactor) {
 		topic.Replicas = 0 // hosted services allow only their default
-		_, err = j.to.Admin.ValidateTopics(ctx, topic)
+		rows, err = j.to.Admin.ValidateTopics(ctx, topic)
 	}
 	if err != nil {
 		return fmt.Errorf("--create: %w\nottla: create the target in cluster %s with 'ottla topics create %s:%d'",
@@ -111,8 +119,10 @@ func (j *copyJob) planNewTarget(ctx context.Context) error {
 	p.create = &topic
 	p.target = admin.Topic{Name: j.To, Partitions: p.source.Partitions}
 	p.targetConfigs = topicConfigs{}
-	for name, value := range topic.Configs {
-		p.targetConfigs[name] = facts.Setting{Name: name, Value: value}
+	for _, configs := range []map[string]string{rows[0].Configs, topic.Configs} { // not all brokers report their defaults
+		for name, value := range configs {
+			p.targetConfigs[name] = facts.Setting{Name: name, Value: value}
+		}
 	}
 	return nil
 }
@@ -132,6 +142,13 @@ func (j *copyJob) warnOfConfigs(ctx context.Context) {
 			"deletes keys that have not changed", j.To, to.value("cleanup.policy"), cmp.Or(retention, "unknown"))
 	case from != nil && !from.compacts() && to.compacts():
 		j.from.Notef("warning: the target %s is compacted, and the source is not: only the last record of each key stays", j.To)
+	case from.deletes() && to.deletes():
+		for _, name := range []string{"retention.ms", "retention.bytes"} {
+			if to.limit(name) < from.limit(name) {
+				j.from.Notef("warning: the target %s has %s=%s, and the source %s: it may delete records that the source keeps",
+					j.To, name, to.value(name), from.value(name))
+			}
+		}
 	}
 }
 

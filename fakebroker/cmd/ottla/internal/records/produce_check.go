@@ -48,8 +48,10 @@ func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bo
 }
 
 // limit returns a numeric config of the topic, or the largest number if it sets no limit.
-func (t *target) limit(key string) int64 {
-	n, err := strconv.ParseInt(t.configs[key], 10, 64)
+func (t *target) limit(key string) int64 { return parseLimit(t.configs[key]) }
+
+func parseLimit(value string) int64 {
+	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n < 0 {
 		return math.MaxInt64
 	}
