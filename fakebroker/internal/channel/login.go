@@ -116,7 +116,7 @@ func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 			return "", fmt.Errorf("it refuses the user %s: %q: see %s", o.User, text, o.PasswordKey)
 		}
 		if a.SessionLifetimeMs > 0 { // leave a fifth of the session for requests in flight
-			ends = time.Now().Add(time.Duration(a.SessionLifetimeMs) * time.Millisecond * 4 / 5)
+			ends = time.Now().Add(time.Duration(a.SessionLifetimeMs) * time.Millisecond / 5 * 4)
 		}
 		return string(a.AuthBytes), nil
 	}

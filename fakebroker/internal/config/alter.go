@@ -116,6 +116,9 @@ func (l *Layers) CheckBroker(props map[string]string, perBroker bool) error {
 			}
 		}
 	}
+	if _, err := ParseHostLimits(strings.TrimSpace(props[PerIPOverrides])); err != nil {
+		return refusef("%v", err)
+	}
 	if !perBroker && len(single) > 0 {
 		return refuse("Cannot update these configs at default cluster level, broker id must be specified", single)
 	}

@@ -163,3 +163,10 @@ func FuzzConfigParse(f *testing.F) {
 		}
 	})
 }
+
+func TestADynamicConnectionLimitMustNameHostsAndNumbers(t *testing.T) {
+	l, err := NewLayers(nil)
+	require.NoError(t, err)
+	require.NoError(t, l.CheckBroker(map[string]string{PerIPOverrides: "127.0.0.1:5"}, true))
+	require.ErrorContains(t, l.CheckBroker(map[string]string{PerIPOverrides: "5"}, true), `"5" is not HOST:NUMBER`)
+}

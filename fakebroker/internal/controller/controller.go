@@ -39,7 +39,7 @@ func New(opts Options) *Controller {
 }
 
 func (o *Options) millis(name string) time.Duration {
-	return time.Duration(o.Config.Int(name)) * time.Millisecond
+	return o.Config.Millis(name)
 }
 
 // View is the state that a request is validated against. It has the image with every record proposed so far, committed

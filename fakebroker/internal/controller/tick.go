@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
@@ -68,7 +69,7 @@ func newTasks(o *Options) tasks {
 	all := tasks{{every: o.millis("unclean.leader.election.interval.ms"), elect: (*changes).electUncleanly,
 		why: "partitions without a leader get one that may lack records (unclean.leader.election.enable)"}}
 	if o.Config.Bool("auto.leader.rebalance.enable") {
-		all = append(all, task{every: time.Duration(o.Config.Int("leader.imbalance.check.interval.seconds")) * time.Second,
+		all = append(all, task{every: config.Duration(o.Config.Int("leader.imbalance.check.interval.seconds"), time.Second),
 			elect: (*changes).electPreferred, why: "leaderships go back to the preferred replicas (auto.leader.rebalance.enable)"})
 	}
 	if o.Config.String("delegation.token.secret.key") != "" {

@@ -49,7 +49,7 @@ type consumerSettings struct {
 }
 
 func readSettings(c *config.Layers) settings {
-	ms := func(name string) time.Duration { return millis(c.Int(name)) }
+	ms := c.Millis
 	defaults := func(groupType string) consumerSettings {
 		return consumerSettings{
 			session:            ms("group." + groupType + ".session.timeout.ms"),
@@ -66,7 +66,7 @@ func readSettings(c *config.Layers) settings {
 		initialDelay:    ms("group.initial.rebalance.delay.ms"),
 		maxSize:         int(c.Int("group.max.size")),
 		maxMetadata:     int(c.Int("offset.metadata.max.bytes")),
-		retention:       time.Duration(c.Int("offsets.retention.minutes")) * time.Minute,
+		retention:       config.Duration(c.Int("offsets.retention.minutes"), time.Minute),
 		retentionCheck:  ms("offsets.retention.check.interval.ms"),
 		consumerMaxSize: int(c.Int("group.consumer.max.size")),
 		migrationUp:     policy == "bidirectional" || policy == "upgrade",

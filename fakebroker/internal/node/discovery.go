@@ -257,7 +257,7 @@ func (n *Node) dirWithPartitions() string {
 }
 
 func (n *Node) millis(key string) time.Duration {
-	return time.Duration(n.o.Config.Int(key)) * time.Millisecond
+	return n.o.Config.Millis(key)
 }
 
 func address(e raft.Endpoint) string { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))) }

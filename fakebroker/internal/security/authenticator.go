@@ -133,7 +133,7 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 		if _, keys := own.Key("sasl.oauthbearer.jwks.endpoint.url"); name == OAuthBearer && !keys {
 			a.UnsignedTokens = true
 		}
-		a.mechanisms[name] = mechanism{begin, time.Duration(max(own.Int("connections.max.reauth.ms"), 0)) * time.Millisecond}
+		a.mechanisms[name] = mechanism{begin, max(own.Millis("connections.max.reauth.ms"), 0)}
 	}
 	return errors.Join(errs...)
 }

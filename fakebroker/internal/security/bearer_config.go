@@ -32,7 +32,7 @@ func (all *Authenticators) bearer(c config.Scope, options map[string]string, now
 		}
 	}
 	keys := &keyring{address: c.String("sasl.oauthbearer.jwks.endpoint.url"),
-		refresh: time.Duration(c.Int("sasl.oauthbearer.jwks.endpoint.refresh.ms")) * time.Millisecond,
+		refresh: c.Millis("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
 		log:     all.log, life: all.life, running: &all.running}
 	u, err := url.Parse(keys.address)
 	unencrypted := err == nil && u.Scheme == "http"

@@ -12,7 +12,7 @@ func (m *Machine) updatesPerSnapshot() int {
 }
 
 func (m *Machine) interval(name string) time.Duration {
-	return time.Duration(m.env.Config.Int(name)) * time.Millisecond
+	return m.env.Config.Millis(name)
 }
 
 const (

@@ -112,7 +112,7 @@ func (s *batchFilter) filter(dst []byte, h *record.BatchHeader, batch []byte) ([
 		s.held++
 	}
 	if stamp && !stamped {
-		horizon = s.now + s.retention
+		horizon = addMillis(s.now, s.retention)
 	}
 	if stamp && kept > 0 {
 		s.again = min(s.again, max(horizon, s.now+retryPurgeMs))

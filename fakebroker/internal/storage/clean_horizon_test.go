@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"syscall"
 	"testing"
@@ -90,6 +91,17 @@ func TestTombstoneStaysUntilItsHorizon(t *testing.T) {
 		require.Equal(t, step.want, contents(t, l), "after %d ms", step.after)
 	}
 	require.EqualValues(t, 7, l.LogEndOffset())
+}
+
+func TestTombstoneStaysWithTheLongestRetention(t *testing.T) {
+	cfg := compactConfig()
+	cfg.DeleteRetentionMs = math.MaxInt64
+	l := openTest(t, vfs.NewMem(), cfg)
+	appendOK(t, l, tombstone("k0"))
+	for range 3 {
+		compactAll(t, l, t0.Add(time.Hour))
+		require.Equal(t, []string{fmt.Sprint("0-0 0 until ", math.MaxInt64-millis(t0))}, contents(t, l))
+	}
 }
 
 // A marker goes after its data, in three passes: the data, the horizon, the marker.

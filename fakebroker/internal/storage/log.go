@@ -2,6 +2,7 @@ package storage
 
 import (
 	"log/slog"
+	"math"
 	"slices"
 	"sort"
 	"sync"
@@ -402,6 +403,14 @@ func (l *Log) publish(segments []*segment, end, activeSize int64) {
 
 // millis returns t as a Kafka timestamp.
 func millis(t time.Time) int64 { return t.UnixMilli() }
+
+// addMillis returns the time that is ms after now, or math.MaxInt64 on overflow. Configs use that number for "never".
+func addMillis(now, ms int64) int64 {
+	if ms > 0 && now > math.MaxInt64-ms {
+		return math.MaxInt64
+	}
+	return now + ms
+}
 
 // partitionLogger returns a logger that names the partition. It is made for each line, because most logs write none.
 func (l *Log) partitionLogger() *slog.Logger { return l.logger.With("partition", l.partition.String()) }

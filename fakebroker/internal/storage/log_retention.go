@@ -111,7 +111,7 @@ func (l *Log) deleteFirst(n int, now time.Time) error {
 		s.log.release()
 		l.partitionLogger().Info("segment deleted", "base", s.base, "bytes", s.size.Load())
 	}
-	l.pendingDeletes = append(l.pendingDeletes, deletedFiles{due: millis(now) + l.config.Load().FileDeleteDelayMs, names: names})
+	l.pendingDeletes = append(l.pendingDeletes, deletedFiles{due: addMillis(millis(now), l.config.Load().FileDeleteDelayMs), names: names})
 	l.pendingDeleteCount.Store(int64(len(l.pendingDeletes)))
 	return nil
 }

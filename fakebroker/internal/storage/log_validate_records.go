@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -71,11 +70,7 @@ func (v *validator) sizes(batch []byte, h *record.BatchHeader) error {
 // timestampBounds returns the range that message.timestamp.before.max.ms and .after.max.ms allow around now.
 func (v *validator) timestampBounds() (lowest, highest int64) {
 	lowest = v.now - v.config.MessageTimestampBeforeMaxMs // no overflow: both are >= 0
-	highest = v.now + v.config.MessageTimestampAfterMaxMs
-	if highest < v.now {
-		highest = math.MaxInt64
-	}
-	return lowest, highest
+	return lowest, addMillis(v.now, v.config.MessageTimestampAfterMaxMs)
 }
 
 func (v *validator) stampedByProducer(h *record.BatchHeader) error {

@@ -291,7 +291,7 @@ func (m *Manager) Delete(p TopicPartition, now time.Time) error {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		d.pendingDeletes = append(d.pendingDeletes, deletedDir{due: millis(now) + l.Config().FileDeleteDelayMs, path: path})
+		d.pendingDeletes = append(d.pendingDeletes, deletedDir{due: addMillis(millis(now), l.Config().FileDeleteDelayMs), path: path})
 	})
 }
 

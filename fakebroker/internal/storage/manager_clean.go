@@ -32,7 +32,6 @@ func (m *Manager) CleanerConfig() CleanerConfig { return m.opts.cleaner() }
 // startCleaners starts to compact the logs of a log dir that are dirty enough. The caller holds d.schedule.busy.
 func (m *Manager) startCleaners(d *logDir, now time.Time) {
 	c := m.opts.cleaner()
-	d.schedule.cleaning.every = max(c.BackoffMs, minCleanerBackoffMs)
 	m.cleaners.throttle.Set(c.MaxBytesPerSecond)
 	for l := m.claimDirtiest(d, c.Threads, now); l != nil; l = m.claimDirtiest(d, c.Threads, now) {
 		// The goroutine ends when no log is dirty enough. Manager.Close stops it by closing the logs, and waits for it.

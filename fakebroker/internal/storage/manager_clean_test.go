@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -217,5 +218,28 @@ func TestReadersSeeWholeBatchesDuringCompaction(t *testing.T) {
 		close(stop)
 		others.Wait()
 		require.Less(t, l.Size(), int64(10_000))
+	})
+}
+
+func TestCleanerResumesAfterTheLongestBackoff(t *testing.T) {
+	fromT0(t, func(t *testing.T) {
+		cleaner := DefaultCleanerConfig()
+		cleaner.BackoffMs = math.MaxInt64
+		m := testManager(t, vfs.NewMem(), func(o *ManagerOptions) { o.Cleaner = func() CleanerConfig { return cleaner } })
+		cfg := compactConfig()
+		cfg.SegmentBytes = 2000
+		l, err := m.Create(TopicPartition{Topic: "prices"}, testUUID(9), cfg, time.Now())
+		require.NoError(t, err)
+		rewrite(t, l, 100)
+		before := l.Size()
+
+		keepUp(m, 2*time.Minute)
+		require.Equal(t, before, l.Size())
+		require.True(t, m.Deadline(0).After(time.Now().Add(-time.Second)), "the broker would spin")
+
+		cleaner.BackoffMs = 1000
+		keepUp(m, 2*time.Minute)
+		require.Less(t, l.Size(), before)
+		require.NoError(t, m.Close(-1, time.Now()))
 	})
 }

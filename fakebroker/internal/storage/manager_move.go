@@ -93,7 +93,7 @@ func (m *Manager) move(c *mover, now time.Time) {
 	if err == nil {
 		from.count--
 		c.to.count++
-		from.pendingDeletes = append(from.pendingDeletes, deletedDir{due: millis(now) + c.log.Config().FileDeleteDelayMs, path: old})
+		from.pendingDeletes = append(from.pendingDeletes, deletedDir{due: addMillis(millis(now), c.log.Config().FileDeleteDelayMs), path: old})
 		m.reorder()
 	}
 	stopping := m.closed

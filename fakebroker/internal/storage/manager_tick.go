@@ -33,8 +33,14 @@ func (c *periodicTask) due(now int64) bool {
 	if now < c.next {
 		return false
 	}
-	c.next = now + c.every
+	c.next = addMillis(now, c.every)
 	return true
+}
+
+// setInterval changes the interval. A shorter one also shortens the current wait, which may be endless.
+func (c *periodicTask) setInterval(now, every int64) {
+	c.every = every
+	c.next = min(c.next, addMillis(now, every))
 }
 
 // schedule holds the timers of one log dir. Each log dir has its own, so that a slow disk delays no other. busy is its
@@ -49,7 +55,7 @@ func newSchedule(o *ManagerOptions, now time.Time) schedule {
 		if every <= 0 {
 			every = otherwise
 		}
-		return periodicTask{every: every, next: millis(now) + every}
+		return periodicTask{every: every, next: addMillis(millis(now), every)}
 	}
 	return schedule{
 		busy:       newIOLock(),
@@ -124,8 +130,12 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 	if clean {
 		m.startCleaners(d, now)
 	}
-	if s.idleFiles.due(ms) {
+	idleFiles := s.idleFiles.due(ms)
+	if idleFiles {
 		vfs.CloseIdle(m.opts.FS, d.path)
+	}
+	if clean || idleFiles { // log.cleaner.backoff.ms is dynamic, so read it at least once a minute
+		s.cleaning.setInterval(ms, max(m.opts.cleaner().BackoffMs, minCleanerBackoffMs))
 	}
 }
 

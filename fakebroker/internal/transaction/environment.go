@@ -22,7 +22,7 @@ type settings struct {
 }
 
 func readSettings(c *config.Layers) settings {
-	ms := func(name string) time.Duration { return time.Duration(c.Int(name)) * time.Millisecond }
+	ms := c.Millis
 	return settings{
 		abortCheck:  ms("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
 		expiration:  ms("transactional.id.expiration.ms"),

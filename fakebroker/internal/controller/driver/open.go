@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
@@ -124,7 +125,7 @@ func ms(n int64) time.Duration {
 	if n < 0 {
 		return -1
 	}
-	return time.Duration(n) * time.Millisecond
+	return config.Duration(n, time.Millisecond)
 }
 
 // format writes the bootstrap snapshot into a voter's new directory. An observer gets everything from the leader.

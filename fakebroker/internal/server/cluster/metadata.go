@@ -58,7 +58,7 @@ func (m *Metadata) NodeName() string { return strconv.Itoa(int(m.NodeID)) }
 
 // Millis returns a config that is given in milliseconds.
 func (m *Metadata) Millis(name string) time.Duration {
-	return time.Duration(m.Config().Int(name)) * time.Millisecond
+	return m.Config().Millis(name)
 }
 
 // TopicName returns the name of a topic that a request gives by name or by id. It returns false for an unknown id. That

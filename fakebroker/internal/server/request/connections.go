@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -46,28 +44,38 @@ func (srv *Server) AdmitConnection(listener, ip string, now time.Time) (pause, r
 	return pause, refuse
 }
 
-// overrides parses max.connections.per.ip.overrides, a list of HOST:NUMBER. A host name stands for all its addresses.
+// connectionLimits returns the limits of max.connections.per.ip.overrides. It ignores a dynamic value that fails,
+// because only a running broker can take a better one.
+func (srv *Server) connectionLimits(ctx context.Context) (map[string]int, error) {
+	c := srv.meta.Config()
+	limits, err := overrides(ctx, c)
+	if _, source := c.Text(config.PerIPOverrides); err != nil && source != config.StaticBrokerSource {
+		srv.log.Warn("a dynamic config is ignored", "err", err)
+		return overrides(ctx, c.With(nil, nil))
+	}
+	return limits, err
+}
+
+// overrides returns max.connections.per.ip.overrides by address. A host name stands for all its addresses.
 func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
-	const key = "max.connections.per.ip.overrides"
+	limits, err := config.ParseHostLimits(c.String(config.PerIPOverrides))
+	if err != nil {
+		return nil, err
+	}
 	all := make(map[string]int)
-	for _, pair := range config.SplitList(c.String(key)) {
-		i := strings.LastIndex(pair, ":")
-		n, err := strconv.Atoi(strings.TrimSpace(pair[i+1:]))
-		if i < 1 || err != nil || n < 0 {
-			return nil, fmt.Errorf("%s: %q is not HOST:NUMBER", key, pair)
-		}
-		host := strings.Trim(strings.TrimSpace(pair[:i]), "[]")
+	for _, limit := range limits {
+		host := limit.Host
 		addrs := []string{host}
 		if net.ParseIP(host) == nil {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			addrs, err = net.DefaultResolver.LookupHost(ctx, host)
 			cancel()
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", key, err)
+				return nil, fmt.Errorf("%s: %w", config.PerIPOverrides, err)
 			}
 		}
 		for _, a := range addrs {
-			all[net.ParseIP(a).String()] = n
+			all[net.ParseIP(a).String()] = limit.Connections
 		}
 	}
 	return all, nil
@@ -82,7 +90,7 @@ func (srv *Server) socketConfig() network.Config {
 	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
 	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))
 	f.LoginMaxBytes = int32(c.Int("sasl.server.max.receive.size"))
-	f.MaxIdle = time.Duration(c.Int("connections.max.idle.ms")) * time.Millisecond
+	f.MaxIdle = srv.maxIdle()
 	set := c.Static()
 	if _, ok := set["socket.send.buffer.bytes"]; ok {
 		f.SendBufferBytes = int(c.Int("socket.send.buffer.bytes"))
@@ -101,4 +109,12 @@ func (srv *Server) socketConfig() network.Config {
 		f.MaxConnectionsPerIP = int(c.Int("max.connections.per.ip"))
 	}
 	return f
+}
+
+// maxIdle returns connections.max.idle.ms. As in Kafka, a negative value means that idle connections stay open.
+func (srv *Server) maxIdle() time.Duration {
+	if idle := srv.meta.Millis("connections.max.idle.ms"); idle >= 0 {
+		return idle
+	}
+	return config.Never
 }

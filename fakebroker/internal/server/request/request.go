@@ -104,9 +104,8 @@ func (r *Request) Close(reason error) {
 // is closed after connections.max.idle.ms.
 func (srv *Server) NeverRespond(r *Request, reason error) {
 	srv.log.Warn("request never gets a response", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
-	idle := srv.meta.Millis("connections.max.idle.ms")
 	x := r.x
-	srv.hold(r, idle, func() { x.Fail(errors.New("idle: its last request never got a response")) })
+	srv.hold(r, srv.maxIdle(), func() { x.Fail(errors.New("idle: its last request never got a response")) })
 }
 
 // Reject responds with one error code for the whole request. It panics for an API that errresp.ForController cannot

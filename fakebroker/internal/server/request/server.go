@@ -90,7 +90,7 @@ func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*networ
 	srv.handler = h
 	c := srv.socketConfig()
 	var err error
-	c.PerIP, err = overrides(ctx, srv.meta.Config())
+	c.PerIP, err = srv.connectionLimits(ctx)
 	if err != nil {
 		return nil, err
 	}
