@@ -92,11 +92,11 @@ func (c *classicGroup) subscription() map[string]bool {
 	}
 	topics := make(map[string]bool)
 	for _, x := range c.members {
-		s, ok := parseSubscription(x.metadata(c.protocol))
+		names, ok := parseTopics(x.metadata(c.protocol))
 		if !ok {
 			return nil
 		}
-		for _, t := range s.Topics {
+		for _, t := range names {
 			topics[t] = true
 		}
 	}
@@ -106,10 +106,24 @@ func (c *classicGroup) subscription() map[string]bool {
 // parseSubscription decodes a consumer's JoinGroup metadata. It returns false for other formats, which some clients
 // use. It ignores the extra fields of newer versions.
 func parseSubscription(b []byte) (*message.ConsumerProtocolSubscription, bool) {
+	return parseSubscriptionUpTo(b, 3)
+}
+
+// parseTopics returns the topics in a consumer's JoinGroup metadata. As Apache Kafka does, it reads only the fields of
+// version 0: kafka-go and others write no more, but label them as version 1.
+func parseTopics(b []byte) ([]string, bool) {
+	s, ok := parseSubscriptionUpTo(b, 0)
+	if !ok {
+		return nil, false
+	}
+	return s.Topics, true
+}
+
+func parseSubscriptionUpTo(b []byte, newest int16) (*message.ConsumerProtocolSubscription, bool) {
 	r := wire.NewReader(b)
 	version := r.Int16()
 	s := message.NewConsumerProtocolSubscription()
-	if r.Err() != nil || version < 0 || s.ReadFrom(r, min(version, 3)) != nil {
+	if r.Err() != nil || version < 0 || s.ReadFrom(r, min(version, newest)) != nil {
 		return nil, false
 	}
 	return s, true
@@ -118,11 +132,11 @@ func parseSubscription(b []byte) (*message.ConsumerProtocolSubscription, bool) {
 // rejoinCause determines, for the history, why an existing member rejoins.
 func (c *classicGroup) rejoinCause(x *classicMember, protocols []protocol, req *message.JoinGroupRequest) Event {
 	e := Event{Cause: MemberRejoined, Member: x.id, Instance: deref(x.instance), Reason: deref(req.Reason)}
-	before, ok := parseSubscription(x.metadata(c.protocol))
+	before, ok := parseSubscriptionUpTo(x.metadata(c.protocol), 0)
 	var after *message.ConsumerProtocolSubscription
 	for i := range protocols {
 		if protocols[i].Name == c.protocol && ok {
-			after, ok = parseSubscription(protocols[i].Metadata)
+			after, ok = parseSubscriptionUpTo(protocols[i].Metadata, 0)
 		}
 	}
 	switch {

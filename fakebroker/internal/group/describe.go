@@ -50,8 +50,8 @@ func (c *classicGroup) inspect(v *View) {
 			member.State = "syncing"
 		}
 		if len(x.protocols) > 0 && c.protocolType == consumerProtocol {
-			if s, ok := parseSubscription(x.protocols[0].Metadata); ok {
-				member.Topics = sortedStrings(s.Topics)
+			if topics, ok := parseTopics(x.protocols[0].Metadata); ok {
+				member.Topics = sortedStrings(topics)
 			}
 			if a, ok := parseAssignment(x.assignment); ok {
 				for i := range a.AssignedPartitions {

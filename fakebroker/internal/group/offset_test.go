@@ -121,3 +121,19 @@ func TestADeletedTopicTakesItsOffsetsAlong(t *testing.T) {
 	require.Empty(t, b.view("g1").Offsets)
 	require.Empty(t, b.replayed().view("g2").Offsets)
 }
+
+// kafka-go and @platformatic/kafka send such a subscription.
+func TestOffsetDeleteTakesASubscriptionThatLacksTheFieldsOfItsVersion(t *testing.T) {
+	b := newBench(t, nil)
+	now[*message.OffsetCommitResponse](b, 9, commitRequest("g", "", -1, 42))
+	join := joinRequest("g", b.newMember("g", "other"))
+	join.Protocols[0].Metadata = []byte("\x00\x01" + "\x00\x00\x00\x01\x00\x05other" + "\xff\xff\xff\xff")
+	b.send(9, join)
+	b.pass(6 * time.Second)
+	require.Equal(t, []string{"other"}, b.view("g").Members[0].Topics)
+
+	r := now[*message.OffsetDeleteResponse](b, 0, &message.OffsetDeleteRequest{GroupId: "g",
+		Topics: []message.OffsetDeleteRequestTopic{{Name: "orders", Partitions: []message.OffsetDeleteRequestPartition{{}}}}})
+	require.Zero(t, r.ErrorCode)
+	require.Empty(t, b.view("g").Offsets)
+}

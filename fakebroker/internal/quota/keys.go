@@ -30,10 +30,11 @@ var (
 	ipKeys     = map[string]Kind{ConnectionRate: Int}
 )
 
-// inOrder lists the quota keys in the order of Apache Kafka's responses.
+// inOrder lists the quota keys in the order of responses. Apache Kafka has no fixed one: it follows a hash map, whose
+// size depends on the earlier changes.
 var inOrder = []string{RequestTime, ProducerByteRate, ConsumerByteRate, MutationRate, ConnectionRate}
 
-// KeysOf returns the keys of values in the order of Apache Kafka's responses. Unknown keys come last.
+// KeysOf returns the keys of values in the order of responses. Unknown keys come last.
 func KeysOf(values map[string]float64) []string {
 	place := func(key string) int {
 		if i := slices.Index(inOrder, key); i >= 0 {

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
@@ -57,6 +59,31 @@ func TestFaultRulesCanRefuseTheRequestsOfQueuesAndStreams(t *testing.T) {
 		for version := low; version <= high; version++ {
 			_, err := resp.AppendTo(nil, version)
 			require.NoError(t, err, key)
+		}
+	}
+}
+
+func TestFaultRulesCanRefuseEveryRequest(t *testing.T) {
+	byTopic := []wire.Key{wire.KeyProduce, wire.KeyFetch, wire.KeyListOffsets, wire.KeyDeleteRecords, wire.KeyOffsetForLeaderEpoch}
+	for _, key := range fuzzed() {
+		if slices.Contains(byTopic, key) { // their handlers apply the rule
+			continue
+		}
+		low, high, _ := wire.BrokerVersions(key)
+		for version := low; version <= high; version++ {
+			req := message.NewRequest(key)
+			fill(reflect.ValueOf(req).Elem(), 2)
+			resp := errresp.For(req, version, errcode.RequestTimedOut)
+			if !assert.NotNil(t, resp, key) {
+				break
+			}
+			frame, err := resp.AppendTo(nil, version)
+			assert.NoError(t, err, "%s version %d", key, version)
+			again := req.NewResponse()
+			assert.NoError(t, again.ReadFrom(wire.NewReader(frame), version), "%s version %d", key, version)
+			if version == high {
+				assert.Contains(t, fmt.Sprintf("%+v", again), "ErrorCode:7", key)
+			}
 		}
 	}
 }

@@ -8,25 +8,26 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// For returns the response to a client's request that failed as a whole. It is nil for an API that has no entry in the
-// tables: a fault rule or a failed login then closes the connection.
+// For returns the response to a client's request that failed as a whole. It is nil if the response has no place for an
+// error code: a fault rule or a failed login then closes the connection.
 func For(req message.Request, version int16, code errcode.Code) message.Response {
 	if resp := clientAPIs.build(req, failure{version: version, code: int16(code)}); resp != nil {
 		return resp
 	}
-	return ForGroup(req, version, code)
+	if resp := ForGroup(req, version, code); resp != nil {
+		return resp
+	}
+	return ForController(req, version, code, nil)
 }
 
-// clientAPIs are the APIs that For knows. It looks here first, and then in groupAPIs.
+// For looks in clientAPIs first, then in groupAPIs, and then in controllerAPIs.
 var clientAPIs = table{
 	wire.KeyApiVersions:               topLevelCode,
 	wire.KeySaslHandshake:             topLevelCode,
 	wire.KeyDescribeCluster:           standardText,
 	wire.KeyMetadata:                  of(metadata),
 	wire.KeyDescribeConfigs:           of(describeConfigs),
-	wire.KeyCreateTopics:              of(createTopics),
-	wire.KeyDeleteTopics:              of(deleteTopics),
-	wire.KeyCreatePartitions:          of(createPartitions),
+	wire.KeyDescribeTopicPartitions:   of(describeTopicPartitions),
 	wire.KeyGetTelemetrySubscriptions: topLevelCode,
 	wire.KeyPushTelemetry:             topLevelCode,
 
@@ -37,6 +38,8 @@ var clientAPIs = table{
 	wire.KeyTxnOffsetCommit:      of(txnOffsetCommit),
 	wire.KeyListTransactions:     topLevelCode,
 	wire.KeyDescribeTransactions: of(describeTransactions),
+	wire.KeyDescribeProducers:    of(describeProducers),
+	wire.KeyWriteTxnMarkers:      of(writeTxnMarkers),
 
 	wire.KeyShareFetch:                 topLevelCode,
 	wire.KeyShareAcknowledge:           topLevelCode,
@@ -109,8 +112,18 @@ func standardText(req message.Request, f failure) message.Response {
 func metadata(req *message.MetadataRequest, f failure) message.Response {
 	resp := message.NewMetadataResponse()
 	for _, topic := range req.Topics {
-		t := message.MetadataResponseTopic{ErrorCode: f.code, Name: topic.Name, TopicId: topic.TopicId}
+		t := message.MetadataResponseTopic{ErrorCode: f.code, Name: topic.Name, TopicId: topic.TopicId,
+			TopicAuthorizedOperations: OperationsOmitted}
 		resp.Topics = append(resp.Topics, t)
+	}
+	return resp
+}
+
+func describeTopicPartitions(req *message.DescribeTopicPartitionsRequest, f failure) message.Response {
+	resp := message.NewDescribeTopicPartitionsResponse()
+	for _, topic := range req.Topics {
+		resp.Topics = append(resp.Topics, message.DescribeTopicPartitionsResponseTopic{ErrorCode: f.code,
+			Name: &topic.Name, TopicAuthorizedOperations: OperationsOmitted})
 	}
 	return resp
 }

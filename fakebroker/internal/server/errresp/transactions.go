@@ -43,6 +43,35 @@ func describeTransactions(req *message.DescribeTransactionsRequest, f failure) m
 	return resp
 }
 
+func describeProducers(req *message.DescribeProducersRequest, f failure) message.Response {
+	resp := message.NewDescribeProducersResponse()
+	for _, topic := range req.Topics {
+		t := message.TopicResponse{Name: topic.Name}
+		for _, p := range topic.PartitionIndexes {
+			t.Partitions = append(t.Partitions, message.PartitionResponse{PartitionIndex: p, ErrorCode: f.code})
+		}
+		resp.Topics = append(resp.Topics, t)
+	}
+	return resp
+}
+
+func writeTxnMarkers(req *message.WriteTxnMarkersRequest, f failure) message.Response {
+	resp := message.NewWriteTxnMarkersResponse()
+	for _, marker := range req.Markers {
+		result := message.WritableTxnMarkerResult{ProducerId: marker.ProducerId}
+		for _, topic := range marker.Topics {
+			t := message.WritableTxnMarkerTopicResult{Name: topic.Name}
+			for _, p := range topic.PartitionIndexes {
+				t.Partitions = append(t.Partitions,
+					message.WritableTxnMarkerPartitionResult{PartitionIndex: p, ErrorCode: f.code})
+			}
+			result.Topics = append(result.Topics, t)
+		}
+		resp.Markers = append(resp.Markers, result)
+	}
+	return resp
+}
+
 // TxnPartitionErrors builds the results of AddPartitionsToTxn with the same code for every partition.
 func TxnPartitionErrors(topics []message.AddPartitionsToTxnTopic, c int16) []message.AddPartitionsToTxnTopicResult {
 	var codes []errcode.Code
