@@ -11,7 +11,7 @@
 // encoded as real bytes.
 //
 // Packages transactions and queues simulate transactions and share groups. Package clockwork has the parts that
-// simulations share.
+// simulations share. Package sweep gives a whole broker mistaken requests and configs.
 //
 // # Invariants
 //
