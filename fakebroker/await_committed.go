@@ -20,11 +20,14 @@ import (
 //
 // Consumers commit every 5 s by default. Set consumer.AutoCommit(10 * time.Millisecond) or auto.commit.interval.ms in tests, so that
 // they need not wait for it. AwaitCommitted also waits for the end of open transactions. Records of aborted ones do not count.
-// The group must come to exist, even if the topic is empty.
+// The group must come to exist, even if the topic is empty. For a share group, AwaitCommitted is AwaitAccepted.
 func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error {
 	left, open := "", false // the last reason to wait
 	for {
-		_, err := k.awaitChecks(ctx, group, func(g *Group) bool {
+		g, err := k.awaitChecks(ctx, group, func(g *Group) bool {
+			if g.Type == "share" {
+				return true
+			}
 			why, isOpen := k.uncommitted(ctx, g, topic)
 			if ctx.Err() != nil { // the check may have been interrupted
 				return false
@@ -36,6 +39,8 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 			return left == "" || open
 		})
 		switch {
+		case err == nil && g.Type == "share":
+			return k.AwaitAccepted(ctx, group, topic)
 		case err != nil && left != "":
 			return fmt.Errorf("%w: %s", err, left)
 		case err != nil || !open:

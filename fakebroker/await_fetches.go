@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
@@ -14,6 +15,10 @@ import (
 // fetchTimeout limits the wait for a member that has paused a partition, or never fetches. librdkafka is the slowest
 // of the common clients to begin: it backs off for up to a second, and a busy machine adds to that.
 const fetchTimeout = 5 * time.Second
+
+// startTimeout limits the whole wait for fetches. It covers the longest heartbeat interval that Kafka allows by
+// default, 15 s, and fetchTimeout after it.
+const startTimeout = 30 * time.Second
 
 // A reader is a partition with the client id of its consumer. A Fetch request names neither a group nor a member.
 type reader struct {
@@ -33,7 +38,7 @@ func readersOf(g *Group) (all []reader) {
 // awaitFetches waits until a group has a position in each partition of its topics. A consumer that begins at the end
 // of the log looks that up only after the rebalance, and misses a record that is written in between.
 func awaitFetches(ctx context.Context, k *Cluster, g *Group) {
-	limit := fetchTimeout
+	limit := startTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2) // the caller's next steps may need the rest
 	}
@@ -41,8 +46,13 @@ func awaitFetches(ctx context.Context, k *Cluster, g *Group) {
 	defer cancel()
 
 	others := otherReaders(ctx, k, g.ID)
+	able := time.Now() // since then, only the members themselves delay their fetches
 	for idle := idlePartitions(k, g, others); len(idle) > 0; idle = idlePartitions(k, g, others) {
-		if wait.Sleep(ctx, 5*time.Millisecond) != nil { // poll, so that a fetch need not wake anything
+		err := wait.Sleep(ctx, 5*time.Millisecond) // poll, so that a fetch need not wake anything
+		if awaitsAssignment(k, g, idle) || delaysLookups(k) {
+			able = time.Now()
+		}
+		if err != nil || time.Since(able) >= fetchTimeout {
 			k.settings.Logger.Warn("the group does not fetch some partitions, and may miss their next records",
 				"group", g.ID, "partitions", len(idle), "first", idle[0])
 			return
@@ -51,6 +61,28 @@ func awaitFetches(ctx context.Context, k *Cluster, g *Group) {
 			g = now
 		}
 	}
+}
+
+// awaitsAssignment reports whether the coordinator has yet to give one of the partitions to a member. Members learn of
+// that in a later heartbeat: those of a new share group in their second. In a classic group the members assign, and
+// may leave a partition out for good.
+func awaitsAssignment(k *Cluster, g *Group, partitions []TopicPartition) bool {
+	if g.State != string(group.Stable) {
+		return true
+	}
+	assigned := map[TopicPartition]bool{}
+	for _, r := range readersOf(g) {
+		assigned[r.TopicPartition] = true
+	}
+	return g.Type != "classic" && slices.ContainsFunc(partitions, func(p TopicPartition) bool {
+		return !assigned[p] && newestImage(k).Topic(p.Topic) != nil
+	})
+}
+
+// delaysLookups reports whether a fault rule delays a request with which consumers find their position.
+func delaysLookups(k *Cluster) (delays bool) {
+	eachServer(k, nil, func(s *server.Broker) { delays = delays || s.Requests().DelaysLookups() })
+	return delays
 }
 
 // otherReaders counts the members of all other groups that can be read. Groups on one topic often keep their client's

@@ -7,23 +7,40 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 func init() {
-	hooks.Clean = func(ctx context.Context, cluster any, keep ...string) error {
+	hooks.Clean = func(ctx context.Context, cluster any, start func() error, keep ...string) error {
 		k := cluster.(*Cluster)
-		eachServer(k, nil, func(b *server.Broker) { b.Requests().DropHeld() })
+		afterFault := hasFault(k)
+		var staying []string
+		if afterFault {
+			// librdkafka closes its connection to the coordinator when all its other ones are dropped.
+			eachServer(k, nil, func(b *server.Broker) { staying = append(staying, b.Requests().SurelyConnected()...) })
+			release := holdFetches(k)
+			defer release()
+		}
+		if err := endFaults(ctx, k, afterFault); err != nil {
+			return err
+		}
+		if err := start(); err != nil {
+			return err
+		}
+
 		for {
 			// A coordinator may still load, a leader change, or a client create or delete a topic. Each step can be
 			// repeated.
-			err := clean(ctx, k, keep)
+			err := clean(ctx, k, keep, staying)
 			if err == nil || wait.Sleep(ctx, 10*time.Millisecond) != nil {
 				return err
 			}
@@ -31,13 +48,50 @@ func init() {
 	}
 }
 
-func clean(ctx context.Context, k *Cluster, keep []string) error {
+// hasFault reports whether the network or the state of a broker may hold up requests.
+func hasFault(k *Cluster) bool {
+	return len(k.Net().Faults())+len(k.Paused())+len(k.Stopped()) > 0 || k.mesh.Delays()
+}
+
+// holdFetches makes new fetches of clients wait. A record that has waited for followers becomes visible when they
+// return, and a consumer that stays must not get it before it is deleted.
+func holdFetches(k *Cluster) (release func()) {
+	released := make(chan struct{})
+	rule := k.Inject(fault.On(wire.KeyFetch, wire.KeyShareFetch).OnArrival(func(fault.Point) { <-released }))
+	return func() {
+		rule.Remove()
+		close(released)
+	}
+}
+
+// endFaults first drops what clients have under way, because the end of a fault would deliver it.
+func endFaults(ctx context.Context, k *Cluster, afterFault bool) error {
+	var dropped []*network.Peer
+	eachServer(k, nil, func(b *server.Broker) { dropped = append(dropped, b.DropLeftovers(afterFault)...) })
+
+	k.Net().Heal()
+	k.mesh.Hurry()
+	if err := errors.Join(k.SkewClock(0), k.Resume(ctx)); err != nil {
+		return err
+	}
+
+	for _, peer := range dropped {
+		for !peer.Ended() { // its handler may be in the middle of an append
+			if err := wait.Sleep(ctx, time.Millisecond); err != nil {
+				return fmt.Errorf("wait for the last requests of closed connections: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+func clean(ctx context.Context, k *Cluster, keep, staying []string) error {
 	lags := func(p *image.Partition) bool { return p.Leader == image.NoLeader || len(p.ISR) < len(p.Replicas) }
 	if err := awaitPartitions(ctx, k, lags); err != nil {
 		return fmt.Errorf("wait until all replicas are in sync: %w", err)
 	}
 
-	if err := errors.Join(abortTransactions(ctx, k), expireDisconnected(ctx, k)); err != nil {
+	if err := errors.Join(abortTransactions(ctx, k), expireDisconnected(ctx, k, staying)); err != nil {
 		return err
 	}
 
@@ -75,10 +129,10 @@ func abortTransactions(ctx context.Context, k *Cluster) error {
 	return nil
 }
 
-// expireDisconnected removes the members without a connection to their coordinator. One whose client has gone without
-// leaving would pass for that of the next test, and keep its partitions until its session ended. One that only has not
-// found its new coordinator yet joins again.
-func expireDisconnected(ctx context.Context, k *Cluster) error {
+// expireDisconnected removes the members without a connection to their coordinator, except those in staying. One whose
+// client has gone without leaving would pass for that of the next test, and keep its partitions until its session ended.
+// One that only has not found its new coordinator yet joins again.
+func expireDisconnected(ctx context.Context, k *Cluster, staying []string) error {
 	ids, err := k.Groups(ctx)
 	for _, id := range ids {
 		err = errors.Join(err, atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
@@ -87,7 +141,7 @@ func expireDisconnected(ctx context.Context, k *Cluster) error {
 				return err
 			}
 			for _, m := range groupOf(view).Members {
-				if !b.Requests().IsConnected(m.ID) {
+				if !b.Requests().IsConnected(m.ID) && !slices.Contains(staying, m.ID) {
 					err = errors.Join(err, b.CommandGroup(ctx, id, group.ExpireSession{Group: id, Member: m.ID}))
 				}
 			}

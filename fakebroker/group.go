@@ -179,7 +179,8 @@ func (k *Cluster) Groups(ctx context.Context) (ids []string, err error) {
 //	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupHas(2), fakebroker.GroupIs("Stable"))
 //
 // If the group is stable then, AwaitGroup also waits until it fetches all partitions of its topics, so that it gets the
-// next record. A member that does not fetch is no error: that wait ends after 5 s, or half the time that ctx has left.
+// next record. A member that does not fetch is no error: that wait ends 5 s after the members have their partitions. It
+// takes at most 30 s, or half the time that ctx has left.
 func (k *Cluster) AwaitGroup(ctx context.Context, id string, checks ...GroupCheck) (*Group, error) {
 	g, err := k.awaitChecks(ctx, id, checks...)
 	if err == nil && g.State == string(group.Stable) {

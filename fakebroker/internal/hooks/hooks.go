@@ -50,10 +50,11 @@ var InsideAddrs func(cluster any) []string
 // DataDir returns the data directory of a *fakebroker.Cluster, or "". Package fakebroker sets it.
 var DataDir func(cluster any) string
 
-// Clean drops the requests that fault rules hold, and waits until all replicas of a *fakebroker.Cluster are in sync. It
-// then aborts the open transactions, removes the group members that have disconnected, and moves the start of each log
-// to its end. Internal topics and those in keep stay as they are. Package fakebroker sets it.
-var Clean func(ctx context.Context, cluster any, keep ...string) error
+// Clean drops the requests that faults hold in a *fakebroker.Cluster, and ends network faults, pauses and clock skew. It
+// calls start, which must run the stopped brokers, and waits until all replicas are in sync. It then aborts the open
+// transactions, removes the group members that have disconnected, and moves the start of each log to its end. Internal
+// topics and those in keep stay as they are. Package fakebroker sets it.
+var Clean func(ctx context.Context, cluster any, start func() error, keep ...string) error
 
 // Reset gives a *fakebroker.Cluster the data of its *fakebroker.Snapshot. With a nil pointer the cluster is as after its
 // first start. All brokers then run at their old addresses, without network faults and clock skew. Fault rules stay.

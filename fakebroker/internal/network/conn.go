@@ -46,7 +46,7 @@ type Conn struct {
 
 func newConn(f *SocketServer, l Listener, nc net.Conn, ip string) *Conn {
 	c := &Conn{
-		Peer:     &Peer{tcp: tcpOf(nc)},
+		Peer:     peerOf(nc),
 		Listener: l.Name,
 		Auth:     l.Auth,
 		Remote:   nc.RemoteAddr(),

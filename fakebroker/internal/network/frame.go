@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 )
 
 const (
@@ -34,6 +35,7 @@ type frameReader struct {
 	frame      int // length of the frame returned last, with its size prefix
 	small      int // frames in a row that needed little of buf
 	stop       <-chan struct{}
+	busy       atomic.Bool // from the first byte of a frame until next finds no further one; see Conn.Busy
 }
 
 // badSize returns the error for an invalid frame size, which head begins with. The connection must be closed.
@@ -49,6 +51,7 @@ func (f *frameReader) badSize(size int32, head []byte) error {
 // stream ended between frames.
 func (f *frameReader) next() ([]byte, error) {
 	f.drop()
+	f.busy.Store(f.end > f.start)
 	for f.end-f.start < 4 {
 		if err := f.fill(readAhead); err != nil {
 			if err == io.EOF && f.end > f.start {
@@ -87,6 +90,7 @@ func (f *frameReader) fill(want int) error {
 	f.end += n
 	if n > 0 {
 		f.claim.reads.Add(1)
+		f.busy.Store(true)
 		return nil
 	}
 	if err == nil {

@@ -61,9 +61,10 @@ func (l *Link) condition() Condition {
 	return l.now
 }
 
-// watch returns the condition. If that is a fault, p is notified of the next change. p.mu must be held.
+// watch returns the condition. If that is a fault, or an earlier one still delays bytes of p, p is notified of the next
+// change. p.mu must be held.
 func (l *Link) watch(p *pipe) Condition {
-	if l == nil || !l.disturbed.Load() {
+	if l == nil || (!l.disturbed.Load() && len(p.pieces) == 0) {
 		return Condition{}
 	}
 	l.mu.Lock()

@@ -5,6 +5,9 @@ import (
 	"syscall"
 )
 
+// seesClose says that established knows of a close before the broker has read up to it.
+const seesClose = true
+
 func established(tcp *net.TCPConn) bool {
 	const tcpEstablished = 1 // the state is the first byte of TCP_INFO
 	raw, err := tcp.SyscallConn()

@@ -4,4 +4,6 @@ package network
 
 import "net"
 
+const seesClose = false
+
 func established(*net.TCPConn) bool { return true }

@@ -180,12 +180,16 @@ func (s *SocketServer) Disconnect() {
 	s.abortAll()
 }
 
-// abortAll closes the connections in order of arrival, so that a seeded test run is repeatable. s.mu must be held.
+// abortAll closes all connections. s.mu must be held.
 func (s *SocketServer) abortAll() {
-	all := slices.SortedFunc(maps.Keys(s.conns), func(a, b *Conn) int { return cmp.Compare(s.conns[a], s.conns[b]) })
-	for _, c := range all {
+	for _, c := range s.byArrival() {
 		c.abort(errClosing)
 	}
+}
+
+// byArrival returns the connections in a fixed order, so that a seeded test run is repeatable. s.mu must be held.
+func (s *SocketServer) byArrival() []*Conn {
+	return slices.SortedFunc(maps.Keys(s.conns), func(a, b *Conn) int { return cmp.Compare(s.conns[a], s.conns[b]) })
 }
 
 // Close stops accepting, closes every connection and waits for their goroutines. Open exchanges may be completed

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,6 +24,7 @@ type linkedConn struct {
 	in, out *pipe
 	closed  chan struct{}
 	once    sync.Once
+	waits   atomic.Bool // a network partition holds up a read or a write
 
 	mu                sync.Mutex    // orders the start of a relay and a change of a deadline
 	inRelay, outRelay chan struct{} // nil until that relay starts; closed when it has ended
@@ -76,6 +78,10 @@ func (c *linkedConn) writesDirectly() (bool, error) {
 
 // isDirect waits for a network partition to heal, and reports whether l has neither a delay nor a limit.
 func (c *linkedConn) isDirect(l *Link) (bool, error) {
+	if l.condition().Cut {
+		c.waits.Store(true)
+		defer c.waits.Store(false)
+	}
 	now, ok := l.connected(c.closed)
 	if !ok {
 		return false, net.ErrClosed

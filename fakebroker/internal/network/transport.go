@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -91,14 +92,16 @@ func Pipe(client, server string) (net.Conn, net.Conn) { return linkedPipe(client
 
 func linkedPipe(client, server string, there, back *Link) (net.Conn, net.Conn) {
 	up, down := newPipe(there, back), newPipe(back, there)
-	return &MemoryConn{in: down, out: up, local: MemoryAddr(client), remote: MemoryAddr(server)},
-		&MemoryConn{in: up, out: down, local: MemoryAddr(server), remote: MemoryAddr(client)}
+	closed := new(atomic.Bool)
+	return &MemoryConn{in: down, out: up, local: MemoryAddr(client), remote: MemoryAddr(server), closed: closed},
+		&MemoryConn{in: up, out: down, local: MemoryAddr(server), remote: MemoryAddr(client), closed: closed}
 }
 
 // A MemoryConn is one end of Pipe.
 type MemoryConn struct {
 	in, out       *pipe
 	local, remote MemoryAddr
+	closed        *atomic.Bool // either end has closed, even if a network fault still hides that from the other
 }
 
 // Read implements net.Conn.
@@ -130,6 +133,7 @@ func (c *MemoryConn) WriteBuffers(bufs [][]byte) (int64, error) {
 
 // Close implements net.Conn: the peer reads what was written, then io.EOF.
 func (c *MemoryConn) Close() error {
+	c.closed.Store(true)
 	c.out.end(true)
 	c.in.end(false)
 	return nil

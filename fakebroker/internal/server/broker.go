@@ -164,6 +164,12 @@ func (b *Broker) ClientMetrics() []telemetry.Pushed { return b.telemetry.All() }
 // Disconnect closes every client connection. The listeners keep accepting.
 func (b *Broker) Disconnect() { b.sockets.Disconnect() }
 
+// DropLeftovers drops the requests that fault rules hold, and closes the connections of request.Server.Leftovers.
+func (b *Broker) DropLeftovers(afterFault bool) []*network.Peer {
+	b.Requests().DropHeld()
+	return b.sockets.Drop(b.Requests().Leftovers(afterFault, b.caughtUp()))
+}
+
 // Connections returns how many client connections are open.
 func (b *Broker) Connections() int { return b.sockets.Connections() }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -63,4 +64,23 @@ func (b *Broker) Readers(topic string, index int32, clientID string, after time.
 		return 0
 	}
 	return p.Readers.Count(clientID, after, p.Log.LogStartOffset())
+}
+
+// caughtUp has an entry for each connection of a consumer. It is true if all its last fetches were at the end of the
+// log, so that none of them can still get a record.
+func (b *Broker) caughtUp() map[*network.Peer]bool {
+	all := map[*network.Peer]bool{}
+	for t := range b.Image().Topics() {
+		for index := range t.Count() {
+			p := b.replicas.Topic(t.Name).Partition(index)
+			if p == nil || p.Log == nil || t.Partition(index).Leader != b.meta.NodeID {
+				continue
+			}
+			for _, read := range p.Readers.Last() {
+				others, seen := all[read.Conn]
+				all[read.Conn] = (others || !seen) && read.Offset >= p.Log.LogEndOffset()
+			}
+		}
+	}
+	return all
 }

@@ -311,7 +311,7 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 		return storage.CodeOf(err)
 	}
 	if r := f.request; f.replica < 0 && !f.registered {
-		fp.p.Readers.Add(replicas.Read{Conn: r.ConnID(), ClientID: r.Client(), Offset: fp.offset, Arrived: r.Received})
+		fp.p.Readers.Add(replicas.Read{Conn: r.Peer(), ClientID: r.Client(), Offset: fp.offset, Arrived: r.Received})
 	}
 	fp.readable = data.Readable
 	res.highWatermark = data.HighWatermark

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
 
 // maxReaders is how many connections a partition remembers. A test has far fewer consumers of one partition.
@@ -11,7 +13,7 @@ const maxReaders = 32
 
 // A Read is a consumer's successful fetch of a partition.
 type Read struct {
-	Conn     uint64
+	Conn     *network.Peer
 	ClientID string
 	Offset   int64
 	Arrived  time.Time
@@ -45,4 +47,11 @@ func (r *Readers) Count(clientID string, after time.Time, start int64) (n int) {
 		}
 	}
 	return n
+}
+
+// Last returns the last Read of each connection.
+func (r *Readers) Last() []Read {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.last)
 }

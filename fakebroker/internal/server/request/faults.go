@@ -52,7 +52,7 @@ func (srv *Server) beginFault(r *Request) {
 	}
 	switch {
 	case r.outcome.Delay > 0:
-		srv.hold(r, r.outcome.Delay, next)
+		srv.delay(r, next)
 	case arrived != nil:
 		next()
 	default:

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // heldRequests are those that a fault rule delays, leaves without a response, or applies late. They outlive the rule.
@@ -12,6 +15,8 @@ type heldRequests struct {
 	mu   sync.Mutex
 	ctx  context.Context // nil until a request is held
 	drop context.CancelFunc
+
+	lookups atomic.Int64 // delayed OffsetFetch and ListOffsets requests
 }
 
 // context returns a context that ends with the next DropHeld.
@@ -43,3 +48,19 @@ func (srv *Server) hold(r *Request, d time.Duration, next func()) {
 		}
 	})
 }
+
+// delay is hold for the delay of a fault rule.
+func (srv *Server) delay(r *Request, next func()) {
+	if r.Key == wire.KeyOffsetFetch || r.Key == wire.KeyListOffsets {
+		srv.held.lookups.Add(1)
+		ctx, cancel := context.WithTimeout(srv.held.context(), r.outcome.Delay)
+		context.AfterFunc(ctx, func() {
+			cancel()
+			srv.held.lookups.Add(-1)
+		})
+	}
+	srv.hold(r, r.outcome.Delay, next)
+}
+
+// DelaysLookups reports whether a fault rule delays an OffsetFetch or a ListOffsets now.
+func (srv *Server) DelaysLookups() bool { return srv.held.lookups.Load() > 0 }

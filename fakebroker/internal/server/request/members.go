@@ -67,3 +67,15 @@ func (srv *Server) IsConnected(member string) bool {
 	srv.members.mu.Unlock()
 	return peer != nil && peer.Connected()
 }
+
+// SurelyConnected returns the members whose connection is open, whatever a fault holds; see network.Peer.
+func (srv *Server) SurelyConnected() (members []string) {
+	srv.members.mu.Lock()
+	defer srv.members.mu.Unlock()
+	for id, peer := range srv.members.peers {
+		if peer.SurelyConnected() {
+			members = append(members, id)
+		}
+	}
+	return members
+}

@@ -79,8 +79,8 @@ func (srv *Server) sessionOf(c *network.Conn) *session {
 	return s
 }
 
-// ConnID tells the connections of a server apart. RemoteAddr does not, in memory.
-func (r *Request) ConnID() uint64 { return r.session.id }
+// Peer returns the client's end of the connection. It tells connections apart; RemoteAddr does not, in memory.
+func (r *Request) Peer() *network.Peer { return r.x.Conn.Peer }
 
 // checkAuthState returns an error if the connection's SASL state does not allow a request of this API.
 func (s *session) checkAuthState(k wire.Key, now time.Time) error {

@@ -40,14 +40,8 @@ func (s *session) clean(ctx context.Context, _ none) error {
 	if err := s.endTest(); err != nil {
 		return err
 	}
-	s.Cluster.Net().Heal()
-	if err := errors.Join(s.Cluster.SkewClock(0), s.Cluster.Resume(ctx)); err != nil {
-		return err
-	}
-	if err := s.startBrokers(ctx, brokersRequest{}); err != nil {
-		return err
-	}
-	return hooks.Clean(ctx, s.Cluster, "_schemas", s.SchemasTopic)
+	start := func() error { return s.startBrokers(ctx, brokersRequest{}) }
+	return hooks.Clean(ctx, s.Cluster, start, "_schemas", s.SchemasTopic)
 }
 
 func (s *session) reset(ctx context.Context, in resetRequest) error {

@@ -72,9 +72,9 @@ func listRoutes() []route {
 		post("/clock/skew", "Set the clock of brokers ahead or back.", (*session).skew),
 
 		ask("/wait/records", "Wait until a topic has a number of records.", (*session).awaitRecords),
-		post("/wait/commits", "Wait until a group exists, and has committed all records of a topic.",
+		post("/wait/commits", "Wait until a group exists, and has committed or acknowledged all records of a topic.",
 			(*session).awaitCommits),
-		ask("/wait/group", "Wait until a group is stable, and then up to 5 s until its members fetch.",
+		ask("/wait/group", "Wait until a group is stable, and its members fetch or have had their partitions for 5 s.",
 			(*session).awaitGroup),
 		ask("/wait/leader", "Wait until a partition has a leader that runs.", (*session).awaitLeader),
 		post("/wait/replicas", "Wait until all replicas of a partition are in sync.", (*session).awaitReplicas),

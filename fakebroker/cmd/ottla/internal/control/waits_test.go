@@ -98,6 +98,59 @@ func TestAShareGroupGetsARecordThatIsWrittenAfterTheWait(t *testing.T) {
 	})
 }
 
+// A member of a new share group gets its partitions in its second heartbeat. Apache Kafka's client sends that after 5 s.
+func TestTheWaitLastsUntilAShareGroupHasItsPartitions(t *testing.T) {
+	inLab(t, 1, func(l *lab) {
+		l.findCoordinator(0)
+		heartbeat := message.NewShareGroupHeartbeatRequest()
+		heartbeat.GroupId, heartbeat.MemberId = "workers", "m"
+		heartbeat.SubscribedTopicNames = []string{"orders"}
+		send := func() {
+			require.Zero(l, code(l, heartbeat, func(r *message.ShareGroupHeartbeatResponse) int16 {
+				heartbeat.MemberEpoch = r.MemberEpoch
+				return r.ErrorCode
+			}))
+		}
+		send()
+		time.AfterFunc(5*time.Second, send)
+
+		took := timed(func() { l.post("/wait/group", `{"group":"workers"}`) })
+		require.InDelta(l, 10*time.Second, took, float64(10*time.Millisecond), "the member has 5 s for its first fetch")
+	})
+}
+
+func TestTheWaitOutlastsDelayedLookups(t *testing.T) {
+	for _, protocol := range []string{"classic", "consumer"} {
+		for _, rule := range []string{`"OffsetFetch"],"delay_ms":4000`, `"OffsetFetch","ListOffsets"],"delay_ms":3000`} {
+			inLab(t, 1, func(l *lab) {
+				l.post("/rules/add", `{"apis":[%s}`, rule)
+				values, _ := l.run(consumer.Group("billing"), consumer.GroupProtocol(protocol), consumer.From(consumer.Latest))
+				l.post("/wait/group", `{"group":"billing"}`)
+				l.send(l.producer(), "a")
+				l.expect(values, "a")
+			})
+		}
+	}
+}
+
+func TestTheWaitForCommitsTakesAShareGroup(t *testing.T) {
+	inEachLab(t, func(l *lab) {
+		const workers = `{"group":"workers","topic":"orders"}`
+		p := l.producer()
+		values, stop := l.run(consumer.ShareGroup("workers"))
+		l.post("/wait/group", `{"group":"workers"}`)
+		l.send(p, "a")
+		l.post("/wait/commits", workers)
+		require.Len(l, values, 1)
+
+		stop()
+		l.send(p, "b")
+		l.fails(http.StatusRequestTimeout, "offset 1 of orders-0 is not finished", "/wait/commits", workers)
+		l.post("/clean", "")
+		l.post("/wait/commits", workers)
+	})
+}
+
 func TestAMemberThatNeverFetchesPassesTheWait(t *testing.T) {
 	inLab(t, 1, func(l *lab) {
 		l.findCoordinator(0)
