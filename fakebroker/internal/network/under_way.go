@@ -51,7 +51,8 @@ func (p *pipe) discard() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.buf, p.off = nil, 0
-	p.pieces, p.unread, p.booked = nil, 0, 0
+	p.pieces, p.unread = nil, 0
+	p.booked = 0
 	p.advance()
 }
 

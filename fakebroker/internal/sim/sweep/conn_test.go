@@ -143,7 +143,7 @@ func (r *run) hangUp() {
 }
 
 func (r *run) print(direction string, key wire.Key, version int16, body any) {
-	if *trace {
+	if r.traces {
 		text, _ := json.Marshal(body)
 		fmt.Printf("%s %d %s %d %s\n", direction, r.step, key, version, text)
 	}

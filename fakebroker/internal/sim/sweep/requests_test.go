@@ -4,7 +4,6 @@ package sweep
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -28,8 +27,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var trace = flag.Bool("trace-requests", false, "print each request and response of TestRequests")
 
 const requestsPerSeed = 250
 
@@ -77,7 +74,11 @@ func TestRequests(t *testing.T) {
 		fmt.Println("seed", seed) // a panic in a handler names no test
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, seed)
-			synctest.Test(t, func(t *testing.T) { newRun(t, seed, responses).sweep() })
+			synctest.Test(t, func(t *testing.T) {
+				r := newRun(t, seed, responses)
+				r.traces = len(seeds) == 1
+				r.sweep()
+			})
 		})
 	}
 
@@ -100,6 +101,7 @@ type run struct {
 	k         *fakebroker.Cluster
 	apis      []string
 	logsIn    bool
+	traces    bool               // print each request and response
 	idle      map[string][]*conn // by address
 	waiting   []*exchange
 	responses tally
