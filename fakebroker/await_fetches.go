@@ -49,7 +49,7 @@ func awaitFetches(ctx context.Context, k *Cluster, g *Group) {
 	able := time.Now() // since then, only the members themselves delay their fetches
 	for idle := idlePartitions(k, g, others); len(idle) > 0; idle = idlePartitions(k, g, others) {
 		err := wait.Sleep(ctx, 5*time.Millisecond) // poll, so that a fetch need not wake anything
-		if awaitsAssignment(k, g, idle) || delaysLookups(k) {
+		if awaitsAssignment(k, g, idle) || delaysLookups(k) || reconnects(k, g, idle) {
 			able = time.Now()
 		}
 		if err != nil || time.Since(able) >= fetchTimeout {
@@ -83,6 +83,26 @@ func awaitsAssignment(k *Cluster, g *Group, partitions []TopicPartition) bool {
 func delaysLookups(k *Cluster) (delays bool) {
 	eachServer(k, nil, func(s *server.Broker) { delays = delays || s.Requests().DelaysLookups() })
 	return delays
+}
+
+// reconnects reports whether the member of one of the partitions has lost the connection of its fetches. librdkafka
+// waits up to 10 s before the next one, if that has happened often.
+func reconnects(k *Cluster, g *Group, partitions []TopicPartition) (lost bool) {
+	for _, r := range readersOf(g) {
+		if slices.Contains(partitions, r.TopicPartition) {
+			eachServer(k, nil, func(s *server.Broker) {
+				lost = lost || s.LostReader(r.Topic, r.Partition, r.clientID, lastRebalance(g))
+			})
+		}
+	}
+	return lost
+}
+
+func lastRebalance(g *Group) time.Time {
+	if n := len(g.History); n > 0 {
+		return g.History[n-1].At
+	}
+	return time.Time{}
 }
 
 // otherReaders counts the members of all other groups that can be read. Groups on one topic often keep their client's
@@ -131,13 +151,9 @@ func idlePartitions(k *Cluster, g *Group, others map[reader]int) (idle []TopicPa
 // hasPosition reports whether that many consumers have fetched a partition since the group's last rebalance. The
 // position of a share group is at the partition's leader instead.
 func hasPosition(k *Cluster, g *Group, r reader, consumers int) (started bool) {
-	var rebalanced time.Time
-	if n := len(g.History); n > 0 {
-		rebalanced = g.History[n-1].At
-	}
 	eachServer(k, nil, func(s *server.Broker) {
 		if g.Type != "share" {
-			consumers -= s.Readers(r.Topic, r.Partition, r.clientID, rebalanced)
+			consumers -= s.Readers(r.Topic, r.Partition, r.clientID, lastRebalance(g))
 		} else if t := s.Image().Topic(r.Topic); t != nil {
 			key := share.Key{Group: g.ID, Topic: t.ID, Partition: r.Partition}
 			s.ShareFetch().LookAtShare(key, func(p *sharepartition.Partition) { started = p.Start() >= 0 })

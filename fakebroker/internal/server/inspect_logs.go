@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -64,6 +66,14 @@ func (b *Broker) Readers(topic string, index int32, clientID string, after time.
 		return 0
 	}
 	return p.Readers.Count(clientID, after, p.Log.LogStartOffset())
+}
+
+// LostReader reports whether a connection with a client id has fetched a partition here after a time, and has ended.
+func (b *Broker) LostReader(topic string, index int32, clientID string, after time.Time) bool {
+	p := b.replicas.Topic(topic).Partition(index)
+	return p != nil && slices.ContainsFunc(p.Readers.Last(), func(r replicas.Read) bool {
+		return r.ClientID == clientID && r.Arrived.After(after) && r.Conn.Ended()
+	})
 }
 
 // caughtUp has an entry for each connection of a consumer. It is true if all its last fetches were at the end of the

@@ -133,6 +133,26 @@ func TestTheWaitOutlastsDelayedLookups(t *testing.T) {
 	}
 }
 
+// The consumer's position is deleted, and it needs 8 s to fetch again.
+func TestTheWaitOutlastsAReconnection(t *testing.T) {
+	inLab(t, 3, func(l *lab) {
+		values, _ := l.run(consumer.Group("billing"), consumer.From(consumer.Latest))
+		l.post("/wait/group", `{"group":"billing"}`)
+		conn := l.dialLeader()
+		l.startFault(`/network/split {"nodes":[LEADER]}`)
+		l.pipeline(conn, "old")
+		time.Sleep(200 * time.Millisecond)
+		l.post("/clean", "")
+		l.post("/rules/add", `{"apis":["Fetch"],"delay_ms":8000}`)
+		time.AfterFunc(7*time.Second, func() { l.post("/rules/remove", "") })
+		l.k.Disconnect()
+
+		require.Greater(l, timed(func() { l.post("/wait/group", `{"group":"billing"}`) }), 7*time.Second)
+		l.send(l.producer(), "new")
+		l.expect(values, "new")
+	})
+}
+
 func TestTheWaitForCommitsTakesAShareGroup(t *testing.T) {
 	inEachLab(t, func(l *lab) {
 		const workers = `{"group":"workers","topic":"orders"}`
