@@ -17,6 +17,7 @@ const (
 		"and replace a connection that is read all the time with a fake."
 	outsideAdvice = "The run and the code around it share a channel or a WaitGroup, which testing/synctest forbids. " +
 		"Open and close pools and clients inside the run."
+	exitAdvice    = "If the code has called os.Exit or log.Fatal, let it return the error instead."
 	globalsAdvice = "Each start of the service runs in this one Go process, so they share their globals. " +
 		"Give each start its own http.ServeMux, flag.FlagSet and registry of metrics."
 )
@@ -74,6 +75,8 @@ func adviceForCrash(words string) string {
 		return "\n" + outsideAdvice
 	case regexp.MustCompile(`panic: .*(` + registeredTwice + `)`).MatchString(words):
 		return "\n" + globalsAdvice
+	case strings.HasPrefix(words, died+"\nexit status 1:"):
+		return "\n" + exitAdvice
 	}
 	return ""
 }

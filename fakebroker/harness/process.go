@@ -25,6 +25,9 @@ const (
 	outcomeFile = "outcome.json"
 )
 
+// died is the outcome that a process leaves if it ends during its run.
+const died = "the process has died"
+
 // call identifies a call of this package in each process.
 type call struct {
 	Test string
@@ -66,7 +69,7 @@ func serveJob[T any](t *testing.T, c call, do func(T) outcome) {
 
 	startSignals()
 	file := filepath.Join(dir, outcomeFile)
-	must(t, writeJSON(file, outcome{End: crashed, Text: "the process has died"}))
+	must(t, writeJSON(file, outcome{End: crashed, Text: died}))
 	must(t, writeJSON(file, do(input)))
 	t.SkipNow() // not os.Exit, so that the test cleans up
 }

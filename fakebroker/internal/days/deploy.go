@@ -27,26 +27,26 @@ func (r *Run) deploy() {
 // awaitWork returns when a pod has records in progress, or when it has been idle for a minute.
 //
 // A call of Done or of the database shows such work. But Done comes too late for a service that writes all records of a
-// burst at once. Bursts are alike, so the last one shows when that write is about to end.
+// burst at once. Bursts are alike, so the last ones show how soon that write can end.
 func (r *Run) awaitWork(old *pod) {
 	time.Sleep(interval - r.Now()%interval) // until the next burst
 	old.stopWhenBusy.Store(true)
 
 	limit := time.Minute
 	// A transaction whose commit is canceled may still succeed, and the service would never say that it is done.
-	if took, ok := r.firstResult(old); ok && !r.transacts() {
+	if took, ok := r.fastestResult(old); ok && !r.transacts() {
 		limit = took - latency
 	}
 	Sleep(old.ctx, limit)
 }
 
-// firstResult returns the time from the last burst until a pod had finished one of its records. ok is false if the pod
-// has finished none, or if that work took no time.
-func (r *Run) firstResult(of *pod) (took time.Duration, ok bool) {
+// fastestResult returns the shortest time from a recent burst until a pod had finished one of its records. ok is false
+// if the pod has finished none, or if that work took no time.
+func (r *Run) fastestResult(of *pod) (took time.Duration, ok bool) {
 	var finished []Record
 	r.update(func() {
 		for _, rec := range r.Records {
-			if rec.finisher == of && r.Now()-rec.Made <= interval {
+			if rec.finisher == of && r.Now()-rec.Made <= Overlap {
 				finished = append(finished, *rec)
 			}
 		}
@@ -54,6 +54,6 @@ func (r *Run) firstResult(of *pod) (took time.Duration, ok bool) {
 	if len(finished) == 0 {
 		return 0, false
 	}
-	first := slices.MinFunc(finished, func(a, b Record) int { return cmp.Compare(a.Done, b.Done) })
-	return first.Done - first.Made, first.Done-first.Due > latency
+	fastest := slices.MinFunc(finished, func(a, b Record) int { return cmp.Compare(a.Done-a.Made, b.Done-b.Made) })
+	return fastest.Done - fastest.Made, fastest.Done-fastest.Due > latency
 }

@@ -157,3 +157,23 @@ func (f franz) commitsTheRest(ctx context.Context, records []*kgo.Record) error 
 	}
 	return f.cl.CommitUncommittedOffsets(context.WithoutCancel(ctx))
 }
+
+// franzFlushesCanceled writes a batch every 3 s. At a shutdown it writes the last one with the ctx that has ended.
+func franzFlushesCanceled(ctx context.Context, p *process) error {
+	cl, err := kgo.NewClient(p.franzOptions(kgo.DisableAutoCommit())...)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	for ctx.Err() == nil {
+		var batch []*kgo.Record
+		collecting, cancel := context.WithTimeout(ctx, 3*time.Second)
+		for collecting.Err() == nil {
+			batch = append(batch, cl.PollFetches(collecting).Records()...)
+		}
+		cancel()
+		logged("write", p.write(ctx, franzValues(batch)...))
+		logged("commit", cl.CommitRecords(context.WithoutCancel(ctx), batch...))
+	}
+	return nil
+}

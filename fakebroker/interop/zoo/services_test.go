@@ -77,6 +77,7 @@ var buggy = []service{
 	{name: "franz_commits_first", main: polling(franz.commitsFirst, manualCommits...), days: "service_killed", report: atKill},
 	{name: "franz_ignores_produce", main: polling(franz.ignoresProduce), days: "lost_right_to_write",
 		report: atWrite + `.*cannot produce: TOPIC_AUTHORIZATION_FAILED`},
+	{name: "franz_flushes_canceled", main: franzFlushesCanceled, days: "good_day_and_deploy", report: atDeploy},
 	{name: "franz_commits_the_rest", main: polling(franz.commitsTheRest, manualCommits...), days: "good_day_and_deploy", report: atDeploy},
 
 	{name: "sarama_marks_after_an_error", main: claiming(sarama.OffsetOldest, claims.marksAfterAnError), days: "database_down",
@@ -96,5 +97,6 @@ var unfit = []service{
 	{name: "ottla_calls_server", setUp: callsServer, days: "good_day", report: `keeps a socket open.*serde.Transport`},
 	{name: "ottla_shares_pool", setUp: sharesPool, days: "good_day", report: `Open and close pools and clients inside the run`},
 	{name: "ottla_registers_globally", main: inGroup(ottla.registersGlobally), days: "good_day_and_deploy", report: `share their globals`},
+	{name: "ottla_exits", main: inGroup(ottla.exits), days: "database_down", report: `database is down.*log.Fatal, let it return`},
 	{name: "ottla_waits_for_signal", main: inGroup(ottla.waitsForSignal), days: "good_day", report: `the days send no signal`},
 }

@@ -2,6 +2,7 @@ package zoo
 
 import (
 	"context"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/ottla-kafka/ottla/consumer"
 )
 
 // These services are correct in production, and cannot work in virtual time as they are.
@@ -54,6 +57,15 @@ func sharesPool(t *testing.T) mainFunc {
 func (o ottla) registersGlobally(ctx context.Context) error {
 	promauto.NewCounter(prometheus.CounterOpts{Name: "starts_total"}).Inc()
 	return o.sink(ctx)
+}
+
+func (o ottla) exits(ctx context.Context) error {
+	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		if err := o.store(ctx, r); err != nil {
+			log.Fatal(err)
+		}
+		return nil
+	})
 }
 
 func (o ottla) waitsForSignal(context.Context) error {
