@@ -174,6 +174,10 @@ func (t *runTracker) Status() claims.Status {
 	// A drain does not sit out a backoff that ends after it, nor a long one that the handler has chosen.
 	longestWait := min(t.drainUntil.Sub(now), t.e.run.RetryBackoffMax)
 	s.Busy = s.Calling || (t.e.open() && t.Startable() && q.MayFinish(&t.part, now.Add(longestWait)))
+	if s.Busy && t.draining && !s.Calling {
+		_, misfit := t.e.c.retrier.Misfits()[t.TopicPartition] // only the next version of the program can finish that
+		s.Busy = !misfit
+	}
 	return s
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client/serde"
@@ -279,6 +280,28 @@ func TestTheRecordsBeforeAMisfitAreCommitted(t *testing.T) {
 			next := must(consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest)))
 			defer next.Close()
 			require.EqualValues(t, 3, must(next.Poll(t.Context(), 1))[0].Offset, name)
+		})
+	}
+}
+
+// The deploy that stops the program is what ends the wait.
+func TestAMisfitDelaysNoShutdown(t *testing.T) {
+	for _, name := range []string{"Run", "RunBatches", "RunBatches that decodes", "Records", "Poll", "Serve", "PipeTyped", "PipeBatches"} {
+		withSite(t, func(t *testing.T, s *site) {
+			s.createTopics(t, "out")
+			decode := s.sendVersions(t, 1, 2, 1)
+			c := must(consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+				consumer.Isolation(consumer.ReadCommitted), consumer.DrainTimeout(20*time.Second)))
+			var running sync.WaitGroup
+			defer running.Wait()
+			running.Go(func() {
+				_ = programs[name](program{s, t.Context(), consumer.NewTyped(c, consumer.String, decode), func(string) {}})
+			})
+
+			time.Sleep(30 * time.Second)
+			began := time.Now()
+			require.NoError(t, c.Close())
+			assert.Less(t, time.Since(began), time.Second, name)
 		})
 	}
 }
