@@ -47,6 +47,7 @@ var expectations = []struct {
 	{"open_transaction", "pipe", must(cluster), ""},                // the others read uncommitted records
 	{"slow_broker", "send", must(sends), ""},                       // the records are written, but after their deadline
 	{"slow_broker", "pipe", may(cluster), ""},                      // a transaction takes about 30 s
+	{"new_ca", "send", may(access), ""},                            // its records wait for less than 90 s
 	{"lost_right expired_login missing_topic new_ca", "", must(access), ""},
 
 	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
