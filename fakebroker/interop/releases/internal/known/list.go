@@ -199,6 +199,14 @@ var Prices = []Price{{
 	Release:   "v0.3.0",
 	Upgrading: "read a topic with several types",
 }, {
+	Name:      "a Serde lists the registry's subjects while another type waits",
+	Reason:    "The program's type may be registered at any time, and that ends the wait.",
+	Release:   "v0.3.0",
+	Upgrading: "count or limit requests to the registry",
+	Areas:     []string{"typed"},
+	Measures:  []string{"requests to the registry"},
+	Needs:     []string{"types.*"},
+}, {
 	Name:      "a table does not wait for a misfit",
 	Reason:    "A newer record may replace it, and a table that waits never loads. The wait table reports the missing row.",
 	Release:   "v0.3.0",
