@@ -222,6 +222,11 @@ var Prices = []Price{{
 	Release:   "v0.3.0",
 	Upgrading: "read with `ottla`, and let SCHEMA_REGISTRY_URL",
 }, {
+	Name:      "a copy with new partitions merges the old ones",
+	Reason:    "Otherwise a key that was in two partitions can end with its old value.",
+	Release:   "v0.3.0",
+	Upgrading: "run `ottla copy --repartition`",
+}, {
 	Name:      "OutageAfter is deprecated",
 	Reason:    "It infers an outage, and its successor is a plain limit. The option still works.",
 	Release:   "v0.2.0",
