@@ -178,3 +178,18 @@ func TestACopyWarnsOfAGuessedRegistryThatDoesNotFit(t *testing.T) {
 	_, _, errs := typedRaw(t, "", strings.Fields("copy sales sales --create --dry-run -b "+brokers+" "+to)...)
 	require.Contains(t, errs, "has schema 1 only under the subject refunds-value")
 }
+
+func TestANewTargetLacksTheDefaultsThatItRefuses(t *testing.T) {
+	target := startBroker(t, fakebroker.Profile("msk-serverless"))
+	startBroker(t)
+	line(t, "", "topics create table -c cleanup.policy=compact")
+	line(t, "", "topics create tuned -c cleanup.policy=compact -c delete.retention.ms=5")
+	to := target.Addrs()[0]
+
+	errs := said(t, "copy table table --create --to-brokers %s", to)
+	require.Contains(t, errs, "refuses delete.retention.ms=86400000")
+	require.NotContains(t, errs, "refuses retention.ms")
+	require.Contains(t, printed(t, "topics describe table -b %s", to), "cleanup.policy=compact")
+	require.Contains(t, fails(t, cli.ExitFailed, "copy", "tuned", "tuned", "--create", "--to-brokers", to),
+		"'ottla topics create tuned:1 -c cleanup.policy=compact")
+}

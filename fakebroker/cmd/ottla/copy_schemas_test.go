@@ -106,3 +106,16 @@ func TestRegisterKeepsTheLatestVersionOfASharedImport(t *testing.T) {
 	require.Equal(t, shop+shop, printed(t, "consume shops -e --decode %s", at))
 	require.Contains(t, printed(t, "registry schema city %s", at), "zip")
 }
+
+// One in 256 UUIDs, and most large numbers, begin like a schema id.
+func TestSkippingBadValuesDropsNoBinaryKey(t *testing.T) {
+	to, _ := twoClusters(t)
+	line(t, `"string"`, "registry register - -s sales-value --type avro")
+	line(t, "", "topics create sales")
+	line(t, `{"key":"a","value":"\u0000\u0000\u0000\u0000\u0001d"}
+		{"key":"\u0000\u0000\u0000\u0000\u0009abc","value":"\u0000\u0000\u0000\u0000\u0001\u0002a"}`, "produce sales --input jsonl")
+
+	refusal := fails(t, cli.ExitFailed, strings.Fields("copy sales sales --create --register --bad-records skip "+to)...)
+	require.Contains(t, refusal, "add --raw=key")
+	require.Contains(t, printed(t, "copy sales moved --create --register --bad-records skip --raw=key -o json %s", to), `"records":1`)
+}

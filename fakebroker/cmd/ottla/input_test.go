@@ -187,7 +187,6 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"rpk":             "orders 0 10\norders  1 0\n",
 		"other order":     "Offset;Topic;Partition\n10;orders;0\n0;orders;1\n",
 		"one more column": "group,topic,partition,offset,lag\nbilling,orders,0,10,2\n,,,,\nbilling,orders,1,0,0\n",
-		"end of the log":  "Topic,Partition,Committed,End offset\norders,0,10,12\norders,1,0,0\n",
 		"new offset":      "Topic,Partition,Committed,New offset\norders,0,3,10\norders,1,0,0\n",
 		"only a start":    "Topic,Partition,Start offset\norders,0,10\norders,1,0\n",
 		"title":           "Offsets of billing\nExported,Monday\n\ntopic,partition,offset\norders,0,10\norders,1,0\n",
@@ -197,7 +196,10 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		code, out, errs := typed(t, "", reset(content)...)
 		require.Equal(t, []any{0, "orders,0,10\norders,1,0\n", ""}, []any{code, out, errs}, form)
 	}
-	_, _, errs := typed(t, "", reset("Billing,orders,1,0\nbilling,orders,0,99\n")...)
+	_, out, errs := typed(t, "", reset("Topic,Partition,Committed,End offset\norders,0,10,12\norders,1,0,0\n")...)
+	require.Equal(t, "orders,0,10\norders,1,0\n", out)
+	require.Contains(t, errs, `from the column "Committed", because "End offset" seems`)
+	_, _, errs = typed(t, "", reset("Billing,orders,1,0\nbilling,orders,0,99\n")...)
 	require.Contains(t, errs, `skipped 1 row of group "Billing"`)
 	require.Contains(t, errs, "it moves to 12, not to 99")
 	for content, want := range map[string]string{

@@ -126,6 +126,9 @@ func TestAFileForAWSShowsItsTokenCommand(t *testing.T) {
 	file := fileWith(t, iam+"bootstrap.servers=b-1.shop.kafka.eu-west-1.amazonaws.com.invalid:9098")
 	require.Contains(t, fails(t, cli.ExitUsage, "profiles", "set", "msk", "--command-config", file),
 		"--token-command 'aws_msk_get_auth_token --region eu-west-1 --aws-profile prod'")
+	ofTarget := fails(t, cli.ExitUsage, "copy", "a", "b", "-b", startBroker(t, fakebroker.Topic("a", 1)).Addrs()[0], "--to-command-config", file)
+	require.Contains(t, ofTarget, "add: --to-token-command 'aws_msk", "the source must not get the token")
+	require.Contains(t, ofTarget, "and --to-property")
 
 	token, err := sasl.UnsecuredToken(map[string]any{"sub": "ann"}, time.Hour)(t.Context())
 	require.NoError(t, err)

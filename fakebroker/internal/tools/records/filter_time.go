@@ -2,6 +2,7 @@ package records
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -58,6 +59,10 @@ func fieldTime(value string, now time.Time) (time.Time, bool) {
 		return time.Time{}, false
 	}
 	t, err := when.Time(value, now)
+	if ms, notANumber := strconv.ParseInt(value, 10, 64); err != nil && notANumber == nil {
+		t = time.UnixMilli(ms)
+		return t, t.UTC().Year() == 9999 // "for ever" in a database
+	}
 	return t, err == nil
 }
 

@@ -18,7 +18,7 @@ func TestAFilterComparesTimesInAllTheirForms(t *testing.T) {
 		for _, age := range []time.Duration{30 * 24 * time.Hour, 3 * time.Hour, time.Minute} {
 			at := time.Now().Add(-age).UTC()
 			all = append(all, Source{}.Decode(t.Context(), consumer.Record{Value: fmt.Appendf(nil,
-				`{"paid":%q,"zoned":"%[1]s[UTC]","ts_ms":%d,"us":"%d","clock":%q,"month":%q,"note":"unknown"}`, at.Format(time.RFC3339),
+				`{"paid":%q,"zoned":"%[1]s[UTC]","ts_ms":%d,"us":"%d","clock":%q,"month":%q,"note":"unknown","to":253402300799000}`, at.Format(time.RFC3339),
 				at.UnixMilli(), at.UnixMicro(), at.Format(time.TimeOnly), at.Format("2006-01"))}))
 		}
 		for text, want := range map[string]int{
@@ -28,6 +28,7 @@ func TestAFilterComparesTimesInAllTheirForms(t *testing.T) {
 			"month > 2026-11-15": 2, "note >= -15m": 0, "note >= 2026-01-01": 0, "note != 2026-01-01": 3, "paid >= 2026-12-30 unknown": 2,
 			"paid >= 2026-12-30 POST": 0, "paid >= @-15m": 1, "paid >= @2026-12-30 21:22": 1, "paid >= 2026": 3, "paid < 2027": 3,
 			"paid = 2026-12-30": 2, "ts_ms = 2026-12-30": 2, "paid != 2026-12-30": 1, "paid = 2026-12-29": 0, "paid = 2026-12-30 22:21": 1,
+			"to > now": 3,
 		} {
 			f, err := ParseFilter(text)
 			require.NoError(t, err, text)

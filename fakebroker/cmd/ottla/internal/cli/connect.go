@@ -38,6 +38,7 @@ type Connection struct {
 	emptyFlags   []string  // the addressFlags that are on the line without a value
 	registryOnly bool      // the command uses no brokers
 	lineOnly     bool      // no variable and no current profile is used
+	isTarget     bool      // its flags are those of a Destination
 	changes      bool      // the command plans or makes a change
 	reads        bool      // the whole line is known, and it only reads
 	read         []*source // nil before the first call of sources

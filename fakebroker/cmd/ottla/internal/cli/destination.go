@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"reflect"
+	"strings"
 )
 
 // Destination holds the flags of a second cluster. It takes no variable, and nothing from the first one.
@@ -22,13 +23,23 @@ func (d Destination) Target() (*Connection, error) {
 	}
 	c := &Connection{Bootstrap: d.ToBrokers, registry: d.ToRegistry, Profile: d.ToProfile,
 		CommandConfig: d.ToCommandConfig, Property: d.ToProperty, TokenCommand: d.ToTokenCommand,
-		lineOnly: true, changes: true}
+		lineOnly: true, changes: true, isTarget: true}
 	to, err := c.brokerRoute()
 	if err == nil && to.from.origin == fromDefaults {
 		err = errors.New("it has no brokers: add --to-brokers HOST:PORT")
 	}
 	if err != nil {
-		return nil, Usagef("the target: %w", err)
+		return nil, Usagef("the target: %w", targetError{err})
 	}
 	return c, nil
+}
+
+// targetError gives advice in the flags of a Destination. Those of the source would send the target's login there.
+type targetError struct{ error }
+
+func (e targetError) Unwrap() error { return e.error }
+
+func (e targetError) Error() string {
+	return strings.NewReplacer("--token-command", "--to-token-command", " -X", " --to-property", " -b", " --to-brokers").
+		Replace(e.error.Error())
 }

@@ -109,6 +109,9 @@ func (c *Connection) propertiesError(err error) error {
 	if files != nil {
 		err = fmt.Errorf("%w\nottla: the properties come from %s and -X", err, strings.Join(files, ", "))
 	}
+	if c.isTarget {
+		err = targetError{err}
+	}
 	return UsageError(err)
 }
 

@@ -39,7 +39,7 @@ func (f offsetsFile) take(group string) map[admin.TopicPartition]int64 {
 
 // readOffsetsFile also reads the file as a spreadsheet saves it: with semicolons or tabs, a header, and empty cells
 // or rows. It skips comments, which begin with "# ". A group's name may begin with # alone.
-func readOffsetsFile(name string, stdin io.Reader) (offsetsFile, error) {
+func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (offsetsFile, error) {
 	data, err := cli.ReadText(name, stdin)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func readOffsetsFile(name string, stdin io.Reader) (offsetsFile, error) {
 			if len(file) == 0 {
 				title = nil
 			}
-			last, err = h.withoutLogBound(cells)
+			last, err = h.withoutLogBound(cells, note)
 		} else {
 			err = file.addRow(last, cells)
 		}
@@ -162,7 +162,7 @@ func parseHeader(cells []string) (h header, ok bool) {
 
 // withoutLogBound takes the committed offsets in place of a column such as "End offset", which describes the log.
 // If that column is the only one for offsets, the user has meant it.
-func (h header) withoutLogBound(names []string) (header, error) {
+func (h header) withoutLogBound(names []string, note func(string, ...any)) (header, error) {
 	offset := &h.order[len(h.order)-1]
 	name := names[*offset]
 	describesLog := logBound().MatchString(name) && !committedColumn().MatchString(name)
@@ -175,6 +175,8 @@ func (h header) withoutLogBound(names []string) (header, error) {
 		return h, fmt.Errorf("the column %q seems to describe the log, not the group: "+
 			`name the column with the new offsets "Offset", and remove the others`, name)
 	}
+	note(`warning: the offsets come from the column %.50q, because %.50q seems to describe the log: to use that, name it "Offset"`,
+		names[*offset], name)
 	return h, nil
 }
 

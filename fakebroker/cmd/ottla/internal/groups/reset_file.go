@@ -13,7 +13,7 @@ import (
 // PlanFromFile returns a plan for each group, with the offsets of a CSV file.
 func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, name string,
 	groups []string) (plans []admin.ResetPlan, err error) {
-	file, err := readOffsetsFile(name, stdin)
+	file, err := readOffsetsFile(name, stdin, s.Notef)
 	if err != nil {
 		return nil, cli.Usagef("--from-file: %w", err)
 	}

@@ -99,11 +99,7 @@ func (j *copyJob) choose(ctx context.Context, r *consumer.Record, sides []copySi
 
 // handleBad does what --bad-records says.
 func (j *copyJob) handleBad(ctx context.Context, r *consumer.Record, side copySide) (wanted bool, _ error) {
-	if j.BadRecords == "stop" {
-		advice := "add --bad-records copy or --bad-records skip for this record and others like it"
-		if side.frame == nil && !*side.decoded && !j.hasSubject(ctx, side.Side) {
-			advice = fmt.Sprintf("if no %s of the topic names a schema, add --raw=%[1]s. Otherwise %s", side.Side, advice)
-		}
+	if advice := j.stopsAt(ctx, side); advice != "" {
 		return false, fmt.Errorf("the %s seems to name a schema: %w\nottla: %s", side.Side, side.bad, advice)
 	}
 
@@ -121,6 +117,26 @@ func (j *copyJob) handleBad(ctx context.Context, r *consumer.Record, side copySi
 		j.from.Notef("%v %s: the %s: %v", placeOf(r), outcome, side.Side, side.bad)
 	}
 	return j.BadRecords == "copy", nil
+}
+
+// stopsAt returns what to do about a bad record that ends the copy, or "". Good binary data can begin like a schema id,
+// so nothing is skipped for a side that shows no other sign of schemas. Numbers as keys can even fit one by chance.
+func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
+	if j.BadRecords == "copy" || (j.BadRecords == "skip" && *side.decoded) {
+		return ""
+	}
+	unproven := side.frame == nil && (!*side.decoded || side.Side == schemajson.Key)
+	if unproven && !j.hasSubject(ctx, side.Side) {
+		advice = fmt.Sprintf("if no %s of the topic names a schema, add --raw=%[1]s. Otherwise ", side.Side)
+	}
+
+	switch {
+	case j.BadRecords == "stop":
+		return advice + "add --bad-records copy or --bad-records skip for this record and others like it"
+	case advice != "":
+		return advice + "continue after this record"
+	}
+	return ""
 }
 
 // hasSubject reports whether the source's registry has, or may have, a subject for a side of the topic.
@@ -164,7 +180,8 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 		if named != nil {
 			j.guess.check(j.from.Streams, r.Topic, named)
 		}
-		if named != nil && (*side.decoded || named.Subject == side.Subject(r.Topic)) {
+		hasSchemas := *side.decoded && side.Side == schemajson.Value // a key may have fit by chance
+		if named != nil && (hasSchemas || named.Subject == side.Subject(r.Topic)) {
 			side.frame = named
 		}
 	case frame == nil:

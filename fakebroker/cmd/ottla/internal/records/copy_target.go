@@ -106,25 +106,63 @@ func (j *copyJob) planNewTarget(ctx context.Context) error {
 		j.from.Notef("warning: --create leaves out these configs of the source: %s", strings.Join(leftOut, ", "))
 	}
 
-	rows, err := j.to.Admin.ValidateTopics(ctx, topic)
-	if errors.Is(err, errcode.PolicyViolation) || errors.Is(err, errcode.InvalidReplicationFactor) {
-		topic.Replicas = 0 // hosted services allow only their default
-		rows, err = j.to.Admin.ValidateTopics(ctx, topic)
-	}
+	defaults, err := j.validate(ctx, &topic)
 	if err != nil {
-		return fmt.Errorf("--create: %w\nottla: create the target in cluster %s with 'ottla topics create %s:%d'",
-			err, j.to.Address(), j.To, topic.Partitions)
+		return fmt.Errorf("--create: %w\nottla: create the target in cluster %s with 'ottla topics create %s:%d -c cleanup.policy=%s', "+
+			"and the retention that it needs", err, j.to.Address(), j.To, topic.Partitions, topic.Configs["cleanup.policy"])
+	}
+	if topic.Replicas > 0 && topic.Replicas < p.source.Replicas() {
+		j.from.Notef("warning: the target gets %s, one for each broker that is up, and the source has %d",
+			cli.Count(topic.Replicas, "replica"), p.source.Replicas())
 	}
 
 	p.create = &topic
 	p.target = admin.Topic{Name: j.To, Partitions: p.source.Partitions}
 	p.targetConfigs = topicConfigs{}
-	for _, configs := range []map[string]string{rows[0].Configs, topic.Configs} { // not all brokers report their defaults
+	for _, configs := range []map[string]string{defaults, topic.Configs} { // not all brokers report their defaults
 		for name, value := range configs {
 			p.targetConfigs[name] = facts.Setting{Name: name, Value: value}
 		}
 	}
 	return nil
+}
+
+// validate checks that the target's cluster would create the topic, and returns the configs that it would have. It takes
+// out what hosted services refuse, unless the source topic has set it.
+func (j *copyJob) validate(ctx context.Context, topic *admin.NewTopic) (map[string]string, error) {
+	for {
+		rows, err := j.to.Admin.ValidateTopics(ctx, *topic)
+		if err == nil {
+			return rows[0].Configs, nil
+		}
+
+		name := j.refusedDefault(topic.Configs, err)
+		mayBeReplicas := errors.Is(err, errcode.PolicyViolation) || errors.Is(err, errcode.InvalidReplicationFactor)
+		switch {
+		case name != "":
+			j.from.Notef("warning: the target refuses %s=%s, so it keeps its own default", name, topic.Configs[name])
+			delete(topic.Configs, name)
+		case mayBeReplicas && topic.Replicas > 0:
+			topic.Replicas = 0
+		default:
+			return nil, err
+		}
+	}
+}
+
+// refusedDefault returns the config that an error names, if the source topic has it only by default.
+func (j *copyJob) refusedDefault(configs map[string]string, err error) (refused string) {
+	text := err.Error()
+	first := len(text) // the error may go on with the configs that are allowed
+	for name := range configs {
+		if at := strings.Index(text, name); at >= 0 && at < first {
+			refused, first = name, at
+		}
+	}
+	if refused == "cleanup.policy" || j.plan.sourceConfigs[refused].Source == "topic" {
+		return ""
+	}
+	return refused
 }
 
 // warnOfConfigs warns if the target is an internal topic, or treats records differently from the source.
