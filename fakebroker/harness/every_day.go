@@ -25,8 +25,8 @@ import (
 //	the service  it is killed while it processes a record; its database fails or hangs, if it uses [CallDatabase]
 //
 // Each day runs again with a deploy in its middle. Two processes overlap for a minute, and then the ctx of the old one
-// ends while it has records in progress. The troubles of writing hit the topics that the service has written to in the
-// day's first minute.
+// ends while it has records in progress. The troubles of writing hit the topics that the service has written to before
+// the trouble. That begins after a minute, or when the first record is done.
 //
 // record returns an input record that carries this id. Its topic gets three partitions, unless opts create it. opts set
 // up the cluster, for example with further topics. Leave brokers, listeners, TLS and ACLs to the days.
@@ -36,8 +36,9 @@ import (
 // after ten seconds.
 //
 // run calls done with a record's id when the work for that record is safe: in place of the write to its database, or
-// right after it. If it writes idempotently, it need not call done for a record that it skips. One call of done takes
-// 15 s, before the kill. Hold no mutex then, or use the overlay: a goroutine that waits for a mutex stops virtual time.
+// right after it, and before it commits the record. If it writes idempotently, it need not call done for a record that
+// it skips, unless the first attempt may still run. One call of done takes 15 s, before the kill. Hold no mutex then, or
+// use the overlay: a goroutine that waits for a mutex stops virtual time.
 //
 // Each day logs these figures:
 //

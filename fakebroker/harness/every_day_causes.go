@@ -28,12 +28,13 @@ func (r *dayReport) lossCause(rec *days.Record) string {
 	const lastBurst = 10 * time.Second
 	run := r.run
 	switch {
+	case rec.AfterExit:
+		return "it was committed, and done only after its process had returned: wait for the workers before the last commit"
 	case rec.Committed:
-		return "it was committed, but not done, when the process was killed: commit a record only after its work"
+		return "it was committed, but not done, when the process was killed: commit a record only after its work, and after " +
+			"its call of done. If two attempts of a record can overlap, call done in both"
 	case rec.Made <= run.Replaced && run.Replaced-rec.Made < lastBurst:
 		return "it was in progress when the deploy ended the process's ctx: do not commit work that was canceled or left out"
-	case rec.Made < run.Began:
-		return "it was made before any trouble: does a new group start at the earliest offset, and does each record reach done?"
 	}
 
 	switch r.trouble() {
@@ -46,6 +47,9 @@ func (r *dayReport) lossCause(rec *days.Record) string {
 		}
 	case "quiet_week", "new_partitions", "missing_topic", "retention_passes", "no_leader_at_start", "no_coordinator_at_start":
 		return "its partition had no valid committed offset then: does the consumer start at the earliest offset?"
+	}
+	if rec.Made < run.Began {
+		return "it was made before any trouble: does a new group start at the earliest offset, and does each record reach done?"
 	}
 	if len(run.Outputs) > 0 {
 		return "does a failed write to " + strings.Join(run.OutputTopics(), ", ") + " keep its record from being committed?"

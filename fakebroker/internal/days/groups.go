@@ -1,7 +1,9 @@
 package days
 
 import (
+	"context"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire"
@@ -11,37 +13,37 @@ import (
 type progress map[fakebroker.TopicPartition][]func(offset int64) bool
 
 // passed reports whether groups read the partition, and none of them would get the record again.
-func (p progress) passed(topic string, partition int32, offset int64) bool {
-	groups := p[fakebroker.TopicPartition{Topic: topic, Partition: partition}]
+func (all progress) passed(topic string, partition int32, offset int64) bool {
+	groups := all[fakebroker.TopicPartition{Topic: topic, Partition: partition}]
 	return len(groups) > 0 && !slices.ContainsFunc(groups, func(passed func(int64) bool) bool { return !passed(offset) })
 }
 
 // groupProgress returns what consumer groups have committed, and what share groups have acknowledged or given up.
-func (r *Run) groupProgress() progress {
+// It leaves out a group if ok returns false for the error of its lookup.
+func (r *Run) groupProgress(ctx context.Context, ok func(error) bool) progress {
 	all := progress{}
-	ids, err := r.Cluster.Groups(r.ctx)
-	r.must(err)
+	ids, err := r.Cluster.Groups(ctx)
+	ok(err)
 	for _, id := range ids {
-		g, err := r.Cluster.Group(r.ctx, id)
-		if !r.must(err) {
+		g, err := r.Cluster.Group(ctx, id)
+		if !ok(err) {
 			continue
 		}
 		for _, o := range g.Offsets {
 			all[o.TopicPartition] = append(all[o.TopicPartition], func(offset int64) bool { return offset < o.Offset })
 		}
-		if g.Type == "share" {
-			r.addShareGroup(all, id)
+		if g.Type != "share" {
+			continue
+		}
+		if share, err := r.Cluster.ShareGroup(ctx, id); ok(err) {
+			all.addShareGroup(share.Partitions)
 		}
 	}
 	return all
 }
 
-func (r *Run) addShareGroup(all progress, id string) {
-	g, err := r.Cluster.ShareGroup(r.ctx, id)
-	if !r.must(err) {
-		return
-	}
-	for _, p := range g.Partitions {
+func (all progress) addShareGroup(partitions []fakebroker.SharePartition) {
+	for _, p := range partitions {
 		all[p.TopicPartition] = append(all[p.TopicPartition], func(offset int64) bool {
 			return offset < p.Start || slices.ContainsFunc(p.Records, func(rec fakebroker.ShareRecord) bool {
 				return rec.Offset == offset && rec.State != "available" && rec.State != "acquired"
@@ -55,12 +57,26 @@ func (r *Run) noteCommitted() {
 	if r.transacts() {
 		return
 	}
-	groups := r.groupProgress()
+	groups := r.groupProgress(r.ctx, r.must)
 	r.update(func() {
 		for _, rec := range r.Records {
 			rec.Committed = rec.Due > 0 && groups.passed(rec.Topic, rec.Partition, rec.Offset)
 		}
 	})
+}
+
+// isCommitted reports whether the groups have passed a record. It is false if the trouble hides that.
+func (r *Run) isCommitted(rec *Record) bool {
+	if r.transacts() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, time.Second)
+	defer cancel()
+	groups := r.groupProgress(ctx, func(err error) bool { return err == nil })
+
+	var written Record
+	r.update(func() { written = *rec })
+	return written.Due > 0 && groups.passed(written.Topic, written.Partition, written.Offset)
 }
 
 // transacts reports whether the service commits its offsets in transactions.

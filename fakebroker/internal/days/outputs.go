@@ -73,7 +73,7 @@ func (r *Run) FindParked() (all []Parked) {
 	if r.Day.AtStart { // outputs would look the same
 		return nil
 	}
-	consumed := r.groupProgress()
+	consumed := r.groupProgress(r.ctx, r.must)
 	for _, topic := range r.otherTopics() {
 		if slices.Contains(r.OutputTopics(), topic.Name) {
 			continue

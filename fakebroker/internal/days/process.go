@@ -20,9 +20,10 @@ type Process struct {
 	Stopped time.Duration // when it was told to stop, was killed, or returned
 	Err     error         // what it returned without being told to stop
 
-	pod   *pod
-	alive context.Context
-	die   context.CancelFunc
+	pod      *pod
+	alive    context.Context
+	die      context.CancelFunc
+	returned atomic.Bool
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -83,6 +84,9 @@ func (p *Process) Done(id string) {
 		r.noteStray(id)
 	case p.Killed():
 		r.update(func() { rec.Unheard = true })
+	case r.Service.Foreign && p.returned.Load() && r.isCommitted(rec):
+		// A real process would have exited. Without the commit, the next one gets the record, and may skip it as a duplicate.
+		r.update(func() { rec.AfterExit = true })
 	default:
 		r.Finish(rec)
 		r.update(func() { rec.finisher = p.pod })
@@ -178,6 +182,7 @@ func (p *Process) start(ctx context.Context) <-chan error {
 	go func() { // ends with the service
 		defer end()
 		err := r.Service.Run(ctx, p)
+		p.returned.Store(true)
 		r.log("process %d returns: %v", p.Number, err)
 		returned <- err
 	}()

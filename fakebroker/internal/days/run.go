@@ -193,9 +193,13 @@ func (r *Run) Live(open func(*Record) bool) {
 	r.awaitProcesses()
 }
 
-// observe notes what a foreign service does while all is well.
+// observe notes what a foreign service does while all is well. One with long batches gets the time for its first.
 func (r *Run) observe() {
 	if r.Service.Foreign {
+		isDone := func(rec *Record) bool { return rec.Times > 0 }
+		for limit := r.Now() + Length; r.Now() < limit && len(r.Select(isDone)) == 0; {
+			time.Sleep(interval)
+		}
 		r.Outputs = r.findOutputs()
 	}
 	if r.Day.Lacks != nil {

@@ -26,6 +26,7 @@ type Record struct {
 	Deleted bool          // Kafka deleted it before the service had finished it
 
 	Unheard   bool // a process has finished it after its kill
+	AfterExit bool // a goroutine has finished it after its commit, and after its process had returned
 	Committed bool // the groups of a foreign service had passed it at the kill
 
 	finisher *pod // that of the process which last finished it

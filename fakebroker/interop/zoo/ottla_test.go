@@ -287,3 +287,34 @@ func (o ottla) loopEndsInSilence(ctx context.Context) error {
 	<-ctx.Done() // as its HTTP server keeps the process alive
 	return nil
 }
+
+// leavesItsWorker hands records on, and at a shutdown commits and returns without waiting for them.
+func (o ottla) leavesItsWorker(ctx context.Context) error {
+	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		id := string(r.Value)
+		go func() { logged("insert", o.insert(context.WithoutCancel(ctx), id)) }()
+		return nil
+	})
+}
+
+// abandonsItsWorker does not wait either, but commits only what is written.
+func (o ottla) abandonsItsWorker(ctx context.Context) error {
+	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		written := make(chan error, 1)
+		go func() { written <- o.store(context.WithoutCancel(ctx), r) }()
+		select {
+		case err := <-written:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+}
+
+// loaderIgnoresDatabase writes only every 90 s.
+func (o ottla) loaderIgnoresDatabase(ctx context.Context) error {
+	return o.c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
+		logged("load", o.insert(ctx, valuesOf(batch)...))
+		return ctx.Err()
+	}, consumer.BatchWait(90*time.Second))
+}

@@ -34,6 +34,7 @@ var correct = []service{
 	{name: "ottla_forwarder", main: inGroup(ottla.forwarder), days: "lost_right_to_write full_disk"},
 	{name: "ottla_pipe", main: inGroup(ottla.pipe, consumer.Isolation(consumer.ReadCommitted)), days: "service_killed"},
 	{name: "ottla_offsets_in_database", main: withClient(ottla.offsetsInDatabase), days: "service_killed"},
+	{name: "ottla_abandons_its_worker", main: inGroup(ottla.abandonsItsWorker), days: "good_day_and_deploy"},
 	{name: "ottla_queue", main: inShareGroup(ottla.sink), days: "service_killed"},
 
 	{name: "franz_batches", main: polling(franz.batches, manualCommits...), days: "database_down"},
@@ -54,6 +55,7 @@ const (
 	stalled       = `stalled [1-9].*first stalled: id \d+ .*`
 	atDeploy      = lost + `in progress when the deploy ended`
 	atKill        = lost + `committed, but not done, when the process was killed`
+	atExit        = lost + `done only after its process had returned`
 	atWrite       = lost + `writes to invoices failed`
 	atDatabase    = lost + `calls of the database failed`
 	writeTroubles = "lost_right_to_write full_disk too_few_replicas"
@@ -70,6 +72,8 @@ var buggy = []service{
 	{name: "ottla_ignores_timeout", main: inGroup(ottla.ignoresTimeout), days: "database_hangs", report: atDatabase},
 	{name: "ottla_marks_first", main: inGroup(ottla.marksFirst), days: "database_down", report: atDatabase},
 	{name: "ottla_hands_records_on", main: inGroup(ottla.handsRecordsOn), days: "service_killed", report: atKill},
+	{name: "ottla_leaves_its_worker", main: inGroup(ottla.leavesItsWorker), days: "good_day_and_deploy", report: atExit},
+	{name: "ottla_loader_ignores_database", main: inGroup(ottla.loaderIgnoresDatabase), days: "database_down", report: atDatabase},
 	{name: "ottla_accepts_first", main: inShareGroup(ottla.acceptsFirst), days: "service_killed", report: atKill},
 	{name: "ottla_loop_ends_in_silence", main: inGroup(ottla.loopEndsInSilence), days: "lost_right",
 		report: stalled + `has its loop ended.*cannot read`},
