@@ -202,10 +202,19 @@ var Prices = []Price{{
 	Name:      "a Serde lists the registry's subjects while another type waits",
 	Reason:    "The program's type may be registered at any time, and that ends the wait.",
 	Release:   "v0.3.0",
-	Upgrading: "count or limit requests to the registry",
+	Upgrading: "count or limit the requests of a typed consumer",
 	Areas:     []string{"typed"},
 	Measures:  []string{"requests to the registry"},
 	Needs:     []string{"types.*"},
+}, {
+	Name: "a consumer keeps fetching while a record waits for its schema",
+	Reason: "The other records go on, and a loop fetches the misfit again for each try. Seeds 20109, 20147 and 20349 " +
+		"show the cost.",
+	Release:   "v0.3.0",
+	Upgrading: "count or limit the requests of a typed consumer",
+	Areas:     []string{"typed"},
+	Measures:  []string{"other requests", "megabytes on the link"},
+	Remedy:    "reader.version=2,types.otherTopics=same,garbage=0",
 }, {
 	Name:      "a table does not wait for a misfit",
 	Reason:    "A newer record may replace it, and a table that waits never loads. The wait table reports the missing row.",
