@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
@@ -43,6 +45,23 @@ func (w *world) checkCommit(e consumer.CommitEvent) {
 		passed := e.Err == nil && e.Offsets[in.TopicPartition].At > in.offset
 		if passed && !in.settled() && !in.replayed {
 			w.failLocked("a commit passes an unfinished record", "%v@%d", in.TopicPartition, in.offset)
+		}
+	}
+}
+
+// checkNoOffsets checks that no offset of a deleted topic was committed for its empty successor.
+func (w *world) checkNoOffsets(topic string) {
+	groups, err := w.k.Groups(w.t.Context())
+	require.NoError(w.t, err)
+	if !slices.Contains(groups, group) { // a consumer with Assign has not committed yet
+		return
+	}
+
+	g, err := w.k.Group(w.t.Context(), group)
+	require.NoError(w.t, err)
+	for _, o := range g.Offsets {
+		if o.Topic == topic && o.Offset > 0 {
+			w.fail("a commit passes an unfinished record", "%v has the offset %d of the old topic", o.TopicPartition, o.Offset)
 		}
 	}
 }

@@ -275,6 +275,10 @@ func (w *world) replace() {
 	w.administer(func(a *admin.Admin) error { return second(a.DeleteTopics(w.t.Context(), "orders")) })
 	spec := fakebroker.TopicSpec{Name: "orders", Partitions: int(w.partitionsOf("orders"))}
 	require.NoError(w.t, w.k.CreateTopic(w.t.Context(), spec))
+
+	// OnCommit may yet report a commit for the old topic, which must not be held against the new records.
+	time.Sleep(ms)
+	w.checkNoOffsets("orders")
 	w.write("orders")
 	sleep(w.ctx, 2*settleTime)
 }
