@@ -156,6 +156,14 @@ var Prices = []Price{{
 	Areas:     consumers,
 	Measures:  []string{"lookups of metadata and coordinators"},
 }, {
+	Name:      "the client asks a seed if all its brokers are late",
+	Reason:    "The seed's address may lead to another broker. Each such lookup has a connection of its own, as in typed seed 20372.",
+	Release:   "v0.3.0",
+	Upgrading: "count or limit lookups",
+	Areas:     consumers,
+	Measures:  []string{"connections"},
+	Needs:     []string{"slow=*"},
+}, {
 	Name:      "consumers pass on the retries of other topics",
 	Reason:    "Otherwise a handler gets records that it was not written for.",
 	Release:   "v0.3.0",
