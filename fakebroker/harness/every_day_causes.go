@@ -60,6 +60,7 @@ func (r *dayReport) lossCause(rec *days.Record) string {
 func (r *dayReport) stallCause() string {
 	processes := r.run.Processes
 	last := processes[len(processes)-1]
+	isRecent := func(rec *days.Record) bool { return rec.Times > 0 && rec.Done > last.Stopped-time.Minute }
 	switch {
 	case len(r.stalled) == r.records && r.run.Day.Name == "good_day":
 		return "no record was done: does the service read this topic, and call done with the id?"
@@ -67,6 +68,8 @@ func (r *dayReport) stallCause() string {
 		return "its partition was created after the service had started: does the consumer watch for new partitions?"
 	case last.Started > r.run.Ended+time.Minute:
 		return "the service still ends and restarts after the trouble"
+	case len(r.run.Select(isRecent)) > 0:
+		return "the service was still catching up at the end of the day: it is too slow for 12 records every 10 s"
 	}
 	return fmt.Sprintf("process %d still ran at the end of the day: has its loop ended after an error, or does a call hang?", last.Number)
 }

@@ -73,7 +73,7 @@ const lastWrite = 15 * time.Second
 // Done notes that the process has finished a record. An id that is not of the traffic only goes to Strays.
 func (p *Process) Done(id string) {
 	r := p.Run
-	if r.killing.Swap(false) {
+	if r.killIn.Add(-1) == 0 {
 		time.Sleep(lastWrite)
 		p.kill()
 	}

@@ -71,7 +71,7 @@ type Run struct {
 	quiet    atomic.Bool  // one partition gets no records
 	missing  atomic.Bool  // the last topic does not exist
 	added    atomic.Int32 // partitions of the first topic
-	killing  atomic.Bool  // the next process that finishes a record is killed
+	killIn   atomic.Int32 // so many calls of Done from now, a process is killed; none is if that is 0 or less
 	database database
 	pod      atomic.Pointer[pod]
 	newest   atomic.Pointer[Process]

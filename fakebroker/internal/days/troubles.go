@@ -170,23 +170,26 @@ func lostRight(r *Run) {
 	if r.Service.Produces {
 		operation = acl.Write
 	}
-	deny(r, operation, r.Service.Topics[0])
+	deny(r, operation, r.Service.Topics[0], Length)
 }
 
-// lostRightToWrite is a day of its own, since a service that may not read has nothing to write.
-func lostRightToWrite(r *Run) { deny(r, acl.Write, r.OutputTopics()...) }
+// lostRightToWrite is a day of its own, since a service that may not read has nothing to write. It hits one
+// output at a time, because a record that waits for its first write never gets to the second.
+func lostRightToWrite(r *Run) {
+	for _, topic := range r.OutputTopics() {
+		deny(r, acl.Write, topic, Length/time.Duration(len(r.Outputs)))
+	}
+}
 
 // slowLatency is for troubles in which some clients try again at once. Without a delay, virtual time would stop.
 const slowLatency = 100 * time.Millisecond
 
-func deny(r *Run, operation acl.Operation, topics ...string) {
+func deny(r *Run, operation acl.Operation, topic string, length time.Duration) {
 	defer r.Cluster.Net().Delay(slowLatency, fakebroker.Clients).Heal()
-	for _, topic := range topics {
-		_, err := r.admin.CreateACLs(r.ctx, acl.Deny("User:*", acl.Topic(topic), operation)...)
-		r.must(err)
-	}
-	time.Sleep(Length)
-	_, err := r.admin.DeleteACLs(r.ctx, acl.Filter{Permission: acl.Denied})
+	_, err := r.admin.CreateACLs(r.ctx, acl.Deny("User:*", acl.Topic(topic), operation)...)
+	r.must(err)
+	time.Sleep(length)
+	_, err = r.admin.DeleteACLs(r.ctx, acl.Filter{Permission: acl.Denied})
 	r.must(err)
 }
 
@@ -221,19 +224,40 @@ func createLastTopic(r *Run) {
 		defer r.Cluster.Inject(fault.On(wire.KeyJoinGroup).Delay(held)).Remove()
 	}
 	time.Sleep(end - r.Now())
-	r.must(r.Cluster.CreateTopic(r.ctx, r.topics[r.lastTopic()]))
+
+	spec := r.topics[r.lastTopic()]
+	if has := r.partitionsOf(spec.Name); has == 0 {
+		r.must(r.Cluster.CreateTopic(r.ctx, spec))
+	} else if has < spec.Partitions {
+		r.grow(spec.Name, spec.Partitions)
+	}
 	r.missing.Store(false)
 }
 
 func newPartitions(r *Run) {
-	_, err := r.admin.CreatePartitions(r.ctx, admin.MorePartitions{
-		Topic: r.Service.Topics[0],
-		Total: r.topics[r.Service.Topics[0]].Partitions + 1,
-	})
+	topic := r.Service.Topics[0]
+	total := r.partitionsOf(topic) + 1
+	r.grow(topic, total)
+	r.added.Store(int32(total - r.topics[topic].Partitions))
+	time.Sleep(Length)
+}
+
+// partitionsOf asks the cluster, since a service may create or grow its own input. It returns 0 for a missing topic.
+func (r *Run) partitionsOf(name string) int {
+	topics, err := r.admin.ListTopics(r.ctx)
+	r.must(err)
+	for _, t := range topics {
+		if t.Name == name {
+			return len(t.Partitions)
+		}
+	}
+	return 0
+}
+
+func (r *Run) grow(topic string, total int) {
+	_, err := r.admin.CreatePartitions(r.ctx, admin.MorePartitions{Topic: topic, Total: total})
 	r.must(err)
 	r.admin.Client().RefreshMetadata()
-	r.added.Store(1)
-	time.Sleep(Length)
 }
 
 // retentionPasses deletes all records of one partition while the service is stopped.
@@ -273,11 +297,16 @@ func openTransaction(r *Run) {
 	}
 }
 
-// killService kills the service as it is about to finish a record, or else after two bursts.
+// killService kills the service as it is about to finish a record, or else after two bursts. That is the first record
+// of a burst. With a deploy, a foreign service dies at the second, which shows a commit of a whole poll after its first.
 func killService(r *Run) {
-	r.killing.Store(true)
+	calls := int32(1)
+	if r.Service.Foreign && r.Day.Deploy {
+		calls = 2
+	}
+	r.killIn.Store(calls)
 	time.Sleep(2 * interval)
-	if r.killing.Swap(false) {
+	if r.killIn.Swap(0) > 0 {
 		r.newest.Load().kill()
 	}
 	time.Sleep(Length - 2*interval)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
@@ -317,4 +318,46 @@ func (o ottla) loaderIgnoresDatabase(ctx context.Context) error {
 		logged("load", o.insert(ctx, valuesOf(batch)...))
 		return ctx.Err()
 	}, consumer.BatchWait(90*time.Second))
+}
+
+// ensuresItsTopic creates its input when it starts, with more partitions than the days have.
+func (o ottla) ensuresItsTopic(ctx context.Context) error {
+	if _, err := admin.New(o.cl).EnsureTopics(ctx, []admin.NewTopic{{Name: orders, Partitions: 6}}); err != nil {
+		return err
+	}
+	return o.sink(ctx)
+}
+
+// ignoresSecondSend checks only the first of its two writes.
+func (o ottla) ignoresSecondSend(ctx context.Context) error {
+	p, err := producer.New(o.cl)
+	if err != nil {
+		return err
+	}
+	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		if _, err := p.Send(ctx, r.Forward("audit")); err != nil {
+			return consumer.Unavailable(err)
+		}
+		_, err := p.Send(ctx, invoiceFor(r))
+		if err == nil {
+			o.done(string(r.Value))
+		}
+		logged("send", err)
+		return ctx.Err()
+	})
+}
+
+// commitsThePoll calls Commit after each record, which covers all that Poll has returned.
+func (o ottla) commitsThePoll(ctx context.Context) error {
+	for {
+		batch, err := o.c.Poll(ctx, 100)
+		if err != nil {
+			return err
+		}
+		for _, r := range batch {
+			if err := errors.Join(o.write(context.WithoutCancel(ctx), string(r.Value)), o.c.Commit(context.WithoutCancel(ctx))); err != nil {
+				return err
+			}
+		}
+	}
 }

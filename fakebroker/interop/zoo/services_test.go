@@ -35,6 +35,7 @@ var correct = []service{
 	{name: "ottla_pipe", main: inGroup(ottla.pipe, consumer.Isolation(consumer.ReadCommitted)), days: "service_killed"},
 	{name: "ottla_offsets_in_database", main: withClient(ottla.offsetsInDatabase), days: "service_killed"},
 	{name: "ottla_abandons_its_worker", main: inGroup(ottla.abandonsItsWorker), days: "good_day_and_deploy"},
+	{name: "ottla_ensures_its_topic", main: inGroup(ottla.ensuresItsTopic), days: "missing_topic new_partitions"},
 	{name: "ottla_queue", main: inShareGroup(ottla.sink), days: "service_killed"},
 
 	{name: "franz_batches", main: polling(franz.batches, manualCommits...), days: "database_down"},
@@ -74,6 +75,10 @@ var buggy = []service{
 	{name: "ottla_hands_records_on", main: inGroup(ottla.handsRecordsOn), days: "service_killed", report: atKill},
 	{name: "ottla_leaves_its_worker", main: inGroup(ottla.leavesItsWorker), days: "good_day_and_deploy", report: atExit},
 	{name: "ottla_loader_ignores_database", main: inGroup(ottla.loaderIgnoresDatabase), days: "database_down", report: atDatabase},
+	{name: "ottla_ignores_second_send", main: inGroup(ottla.ignoresSecondSend), days: "lost_right_to_write",
+		report: lost + `writes to audit, invoices failed`},
+	{name: "ottla_commits_the_poll", main: inGroup(ottla.commitsThePoll, consumer.ManualCommit()), days: "service_killed_and_deploy",
+		report: atKill},
 	{name: "ottla_accepts_first", main: inShareGroup(ottla.acceptsFirst), days: "service_killed", report: atKill},
 	{name: "ottla_loop_ends_in_silence", main: inGroup(ottla.loopEndsInSilence), days: "lost_right",
 		report: stalled + `has its loop ended.*cannot read`},
