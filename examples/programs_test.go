@@ -103,7 +103,7 @@ func (p *process) stop() string {
 func TestAStoppedServiceLosesNoOrder(t *testing.T) {
 	t.Parallel()
 	p := build(t, "service")
-	k, _ := p.broker(t, fakebroker.Topic("orders", 1))
+	k, _ := p.broker(t, fakebroker.Topic("orders", 1), fakebroker.Topic("orders-dead", 1))
 	accepted := map[string]bool{}
 	for round := range kills(t) {
 		service := p.start(t, "service")

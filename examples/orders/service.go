@@ -53,7 +53,9 @@ func service(addr, kafka, database string, lease time.Duration) error {
 
 	grace, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	served := srv.Shutdown(grace)
+	requests, cancel := context.WithTimeout(grace, 3*time.Second) // a slow one must leave the journal time to give up its lease
+	defer cancel()
+	served := srv.Shutdown(requests)
 	err = j.Shutdown(grace)
 	if errors.Is(err, journal.ErrPending) { // Kafka is down, and another process sends the rest later
 		log.Print(err)

@@ -2,6 +2,7 @@
 //
 //	curl -d book localhost:8080/orders
 //
+// It needs the topics orders and orders-dead.
 // An order that gets 202 is in Kafka. One that gets 503, or no response, may be. /ready and /live are for probes.
 package main
 
@@ -55,15 +56,23 @@ func run() error {
 	}()
 
 	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() {
-		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
-		defer cancel()
-		closed <- errors.Join(srv.Shutdown(deadline), cl.Shutdown(deadline)) // the server first: its requests still send
-	})
+	context.AfterFunc(ctx, func() { closed <- shutDown(srv, cl) })
 
-	err = c.Run(context.WithoutCancel(ctx), ship)
+	err = c.Run(context.WithoutCancel(ctx), ship, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 	stop() // also shuts down after an error
 	return errors.Join(ignore(consumer.ErrClosed, err), <-served, <-closed)
+}
+
+// shutDown stops the server first, because its requests still send. It gets only a part of the time, so that a slow
+// request cannot keep the consumer from committing and leaving its group.
+func shutDown(srv *http.Server, cl *client.Client) error {
+	deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+	defer cancel()
+	requests, cancel := context.WithTimeout(deadline, 10*time.Second)
+	defer cancel()
+
+	err := srv.Shutdown(requests)
+	return errors.Join(err, cl.Shutdown(deadline))
 }
 
 // ignore returns err, unless it is the expected one.

@@ -148,7 +148,7 @@ func queriesOfDashboard(t *testing.T) (all []string) {
 }
 
 func TestEachQueryOfTheDashboardReturnsData(t *testing.T) {
-	k := fakebroker.Start(t, fakebroker.Listen("127.0.0.1:0"), fakebroker.Topic("orders", 3))
+	k := fakebroker.Start(t, fakebroker.Listen("127.0.0.1:0"), fakebroker.Topic("orders", 3), fakebroker.Topic("orders-dead", 1))
 	service := startService(t, k.Addrs()[0])
 	prometheus := startPrometheus(t, service)
 	order := func(t require.TestingT) {
