@@ -91,6 +91,12 @@ func (f *fixture) send(topic string, n int, r producer.Record) {
 	require.NoError(f.t, f.p.Flush(f.t.Context()))
 }
 
+func (f *fixture) count(topic string) int {
+	stored, err := f.k.Records(topic, 0, 0)
+	require.NoError(f.t, err)
+	return len(stored)
+}
+
 // expect checks that the handler has got the offsets from first to before end, once each.
 func (f *fixture) expect(first, end int64) {
 	f.mu.Lock()
@@ -144,7 +150,7 @@ func TestRecipeForTheLag(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		lag := groups[0].Partitions[0].Lag // -1 without a committed offset
+		lag := groups[0].Total() // of the partitions that have a committed offset
 		require.EqualValues(t, 3, lag)
 		return nil
 	})
@@ -177,6 +183,35 @@ func TestRecipeForLargeRecords(t *testing.T) {
 		require.NoError(t, f.read(consumer.New(cl, consumer.Topics("videos"), consumer.From(consumer.Earliest))))
 		f.expect(0, 1)
 		return err
+	})
+}
+
+func TestALargeRecordThatFailsNeedsRoomInTheDeadLetterTopic(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
+		_, err := admin.New(cl).EnsureTopics(ctx, []admin.NewTopic{
+			{Name: "videos", Configs: map[string]string{"max.message.bytes": "2000000"}},
+			{Name: "videos-dead", Configs: map[string]string{"max.message.bytes": "2100000"}},
+		})
+		require.NoError(f.t, err)
+		p, err := producer.New(cl, producer.MaxRequestSize(2_000_000))
+		require.NoError(f.t, err)
+		video := make([]byte, 1_999_800)
+		rand.Read(video) // so that it does not compress
+		_, err = p.Send(ctx, producer.Record{Topic: "videos", Value: video})
+		require.NoError(f.t, err)
+
+		fail := func(context.Context, consumer.Record) error { return consumer.Permanent(errors.New("no video")) }
+		run := func(deadLetters string) error {
+			c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("videos"),
+				consumer.From(consumer.Earliest), consumer.UntilEnd())
+			require.NoError(f.t, err)
+			defer c.Close()
+			return c.Run(ctx, fail, consumer.DeadLetter(deadLetters))
+		}
+		require.ErrorContains(f.t, run("billing-dead"), "MESSAGE_TOO_LARGE")
+		require.NoError(f.t, run("videos-dead"))
+		require.Equal(f.t, 1, f.count("videos-dead"))
+		return nil
 	})
 }
 
@@ -313,19 +348,22 @@ func TestRecipeForADelay(t *testing.T) {
 	inVirtualTime(t, func(_ context.Context, f *fixture, _ *client.Client, handle consumer.Handler) error {
 		due, c := time.Now().Add(10*time.Minute), f.billing()
 		f.send("orders", 100, producer.Record{})
+		time.Sleep(20 * time.Millisecond) // no real record arrives at the time of its timestamp
 		f.runFor(11*time.Minute, func(ctx context.Context) error {
 			return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 				if wait := time.Until(r.Timestamp.Add(10 * time.Minute)); wait > 0 {
 					return consumer.RetryAfter(errors.New("not due yet"), wait)
 				}
 				return handle(ctx, r)
-			}, consumer.RetryTopic("billing-delayed", 10*time.Minute), consumer.RetryTopic("billing-retry-1m", time.Minute),
+			}, consumer.RetryTopic("billing-delayed", 9*time.Minute), consumer.RetryTopic("billing-retry-1m", time.Minute),
 				consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
 		})
 		f.expect(0, 100)
 		for _, handled := range f.times {
 			require.WithinRange(f.t, handled, due, due.Add(2*time.Second))
 		}
+		require.Equal(f.t, 100, f.count("billing-delayed"))
+		require.LessOrEqual(f.t, f.count("billing-retry-1m"), 100)
 		require.Len(f.t, f.log.Lines("no record succeeds"), 1, "the page says so")
 		require.Len(f.t, f.log.Lines("level="), 1, "%s", &f.log)
 		return nil
