@@ -2,7 +2,9 @@ package known
 
 // Regressions has the open ones by area, and then the mended ones.
 var Regressions = []Regression{{
-	Cause:   "while its time rises steeply, a broker that works on many requests at once looks as if they queued up",
+	// A broker that works on one request at a time can give the same times, and there the producer must hold records
+	// back. So a cure must not make this scenario worse: program=Send,kilobytes=1250,slow=800ms,slow.serial=true,deadline=2s
+	Cause:   "behind a busy link, a slow broker that works on many requests at once looks as if they queued up",
 	Release: "v0.2.0", Area: "producer", Seed: 4198,
 	Only:    "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
 	Measure: "failed records", AtMost: 23,
