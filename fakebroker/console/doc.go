@@ -16,10 +16,26 @@
 // [Token] it accepts only requests from this machine, sent to localhost or a loopback address. It refuses requests from
 // pages of other sites. It has no TLS of its own.
 //
+// # JSON API
+//
+// Each page is also served as JSON below /api, with the same parameters. If the console has a token, send it as
+// "Authorization: Bearer TOKEN".
+//
+//	/api/topics   /api/topics/T/partitions   /api/topics/T/settings   /api/topics/T/records/PARTITION/OFFSET
+//	/api/topics/T?filter=&partition=&from=start|offset|time&at=&committed=1&cursor=   100 records; "next" is the next cursor
+//	/api/groups   /api/groups/G   /api/groups/G?to=start|end|offset|time|shift&at=    the last is a plan; it changes nothing
+//	/api/schemas   /api/schemas/SUBJECT   /api/find?q=
+//	/api/cluster   /api/cluster/brokers/ID   /api/cluster/disks   /api/cluster/acls
+//
 // # Limits
 //
-// At most 64 pages are open at a time. A form has at most 8 MiB, and a request takes at most 15 s. A page shows the
-// first 64 KiB of a key or value, and edits up to 1 MiB.
+// At most 64 pages are open at a time. A form has at most 8 MiB, and a request takes at most 15 s.
+//
+// A list shows the first 4 KiB of a key or value, and the panel 64 KiB; the download has all of it. Up to 1 MiB can be
+// edited, and a larger one can be sent again unchanged.
+//
+// All live records are counted, and the last 200 are shown. The history has a minute for a topic, five minutes for a
+// group's lag, and 100 events.
 package console
 
 // For maintainers: only the server makes HTML, from the templates in pages/. A stream sends the parts of a page again

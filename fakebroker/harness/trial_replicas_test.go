@@ -95,7 +95,7 @@ func (k *keeper) differs(leader, follower *storage.Log) string {
 
 // hangsInOne reports whether two replicas end at the same offsets, but a lost transaction hangs in only one of them.
 // That needs a loss of acknowledged records: the transaction's marker, or its coordinator's state. The other replica
-// must have deleted or compacted the transaction's first record, so it cannot know of it. See docs/limits.md.
+// must have deleted or compacted the transaction's first record, so it cannot know of it. See cmd/ottla/doc.go.
 func hangsInOne(a, b *storage.Log) bool {
 	_, stableA, highA, endA := a.Offsets()
 	_, stableB, highB, endB := b.Offsets()

@@ -61,7 +61,7 @@ func TestMemoryGrowsLinearlyWithTheSchema(t *testing.T) {
 	}
 }
 
-// Each limit of fakebroker/docs/registry-reference.md, just below and far above.
+// Each limit of doc.go, just below and far above.
 // In virtual time, the timeout of a write does not depend on how fast the machine parses a large schema.
 func TestLimits(t *testing.T) { synctest.Test(t, checkLimits) }
 

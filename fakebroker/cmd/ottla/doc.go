@@ -101,6 +101,18 @@
 // To remove a broker, move its replicas with 'ottla topics reassign', stop it, and run 'ottla brokers unregister'. Until
 // then, new topics may get replicas on it.
 //
+// # Stops and power cuts
+//
+// When the broker stops, it flushes its logs to disk. On Linux with 16 or more written logs it calls syncfs, which also
+// flushes the data of other programs. A stop that makes no progress for 30 s is given up, and the next start recovers the
+// logs as after a crash.
+//
+// If all brokers lose power at once, they can lose the end of a transaction. That transaction then hangs: it does not time
+// out, and read_committed consumers stop at its first record. Find it with 'ottla txns hanging', and abort it.
+//
+// In a compacted topic, compaction may have removed the transaction's records from some replicas. Such a replica does not
+// know the transaction, so the abort fails while it is the leader. Move the lead to one that knows it, and abort again.
+//
 // # From a static to a dynamic quorum
 //
 // The controllers of --voters (controller.quorum.voters) cannot change. Those of a dynamic quorum can. This cluster is static:
