@@ -115,7 +115,10 @@ func TestCloseUsesFullRequestsIfTheBrokerHasBecomeSlow(t *testing.T) {
 			require.NoError(t, s.p.Flush(t.Context()))
 		}
 		s.k.Inject(fault.Produce().Delay(takes))
-		s.submit(1500, 1000, nil)
+		for range 1500 {
+			s.submit(1, 1000, nil)
+			synctest.Wait() // or the scheduler decides where batches are cut, and an uneven cut costs a request
+		}
 		began := time.Now()
 		require.NoError(t, s.p.Close())
 		require.Less(t, time.Since(began), 4*takes)
