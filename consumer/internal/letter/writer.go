@@ -39,7 +39,7 @@ func (w Writer) Close() {
 
 // Write sends records and waits for all of them. It returns one error for each.
 func (w Writer) Write(ctx context.Context, list []producer.Record) []error {
-	errs := sendAll(ctx, w.p, list)
+	errs := w.sendAll(ctx, list)
 	for i, err := range errs {
 		if w.own && (errors.Is(err, producer.ErrRecordTooLarge) || errors.Is(err, errcode.MessageTooLarge)) {
 			errs[i] = w.large(ctx, list[i])
@@ -48,16 +48,20 @@ func (w Writer) Write(ctx context.Context, list []producer.Record) []error {
 	return errs
 }
 
-func sendAll(ctx context.Context, p *producer.Producer, list []producer.Record) []error {
+func (w Writer) sendAll(ctx context.Context, list []producer.Record) []error {
 	errs := make([]error, len(list))
-	if len(list) == 1 {
-		_, errs[0] = p.Send(ctx, list[0])
+	if len(list) == 1 && !w.isLarge(list[0]) {
+		_, errs[0] = w.p.Send(ctx, list[0])
 		return errs
 	}
 	results := make([]chan error, len(list))
 	for i, r := range list {
+		if w.isLarge(r) {
+			errs[i] = producer.ErrRecordTooLarge
+			continue
+		}
 		results[i] = make(chan error, 1)
-		errs[i] = p.Submit(ctx, r, func(_ producer.Ack, err error) { results[i] <- err })
+		errs[i] = w.p.Submit(ctx, r, func(_ producer.Ack, err error) { results[i] <- err })
 	}
 	for i := range list {
 		if errs[i] == nil {
@@ -69,6 +73,11 @@ func sendAll(ctx context.Context, p *producer.Producer, list []producer.Record) 
 		}
 	}
 	return errs
+}
+
+// isLarge reports whether r must skip the Writer's own producer, which would log it as failed.
+func (w Writer) isLarge(r producer.Record) bool {
+	return w.own && len(r.Key)+len(r.Value) > w.p.Config().MaxRequestSize
 }
 
 // large writes a record that exceeds the producer's default size limit, so that only the topic's limit applies. It

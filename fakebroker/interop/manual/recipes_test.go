@@ -211,6 +211,7 @@ func TestALargeRecordThatFailsNeedsRoomInTheDeadLetterTopic(t *testing.T) {
 		require.ErrorContains(f.t, run("billing-dead"), "MESSAGE_TOO_LARGE")
 		require.NoError(f.t, run("videos-dead"))
 		require.Equal(f.t, 1, f.count("videos-dead"))
+		require.Empty(f.t, f.log.Lines("exceeds max.request.size"), "only the topic's limit applies")
 		return nil
 	})
 }
