@@ -36,7 +36,7 @@ func run() error {
 	context.AfterFunc(ctx, func() {
 		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 		defer cancel()
-		closed <- cl.Shutdown(deadline) // closes the consumer too
+		closed <- cl.Shutdown(deadline) // closes the consumer too, within half of that time
 	})
 
 	err = work(context.WithoutCancel(ctx), cl)

@@ -9,16 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-func bill(ctx context.Context, cl *client.Client, api payments) error {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func bill(ctx context.Context, c *consumer.Consumer, api payments) error {
 	return c.Run(ctx, api.charge,
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),

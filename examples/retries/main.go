@@ -34,6 +34,10 @@ func run(api payments) error {
 	if err != nil {
 		return err
 	}
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	if err != nil {
+		return errors.Join(err, cl.Close())
+	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -41,10 +45,10 @@ func run(api payments) error {
 	context.AfterFunc(ctx, func() {
 		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 		defer cancel()
-		closed <- cl.Shutdown(deadline) // closes the consumer too
+		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
 	})
 
-	err = bill(context.WithoutCancel(ctx), cl, api)
+	err = bill(context.WithoutCancel(ctx), c, api)
 	stop() // also shuts down after an error
 	if errors.Is(err, consumer.ErrClosed) {
 		err = nil

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -62,7 +63,9 @@ func TestOrdersOutlastAnOutageAndOnlyTheBadOneIsGivenUp(t *testing.T) {
 		s := &shop{began: time.Now(), charged: map[string]time.Duration{}}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
-		require.ErrorIs(t, bill(ctx, cl, payments{&http.Client{Transport: s}, "http://shop.invalid/charges"}), context.DeadlineExceeded)
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		require.ErrorIs(t, bill(ctx, c, payments{&http.Client{Transport: s}, "http://shop.invalid/charges"}), context.DeadlineExceeded)
 
 		require.Len(t, s.charged, 2)
 		require.InDelta(t, time.Minute, s.charged["locked"]-s.charged["book"], float64(time.Second))

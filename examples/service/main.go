@@ -56,7 +56,7 @@ func run() error {
 	}()
 
 	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() { closed <- shutDown(srv, cl) })
+	context.AfterFunc(ctx, func() { closed <- shutDown(srv, c, cl) })
 
 	err = c.Run(context.WithoutCancel(ctx), ship, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 	stop() // also shuts down after an error
@@ -65,14 +65,14 @@ func run() error {
 
 // shutDown stops the server first, because its requests still send. It gets only a part of the time, so that a slow
 // request cannot keep the consumer from committing and leaving its group.
-func shutDown(srv *http.Server, cl *client.Client) error {
+func shutDown(srv *http.Server, c *consumer.Consumer, cl *client.Client) error {
 	deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 	defer cancel()
 	requests, cancel := context.WithTimeout(deadline, 10*time.Second)
 	defer cancel()
 
 	err := srv.Shutdown(requests)
-	return errors.Join(err, cl.Shutdown(deadline))
+	return errors.Join(err, c.Shutdown(deadline), cl.Shutdown(deadline))
 }
 
 // ignore returns err, unless it is the expected one.

@@ -67,7 +67,7 @@ func TestASlowRequestLeavesTheConsumerTimeToLeave(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.Equal(t, 1, members())
 
-		require.ErrorIs(t, shutDown(srv, cl), context.DeadlineExceeded)
+		require.ErrorIs(t, shutDown(srv, c, cl), context.DeadlineExceeded)
 		require.Zero(t, members())
 	})
 }

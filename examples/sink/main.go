@@ -30,6 +30,10 @@ func run() error {
 	if err != nil {
 		return err
 	}
+	c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	if err != nil {
+		return errors.Join(err, cl.Close())
+	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -37,10 +41,10 @@ func run() error {
 	context.AfterFunc(ctx, func() {
 		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 		defer cancel()
-		closed <- cl.Shutdown(deadline) // closes the consumer too
+		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
 	})
 
-	err = sink(context.WithoutCancel(ctx), cl, insert)
+	err = sink(context.WithoutCancel(ctx), c, insert)
 	stop() // also shuts down after an error
 	if errors.Is(err, consumer.ErrClosed) {
 		err = nil

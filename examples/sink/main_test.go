@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -38,7 +39,9 @@ func TestGoodOrdersAreWrittenOnceAndBadOnesAreDeadLetters(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		cents := 0
-		err = sink(ctx, cl, func(_ context.Context, batch []Row) error {
+		c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		err = sink(ctx, c, func(_ context.Context, batch []Row) error {
 			if slices.ContainsFunc(batch, func(r Row) bool { return r.Value.Cents < 0 }) {
 				return errors.New("a check constraint is violated")
 			}
@@ -72,7 +75,9 @@ func TestAnOutageWithPlainErrorsCostsFewOrders(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
 		up, rows := time.Now().Add(2*time.Minute), 0
-		err = sink(ctx, cl, func(_ context.Context, batch []Row) error {
+		c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		err = sink(ctx, c, func(_ context.Context, batch []Row) error {
 			if time.Now().Before(up) {
 				return errors.New("connection refused")
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
@@ -18,12 +17,7 @@ type Order struct {
 type Row = consumer.TypedRecord[string, Order]
 
 // sink retries a batch that insert fails on. An order that is no JSON, or that insert keeps refusing, goes to the dead letters.
-func sink(ctx context.Context, cl *client.Client, insert func(context.Context, []Row) error) error {
-	c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func sink(ctx context.Context, c *consumer.Consumer, insert func(context.Context, []Row) error) error {
 	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
 	return orders.RunBatches(ctx, insert,
 		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"),

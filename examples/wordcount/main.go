@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -27,13 +28,13 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"))
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second)) // it applies to each Close
 	if err != nil {
 		log.Fatal(err)
 	}
 
 	err = run(ctx, cl, *id)
-	if errors.Is(err, context.Cause(ctx)) { // a signal has stopped it, and finished work is committed
+	if err == context.Cause(ctx) { // only a signal; errors.Is would also hide a last commit that has failed
 		err = nil
 	}
 	if err := errors.Join(err, cl.Close()); err != nil {

@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
 // runGracefully is the shutdown of production.md. The end of ctx stands for the signal.
@@ -23,7 +26,7 @@ func runGracefully(ctx context.Context, cl *client.Client, c *consumer.Consumer,
 	context.AfterFunc(ctx, func() {
 		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 		defer cancel()
-		closed <- cl.Shutdown(deadline)
+		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
 	})
 	err := c.Run(context.WithoutCancel(ctx), handle)
 	stop() // also shuts down after an error
@@ -47,7 +50,7 @@ func TestTheShutdownFinishesTheRunningHandlers(t *testing.T) {
 		defer signal()
 		require.NoError(f.t, runGracefully(running, cl, f.billing(), func(ctx context.Context, r consumer.Record) error {
 			signal()
-			time.Sleep(10 * time.Second)
+			time.Sleep(22 * time.Second)
 			_, err := f.p.Send(ctx, r.Forward("replies"))
 			return errors.Join(err, handle(ctx, r))
 		}))
@@ -91,4 +94,64 @@ func TestTheShutdownReturnsTheErrorOfRun(t *testing.T) {
 		require.NoError(f.t, ctx.Err(), "it has not waited for a signal")
 		return nil
 	})
+}
+
+// exactlyOnce has the programs that take the signal's context. They call seen for each record.
+var exactlyOnce = map[string]func(ctx context.Context, cl *client.Client, seen func()) error{
+	"Pipe": func(ctx context.Context, cl *client.Client, seen func()) error {
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+			consumer.Isolation(consumer.ReadCommitted))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		s, err := txn.New(ctx, cl, "billing-1")
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+			seen()
+			return tx.Submit(ctx, r.Forward("replies"), nil)
+		})
+	},
+	"stream": func(ctx context.Context, cl *client.Client, seen func()) error {
+		app := stream.New("billing")
+		stream.From[string, string](app, "orders").Filter(func(string) bool {
+			seen()
+			return true
+		}).To("replies")
+		return app.Run(ctx, cl)
+	},
+}
+
+// The examples exit with 0 only for the bare cause of the signal.
+func TestPipesAndStreamsStopInTimeAndReportALostCommit(t *testing.T) {
+	for name, program := range exactlyOnce {
+		for _, down := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, down=%t", name, down), func(t *testing.T) {
+				inVirtualTime(t, func(ctx context.Context, f *fixture, _ *client.Client, _ consumer.Handler) error {
+					f.send("orders", 1, producer.Record{Value: []byte("book")})
+					cl, err := client.New(client.Cluster(f.k), client.CloseTimeout(4*time.Second), client.Logger(nil))
+					require.NoError(f.t, err)
+					running, signal := context.WithCancelCause(ctx)
+					defer signal(nil)
+
+					var signalled time.Time
+					err = program(running, cl, func() {
+						if down {
+							f.k.Net().Split(fakebroker.Clients)
+						}
+						signalled = time.Now()
+						signal(errors.New("terminated"))
+					})
+					_ = cl.Close() // only its time counts here
+
+					require.Equal(f.t, down, err != context.Cause(running), "%v", err)
+					require.Less(f.t, time.Since(signalled), 30*time.Second)
+					return nil
+				})
+			})
+		}
+	}
 }

@@ -86,7 +86,7 @@ func (o ottla) graceful(ctx context.Context) error {
 	context.AfterFunc(ctx, func() {
 		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 		defer cancel()
-		closed <- cl.Shutdown(deadline)
+		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
 	})
 	err := c.Run(context.WithoutCancel(ctx), handle)
 	stop() // also shuts down after an error

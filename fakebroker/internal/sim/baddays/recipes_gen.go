@@ -94,7 +94,7 @@ func (proc *process) runGracefully(ctx context.Context, stop func(), cl *client.
 	context.AfterFunc(ctx, func() {
 		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 		defer cancel()
-		closed <- cl.Shutdown(deadline)
+		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
 	})
 	err := c.Run(context.WithoutCancel(ctx), handle)
 	stop() // also shuts down after an error
