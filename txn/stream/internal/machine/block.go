@@ -48,12 +48,18 @@ func (s *Shuffle) endShortBlock(now int64) {
 	}
 
 	// One of a few records may be from a fast clock, so the records that come next decide.
-	next := s.inputs.earliestQueued()
+	next, someEmpty := int64(never), false
 	for _, in := range s.inputs {
-		next = min(next, s.stageTask.earliestFetched(in))
+		earliest := min(in.queues.Earliest(), s.stageTask.earliestFetched(in))
+		next = min(next, earliest)
+		someEmpty = someEmpty || (earliest == never && in.marks == nil)
 	}
 	if next == never {
 		return
+	}
+	// The next fetch of an empty input may bring a record that goes before those. Only processed ones have waited for it.
+	if someEmpty {
+		next = min(next, s.stageTask.highest)
 	}
 
 	before := s.promise
