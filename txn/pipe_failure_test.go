@@ -241,6 +241,29 @@ func TestAnOutageOfAPipeEndsWhenItsTopicIsReplaced(t *testing.T) {
 	})
 }
 
+func TestAnOutageOfAnIdlePipeLastsWhileItHasTheRecord(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(1)
+		w := p.runs(func(ctx context.Context, w *worker) error {
+			return w.s.Pipe(ctx, w.c, func(context.Context, *txn.Tx, consumer.Record) error {
+				return consumer.Unavailable(errRefused)
+			})
+		})
+		time.Sleep(time.Minute)
+		require.Positive(t, w.c.Health().Outage)
+
+		w.c.PauseAll()
+		time.Sleep(time.Minute)
+		require.Greater(t, w.c.Health().Outage, time.Minute, "the pipe is idle, but its record still waits")
+		w.c.ResumeAll()
+
+		require.NoError(t, w.c.SubscribePattern("none")) // so it has nothing to commit
+		time.Sleep(time.Minute)
+		require.Zero(t, w.c.Health().Outage)
+		w.stop(t)
+	})
+}
+
 func TestAnAbortKeepsASeekBack(t *testing.T) {
 	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
 		p.write(1)

@@ -286,9 +286,25 @@ func (t *round) settled() {
 			"transactional.id", p.s.ID(), "group", group, "topic", d.Topic, "partition", d.Partition, "offset", d.Offset,
 			"dead_letter_topic", p.o.deadLetter, "error", d.Err)
 	}
-	if len(x.notes) == 0 {
-		return
+	if len(x.notes) > 0 {
+		p.dropNotes()
 	}
+}
+
+// awaitsOutage reports whether some record has last failed because another system is down.
+func (x *retries) awaitsOutage() bool {
+	for _, n := range x.notes {
+		if n.down {
+			return true
+		}
+	}
+	return false
+}
+
+// dropNotes forgets the records that will not come again, and ends an outage for which none is left. All that was read
+// must be committed.
+func (p *pipe) dropNotes() {
+	x := &p.retries
 	suspected := x.retrier.Suspects()
 	down := false
 	parts := map[consumer.TopicPartition]consumer.PartitionState{}

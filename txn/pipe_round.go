@@ -199,6 +199,9 @@ func (t *round) end(err error) error {
 		t.p.idle++
 		if t.p.wait() >= time.Second { // no record is left to fail
 			t.p.retries.work.Moved()
+			if t.p.retries.awaitsOutage() { // its partition may have gone to another member, and then no commit follows
+				t.p.dropNotes()
+			}
 		}
 		return cmp.Or(t.p.s.overErr(t.p.op), err)
 	}

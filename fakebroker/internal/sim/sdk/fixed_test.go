@@ -52,6 +52,7 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"Serve ends before it has passed on a halt":       {303290},
 		"Stuck records after the end of UntilEnd":         {304861},
 		"an abort undoes a Seek":                          {104707},
+		"a pipe loses its partition in an outage":         {108267},
 	} {
 		for _, seed := range seeds {
 			require.Nil(t, runSeed(t, seed, draw(seed)).finding, "%s: seed %d", fault, seed)
