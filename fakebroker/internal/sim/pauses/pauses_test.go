@@ -68,38 +68,45 @@ func measure(t *testing.T, lib Library, e event, delay time.Duration) (r Result)
 
 var quick = []string{"a member joins/Ottla", "a member leaves/Ottla, classic", "a broker's host goes silent/Ottla"}
 
-func TestPauses(t *testing.T) {
-	full := wiretest.Effort(t, false, true)
-	libraries, phases := []Library{Group, Classic}, 1 // of the heartbeats, in which the event meets them
-	if full {
-		libraries, phases = append(libraries, Share, Pipe, Stream), 5
-	}
-	for _, e := range events() {
-		for i, lib := range libraries {
-			if !full && !slices.Contains(quick, e.name+"/"+lib.Name) {
-				continue
-			}
-			t.Run(e.name+"/"+lib.Name, func(t *testing.T) {
-				var longest []time.Duration
-				repeated := 0
-				for phase := range phases {
-					r := measure(t, lib, e, time.Second+time.Duration(phase)*1150*time.Millisecond)
-					require.Zero(t, r.Missing)
-					repeated += r.Repeated
-					longest = append(longest, r.Longest)
-				}
+// Each library has a test of its own, because ottla test limits the time of each.
+func TestPausesOfAGroup(t *testing.T)        { checkPauses(t, Group) }
+func TestPausesOfAClassicGroup(t *testing.T) { checkPauses(t, Classic) }
+func TestPausesOfAShareGroup(t *testing.T)   { checkPauses(t, Share) }
+func TestPausesOfAPipe(t *testing.T)         { checkPauses(t, Pipe) }
+func TestPausesOfAStream(t *testing.T)       { checkPauses(t, Stream) }
 
-				slices.Sort(longest)
-				median := longest[phases/2]
-				t.Logf("longest wait %.2f s (%.2f to %.2f), repeated %d", median.Seconds(), longest[0].Seconds(),
-					longest[phases-1].Seconds(), repeated)
-				if lib.Name != Share.Name { // a share group repeats what a lost broker had locked
-					require.Zero(t, repeated)
-				}
-				if i < 2 {
-					require.LessOrEqual(t, median, e.limit)
-				}
-			})
+func checkPauses(t *testing.T, lib Library) {
+	full := wiretest.Effort(t, false, true)
+	isGroup := lib.Name == Group.Name || lib.Name == Classic.Name
+	if !full && !isGroup {
+		t.Skip("it takes minutes, and runs with OTTLA_EFFORT=full")
+	}
+
+	phases := wiretest.Effort(t, 1, 5) // of the heartbeats, in which the event meets them
+	for _, e := range events() {
+		if !full && !slices.Contains(quick, e.name+"/"+lib.Name) {
+			continue
 		}
+		t.Run(e.name, func(t *testing.T) {
+			var longest []time.Duration
+			repeated := 0
+			for phase := range phases {
+				r := measure(t, lib, e, time.Second+time.Duration(phase)*1150*time.Millisecond)
+				require.Zero(t, r.Missing)
+				repeated += r.Repeated
+				longest = append(longest, r.Longest)
+			}
+
+			slices.Sort(longest)
+			median := longest[phases/2]
+			t.Logf("longest wait %.2f s (%.2f to %.2f), repeated %d", median.Seconds(), longest[0].Seconds(),
+				longest[phases-1].Seconds(), repeated)
+			if lib.Name != Share.Name { // a share group repeats what a lost broker had locked
+				require.Zero(t, repeated)
+			}
+			if isGroup {
+				require.LessOrEqual(t, median, e.limit)
+			}
+		})
 	}
 }
