@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -237,7 +238,14 @@ func testMergeOfManyPartitions(t *testing.T, codec string) {
 			fmt.Fprintf(&input, `{"key":"%d","value":"%0*d","partition":%d,"timestamp":%d}`+"\n", i, size, 0, i%14, first+i)
 		}
 		v.must(input.String(), "produce source --input jsonl -z "+codec)
+		var patient atomic.Int32 // whether such a fetch does wait depends on the order of goroutines
+		v.k.Inject(fault.Fetch().OnArrival(func(p fault.Point) {
+			if p.Request().(*message.FetchRequest).MaxWaitMs > 20 {
+				patient.Add(1)
+			}
+		}))
 		require.Less(t, v.must("", "copy source target --repartition").took, 400*time.Millisecond, "no fetch waits at the end of a log")
+		require.Zero(t, patient.Load(), "fetches that a broker may hold for long")
 
 		for i, key := range strings.Fields(v.must("", `consume target -e -f %k\n`).out) {
 			require.Equal(t, strconv.Itoa(i), key)

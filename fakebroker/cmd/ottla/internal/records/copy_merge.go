@@ -21,6 +21,8 @@ const (
 	// maxFetchedAhead is for how many partitions the consumer has the memory to fetch ahead. With more, it would drop
 	// what it has fetched for one to make room for the next, again and again.
 	maxFetchedAhead = 12
+	// shortWait delays a copy little, and does not flood a broker with fetches at the end of a log.
+	shortWait = 20 * time.Millisecond
 )
 
 // merge holds the next records of each partition.
@@ -55,9 +57,7 @@ func (s *source) readByTime(ctx context.Context, ranges []facts.Range, visit fun
 	}
 	cfg, _ := s.assigned(ranges)
 	cfg.MaxPartitionBytes = min(cfg.MaxPartitionBytes, m.share)
-	if !s.from.Sets("fetch.max.wait.ms", "fetch.wait.max.ms") {
-		cfg.MaxWait = m.maxWait()
-	}
+	s.limitWait(&cfg, m.maxWait())
 	m.consumer, err = consumer.New(s.from.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
 		return cli.UsageError(err)
@@ -92,11 +92,18 @@ func (s *source) readByTime(ctx context.Context, ranges []facts.Range, visit fun
 	return nil
 }
 
-// maxWait returns how long a broker may hold a fetch. All records of a copy exist already. So only a fetch at the end
-// of a log waits, and the next one that the merge needs from that broker waits behind it.
+// limitWait sets how long a broker may hold a fetch, unless the user has. All records of a copy exist already. So only a
+// fetch at the end of a log waits, and the next one that the copy needs from that broker waits behind it.
+func (s *source) limitWait(cfg *consumer.Config, wait time.Duration) {
+	if !s.from.Sets("fetch.max.wait.ms", "fetch.wait.max.ms") {
+		cfg.MaxWait = wait
+	}
+}
+
+// maxWait returns how long a broker may hold a fetch at the end of a log.
 func (m *merge) maxWait() time.Duration {
 	if len(m.inputs) <= maxFetchedAhead {
-		return 20 * time.Millisecond // the consumer repeats such a fetch until the merge has read the partition
+		return shortWait // the consumer repeats such a fetch until the merge has read the partition
 	}
 	return time.Millisecond
 }

@@ -145,6 +145,7 @@ func (j *copyJob) sample(ctx context.Context) (codec compress.Codec) {
 	cfg, ends := j.assigned(ranges[:min(len(ranges), maxSamples)])
 	cfg.UntilEnd = true
 	cfg.MaxPartitionBytes = 16 << 10
+	j.limitWait(&cfg, shortWait)
 	c, err := consumer.New(j.from.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
 		return codec
