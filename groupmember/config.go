@@ -72,4 +72,7 @@ func DefaultConfig() Config {
 	}
 }
 
-func init() { hooks.Owned = func(c any) { c.(*Config).owned = true } }
+func init() {
+	hooks.Owned = func(c any) { c.(*Config).owned = true }
+	hooks.MemberOf = func(g any) any { return g.(Generation).member }
+}

@@ -116,3 +116,32 @@ func TestAGenerationFromBeforeALossIsRefused(t *testing.T) {
 		})
 	}
 }
+
+// A consumer commits the offset of a new partition again, so that it does not expire.
+func TestARetriedCommitOfTheConsumerDoesNotUndoSendOffsets(t *testing.T) {
+	for _, protocol := range []string{"classic", "consumer"} {
+		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+			ctx := t.Context()
+			p.write(5)
+			s, err := txn.New(ctx, p.cl, "w")
+			require.NoError(t, err)
+			defer s.Close()
+			commit := func(g groupmember.Generation, offset int64) error {
+				offsets := map[groupmember.TopicPartition]groupmember.Offset{{Topic: "in"}: {At: offset}}
+				return s.Do(ctx, func(ctx context.Context, tx *txn.Tx) error { return tx.SendOffsets(ctx, "g", g, offsets) })
+			}
+			require.NoError(t, commit(groupmember.Generation{}, 1))
+
+			p.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.CoordinatorLoadInProgress).Times(4))
+			c := p.reader(protocol, consumer.ManualCommit()).c
+			records, err := c.Poll(ctx, 0)
+			require.NoError(t, err)
+			require.Len(t, records, 4)
+			require.NoError(t, commit(c.Generation(), 5))
+
+			time.Sleep(10 * time.Second)
+			require.Zero(t, p.lag(), protocol)
+			require.NoError(t, c.Close())
+		})
+	}
+}

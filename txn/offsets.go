@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/txn/internal/hooks"
 	"github.com/ottla-kafka/ottla/txn/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -25,6 +26,12 @@ import (
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
+	// Even with ManualCommit, a consumer commits its start. The coordinator keeps the commit that it receives last, so a
+	// retry of that one would undo these offsets.
+	if err := memberseam.AwaitCommits(ctx, g); err != nil {
+		return tx.spoil(tx.s.fail("SendOffsets", Abortable, fmt.Errorf("waiting for the consumer's own commits: %w", err)))
+	}
+
 	lost := func() error {
 		// Without a generation id, the broker would treat the commit as a non-member's, and check nothing.
 		if len(offsets) > 0 && (g.Lost() || (g.ID < 0 && g.Protocol != "")) {

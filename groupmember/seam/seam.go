@@ -3,6 +3,8 @@
 package seam
 
 import (
+	"context"
+
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/groupmember/internal/assignor"
 	"github.com/ottla-kafka/ottla/groupmember/internal/hooks"
@@ -11,6 +13,15 @@ import (
 
 // Owned marks a member as owned by a consumer. The client then closes only the consumer, which closes the member.
 func Owned(c *groupmember.Config) { hooks.Owned(c) }
+
+// AwaitCommits waits until the commits that the member of g has queued have their outcomes. It fails only if ctx ends.
+func AwaitCommits(ctx context.Context, g groupmember.Generation) error {
+	m := hooks.MemberOf(g).(*groupmember.Member)
+	if m == nil {
+		return nil
+	}
+	return m.Commit(ctx, nil) // commits finish in order, and an empty one sends nothing
+}
 
 // Kafka's assignors, as package machine takes them.
 var (
