@@ -115,18 +115,24 @@ func (c *Channel) Rejection() error {
 	return c.rejection
 }
 
+// closingTime is how long closed connections may just be those of a node that stops or starts.
+const closingTime = 100 * time.Millisecond
+
 // recordRejection records that p rejected this node or, with a nil err, that it responded normally. Requests are
-// retried forever, so a rejection is logged only once, at its second occurrence. A single closed connection may just be
-// a node that stops or starts.
+// retried forever, so a rejection is logged only once, when it has lasted for closingTime.
 func (c *Channel) recordRejection(p *peer, err error) {
 	c.mu.Lock()
 	c.rejection = err
-	p.refusals++
-	if err == nil || p.refusal == nil || p.refusal.Error() != err.Error() {
-		p.refusals = 1
+	shouldLog := false
+	switch {
+	case err == nil:
+	case p.refusal == nil || p.refusal.Error() != err.Error():
+		p.warnAt = time.Now().Add(closingTime)
+	case !p.warnAt.IsZero() && time.Now().After(p.warnAt):
+		p.warnAt = time.Time{}
+		shouldLog = true
 	}
 	p.refusal = err
-	shouldLog := p.refusals == 2
 	c.mu.Unlock()
 	if shouldLog {
 		c.o.Logger.Warn("another node does not deal with this one, which tries it again and again", "err", err)

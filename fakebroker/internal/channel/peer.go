@@ -20,9 +20,9 @@ type peer struct {
 	idle    []*connection // the most recently used one is last
 
 	opening     int
-	deadInRow   int   // connections in a row that were closed as unresponsive
-	refusal     error // see Channel.recordRejection
-	refusals    int
+	deadInRow   int       // connections in a row that were closed as unresponsive
+	refusal     error     // see Channel.recordRejection
+	warnAt      time.Time // when to log refusal; zero once that is done
 	earlyCloses int       // connections in a row that ended at their first request
 	fails       int       // failed connection attempts in a row
 	retry       time.Time // earliest time of the next attempt
