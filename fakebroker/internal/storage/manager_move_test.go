@@ -131,7 +131,9 @@ func TestWhatCannotBeMoved(t *testing.T) {
 	require.NoError(t, m.Move(orders, "d3", t0), "another place")
 	moved(m)
 	require.Equal(t, "d3", l.LogDir())
-	require.Empty(t, logDirs(t, fs, "d2"))
+	for _, dir := range logDirs(t, fs, "d2") { // if the first move has ended before the second, its log awaits deletion
+		require.Regexp(t, `-delete$`, dir)
+	}
 
 	fs.Set(broken("d2", vfs.OpMkdir))
 	require.Equal(t, errcode.KafkaStorageError, CodeOf(m.Move(orders, "d2", t0)))
