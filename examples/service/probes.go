@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// ready fails while no broker responds, or the consumer cannot read, as with a missing ACL. Rebalances, dead letters
+// ready fails while no broker responds, or the consumer cannot read. Rebalances, dead letters
 // and a database that is down do not fail it: the service can take orders as ever.
 func ready(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
