@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -127,13 +128,11 @@ func TestWhatCannotBeMoved(t *testing.T) {
 	require.Equal(t, []LogInfo{{Partition: orders, Size: l.Size()}}, content[0].Logs)
 	require.Equal(t, []LogInfo{{Partition: orders, OffsetLag: 2, Future: true}}, content[1].Logs)
 	require.EqualValues(t, -1, content[1].Total)
-	close(hold)
+	context.AfterFunc(m.movers[orders].ctx, func() { close(hold) }) // so that it cannot end before it is redirected
 	require.NoError(t, m.Move(orders, "d3", t0), "another place")
 	moved(m)
 	require.Equal(t, "d3", l.LogDir())
-	for _, dir := range logDirs(t, fs, "d2") { // if the first move has ended before the second, its log awaits deletion
-		require.Regexp(t, `-delete$`, dir)
-	}
+	require.Empty(t, logDirs(t, fs, "d2"))
 
 	fs.Set(broken("d2", vfs.OpMkdir))
 	require.Equal(t, errcode.KafkaStorageError, CodeOf(m.Move(orders, "d2", t0)))
