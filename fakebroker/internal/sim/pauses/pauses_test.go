@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -46,14 +47,14 @@ func restartInTurn(s *Service, k *fakebroker.Cluster) {
 	}
 }
 
-func measure(t *testing.T, lib Library, e event, delay time.Duration) (r Result) {
+func measure(t *testing.T, lib Library, e event, delay time.Duration, opts []consumer.Option) (r Result) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", Partitions),
 			fakebroker.Topic("in-out", Partitions), fakebroker.GroupConfig("in", "share.auto.offset.reset", "earliest"),
 			fakebroker.Config("offsets.topic.num.partitions", "1"), fakebroker.Config("transaction.state.log.num.partitions", "3"),
 			fakebroker.Config("share.coordinator.state.topic.num.partitions", "3"))
 		k.Net().Delay(time.Millisecond, fakebroker.Clients)
-		s := &Service{T: t, Name: "in", Seeds: k.Addrs(), Dial: k.DialContext, Library: lib}
+		s := &Service{T: t, Name: "in", Seeds: k.Addrs(), Dial: k.DialContext, Library: lib, options: opts}
 		s.Start()
 		defer s.Stop()
 		time.Sleep(30 * time.Second)
@@ -82,6 +83,13 @@ func checkPauses(t *testing.T, lib Library) {
 		t.Skip("it takes minutes, and runs with OTTLA_EFFORT=full")
 	}
 
+	// A new partition waits for the fetch that its broker is holding, if the member already reads from that broker. The
+	// assignment decides that by chance. A median absorbs it, but a single run must keep that wait short.
+	var opts []consumer.Option
+	if !full {
+		opts = append(opts, consumer.MaxWait(50*time.Millisecond))
+	}
+
 	phases := wiretest.Effort(t, 1, 5) // of the heartbeats, in which the event meets them
 	for _, e := range events() {
 		if !full && !slices.Contains(quick, e.name+"/"+lib.Name) {
@@ -91,7 +99,7 @@ func checkPauses(t *testing.T, lib Library) {
 			var longest []time.Duration
 			repeated := 0
 			for phase := range phases {
-				r := measure(t, lib, e, time.Second+time.Duration(phase)*1150*time.Millisecond)
+				r := measure(t, lib, e, time.Second+time.Duration(phase)*1150*time.Millisecond, opts)
 				require.Zero(t, r.Missing)
 				repeated += r.Repeated
 				longest = append(longest, r.Longest)
