@@ -32,9 +32,10 @@ func rowsNotFromBoth(name, left, right string, model func(left, right []row) []r
 
 // overtakenRows is for a table that keeps the changes of its parents under another key. Several rows of a parent may
 // have the same new key, and any of them may be the last. But no row may end with a value that the same row of the
-// parent has replaced.
-func overtakenRows(name string, parents []string, by field) misfits {
-	type path struct{ parent, from, to string }
+// parent has replaced. That holds of the changes that have the same keys all along their route, since others do not
+// share a partition.
+func overtakenRows(name string, parents []string, route []field, by field) misfits {
+	type path struct{ parent, from, via, to string }
 	return func(t taps) int {
 		isNewest := map[content]bool{}
 		newest := map[path]content{}
@@ -42,7 +43,11 @@ func overtakenRows(name string, parents []string, by field) misfits {
 			for _, r := range withoutNulls(t[parent]) {
 				c := content{key: by.of(*r.value), sum: r.value.Sum}
 				isNewest[c] = false
-				newest[path{parent, r.key, c.key}] = c
+				via := ""
+				for _, key := range route {
+					via += key.of(*r.value) + "/"
+				}
+				newest[path{parent, r.key, via, c.key}] = c
 			}
 		}
 		for _, c := range newest {

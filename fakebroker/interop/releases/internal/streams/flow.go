@@ -25,6 +25,7 @@ type flow struct {
 	by         field
 	partitions int      // zero after a repartition
 	copies     []string // the taps of the tables whose changes reach this place with their values unchanged
+	route      []field  // the new keys that those changes have got on their way
 
 	inputs  []*input
 	derived []misfits
@@ -72,6 +73,7 @@ func (f flow) thenTable(name, text string, rows []row, operator func(*stream.App
 	f.rows = rows
 	f.isTable = true
 	f.copies = []string{name}
+	f.route = nil
 	return f
 }
 

@@ -221,7 +221,7 @@ func (in *input) keepOrderOfKeys() {
 	for i := range in.events {
 		e := &in.events[i]
 		if before, ok := latest[e.key]; ok && e.key != "" {
-			e.when = max(e.when, before)
+			e.row = e.notBefore(before)
 		}
 		latest[e.key] = e.when
 	}

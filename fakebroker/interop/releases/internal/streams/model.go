@@ -13,11 +13,14 @@ type row struct {
 	value *value        // nil deletes
 	when  time.Duration // in the model, its true time; otherwise when a reader got it
 	time  time.Duration // its timestamp
+
+	heldBack time.Duration // how much of when it has waited for another record of its key, which was written first
 }
 
 // with returns the row with another value.
 func (r row) with(v value) row {
 	r.value = &v
+	r.heldBack = 0 // the result of an operator is as late as its cause
 	return r
 }
 
@@ -25,6 +28,33 @@ func (r row) later(d time.Duration) row {
 	r.when += d
 	r.time += d
 	return r
+}
+
+// notBefore returns the row when it has waited until then.
+func (r row) notBefore(when time.Duration) row {
+	wait := max(0, when-r.when)
+	r.when += wait
+	r.heldBack += wait
+	return r
+}
+
+// withNewKeys is the model of KeyBy. Two rows of one key keep their order only if they get the same new key. Otherwise
+// they may be in different partitions, and each goes at its own time.
+func withNewKeys(all []row, by field) (rows []row) {
+	type path struct{ from, to string }
+	latest := map[path]time.Duration{}
+	for _, r := range withoutNulls(all) {
+		p := path{r.key, by.of(*r.value)}
+		r.key = p.to
+		r.when -= r.heldBack
+		r.heldBack = 0
+		if before, ok := latest[p]; ok && p.from != "" {
+			r = r.notBefore(before)
+		}
+		latest[p] = r.when
+		rows = append(rows, r)
+	}
+	return inTrueOrder(rows)
 }
 
 func inTrueOrder(rows []row) []row {

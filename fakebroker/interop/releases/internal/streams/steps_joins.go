@@ -154,7 +154,7 @@ func joined(left, right []row, pair pairing, rightKey func(row) string) []row {
 			log.set(row{key: key, when: r.when, time: r.time}, v, ok)
 		}
 	}
-	interleave(left, right, onLeft, onRight)
+	interleave(right, left, onRight, onLeft) // no side is looked up, so the input that was declared first wins a tie
 	return log.rows
 }
 
@@ -171,7 +171,8 @@ func (s step) joinWithin(f flow) flow {
 		for _, right := range rights {
 			if (left.time-right.time).Abs() <= w.Size && left.key == right.key {
 				v, _ := pair(left.value, right.value)
-				rows = append(rows, row{left.key, &v, max(left.when, right.when), max(left.time, right.time)})
+				when, timestamp := max(left.when, right.when), max(left.time, right.time)
+				rows = append(rows, row{key: left.key, value: &v, when: when, time: timestamp})
 				alone = false
 			}
 		}

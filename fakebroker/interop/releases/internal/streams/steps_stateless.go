@@ -11,10 +11,8 @@ import (
 )
 
 func keyBy(f flow, name string, by field) flow {
-	rows := withoutNulls(f.rows)
-	for i, r := range rows {
-		rows[i].key = by.of(*r.value)
-	}
+	rows := withNewKeys(f.rows, by)
+	f.route = append(slices.Clone(f.route), by)
 	f.by = by
 	f.partitions = 0
 	return f.thenSame(fmt.Sprintf("KeyBy(%s)", by), rows, func(_ *stream.App, n node) *values {

@@ -12,7 +12,7 @@ import (
 
 // keep makes a table of a stream.
 func keep(f flow, name string) flow {
-	f = f.checking(overtakenRows(name, f.copies, f.by))
+	f = f.checking(overtakenRows(name, f.copies, f.route, f.by))
 	return f.thenTable(name, "Table", f.rows, func(_ *stream.App, n node) *table { return n.values.Table(name) })
 }
 
@@ -33,7 +33,7 @@ func (s step) fold(f flow) flow {
 		v.N += a.N
 		return v
 	}
-	f = f.checking(overtakenRows(name, f.copies, f.by))
+	f = f.checking(overtakenRows(name, f.copies, f.route, f.by))
 	expire := draw.MaybeSpan(s.choice("expire"), 0.15, 0, time.Second, time.Minute)
 	if expire == 0 {
 		return f.thenTable(name, "Fold", folded(f.rows, last), func(_ *stream.App, n node) *table {
