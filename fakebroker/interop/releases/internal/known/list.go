@@ -9,28 +9,6 @@ var Regressions = []Regression{{
 	Only:    "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
 	Measure: "failed records", AtMost: 23,
 }, {
-	Cause:   "a join behind KeyBy has more wrong results if its stream has a slow producer, as also in seed 876",
-	Release: "v0.2.0", Area: "streams", Seed: 220,
-	Only:    "related=0.97,input=both,backlog=3m10s,in0.delay=1.3s,step2=Join,step2.key=state",
-	Measure: "wrong results", AtMost: 9,
-}, {
-	Cause:   "with a slow clock, the changes of a joined row swap on their way through two new keys",
-	Release: "v0.2.0", Area: "streams", Seed: 351,
-	Only: "events-per-order=4,live=1.4s,in0.key=customer,in0.skew=600ms,step1=JoinTables," +
-		"step3=Repartition,step3.key=state,step4=Table",
-	Measure: "rows that do not fit their parent table", AtMost: 0,
-}, {
-	Cause:   "a classic group of two instances takes 3 s longer if its input grows during the start",
-	Release: "v0.3.0", Area: "streams", Seed: 362,
-	Only:    "classic=true,input=backlog,step4=Table,instances=2,incident1=add-partitions",
-	Measure: "seconds of the median delay", AtMost: 7,
-}, {
-	Cause:   "instances that start one after another around a reset send their results later",
-	Release: "v0.3.0", Area: "streams", Seed: 424,
-	Only: "partitions=2,related=0.83,input=backlog,step2=JoinTables,in2.partitions=3," +
-		"instances=3,stagger=840ms,incident1=reset,incident1.pause=160ms",
-	Measure: "seconds of the median delay", AtMost: 2,
-}, {
 	Cause:  "one topic whose type does not fit stops the other topics",
 	Mended: true, Release: "v0.2.0", Area: "typed", Seed: 10,
 	Only:    "topics=2,types.otherTopics=Audit",
@@ -224,6 +202,26 @@ var Prices = []Price{{
 	Measures:  []string{"seconds from the end of the input to the last result"},
 	Needs:     []string{"commit-every=*"},
 	Remedy:    "commit-every=100ms",
+}, {
+	Name: "a stream's tasks move sooner to a new instance",
+	Reason: "Each move pauses sorted results. In seed 424 two of them come before a short backlog is done, where the " +
+		"release has them after its last result.",
+	Release:   "v0.3.0",
+	Upgrading: "add instances or partitions while a stream starts",
+	Areas:     []string{"streams"},
+	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
+	Needs:     []string{"stagger=*"},
+	Remedy:    "stagger=0s",
+}, {
+	Name: "a stream restarts its workers sooner for added partitions",
+	Reason: "Otherwise their first records miss their turn. In seed 362 the restart meets " +
+		"group.initial.rebalance.delay.ms, which the broker then extends.",
+	Release:   "v0.3.0",
+	Upgrading: "add instances or partitions while a stream starts",
+	Areas:     []string{"streams"},
+	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
+	Needs:     []string{"classic=true", "incident?=add-partitions"},
+	Remedy:    "classic=false",
 }, {
 	Name: "the registry's subjects make other types foreign",
 	Reason: "A reader of a rare type must not wait. A wrong program looks the same if the registry has one of its " +
