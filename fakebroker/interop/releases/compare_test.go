@@ -154,6 +154,10 @@ func TestAPriceExplainsOnlyWhatItsRemedyCures(t *testing.T) {
 	assert.Equal(t, result{prices: []string{"slower"}}, judge(price, curable(delay)))
 	assert.Equal(t, []string{lost.Name}, judge(price, curable(delay, lost)).flag.measures, "it does not name that measure")
 	assert.NotNil(t, judge(price, func(_ program, o *outcome.Outcome) { o.Set(delay, 60) }).flag, "the remedy does not help")
+	price.MostAdded = 5
+	assert.NotNil(t, judge(price, curable(delay)).flag, "it adds more than that")
+	price.MostAdded = 60
+	assert.Nil(t, judge(price, curable(delay)).flag)
 	price.Release = "v1"
 	assert.NotNil(t, judge(price, curable(delay)).flag, "v2 has that price too")
 }

@@ -71,6 +71,10 @@ func (c *comparison) explains(price known.Price, release *side, s scenario.Scena
 			return false
 		}
 	}
+	added := c.outcome(c.change, s, 0).Values[measure].Is - c.outcome(release, s, 0).Values[measure].Is
+	if price.MostAdded > 0 && added > price.MostAdded {
+		return false
+	}
 	if price.Remedy == "" {
 		return true
 	}

@@ -37,10 +37,11 @@ type Price struct {
 	Release   string // the last one without it
 	Upgrading string // how its row in upgrading.md begins
 
-	Areas    []string
-	Measures []string // that it makes worse; none if no scenario measures it
-	Needs    []string // choices without which it cannot show, as in "slow=*"
-	Remedy   string   // choices that follow the row's advice, and must cure the measure; empty if there is no cure
+	Areas     []string
+	Measures  []string // that it makes worse; none if no scenario measures it
+	Needs     []string // choices without which it cannot show, as in "slow=*"
+	MostAdded float64  // to a measure, beyond the value of the release; zero for no limit
+	Remedy    string   // choices that follow the row's advice, and must cure the measure; empty if there is no cure
 }
 
 // Covers reports whether the price can explain that a measure is worse than with a release: its own, or an earlier one.

@@ -211,6 +211,7 @@ var Prices = []Price{{
 	Areas:     []string{"streams"},
 	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
 	Needs:     []string{"stagger=*"},
+	MostAdded: 4,
 	Remedy:    "stagger=0s",
 }, {
 	Name: "a stream restarts its workers sooner for added partitions",
@@ -221,7 +222,7 @@ var Prices = []Price{{
 	Areas:     []string{"streams"},
 	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
 	Needs:     []string{"classic=true", "incident?=add-partitions"},
-	Remedy:    "classic=false",
+	MostAdded: 4,
 }, {
 	Name: "the registry's subjects make other types foreign",
 	Reason: "A reader of a rare type must not wait. A wrong program looks the same if the registry has one of its " +
@@ -363,7 +364,8 @@ var Prices = []Price{{
 }, {
 	Name: "streams sort the keys of one partition by their timestamps",
 	Reason: "A slow clock and a slow producer leave the same log, so only one of them can be right. Seeds 169 and 876 " +
-		"show the loss, and with a delay in place of their skew the gain.",
+		"show the loss, and with a delay in place of their skew the gain. In seed 351, the changes of one row swap " +
+		"because they pass different keys.",
 	Release:   "v0.2.0",
 	Upgrading: "run a stream whose producers' clocks differ",
 	Areas:     []string{"streams"},
