@@ -74,5 +74,5 @@ func DefaultConfig() Config {
 
 func init() {
 	hooks.Owned = func(c any) { c.(*Config).owned = true }
-	hooks.MemberOf = func(g any) any { return g.(Generation).member }
+	hooks.CommitterOf = func(g any) *any { return &g.(*Generation).committer }
 }

@@ -46,8 +46,8 @@ type Generation struct {
 	InstanceID string        // group.instance.id
 	Protocol   GroupProtocol // the one in use
 
-	lost   *atomic.Bool // see Member.loss
-	member *Member      // nil if the program has made the value
+	lost      *atomic.Bool // see Member.loss
+	committer any          // see seam.AwaitCommits; nil if the program has made the value
 }
 
 // Lost reports whether the member has lost partitions since it had this generation. Their records are read again, so offsets from before
@@ -57,7 +57,7 @@ func (g Generation) Lost() bool { return g.lost != nil && g.lost.Load() }
 // generationOf converts g to the public type. m.mu is held.
 func (m *Member) generationOf(g machine.Generation) Generation {
 	return Generation{ID: g.ID, MemberID: g.MemberID, InstanceID: g.InstanceID, Protocol: GroupProtocol(g.Protocol.String()),
-		lost: m.loss, member: m}
+		lost: m.loss, committer: m}
 }
 
 // GroupError ends a member: the group has refused it, and a retry cannot help.

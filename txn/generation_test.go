@@ -119,7 +119,11 @@ func TestAGenerationFromBeforeALossIsRefused(t *testing.T) {
 
 // A consumer commits the offset of a new partition again, so that it does not expire.
 func TestARetriedCommitOfTheConsumerDoesNotUndoSendOffsets(t *testing.T) {
-	for _, protocol := range []string{"classic", "consumer"} {
+	for name, opts := range map[string][]consumer.Option{
+		"classic":  {consumer.Topics("in"), consumer.GroupProtocol("classic")},
+		"consumer": {consumer.Topics("in"), consumer.GroupProtocol("consumer")},
+		"assigned": {consumer.Assign("in", 0)},
+	} {
 		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
 			ctx := t.Context()
 			p.write(5)
@@ -133,15 +137,82 @@ func TestARetriedCommitOfTheConsumerDoesNotUndoSendOffsets(t *testing.T) {
 			require.NoError(t, commit(groupmember.Generation{}, 1))
 
 			p.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.CoordinatorLoadInProgress).Times(4))
-			c := p.reader(protocol, consumer.ManualCommit()).c
+			c, err := consumer.New(p.cl, append(opts, consumer.Group("g"), consumer.ManualCommit())...)
+			require.NoError(t, err)
 			records, err := c.Poll(ctx, 0)
 			require.NoError(t, err)
 			require.Len(t, records, 4)
 			require.NoError(t, commit(c.Generation(), 5))
 
 			time.Sleep(10 * time.Second)
-			require.Zero(t, p.lag(), protocol)
+			require.Zero(t, p.lag(), name)
 			require.NoError(t, c.Close())
 		})
+	}
+}
+
+func TestSendOffsetsStopsWaitingForCommitsWhenItsSessionCloses(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		ctx := t.Context()
+		p.write(5)
+		c := p.reader("consumer", consumer.ManualCommit()).c
+		defer c.Close()
+		_, err := c.Poll(ctx, 0)
+		require.NoError(t, err)
+		s, err := txn.New(ctx, p.cl, "w")
+		require.NoError(t, err)
+		tx, err := s.Begin(ctx)
+		require.NoError(t, err)
+
+		p.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.CoordinatorLoadInProgress).Times(20))
+		c.CommitAsync(nil)
+		time.AfterFunc(time.Second, func() { s.Close() })
+		began := time.Now()
+		offsets := map[groupmember.TopicPartition]groupmember.Offset{{Topic: "in"}: {At: 5}}
+		require.ErrorIs(t, tx.SendOffsets(ctx, "g", c.Generation(), offsets), txn.ErrClosed)
+		require.Less(t, time.Since(began), 2*time.Second)
+	})
+}
+
+// The consumer makes no other plain commit, whose success would end the wait.
+func TestARefusedRepeatIsNoWaitOnceWorkGoesOn(t *testing.T) {
+	for _, work := range []string{"a pipe", "an idle pipe", "a loop"} {
+		scenario := func(t *testing.T, p *plant) {
+			ctx := t.Context()
+			p.write(1)
+			s, err := txn.New(ctx, p.cl, "w")
+			require.NoError(t, err)
+			defer s.Close()
+			require.NoError(t, s.Do(ctx, func(ctx context.Context, tx *txn.Tx) error {
+				offsets := map[groupmember.TopicPartition]groupmember.Offset{{Topic: "in"}: {At: 1}}
+				return tx.SendOffsets(ctx, "g", groupmember.Generation{}, offsets)
+			}))
+
+			p.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.TopicAuthorizationFailed).Times(1))
+			w := p.reader("consumer", consumer.ManualCommit())
+			defer w.c.Close()
+			short, cancel := context.WithTimeout(ctx, 20*time.Second)
+			defer cancel()
+			_, err = w.c.Poll(short, 0)
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.NotEmpty(t, w.cl.Metrics().Waits)
+
+			go func() { // ends with the consumer
+				if work != "a loop" {
+					_ = s.Pipe(ctx, w.c, func(context.Context, *txn.Tx, consumer.Record) error { return nil })
+					return
+				}
+				for range w.c.Records(ctx) {
+				}
+			}()
+			for range 12 {
+				if work != "an idle pipe" {
+					p.write(1)
+				}
+				time.Sleep(10 * time.Second)
+			}
+			require.Empty(t, w.cl.Metrics().Waits)
+		}
+		t.Run(work, func(t *testing.T) { inPlant(t, 2, 1, scenario) })
 	}
 }

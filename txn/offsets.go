@@ -22,14 +22,12 @@ import (
 //
 // g is the membership that has read the records; call consumer.Consumer.Generation before you read more. If the member
 // has lost partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is
-// for consumers that are in no group, and has no such check.
+// for consumers without a group.id, and has no such check. SendOffsets first waits for the consumer's own commits.
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
-	// Even with ManualCommit, a consumer commits its start. The coordinator keeps the commit that it receives last, so a
-	// retry of that one would undo these offsets.
-	if err := memberseam.AwaitCommits(ctx, g); err != nil {
-		return tx.spoil(tx.s.fail("SendOffsets", Abortable, fmt.Errorf("waiting for the consumer's own commits: %w", err)))
+	if err := tx.awaitCommits(ctx, g); err != nil {
+		return err
 	}
 
 	lost := func() error {
@@ -51,6 +49,26 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 		return tx.spoil(tx.s.failed("SendOffsets", Abortable, err))
 	}
 	return nil
+}
+
+// awaitCommits waits for the commits of the consumer. Even with ManualCommit, it commits its start. The coordinator keeps
+// the commit that it receives last, so a retry of that one would undo the transaction's offsets.
+//
+// It fails if the session ends meanwhile. sendOffsets reports the end of ctx or of the transaction.
+func (tx *Tx) awaitCommits(ctx context.Context, g groupmember.Generation) error {
+	if tx.life.Err() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(tx.life, cancel)
+	defer stop()
+
+	memberseam.AwaitCommits(ctx, g)
+	if tx.s.closing.Load() {
+		return tx.spoil(tx.s.fail("SendOffsets", Fenced, ErrClosed))
+	}
+	return tx.s.overErr("SendOffsets")
 }
 
 // spoil makes err the reason why the transaction can only be aborted, and returns it.

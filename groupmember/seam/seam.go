@@ -14,13 +14,24 @@ import (
 // Owned marks a member as owned by a consumer. The client then closes only the consumer, which closes the member.
 func Owned(c *groupmember.Config) { hooks.Owned(c) }
 
-// AwaitCommits waits until the commits that the member of g has queued have their outcomes. It fails only if ctx ends.
-func AwaitCommits(ctx context.Context, g groupmember.Generation) error {
-	m := hooks.MemberOf(g).(*groupmember.Member)
-	if m == nil {
-		return nil
+// committer is a groupmember.Member, or what stands in for one. Its commits finish in order, and an empty one sends nothing.
+type committer interface {
+	Commit(context.Context, map[groupmember.TopicPartition]groupmember.Offset) error
+}
+
+// Unjoined returns the generation of a consumer that commits through c, without joining its group. c must be a pointer,
+// so that generations can be compared.
+func Unjoined(c committer) groupmember.Generation {
+	g := groupmember.Generation{ID: -1}
+	*hooks.CommitterOf(&g) = c
+	return g
+}
+
+// AwaitCommits waits until the commits that the consumer of g has queued have their outcomes, or until ctx ends.
+func AwaitCommits(ctx context.Context, g groupmember.Generation) {
+	if c, ok := (*hooks.CommitterOf(&g)).(committer); ok {
+		_ = c.Commit(ctx, nil) // it fails only with ctx
 	}
-	return m.Commit(ctx, nil) // commits finish in order, and an empty one sends nothing
 }
 
 // Kafka's assignors, as package machine takes them.

@@ -77,6 +77,9 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	cl.deliveredEnd = last + 1
 	cl.loop.committed = -1
 	cl.stored.active, cl.stored.repeat = true, nil
+	if cl.stored.onlyRepeats { // a busy partition gets no other repeat, and the application may commit elsewhere
+		cl.stored.err = nil
+	}
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is

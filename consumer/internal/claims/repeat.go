@@ -34,8 +34,9 @@ type groupOffset struct {
 	doubtful  []int64 // without a membership: the last commits of which a request may still be on its way
 	doubtedAt time.Time
 
-	err     error // with which the broker has refused the last commit
-	failing time.Time
+	err         error // with which the broker has refused the last commit
+	failing     time.Time
+	onlyRepeats bool // have been refused since then
 }
 
 // repeatQuietOffsets repeats the offsets of the claims that have been quiet since its last call.
@@ -91,7 +92,7 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 	}
 	g.mu.Unlock()
 	done := func(err error) {
-		g.noteRefusal(offsets, err)
+		g.noteRefusal(offsets, err, true)
 		close(outcome)
 	}
 	if g.Manual() {

@@ -65,7 +65,7 @@ func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
 		if len(offsets) > 0 {
 			g.Config.OnCommit(offsets, began, err)
 		}
-		g.noteRefusal(offsets, err)
+		g.noteRefusal(offsets, err, false)
 		if err != nil {
 			done(g.WrapError("commit", err))
 			return
@@ -96,7 +96,7 @@ func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 
 // noteRefusal keeps the error of a commit that a broker has refused for good, until another one succeeds. Errors that
 // may pass are waits of their requests, and a group in use is no trouble for its offsets.
-func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error) {
+func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error, isRepeat bool) {
 	of := errorsByPartition(err)
 	g.eachClaim(offsets, func(cl *Claim, _ Offset) {
 		s, err := &cl.stored, of(cl.TopicPartition)
@@ -104,6 +104,7 @@ func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error) {
 		if s.err == nil {
 			s.failing = time.Now()
 		}
+		s.onlyRepeats = isRepeat && (s.err == nil || s.onlyRepeats)
 		s.err = nil
 		if refused {
 			s.err = err

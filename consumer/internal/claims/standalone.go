@@ -86,6 +86,11 @@ func (s *standalone) shutDown(ctx context.Context) error {
 	return nil
 }
 
+// Commit is like groupmember.Member.Commit.
+func (s *standalone) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
+	return s.g.commit(ctx, offsets)
+}
+
 // commitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.
 func (s *standalone) commitAsync(c queuedCommit) {
 	s.mu.Lock()

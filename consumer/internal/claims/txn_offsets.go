@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 )
 
 // TxnOffsets implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
@@ -94,6 +95,9 @@ func (x *TxnOffsets) AwaitCommits(ctx context.Context) error {
 // DeliveredIn returns the generation in which the records in progress were delivered. Its ID is -1 if one of their
 // partitions is lost.
 func (g *Group) DeliveredIn() groupmember.Generation {
+	if g.Manual() {
+		return memberseam.Unjoined(g.standalone)
+	}
 	current := g.generation() // read before the claims, for the reason given in Portion
 	if current.ID < 0 {
 		return current
@@ -232,12 +236,14 @@ func (x *TxnOffsets) Settle(p Portion) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
-		switch cl := g.claims[tp]; {
-		case cl == nil:
-		case cl.loop.txnOffset.Offset == o.At:
+		cl := g.claims[tp]
+		if cl == nil {
+			continue
+		}
+		cl.stored.repeat = nil
+		cl.stored.err = nil
+		if cl.loop.txnOffset.Offset == o.At {
 			cl.noteCommitted(cl.loop.txnOffset)
-		default:
-			cl.stored.repeat = nil
 		}
 	}
 	for _, cl := range g.claims {

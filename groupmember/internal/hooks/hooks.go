@@ -5,5 +5,5 @@ package hooks
 // Owned implements seam.Owned. cfg is a *groupmember.Config.
 var Owned func(cfg any)
 
-// MemberOf returns the *groupmember.Member of a groupmember.Generation, which may be nil.
-var MemberOf func(generation any) any
+// CommitterOf returns the field of a *groupmember.Generation that has its committer.
+var CommitterOf func(generation any) *any
