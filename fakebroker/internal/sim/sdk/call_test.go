@@ -31,6 +31,9 @@ func (r *reader) call(ctx context.Context, s step, list []consumer.Record, handl
 			r.checkKeyIsFree(c, rec)
 			r.checkNotPaused(c, rec)
 			r.checkDue(c, rec)
+			if in := r.sought[rec.Partition]; in != nil && in.id == idOf(rec.Value) {
+				delete(r.sought, rec.Partition) // it has come, even if the handler fails before its turn in the batch
+			}
 		}
 		r.calls = append(r.calls, c)
 	})

@@ -5,6 +5,8 @@ package sdk
 import (
 	"fmt"
 	"runtime"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,8 +21,14 @@ func (w *world) checkTruth() {
 
 func (w *world) wrongConsumer() *finding {
 	for _, r := range w.readers() {
+		h := r.c.Health()
+		w.locked(func() {
+			if r.failing { // only a success ends a series of failures, and the new work may all go to another member
+				h.Problems = slices.DeleteFunc(h.Problems, func(p string) bool { return strings.Contains(p, "in a row") })
+			}
+		})
 		// With UntilEnd, reading ends and begins again all the time.
-		if h := r.c.Health(); len(h.Problems) > 0 || !h.Joined && !w.shares() || !h.Reading && !w.UntilEnd || h.Stuck+h.Outage > 0 {
+		if len(h.Problems) > 0 || !h.Joined && !w.shares() || !h.Reading && !w.UntilEnd || h.Stuck+h.Outage > 0 {
 			return &finding{"truth: Health of an idle consumer", "", fmt.Sprintf("%+v", h)}
 		}
 		if w.shares() {

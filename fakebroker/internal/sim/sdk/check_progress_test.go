@@ -14,7 +14,7 @@ import (
 
 // checkProgress waits until the old work is done. Then each consumer and producer has to do new work on each partition.
 func (w *world) checkProgress() {
-	deadline := time.Now().Add(progressLimit)
+	deadline := time.Now().Add(progressLimit + w.timeForPoison())
 	w.await(deadline, w.unplaced, w.unread, w.unredriven, w.unsought)
 	if w.ok() && len(w.readers()) > 0 {
 		w.write(step{How: "plain", All: true, N: 1})
@@ -26,6 +26,21 @@ func (w *world) checkProgress() {
 	}
 	w.await(time.Now().Add(progressLimit), w.unread, w.unsent)
 	w.await(time.Now().Add(commitLimit), w.uncommitted)
+}
+
+// timeForPoison is the backoffs of PipeBatches, which aborts several transactions to find each bad record.
+func (w *world) timeForPoison() (d time.Duration) {
+	if !w.pipeLetters() || !w.program.reads("PipeBatches") {
+		return 0
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, in := range w.records {
+		if in.poison {
+			d += 2 * sec
+		}
+	}
+	return d
 }
 
 // await fails with the finding of the first condition that is still not met at the deadline.

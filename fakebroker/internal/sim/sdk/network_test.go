@@ -94,11 +94,13 @@ func (n *network) disconnect(broker int32) {
 	n.opened[broker] = nil
 }
 
-// renamed replaces the hosts in responses, since a broker cannot change its own address. No record contains hostPrefix.
+// renamed replaces the hosts in responses, since a broker cannot change its own address. It takes only a host that
+// follows its length: the error in a dead letter may name one too, and a change would break that batch's CRC.
 type renamed struct {
 	net.Conn
 	hosts   [4]byte
 	matched int // bytes of hostPrefix at the end of what was read
+	last    byte
 }
 
 func (c *renamed) Read(p []byte) (int, error) {
@@ -112,9 +114,11 @@ func (c *renamed) Read(p []byte) (int, error) {
 		if b != hostPrefix[c.matched] {
 			c.matched = 0
 		}
-		if b == hostPrefix[c.matched] {
+		followsLength := int(c.last) == len(hostPrefix)+1 || int(c.last) == len(hostPrefix)+2 // a compact string adds one
+		if b == hostPrefix[c.matched] && (c.matched > 0 || followsLength) {
 			c.matched++
 		}
+		c.last = b
 	}
 	return n, err
 }
