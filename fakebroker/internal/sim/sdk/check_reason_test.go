@@ -125,7 +125,9 @@ func causes(s step, err error) bool {
 	case s.Do == "grow" && s.Output: // the producer learns of the new partition with its next metadata
 		return strings.Contains(err.Error(), "Record.To named partition")
 	case s.Do == "recreate" && s.Output:
-		return is(client.ErrUnknownTopic, errcode.UnknownTopicOrPartition, errcode.UnknownTopicId)
+		// The new topic takes any first sequence number. An older batch then fails, since a retry would be out of order.
+		overtaken := strings.Contains(err.Error(), "later records were written first")
+		return overtaken || is(client.ErrUnknownTopic, errcode.UnknownTopicOrPartition, errcode.UnknownTopicId)
 	}
 	return false
 }
