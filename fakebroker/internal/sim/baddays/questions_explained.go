@@ -222,7 +222,12 @@ func (c *Cell) noEnd() string {
 		// Shorter waits may follow the last long one, until a deploy stops the process.
 		waitsLater := func(s sample) bool { return s.at > end && len(namedByMetrics(s.metrics)) > 0 }
 		goesOn := p.Stopped < c.Run.Ended && slices.ContainsFunc(p.samples, waitsLater)
-		seen := p.Started < end-2*time.Minute && p.Stopped > end+20*time.Second && !goesOn
+		// If many sends miss their deadline, chance gives one key a long series of them. Its end is not that of the trouble.
+		failsLater := func(f failure) bool { return f.at > end }
+		saysWait := func(l line) bool { return l.message == "kafka: work waits" }
+		onlyFails := slices.ContainsFunc(p.errors(), failsLater) && !slices.ContainsFunc(p.log, saysWait)
+
+		seen := p.Started < end-2*time.Minute && p.Stopped > end+20*time.Second && !goesOn && !onlyFails
 		if seen && !slices.ContainsFunc(p.log, func(l line) bool { return isEnd(l) && l.at > end-2*time.Minute }) {
 			return fmt.Sprintf("work has waited until %s, and process %d has not logged the end", clock(end), p.number)
 		}
