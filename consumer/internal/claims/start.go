@@ -161,6 +161,7 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 		unmarked[tp] = timestamps[tp] == timestamp && pending[tp] == 0
 	}
 
+	doubtful := map[TopicPartition]topics.Age{}
 	take := func(found map[TopicPartition]Offset) error {
 		g.markPending(claims, unmarked, found)
 		if g.commitsStarts() && len(found) > 0 {
@@ -169,20 +170,29 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 			}
 		}
 
-		g.warnOfDoubt(ages, found)
 		g.startWith(claims, func(cl *Claim) (start, bool) {
 			o, known := found[cl.TopicPartition]
 			p := positionOf(o)
 			at := start{from: machine.AtPosition(p), committed: cl.committed}
-			if age := ages[cl.TopicPartition]; age.Young && age.Doubtful == 0 {
+			if age := ages[cl.TopicPartition]; age.Young {
 				at.notice = &machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1,
 					Old: nowhere, New: p, Where: machine.Earliest, Reason: "all its records are younger than the group"}
+				if known && age.IsDoubtful() {
+					at.notice.Reason = "it may have been added while the group had no members"
+					doubtful[cl.TopicPartition] = age
+				}
 			}
 			return at, known
 		})
 		return nil
 	}
-	return firstOffsets(ctx, &g.Config, timestamps, take)
+	err = firstOffsets(ctx, &g.Config, timestamps, take)
+
+	// The count needs fetches. Nothing may wait for them, since Latest skips all that is written until its lookup.
+	if len(doubtful) > 0 {
+		g.work.Go(func() { g.warnOfDoubt(doubtful) }) // ends with its requests, or with g.ctx
+	}
+	return err
 }
 
 // markPending commits topics.Pending for the unmarked claims whose start was not found, and clears unmarked. Otherwise
@@ -209,13 +219,12 @@ func (g *Group) markPending(claims []*Claim, unmarked map[TopicPartition]bool, f
 }
 
 // warnOfDoubt warns about the records that are read although From may be meant to skip them.
-func (g *Group) warnOfDoubt(ages map[TopicPartition]topics.Age, starting map[TopicPartition]Offset) {
-	var parts []TopicPartition
+func (g *Group) warnOfDoubt(ages map[TopicPartition]topics.Age) {
+	doubtful := topics.CountDoubtful(g.ctx, g.Config.Client, ages)
+	parts := slices.SortedFunc(maps.Keys(doubtful), TopicPartition.Compare)
 	var records int64
-	for _, tp := range slices.SortedFunc(maps.Keys(starting), TopicPartition.Compare) {
-		if n := ages[tp].Doubtful; n > 0 {
-			parts, records = append(parts, tp), records+n
-		}
+	for _, n := range doubtful {
+		records += n
 	}
 	if records > 0 {
 		g.Config.Client.Logger().Warn("kafka consumer: partitions without an offset may have been added to their topic, "+

@@ -35,8 +35,23 @@ func PendingSince(metadata string) int64 {
 	return max(since, 0)
 }
 
-// ageTimeout limits the lookups of timestamps, which delay the start.
+// ageTimeout limits the lookups of timestamps.
 const ageTimeout = 5 * time.Second
+
+// CountDoubtful returns how many records of doubtful partitions are older than the group's last run.
+func CountDoubtful(ctx context.Context, cl *client.Client, ages map[topicPartition]Age) map[topicPartition]int64 {
+	ran, doubted := map[string]int64{}, map[topicPartition]int64{}
+	for tp, age := range ages {
+		if _, known := ran[tp.Topic]; !known {
+			ran[tp.Topic] = lastRun(ctx, cl, tp.Topic, age.others)
+		}
+		doubted[tp] = ran[tp.Topic]
+		if doubted[tp] <= 0 {
+			doubted[tp] = offsets.Latest
+		}
+	}
+	return countOlder(ctx, cl, doubted)
+}
 
 // lastRun returns a time at which the group still ran, in milliseconds: the timestamp of the last record before one of
 // its offsets. It is -1 if there is none.

@@ -27,7 +27,7 @@ import (
 //   - The partitions and ids of its topics when it subscribed. Anything new since then is younger than the group.
 //   - The group's offsets when this consumer joined. A member commits a start offset, or Pending, for each
 //     partition. So one without an offset, next to others with one, was created while the group had no members, unless
-//     another client has run the group; see predates.
+//     another client has run the group; see CountDoubtful.
 //
 // It cannot detect a topic that was deleted and created again while the group had no members. The brokers have deleted
 // the offsets then, so the group looks new, and From decides. Nor does a member know that another one's subscription
@@ -178,12 +178,15 @@ func (o *Origins) retry(request func() error) error {
 // Age is what is known of a partition without an offset. The zero value is one that was there before the group.
 type Age struct {
 	Young bool // it was created after the group subscribed, or may have been
-	// Doubtful is how many records of a young partition are older than the group's last run.
-	Doubtful int64
+	// others has the group's offsets in its topic, if only they say that it is young.
+	others map[int32]offsets.Offset
 	// since is a time at which the group ran without an offset for the partition, in milliseconds, or zero. Latest
 	// skips no record from then on.
 	since int64
 }
+
+// IsDoubtful reports whether a young partition may be as old as the others after all.
+func (a Age) IsDoubtful() bool { return a.others != nil }
 
 // Start returns the timestamp to start at, as ListOffsets takes it. from is that of Config.From.
 func (a Age) Start(from int64) int64 {
@@ -198,48 +201,23 @@ func (a Age) Start(from int64) int64 {
 
 // Ages returns the age of partitions without a committed offset. Their values are the results of PendingSince.
 func (o *Origins) Ages(ctx context.Context, parts map[topicPartition]int64) (map[topicPartition]Age, error) {
-	ages, gaps, err := o.compare(ctx, parts)
-	if err != nil || len(gaps) == 0 {
-		return ages, err
-	}
-
-	ran, doubted := map[string]int64{}, map[topicPartition]int64{}
-	for tp, others := range gaps {
-		if _, known := ran[tp.Topic]; !known {
-			ran[tp.Topic] = lastRun(ctx, o.Client, tp.Topic, others)
-		}
-		doubted[tp] = ran[tp.Topic]
-		if doubted[tp] <= 0 {
-			doubted[tp] = offsets.Latest
-		}
-	}
-	for tp, n := range countOlder(ctx, o.Client, doubted) {
-		ages[tp] = Age{Young: true, Doubtful: n}
-	}
-	return ages, nil
-}
-
-// compare finds the partitions that are younger than the clues. Those for which only the group's offsets say so are in
-// gaps too, with the offsets of their topic.
-func (o *Origins) compare(ctx context.Context, parts map[topicPartition]int64) (ages map[topicPartition]Age,
-	gaps map[topicPartition]map[int32]offsets.Offset, err error) {
 	o.mu.Lock()
 	ready := o.ready
 	o.mu.Unlock()
 	if ready == nil {
-		return nil, nil, nil
+		return nil, nil
 	}
 	select {
 	case <-ready:
 	case <-ctx.Done():
-		return nil, nil, context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	}
 	now, err := o.lookUp(ctx, Names(slices.Collect(maps.Keys(parts))))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
-	ages, gaps = map[topicPartition]Age{}, map[topicPartition]map[int32]offsets.Offset{}
+	ages := map[topicPartition]Age{}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for tp, pending := range parts {
@@ -252,12 +230,12 @@ func (o *Origins) compare(ctx context.Context, parts map[topicPartition]int64) (
 		case known && (tp.Partition >= then.Partitions || replaced):
 			ages[tp] = Age{Young: true}
 		case others != nil && !had:
-			ages[tp], gaps[tp] = Age{Young: true}, others
+			ages[tp] = Age{Young: true, others: others}
 		case !known:
 			ages[tp] = Age{Young: o.listed}
 		}
 	}
-	return ages, gaps, nil
+	return ages, nil
 }
 
 // lookUp is Now. A response lists all partitions of a topic, so with many of them, calls in quick succession

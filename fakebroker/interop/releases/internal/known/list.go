@@ -121,6 +121,11 @@ var Regressions = []Regression{{
 		"fault1.for=3m30s,history=9,deploy=true,deploy.at=0.76",
 	Measure: "records that must not arrive, and do", AtMost: 0,
 }, {
+	Cause:  "the lookup of Latest waits for a fetch that only counts records for a warning",
+	Mended: true, Release: "v0.3.0", Area: "consumer", Seed: 528,
+	Only:    "partitions=2,topics=3,fromLatest=true,records=150,history=5,slow=7.5s,slow.requests=records,past=committed",
+	Measure: "live records that Latest skips", AtMost: 0,
+}, {
 	Cause:  "a share group drops more jobs in a short outage of the handler's database",
 	Mended: true, Release: "v0.2.0", Area: "consumer", Seed: 58,
 	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
