@@ -208,6 +208,16 @@ var Prices = []Price{{
 	Needs:     []string{"commit-every=*"},
 	Remedy:    "commit-every=100ms",
 }, {
+	Name: "partitions move sooner to a new member",
+	Reason: "In consumer seed 725 that pause takes 1.5 s in place of 4.3 s. But it comes before a short backlog is done, " +
+		"so more records meet it.",
+	Release:   "v0.3.0",
+	Upgrading: "start several members on a short backlog",
+	Areas:     []string{"consumer", "typed"},
+	Measures:  []string{"seconds of the median delay"},
+	Needs:     []string{"pods=*", "history=*", "roundTrip=*"},
+	MostAdded: 2.5,
+}, {
 	Name: "a stream's tasks move sooner to a new instance",
 	Reason: "Each move pauses sorted results. In seed 424 two of them come before a short backlog is done, where the " +
 		"release has them after its last result.",
