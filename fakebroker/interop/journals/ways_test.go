@@ -43,7 +43,10 @@ func (s *shop) requireBothOrNeither() {
 		require.NotErrorIs(s.t, err, journal.ErrOutcomeUnknown)
 		require.NoError(s.t, j.Close())
 		require.ErrorIs(s.t, s.order(j, w, "orders", "a"), journal.ErrClosed)
-		require.Zero(s.t, s.db.Stats().InUse+int(s.pool.Stat().AcquiredConns()), "transactions that are still open")
+
+		// If Close has interrupted a query, the pool drops that connection in the background.
+		isIdle := func() bool { return s.db.Stats().InUse == 0 && s.pool.Stat().AcquiredConns() == 0 }
+		require.Eventually(s.t, isIdle, 20*time.Second, 10*time.Millisecond, "transactions that are still open")
 	}
 
 	j := s.open(way{pgx: true})
