@@ -212,7 +212,7 @@ var Prices = []Price{{
 	Reason: "In consumer seed 725 that pause takes 1.5 s in place of 4.3 s. But it comes before a short backlog is done, " +
 		"so more records meet it.",
 	Release:   "v0.3.0",
-	Upgrading: "start several members on a short backlog",
+	Upgrading: "add members or partitions during a start",
 	Areas:     []string{"consumer", "typed"},
 	Measures:  []string{"seconds of the median delay"},
 	Needs:     []string{"pods=*", "history=*", "roundTrip=*"},
@@ -222,7 +222,7 @@ var Prices = []Price{{
 	Reason: "Each move pauses sorted results. In seed 424 two of them come before a short backlog is done, where the " +
 		"release has them after its last result.",
 	Release:   "v0.3.0",
-	Upgrading: "add instances or partitions while a stream starts",
+	Upgrading: "add members or partitions during a start",
 	Areas:     []string{"streams"},
 	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
 	Needs:     []string{"stagger=*"},
@@ -233,7 +233,7 @@ var Prices = []Price{{
 	Reason: "Otherwise their first records miss their turn. In seed 362 the restart meets " +
 		"group.initial.rebalance.delay.ms, which the broker then extends.",
 	Release:   "v0.3.0",
-	Upgrading: "add instances or partitions while a stream starts",
+	Upgrading: "add members or partitions during a start",
 	Areas:     []string{"streams"},
 	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
 	Needs:     []string{"classic=true", "incident?=add-partitions"},
