@@ -84,7 +84,7 @@ func checkPauses(t *testing.T, lib Library) {
 	}
 
 	// A new partition waits for the fetch that its broker is holding, if the member already reads from that broker. The
-	// assignment decides that by chance. A median absorbs it, but a single run must keep that wait short.
+	// assignment decides that by chance. The limits are for a median, so a single run keeps that wait short.
 	var opts []consumer.Option
 	if !full {
 		opts = append(opts, consumer.MaxWait(50*time.Millisecond))
