@@ -9,6 +9,22 @@ var Regressions = []Regression{{
 	Only:    "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
 	Measure: "failed records", AtMost: 23,
 }, {
+	// Seeds 67 and 636 show it as a delay. A cure must keep the mended seed 54.
+	Cause:   "while a broker that works on many requests at once slows down, it looks as if they queued up",
+	Release: "v0.2.0", Area: "producer", Seed: 80,
+	Only:    "program=Send,slow=1.4s,slow.later=true,slow.rise=13s,deadline=1.7s",
+	Measure: "failed records", AtMost: 2,
+}, {
+	Cause:   "records wait longer on a full link to a slow broker",
+	Release: "v0.2.0", Area: "producer", Seed: 323,
+	Only:    "length=56s,records=200,kilobytes=15000,kilobytesPerSecond=260,slow=570ms",
+	Measure: "seconds of the longest delay", AtMost: 8,
+}, {
+	Cause:   "a pipe copies fewer records a minute if each request takes many seconds",
+	Release: "v0.2.0", Area: "producer", Seed: 111,
+	Only:    "program=Pipe,records=700,handler=36ms,slow=6.4s,slow.later=true",
+	Measure: "records that are lost or never done", AtMost: 150,
+}, {
 	Cause:  "one topic whose type does not fit stops the other topics",
 	Mended: true, Release: "v0.2.0", Area: "typed", Seed: 10,
 	Only:    "topics=2,types.otherTopics=Audit",
