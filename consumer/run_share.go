@@ -92,11 +92,12 @@ func (e *engine) sharedCalls() share.Calls {
 	return calls
 }
 
-// sparesOthers reports whether the outage is that of a decoder. It may concern only one schema, and a share group has
-// no order to keep. So other records start as long as the failed ones leave a worker free.
+// sparesOthers reports whether the outage is that of a decoder, which the handler may have called itself. It may
+// concern only one schema, and a share group has no order to keep. So other records start as long as the failed ones
+// leave a worker free.
 func (e *engine) sparesOthers() bool {
 	_, err := e.c.retrier.Down()
-	return errors.As(err, new(*DecodeError))
+	return errors.As(err, new(*DecodeError)) || retry.IsAboutSchema(err)
 }
 
 // abandonedCalls reports the handler calls that still hold a worker, although their record is no longer this member's.

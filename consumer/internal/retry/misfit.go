@@ -19,6 +19,10 @@ func IsMisfit(err error) bool {
 	return ok && e.Misfit() && IsDown(err)
 }
 
+// IsAboutSchema reports whether err concerns one schema, whether that does not fit or is unknown. Only such an error
+// has a method Misfit.
+func IsAboutSchema(err error) bool { return errors.As(err, new(misfitError)) }
+
 type misfitError interface {
 	error
 	Misfit() bool

@@ -152,6 +152,11 @@ var Regressions = []Regression{{
 	Only:    "program=share,garbage=0.061,garbage.unknownID=true",
 	Measure: "seconds of the longest delay", AtMost: 10,
 	Needs: "garbage.unknownID=true",
+}, {
+	Cause:  "an unknown schema id stops all workers of a share group whose handler calls Decode",
+	Mended: true, Release: "v0.2.0", Area: "typed", Seed: 296,
+	Only:    "program=share,garbage=0.023,garbage.unknownID=true,handlerDecodes=true",
+	Measure: "seconds of the longest delay", AtMost: 10,
 }}
 
 var consumers = []string{"consumer", "typed", "producer"} // the area producer has the pipes
