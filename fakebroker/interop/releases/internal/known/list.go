@@ -365,6 +365,16 @@ var Prices = []Price{{
 	},
 	Remedy: "registered=true,types.otherTopics=same",
 }, {
+	Name: "a loop that retries Decode itself waits with all its topics",
+	Reason: "The error for another type is Unavailable, so the program's own loop waits, as in seed 241. Only a " +
+		"consumer that sees the error can hold back one partition.",
+	Release:   "v0.2.0",
+	Upgrading: "read a topic before it has any record of your type",
+	Areas:     []string{"typed"},
+	Measures:  []string{"records that are lost or never done"},
+	Needs:     []string{"program=Records", "handlerDecodes=true", "types.otherTopics=*"},
+	Remedy:    "types.otherTopics=same",
+}, {
 	Name:      "a record waits if its schema cannot fit the Go type",
 	Reason:    "A wrong deployment must not move the whole topic to the dead-letter topic.",
 	Release:   "v0.2.0",
