@@ -278,6 +278,7 @@ func (c *cluster) delaysOf(count int) (delays []time.Duration) {
 	var writer sync.WaitGroup
 	defer writer.Wait()
 	writer.Go(func() {
+		time.Sleep(time.Second) // a partition that misses its consumer's first fetch waits for fetch.max.wait.ms
 		random := rand.New(rand.NewPCG(1, 2))
 		for n := range count {
 			time.Sleep(time.Duration(random.IntN(200)) * ms)
