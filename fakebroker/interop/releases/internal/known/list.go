@@ -248,7 +248,7 @@ var Prices = []Price{{
 	Measures:  []string{"seconds of the median delay", "seconds until the first result"},
 	Needs:     []string{"stagger=*"},
 	MostAdded: 4,
-	Remedy:    "instances=1", // a common start only halves the added delay of that seed
+	Remedy:    "stagger=0s",
 }, {
 	Name: "a stream restarts its workers sooner for added partitions",
 	Reason: "Otherwise their first records miss their turn. In seed 362 the restart meets " +
