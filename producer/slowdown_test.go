@@ -106,6 +106,23 @@ func TestSmallRequestsWaitOnlyForABrokerThatWorksOnOneAtATime(t *testing.T) {
 	})
 }
 
+func TestAFlushTakesOneResponseTimeOfABrokerThatWorksOnManyRequests(t *testing.T) {
+	const takes = 2 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		s := connected(t, 0)
+		overlapping(s.k, takes)
+		for range 5 {
+			s.submit(1, 100, nil)
+			time.Sleep(20 * time.Millisecond) // longer than linger.ms
+			s.submit(1, 100, nil)
+
+			began := time.Now()
+			require.NoError(t, s.p.Flush(t.Context()))
+			require.Less(t, time.Since(began), takes*21/20)
+		}
+	})
+}
+
 func TestCloseUsesFullRequestsIfTheBrokerHasBecomeSlow(t *testing.T) {
 	const takes = 5 * time.Second
 	synctest.Test(t, func(t *testing.T) {

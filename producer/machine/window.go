@@ -74,7 +74,9 @@ func (b *broker) wantsRequest(now time.Time) bool {
 	}
 
 	at := b.pace.smallRequestAt(now, b.inFlight, m.cfg.MaxInFlight)
-	lastRecords := m.closing && !Never(at)
+	// With more in flight, others may go on submitting during the flush, and need the requests that are left.
+	endsBurst := m.flushes > 0 && b.pace.overlaps && b.inFlight < m.cfg.MaxInFlight/2
+	lastRecords := (m.closing || endsBurst) && !Never(at)
 	if b.window == 0 || lastRecords || !now.Before(at) {
 		return true
 	}

@@ -15,13 +15,15 @@ var Regressions = []Regression{{
 	Only:    "program=Send,slow=1.4s,slow.later=true,slow.rise=13s,deadline=1.7s",
 	Measure: "failed records", AtMost: 2,
 }, {
-	Cause:   "records wait longer on a full link to a slow broker",
+	// One request takes most of the window, so the next waits for its response. That costs up to a quarter of the link.
+	// A cure must not let other partitions wait longer behind a backlog, nor halve the requests to a broker that slows down.
+	Cause:   "a link with low bandwidth is idle while a slow broker works",
 	Release: "v0.2.0", Area: "producer", Seed: 323,
 	Only:    "length=56s,records=200,kilobytes=15000,kilobytesPerSecond=260,slow=570ms",
 	Measure: "seconds of the longest delay", AtMost: 8,
 }, {
-	Cause:   "a pipe copies fewer records a minute if each request takes many seconds",
-	Release: "v0.2.0", Area: "producer", Seed: 111,
+	Cause:  "a pipe copies fewer records a minute if each request takes many seconds",
+	Mended: true, Release: "v0.2.0", Area: "producer", Seed: 111,
 	Only:    "program=Pipe,records=700,handler=36ms,slow=6.4s,slow.later=true",
 	Measure: "records that are lost or never done", AtMost: 150,
 }, {
