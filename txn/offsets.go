@@ -24,6 +24,9 @@ import (
 // has lost partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is
 // for consumers without a group.id, and has no such check. SendOffsets first waits for the consumer's own commits.
 //
+// Give the consumer ManualCommit, and seek it back to the committed offsets after an abort. Otherwise it skips the records
+// of that transaction.
+//
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
 	if err := tx.awaitCommits(ctx, g); err != nil {
