@@ -163,6 +163,7 @@ func TestAnUncleanLeaderLosesRecords(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NoError(t, r.k.Kill(t.Context(), follower))
 		send("only the leader has it")
+		synctest.Wait() // the leader acts on the controller's response, before the metadata has the new ISR
 		require.Equal(t, []int32{leader}, r.k.InSync("orders", 0))
 		require.NoError(t, r.k.Kill(t.Context(), leader))
 		require.NoError(t, r.k.Restart(t.Context(), follower))

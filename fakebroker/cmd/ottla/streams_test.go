@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -129,7 +130,21 @@ func ledger() *stream.App {
 	customers := stream.From[string, string](app, "customers").Versioned("customers", time.Hour).LoadFirst()
 	stream.JoinForeign(orders.Table("orders").Expire(time.Hour), customers, "enriched",
 		func(string) (string, bool) { return "ann", true }, func(v string, _ *string) (string, bool) { return v, true })
-	all := stream.KeyBy(orders, "all", func(string) string { return "all" })
+
+	// The order "d" has to follow a "stuck" in the repartition topic, however the two tasks take turns.
+	var overtaken atomic.Bool
+	delayed := stream.Map(orders, func(r stream.Record[string, string], emit func(string)) error {
+		if r.Value == "d" && !overtaken.Load() {
+			return consumer.Unavailable(errors.New("the other task goes first"))
+		}
+		emit(r.Value)
+		if r.Value == "stuck" {
+			overtaken.Store(true)
+		}
+		return nil
+	})
+
+	all := stream.KeyBy(delayed, "all", func(string) string { return "all" })
 	stream.Process(all, "ledger", func(r stream.Record[string, string], s *stream.State[int], _ func(int)) error {
 		if r.Value == "stuck" {
 			return consumer.Unavailable(errors.New("the database is away"))
