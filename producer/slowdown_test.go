@@ -84,7 +84,8 @@ func TestABrokerThatWorksOnManyRequestsGetsThem(t *testing.T) {
 	}
 
 	require.LessOrEqual(t, responseTimes(), 6)
-	require.InDelta(t, 30/3, responseTimes(limit("3")), 3)
+	// The window takes three responses to grow, or four if the first request leaves before a batch is full.
+	require.InDelta(t, 30/3+3, responseTimes(limit("3")), 1)
 }
 
 func TestSmallRequestsWaitOnlyForABrokerThatWorksOnOneAtATime(t *testing.T) {

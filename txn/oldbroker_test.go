@@ -44,7 +44,7 @@ var releases = map[string]map[wire.Key]int16{
 	"2.1": {wire.KeyProduce: 7, wire.KeyFindCoordinator: 2, wire.KeyInitProducerId: 1, wire.KeyAddPartitionsToTxn: 1, wire.KeyAddOffsetsToTxn: 1, wire.KeyEndTxn: 1, wire.KeyTxnOffsetCommit: 2, wire.KeyMetadata: 7, wire.KeyDescribeTransactions: -1},
 	"2.4": {wire.KeyProduce: 8, wire.KeyFindCoordinator: 3, wire.KeyInitProducerId: 2, wire.KeyAddPartitionsToTxn: 1, wire.KeyAddOffsetsToTxn: 1, wire.KeyEndTxn: 1, wire.KeyTxnOffsetCommit: 2, wire.KeyMetadata: 9, wire.KeyDescribeTransactions: -1},
 	"2.5": {wire.KeyProduce: 8, wire.KeyFindCoordinator: 3, wire.KeyInitProducerId: 3, wire.KeyAddPartitionsToTxn: 1, wire.KeyAddOffsetsToTxn: 1, wire.KeyEndTxn: 1, wire.KeyTxnOffsetCommit: 3, wire.KeyMetadata: 9, wire.KeyDescribeTransactions: -1},
-	"3.4": {wire.KeyProduce: 9, wire.KeyFindCoordinator: 4, wire.KeyInitProducerId: 4, wire.KeyAddPartitionsToTxn: 3, wire.KeyAddOffsetsToTxn: 3, wire.KeyEndTxn: 3, wire.KeyTxnOffsetCommit: 3, wire.KeyMetadata: 12},
+	"3.4": {wire.KeyProduce: 9, wire.KeyFindCoordinator: 4, wire.KeyInitProducerId: 4, wire.KeyAddPartitionsToTxn: 3, wire.KeyAddOffsetsToTxn: 3, wire.KeyEndTxn: 3, wire.KeyTxnOffsetCommit: 3, wire.KeyMetadata: 12, wire.KeyOffsetFetch: 8},
 }
 
 func newOldBroker(t *testing.T, release string) (*oldBroker, *client.Client) {

@@ -145,6 +145,8 @@ func streamsForTools(t testing.TB, addr string) (beat func()) {
 	require.Zero(t, g.exchange(1, leave).(*message.StreamsGroupHeartbeatResponse).ErrorCode)
 	_, err = a.AlterGroupOffsets(t.Context(), "cg-gone", map[admin.TopicPartition]admin.NewOffset{{Topic: "cg-lines", Partition: 0}: {Offset: 2}, {Topic: "cg-lines", Partition: 1}: {Offset: 3}})
 	require.NoError(t, err)
+	// If the coordinator created this topic, the group's epoch would depend on which heartbeat sees it first.
+	createTopic(t, cl, admin.NewTopic{Name: "cg-words-store-changelog", Partitions: 2, Replicas: 1})
 	one("cg-words", "AAAAAAAAAAAAAAAAAAAAAQ")
 	stable("cg-words", beat)
 	told := message.NewStreamsGroupTopologyDescriptionUpdateRequest()
