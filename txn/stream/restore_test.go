@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -78,17 +79,20 @@ func TestAFrozenWorkerFiresNoTimerTwice(t *testing.T) {
 				}).To("out")
 				return app
 			}
-			frozen, thaw := make(chan struct{}), make(chan struct{})
-			c.run(timers(sync.OnceFunc(func() { close(frozen); <-thaw })))
+			frozen := make(chan struct{})
+			frost, thaw := context.WithCancel(t.Context())
+			defer thaw()
+			first := c.run(timers(sync.OnceFunc(func() { close(frozen); <-frost.Done() })))
 			c.send("in", "k", "v")
 			<-frozen
+			first.freeze(2 * time.Second) // or a heartbeat may tell it in time to join again, and keep the task
 			g, err := c.Group(t.Context(), "app")
 			require.NoError(t, err)
 			require.NoError(t, c.ExpireSession(t.Context(), "app", g.Members[0].ID))
 			c.run(timers(func() {}))
 			time.Sleep(time.Second)
 			require.Equal(t, []string{"k=fired"}, c.lines("out"))
-			close(thaw)
+			thaw()
 			time.Sleep(20 * time.Second)
 			require.Equal(t, []string{"k=fired"}, c.lines("out"))
 		})
