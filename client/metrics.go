@@ -111,11 +111,11 @@ type LatencyStats struct {
 
 // traffic has the counters of the client itself. Producers and consumers count in a core.Meter.
 type traffic struct {
-	requests, requestErrors, requestRetries atomic.Int64
-	bytesOut, bytesIn                       atomic.Int64
-	dials, dialErrors, connections          atomic.Int64
-	metadataUpdates                         atomic.Int64
-	throttles                               throttles
+	requests, requestErrors        atomic.Int64
+	bytesOut, bytesIn              atomic.Int64
+	dials, dialErrors, connections atomic.Int64
+	metadataUpdates                atomic.Int64
+	throttles                      throttles
 }
 
 // Metrics takes a snapshot. Counters are read one by one, so sums may differ by what happens meanwhile.
@@ -130,7 +130,7 @@ func (c *Client) Metrics() Metrics {
 		FetchErrors: m.FetchErrors.Load(), FetchLatency: LatencyStats(m.FetchLatency.Stats()),
 		RebalancesLastHour: m.LastHour(), RebalanceTime: LatencyStats(m.RebalanceTime.Stats()),
 		Commits: m.Commits.Load(), CommitErrors: m.CommitErrors.Load(), CommitLatency: LatencyStats(m.CommitLatency.Stats()),
-		Requests: own.requests.Load(), RequestErrors: own.requestErrors.Load(), RequestRetries: own.requestRetries.Load(),
+		Requests: own.requests.Load(), RequestErrors: own.requestErrors.Load(), RequestRetries: m.RequestRetries.Load(),
 		BytesOut: own.bytesOut.Load(), BytesIn: own.bytesIn.Load(),
 		Dials: own.dials.Load(), DialErrors: own.dialErrors.Load(), MetadataUpdates: own.metadataUpdates.Load(),
 		Blocked:     time.Duration(m.BlockedNanos.Load()),

@@ -49,7 +49,7 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 		before = err
 		work.Waiting(err)
 		c.invalidate(to, err)
-		c.traffic.requestRetries.Add(1)
+		c.meter.RequestRetries.Add(1)
 		c.log.Debug("kafka: trying again", "request", req.Key().String(), "to", to.String(), "attempt", attempt, "error", err)
 		if !c.sleep(ctx, c.jittered(backoff, attempt)) {
 			return resp, c.requestError(ctx, to, req, err, attempt, time.Since(began))

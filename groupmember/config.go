@@ -75,4 +75,5 @@ func DefaultConfig() Config {
 func init() {
 	hooks.Owned = func(c any) { c.(*Config).owned = true }
 	hooks.CommitterOf = func(g any) *any { return &g.(*Generation).committer }
+	hooks.ListenerOf = func(m any) any { return m.(*Member).cfg.Listener }
 }

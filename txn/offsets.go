@@ -29,6 +29,7 @@ import (
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
+	committed := memberseam.SendingOffsets(g, group, offsets)
 	if err := tx.awaitCommits(ctx, g); err != nil {
 		return err
 	}
@@ -51,7 +52,19 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 	if err := lost(); err != nil {
 		return tx.spoil(tx.s.failed("SendOffsets", Abortable, err))
 	}
+	tx.afterCommit(committed)
 	return nil
+}
+
+// afterCommit calls f once the transaction is committed. f must take no lock.
+func (tx *Tx) afterCommit(f func()) {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	if tx.outcome == machine.Committed { // by another goroutine
+		f()
+		return
+	}
+	tx.onCommit = append(tx.onCommit, f)
 }
 
 // awaitCommits waits for the commits of the consumer. Even with ManualCommit, it commits its start. The coordinator keeps

@@ -32,6 +32,7 @@ type Tx struct {
 	err          error // why it is not committed
 	settled      bool  // the consumers have got the outcome
 	endRequested bool  // Commit or Abort was called
+	onCommit     []func()
 }
 
 // lateness lets a handler of Pipe finish its current record within Grace after Pipe's ctx has ended. Otherwise the
@@ -422,6 +423,11 @@ func (tx *Tx) setAbortable(err error) {
 func (tx *Tx) finished(out machine.Outcome, err error) {
 	tx.mu.Lock()
 	tx.outcome, tx.err = out, err
+	if out == machine.Committed {
+		for _, f := range tx.onCommit {
+			f()
+		}
+	}
 	if tx.abortErr == nil && out == machine.Aborted { // aborted by the end of the session, without an earlier error
 		tx.abortErr = err
 	}

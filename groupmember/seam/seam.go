@@ -34,6 +34,26 @@ func AwaitCommits(ctx context.Context, g groupmember.Generation) {
 	}
 }
 
+// offsetKeeper is the listener of a consumer's member, or what stands in for that member.
+type offsetKeeper interface {
+	SendingOffsets(string, map[groupmember.TopicPartition]groupmember.Offset) func()
+}
+
+// SendingOffsets tells the consumer of g that a transaction is about to send offsets. It precedes AwaitCommits. Call the
+// result, which takes no lock, if the transaction commits: the consumer then restores the offsets when a late commit of
+// its own undoes them.
+func SendingOffsets(g groupmember.Generation, group string,
+	offsets map[groupmember.TopicPartition]groupmember.Offset) (committed func()) {
+	owner := *hooks.CommitterOf(&g)
+	if m, ok := owner.(*groupmember.Member); ok {
+		owner = hooks.ListenerOf(m)
+	}
+	if k, ok := owner.(offsetKeeper); ok {
+		return k.SendingOffsets(group, offsets)
+	}
+	return func() {}
+}
+
 // Kafka's assignors, as package machine takes them.
 var (
 	Range             machine.Assignor = assignor.Range{}

@@ -18,6 +18,7 @@ type Meter struct {
 	Buffered                                        atomic.Int64 // gauge, bytes
 	BlockedNanos                                    atomic.Int64
 	SendLatency, FetchLatency                       Latency
+	RequestRetries                                  atomic.Int64
 	Commits, CommitErrors                           atomic.Int64
 	CommitLatency                                   Latency
 

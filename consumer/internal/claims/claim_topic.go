@@ -1,6 +1,8 @@
 package claims
 
 import (
+	"sync/atomic"
+
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -11,6 +13,8 @@ import (
 type TopicGeneration struct {
 	*Claim
 	TopicID wire.UUID // zero if not known yet, or if the broker has no topic ids
+
+	ofTransaction atomic.Pointer[Offset] // the last committed offset, if a transaction has committed it
 }
 
 // followTopic resets the claim if the reader has moved to a new topic of the same name. Records of the deleted topic
@@ -21,7 +25,7 @@ func (cl *Claim) followTopic() {
 	case cl.topicGeneration.TopicID.IsZero():
 		cl.topicGeneration.TopicID = id
 	default:
-		cl.topicGeneration = &TopicGeneration{cl, id}
+		cl.topicGeneration = &TopicGeneration{Claim: cl, TopicID: id}
 		cl.committed, cl.stored = nowhere, groupOffset{seen: -1}
 		cl.loop.forgetTransaction()
 		cl.first = -1

@@ -85,6 +85,12 @@ func (g *Group) Committed(ctx context.Context, list []TopicPartition) (map[Topic
 	for tp, o := range found {
 		out[tp] = fetchedOffset(o)
 	}
+	// Whoever goes back to an undone offset after an abort would repeat committed transactions.
+	g.eachClaim(out, func(cl *Claim, o Offset) {
+		if last := cl.undoneBy(o.At); last != nil {
+			out[cl.TopicPartition] = last.WithTopicID(o.TopicID())
+		}
+	})
 	return out, nil
 }
 

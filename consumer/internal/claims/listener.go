@@ -129,6 +129,7 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 	if g.standalone == nil {
 		g.notifyRevoked(parts)
 	}
+	g.restoreUndone(claims)
 	g.finishSeeks(claims, cause)
 	g.commitFinal(claims, cause)
 }

@@ -1,9 +1,10 @@
 package claims
 
 import (
-	"slices"
+	"context"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -14,14 +15,8 @@ import (
 // have stood still from one lookup to the next, and this consumer must have left the partition alone meanwhile. So a
 // repeat does not race with a commit that is under way, whoever makes it.
 
-const (
-	// repeatEvery is the interval of the lookups: half of the shortest retention that a broker accepts.
-	repeatEvery = 30 * time.Second
-	// lateFor is how long after a commit a broker may still apply an earlier one, whose request had timed out.
-	lateFor = 2 * time.Minute
-	// maxDoubtful limits groupOffset.doubtful.
-	maxDoubtful = 32
-)
+// repeatEvery is the interval of the lookups: half of the shortest retention that a broker accepts.
+const repeatEvery = 30 * time.Second
 
 // groupOffset is what a claim knows of its offset at the broker, beside Claim.committed.
 type groupOffset struct {
@@ -31,7 +26,7 @@ type groupOffset struct {
 
 	startOf wire.UUID // see CommitReplaced
 
-	doubtful  []int64 // without a membership: the last commits of which a request may still be on its way
+	doubtful  []int64 // the last commits of which a request may still be on its way
 	doubtedAt time.Time
 
 	err         error // with which the broker has refused the last commit
@@ -56,20 +51,35 @@ func repeatQuietOffsets(g *Group) {
 
 	ctx, cancel := g.withAPITimeout(g.ctx)
 	defer cancel()
-	found, _ := g.lookUp(ctx, quiet) // the next call tries again
+	g.lookUpAndRepeat(ctx, quiet)
+}
+
+// lookUpAndRepeat leaves out the claims whose lookup fails.
+func (g *Group) lookUpAndRepeat(ctx context.Context, claims []*Claim) {
+	found, _ := g.lookUp(ctx, claims)
 
 	g.order.Lock()
 	defer g.order.Unlock()
-	g.repeat(quiet, found)
+	g.repeat(claims, found)
 }
 
-// repeat commits offsets again that lookUp has just found. g.order is held.
+// repeat commits offsets again that lookUp has just found, or those that they have undone. g.order is held.
 func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 	offsets := map[TopicPartition]Offset{}
+	var undone []TopicPartition
 	g.mu.Lock()
 	for _, cl := range claims {
 		o, known := found[cl.TopicPartition]
-		if !known || !cl.mayRepeat(o) {
+		if !known || cl.stored.active {
+			continue
+		}
+		if last := cl.undoneBy(o.At); last != nil {
+			cl.stored.seen, cl.stored.repeat = last.At, nil
+			offsets[cl.TopicPartition] = *last
+			undone = append(undone, cl.TopicPartition)
+			continue
+		}
+		if !cl.mayRepeat(o) {
 			continue
 		}
 		// A transaction fences a zombie, and a plain commit does not. But a loop of the application begins none
@@ -94,6 +104,10 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 	done := func(err error) {
 		g.noteRefusal(offsets, err, true)
 		close(outcome)
+		if len(undone) > 0 {
+			g.Config.Client.Logger().Warn("kafka consumer: a late commit has undone the offsets of a transaction, "+
+				"so they were sent again", "group", g.Config.ID, "partitions", topics.Format(undone), "error", err)
+		}
 	}
 	if g.Manual() {
 		g.standalone.commitAsync(queuedCommit{offsets, done, true})
@@ -105,7 +119,7 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 // mayRepeat notes the offset that the broker holds, and reports whether to commit it again. g.mu is held.
 func (cl *Claim) mayRepeat(o Offset) bool {
 	g, s := cl.Group, &cl.stored
-	if o.At < 0 || s.active || !cl.reading() {
+	if o.At < 0 || !cl.reading() {
 		return false
 	}
 	if o.At == s.seen {
@@ -114,19 +128,11 @@ func (cl *Claim) mayRepeat(o Offset) bool {
 
 	// Only its owner can commit for a member's partition. Without a membership, a change is a reset or another
 	// consumer's commit, unless a request of this claim with that very offset has had no response.
-	late := slices.Contains(s.doubtful, o.At) && time.Since(s.doubtedAt) < lateFor
-	if late || !g.Manual() {
+	if cl.isLate(o.At) || !g.Manual() {
 		cl.committed = positionOf(o) // so the next commit puts it right
 	}
 	s.seen, s.repeat = o.At, nil
 	return false
-}
-
-// noteDoubtful records a commit that the broker may yet apply after a later one. g.mu is held.
-func (cl *Claim) noteDoubtful(o Offset) {
-	s := &cl.stored
-	s.doubtful = append(s.doubtful[max(len(s.doubtful)-maxDoubtful, 0):], o.At)
-	s.doubtedAt = time.Now()
 }
 
 // noteCommitted records a new offset that the broker has stored. g.mu is held.
@@ -134,6 +140,9 @@ func (cl *Claim) noteCommitted(p position) {
 	cl.committed = p
 	s := &cl.stored
 	s.seen, s.repeat = p.Offset, nil
+	if last := cl.topicGeneration.ofTransaction.Load(); last != nil && last.At != p.Offset {
+		cl.topicGeneration.ofTransaction.CompareAndSwap(last, nil)
+	}
 	if cl.replays { // a commit from before the seek may have been in flight
 		cl.replays = p.Offset > max(cl.done().Offset, cl.confirmedUpTo().Offset)
 	}

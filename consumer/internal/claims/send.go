@@ -89,9 +89,13 @@ func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
 func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 	if g.Manual() {
 		g.standalone.commitAsync(queuedCommit{offsets: offsets, done: done})
-	} else {
-		g.current().CommitAsync(offsets, done)
+		return
 	}
+	finished := g.watchCommit(offsets)
+	g.current().CommitAsync(offsets, func(err error) {
+		finished(err != nil)
+		done(err)
+	})
 }
 
 // noteRefusal keeps the error of a commit that a broker has refused for good, until another one succeeds. Errors that

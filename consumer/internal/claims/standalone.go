@@ -33,8 +33,6 @@ type standalone struct {
 	mu    sync.Mutex
 	queue []queuedCommit // commits that are not sent yet
 	busy  bool           // a goroutine is sending them
-
-	retries int64 // see wasRetried; belongs to that goroutine
 }
 
 // queuedCommit is one queued call of CommitAsync.
@@ -120,10 +118,9 @@ func (s *standalone) sendQueued() {
 		for _, c := range list {
 			maps.Copy(all, c.offsets)
 		}
+		finished := s.g.watchCommit(all)
 		failed := s.commit(maps.Clone(all))
-		if len(failed) > 0 || s.wasRetried(began) {
-			s.g.eachClaim(all, (*Claim).noteDoubtful)
-		}
+		finished(len(failed) > 0)
 
 		for _, c := range list {
 			var errs []error
@@ -144,18 +141,6 @@ func (s *standalone) sendQueued() {
 			c.done(err)
 		}
 	}
-}
-
-// wasRetried reports whether the client may have sent the commit that began then more than once. It counts the retries
-// of all its requests, and each of them follows a backoff.
-func (s *standalone) wasRetried(began time.Time) bool {
-	cl := s.g.Config.Client
-	if time.Since(began) < cl.Config().RetryBackoff/2 {
-		return false
-	}
-	before := s.retries
-	s.retries = cl.Metrics().RequestRetries
-	return s.retries > before
 }
 
 // commit commits offsets, and retries retriable errors until default.api.timeout.ms. It empties rest, and returns the

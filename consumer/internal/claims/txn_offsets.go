@@ -244,6 +244,7 @@ func (x *TxnOffsets) Settle(p Portion) {
 		cl.stored.err = nil
 		if cl.loop.txnOffset.Offset == o.At {
 			cl.noteCommitted(cl.loop.txnOffset)
+			cl.topicGeneration.ofTransaction.Store(&o)
 		}
 	}
 	for _, cl := range g.claims {
@@ -350,6 +351,7 @@ func (cl *Claim) rewound(have map[TopicPartition]Offset) position {
 	if o.At == before || (before < 0 && o.At != cl.loop.txnOffset.Offset) {
 		return to // the committed offset is unchanged, and the application may have called Seek since
 	}
+	cl.topicGeneration.ofTransaction.Store(new(o.WithTopicID(cl.topicGeneration.TopicID)))
 	return at
 }
 

@@ -7,3 +7,6 @@ var Owned func(cfg any)
 
 // CommitterOf returns the field of a *groupmember.Generation that has its committer.
 var CommitterOf func(generation any) *any
+
+// ListenerOf returns the RebalanceListener of a *groupmember.Member, or nil.
+var ListenerOf func(member any) any
