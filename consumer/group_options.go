@@ -60,7 +60,7 @@ func AutoCommit(every time.Duration) Option {
 
 // ManualCommit switches automatic commits off (enable.auto.commit=false). Only Commit, CommitAsync, CommitOffsets and
 // CommitRecords commit progress. The consumer still commits the unchanged offsets of quiet partitions again, so that
-// they do not expire, and a member commits where it starts.
+// they do not expire, and a member commits a start at Latest or at a time.
 func ManualCommit() Option { return func(c *Config) { c.Group.AutoCommit = false } }
 
 // OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call Seek.

@@ -123,6 +123,7 @@ func TestARetriedCommitOfTheConsumerDoesNotUndoSendOffsets(t *testing.T) {
 		"classic":  {consumer.Topics("in"), consumer.GroupProtocol("classic")},
 		"consumer": {consumer.Topics("in"), consumer.GroupProtocol("consumer")},
 		"assigned": {consumer.Assign("in", 0)},
+		"zero":     {consumer.Assign("in", 0)},
 	} {
 		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
 			ctx := t.Context()
@@ -142,7 +143,11 @@ func TestARetriedCommitOfTheConsumerDoesNotUndoSendOffsets(t *testing.T) {
 			records, err := c.Poll(ctx, 0)
 			require.NoError(t, err)
 			require.Len(t, records, 4)
-			require.NoError(t, commit(c.Generation(), 5))
+			g := c.Generation()
+			if name == "zero" {
+				g = groupmember.Generation{}
+			}
+			require.NoError(t, commit(g, 5))
 
 			time.Sleep(10 * time.Second)
 			require.Zero(t, p.lag(), name)

@@ -20,6 +20,8 @@ type lateStart struct {
 	*plant
 	c *consumer.Consumer
 	s *txn.Session
+
+	generation func() groupmember.Generation
 }
 
 var firstInput = consumer.TopicPartition{Topic: "in"}
@@ -30,6 +32,7 @@ func withLateStart(t *testing.T, name string, f func(*testing.T, lateStart)) {
 		"classic":  {consumer.Topics("in"), consumer.GroupProtocol("classic")},
 		"consumer": {consumer.Topics("in"), consumer.GroupProtocol("consumer")},
 		"assigned": {consumer.Assign("in", 0)},
+		"zero":     {consumer.Assign("in", 0)}, // its transactions name no generation
 	} {
 		scenario := func(t *testing.T, p *plant) {
 			p.write(5)
@@ -44,6 +47,10 @@ func withLateStart(t *testing.T, name string, f func(*testing.T, lateStart)) {
 				consumer.Isolation(consumer.ReadCommitted))...)
 			require.NoError(t, err)
 			defer l.c.Close()
+			l.generation = l.c.Generation
+			if kind == "zero" {
+				l.generation = func() groupmember.Generation { return groupmember.Generation{} }
+			}
 			l.poll()
 			f(t, l)
 		}
@@ -74,7 +81,7 @@ func (l lateStart) awaitUndone() {
 
 func TestAnOffsetThatALateCommitHasUndoneIsCommittedAgain(t *testing.T) {
 	withLateStart(t, "while the partition is quiet", func(t *testing.T, l lateStart) {
-		require.NoError(t, l.send("g", l.c.Generation(), 5).Commit(t.Context()))
+		require.NoError(t, l.send("g", l.generation(), 5).Commit(t.Context()))
 		l.awaitUndone()
 		committed, err := l.c.Committed(t.Context()) // a loop seeks to it after an abort
 		require.NoError(t, err)
@@ -84,7 +91,7 @@ func TestAnOffsetThatALateCommitHasUndoneIsCommittedAgain(t *testing.T) {
 		require.Zero(t, l.lag())
 	})
 	withLateStart(t, "by Close", func(t *testing.T, l lateStart) {
-		require.NoError(t, l.send("g", l.c.Generation(), 5).Commit(t.Context()))
+		require.NoError(t, l.send("g", l.generation(), 5).Commit(t.Context()))
 		l.awaitUndone()
 		require.NoError(t, l.c.Close())
 		require.Zero(t, l.lag())
@@ -109,14 +116,14 @@ func TestAnOffsetThatALateCommitHasUndoneIsCommittedAgain(t *testing.T) {
 
 func TestOnlyTheLastCommittedOffsetIsCommittedAgain(t *testing.T) {
 	for name, then := range map[string]func(context.Context, lateStart) error{
-		"an abort":      func(ctx context.Context, l lateStart) error { return l.send("g", l.c.Generation(), 5).Abort(ctx) },
+		"an abort":      func(ctx context.Context, l lateStart) error { return l.send("g", l.generation(), 5).Abort(ctx) },
 		"another group": func(ctx context.Context, l lateStart) error { return l.send("h", unchecked(l.c), 5).Commit(ctx) },
 		"a transaction that goes back": func(ctx context.Context, l lateStart) error {
-			require.NoError(l.t, l.send("g", l.c.Generation(), 5).Commit(ctx))
-			return l.send("g", l.c.Generation(), 1).Commit(ctx)
+			require.NoError(l.t, l.send("g", l.generation(), 5).Commit(ctx))
+			return l.send("g", l.generation(), 1).Commit(ctx)
 		},
 		"a commit that goes back": func(ctx context.Context, l lateStart) error {
-			require.NoError(l.t, l.send("g", l.c.Generation(), 5).Commit(ctx))
+			require.NoError(l.t, l.send("g", l.generation(), 5).Commit(ctx))
 			return l.c.CommitOffsets(ctx, map[consumer.TopicPartition]consumer.Offset{firstInput: {At: 1}})
 		},
 	} {
@@ -127,6 +134,38 @@ func TestOnlyTheLastCommittedOffsetIsCommittedAgain(t *testing.T) {
 			require.EqualValues(t, 4, l.lag())
 		})
 	}
+}
+
+func TestCloseMakesNoLookupLongAfterARetriedCommit(t *testing.T) {
+	withLateStart(t, "after four minutes", func(t *testing.T, l lateStart) {
+		require.NoError(t, l.send("g", l.generation(), 5).Commit(t.Context()))
+		time.Sleep(4*time.Minute + 10*time.Second)
+
+		l.k.Inject(fault.On(wire.KeyOffsetFetch).Delay(3 * time.Second))
+		began := time.Now()
+		require.NoError(t, l.c.Close())
+		require.Less(t, time.Since(began), time.Second)
+	})
+}
+
+// The comment of SendOffsets advises this. The partition has no committed offset to go back to.
+func TestALoopGoesBackAfterItsFirstTransactionAborts(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(5)
+		s, err := txn.New(t.Context(), p.cl, "w")
+		require.NoError(t, err)
+		defer s.Close()
+		l := lateStart{plant: p, s: s, c: p.reader("consumer", consumer.ManualCommit()).c}
+		defer l.c.Close()
+
+		first := l.poll()[0].Offset
+		require.NoError(t, l.send("g", l.c.Generation(), 5).Abort(t.Context()))
+		committed, err := l.c.Committed(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, committed)
+		require.NoError(t, l.c.Seek(firstInput, consumer.AtOffset(first)))
+		require.Len(t, l.poll(), 5)
+	})
 }
 
 // unchecked returns the consumer's generation in a form that any empty group accepts.

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	intake "github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/groupmember"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/txn/internal/hooks"
@@ -22,15 +23,23 @@ import (
 //
 // g is the membership that has read the records; call consumer.Consumer.Generation before you read more. If the member
 // has lost partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is
-// for consumers without a group.id, and has no such check. SendOffsets first waits for the consumer's own commits.
+// for consumers that join no group, and has no such check. SendOffsets first waits for the consumer's own commits. With
+// the zero Generation, that needs the consumer and the session to share their client.
 //
-// Give the consumer ManualCommit, and seek it back to the committed offsets after an abort. Otherwise it skips the records
-// of that transaction.
+// Give the consumer ManualCommit. After an abort, seek each partition back to its committed offset, or to the
+// transaction's first record if it has none. Otherwise the consumer skips the records of that transaction.
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
-	committed := memberseam.SendingOffsets(g, group, offsets)
-	if err := tx.awaitCommits(ctx, g); err != nil {
+	owners := []groupmember.Generation{g}
+	if g == (groupmember.Generation{ID: g.ID}) { // the program has made the value
+		owners = intake.UnjoinedOwners(tx.s.cl, group, offsets)
+	}
+	var committed []func()
+	for _, owner := range owners {
+		committed = append(committed, memberseam.SendingOffsets(owner, group, offsets))
+	}
+	if err := tx.awaitCommits(ctx, owners); err != nil {
 		return err
 	}
 
@@ -52,7 +61,9 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 	if err := lost(); err != nil {
 		return tx.spoil(tx.s.failed("SendOffsets", Abortable, err))
 	}
-	tx.afterCommit(committed)
+	for _, f := range committed {
+		tx.afterCommit(f)
+	}
 	return nil
 }
 
@@ -71,7 +82,7 @@ func (tx *Tx) afterCommit(f func()) {
 // the commit that it receives last, so a retry of that one would undo the transaction's offsets.
 //
 // It fails if the session ends meanwhile. sendOffsets reports the end of ctx or of the transaction.
-func (tx *Tx) awaitCommits(ctx context.Context, g groupmember.Generation) error {
+func (tx *Tx) awaitCommits(ctx context.Context, owners []groupmember.Generation) error {
 	if tx.life.Err() != nil {
 		return nil
 	}
@@ -80,7 +91,9 @@ func (tx *Tx) awaitCommits(ctx context.Context, g groupmember.Generation) error 
 	stop := context.AfterFunc(tx.life, cancel)
 	defer stop()
 
-	memberseam.AwaitCommits(ctx, g)
+	for _, g := range owners {
+		memberseam.AwaitCommits(ctx, g)
+	}
 	if tx.s.closing.Load() {
 		return tx.spoil(tx.s.fail("SendOffsets", Fenced, ErrClosed))
 	}

@@ -5,9 +5,11 @@ package seam
 import (
 	"context"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
+	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -79,6 +81,13 @@ func IntakeFor(c *consumer.Consumer, transactionalID string) (Intake, error) {
 // later.
 func AwaitCommits(ctx context.Context, in Intake) error {
 	return in.(*claims.TxnOffsets).AwaitCommits(ctx)
+}
+
+// UnjoinedOwners returns the generations of the client's consumers that commit for the group without joining it, and
+// have a partition of offsets.
+func UnjoinedOwners(cl *client.Client, group string,
+	offsets map[consumer.TopicPartition]consumer.Offset) []groupmember.Generation {
+	return claims.UnjoinedOwners(cl, group, offsets)
 }
 
 // TopicIDOf returns the id of the topic that a record was read from, which may be deleted by now. It is zero if the

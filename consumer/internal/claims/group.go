@@ -82,6 +82,7 @@ func New(cfg Config) *Group {
 		g.startMatching()
 	} else {
 		g.standalone = &standalone{g: g, next: map[TopicPartition]*Claim{}}
+		unjoined.add(g)
 		g.startTimers()
 	}
 	return g

@@ -51,16 +51,17 @@ func repeatQuietOffsets(g *Group) {
 
 	ctx, cancel := g.withAPITimeout(g.ctx)
 	defer cancel()
-	g.lookUpAndRepeat(ctx, quiet)
+	_ = g.lookUpAndRepeat(ctx, quiet) // the next call tries again
 }
 
-// lookUpAndRepeat leaves out the claims whose lookup fails.
-func (g *Group) lookUpAndRepeat(ctx context.Context, claims []*Claim) {
-	found, _ := g.lookUp(ctx, claims)
+// lookUpAndRepeat leaves out the claims whose lookup fails, and returns that error.
+func (g *Group) lookUpAndRepeat(ctx context.Context, claims []*Claim) error {
+	found, err := g.lookUp(ctx, claims)
 
 	g.order.Lock()
 	defer g.order.Unlock()
 	g.repeat(claims, found)
+	return err
 }
 
 // repeat commits offsets again that lookUp has just found, or those that they have undone. g.order is held.

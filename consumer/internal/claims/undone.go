@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
 // The coordinator keeps the commit that it receives last. So a request that has had no response can arrive after its
@@ -61,12 +62,15 @@ func (cl *Claim) undoneBy(offset int64) *Offset {
 	return last
 }
 
-// restoreUndone makes the last lookup for drained claims. It sends nothing unless one has a doubtful commit.
+// restoreUndone makes the last lookup for drained claims. It sends nothing unless one has a doubtful commit that the
+// regular lookups may have missed.
 func (g *Group) restoreUndone(claims []*Claim) {
 	var doubted []*Claim
 	g.mu.Lock()
 	for _, cl := range claims {
-		if slices.ContainsFunc(cl.stored.doubtful, func(offset int64) bool { return cl.undoneBy(offset) != nil }) {
+		recent := time.Since(cl.stored.doubtedAt) < lateFor+2*repeatEvery
+		undoes := func(offset int64) bool { return cl.undoneBy(offset) != nil }
+		if recent && slices.ContainsFunc(cl.stored.doubtful, undoes) {
 			cl.stored.active = false
 			doubted = append(doubted, cl)
 		}
@@ -78,7 +82,11 @@ func (g *Group) restoreUndone(claims []*Claim) {
 
 	ctx, cancel := context.WithTimeout(g.drainCtx, restoreLimit)
 	defer cancel()
-	g.lookUpAndRepeat(ctx, doubted)
+	if err := g.lookUpAndRepeat(ctx, doubted); err != nil {
+		g.Config.Client.Logger().Warn("kafka consumer: cannot check whether a late commit has undone the offsets of a "+
+			"transaction, so records may be processed again", "group", g.Config.ID,
+			"partitions", topics.Format(partitionsOf(doubted)), "error", err)
+	}
 	_ = g.commit(ctx, nil) // it fails only with ctx
 }
 

@@ -1,0 +1,54 @@
+package claims
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/groupmember"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
+)
+
+// unjoined has the open groups with manually assigned partitions. A program need not name their generation to a
+// transaction, which then has only its client to find them by.
+var unjoined groupList
+
+type groupList struct {
+	mu     sync.Mutex
+	groups []*Group
+}
+
+func (l *groupList) add(g *Group) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.groups = append(l.groups, g)
+}
+
+func (l *groupList) remove(g *Group) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.groups = slices.DeleteFunc(l.groups, func(other *Group) bool { return other == g })
+}
+
+func (l *groupList) find(cl *client.Client, id string) (found []*Group) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, g := range l.groups {
+		if g.Config.Client == cl && g.Config.ID == id {
+			found = append(found, g)
+		}
+	}
+	return found
+}
+
+// UnjoinedOwners implements seam.UnjoinedOwners.
+func UnjoinedOwners(cl *client.Client, group string, offsets map[TopicPartition]Offset) (list []groupmember.Generation) {
+	for _, g := range unjoined.find(cl, group) {
+		owns := false
+		g.eachClaim(offsets, func(*Claim, Offset) { owns = true })
+		if owns {
+			list = append(list, memberseam.Unjoined(g.standalone))
+		}
+	}
+	return list
+}
