@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"testing"
 	"time"
@@ -91,6 +92,25 @@ func TestRunDoesNotCarryItsOffsetIntoTheNewTopic(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A partition that starts at a committed offset has no topic id until it reads a record.
+func TestRunDoesNotCarryItsStartIntoTheNewTopic(t *testing.T) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 6)
+		c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("orders", 0), consumer.From(consumer.Latest),
+			consumer.OnTopicReplaced(consumer.ReplacedAdopt))
+		require.NoError(t, err)
+		defer c.Close()
+		stop := running(t, c, func(context.Context, consumer.Record) error { return consumer.Permanent(io.ErrNoProgress) })
+		time.Sleep(1100 * time.Millisecond)
+		fl.recreate(0, 20)
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, stop(), io.ErrNoProgress)
+
+		require.Zero(t, fl.committed(0)[0])
+		require.Zero(t, take(t, c, 1)[0].Offset)
+	})
 }
 
 func TestRecordsOfTheOldTopicAreNotCommittedForTheNewOne(t *testing.T) {

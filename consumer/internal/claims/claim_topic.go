@@ -22,7 +22,7 @@ type TopicGeneration struct {
 func (cl *Claim) followTopic() {
 	switch id := cl.Cell.TopicID(); {
 	case id == cl.topicGeneration.TopicID || cl.frozen():
-	case cl.topicGeneration.TopicID.IsZero():
+	case cl.topicGeneration.TopicID.IsZero() && id == cl.Cell.FirstTopicID(): // it may be replaced before its first record
 		cl.topicGeneration.TopicID = id
 	default:
 		cl.topicGeneration = &TopicGeneration{Claim: cl, TopicID: id}

@@ -18,8 +18,9 @@ type Cell struct {
 	offset          atomic.Int64              // offset of the next record to deliver; -1 if unknown
 	epoch           atomic.Int32              // leader epoch of the last delivered record; -1 if unknown
 	topic           atomic.Pointer[wire.UUID] // id of the topic that the position belongs to; nil if unknown
-	firstInProgress atomic.Int64              // first offset that is delivered and not done, or -1; see MarkInProgress
-	end             atomic.Pointer[End]       // where the current loop stops, or nil; see Reader.Until
+	firstTopic      atomic.Pointer[wire.UUID]
+	firstInProgress atomic.Int64        // first offset that is delivered and not done, or -1; see MarkInProgress
+	end             atomic.Pointer[End] // where the current loop stops, or nil; see Reader.Until
 
 	// These are protected by Driver.mu.
 	items   []*item // its part of Driver.queue, in order
@@ -78,6 +79,9 @@ func (c *Cell) TopicID() wire.UUID {
 	return wire.UUID{}
 }
 
+// FirstTopicID returns the id of the topic in which the partition has started. TopicID must have returned an id.
+func (c *Cell) FirstTopicID() wire.UUID { return *c.firstTopic.Load() }
+
 // move sets the position, possibly in a new topic of the same name. Driver.mu is held.
 func (c *Cell) move(to machine.Position, topic wire.UUID) {
 	if old := c.TopicID(); !old.IsZero() && !topic.IsZero() && topic != old {
@@ -92,6 +96,7 @@ func (c *Cell) move(to machine.Position, topic wire.UUID) {
 
 func (c *Cell) setTopic(id wire.UUID) {
 	if !id.IsZero() && id != c.TopicID() {
+		c.firstTopic.CompareAndSwap(nil, new(id))
 		c.topic.Store(new(id))
 	}
 }

@@ -12,6 +12,7 @@ import (
 func TestSeedsOfFixedFaults(t *testing.T) {
 	for fault, seeds := range map[string][]uint64{
 		"Stuck while UntilEnd waits for its retry topics": {301762},
+		"a topic is replaced before its first record":     {109958},
 		"an outage outlasts the Typed that met it":        {304083},
 		"a revocation hides a hung handler":               {303510},
 		"Stuck retry topics just after an outage":         {101140},
