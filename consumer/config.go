@@ -276,7 +276,7 @@ const (
 	// ReplacedStop halts the partitions with ErrTopicReplaced, because old offsets mean nothing in the new topic.
 	ReplacedStop ReplacedPolicy = iota
 	// ReplacedAdopt reads the new topic from its start. Records of the old one that still wait for a handler are
-	// dropped then.
+	// dropped then. A consumer that starts after the replacement cannot know of it, and follows From.
 	ReplacedAdopt
 )
 

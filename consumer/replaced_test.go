@@ -158,6 +158,25 @@ func TestMemberHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
 	})
 }
 
+// With KIP-848 the group revokes the partition and assigns it again. By then the member has committed offset 0 for it.
+func TestAMemberAtLatestStaysHaltedUntilSeek(t *testing.T) {
+	for _, protocol := range []string{"classic", "consumer"} {
+		withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
+			c := fl.member(consumer.GroupProtocol(protocol), consumer.From(consumer.Latest))
+			time.AfterFunc(20100*time.Millisecond, func() { fl.recreate(0, 20) })
+			for ctx := within(t, time.Minute); ctx.Err() == nil; {
+				records, _ := c.Poll(ctx, 0)
+				require.Zero(t, len(records), protocol)
+			}
+			require.ErrorIs(t, c.Partitions()[0].Halted, consumer.ErrTopicReplaced)
+			require.Equal(t, map[int32]int64{0: 0}, fl.committed(0))
+
+			require.NoError(t, c.SeekToBeginning())
+			require.Zero(t, take(t, c, 20)[0].Offset)
+		})
+	}
+}
+
 func TestSeekIntoTheNewTopicForgetsTheLeaderEpoch(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("t", 1)

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -50,10 +51,17 @@ func (cl *Claim) outdated() bool {
 	return now != nil && !now.ID.IsZero() && !cl.topicGeneration.TopicID.IsZero() && now.ID != cl.topicGeneration.TopicID
 }
 
+// lastTopic is the topic that the last claim of a partition has read.
+type lastTopic struct {
+	id     wire.UUID
+	halted bool // because it was replaced
+}
+
 // rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a
 // deleted topic, so it is the next claim that has to notice the replacement. g.mu is held.
 func (cl *Claim) rememberTopic() {
 	if id := cl.Group.Config.Driver.Of(cl.TopicPartition).TopicID; cl.Group.standalone == nil && !id.IsZero() {
-		cl.Group.lastRead[cl.TopicPartition] = id
+		halted := errors.Is(cl.Group.Config.Driver.Halted(cl.TopicPartition), machine.ErrTopicReplaced)
+		cl.Group.lastRead[cl.TopicPartition] = lastTopic{id, halted}
 	}
 }

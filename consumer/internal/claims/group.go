@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Group holds the group membership and the claims (assigned partitions) of a consumer with a group.id. It drives
@@ -54,7 +53,7 @@ type Group struct {
 	mu         sync.Mutex // never held while waiting, nor while calling the member
 	claims     map[TopicPartition]*Claim
 	former     map[TopicPartition]Tracker   // see Claim.closeTracker
-	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
+	lastRead   map[TopicPartition]lastTopic // see rememberTopic
 	missed     map[TopicPartition]missed
 	pump       Pump          // set while Run or Serve is running, and from a call of Deliveries on
 	deliveries bool          // see Install
@@ -73,7 +72,7 @@ type Group struct {
 // New makes a group. It joins with the first call that needs a member.
 func New(cfg Config) *Group {
 	g := &Group{Config: cfg, claims: map[TopicPartition]*Claim{}, missed: map[TopicPartition]missed{},
-		lastRead: map[TopicPartition]wire.UUID{}, former: map[TopicPartition]Tracker{}}
+		lastRead: map[TopicPartition]lastTopic{}, former: map[TopicPartition]Tracker{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
 	g.origins = &topics.Origins{Client: cfg.Client, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}

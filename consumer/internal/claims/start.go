@@ -102,8 +102,10 @@ func (g *Group) resolve(claims []*Claim) error {
 			pending[cl.TopicPartition] = topics.PendingSince(o.Metadata)
 		}
 		p := positionOf(o)
-		// Offsets are deleted with their topic, so this one is of the present topic.
-		return start{from: machine.AtPosition(p), committed: p, current: true}, known && o.At >= 0
+		// Offsets are deleted with their topic, so this one is of the present topic. But the one of CommitReplaced
+		// is meant for a restart, and does not end the halt.
+		halted := o.At == 0 && g.lastRead[cl.TopicPartition].halted && g.commitsStarts()
+		return start{from: machine.AtPosition(p), committed: p, current: !halted}, known && o.At >= 0
 	})
 	g.repeat(claims, found)
 	g.order.Unlock()
@@ -270,7 +272,7 @@ func (cl *Claim) startReading(at start) {
 		return
 	}
 
-	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.paused, TopicID: g.lastRead[tp]})
+	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.paused, TopicID: g.lastRead[tp].id})
 	cl.Cell = g.Config.Driver.Cell(tp)
 	if cl.Cell == nil {
 		return // the consumer is closed; a claim that is reading always has a cell
