@@ -269,14 +269,16 @@ func (i IsolationLevel) String() string {
 	return "read_uncommitted"
 }
 
-// ReplacedPolicy says what to do when a topic was deleted and created again.
+// ReplacedPolicy says what to do when a topic was deleted and created again. A consumer that starts afterwards cannot
+// know of that, and follows From unless its group has a new offset. Set From(Earliest) to skip no record then.
 type ReplacedPolicy int8
 
 const (
-	// ReplacedStop halts the partitions with ErrTopicReplaced, because old offsets mean nothing in the new topic.
+	// ReplacedStop halts the partitions with ErrTopicReplaced, because old offsets mean nothing in the new topic. A
+	// member halts only those that it had in the old topic.
 	ReplacedStop ReplacedPolicy = iota
 	// ReplacedAdopt reads the new topic from its start. Records of the old one that still wait for a handler are
-	// dropped then. A consumer that starts after the replacement cannot know of it, and follows From.
+	// dropped then.
 	ReplacedAdopt
 )
 

@@ -177,6 +177,30 @@ func TestAMemberAtLatestStaysHaltedUntilSeek(t *testing.T) {
 	}
 }
 
+// Without an offset, a restart at Latest would skip the new topic's records.
+func TestManualCommitsOfAssignStartTheNewTopicIfTheOldOneHadAnOffset(t *testing.T) {
+	for _, commits := range []bool{true, false} {
+		withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
+			c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("orders", 0), consumer.ManualCommit())
+			require.NoError(t, err)
+			defer c.Close()
+			time.AfterFunc(time.Second, func() { write(t, fl.cl, "orders", 0, 6) })
+			take(t, c, 6)
+			want := map[int32]int64{}
+			if commits {
+				require.NoError(t, c.Commit(t.Context()))
+				want[0] = 0
+			}
+
+			fl.recreate(0, 20)
+			_, err = c.Poll(within(t, time.Minute), 0)
+			require.ErrorIs(t, err, consumer.ErrTopicReplaced)
+			require.NoError(t, c.Close())
+			require.Equal(t, want, fl.committed(0))
+		})
+	}
+}
+
 func TestSeekIntoTheNewTopicForgetsTheLeaderEpoch(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("t", 1)

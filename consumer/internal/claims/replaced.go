@@ -18,9 +18,9 @@ func (g *Group) commitsStarts() bool {
 
 // CommitReplaced queues a commit of offset 0 for the partitions that are halted because their topic was replaced. The
 // brokers have deleted the group's offsets, so a restart would take the new topic for an old one, and skip its records.
-// It reports whether any partition is halted for that reason.
+// It reports whether any partition needs that commit.
 func (g *Group) CommitReplaced() (some bool) {
-	if !g.commitsStarts() {
+	if _, moves := g.Config.From.Moves(time.Now()); !moves {
 		return false
 	}
 	g.order.Lock()
@@ -30,7 +30,9 @@ func (g *Group) CommitReplaced() (some bool) {
 	g.mu.Lock()
 	for tp, cl := range g.claims {
 		replaced, halted := errors.AsType[*machine.ReplacedError](g.Config.Driver.Halted(tp))
-		if !halted || !cl.reading() {
+		hadOffset := cl.committed.Offset >= 0 && !g.Config.ReadOnly
+		wanted := hadOffset || g.commitsStarts()
+		if !halted || !cl.reading() || !wanted {
 			continue
 		}
 		some = true
