@@ -74,6 +74,7 @@ func (l lateStart) send(group string, g groupmember.Generation, offset int64) *t
 }
 
 func (l lateStart) awaitUndone() {
+	time.Sleep(time.Second) // the markers follow the response to EndTxn
 	require.Zero(l.t, l.lag())
 	time.Sleep(6 * time.Second)
 	require.EqualValues(l.t, 4, l.lag())
