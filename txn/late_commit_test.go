@@ -35,7 +35,7 @@ func withLateStart(t *testing.T, name string, f func(*testing.T, lateStart)) {
 		"zero":     {consumer.Assign("in", 0)}, // its transactions name no generation
 	} {
 		scenario := func(t *testing.T, p *plant) {
-			p.write(5)
+			p.write(1)
 			s, err := txn.New(t.Context(), p.cl, "w")
 			require.NoError(t, err)
 			defer s.Close()
@@ -51,7 +51,12 @@ func withLateStart(t *testing.T, name string, f func(*testing.T, lateStart)) {
 			if kind == "zero" {
 				l.generation = func() groupmember.Generation { return groupmember.Generation{} }
 			}
-			l.poll()
+
+			// A record that is delivered at once would spare the consumer its commit.
+			time.AfterFunc(time.Second, func() { p.write(4) })
+			for read := 0; read < 4; {
+				read += len(l.poll())
+			}
 			f(t, l)
 		}
 		t.Run(name+"/"+kind, func(t *testing.T) { inPlant(t, 2, 1, scenario) })
