@@ -13,7 +13,7 @@ import (
 //
 // What is repeated is the offset that the broker holds, with its metadata, and never the consumer's position. It must
 // have stood still from one lookup to the next, and this consumer must have left the partition alone meanwhile. So a
-// repeat does not race with a commit that is under way, whoever makes it.
+// repeat does not race with a commit that is under way, whoever makes it. undone.go has the one exception.
 
 // repeatEvery is the interval of the lookups: half of the shortest retention that a broker accepts.
 const repeatEvery = 30 * time.Second
