@@ -1,0 +1,28 @@
+// Package known lists the failures that the simulators find, and that nobody has mended yet. A simulator prints a listed
+// failure, and turns red only if it is worse than its bound. So a red run always shows something new.
+//
+// Only a failure that the last release has too may enter the list. Mend any other before the next release.
+package known
+
+// Simulator names the program that finds a failure.
+type Simulator string
+
+const (
+	SDK      Simulator = "sdk"      // fakebroker/internal/sim/sdk
+	Releases Simulator = "releases" // fakebroker/interop/releases
+)
+
+// Failure is one fault, with a program that shows it.
+type Failure struct {
+	Cause   string // why it happens
+	Symptom string // what a user would see
+
+	Simulator Simulator
+	Area      string // of Releases
+	Seed      uint64
+	Program   string // the shrunk program, as the simulator prints it
+
+	// The bound is the value of Measure that the last release reaches, with room for luck.
+	Measure string
+	AtMost  float64
+}
