@@ -4,6 +4,8 @@
 // Only a failure that the last release has too may enter the list. Mend any other before the next release.
 package known
 
+import "slices"
+
 // Simulator names the program that finds a failure.
 type Simulator string
 
@@ -25,4 +27,10 @@ type Failure struct {
 	// The bound is the value of Measure that the last release reaches, with room for luck.
 	Measure string
 	AtMost  float64
+}
+
+// Of returns the failures that are listed for a simulator.
+func Of(s Simulator) []Failure {
+	all := slices.Concat(sdkFailures, releasesFailures)
+	return slices.DeleteFunc(all, func(f Failure) bool { return f.Simulator != s })
 }
