@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
 )
@@ -95,7 +95,7 @@ func buildSides(ctx context.Context, scratch, versions, change string) (*sides, 
 		return nil, err
 	}
 
-	s := &sides{prices: known.Prices, regressions: known.Regressions}
+	s := &sides{prices: accepted.Prices, regressions: accepted.Regressions}
 	for _, x := range slices.Backward(lastTwo) {
 		if !slices.Contains(wanted, x.version) {
 			continue

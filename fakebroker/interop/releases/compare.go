@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
 )
@@ -27,8 +27,8 @@ type sides struct {
 	change   *side
 	releases []*side // the newest first
 
-	prices      []known.Price
-	regressions []known.Regression
+	prices      []accepted.Price
+	regressions []accepted.Regression
 }
 
 // comparison compares one seed. It remembers each run, and the first error: after that, nothing is worse.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
 )
@@ -135,10 +135,10 @@ func TestAReleaseThatCannotJudgeIsLeftOut(t *testing.T) {
 }
 
 func TestAPriceExplainsOnlyWhatItsRemedyCures(t *testing.T) {
-	price := known.Price{Name: "slower", Release: "v2", Areas: []string{"producer"}, Measures: []string{delay.Name}, Remedy: "remedy=true"}
-	judge := func(price known.Price, change func(program, *outcome.Outcome)) result {
+	price := accepted.Price{Name: "slower", Release: "v2", Areas: []string{"producer"}, Measures: []string{delay.Name}, Remedy: "remedy=true"}
+	judge := func(price accepted.Price, change func(program, *outcome.Outcome)) result {
 		c := compare(t, change, fake("v2", healthy))
-		c.prices = []known.Price{price}
+		c.prices = []accepted.Price{price}
 		return c.judge(drawn)
 	}
 	curable := func(measures ...outcome.Measure) func(program, *outcome.Outcome) {
@@ -163,14 +163,14 @@ func TestAPriceExplainsOnlyWhatItsRemedyCures(t *testing.T) {
 }
 
 func TestAnOpenRegressionHidesNoOther(t *testing.T) {
-	frequent := known.Regression{Cause: "a kill loses", Release: "v2", Area: "producer", Needs: "kill=*"}
-	judge := func(r known.Regression, loses func(program) bool) result {
+	frequent := accepted.Regression{Cause: "a kill loses", Release: "v2", Area: "producer", Needs: "kill=*"}
+	judge := func(r accepted.Regression, loses func(program) bool) result {
 		c := compare(t, func(p program, o *outcome.Outcome) {
 			if loses(p) {
 				o.Set(lost, 3)
 			}
 		})
-		c.regressions = []known.Regression{r}
+		c.regressions = []accepted.Regression{r}
 		return c.judge(drawn)
 	}
 
@@ -183,7 +183,7 @@ func TestAnOpenRegressionHidesNoOther(t *testing.T) {
 func TestACrashDoesNotMendAnOpenRegression(t *testing.T) {
 	countOpen := func(change func(program, *outcome.Outcome)) int {
 		c := compare(t, change)
-		c.regressions = []known.Regression{{Release: "v2", Area: "producer", Seed: 1, Measure: lost.Name}}
+		c.regressions = []accepted.Regression{{Release: "v2", Area: "producer", Seed: 1, Measure: lost.Name}}
 		open, err := checkOpenRegressions(t.Context(), c.sides, "producer")
 		require.NoError(t, err)
 		return open

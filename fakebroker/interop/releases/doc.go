@@ -26,7 +26,7 @@
 // happen at other moments in each run. A seed is left out if the release itself gets most of it wrong.
 //
 // The program then removes all choices that the flag does not need, and prints the rest in words. Someone must read
-// that. A seed that the list in package known explains gets only one line. The exit status is 1 if a seed is flagged,
+// that. A seed that the list in package accepted explains gets only one line. The exit status is 1 if a seed is flagged,
 // or an open regression of that list still shows.
 //
 // Regressions that need a rare mix of choices take thousands of seeds. Nothing here covers the command, the broker,

@@ -4,8 +4,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
 )
 
@@ -51,7 +51,7 @@ func (c *comparison) judge(s scenario.Scenario) result {
 // unexplained is worse, without the measures that a price explains. It also returns the names of those prices.
 func (c *comparison) unexplained(release *side, s scenario.Scenario, runs int, among []string) (measures, prices []string) {
 	for _, measure := range c.worse(release, s, runs, among) {
-		i := slices.IndexFunc(c.prices, func(p known.Price) bool { return c.explains(p, release, s, measure) })
+		i := slices.IndexFunc(c.prices, func(p accepted.Price) bool { return c.explains(p, release, s, measure) })
 		if i < 0 {
 			measures = append(measures, measure)
 		} else if !slices.Contains(prices, c.prices[i].Name) {
@@ -62,7 +62,7 @@ func (c *comparison) unexplained(release *side, s scenario.Scenario, runs int, a
 }
 
 // explains reports whether a price is the reason that a measure is worse: its remedy must cure that in two runs.
-func (c *comparison) explains(price known.Price, release *side, s scenario.Scenario, measure string) bool {
+func (c *comparison) explains(price accepted.Price, release *side, s scenario.Scenario, measure string) bool {
 	if !price.Covers(release.name, s.Area, measure) {
 		return false
 	}

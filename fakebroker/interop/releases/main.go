@@ -29,7 +29,7 @@ var (
 )
 
 // errFlagged says that the comparison is complete, and has printed seeds that someone must read.
-var errFlagged = errors.New("some programs work worse; add each new cause to fakebroker/interop/releases/internal/known/list.go")
+var errFlagged = errors.New("some programs work worse; add each new cause to fakebroker/interop/releases/internal/accepted/list.go")
 
 func main() {
 	flag.Parse()

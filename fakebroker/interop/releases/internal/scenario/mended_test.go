@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/known"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 )
 
 func TestMendedRegressionsStayMended(t *testing.T) {
@@ -15,7 +15,7 @@ func TestMendedRegressionsStayMended(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, r := range known.Regressions {
+	for _, r := range accepted.Regressions {
 		if !r.Mended {
 			continue
 		}

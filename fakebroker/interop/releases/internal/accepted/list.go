@@ -1,4 +1,4 @@
-package known
+package accepted
 
 // Regressions has the open ones by area, and then the mended ones.
 var Regressions = []Regression{{

@@ -1,11 +1,11 @@
-// Package known lists the known differences from the releases, by cause. Each is a regression or an accepted price.
+// Package accepted lists the known differences from the releases, by cause. Each is a regression or an accepted price.
 //
 // The comparison runs the scenario of each open regression, and says whether it still shows. When it is mended, set
 // Mended. From then on, the tests of package scenario hold its measure at AtMost, without a release or git.
 //
 // A price is a change that users must know of, and has a row in upgrading.md. Accept one only if no lost, wrong or
 // failed record is part of it. The comparison prints one line for a seed that a price explains, and does not flag it.
-package known
+package accepted
 
 import "slices"
 
