@@ -4,7 +4,7 @@ package idle
 import "github.com/ottla-kafka/ottla/fakebroker"
 
 // Cheaply has settings that clients cannot see, and that spare CPU in a cluster with little traffic. It is a copy of
-// days.IdleCheaply, because the scenarios run with the broker of v0.2.0, which lacks that package.
+// days.IdleCheaply, so that a seed's cluster does not change with the release that lends its broker.
 var Cheaply = fakebroker.Properties(map[string]string{
 	"offsets.topic.num.partitions":                  "1",
 	"transaction.state.log.num.partitions":          "1",

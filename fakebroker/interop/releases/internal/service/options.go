@@ -17,12 +17,6 @@ type version struct {
 	firstTopicOnly bool
 }
 
-// Options that the oldest release lacks. They are nil there.
-var (
-	deadLettersPerMinute     func(int) consumer.RunOption
-	pipeDeadLettersPerMinute func(int) txn.PipeOption
-)
-
 // options draws the options of one part of the service. Each is set with some probability.
 type options[O any] struct {
 	list    []O
@@ -62,6 +56,7 @@ func (o *options[O]) span(name string, p float64, option func(time.Duration) O, 
 	}
 }
 
+// count draws an option with a number. The option is nil in a release that lacks it.
 func (o *options[O]) count(name string, p float64, option func(int) O, low, high int) {
 	n := draw.MaybeCount(o.choice(name), p, 0, low, high)
 	if n == 0 {
@@ -146,7 +141,7 @@ func (p *pod) consumerOptions() []consumer.Option {
 
 func (p *pod) runOptions() []consumer.RunOption {
 	o := optionsOf[consumer.RunOption](p.version, "handler")
-	o.count("DeadLettersPerMinute", 0.1, deadLettersPerMinute, 5, 100)
+	o.count("DeadLettersPerMinute", 0.1, consumer.DeadLettersPerMinute, 5, 100)
 	o.count("Concurrency", 0.4, consumer.Concurrency, 1, 128)
 	//lint:ignore SA1019 released programs use it
 	o.count("OutageAfter", 0.25, consumer.OutageAfter, 3, 30)
@@ -175,7 +170,7 @@ func (p *pod) runOptions() []consumer.RunOption {
 
 func (p *pod) pipeOptions() []txn.PipeOption {
 	o := optionsOf(p.version, "handler", txn.DeadLetter(deadLetterTopic))
-	o.count("DeadLettersPerMinute", 0.1, pipeDeadLettersPerMinute, 5, 100)
+	o.count("DeadLettersPerMinute", 0.1, txn.DeadLettersPerMinute, 5, 100)
 	//lint:ignore SA1019 released programs use it
 	o.count("OutageAfter", 0.25, txn.OutageAfter, 3, 30)
 	o.span("CommitEvery", 0.3, txn.CommitEvery, 20*time.Millisecond, 5*time.Second)

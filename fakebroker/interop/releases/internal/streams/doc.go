@@ -11,5 +11,5 @@
 // not be exact, because its errors count against both versions. Two checks need no model of the order: a derived table
 // must fit its parents (derived.go), and only the bad record may be missing after a skip (skip.go).
 //
-// The package must compile with the last two releases. Newer API is set in a file such as since_v030.go.
+// The package must compile with the last two releases. The comment of the program releases says how to use newer API.
 package streams

@@ -6,15 +6,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/stream"
-)
-
-// These are nil in a release that lacks them.
-var (
-	grace    func(time.Duration) stream.Option
-	anyOrder func(*table) *table
 )
 
 // options are those of one version of the application. The zero value has all defaults.
@@ -36,7 +29,6 @@ func drawOptions() options {
 		arrival:     draw.Chance("arrival-order", 0.07),
 		fromValue:   draw.Chance("event-time", 0.2),
 	}
-	o.require()
 	if o != (options{}) {
 		draw.Say("The application has %v.", o)
 	}
@@ -57,15 +49,7 @@ func (o options) drawChange(name string) options {
 	case "grace":
 		o.grace += 500 * time.Millisecond
 	}
-	o.require()
 	return o
-}
-
-// require ends the process if this release lacks an option.
-func (o options) require() {
-	if o.grace > 0 && grace == nil {
-		outcome.Lacks("stream.Grace")
-	}
 }
 
 // list returns the options of an instance, and their names.
@@ -84,7 +68,7 @@ func (o options) list(instance int) (list []stream.Option, names []string) {
 		use(stream.MaxAhead(o.maxAhead), "MaxAhead(%v)", o.maxAhead)
 	}
 	if o.grace > 0 {
-		use(grace(o.grace), "Grace(%v)", o.grace)
+		use(stream.Grace(o.grace), "Grace(%v)", o.grace)
 	}
 	if o.warm {
 		use(stream.Warm(), "Warm")

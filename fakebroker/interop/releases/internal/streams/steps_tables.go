@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
-	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
@@ -117,9 +116,6 @@ func (s step) regroup(f flow) flow {
 	f.partitions = 0
 
 	into := draw.Pick(s.choice("into"), "sum", "sum", "list", "list", "sum-in-any-order")
-	if into == "sum-in-any-order" && anyOrder == nil {
-		outcome.Lacks("Table.AnyOrder")
-	}
 	text := fmt.Sprintf("Regroup(by %s into a %s)", by, into)
 	return f.thenTable(name, text, model(f.rows), func(_ *stream.App, n node) *table {
 		if into == "list" {
@@ -129,7 +125,7 @@ func (s step) regroup(f flow) flow {
 		minus := func(a, v value) value { return total(by.of(v), a.N-1, a.Sum-v.Sum) }
 		sums := stream.Regroup(n.table, name, by.of, plus, minus)
 		if into == "sum-in-any-order" {
-			return anyOrder(sums)
+			return sums.AnyOrder()
 		}
 		return sums
 	})
