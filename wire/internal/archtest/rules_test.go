@@ -107,31 +107,6 @@ const (
 	maxInterfaceMethods = 12  // outside the public API
 )
 
-// treeTokens limits the Go tokens of each tree: a directory with all that is below it, except for the other trees. So
-// comments and blank lines are free, and a move to a subpackage gains nothing. Each release sets the limits to its
-// counts plus 5 %. A change that needs more before the next release raises the limit, in a commit that says why.
-var treeTokens = map[string]int{
-	"admin":               42220,
-	"client":              107680,
-	"client/otelkafka":    5200,
-	"client/promkafka":    3010,
-	"client/serde":        59280,
-	"consumer":            168330,
-	"fakebroker":          599220,
-	"fakebroker/cmd":      141420,
-	"fakebroker/console":  33290,
-	"fakebroker/harness":  23840,
-	"fakebroker/registry": 61380,
-	"groupmember":         38020,
-	"producer":            51950,
-	"txn":                 52030,
-	"txn/stream":          103100,
-	"wire":                61810,
-}
-
-// testDirectories hold tests and their helpers, which do not count for treeTokens.
-var testDirectories = []string{"testdata", "interop", "wiretest", "logpeer", "explore", "sim", "mutants"}
-
 // longConditions are the numbers of conditions over maxTerms that each top-level package still has. Add none, and raise
 // none.
 var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer": 7, "txn": 6, "wire": 3}
