@@ -4,12 +4,11 @@
 // # Guides and references
 //
 // The index, client/docs/README.md, lists each page once. A page under its heading "Look up" is a reference, which has
-// tables and at most 1,200 words. Every other page is a guide, which has the common case and at most 900 words. All
-// guides together have under 20,000. Tables count as words, and code blocks do not. A line of prose has at most 120
-// characters.
+// tables. Every other page is a guide, which has the common case. A line of prose has at most 120 characters. Only the
+// README has a limit on its words, which is 750.
 //
-// To meet a limit, choose what to say. The exact contract belongs into go doc, and a case that needs two faults at once
-// into its test. A bug fix adds no sentence to a guide.
+// To shorten a page, drop a case, and keep the nouns. The exact contract belongs into go doc, and a case that needs two
+// faults at once into its test. A bug fix adds no sentence to a guide.
 //
 // # Go blocks
 //

@@ -2,7 +2,6 @@ package manual
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -13,11 +12,8 @@ import (
 )
 
 const (
-	guideWords     = 900
-	referenceWords = 1200
-	allGuidesWords = 20_000
-	readmeWords    = 750
-	lineLength     = 120
+	readmeWords = 750
+	lineLength  = 120
 )
 
 // countWords counts what a reader reads: the words of tables too, but not the targets of links.
@@ -31,26 +27,9 @@ func countWords(prose string) (n int) {
 	return n
 }
 
-func TestPagesHaveFewWords(t *testing.T) {
+func TestTheREADMEHasFewWords(t *testing.T) {
 	require.Equal(t, 7, countWords("## A [short link](to/a.md#page)\n\n| one | `two` |\n|---|---|\n|3|-|\n- four"))
 
-	index := readPage(t, indexPage)
-	_, lookUp, found := strings.Cut(index.prose, "\n## Look up\n")
-	require.True(t, found)
-	references := append(linked(index, lookUp), indexPage)
-
-	guides := 0
-	for _, p := range manual(t) {
-		n := countWords(p.prose)
-		if slices.Contains(references, p.name) {
-			assert.LessOrEqual(t, n, referenceWords, "the words of the reference %s", p.name)
-			continue
-		}
-		assert.LessOrEqual(t, n, guideWords, "the words of the guide %s", p.name)
-		guides += n
-	}
-	t.Log(guides, "words in guides")
-	assert.Less(t, guides, allGuidesWords, "the words of all guides")
 	assert.LessOrEqual(t, countWords(readPage(t, "README.md").prose), readmeWords, "the words of the README")
 }
 
