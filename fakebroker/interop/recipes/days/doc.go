@@ -1,4 +1,4 @@
-// Package days runs services with franz-go through harness.EveryDay.
+// Package days is empty, and stays because its path is released.
 //
-// The tests need the overlay of 'ottla test', and are skipped without it. fakebroker/docs/other-clients.md explains that.
+// Deprecated: Package zoo has the services with franz-go that run through harness.EveryDay.
 package days
