@@ -12,7 +12,7 @@ import (
 )
 
 func TestMutexesUnderSeeds(t *testing.T) {
-	seedCount(t)
+	chosenSeeds(t)
 	tests := build(t, "./testdata/mutexes", "")
 	require.NotEmpty(t, tests)
 	// Under seed 9, chance hardly ever makes a goroutine let others go first.
@@ -23,7 +23,7 @@ func TestMutexesUnderSeeds(t *testing.T) {
 }
 
 func TestMutexesInAPlainGoTest(t *testing.T) {
-	seedCount(t)
+	chosenSeeds(t)
 	tools, err := PrepareMutexes(t.Context(), ".", cacheDir(t))
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "overlay.json")

@@ -44,7 +44,7 @@ func TestSameSeedSameRunOnABusyMachine(t *testing.T) {
 
 // The groups and transactions of other Go clients pass a failover under each seed, and repeat.
 func TestOtherClients(t *testing.T) {
-	seedCount(t)
+	chosenSeeds(t)
 	t.Chdir("../../../interop")
 	tests := build(t, "./recipes/failover", "")
 	require.Len(t, tests, 5)
@@ -53,13 +53,14 @@ func TestOtherClients(t *testing.T) {
 	}
 }
 
-// seedCount skips the test unless OTTLA_EFFORT asks for seeds.
-func seedCount(t *testing.T) int {
-	count := wiretest.Amount(t, 0)
-	if count == 0 {
+// chosenSeeds skips the test unless OTTLA_EFFORT asks for seeds. Those of 'ottla test' count from 1, so each is one
+// higher than in the variable.
+func chosenSeeds(t *testing.T) (first, last uint64) {
+	seeds := wiretest.Seeds(t, 0)
+	if len(seeds) == 0 {
 		t.Skip("OTTLA_EFFORT=20 runs it with 20 seeds. It compiles the standard library, about a minute the first time")
 	}
-	return count
+	return seeds[0] + 1, seeds[len(seeds)-1] + 1
 }
 
 func cacheDir(t *testing.T) string {
@@ -81,7 +82,7 @@ func build(t *testing.T, dir, pattern string) []Test {
 }
 
 func twice(t *testing.T, dir, test string) {
-	seedCount(t)
+	chosenSeeds(t)
 	tests := build(t, dir, "^"+test+"$")
 	require.Len(t, tests, 1)
 	repeats(t, tests[0])
@@ -89,7 +90,8 @@ func twice(t *testing.T, dir, test string) {
 
 // repeats runs each seed in two environments, as a CI job and the developer who looks into its failure do.
 func repeats(t *testing.T, test Test) {
-	replays, tests := seedCount(t), []Test{test}
+	from, to := chosenSeeds(t)
+	replays, tests := int(to-from+1), []Test{test}
 	first, stories, differ := map[uint64]Result{}, map[string]uint64{}, []uint64{}
 	for pass := range 2 {
 		for i := range 100 * pass { // they take memory, so all that follows has other addresses
@@ -97,7 +99,7 @@ func repeats(t *testing.T, test Test) {
 		}
 		tests[0].Package.Args = append(tests[0].Package.Args, fmt.Sprintf("-test.timeout=%dm", 20*pass))
 		tests[0].MutexWait = time.Duration(pass) * time.Millisecond
-		err := Explore(t.Context(), tests, 1, uint64(replays), runtime.NumCPU(), func(r Run) bool {
+		err := Explore(t.Context(), tests, from, to, runtime.NumCPU(), func(r Run) bool {
 			require.True(t, r.Bubble)
 			if pass == 0 {
 				assert.False(t, r.Failed, "seed %d of %s fails", r.Seed, test.Name)
