@@ -23,7 +23,7 @@ type flood struct {
 	limit int
 }
 
-// floodLimit returns the memory limit. A number in OTTLA_EFFORT sets it in MB, as the stage memory does.
+// floodLimit returns the memory limit. A number in OTTLA_EFFORT sets it in MB, as the part memory does.
 func floodLimit(t *testing.T) int { return wiretest.Amount(t, 1) * 1_000_000 }
 
 func withFlood(t *testing.T, name string, configs map[string]string, test func(*flood)) {

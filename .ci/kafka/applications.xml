@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What the stage applications runs on the broker: Kafka Connect with its file connectors, MirrorMaker 2, and Spring Kafka. -->
+<!-- What the part applications runs on the broker: Kafka Connect with its file connectors, MirrorMaker 2, and Spring Kafka. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla</groupId>

@@ -42,16 +42,24 @@ const (
 	example = "package main\nimport \"os\"\nfunc main() { os.Stdout.WriteString(\"duplicates 0 · lost 0\\n\") }\n"
 )
 
-// project returns a directory with .ci/run, a README, the example and these files.
-func project(t *testing.T, files map[string]string) string {
+func read(t *testing.T, name string) string {
 	t.Helper()
-	script, err := os.ReadFile("../run")
+	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return string(text)
+}
+
+// project returns a directory with .ci/run, a README, the example and these files.
+func project(t *testing.T, files map[string]string) string {
+	t.Helper()
 	root := t.TempDir()
+	if err := os.CopyFS(filepath.Join(root, ".ci/stages"), os.DirFS("../stages")); err != nil {
+		t.Fatal(err)
+	}
 	base := map[string]string{
-		".ci/run":                   string(script),
+		".ci/run":                   read(t, "../run"),
 		".ci/install":               "echo OTTLA_NOTHING=needed",
 		"README.md":                 readme,
 		"go.mod":                    "module m\n\ngo 1.26.0\n",
@@ -82,7 +90,7 @@ func run(root string, stages ...string) (string, bool) {
 
 func TestFreshAlwaysStartsWithAnEmptyModuleCache(t *testing.T) {
 	root := project(t, map[string]string{"m_test.go": stranger})
-	times := regexp.MustCompile(`stage +wall s +CPU s\nfresh +\d+ +\d+\n`)
+	times := regexp.MustCompile(`part +wall s +CPU s\ntest/fresh +\d+ +\d+\n`)
 	for range 2 {
 		if out, green := run(root, "fresh"); !green || strings.Contains(out, "(cached)") || !times.MatchString(out) {
 			t.Fatalf("not green, not run, or no times:\n%s", out)
@@ -93,41 +101,18 @@ func TestFreshAlwaysStartsWithAnEmptyModuleCache(t *testing.T) {
 func TestFailuresEndTheRun(t *testing.T) {
 	for _, c := range []struct{ name, stage, file, text, want string }{
 		{"a flaky test", "fresh", "m_test.go", flaky, "bad luck"},
-		{"a flaky interop test", "interop", "fakebroker/interop/m_test.go", flaky, "bad luck"},
+		{"a flaky interop test", "interop/interop", "fakebroker/interop/m_test.go", flaky, "bad luck"},
 		{"another command", "fresh", "README.md", "$ go run ./examples/eos\n$ make\n", "lacks the command: go test"},
-		{"a loss", "fresh", "examples/eos/main.go", strings.Replace(example, "lost 0", "lost 1", 1), "fresh failed"},
-		{"a signal", "installing", ".ci/installing", "kill $PPID", "stage installing failed"},
-		{"an unknown stage", "frsh", "empty", "", "no stage frsh; there are: alerts applications"},
+		{"a loss", "fresh", "examples/eos/main.go", strings.Replace(example, "lost 0", "lost 1", 1), "failed: test/fresh"},
+		{"a signal", "installing", ".ci/installing", "kill $PPID", "failed: check/installing"},
+		{"an unknown stage", "frsh", "empty", "", "no stage or part frsh. The stages and their parts are:\n  check "},
+		{"a part of another stage", "deep/vet", "empty", "", "no stage or part deep/vet"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, green := run(project(t, map[string]string{c.file: c.text}), c.stage)
-			if green || strings.Contains(out, "all stages green") || !strings.Contains(out, c.want) {
+			if green || strings.Contains(out, "all green") || !strings.Contains(out, c.want) {
 				t.Errorf("green, or without %q:\n%s", c.want, out)
 			}
 		})
-	}
-}
-
-// The stages are replaced by stubs, because the real ones need the whole repository.
-func TestTheDefaultRunEndsWithItsBackground(t *testing.T) {
-	script, err := os.ReadFile("../run")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const last = "\n# measure sets cpu"
-	const stubs = `
-for name in $(compgen -A function stage_); do eval "$name() { echo ran $name; [ $name != stage_$FAILING ]; }"; done`
-	root := project(t, map[string]string{".ci/run": strings.Replace(string(script), last, stubs+last, 1)})
-
-	for failing, want := range map[string]string{
-		"":            `(?s)ran stage_interop.*ran stage_installing.*ran stage_race-sample.*green: fresh .* installing race-sample`,
-		"installing":  `(?s)stage installing failed.*stage background failed`,
-		"race-sample": `(?s)stage race-sample failed.*stage background failed`,
-		"vet":         `stage vet failed`,
-	} {
-		t.Setenv("FAILING", failing)
-		if out, green := run(root); green != (failing == "") || !regexp.MustCompile(want).MatchString(out) {
-			t.Errorf("failing %q: green is %v, or the output lacks %s:\n%s", failing, green, want, out)
-		}
 	}
 }

@@ -7,25 +7,25 @@ on:
 permissions:
   contents: read
 jobs:
+  # Each workflow names the version of its image, because a new one renames packages and brings other versions of tools.
   # Go is the latest patch of the release that go.mod names. With go-version-file it would be 1.26.0, without any fix.
-  # Together with interop, these are the default stages of .ci/run, but with race in place of its sample.
   linux:
-    name: ${{ matrix.stages }}
-    runs-on: ubuntu-latest
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-24.04
     timeout-minutes: 60 # the stages have limits of their own, which say what hangs
     strategy:
       fail-fast: false
       matrix:
-        stages: [fresh explore replay mutants, format vet lint compat, modules installing, wine, race]
+        stage: [check, test, race]
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
       - uses: actions/setup-go@v6
         with: { go-version: 1.26.x, cache: false } # the jobs would share one key, but build different things
-      - run: bash .ci/run ${{ matrix.stages }}
+      - run: bash .ci/run ${{ matrix.stage }}
 
   interop:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
@@ -48,7 +48,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [windows-latest, macos-latest]
+        os: [windows-2025, macos-15]
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }

@@ -6,35 +6,18 @@ on:
 permissions:
   contents: read
 jobs:
-  # The stages that .ci/run runs only by name.
-  stage:
-    name: ${{ matrix.stage }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 350 # GitHub ends a job after 360
-    strategy:
-      fail-fast: false
-      matrix:
-        stage: [full, interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, crowds, bank, cluster, memory, schemas, hosts, mixed, logins, journal, streams, old, queues, control, languages, console, dev, bench, build-cost, applications, image, clients, known-bugs, days, alerts]
+  deep:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
-        with: { persist-credentials: false, fetch-depth: 0 } # some stages compare with the last release
+        with: { persist-credentials: false }
       - uses: actions/setup-go@v6
         with: { go-version: 1.26.x }
-      - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: '17' }
-      - run: bash .ci/run ${{ matrix.stage }}
-        env:
-          OTTLA_CHROMIUM: google-chrome # the runner has it
-          COUNT: 3 # for flaky, so that it ends within the limit
-      - uses: actions/upload-artifact@v7
-        if: always() && matrix.stage == 'console'
-        with: { name: console-pictures, path: fakebroker/interop/console/pictures }
-      - uses: actions/upload-artifact@v7
-        if: always() && matrix.stage == 'bench'
-        with: { name: bench-results, path: fakebroker/interop/bench/results }
+      - run: bash .ci/run deep
 
   govulncheck:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6

@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// The stage alerts of .ci/run tests both files with Prometheus.
+// The part alerts of .ci/run tests both files with Prometheus.
 func TestRulesAndDashboardNameMetricsThatExist(t *testing.T) {
 	described := make(chan *prometheus.Desc, 1000)
 	promkafka.NewCollector(connect(t, fakebroker.Start(t))).Describe(described)

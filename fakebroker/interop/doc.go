@@ -12,7 +12,7 @@
 //
 // and run as  eval "$(bash .ci/install | sed 's/^/export /')"; cd fakebroker/interop && go test ./...
 //
-// With -short, as in the stage interop, the tests that start Java many times are left out; the stage interop-all runs them.
+// With -short, as in the stage interop, the tests that start Java many times are left out; the part interop-all runs them.
 // Apache Kafka's broker applies a change some time after its controller has acknowledged it, so a plug-in holds requests
 // until then: see caught_up_test.go.
 //

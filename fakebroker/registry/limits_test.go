@@ -111,7 +111,7 @@ func checkLimits(t *testing.T) {
 
 func TestTheLargestSchemaAndRequestAreTaken(t *testing.T) {
 	if !wiretest.Effort(t, false, true) {
-		t.Skip("too large for the quick run; the stage full sets OTTLA_EFFORT=full")
+		t.Skip("too large for the quick run; the part full sets OTTLA_EFFORT=full")
 	}
 	r := registry.Start(t, fakebroker.Start(t, cheap))
 	// Blanks are not stored, so the limit of the topic's records does not apply.

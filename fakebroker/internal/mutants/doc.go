@@ -15,8 +15,8 @@
 //	cd "$(go run ./fakebroker/internal/mutants/overlay -copy)"
 //	go run ./fakebroker/cmd/ottla test --seed 1 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"
 //
-// Tests that look for mutants have "Mutants" in their names and call SkipWithoutOverlay. The stage mutants of .ci/run
-// finds them by these two marks, and runs each mutant from a seed that is known to find it. The stage bank searches 500
+// Tests that look for mutants have "Mutants" in their names and call SkipWithoutOverlay. The part mutants of .ci/run
+// finds them by these two marks, and runs each mutant from a seed that is known to find it. The part bank searches 500
 // seeds.
 //
 // # Keeping the table

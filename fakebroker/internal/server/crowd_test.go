@@ -25,7 +25,7 @@ import (
 
 // Clients use every API at once, while connections are closed, fault rules fire, coordinators reload and retention
 // runs. Every request must get a decodable response or a closed connection, and the broker must stop cleanly. The test
-// is meant for the race detector, and for goroutines that stall at random (.ci/chaos).
+// is meant for the race detector.
 func TestACrowdOfClientsOverTopicsThatComeAndGo(t *testing.T) {
 	properties := oneReplica("3")
 	properties["offsets.topic.num.partitions"], properties["offsets.topic.replication.factor"] = "3", "1"

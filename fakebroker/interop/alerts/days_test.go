@@ -29,7 +29,7 @@ type recordedDay struct {
 }
 
 // recordDays runs the days of a program in a child process, and ignores its exit status. The table also asks its own
-// questions, which are for the stage days. A scrape changes the order of goroutines, and with it some of the answers.
+// questions, which are for the part days. A scrape changes the order of goroutines, and with it some of the answers.
 func recordDays(t *testing.T, program string) (all []recordedDay) {
 	file := filepath.Join(t.TempDir(), "days.json")
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^TestRecord$/^"+program+"$", "-test.cpu", "1",

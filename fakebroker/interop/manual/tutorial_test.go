@@ -112,7 +112,7 @@ func startCluster(t *testing.T, s step) ports {
 }
 
 // newModule returns a directory with the module shop. It has the requirements of this module, so that it compiles
-// nothing again. The stage installing of .ci/run tests 'go get'.
+// nothing again. The part installing of .ci/run tests 'go get'.
 func newModule(t *testing.T) string {
 	top, err := filepath.Abs(root)
 	require.NoError(t, err)

@@ -1,5 +1,5 @@
 // Command record makes the test data that comes from Apache Kafka, and reports how that Kafka differs from our schemas
-// and tables. The stage record of .ci/run fetches the jars and runs it. README.md describes the recorders.
+// and tables. The tool record of .ci/run fetches the jars and runs it. README.md describes the recorders.
 //
 //	go run -C fakebroker/interop ./record -libs DIR [-seed N] [-only messages,tables] [-port N]
 //

@@ -4,7 +4,7 @@
 // must fail on the days that its row names, with a report that points at the cause.
 //
 // A plain run is a sample: the services with Ottla's client, each on one or two days. The other clients need the overlay.
-// The stage days of .ci/run runs everything:
+// OTTLA_EFFORT=full .ci/run days runs everything:
 //
 //	ottla test --write-overlay overlay.json
 //	OTTLA_EFFORT=full go test -overlay overlay.json -timeout 1h -v ./zoo

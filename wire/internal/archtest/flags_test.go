@@ -45,7 +45,7 @@ func isPackageFlag(x ast.Expr) bool {
 	return ok && id.Name == "flag"
 }
 
-// The stage full of .ci/run finds its tests by their calls of wiretest.Effort. It would miss a test that reads
+// The part full of .ci/run finds its tests by their calls of wiretest.Effort. It would miss a test that reads
 // the variable itself.
 func TestOnlyWiretestReadsTheEffort(t *testing.T) {
 	const name = `"OTTLA_` + `EFFORT"`

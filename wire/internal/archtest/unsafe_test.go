@@ -19,8 +19,8 @@ var runtimeEdits = []string{"fakebroker/internal/replay/_std", "fakebroker/inter
 func TestUnsafeIsLeftOutWithPurego(t *testing.T) {
 	script, err := os.ReadFile(filepath.Join(root(t), ".ci", "run"))
 	require.NoError(t, err)
-	_, stage, _ := strings.Cut(string(script), "\nstage_purego() {")
-	stage, _, _ = strings.Cut(stage, "\n}\n")
+	_, part, _ := strings.Cut(string(script), "\npart_purego() {")
+	part, _, _ = strings.Cut(part, "\n}\n")
 	users := 0
 	for _, file := range handWritten(t) {
 		if !file.imports("unsafe") || within(file.dir, runtimeEdits) {
@@ -28,7 +28,7 @@ func TestUnsafeIsLeftOutWithPurego(t *testing.T) {
 		}
 		users++
 		assert.True(t, leftOutWithPurego(file.syntax), "%s needs //go:build !purego, and a plain form", file.path)
-		assert.Contains(t, strings.Fields(stage), "./"+file.dir, "the stage purego of .ci/run must test it")
+		assert.Contains(t, strings.Fields(part), "./"+file.dir, ".ci/run test/purego must test it")
 	}
 	require.NotZero(t, users)
 }

@@ -1,6 +1,6 @@
 // Package oracle provides expected values from Apache Kafka to the tests of wire.
 //
-// The data is in testdata, in the directories wire, batches, hashing and tables. The stage record of .ci/run writes it.
+// The data is in testdata, in the directories wire, batches, hashing and tables. The tool record of .ci/run writes it.
 // It is checked in, so that go test needs nothing else. With the environment variable OTTLA_ORACLE=DIR the same tests
 // read another directory of the same form:
 //

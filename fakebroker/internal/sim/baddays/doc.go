@@ -20,6 +20,6 @@
 // This package's own test is a sample. The whole table is in fakebroker/interop, which has a database for the journal:
 //
 //	go test -tags explore                                               the sample, and the copies of the recipes
-//	.ci/run days                                                        all cells
+//	OTTLA_EFFORT=full .ci/run days                                      all cells
 //	go test -C fakebroker/interop ./days -v -run '/^run$/^blackout$'    one cell, with its log and its answers
 package baddays

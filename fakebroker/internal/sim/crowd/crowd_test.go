@@ -51,7 +51,7 @@ const worldTime = 3 * time.Second
 
 func TestCrowds(t *testing.T) {
 	if *duration == 0 {
-		t.Skip("no seed repeats a crowd, so it runs only with -for, as in the stage crowds")
+		t.Skip("no seed repeats a crowd, so it runs only with -for, as in the part crowds")
 	}
 
 	// With more threads than cores, the operating system stops goroutines between any two instructions.

@@ -140,7 +140,7 @@ func TestProblemsOfASharedTypeAreLimited(t *testing.T) {
 // The reader finds each type only by an alias, so it tries half of its branches on average.
 func TestAComparisonEndsAtItsLimitOfPairs(t *testing.T) {
 	if !wiretest.Effort(t, false, true) {
-		t.Skip("too large for the quick run; the stage full sets OTTLA_EFFORT=full")
+		t.Skip("too large for the quick run; the part full sets OTTLA_EFFORT=full")
 	}
 	union := func(n int, branch string) *Schema {
 		branches := make([]string, n)
