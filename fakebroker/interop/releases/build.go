@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
@@ -24,6 +25,9 @@ const scenarios = "fakebroker/interop/releases"
 
 // judged is all that a side takes from its own tree.
 var judged = []string{"go.mod", "go.sum", "wire", "client", "producer", "groupmember", "admin", "consumer", "txn"}
+
+// mostReleases is the number of releases with which the scenarios must compile.
+const mostReleases = 2
 
 type release struct{ version, commit string }
 
@@ -50,7 +54,7 @@ func openRepository(ctx context.Context) (*repository, error) {
 	for _, row := range releaseRow.FindAllStringSubmatch(string(page), -1) {
 		r.releases = append(r.releases, release{row[1], row[2]})
 	}
-	if len(r.releases) < 2 {
+	if len(r.releases) < mostReleases {
 		return nil, fmt.Errorf("RELEASING.md has %d rows that match %s, and needs two", len(r.releases), releaseRow)
 	}
 	return r, nil
@@ -58,6 +62,14 @@ func openRepository(ctx context.Context) (*repository, error) {
 
 func (r *repository) indexOf(version string) int {
 	return slices.IndexFunc(r.releases, func(x release) bool { return x.version == version })
+}
+
+// choose returns the last count releases, the newest first, and the release whose broker all sides get. That broker
+// does not depend on count, so a seed is the same scenario with one release and with two.
+func (r *repository) choose(count int) (compared []release, broker release) {
+	newestFirst := slices.Clone(r.releases)
+	slices.Reverse(newestFirst)
+	return newestFirst[:count], newestFirst[mostReleases-1]
 }
 
 // files returns the files of a directory, a release or a commit.
@@ -74,32 +86,20 @@ func (r *repository) files(ctx context.Context, name string) (fs.FS, error) {
 	return zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
 }
 
-// buildSides compiles the scenarios for the change and for each release, in the directory scratch.
-func buildSides(ctx context.Context, scratch, versions, change string) (*sides, error) {
+// buildSides compiles the scenarios for the change and for the last count releases, in the directory scratch.
+func buildSides(ctx context.Context, scratch string, count int, change string) (*sides, error) {
 	r, err := openRepository(ctx)
 	if err != nil {
 		return nil, err
 	}
-	lastTwo := r.releases[len(r.releases)-2:]
-	wanted := []string{lastTwo[0].version, lastTwo[1].version}
-	if versions != "" {
-		wanted = strings.Split(versions, ",")
-	}
-	for _, version := range wanted {
-		if !slices.ContainsFunc(lastTwo, func(x release) bool { return x.version == version }) {
-			return nil, fmt.Errorf("-releases has %q: use %s, %s or both", version, lastTwo[0].version, lastTwo[1].version)
-		}
-	}
-	broker, err := r.files(ctx, lastTwo[0].version)
+	compared, older := r.choose(count)
+	broker, err := r.files(ctx, older.version)
 	if err != nil {
 		return nil, err
 	}
 
-	s := &sides{prices: accepted.Prices, regressions: accepted.Regressions}
-	for _, x := range slices.Backward(lastTwo) {
-		if !slices.Contains(wanted, x.version) {
-			continue
-		}
+	s := &sides{prices: accepted.Prices, failures: known.Of(known.Releases)}
+	for _, x := range compared {
 		built, err := r.build(ctx, filepath.Join(scratch, x.version), x.version, broker)
 		if err != nil {
 			return nil, err
@@ -132,7 +132,7 @@ func (r *repository) build(ctx context.Context, dir, name string, broker fs.FS) 
 		return nil, err
 	}
 
-	var tags []string
+	tags := []string{"side"} // it leaves out the tests that need a package of this tree's broker
 	if i := r.indexOf(name); i >= 0 {
 		for _, later := range r.releases[i+1:] {
 			tags = append(tags, "before_"+later.version)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/accepted"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/outcome"
@@ -27,9 +28,12 @@ type sides struct {
 	change   *side
 	releases []*side // the newest first
 
-	prices      []accepted.Price
-	regressions []accepted.Regression
+	prices   []accepted.Price
+	failures []known.Failure
 }
+
+// last returns the last release.
+func (s *sides) last() *side { return s.releases[0] }
 
 // comparison compares one seed. It remembers each run, and the first error: after that, nothing is worse.
 type comparison struct {

@@ -55,6 +55,19 @@ func fake(name string, behave func(program, *outcome.Outcome)) *side {
 
 func healthy(program, *outcome.Outcome) {}
 
+func crashes(_ program, o *outcome.Outcome) {
+	clear(o.Values)
+	o.Set(outcome.Crashed, 1)
+}
+
+func loses(records float64) func(program, *outcome.Outcome) {
+	return func(_ program, o *outcome.Outcome) { o.Set(lost, records) }
+}
+
+func takes(seconds float64) func(program, *outcome.Outcome) {
+	return func(_ program, o *outcome.Outcome) { o.Set(delay, seconds) }
+}
+
 func compare(t *testing.T, change func(program, *outcome.Outcome), releases ...*side) *comparison {
 	if releases == nil {
 		releases = []*side{fake("v2", healthy), fake("v1", healthy)}
@@ -81,7 +94,7 @@ producer seed 1 is worse than with v2
   Made smaller:
     A broker is killed.
     => lost records: 0 with v2, 3 with this tree
-  go run -C fakebroker/interop ./releases -log -area producer -seed 1 -only 'kill=true,records=250' -releases v2
+  go run -C fakebroker/interop ./releases -log -area producer -seed 1 -only 'kill=true,records=250'
 
 `, c.describe(flag))
 }
@@ -110,17 +123,34 @@ func TestWhatIsNotFlagged(t *testing.T) {
 	}
 }
 
-func TestEachReleaseJudges(t *testing.T) {
-	loses := func(_ program, o *outcome.Outcome) { o.Set(lost, 3) }
-	c := compare(t, loses, fake("v2", loses), fake("v1", healthy))
-	assert.Equal(t, "v1", c.judge(drawn).flag.release.name)
+func TestOnlyTheLastReleaseFlags(t *testing.T) {
+	c := compare(t, loses(3), fake("v2", healthy), fake("v1", loses(3)))
+	assert.Equal(t, "v2", c.judge(drawn).flag.release.name)
+
+	c = compare(t, loses(3), fake("v2", loses(3)), fake("v1", healthy))
+	r := c.judge(drawn)
+	assert.Nil(t, r.flag)
+	require.NotNil(t, r.older)
+	assert.Equal(t, "v1", r.older.release.name)
+	for run := range c.runs {
+		assert.Equal(t, drawn, run.scenario, "it is not made smaller")
+	}
+}
+
+func TestTheBrokerIsTheSameWithOneReleaseAndWithTwo(t *testing.T) {
+	v1, v2, v3 := release{version: "v1"}, release{version: "v2"}, release{version: "v3"}
+	r := repository{releases: []release{v1, v2, v3}}
+
+	compared, broker := r.choose(*releases)
+	assert.Equal(t, []release{v3}, compared, "the default")
+	assert.Equal(t, v2, broker)
+	compared, broker = r.choose(2)
+	assert.Equal(t, []release{v3, v2}, compared)
+	assert.Equal(t, v2, broker)
 }
 
 func TestACrashIsFlagged(t *testing.T) {
-	c := compare(t, func(_ program, o *outcome.Outcome) {
-		clear(o.Values)
-		o.Set(outcome.Crashed, 1)
-	})
+	c := compare(t, crashes)
 	assert.Equal(t, []string{"crashes"}, c.judge(drawn).flag.measures)
 }
 
@@ -162,39 +192,23 @@ func TestAPriceExplainsOnlyWhatItsRemedyCures(t *testing.T) {
 	assert.NotNil(t, judge(price, curable(delay)).flag, "v2 has that price too")
 }
 
-func TestAnOpenRegressionHidesNoOther(t *testing.T) {
-	frequent := accepted.Regression{Cause: "a kill loses", Release: "v2", Area: "producer", Needs: "kill=*"}
-	judge := func(r accepted.Regression, loses func(program) bool) result {
-		c := compare(t, func(p program, o *outcome.Outcome) {
-			if loses(p) {
-				o.Set(lost, 3)
-			}
-		})
-		c.regressions = []accepted.Regression{r}
-		return c.judge(drawn)
-	}
-
-	assert.Equal(t, result{open: []string{"a kill loses"}}, judge(frequent, func(p program) bool { return p.kill }))
-	assert.Equal(t, "slow=true", judge(frequent, func(p program) bool { return p.kill || p.slow }).flag.small.Only)
-	frequent.Mended = true
-	assert.Equal(t, "kill=true", judge(frequent, func(p program) bool { return p.kill }).flag.small.Only)
+// slower is a price that excuses ten times the delay of a release, and five seconds more.
+var slower = accepted.Price{
+	Name: "slower", Release: "v2", Areas: []string{"producer"}, Measures: []string{delay.Name},
+	MostTimes: 10, MostAdded: 5,
 }
 
-func TestACrashDoesNotMendAnOpenRegression(t *testing.T) {
-	countOpen := func(change func(program, *outcome.Outcome)) int {
-		c := compare(t, change)
-		c.regressions = []accepted.Regression{{Release: "v2", Area: "producer", Seed: 1, Measure: lost.Name}}
-		open, err := checkOpenRegressions(t.Context(), c.sides, "producer")
-		require.NoError(t, err)
-		return open
+func TestTheBoundOfAPriceGrowsWithTheValueOfTheRelease(t *testing.T) {
+	isFlagged := func(before, now float64) bool {
+		c := compare(t, takes(now), fake("v2", takes(before)))
+		c.prices = []accepted.Price{slower}
+		return c.judge(drawn).flag != nil
 	}
 
-	assert.Equal(t, 0, countOpen(healthy))
-	assert.Equal(t, 1, countOpen(func(_ program, o *outcome.Outcome) { o.Set(lost, 3) }))
-	assert.Equal(t, 1, countOpen(func(_ program, o *outcome.Outcome) {
-		clear(o.Values)
-		o.Set(outcome.Crashed, 1)
-	}))
+	assert.False(t, isFlagged(1, 15))
+	assert.True(t, isFlagged(1, 16))
+	assert.False(t, isFlagged(100, 1005))
+	assert.True(t, isFlagged(100, 1006))
 }
 
 func TestARunThatCannotStartIsAnError(t *testing.T) {

@@ -1,10 +1,11 @@
-// Releases finds the programs that work worse with this tree than with the last two releases. It is the stage
-// releases of .ci/run, and needs the git history.
+// Releases finds the programs that work worse with this tree than with the last release. It is the part releases of
+// .ci/run, and needs the git history.
 //
 //	go run ./releases                                        1,000 seeds of each area
+//	go run ./releases -releases 2                            also with the release before the last
 //	go run ./releases -area producer -first 5001 -seeds 200
 //	go run ./releases -area producer -seed 17 -log           one scenario, with the log of each side
-//	go run ./releases -releases v0.3.0 -change v0.3.0        the false alarms
+//	go run ./releases -change v0.4.0                         the false alarms, if that is the last release
 //
 // # Scenarios
 //
@@ -17,17 +18,29 @@
 //	streams   applications of txn/stream                                internal/streams
 //
 // The scenarios are compiled once for each side, with that side's SDK and wire. All sides get the broker and the
-// schema registry of the older release, so a flag is about the SDK. Scenarios may therefore use only that release's
-// API. A file with the build constraint !before_VERSION adds newer options.
+// schema registry of the release before the last, also if only the last is compared. So a flag is about the SDK.
+//
+// Scenarios may therefore use only the API of that older release. To draw a newer option, keep it in a variable, and
+// set that in a file with the build constraint !before_VERSION. Call outcome.Lacks if it is drawn and nil.
 //
 // # Flags
 //
-// A seed is flagged if one measure is worse than the release's, beyond its margin, in each of six runs. The events
-// happen at other moments in each run. A seed is left out if the release itself gets most of it wrong.
+// A seed is flagged if one measure is worse than the last release's, beyond its margin, in each of six runs. The events
+// happen at other moments in each run. A seed is left out if the release itself gets most of it wrong. The program
+// removes all choices that a flag does not need, and prints the rest in words. Someone must read that.
 //
-// The program then removes all choices that the flag does not need, and prints the rest in words. Someone must read
-// that. A seed that the list in package accepted explains gets only one line. The exit status is 1 if a seed is flagged,
-// or an open regression of that list still shows.
+// A seed is not flagged if a price of internal/accepted explains it. The summary of the area counts those by price.
+// A seed that is worse only than with the older release is printed and counted, but neither flagged nor made smaller.
+//
+// The program also runs the known failures of fakebroker/internal/sim/known, and prints each with its figure. One is
+// flagged if its first run crashes, lacks the measure, or is above the bound. Whatever the bound, it is also flagged if
+// the last release does not have it, or if it is worse than with that release. A known failure excuses no other seed.
+//
+// The exit status is 1 if a seed or a known failure is flagged.
+//
+// The tests of internal/scenario need no git. They check the bounds of the known failures and of the mended seeds.
+//
+// # Limits
 //
 // Regressions that need a rare mix of choices take thousands of seeds. Nothing here covers the command, the broker,
 // the journal, TLS, logins, CPU time, JSON Schema, Protobuf, or two versions in one group.

@@ -13,8 +13,8 @@ import (
 type result struct {
 	leftOut bool           // by all releases
 	prices  []string       // the names of the prices that explain a worse measure
-	open    []string       // the causes of open regressions, without which the seed is not worse
-	flag    *flaggedResult // nil if the list explains all
+	flag    *flaggedResult // set if the seed is worse than with the last release, and no price explains that
+	older   *flaggedResult // set if that holds only for the older release
 }
 
 type flaggedResult struct {
@@ -23,7 +23,7 @@ type flaggedResult struct {
 	measures     []string // of drawn
 }
 
-// runsToExplain is how often the change must be worse before the list is asked for the reason. More would only cost CPU.
+// runsToExplain is how often the change must be worse before the prices are tried. More would only cost CPU.
 const runsToExplain = 3
 
 // judge compares a scenario with each release, until one finds it worse.
@@ -31,21 +31,29 @@ func (c *comparison) judge(s scenario.Scenario) result {
 	r := result{leftOut: true}
 	for _, release := range c.releases {
 		r.leftOut = r.leftOut && c.leftOut(release, s)
-		measures, prices := c.unexplained(release, s, runsToExplain, nil)
-		if measures == nil && prices != nil {
-			return result{prices: prices}
-		} else if measures == nil {
-			continue
-		}
-
-		rest, open := c.withoutOpenRegressions(release, s)
-		if left, _ := c.unexplained(release, rest, runsToFlag, measures); left != nil {
-			return result{flag: &flaggedResult{release, s, c.shrink(release, rest, left), left}}
-		} else if open != nil {
-			return result{open: open}
+		measures, prices := c.regressed(release, s)
+		switch {
+		case measures == nil:
+			r.prices = append(r.prices, prices...)
+		case release == c.last():
+			return result{flag: &flaggedResult{release, s, c.shrink(release, s, measures), measures}}
+		default: // nobody has to mend it before a release, so it is not worth the dozens of runs of a shrink
+			return result{older: &flaggedResult{release, s, s, measures}}
 		}
 	}
+	slices.Sort(r.prices)
+	r.prices = slices.Compact(r.prices)
 	return r
+}
+
+// regressed returns the measures that are worse in all runs, and that no price explains. It also returns the names of
+// the prices that explain others.
+func (c *comparison) regressed(release *side, s scenario.Scenario) (measures, prices []string) {
+	measures, prices = c.unexplained(release, s, runsToExplain, nil)
+	if measures != nil {
+		measures, _ = c.unexplained(release, s, runsToFlag, measures)
+	}
+	return measures, prices
 }
 
 // unexplained is worse, without the measures that a price explains. It also returns the names of those prices.
@@ -71,8 +79,8 @@ func (c *comparison) explains(price accepted.Price, release *side, s scenario.Sc
 			return false
 		}
 	}
-	added := c.outcome(c.change, s, 0).Values[measure].Is - c.outcome(release, s, 0).Values[measure].Is
-	if price.MostAdded > 0 && added > price.MostAdded {
+	before := c.outcome(release, s, 0).Values[measure].Is
+	if !price.Allows(before, c.outcome(c.change, s, 0).Values[measure].Is) {
 		return false
 	}
 	if price.Remedy == "" {
@@ -88,24 +96,6 @@ func (c *comparison) explains(price accepted.Price, release *side, s scenario.Sc
 		}
 	}
 	return true
-}
-
-// withoutOpenRegressions takes out of a scenario the choices that open regressions need, and returns their causes.
-// Otherwise a frequent regression would fill the report, and hide the rare ones that share a seed with it.
-func (c *comparison) withoutOpenRegressions(release *side, s scenario.Scenario) (scenario.Scenario, []string) {
-	var causes []string
-	choices := c.choices(release, s)
-	for _, r := range c.regressions {
-		isNeeded := matching(r.Needs)
-		if r.IsOpen(release.name, s.Area) && slices.ContainsFunc(choices, isNeeded) {
-			choices = slices.DeleteFunc(choices, isNeeded)
-			causes = append(causes, r.Cause)
-		}
-	}
-	if causes == nil {
-		return s, nil
-	}
-	return s.With(choices), causes
 }
 
 // matching returns a test for the choices that match a pattern.

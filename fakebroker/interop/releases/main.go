@@ -20,8 +20,8 @@ var (
 	seeds = flag.Uint64("seeds", 1000, "how many seeds of each area")
 	jobs  = flag.Int("jobs", runtime.NumCPU(), "how many seeds to run at once")
 
-	against = flag.String("releases", "", "the releases to compare with, as in v0.2.0,v0.3.0 (default the last two)")
-	change  = flag.String("change", "", "the checkout, release or commit to judge (default this tree)")
+	releases = flag.Int("releases", 1, "how many of the last releases to compare with: 1 or 2")
+	change   = flag.String("change", "", "the checkout, release or commit to judge (default this tree)")
 
 	seed    = flag.Uint64("seed", 0, "compare only this scenario of -area, and print all its measures")
 	only    = flag.String("only", "", "with -seed: its choices as NAME=VALUE,...; all others are plain")
@@ -29,7 +29,7 @@ var (
 )
 
 // errFlagged says that the comparison is complete, and has printed seeds that someone must read.
-var errFlagged = errors.New("some programs work worse; add each new cause to fakebroker/interop/releases/internal/accepted/list.go")
+var errFlagged = errors.New(`some programs work worse: see "Compare with the releases" in .github/CONTRIBUTING.md`)
 
 func main() {
 	flag.Parse()
@@ -54,6 +54,8 @@ func checkFlags() error {
 		return errors.New("-only and -log need -seed")
 	case *first == 0 || *jobs < 1:
 		return errors.New("-first and -jobs must be at least 1")
+	case *releases < 1 || *releases > mostReleases:
+		return errors.New("-releases must be 1 or 2")
 	}
 	_, err := scenario.Scenario{Only: *only}.Source(0)
 	return err
@@ -69,7 +71,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	sides, err := buildSides(ctx, scratch, *against, *change)
+	sides, err := buildSides(ctx, scratch, *releases, *change)
 	if err != nil {
 		return err
 	}
@@ -81,16 +83,5 @@ func run(ctx context.Context) error {
 	if *area != "" {
 		areas = []string{*area}
 	}
-	flagged := 0
-	for _, area := range areas {
-		n, err := sweep(ctx, sides, area)
-		if err != nil {
-			return err
-		}
-		flagged += n
-	}
-	if flagged > 0 {
-		return errFlagged
-	}
-	return nil
+	return sweep{sides: sides, out: os.Stdout, first: *first, seeds: *seeds, jobs: *jobs}.run(ctx, areas)
 }

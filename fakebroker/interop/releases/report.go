@@ -14,19 +14,16 @@ import (
 
 // report returns what there is to say of a seed, which is mostly nothing.
 func (c *comparison) report(s scenario.Scenario, r result) string {
-	seed := fmt.Sprintf("%s seed %d", s.Area, s.Seed)
 	switch {
 	case r.flag != nil:
 		return c.describe(r.flag)
-	case r.open != nil:
-		return fmt.Sprintf("%s is worse only with a choice that an open regression needs: %s\n", seed, strings.Join(r.open, "; "))
-	case r.prices != nil:
-		return fmt.Sprintf("%s pays an accepted price: %s\n", seed, strings.Join(r.prices, "; "))
+	case r.older != nil:
+		return c.describeOlder(r.older)
 	}
 
 	for _, release := range c.releases { // that can be a mistake in the scenario
 		if o := c.outcome(release, s, 0); o.HasCrashed() {
-			return fmt.Sprintf("%s crashes with %s: %s\n", seed, release.name, o.Error)
+			return fmt.Sprintf("%s seed %d crashes with %s: %s\n", s.Area, s.Seed, release.name, o.Error)
 		}
 	}
 	return ""
@@ -57,7 +54,18 @@ func (c *comparison) describe(f *flaggedResult) string {
 		fmt.Fprintf(&b, "    => the last error: %s\n", err)
 	}
 
-	fmt.Fprintf(&b, "  %s\n\n", logCommand(f.release, f.small))
+	fmt.Fprintf(&b, "  %s\n\n", c.logCommand(f.release, f.small))
+	return b.String()
+}
+
+// describeOlder returns the report of a seed that is worse only than with the older release.
+func (c *comparison) describeOlder(f *flaggedResult) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s seed %d is worse only than with %s\n", f.drawn.Area, f.drawn.Seed, f.release.name)
+	for _, measure := range f.measures {
+		fmt.Fprintf(&b, "    %s\n", c.figures(f.release, f.drawn, measure))
+	}
+	fmt.Fprintf(&b, "  %s\n", c.logCommand(f.release, f.drawn))
 	return b.String()
 }
 
@@ -78,8 +86,12 @@ func figure(o *outcome.Outcome, measure string) string {
 	return fmt.Sprintf("%.3g", value.Is)
 }
 
-func logCommand(release *side, s scenario.Scenario) string {
-	command := s.LogCommand() + " -releases " + release.name
+// logCommand returns the command that shows the log of a scenario, with a release among its sides.
+func (s *sides) logCommand(release *side, of scenario.Scenario) string {
+	command := of.LogCommand()
+	if release != s.last() {
+		command += " -releases 2"
+	}
 	if *change != "" {
 		command += " -change " + *change
 	}

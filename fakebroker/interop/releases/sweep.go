@@ -3,48 +3,63 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
+	"io"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/scenario"
 )
 
-// tally sums up the seeds of an area.
-type tally struct {
-	seeds, leftOut, priced, open, flagged, runs int
-	cpu                                         time.Duration
+// sweep compares a range of seeds.
+type sweep struct {
+	*sides
+	out          io.Writer
+	first, seeds uint64
+	jobs         int
 }
 
-func (t *tally) add(c *comparison, r result) {
-	t.seeds++
-	t.runs += len(c.runs)
-	t.cpu += c.cpu
-	switch {
-	case r.leftOut:
-		t.leftOut++
-	case r.flag != nil:
-		t.flagged++
-	case r.open != nil:
-		t.open++
-	case r.prices != nil:
-		t.priced++
+// run compares the known failures and the seeds of each area. It returns errFlagged if any of them is flagged.
+func (w sweep) run(ctx context.Context, areas []string) error {
+	flagged := 0
+	for _, area := range areas {
+		failures, err := w.checkFailures(ctx, area)
+		if err != nil {
+			return err
+		}
+		seeds, err := w.compareSeeds(ctx, area)
+		if err != nil {
+			return err
+		}
+		flagged += failures + seeds
 	}
-}
-
-func (t *tally) String() string {
-	return fmt.Sprintf("%d seeds, %d flagged, %d with an open regression, %d with a price, %d left out; %d runs took %.0f s of CPU",
-		t.seeds, t.flagged, t.open, t.priced, t.leftOut, t.runs, t.cpu.Seconds())
-}
-
-// sweep compares the open regressions and the seeds of an area, and returns how many of both are flagged.
-func sweep(ctx context.Context, sides *sides, area string) (int, error) {
-	open, err := checkOpenRegressions(ctx, sides, area)
-	if err != nil {
-		return 0, err
+	if flagged > 0 {
+		return errFlagged
 	}
+	return nil
+}
 
+// checkFailures prints each known failure of an area, and returns how many are flagged.
+func (w sweep) checkFailures(ctx context.Context, area string) (int, error) {
+	count := 0
+	for _, f := range w.failures {
+		if f.Area != area {
+			continue
+		}
+		c := w.newComparison(ctx)
+		report, flagged := c.reportFailure(f)
+		if c.err != nil {
+			return 0, c.err
+		}
+		fmt.Fprint(w.out, report)
+		if flagged {
+			count++
+		}
+	}
+	return count, nil
+}
+
+// compareSeeds compares the seeds of an area, and returns how many are flagged.
+func (w sweep) compareSeeds(ctx context.Context, area string) (int, error) {
 	type judged struct {
 		*comparison
 		scenario scenario.Scenario
@@ -55,11 +70,11 @@ func sweep(ctx context.Context, sides *sides, area string) (int, error) {
 	results := make(chan judged)
 	var taken atomic.Uint64
 	var workers sync.WaitGroup
-	for range *jobs {
+	for range w.jobs {
 		workers.Go(func() {
-			for n := taken.Add(1); n <= *seeds && ctx.Err() == nil; n = taken.Add(1) {
-				s := scenario.Scenario{Area: area, Seed: *first + n - 1}
-				c := sides.newComparison(ctx)
+			for n := taken.Add(1); n <= w.seeds && ctx.Err() == nil; n = taken.Add(1) {
+				s := scenario.Scenario{Area: area, Seed: w.first + n - 1}
+				c := w.newComparison(ctx)
 				results <- judged{c, s, c.judge(s)}
 			}
 		})
@@ -69,46 +84,18 @@ func sweep(ctx context.Context, sides *sides, area string) (int, error) {
 		close(results)
 	}()
 
-	var sum tally
+	sum := tally{byPrice: map[string]int{}}
 	for j := range results {
 		if j.err != nil {
 			cancel(j.err)
 			continue
 		}
-		fmt.Print(j.report(j.scenario, j.result))
+		fmt.Fprint(w.out, j.report(j.scenario, j.result))
 		sum.add(j.comparison, j.result)
-		if sum.seeds%200 == 0 && uint64(sum.seeds) < *seeds {
-			fmt.Printf("%s so far: %v\n", area, &sum)
+		if sum.seeds%200 == 0 && uint64(sum.seeds) < w.seeds {
+			fmt.Fprintf(w.out, "%s so far: %s\n", area, sum.line(w.releases))
 		}
 	}
-	fmt.Printf("%s, from seed %d: %v\n", area, *first, &sum)
-	return open + sum.flagged, context.Cause(ctx)
-}
-
-// checkOpenRegressions prints the state of each open regression of an area, and returns how many still show.
-func checkOpenRegressions(ctx context.Context, sides *sides, area string) (int, error) {
-	open := 0
-	for _, r := range sides.regressions {
-		i := slices.IndexFunc(sides.releases, func(s *side) bool { return r.IsOpen(s.name, area) })
-		if i < 0 {
-			continue
-		}
-
-		c := sides.newComparison(ctx)
-		release := sides.releases[i]
-		s := scenario.Scenario{Area: r.Area, Seed: r.Seed, Only: r.Only}
-		_, measured := c.outcome(c.change, s, 0).Values[r.Measure] // a crash has no measures, and mends nothing
-		shows := !measured || c.worse(release, s, runsToExplain, []string{r.Measure}) != nil
-		figures := c.figures(release, s, r.Measure)
-		if c.err != nil {
-			return 0, c.err
-		}
-		if shows {
-			open++
-			fmt.Printf("%s, still open: %s (%s)\n", area, r.Cause, figures)
-		} else {
-			fmt.Printf("%s, does not show now, so mark it as mended: %s (%s)\n", area, r.Cause, figures)
-		}
-	}
-	return open, nil
+	fmt.Fprintf(w.out, "%s, from seed %d: %s\n%s", area, w.first, sum.line(w.releases), sum.prices())
+	return sum.flagged, context.Cause(ctx)
 }

@@ -48,9 +48,27 @@ func TestPricesAreTheRowsOfUpgrading(t *testing.T) {
 	}
 }
 
-func TestEachRegressionNamesItsScenario(t *testing.T) {
-	for _, r := range Regressions {
-		assert.NotContains(t, []string{r.Cause, r.Release, r.Area, r.Only, r.Measure}, "", "%+v", r)
-		assert.NotZero(t, r.Seed, r.Cause)
+// timesAndLoads are the measures that say nothing of what becomes of a record.
+var timesAndLoads = []string{
+	"seconds of the median delay", "seconds of the longest delay", "seconds until the first result",
+	"seconds from the end of the input to the last result", "seconds to load a table", "seconds to stop",
+	"seconds of the longest stop",
+	"connections", "heartbeats", "lookups of metadata and coordinators", "other requests", "requests to the registry",
+	"megabytes on the link",
+}
+
+func TestNoPriceExcusesLostWrongOrFailedRecords(t *testing.T) {
+	for _, p := range Prices {
+		for _, measure := range p.Measures {
+			assert.True(t, slices.Contains(timesAndLoads, measure), "%s: %q is no time or load", p.Name, measure)
+		}
+	}
+}
+
+func TestAPriceWithMeasuresHasABoundOrARemedy(t *testing.T) {
+	for _, p := range Prices {
+		if len(p.Measures) > 0 {
+			assert.True(t, p.hasBound() || p.Remedy != "", "%s: set MostAdded, MostTimes or Remedy", p.Name)
+		}
 	}
 }

@@ -1,3 +1,7 @@
+// A side of the comparison has the broker of a release, whose list of known failures is missing or old.
+
+//go:build !side
+
 package scenario
 
 import (
@@ -5,11 +9,20 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 )
 
 func TestMendedRegressionsStayMended(t *testing.T) {
 	for _, b := range mended {
 		t.Run(b.Cause, b.check)
+	}
+}
+
+func TestKnownFailuresGetNoWorse(t *testing.T) {
+	for _, f := range known.Of(known.Releases) {
+		b := bound{Area: f.Area, Seed: f.Seed, Only: f.Program, Measure: f.Measure, AtMost: f.AtMost}
+		t.Run(f.Cause, b.check)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build !side
+
 package scenario
 
 // bound is a scenario with the most that one of its measures may be.
