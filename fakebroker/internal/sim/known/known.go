@@ -24,6 +24,10 @@ type Failure struct {
 	Seed      uint64
 	Program   string // the shrunk program, as the simulator prints it
 
+	// Of SDK. A finding is this failure only if it has this kind, and the trace until then has this text.
+	Kind     string
+	Evidence string
+
 	// The bound is the value of Measure that the last release reaches, with room for luck.
 	Measure string
 	AtMost  float64

@@ -12,6 +12,9 @@ import (
 
 // checkTruth compares what the clients say of themselves with the cluster, now that all work is done.
 func (w *world) checkTruth() {
+	if w.stalled {
+		return
+	}
 	limit := staleLimit
 	if w.Stages != "" {
 		limit += slowDelay // a record that was handled, or that the program has skipped, may still wait for a retry

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -16,7 +17,7 @@ import (
 func (w *world) checkProgress() {
 	deadline := time.Now().Add(progressLimit + w.timeForPoison())
 	w.await(deadline, w.unplaced, w.unread, w.unredriven, w.unsought)
-	if w.ok() && len(w.readers()) > 0 {
+	if w.ok() && len(w.readers()) > 0 && !w.stalled {
 		w.write(step{How: "plain", All: true, N: 1})
 	}
 	for _, p := range w.processes {
@@ -24,7 +25,13 @@ func (w *world) checkProgress() {
 			w.probeSenders(p)
 		}
 	}
-	w.await(time.Now().Add(progressLimit), w.unread, w.unsent)
+	if !w.stalled {
+		w.await(time.Now().Add(progressLimit), w.unread, w.unsent)
+	}
+	if w.stalled {
+		w.await(time.Now().Add(progressLimit), w.unsent)
+		return
+	}
 	w.await(time.Now().Add(commitLimit), w.uncommitted)
 }
 
@@ -56,10 +63,28 @@ func (w *world) await(deadline time.Time, conditions ...func() *finding) {
 			return
 		}
 		if time.Now().After(deadline) {
-			w.fail(f.check, f.cause, "%s", f.detail)
+			w.failAtDeadline(*f)
+			return
 		}
 		w.sleep(pause)
 	}
+}
+
+// failAtDeadline ends the run, unless f is a known stall. The checks that need a working consumer are then left out.
+func (w *world) failAtDeadline(f finding) {
+	readers := w.readers()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	count := 0
+	for _, log := range w.input.logs {
+		for _, in := range log {
+			if slices.ContainsFunc(readers, func(r *reader) bool { return w.awaits(r.sub, in) }) {
+				count++
+			}
+		}
+	}
+	w.failUnlessKnownLocked(f, known.UnhandledRecords, float64(count))
+	w.stalled = true
 }
 
 // unplaced finds a partition in which no member of a subscription has a position.

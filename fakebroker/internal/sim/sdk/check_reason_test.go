@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -46,8 +47,9 @@ type period struct {
 
 func (w *world) checkReasons(output map[string][]int64) {
 	judge := reasons{w, w.newDemands(output), map[period]*finding{}}
-	var first *finding
-	failed, unexplained := 0, 0
+	var firsts []finding // of each kind
+	unexplained := map[string]int{}
+	failed := 0
 	for _, s := range w.sent {
 		if s.err == nil {
 			continue
@@ -57,14 +59,15 @@ func (w *world) checkReasons(output map[string][]int64) {
 		if f == nil {
 			continue
 		}
-		unexplained++
-		if first == nil {
-			first = &finding{f.check, f.cause, fmt.Sprintf("%s: %s: %v", s.text(), f.detail, s.err)}
+		unexplained[f.kind()]++
+		if unexplained[f.kind()] == 1 {
+			firsts = append(firsts, finding{f.check, f.cause, fmt.Sprintf("%s: %s: %v", s.text(), f.detail, s.err)})
 		}
 	}
-	if first != nil {
-		w.failLocked(first.check, first.cause, "%d of %d records failed, %d without a reason; %s",
-			failed, len(w.sent), unexplained, first.detail)
+	for _, f := range firsts {
+		count := unexplained[f.kind()]
+		f.detail = fmt.Sprintf("%d of %d records failed, %d in this way; %s", failed, len(w.sent), count, f.detail)
+		w.failUnlessKnownLocked(f, known.UnexplainedRecords, float64(count))
 	}
 }
 

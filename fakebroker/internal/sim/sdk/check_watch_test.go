@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 )
 
 // watch has the checks that hold at any time, also during disturbances.
@@ -120,10 +121,13 @@ func (w *world) watchHealth(r *reader, held *input) {
 	if w.active("link") != nil && slices.ContainsFunc(w.ended, recent) {
 		return
 	}
-	if h := r.c.Health(); len(h.Problems) == 0 {
-		w.fail("truth: Health has no problem while a partition stands still", w.disturbanceNames(),
-			"%v waits for %v: %+v", held, holdLimit, h)
+	h := r.c.Health()
+	if len(h.Problems) > 0 {
+		return
 	}
+	f := finding{"truth: Health has no problem while a partition stands still", w.disturbanceNames(),
+		fmt.Sprintf("%v waits for %v: %+v", held, holdLimit, h)}
+	w.locked(func() { w.failUnlessKnownLocked(f, known.UnreportedSeconds, time.Since(held.at).Seconds()) })
 }
 
 func (w *world) undisturbedAll() bool { return w.disturbanceNames() == "" }

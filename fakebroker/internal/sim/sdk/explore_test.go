@@ -20,11 +20,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// sample seeds reach every action.
-const sample = 100
+const (
+	sample     = 100  // so many seeds reach every action
+	wholeRange = 5000 // seeds of the shortest range, which is that with load
+)
 
 var (
 	with = flag.String("with", "",
@@ -35,7 +38,7 @@ var (
 )
 
 func TestExplore(t *testing.T) {
-	list := chosenSeeds(t)
+	list, isSlice := chosenSeeds(t)
 	if os.Getenv("OTTLA_SEED") == "" {
 		// One goroutine runs at a time anyway. These settings save CPU, and make a seed more likely to repeat.
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -50,6 +53,7 @@ func TestExplore(t *testing.T) {
 			break
 		}
 		p := draw(seed)
+		p.listed = listedFor(known.Of(known.SDK), seed)
 		if !wanted(p) {
 			continue
 		}
@@ -57,6 +61,7 @@ func TestExplore(t *testing.T) {
 		for what, times := range r.reached {
 			reached[what] += times
 		}
+		printKnown(p, r)
 		if r.finding != nil {
 			report.add(t, seed, p, r)
 		} else if len(list) == 1 {
@@ -66,25 +71,33 @@ func TestExplore(t *testing.T) {
 	if len(report) > 0 {
 		t.Error(report)
 	}
-	if len(list) >= sample && *with == "" && (*keepGoing || len(report) == 0) {
+	if len(list) >= sample && !isSlice && *with == "" && (*keepGoing || len(report) == 0) {
 		t.Log(reached)
 		requireReached(t, reached, list)
 	}
 }
 
 // chosenSeeds follows OTTLA_SEED or OTTLA_EFFORT. `ottla test` sets the first, and then the seed decides the order of
-// goroutines too. With OTTLA_EFFORT=full it decides only that order, for the whole sample.
-func chosenSeeds(t *testing.T) []uint64 {
+// goroutines too. It decides only that order if OTTLA_EFFORT is "full" or names seeds.
+//
+// A slice is a part of a range. It may miss a rare action by chance, so it need not reach anything.
+func chosenSeeds(t *testing.T) (list []uint64, isSlice bool) {
+	if namesSeeds() {
+		list = wiretest.Seeds(t, 0)
+		return list, len(list) < wholeRange
+	}
 	if text := os.Getenv("OTTLA_SEED"); text != "" && wiretest.Effort(t, true, false) {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err, "OTTLA_SEED")
-		return []uint64{seed}
+		return []uint64{seed}, false
 	}
 	if chosen := wiretest.Seeds(t, 0); len(chosen) > 0 {
-		return chosen
+		return chosen, false
 	}
-	return sampleSeeds()
+	return sampleSeeds(), false
 }
+
+func namesSeeds() bool { return strings.HasPrefix(os.Getenv("OTTLA_EFFORT"), "seed=") }
 
 func sampleSeeds() []uint64 {
 	above := func(base, count uint64) (list []uint64) {

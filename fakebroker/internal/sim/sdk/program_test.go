@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/known"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -18,6 +19,9 @@ type program struct {
 	Setup   setup
 	Steps   []step
 	mistake string // planted by TestMistakesAreFound
+
+	listed []known.Failure // the known failures of its seed
+	order  int             // under "ottla test", another value gives another order of goroutines
 }
 
 // setup holds the options of the cluster and of all clients.

@@ -3,8 +3,10 @@
 package sdk
 
 import (
+	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -67,14 +69,35 @@ func (r report) String() string {
 	for _, kind := range slices.Sorted(maps.Keys(r)) {
 		for _, g := range r[kind] {
 			if !*keepGoing {
-				const command = "go test -tags explore ./fakebroker/internal/sim/sdk -run TestExplore"
-				return fmt.Sprintf("%vrepeat it: OTTLA_EFFORT=seed=%d %s", g, g.seeds[0], command)
+				return fmt.Sprintf("%vrepeat it: %s", g, repeatCommand(g.seeds[0]))
 			}
 			fmt.Fprintf(&b, "\n%s: %d seeds, first %v\n%v\n", kind, len(g.seeds), g.seeds[:min(5, len(g.seeds))], g.shrunk)
+			fmt.Fprintf(&b, "repeat it: %s\n", repeatCommand(g.seeds[0]))
 			if len(g.others) > 0 {
 				fmt.Fprintf(&b, "%s: %d more seeds, not shrunk, first %v\n", kind, len(g.others), g.others[:min(10, len(g.others))])
 			}
 		}
 	}
 	return b.String()
+}
+
+// repeatCommand returns the command that runs a seed again, in the root of the repository.
+func repeatCommand(seed uint64) string {
+	const dir = "./fakebroker/internal/sim/sdk"
+	order := os.Getenv("OTTLA_SEED")
+	if order == "" {
+		return fmt.Sprintf("OTTLA_EFFORT=seed=%d go test -tags explore %s -run TestExplore", seed, dir)
+	}
+	// Earlier programs of the process change the order of goroutines, through pools and the garbage collector. So the
+	// command has the same seeds and flags.
+	command := fmt.Sprintf("ottla test --seed %s --timeout 1h -v --run 'TestExplore$' %s -- -tags explore", order, dir)
+	if effort := os.Getenv("OTTLA_EFFORT"); effort != "" {
+		command = fmt.Sprintf("OTTLA_EFFORT=%s %s", effort, command)
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if !strings.HasPrefix(f.Name, "test.") {
+			command += fmt.Sprintf(" '-%s=%s'", f.Name, f.Value)
+		}
+	})
+	return command
 }

@@ -109,11 +109,16 @@ func (w *world) owes(s *subscription, in *input) bool {
 // waiting returns the first record of a partition that is owed and not handled, or nil.
 func (w *world) waiting(s *subscription, partition int32) *input {
 	for _, in := range w.input.logs[partition] {
-		if s.first[in.id] == 0 && !s.dead[in.id] && w.owes(s, in) {
+		if w.awaits(s, in) {
 			return in
 		}
 	}
 	return nil
+}
+
+// awaits reports whether a record is owed and not handled.
+func (w *world) awaits(s *subscription, in *input) bool {
+	return s.first[in.id] == 0 && !s.dead[in.id] && w.owes(s, in)
 }
 
 // identify checks that a record was written like this, and may be read.

@@ -5,6 +5,7 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -47,6 +48,7 @@ type result struct {
 	*finding // nil if all checks passed
 	trace    []string
 	reached  map[string]int
+	known    map[string]float64 // the known failures that have shown, by kind, with their highest values
 }
 
 // world is one run. One goroutine carries out the steps, ends the disturbances and runs the checks.
@@ -66,6 +68,7 @@ type world struct {
 	ended        []*disturbance
 	stepAt       time.Time // when the last step began
 	nextWatch    time.Time
+	stalled      bool                            // a known failure keeps records from their handlers
 	closedAt     time.Time                       // when a step last closed a consumer
 	cleanUntil   time.Time                       // the log cleaner has work until then
 	redriven     int                             // so many dead letters were sent back
@@ -93,6 +96,7 @@ func run(t *testing.T, p program) (r result) {
 	w := &world{setup: p.Setup, program: p, subscriptions: map[string]*subscription{}}
 	w.expired = map[client.TopicPartition]int64{}
 	w.result.reached = map[string]int{}
+	w.result.known = map[string]float64{}
 	defer func() {
 		// synctest panics if goroutines outlive the bubble.
 		if e := recover(); e != nil && !strings.Contains(fmt.Sprint(e), "deadlock") {
@@ -103,6 +107,9 @@ func run(t *testing.T, p program) (r result) {
 		r = w.result
 	}()
 	synctest.Test(t, func(*testing.T) {
+		for range p.order {
+			rand.Uint64() // "ottla test" starts each bubble with the same numbers, and its scheduler shares them
+		}
 		w.began = time.Now()
 		w.ctx, w.cancel = context.WithCancel(context.Background())
 		defer w.cancel()
