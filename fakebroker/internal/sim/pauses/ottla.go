@@ -83,8 +83,7 @@ func produce(s *Service) (submit func(key []byte), stop func()) {
 func member(group func(name string) consumer.Option) func(*Service) func() {
 	return func(s *Service) func() {
 		return s.run(func(ctx context.Context, cl *client.Client) error {
-			opts := append([]consumer.Option{group(s.Name), consumer.Topics(s.Name)}, s.options...)
-			return consume(ctx, cl, s.handleAll, opts...)
+			return consume(ctx, cl, s.handleAll, group(s.Name), consumer.Topics(s.Name))
 		})
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -47,18 +46,43 @@ func restartInTurn(s *Service, k *fakebroker.Cluster) {
 	}
 }
 
-func measure(t *testing.T, lib Library, e event, delay time.Duration, opts []consumer.Option) (r Result) {
+// fixLeaders takes the chance out of the cluster's placement, for a single run that has no median to absorb it.
+//
+// Each member gives its highest partition to a new one, at its own next heartbeat. If two of those have one leader,
+// the second waits for the fetch that the broker is holding, for up to MaxWait. So they get three different leaders.
+// Each broker still leads four partitions, and each member still reads from all brokers.
+func fixLeaders(t *testing.T, k *fakebroker.Cluster) {
+	g, err := k.Group(t.Context(), "in")
+	require.NoError(t, err)
+	for i, member := range g.Members {
+		var partitions []int32
+		for _, tp := range member.Assigned {
+			partitions = append(partitions, tp.Partition)
+		}
+		require.Len(t, partitions, Partitions/3)
+
+		slices.Sort(partitions)
+		for j, partition := range partitions {
+			require.NoError(t, k.MoveLeader(t.Context(), "in", partition, int32((i+j)%3+1)))
+		}
+	}
+}
+
+func measure(t *testing.T, lib Library, e event, delay time.Duration, single bool) (r Result) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", Partitions),
 			fakebroker.Topic("in-out", Partitions), fakebroker.GroupConfig("in", "share.auto.offset.reset", "earliest"),
 			fakebroker.Config("offsets.topic.num.partitions", "1"), fakebroker.Config("transaction.state.log.num.partitions", "3"),
 			fakebroker.Config("share.coordinator.state.topic.num.partitions", "3"))
 		k.Net().Delay(time.Millisecond, fakebroker.Clients)
-		s := &Service{T: t, Name: "in", Seeds: k.Addrs(), Dial: k.DialContext, Library: lib, options: opts}
+		s := &Service{T: t, Name: "in", Seeds: k.Addrs(), Dial: k.DialContext, Library: lib}
 		s.Start()
 		defer s.Stop()
 		time.Sleep(30 * time.Second)
 		require.NoError(t, k.MoveLeader(t.Context(), "__consumer_offsets", 0, follower(k)))
+		if single {
+			fixLeaders(t, k)
+		}
 		s.Feed(time.Second)
 
 		r = s.Measure(delay, e.length, func(s *Service) { e.happen(s, k) })
@@ -83,13 +107,6 @@ func checkPauses(t *testing.T, lib Library) {
 		t.Skip("it takes minutes, and runs with OTTLA_EFFORT=full")
 	}
 
-	// A new partition waits for the fetch that its broker is holding, if the member already reads from that broker. The
-	// assignment decides that by chance. The limits are for a median, so a single run keeps that wait short.
-	var opts []consumer.Option
-	if !full {
-		opts = append(opts, consumer.MaxWait(50*time.Millisecond))
-	}
-
 	phases := wiretest.Effort(t, 1, 5) // of the heartbeats, in which the event meets them
 	for _, e := range events() {
 		if !full && !slices.Contains(quick, e.name+"/"+lib.Name) {
@@ -99,7 +116,7 @@ func checkPauses(t *testing.T, lib Library) {
 			var longest []time.Duration
 			repeated := 0
 			for phase := range phases {
-				r := measure(t, lib, e, time.Second+time.Duration(phase)*1150*time.Millisecond, opts)
+				r := measure(t, lib, e, time.Second+time.Duration(phase)*1150*time.Millisecond, phases == 1)
 				require.Zero(t, r.Missing)
 				repeated += r.Repeated
 				longest = append(longest, r.Longest)

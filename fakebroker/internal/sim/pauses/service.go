@@ -12,8 +12,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/ottla-kafka/ottla/consumer"
 )
 
 // Partitions is the size of a service's topics.
@@ -38,8 +36,6 @@ type Service struct {
 	Seeds   []string
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	Library Library
-
-	options []consumer.Option // of the members of Ottla's consumer groups and share groups
 
 	submit  func(key []byte)
 	stops   []func()
