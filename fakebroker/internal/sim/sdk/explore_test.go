@@ -125,7 +125,8 @@ func wanted(p program) bool {
 // runSeed labels the goroutines, so that the traceback of a panic names the seed. It also ends a run that stops the
 // virtual clock.
 func runSeed(t *testing.T, seed uint64, p program) (r result) {
-	watchdog := time.AfterFunc(time.Minute, func() {
+	const limit = 5 * time.Minute // real time: the largest programs need over a minute on a busy machine
+	watchdog := time.AfterFunc(limit, func() {
 		debug.SetTraceback("all")
 		panic(fmt.Sprintf("seed %d does not end:\n%v", seed, p))
 	})

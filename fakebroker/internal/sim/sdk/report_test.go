@@ -88,7 +88,7 @@ func repeatCommand(seed uint64) string {
 	if order == "" {
 		return fmt.Sprintf("OTTLA_EFFORT=seed=%d go test -tags explore %s -run TestExplore", seed, dir)
 	}
-	// Earlier programs of the process change the order of goroutines, through pools and the garbage collector. So the
+	// Earlier programs of the process can change the order of goroutines, through the garbage collector. So the
 	// command has the same seeds and flags.
 	command := fmt.Sprintf("ottla test --seed %s --timeout 1h -v --run 'TestExplore$' %s -- -tags explore", order, dir)
 	if effort := os.Getenv("OTTLA_EFFORT"); effort != "" {
