@@ -19,11 +19,12 @@ import (
 const (
 	worseThanKnown = "worse than a known failure:"
 
-	// mostOrders is how many orders of goroutines are tried. The rarest known failure shows in about a third of them.
+	// mostOrders is how many orders of goroutines are tried. The rarest known failure shows in a third of plain runs.
 	mostOrders = 30
 )
 
-// TestKnownFailures runs the seed of each known failure until the failure shows.
+// TestKnownFailures runs the seed of each known failure until the failure shows. Use "ottla test --seed 1". That seed
+// also chooses how often goroutines yield, and with some other seeds a failure shows in no order.
 func TestKnownFailures(t *testing.T) {
 	if os.Getenv("OTTLA_SEED") == "" {
 		t.Skip("these seeds depend on the order of goroutines: run them with ottla test")
