@@ -35,6 +35,5 @@ type Failure struct {
 
 // Of returns the failures that are listed for a simulator.
 func Of(s Simulator) []Failure {
-	all := slices.Concat(sdkFailures, releasesFailures)
-	return slices.DeleteFunc(all, func(f Failure) bool { return f.Simulator != s })
+	return slices.DeleteFunc(slices.Clone(failures), func(f Failure) bool { return f.Simulator != s })
 }

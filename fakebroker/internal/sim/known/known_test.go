@@ -2,7 +2,6 @@ package known
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,7 +9,7 @@ import (
 
 func TestEachFailureIsComplete(t *testing.T) {
 	seen := map[string]bool{}
-	for _, f := range slices.Concat(sdkFailures, releasesFailures) {
+	for _, f := range failures {
 		name := fmt.Sprintf("%s %s, seed %d, %s", f.Simulator, f.Area, f.Seed, f.Measure)
 		require.False(t, seen[name], "%s is listed twice", name)
 		seen[name] = true
