@@ -26,6 +26,8 @@ var checks = []string{
 	"TestReleasedStreamsContinue",
 	"TestReleasedSortedStreamsContinue",
 	"TestReleasedOvertakenStreamsContinue",
+	"TestReleasedTypedStreamsContinue",
+	"TestReleasedPendingStartsContinue",
 }
 
 // postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
@@ -40,6 +42,8 @@ var writers = []string{
 	"TestWriteReleasedStreams",
 	"TestWriteReleasedSortedStreams",
 	"TestWriteReleasedOvertakenStreams",
+	"TestWriteReleasedTypedStreams",
+	"TestWriteReleasedPendingStarts",
 }
 
 const writeEnv = "OTTLA_WRITE_RELEASED"
