@@ -38,7 +38,7 @@ var (
 )
 
 func TestExplore(t *testing.T) {
-	list, isSlice := chosenSeeds(t)
+	list, isSlice := chosenSeeds(t, effortOf(t))
 	if os.Getenv("OTTLA_SEED") == "" {
 		// One goroutine runs at a time anyway. These settings save CPU, and make a seed more likely to repeat.
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -77,27 +77,48 @@ func TestExplore(t *testing.T) {
 	}
 }
 
+// effort is what OTTLA_EFFORT asks for.
+type effort struct {
+	full   bool
+	amount int      // a count of seeds
+	seeds  []uint64 // those of the count, or those that it names
+}
+
+func effortOf(t *testing.T) effort {
+	return effort{wiretest.Effort(t, false, true), wiretest.Amount(t, 0), wiretest.Seeds(t, 0)}
+}
+
+func (e effort) namesSeeds() bool { return e.amount == 0 && len(e.seeds) > 0 }
+
+// variable returns the start of a command line with this effort.
+func (e effort) variable() string {
+	switch {
+	case e.full:
+		return "OTTLA_EFFORT=full "
+	case e.namesSeeds():
+		return fmt.Sprintf("OTTLA_EFFORT=seed=%d-%d ", e.seeds[0], e.seeds[len(e.seeds)-1])
+	}
+	return "" // under ottla test, a count has no effect
+}
+
 // chosenSeeds follows OTTLA_SEED or OTTLA_EFFORT. `ottla test` sets the first, and then the seed decides the order of
 // goroutines too. It decides only that order if OTTLA_EFFORT is "full" or names seeds.
 //
 // A slice is a part of a range. It may miss a rare action by chance, so it need not reach anything.
-func chosenSeeds(t *testing.T) (list []uint64, isSlice bool) {
-	if namesSeeds() {
-		list = wiretest.Seeds(t, 0)
-		return list, len(list) < wholeRange
+func chosenSeeds(t *testing.T, e effort) (list []uint64, isSlice bool) {
+	if e.namesSeeds() {
+		return e.seeds, len(e.seeds) < wholeRange
 	}
-	if text := os.Getenv("OTTLA_SEED"); text != "" && wiretest.Effort(t, true, false) {
+	if text := os.Getenv("OTTLA_SEED"); text != "" && !e.full {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err, "OTTLA_SEED")
 		return []uint64{seed}, false
 	}
-	if chosen := wiretest.Seeds(t, 0); len(chosen) > 0 {
-		return chosen, false
+	if len(e.seeds) > 0 {
+		return e.seeds, false
 	}
 	return sampleSeeds(), false
 }
-
-func namesSeeds() bool { return strings.HasPrefix(os.Getenv("OTTLA_EFFORT"), "seed=") }
 
 func sampleSeeds() []uint64 {
 	above := func(base, count uint64) (list []uint64) {

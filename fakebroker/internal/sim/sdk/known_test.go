@@ -158,18 +158,18 @@ func TestAKnownFailureHidesNoLaterFinding(t *testing.T) {
 func TestASliceNeedNotReachEverything(t *testing.T) {
 	for _, order := range []string{"", "1"} {
 		t.Setenv("OTTLA_SEED", order)
-		for effort, want := range map[string]struct {
+		for _, c := range []struct {
+			effort  effort
 			seeds   int
 			isSlice bool
 		}{
-			"seed=1-2000":        {2000, true},
-			"seed=200001-205000": {5000, false},
-			"full":               {len(sampleSeeds()), false},
+			{effort{seeds: make([]uint64, 2000)}, 2000, true},
+			{effort{seeds: make([]uint64, 5000)}, 5000, false},
+			{effort{full: true}, len(sampleSeeds()), false},
 		} {
-			t.Setenv("OTTLA_EFFORT", effort)
-			list, isSlice := chosenSeeds(t)
-			require.Len(t, list, want.seeds, effort)
-			require.Equal(t, want.isSlice, isSlice, effort)
+			list, isSlice := chosenSeeds(t, c.effort)
+			require.Len(t, list, c.seeds)
+			require.Equal(t, c.isSlice, isSlice, "%d seeds", c.seeds)
 		}
 	}
 }

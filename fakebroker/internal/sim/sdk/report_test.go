@@ -19,6 +19,7 @@ type group struct {
 	seeds  []uint64
 	shrunk program
 	result result
+	repeat string   // the command for the first seed
 	others []uint64 // seeds of the same kind that were not shrunk
 }
 
@@ -36,7 +37,7 @@ func (r report) add(t *testing.T, seed uint64, p program, failed result) {
 		r[kind][n-1].others = append(r[kind][n-1].others, seed)
 		return
 	}
-	g := &group{seeds: []uint64{seed}, shrunk: p, result: failed}
+	g := &group{seeds: []uint64{seed}, shrunk: p, result: failed, repeat: repeatCommand(seed, effortOf(t))}
 	if *shrinks > 0 {
 		g.shrunk = shrink(p, func(q program) bool {
 			again := runSeed(t, seed, q)
@@ -69,10 +70,10 @@ func (r report) String() string {
 	for _, kind := range slices.Sorted(maps.Keys(r)) {
 		for _, g := range r[kind] {
 			if !*keepGoing {
-				return fmt.Sprintf("%vrepeat it: %s", g, repeatCommand(g.seeds[0]))
+				return fmt.Sprintf("%vrepeat it: %s", g, g.repeat)
 			}
 			fmt.Fprintf(&b, "\n%s: %d seeds, first %v\n%v\n", kind, len(g.seeds), g.seeds[:min(5, len(g.seeds))], g.shrunk)
-			fmt.Fprintf(&b, "repeat it: %s\n", repeatCommand(g.seeds[0]))
+			fmt.Fprintf(&b, "repeat it: %s\n", g.repeat)
 			if len(g.others) > 0 {
 				fmt.Fprintf(&b, "%s: %d more seeds, not shrunk, first %v\n", kind, len(g.others), g.others[:min(10, len(g.others))])
 			}
@@ -82,7 +83,7 @@ func (r report) String() string {
 }
 
 // repeatCommand returns the command that runs a seed again, in the root of the repository.
-func repeatCommand(seed uint64) string {
+func repeatCommand(seed uint64, e effort) string {
 	const dir = "./fakebroker/internal/sim/sdk"
 	order := os.Getenv("OTTLA_SEED")
 	if order == "" {
@@ -91,13 +92,10 @@ func repeatCommand(seed uint64) string {
 	// Earlier programs of the process can change the order of goroutines, through the garbage collector. So the
 	// command has the same seeds and flags.
 	command := fmt.Sprintf("ottla test --seed %s --timeout 1h -v --run 'TestExplore$' %s -- -tags explore", order, dir)
-	if effort := os.Getenv("OTTLA_EFFORT"); effort != "" {
-		command = fmt.Sprintf("OTTLA_EFFORT=%s %s", effort, command)
-	}
 	flag.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") {
 			command += fmt.Sprintf(" '-%s=%s'", f.Name, f.Value)
 		}
 	})
-	return command
+	return e.variable() + command
 }
