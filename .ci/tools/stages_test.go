@@ -33,8 +33,7 @@ func partsThatRan(out string) (parts []string) {
 func TestTheDefaultRunEndsWithItsBackground(t *testing.T) {
 	root := stubbed(t)
 	for failing, want := range map[string]string{
-		"":            `(?s)^\s*== test/fresh.*ran interop.*ran installing.*ran race-sample.*green: test check race-sample interop`,
-		"installing":  `(?s)failed: check/installing.*failed: background`,
+		"":            `(?s)^\s*== test/fresh.*ran lint.*ran race-sample.*green: fresh .* race-sample`,
 		"race-sample": `(?s)failed: race/race-sample.*failed: background`,
 		"vet":         `failed: check/vet`,
 	} {
@@ -80,7 +79,7 @@ func TestAPartRunsAloneAndOnlyOnce(t *testing.T) {
 
 // A part that belongs to no stage would never run, and one that the page lacks could not be found.
 func TestEachPartHasAStageAndIsInContributing(t *testing.T) {
-	out, _ := run(stubbed(t), strings.Fields("check test race interop deep peers release test/test race-sample bench record")...)
+	out, _ := run(stubbed(t), strings.Fields("check test race interop deep peers release test/test race-sample interop-sample bench record")...)
 	ran := partsThatRan(out)
 
 	var defined []string
