@@ -159,7 +159,7 @@ func TestACleanSlateEndsTheRequestsThatRulesHold(t *testing.T) {
 	}
 }
 
-// The part control runs this test with up to 1,000 calls, and prints the times.
+// The part control runs this test with 1,000 calls, and prints the times.
 func TestACleanSlateIsQuick(t *testing.T) {
 	l := newLab(t, false, fakebroker.Brokers(3), fakebroker.Listen("127.0.0.1:0"))
 	var times []time.Duration

@@ -201,7 +201,7 @@ func TestAResetDeletesDataOnDiskOnlyWithLeave(t *testing.T) {
 	require.Equal(t, []string{"a"}, l.values())
 }
 
-// The part control runs this test with up to 1,000 resets, and prints the times.
+// The part control runs this test with 1,000 resets, and prints the times.
 func TestResetsLeaveMemoryAndGoroutinesFlat(t *testing.T) {
 	l := newLab(t, false, fakebroker.Brokers(3), fakebroker.Listen("127.0.0.1:0"))
 	l.post("/snapshots/save", `{"snapshot":"s"}`)
