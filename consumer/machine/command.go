@@ -16,6 +16,7 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	p.paused, p.topicID = ev.Paused, ev.TopicID
 	p.appetite = f.cfg.firstAppetite()
 	f.parts.add(p)
+	f.active.add(p)
 	f.byName[ev.TopicPartition] = p
 	f.topics[ev.Topic]++
 	if f.topics[ev.Topic] == 1 {
@@ -47,7 +48,7 @@ func (f *Fetcher) start(p *partition, to Where, why string, eff *Effects) {
 
 // remove forgets a partition. The next request to its broker removes it from the fetch session.
 func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
-	p := f.byName[tp]
+	p := f.activate(tp)
 	if p == nil {
 		return
 	}
@@ -64,7 +65,7 @@ func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
 // seek moves a partition's position, and restarts it if it is halted. It halts again if the position belongs to a
 // replaced topic.
 func (f *Fetcher) seek(ev Sought, eff *Effects) {
-	p := f.byName[ev.TopicPartition]
+	p := f.activate(ev.TopicPartition)
 	if p == nil {
 		return
 	}
@@ -93,7 +94,7 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 
 // pause excludes a partition from fetches, or includes it again.
 func (f *Fetcher) pause(now time.Time, tp TopicPartition, on bool, eff *Effects) {
-	if p := f.byName[tp]; p != nil && p.paused != on {
+	if p := f.activate(tp); p != nil && p.paused != on {
 		p.paused = on
 		if on {
 			p.leftOut = now
@@ -104,7 +105,7 @@ func (f *Fetcher) pause(now time.Time, tp TopicPartition, on bool, eff *Effects)
 
 // delay excludes a partition from fetches for a while.
 func (f *Fetcher) delay(now time.Time, ev Delayed, eff *Effects) {
-	if p := f.byName[ev.TopicPartition]; p != nil {
+	if p := f.activate(ev.TopicPartition); p != nil {
 		p.delayedUntil, p.leftOut = ev.Until, now
 		eff.Wake = true
 	}
@@ -112,7 +113,7 @@ func (f *Fetcher) delay(now time.Time, ev Delayed, eff *Effects) {
 
 // drained frees buffer space of a partition. It requests a wakeup only if a fetch could be sent now.
 func (f *Fetcher) drained(ev Drained, eff *Effects) {
-	p := f.byName[ev.TopicPartition]
+	p := f.activate(ev.TopicPartition)
 	if p == nil || p.generation != ev.Generation {
 		return
 	}
@@ -123,7 +124,7 @@ func (f *Fetcher) drained(ev Drained, eff *Effects) {
 
 // broken fetches a corrupt batch once more, in case it was damaged in transit. The second time, it halts the partition.
 func (f *Fetcher) broken(now time.Time, ev Broken, eff *Effects) {
-	p := f.byName[ev.TopicPartition]
+	p := f.activate(ev.TopicPartition)
 	if p == nil || p.generation != ev.Generation {
 		return
 	}
@@ -160,7 +161,7 @@ func (f *Fetcher) close(eff *Effects) {
 // the buffer of a paused partition when others need the memory. It returns false, and changes nothing, if the partition
 // has moved meanwhile.
 func (f *Fetcher) Rewind(tp TopicPartition, generation uint32, to Position, bytes, chunks int) bool {
-	p := f.byName[tp]
+	p := f.activate(tp)
 	moved := p == nil || p.generation != generation || p.state != fetching
 	if moved || chunks > p.bufferedChunks {
 		return false

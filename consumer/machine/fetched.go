@@ -58,18 +58,18 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 	f.updateBackoff(now, b.id, nil)
 	f.served++
 	b.respondedAt = b.sentAt
-	quiet := f.failingAt(b)
+	omitted := f.failingAt(b)
 	for i := range ev.Parts {
 		part := &ev.Parts[i]
 		requested, ok := b.session.part(part.Topic, part.TopicID, part.Partition)
 		if !ok {
 			continue // not requested, or its topic id is not in the session
 		}
-		p := f.byName[requested.TopicPartition]
+		p := f.activate(requested.TopicPartition)
 		if p == nil || p.topicID != requested.TopicID {
 			continue // removed or replaced meanwhile
 		}
-		delete(quiet, p)
+		delete(omitted, p)
 		if part.Code == errcode.None {
 			p.updateBounds(now, b, part) // in a fetch session, the broker sends these offsets only when they change
 		} else {
@@ -82,7 +82,7 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 			b.link.noteBatches(p, part.Records)
 		}
 	}
-	for p := range quiet { // an incremental response leaves out unchanged partitions, so these have recovered
+	for p := range omitted { // an incremental response leaves out unchanged partitions, so these have recovered
 		p.clearFailures()
 	}
 	b.session.received(ev.SessionID)
@@ -90,7 +90,7 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 
 // failingAt returns the failing partitions that the fetch in flight to b retries, or nil.
 func (f *Fetcher) failingAt(b *broker) (set map[*partition]bool) {
-	for p := range f.parts.all {
+	for _, p := range f.active.sweep() {
 		if p.failing.IsZero() || p.state != fetching || p.lastFetch != b.id {
 			continue
 		}
@@ -146,6 +146,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 
 // failing records a failed attempt for each partition that was last fetched from b.
 func (f *Fetcher) failing(now time.Time, b *broker, err error) {
+	f.activateAll(b)
 	for p := range f.parts.all {
 		if p.lastFetch == b.id && p.state == fetching {
 			if p.failing.IsZero() {

@@ -215,6 +215,7 @@ type Fetcher struct {
 	backoff machine.Backoff
 	rand    machine.Rand
 	parts   partitionList
+	active  activeList
 	byName  map[TopicPartition]*partition
 	topics  map[string]int // number of partitions read of each topic
 	brokers []*broker      // by id
@@ -232,6 +233,9 @@ type broker struct {
 	respondedAt time.Time // send time of the last fetch that got a response
 	retryAt     time.Time // no request before this time, after a failure
 	failures    int       // consecutive failures
+
+	quiet quietSet
+	round round // of the latest plan
 
 	link      link
 	expected  int  // the limit of the fetch in flight, or the window at that time if that was smaller

@@ -26,6 +26,9 @@ func (f *Fetcher) endDue(p *partition) time.Time {
 // confirmedAt returns the send time of the last fetch whose response confirmed the high watermark. In a fetch session,
 // a response that leaves the partition out confirms that it has not changed.
 func (p *partition) confirmedAt() time.Time {
+	if b := p.quietAt; b != nil && b.id == p.leader {
+		return b.respondedAt
+	}
 	if p.watermark >= 0 && !p.fetchedAt.IsZero() && p.fetchedAt.Equal(p.fetchedBy.respondedAt) {
 		return p.fetchedAt
 	}
@@ -34,10 +37,15 @@ func (p *partition) confirmedAt() time.Time {
 
 // planEnds requests the end offsets that no fetch has refreshed for endAge.
 func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
+	for _, b := range f.brokers {
+		if isDue(f.quietEndDue(b), now) {
+			f.activateAll(b)
+		}
+	}
+
 	var lookups []*Lookup
-	for p := range f.parts.all {
-		due := f.endDue(p)
-		if due.IsZero() || now.Before(due) {
+	for _, p := range f.active.sweep() {
+		if !isDue(f.endDue(p), now) {
 			continue
 		}
 		i := slices.IndexFunc(lookups, func(l *Lookup) bool { return l.Broker == p.leader })
@@ -55,7 +63,7 @@ func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
 func (f *Fetcher) ends(now time.Time, ev OffsetsReceived, eff *Effects) {
 	eff.Wake = true // for the next Deadline
 	for i, part := range ev.Lookup.Parts {
-		if p := f.byName[part.TopicPartition]; p != nil && !p.replacedSince(part) {
+		if p := f.activate(part.TopicPartition); p != nil && !p.replacedSince(part) {
 			p.endInFlight = false
 			if ev.Err != nil || ev.Found[i].Code != errcode.None {
 				eff.Refresh = true // the leader may have moved, and no fetch would notice

@@ -59,7 +59,7 @@ func (l *Lookup) with(p *partition, now time.Time) *Lookup {
 
 // awaiting returns the partition that waits for this part of a lookup, or nil if the lookup is obsolete.
 func (f *Fetcher) awaiting(part LookupPart, s state) *partition {
-	p := f.byName[part.TopicPartition]
+	p := f.activate(part.TopicPartition)
 	obsolete := p == nil || p.generation != part.generation || p.replacedSince(part)
 	if obsolete || p.state != s || !p.busy {
 		return nil

@@ -33,7 +33,7 @@ const (
 
 // partition is the fetcher's state of one partition. These rules hold between two steps:
 //
-//   - The fetcher's partitionList has it at slot.
+//   - The fetcher's partitionList has it at slot. It is quiet, or else in the activeList.
 //   - It is busy only while resolving or validating. A fetch in flight does not make it busy.
 //   - bufferedBytes and bufferedChunks count only chunks of the current generation, so they are never negative. With no
 //     chunks there are no bytes.
@@ -49,6 +49,10 @@ type partition struct {
 	state   state
 	paused  bool
 	busy    bool
+
+	quietAt *broker       // nil while it is active; see quietSet
+	listed  bool          // it is in the fetcher's activeList
+	entry   *sessionEntry // of its last fetch; nil if there was none
 
 	// generation is incremented when buffered and in-flight data becomes obsolete: after a seek, a truncation or
 	// corruption.
@@ -124,6 +128,7 @@ func (p *partition) renew(id wire.UUID) {
 	p.started = old.started
 	p.generation = old.generation
 	p.slot, p.appetite = old.slot, old.appetite
+	p.listed = old.listed
 	p.bufferedBytes = old.bufferedBytes
 	p.bufferedChunks = old.bufferedChunks
 	p.endAt = old.endAt

@@ -11,6 +11,8 @@ func checkPartitions(t testing.TB, f *Fetcher) {
 		switch {
 		case f.parts.slots[p.slot] != p:
 			broken = "it is not in its slot"
+		case p.quietAt == nil && !p.listed:
+			broken = "no plan would visit it"
 		case p.busy && p.state != resolving && p.state != validating:
 			broken = "it is busy without a lookup"
 		case p.bufferedBytes < 0, p.bufferedChunks < 0, p.bufferedChunks == 0 && p.bufferedBytes != 0:

@@ -9,6 +9,9 @@ type partitionList struct {
 	gaps  int
 }
 
+// noSlot is the slot of a partition that was removed.
+const noSlot = -1
+
 func (l *partitionList) add(p *partition) {
 	p.slot = len(l.slots)
 	l.slots = append(l.slots, p)
@@ -16,6 +19,7 @@ func (l *partitionList) add(p *partition) {
 
 func (l *partitionList) remove(p *partition) {
 	l.slots[p.slot] = nil
+	p.slot = noSlot
 	l.gaps++
 	if 2*l.gaps < len(l.slots) {
 		return

@@ -1,10 +1,6 @@
 package machine
 
-import (
-	"cmp"
-	"slices"
-	"time"
-)
+import "time"
 
 var zeroTime time.Time
 
@@ -25,11 +21,11 @@ const (
 
 // round collects the work for one broker during one call of plan.
 type round struct {
-	broker   *broker
-	want     []*partition // partitions to fetch
+	used     bool         // a partition is read from the broker
+	want     []*partition // active partitions to fetch
 	held     int          // partitions left out because their buffers are full
 	pending  int          // partitions left out because of a lookup or a backoff
-	starving bool         // a partition in want has nothing buffered
+	starving bool         // a partition to fetch has nothing buffered
 	leftOut  time.Time    // the latest partition.leftOut of those that are paused or held
 	offsets  *Lookup
 	epochs   *Lookup
@@ -41,41 +37,57 @@ func (r *round) leaveOut(p *partition) {
 	}
 }
 
-// plan looks at every partition and makes the requests that can be sent now.
+// roundOf returns the round of a broker from which a partition is read.
+func (f *Fetcher) roundOf(broker int32) *round {
+	r := &f.broker(broker).round
+	r.used = true
+	return r
+}
+
+// plan looks at the active partitions and makes the requests that can be sent now.
 func (f *Fetcher) plan(now time.Time, eff *Effects) {
-	for p := range f.parts.all {
+	for _, b := range f.brokers {
+		if isDue(b.quiet.until, now) {
+			f.activateAll(b)
+		}
+	}
+	active := f.active.sweep()
+	for _, p := range active {
 		p.delayedUntil = pending(p.delayedUntil, now)
-		if due := f.reportAt(p); !due.IsZero() && !now.Before(due) {
+		if isDue(f.reportAt(p), now) {
 			f.report(p, now, p.lastFetch, eff)
 		}
 	}
 	if f.view == nil {
 		return
 	}
-	// Clear expired backoffs, so that Deadline never returns a time in the past.
+
 	for _, b := range f.brokers {
-		b.retryAt = pending(b.retryAt, now)
-	}
-	rounds := map[int32]*round{}
-	var order []*round
-	at := func(id int32) *round {
-		r := rounds[id]
-		if r == nil {
-			r = &round{broker: f.broker(id)}
-			rounds[id] = r
-			order = append(order, r)
-		}
-		return r
+		b.retryAt = pending(b.retryAt, now) // so that Deadline never returns a time in the past
+		b.round = round{want: b.round.want[:0], used: b.quiet.count > 0, starving: b.quiet.count > 0}
 	}
 	placing := false
-	for p := range f.parts.all {
-		if !f.planPartition(p, now, at, eff) && now.Sub(p.failing) < placeWait {
+	for _, p := range active {
+		if !f.planPartition(p, now, eff) && now.Sub(p.failing) < placeWait {
 			placing = true
 		}
 	}
-	slices.SortFunc(order, func(a, b *round) int { return cmp.Compare(a.broker.id, b.broker.id) })
-	for _, r := range order {
-		if !r.broker.retryAt.IsZero() {
+	f.planRequests(now, placing, eff)
+	f.planEnds(now, eff)
+}
+
+// planRequests turns the rounds into requests. placing says that a partition may soon join any of them.
+func (f *Fetcher) planRequests(now time.Time, placing bool, eff *Effects) {
+	brokers := 0
+	for _, b := range f.brokers {
+		if b.round.used {
+			brokers++
+		}
+	}
+
+	for _, b := range f.brokers {
+		r := &b.round
+		if !r.used || !b.retryAt.IsZero() {
 			continue
 		}
 		for _, l := range []*Lookup{r.offsets, r.epochs} {
@@ -89,11 +101,21 @@ func (f *Fetcher) plan(now time.Time, eff *Effects) {
 		if placing {
 			r.pending++
 		}
-		if fetch := f.planFetch(r, len(order), now); fetch != nil {
-			eff.Fetches = append(eff.Fetches, fetch)
+		if !b.inFlight && r.worthFetching() {
+			eff.Fetches = append(eff.Fetches, f.planFetch(b, brokers, now))
 		}
 	}
-	f.planEnds(now, eff)
+}
+
+// isDue reports whether t is set and has come.
+func isDue(t, now time.Time) bool { return !t.IsZero() && !now.Before(t) }
+
+// earlier returns the earlier of two deadlines, of which zero means never.
+func earlier(a, b time.Time) time.Time {
+	if b.IsZero() || (!a.IsZero() && a.Before(b)) {
+		return a
+	}
+	return b
 }
 
 // pending returns t if it is in the future, and otherwise zero.
@@ -106,14 +128,14 @@ func pending(t, now time.Time) time.Time {
 
 // planPartition adds one partition to a lookup or a fetch, or leaves it waiting. It returns false if the partition is
 // not paused and has no known broker.
-func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *round, eff *Effects) (placed bool) {
-	if due := f.standstillAt(p); !due.IsZero() && !now.Before(due) {
+func (f *Fetcher) planPartition(p *partition, now time.Time, eff *Effects) (placed bool) {
+	if isDue(f.standstillAt(p), now) {
 		p.standstill(now, eff)
 	}
 	p.retryAt = pending(p.retryAt, now)
 	if p.state == halted || p.busy {
 		if p.busy && p.leader >= 0 {
-			at(p.leader).pending++
+			f.roundOf(p.leader).pending++
 		}
 		return true
 	}
@@ -128,7 +150,7 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *rou
 	if p.state == validating && p.leaderEpoch < 0 {
 		p.state = fetching // a cluster without leader epochs, such as Event Hubs, may still return one with an offset
 	}
-	r := at(from)
+	r := f.roundOf(from)
 	switch {
 	case !p.retryAt.IsZero():
 		r.pending++
@@ -172,78 +194,27 @@ func (f *Fetcher) source(p *partition, now time.Time, eff *Effects) int32 {
 	return p.leader
 }
 
-// planFetch builds the next fetch for one broker, or returns nil. Fetching a few partitions of many would produce many
-// small responses. So it waits until half of them have buffer space, unless one has run empty.
-func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
-	b := r.broker
-	worthFetching := r.starving || len(r.want) >= r.held
-	if b.inFlight || len(r.want) == 0 || !worthFetching {
-		return nil
-	}
-	// The partition that got data longest ago goes first, so that the size limit starves none. Within a fetch session
-	// the broker does the same.
-	slices.SortStableFunc(r.want, func(a, b *partition) int { return cmp.Compare(a.servedAt, b.servedAt) })
-	parts, noRack := make([]FetchPart, len(r.want)), false
-	sizes := sizesOf(&f.cfg, &b.link, r.want, brokers, now)
-	for i, p := range r.want {
-		parts[i] = FetchPart{TopicPartition: p.TopicPartition, TopicID: p.topicID, Offset: p.next.Offset, LeaderEpoch: p.leaderEpoch,
-			FetchedEpoch: p.next.Epoch, MaxBytes: p.limit, generation: p.generation}
-		wanted := sizes.partition(p)
-		stays := wanted == p.limit || (sizes.keeps(p.limit, wanted) && b.session.omits(parts[i]))
-		if !stays {
-			p.limit, parts[i].MaxBytes = wanted, wanted
-		}
-		if p.lastFetch < 0 && b.session.has(parts[i]) {
-			b.session.lost() // removed and added again: only a full fetch reports the end of an idle log
-		}
-		p.lastFetch = b.id
-		if b.id == p.leader { // a follower's end offset may be stale
-			p.watermarkAt = p.confirmedAt()
-			p.fetchedBy = b
-			p.endAt = now
-			p.fetchedAt = now
-		}
-		p.noRack = b.id == p.leader && now.Before(p.leaderOnlyUntil)
-		noRack = noRack || p.noRack
-	}
-	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
-	fetch.MaxBytes = sizes.total(parts)
-	if r.held+r.pending > 0 {
-		fetch.MaxWait = min(fetch.MaxWait, heldWait)
-	}
-	if !r.leftOut.IsZero() {
-		fetch.MaxWait = min(fetch.MaxWait, max(now.Sub(r.leftOut), leastWait))
-	}
-	fetch.SessionID, fetch.Epoch, fetch.Parts, fetch.Forget = b.session.next(parts)
-	b.inFlight, b.sentAt = true, now
-	b.expected = min(int(fetch.MaxBytes), b.link.fit())
-	return fetch
-}
-
 // Deadline returns the latest time at which the driver must step Woke, or zero if there is none.
 func (f *Fetcher) Deadline() time.Time {
 	var first time.Time
-	sooner := func(t time.Time) {
-		if !t.IsZero() && (first.IsZero() || t.Before(first)) {
-			first = t
-		}
-	}
 	if f.closed {
 		return first
 	}
-	for p := range f.parts.all {
+	for _, p := range f.active.sweep() {
 		if p.state != halted && !p.busy {
-			sooner(p.retryAt)
+			first = earlier(first, p.retryAt)
 		}
-		sooner(p.delayedUntil)
-		sooner(f.reportAt(p))
-		sooner(f.standstillAt(p))
-		sooner(f.endDue(p))
+		first = earlier(first, p.delayedUntil)
+		first = earlier(first, f.reportAt(p))
+		first = earlier(first, f.standstillAt(p))
+		first = earlier(first, f.endDue(p))
 	}
 	for _, b := range f.brokers {
 		if !b.inFlight {
-			sooner(b.retryAt)
+			first = earlier(first, b.retryAt)
 		}
+		first = earlier(first, f.quietEndDue(b))
+		first = earlier(first, b.quiet.until)
 	}
 	return first
 }

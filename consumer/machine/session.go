@@ -20,6 +20,12 @@ type FetchPart struct {
 	generation uint32 // the partition's generation at send time, to detect an obsolete response
 }
 
+// fetchPart returns the partition as its next fetch has it.
+func (p *partition) fetchPart() FetchPart {
+	return FetchPart{TopicPartition: p.TopicPartition, TopicID: p.topicID, Offset: p.next.Offset, LeaderEpoch: p.leaderEpoch,
+		FetchedEpoch: p.next.Epoch, MaxBytes: p.limit, generation: p.generation}
+}
+
 // same reports whether a and b are equal on the wire, so that an incremental fetch can leave b out.
 func (a FetchPart) same(b FetchPart) bool {
 	return a.Offset == b.Offset && a.LeaderEpoch == b.LeaderEpoch && a.FetchedEpoch == b.FetchedEpoch &&
@@ -50,43 +56,87 @@ const (
 type session struct {
 	id, epoch int32
 	byID      bool // its partitions are named by topic id
-	parts     map[TopicPartition]FetchPart
-	names     map[wire.UUID]string
+	parts     map[TopicPartition]*sessionEntry
+	ids       map[partitionID]*sessionEntry // those of them that have a topic id
+
+	// reviewed are the entries that the next request forgets, unless it wants them. The others are of quiet partitions.
+	reviewed []*sessionEntry
 }
+
+// sessionEntry is one partition of a session.
+type sessionEntry struct {
+	FetchPart
+	wanted bool // by the request that is being built
+}
+
+type partitionID struct {
+	topic     wire.UUID
+	partition int32
+}
+
+func (a FetchPart) id() partitionID { return partitionID{a.TopicID, a.Partition} }
 
 func newSession() *session {
-	return &session{parts: map[TopicPartition]FetchPart{}, names: map[wire.UUID]string{}}
+	return &session{parts: map[TopicPartition]*sessionEntry{}, ids: map[partitionID]*sessionEntry{}}
 }
 
-// next returns the fields of the request that fetches exactly want. An incremental fetch leaves out unchanged
-// partitions.
-func (s *session) next(want []FetchPart) (id, epoch int32, send []FetchPart, forget []Forgotten) {
-	byID := usesIDs(want)
-	if byID != s.byID {
+// incremental reports whether the next request may leave out unchanged partitions.
+func (s *session) incremental() bool { return s.epoch != epochInitial }
+
+// review makes the next request forget an entry, unless it wants the partition.
+func (s *session) review(e *sessionEntry) { s.reviewed = append(s.reviewed, e) }
+
+// next fills in the session and the partitions of a fetch, so that it fetches exactly want and the quiet partitions.
+// Afterwards, the caller passes the entry of each partition that stays active to review.
+func (s *session) next(fetch *Fetch, want []*partition) {
+	if fetch.ByID != s.byID {
 		s.epoch = epochInitial // a session cannot switch between topic names and ids
 	}
-	s.byID = byID
-	full := s.epoch == epochInitial
-	old := s.parts
-	s.parts = make(map[TopicPartition]FetchPart, len(want))
-	clear(s.names)
-	for _, w := range want {
-		was, known := old[w.TopicPartition]
-		if known && was.TopicID != w.TopicID {
-			forget = append(forget, Forgotten{w.TopicPartition, was.TopicID})
-			known = false
+	s.byID = fetch.ByID
+	fetch.SessionID, fetch.Epoch = s.id, s.epoch
+
+	var replaced []Forgotten
+	for i, p := range want {
+		part, e := p.fetchPart(), s.parts[p.TopicPartition]
+		if e == nil || !s.incremental() || !e.same(part) {
+			fetch.Parts = append(slices.Grow(fetch.Parts, len(want)-i), part)
 		}
-		if full || !known || !was.same(w) {
-			send = append(send, w)
+
+		if e == nil {
+			e = &sessionEntry{}
+			s.parts[p.TopicPartition] = e
+		} else if e.TopicID != part.TopicID {
+			replaced = append(replaced, Forgotten{e.TopicPartition, e.TopicID})
+			delete(s.ids, e.id())
 		}
-		s.parts[w.TopicPartition] = w
-		s.names[w.TopicID] = w.Topic
-		delete(old, w.TopicPartition)
+		if e.TopicID != part.TopicID && !part.TopicID.IsZero() {
+			s.ids[part.id()] = e
+		}
+		e.FetchPart, e.wanted = part, true
+		p.entry = e
 	}
-	if full {
-		return s.id, epochInitial, send, nil
+
+	unwanted := s.dropUnwanted()
+	if s.incremental() {
+		fetch.Forget = append(replaced, unwanted...)
 	}
-	return s.id, s.epoch, send, append(forget, leftovers(old)...)
+	for _, p := range want {
+		p.entry.wanted = false
+	}
+}
+
+// dropUnwanted ends the review, and returns the partitions that have left the session, sorted.
+func (s *session) dropUnwanted() (list []Forgotten) {
+	for _, e := range s.reviewed {
+		if !e.wanted {
+			list = append(list, Forgotten{e.TopicPartition, e.TopicID})
+			delete(s.parts, e.TopicPartition)
+			delete(s.ids, e.id())
+		}
+	}
+	s.reviewed = s.reviewed[:0]
+	slices.SortFunc(list, func(a, b Forgotten) int { return a.Compare(b.TopicPartition) })
+	return list
 }
 
 // has reports whether the partition is in the session.
@@ -98,26 +148,7 @@ func (s *session) has(p FetchPart) bool {
 // omits reports whether the next request can leave the partition out, because the session has it as it is.
 func (s *session) omits(p FetchPart) bool {
 	was, ok := s.parts[p.TopicPartition]
-	return ok && s.epoch != epochInitial && was.same(p)
-}
-
-// leftovers returns the partitions of m as forgotten ones, sorted.
-func leftovers(m map[TopicPartition]FetchPart) []Forgotten {
-	out := make([]Forgotten, 0, len(m))
-	for tp, p := range m {
-		out = append(out, Forgotten{tp, p.TopicID})
-	}
-	slices.SortFunc(out, func(a, b Forgotten) int { return a.Compare(b.TopicPartition) })
-	return out
-}
-
-func usesIDs(want []FetchPart) bool {
-	for _, w := range want {
-		if w.TopicID.IsZero() {
-			return false
-		}
-	}
-	return true
+	return ok && s.incremental() && was.same(p)
 }
 
 // received advances the epoch after a response without a top-level error. id is its session id, or 0 for none.
@@ -151,10 +182,11 @@ func (s *session) refused(code errcode.Code) (about bool) {
 func (s *session) lost() { s.epoch = epochInitial }
 
 // part returns the request entry that a response partition belongs to.
-func (s *session) part(topic string, id wire.UUID, partition int32) (FetchPart, bool) {
+func (s *session) part(topic string, id wire.UUID, partition int32) (e *sessionEntry, ok bool) {
 	if topic == "" {
-		topic = s.names[id]
+		e, ok = s.ids[partitionID{id, partition}]
+	} else {
+		e, ok = s.parts[TopicPartition{Topic: topic, Partition: partition}]
 	}
-	p, ok := s.parts[TopicPartition{Topic: topic, Partition: partition}]
-	return p, ok
+	return e, ok
 }

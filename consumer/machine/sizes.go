@@ -60,7 +60,7 @@ func (l *link) fit() int { return l.size(math.MaxInt32) }
 // which must be fetched again.
 func (l *link) wholeBatches(limit, batch int) int {
 	switch {
-	case batch <= limit/(2*manyBatches): // the waste is small anyway
+	case wastesLittle(limit, batch):
 		return limit
 	case batch > limit/fewBatches && batch >= l.size(0): // one batch hides the round trip, and the first comes whole
 		return min(limit, batch/manyBatches+1)
@@ -69,6 +69,9 @@ func (l *link) wholeBatches(limit, batch int) int {
 	}
 	return limit / batch * batch
 }
+
+// wastesLittle reports whether a partial batch is a small part of a limit.
+func wastesLittle(limit, batch int) bool { return batch <= limit/(2*manyBatches) }
 
 // noteBatches updates the batch sizes of a link and a partition from fetched records. They fall slowly, because a small
 // batch is often followed by a large one. On a fast link they do not matter.
@@ -151,11 +154,25 @@ func (s *sizes) keeps(has, wanted int32) bool {
 	return costly && has >= wanted/2 && has/4 <= wanted
 }
 
-// total returns the limit of the whole response.
-func (s *sizes) total(parts []FetchPart) int32 {
-	var sum int64
-	for _, part := range parts {
-		sum += int64(part.MaxBytes)
+// fitsCaughtUp reports whether the limit of a partition without a backlog depends on the link.
+func (c *Config) fitsCaughtUp() bool { return c.FitPartitionBytes && !c.FitMaxBytes }
+
+// hasPlainLimit reports whether a partition without a backlog has MaxPartitionBytes, and no reason of its own for
+// another limit.
+func (c *Config) hasPlainLimit(p *partition) bool {
+	return p.limit == c.MaxPartitionBytes && (!c.fitsCaughtUp() || wastesLittle(int(p.limit), p.batch))
+}
+
+// keepsPlainLimits reports whether the link gives such a partition no reason either.
+func (s *sizes) keepsPlainLimits() bool {
+	return !s.cfg.fitsCaughtUp() || (s.window >= s.usual && wastesLittle(int(s.cfg.MaxPartitionBytes), s.link.batch))
+}
+
+// total returns the limit of the whole response, for want and so many quiet partitions.
+func (s *sizes) total(want []*partition, quiet int) int32 {
+	sum := int64(quiet) * int64(s.cfg.MaxPartitionBytes)
+	for _, p := range want {
+		sum += int64(p.limit)
 	}
 	limit := int(min(sum, int64(s.most)))
 	if fit := s.link.fit(); s.cfg.FitMaxBytes && fit < limit {

@@ -11,6 +11,9 @@ import (
 func (f *Fetcher) topology(v View, eff *Effects) {
 	first := f.view == nil
 	f.view = v
+	for _, b := range f.brokers {
+		f.activateAll(b)
+	}
 	for p := range f.parts.all {
 		if first {
 			p.clearFailures()
