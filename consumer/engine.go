@@ -23,7 +23,8 @@ type engine struct {
 	alarmAt time.Time   // zero if the alarm is not set
 
 	workers map[*worker]struct{} // those that have taken a record
-	fresh   int                  // the others
+	fresh   int                  // those that are about to
+	idle    idleWorkers
 
 	streakTimer    *time.Timer // calls checkStreaks
 	streakTimerSet bool
@@ -66,6 +67,7 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 		cfg.Spares = e.sparesOthers
 	}
 	e.queue = dispatch.New(cfg)
+	context.AfterFunc(e.live, e.dismissIdle) // a panic of an interceptor skips stopWorkers
 	return e
 }
 

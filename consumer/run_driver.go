@@ -21,7 +21,9 @@ func (e *engine) spawn(now time.Time) {
 	n := e.queue.Pending(now)
 	for len(e.workers)+e.fresh < e.run.Concurrency && n > e.fresh {
 		e.fresh++
-		e.handlers.Go(e.process) // ends when nothing is left to start
+		if !e.idle.wakeOne() {
+			e.handlers.Go(e.work) // ends with stopWorkers at the latest
+		}
 	}
 	e.c.driver.SetBusy(n > e.fresh || e.c.retrier.InOutage())
 	if len(e.queue.Watched()) > 0 {
@@ -58,9 +60,10 @@ func (e *engine) onAlarm() {
 	e.spawn(now)
 }
 
-// stopWorkers is pump.stop, and ends the timers and the streaks.
+// stopWorkers is pump.stop, and ends the idle workers, the timers and the streaks.
 func (e *engine) stopWorkers(err error) error {
 	err = e.stop(err)
+	e.dismissIdle()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.alarm != nil {
@@ -70,14 +73,31 @@ func (e *engine) stopWorkers(err error) error {
 	return err
 }
 
-// process is a worker's goroutine. It calls the handler until no record is runnable.
-func (e *engine) process() {
-	w, u := &worker{id: goroutine.ID()}, &unit{}
+func (e *engine) dismissIdle() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.idle.dismiss()
+}
+
+// work is a worker's goroutine.
+func (e *engine) work() {
+	w := &worker{id: goroutine.ID(), wake: make(chan bool, 1)}
+	u, o := &unit{}, &outcome{} // they escape, so one of each serves all calls
+	for e.process(w, u, o) {
+		u.Forget()
+		*o = outcome{}
+		if !<-w.wake {
+			return
+		}
+	}
+}
+
+// process calls the handler until no record is runnable. It reports whether the worker stays as an idle one.
+func (e *engine) process(w *worker, u *unit, o *outcome) (stays bool) {
 	e.mu.Lock()
 	e.fresh--
 	e.workers[w] = struct{}{}
 	w.since = time.Now()
-	var o outcome // it escapes, so one serves all calls
 	for e.take(w.since, u) {
 		call := u.Call()
 		ctx, release := originOf(&call[0]).handlerContext(), func() {}
@@ -85,21 +105,23 @@ func (e *engine) process() {
 			ctx, release = batchContext(call)
 		}
 
-		o = outcome{by: w}
+		*o = outcome{by: w}
 		if e.slots == nil || e.awaitSlot(ctx, w) {
 			w.call, w.streak = call, u.Streak
 			w.reported = false
 			e.mu.Unlock()
-			e.handleOrExit(ctx, u, call, &o)
+			e.handleOrExit(ctx, u, call, o)
 			e.mu.Lock()
-			w.call = nil
+			w.call, w.streak = nil, nil
 		}
 		release()
 		w.since = time.Now() // one reading of the clock serves the end of this call and the start of the next
-		e.finished(w.since, u, call, &o)
+		e.finished(w.since, u, call, o)
 	}
 	e.retire(w)
+	stays = !e.stopping && e.live.Err() == nil && e.idle.add(w)
 	e.mu.Unlock() // not deferred: the lock is not held when a handler panics
+	return stays
 }
 
 // take fills u with a worker's next records. It returns false if there are none. e.mu is held.

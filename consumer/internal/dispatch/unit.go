@@ -58,6 +58,16 @@ func (u *Unit[T]) Call() []Job[T] {
 	return u.Jobs
 }
 
+// Forget makes an empty unit release its last records, which would keep their fetch response in memory. It also gives
+// up the array of a large batch.
+func (u *Unit[T]) Forget() {
+	const few = 16
+	if cap(u.Jobs) > few {
+		u.Jobs = nil
+	}
+	clear(u.Jobs[:cap(u.Jobs)])
+}
+
 // prune drops records that a Seek or a rebalance has made obsolete. It reports whether any are left.
 func (u *Unit[T]) prune() bool {
 	u.Jobs = slices.DeleteFunc(u.Jobs, func(j Job[T]) bool { return !j.From.Claim.Startable() || !j.From.has(j.Seq) })
