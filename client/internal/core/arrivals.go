@@ -18,19 +18,25 @@ type Arrivals struct {
 	// that have arrived since its last call, and the number that is still missing. Read returns its error.
 	Slow func(recent window.Sample, missing int) error
 
-	missing int
-	recent  int           // bytes that have arrived after since
-	since   time.Duration // since began
+	lowWater lowWater
+	missing  int
+	recent   int           // bytes that have arrived after since
+	since    time.Duration // since began
 }
 
 // slowAfter is the least time between two calls of Arrivals.Slow.
 const slowAfter = time.Second
 
 // NewArrivals returns a reader of from.
-func NewArrivals(from io.Reader) *Arrivals { return &Arrivals{from: from, began: time.Now()} }
+func NewArrivals(from io.Reader) *Arrivals {
+	return &Arrivals{from: from, began: time.Now(), lowWater: lowWaterOf(from)}
+}
 
 // Read implements io.Reader.
 func (a *Arrivals) Read(b []byte) (int, error) {
+	if err := a.lowWater.expect(a.missing); err != nil {
+		return 0, err
+	}
 	n, err := a.from.Read(b)
 	if n == 0 {
 		return n, err

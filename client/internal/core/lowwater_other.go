@@ -1,0 +1,7 @@
+//go:build !linux
+
+package core
+
+import "io"
+
+func lowWaterOf(io.Reader) lowWater { return lowWater{} }
