@@ -74,11 +74,13 @@ func (t *waitTable) init(c *Client) {
 func (t *waitTable) startLogging() {
 	t.logging.Do(func() {
 		t.c.life.Go(func() {
+			began := time.Now()
 			for pause := waitsEvery; t.c.sleep(t.c.ctx, pause); {
 				now := time.Now()
 				list := t.List(now)
 				t.log.Update(now, list)
 				pause = waitsEvery * time.Duration(min(1+len(list)/200, 5)) // thousands of partitions may be paused
+				pause -= time.Since(began) % waitsEvery                     // so that one wake-up also serves watchFailovers
 			}
 		})
 	})
