@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
@@ -28,7 +27,7 @@ type deliverer struct {
 	lookAhead bool               // read all that is fetched before the next delivery, so that each partition gets in line
 	reading   bool               // a call works the pump
 	interrupt context.CancelFunc // ends that call's wait for the reader; nil if it does not wait
-	changed   wait.Signal        // wakes the other calls
+	waiters   waiters            // the other calls
 }
 
 func newDeliverer(c *Consumer) *deliverer {
@@ -84,14 +83,22 @@ func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Deliver
 		case ctx.Err() != nil:
 			err = context.Cause(ctx)
 		case d.reading:
-			_ = d.changed.Wait(ctx, &d.mu) // the next round checks ctx
+			d.waiters.wait(ctx, &d.mu) // the next round checks ctx
 		default:
 			dry, failed, err = d.read(ctx, some)
 		}
 	}
 	d.noteBacklog()
+	d.passOn()
 	d.mu.Unlock()
 	return list, failed, err
+}
+
+// passOn wakes another call if there may be a record for it, or if no call works the pump.
+func (d *deliverer) passOn() {
+	if !d.reading || d.order.fresh.first != nil || d.order.released.first != nil {
+		d.waiters.wakeOne()
+	}
 }
 
 // noteBacklog tells the driver whether new records wait for the application. If so, looking ahead must not lift the
@@ -111,17 +118,17 @@ func (d *deliverer) read(ctx context.Context, some bool) (dry bool, failed *fetc
 	d.noteBacklog()
 	c.group.SetReadErr(nil)
 	d.reading = true
-	waiting := ctx
-	if block {
-		waiting, d.interrupt = context.WithCancel(ctx)
-		defer d.interrupt()
-	}
+	d.passOn()
 
 	d.mu.Unlock()
 	func() {
 		defer d.stopReading()
 		var batch *fetch.Reading
-		batch, failed, err = c.next(waiting, block)
+		batch, failed, err = c.next(ctx, false)
+		nothing := batch == nil && failed == nil && err == nil
+		if nothing && block {
+			batch, failed, err = d.await(ctx)
+		}
 		dry = batch == nil
 		switch {
 		case !dry:
@@ -144,11 +151,23 @@ func (d *deliverer) read(ctx context.Context, some bool) (dry bool, failed *fetc
 	return dry, failed, err
 }
 
+// await waits for the reader, or until a record comes again. No lock is held.
+func (d *deliverer) await(ctx context.Context) (*fetch.Reading, *fetch.Failed, error) {
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	d.mu.Lock()
+	d.interrupt = interrupt
+	block := !d.order.anyFresh() && !d.order.anyReleased()
+	d.noteBacklog()
+	d.mu.Unlock()
+	return d.c.reader.Next(ctx, block)
+}
+
 func (d *deliverer) stopReading() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reading, d.interrupt = false, nil
-	d.changed.Notify()
+	d.waiters.wakeOne()
 }
 
 // room returns how many records of a batch fit into their buffer. No lock is held.

@@ -64,7 +64,7 @@ func (t *deliveryTracker) add(list []Record, size, _ int) {
 	t.wake()
 }
 
-// wake lines the tracker up if it has a record to deliver, and wakes the calls that wait.
+// wake lines the tracker up if it has a record to deliver, and wakes a call that waits.
 func (t *deliveryTracker) wake() {
 	d := t.d
 	fresh := t.hasFresh() && d.order.fresh.join(&t.inFresh)
@@ -72,7 +72,7 @@ func (t *deliveryTracker) wake() {
 	if !fresh && !released {
 		return
 	}
-	d.changed.Notify()
+	d.waiters.wakeOne()
 	if d.interrupt != nil {
 		d.interrupt()
 	}
