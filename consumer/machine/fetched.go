@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire"
@@ -74,6 +75,9 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 			p.updateBounds(now, b, part) // in a fetch session, the broker sends these offsets only when they change
 		} else {
 			p.fetchedAt = zeroTime
+		}
+		if len(part.Records) > 0 {
+			eff.Deliver = slices.Grow(eff.Deliver, len(ev.Parts)-i)
 		}
 		if p.generation == requested.generation && p.state == fetching && p.next.Offset == requested.Offset { // no seek or reset since
 			f.fetchedPart(p, now, b, part, eff)

@@ -136,7 +136,9 @@ func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, 
 	m := seam.MeterOf(d.cl)
 	m.FetchLatency.Add(r.Latency)
 	m.FetchedBytes.Add(int64(len(r.Body)))
-	ev, nodes, err := d.decodeFetch(f, r, charged)
+	scratch := fetchScratches.Get().(*fetchScratch)
+	defer scratch.recycle()
+	ev, nodes, err := d.decodeFetch(f, r, charged, scratch)
 	if err != nil {
 		d.Step(machine.FetchFailed{Broker: f.Broker, Err: err})
 		return

@@ -34,7 +34,7 @@ func FuzzHostile(f *testing.F) {
 		d := &Driver{cells: map[machine.TopicPartition]*Cell{}, budget: budget}
 		charged := d.settle(0, int64(len(body)))
 		defer charged.leave()
-		ev, _, err := d.decodeFetch(&machine.Fetch{}, seam.Reply{Version: version, Body: body}, charged)
+		ev, _, err := d.decodeFetch(&machine.Fetch{}, seam.Reply{Version: version, Body: body}, charged, new(fetchScratch))
 		if err != nil {
 			return
 		}

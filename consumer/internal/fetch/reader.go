@@ -29,6 +29,7 @@ type Reader struct {
 	halt    atomic.Bool  // the caller's ctx has ended or the consumer is closed; checked before each record
 	wait    atomic.Bool  // Next waits for data
 	cur     *Reading     // the chunk that is being read
+	unused  *Reading     // of a finished chunk, for the next one
 	failed  *Failed      // taken from the queue and not returned yet
 	outcome func() error // see Until; nil: read for ever
 	spare   []byte       // buffer for the next decompressed batch, with Options.Reuse
@@ -75,7 +76,7 @@ func (r *Reader) Watch(ctx context.Context) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { r.halt.Store(true) })
 }
 
-// Reading is a chunk that is being read, with its open batch.
+// Reading is a chunk that is being read, with its open batch. It is valid until the next call of Reader.Next.
 type Reading struct {
 	It     record.Iterator // the batch that is open
 	Header record.BatchHeader
@@ -344,6 +345,20 @@ func (r *Reader) end() {
 func (r *Reader) finish() {
 	rd := r.release()
 	r.d.Step(machine.Drained{TopicPartition: rd.Cell.TopicPartition, Generation: rd.item.Generation, Bytes: len(rd.Chunk.Records)})
+	*rd = Reading{}
+	r.unused = rd
+}
+
+// begin returns the Reading for a new chunk. On live traffic, a chunk is often smaller than that.
+func (r *Reader) begin(it *item) *Reading {
+	rd := r.unused
+	r.unused = nil
+	if rd == nil {
+		rd = new(Reading)
+	}
+	*rd = Reading{Cell: it.cell, Chunk: it.Chunk, From: it.Chunk.From.Offset, item: it,
+		expect: live(it.Generation), cursor: newCursor(it.Chunk, &r.d.opts)}
+	return rd
 }
 
 // release frees the current chunk without stepping the machine.
@@ -399,8 +414,7 @@ func (r *Reader) take() bool {
 		return false
 	case it.Chunk != nil:
 		if it.reading == nil {
-			it.reading = &Reading{Cell: it.cell, Chunk: it.Chunk, From: it.Chunk.From.Offset, item: it,
-				expect: live(it.Generation), cursor: newCursor(it.Chunk, &d.opts)}
+			it.reading = r.begin(it)
 		}
 		r.cur = it.reading
 	case it.Failure != nil:

@@ -1,6 +1,9 @@
 package fetch
 
 import (
+	"slices"
+	"sync"
+
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -9,11 +12,19 @@ import (
 // consumerReplica is the replica id that marks a request as a consumer's.
 const consumerReplica int32 = -1
 
+// fetchRequests keeps requests for their arrays.
+var fetchRequests = sync.Pool{New: func() any { return new(message.FetchRequest) }}
+
 // appendFetch writes a fetch request. Versions before 12 know no LastFetchedEpoch and versions before 7 no
 // sessions; then every request is a full one.
 func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, error) {
 	return func(dst []byte, version int16) ([]byte, error) {
-		req := message.NewFetchRequest()
+		req := fetchRequests.Get().(*message.FetchRequest)
+		defer fetchRequests.Put(req)
+		topics := req.Topics[:0]
+		req.SetDefaults()
+		req.Topics = topics
+
 		req.MaxWaitMs = int32(f.MaxWait.Milliseconds())
 		req.MinBytes = d.opts.MinBytes
 		req.MaxBytes = f.MaxBytes
@@ -24,7 +35,6 @@ func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, erro
 		if d.opts.ReadCommitted {
 			req.IsolationLevel = 1
 		}
-		req.Topics = make([]message.FetchRequestFetchTopic, 0, 1)
 		for i := range f.Parts {
 			appendPart(req, &f.Parts[i], version)
 		}
@@ -40,7 +50,8 @@ func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, erro
 func appendPart(req *message.FetchRequest, p *machine.FetchPart, version int16) {
 	n := len(req.Topics)
 	if n == 0 || req.Topics[n-1].Topic != p.Topic || req.Topics[n-1].TopicId != p.TopicID {
-		req.Topics = append(req.Topics, message.FetchRequestFetchTopic{Topic: p.Topic, TopicId: p.TopicID})
+		req.Topics = slices.Grow(req.Topics, 1)[:n+1]
+		req.Topics[n] = message.FetchRequestFetchTopic{Topic: p.Topic, TopicId: p.TopicID, Partitions: req.Topics[n].Partitions[:0]}
 		n++
 	}
 	t := &req.Topics[n-1]

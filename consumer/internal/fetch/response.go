@@ -2,6 +2,8 @@ package fetch
 
 import (
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -23,10 +25,30 @@ func ReadReply(r seam.Reply, into message.Response) error {
 	return nil
 }
 
+// fetchScratch has the arrays into which a fetch response is decoded. On live traffic they are larger than its records.
+type fetchScratch struct {
+	response message.FetchResponse
+	parts    []machine.FetchedPart
+}
+
+var fetchScratches = sync.Pool{New: func() any { return new(fetchScratch) }}
+
+// recycle keeps the arrays, but nothing that points into the response.
+func (s *fetchScratch) recycle() {
+	topics := s.response.Responses
+	for i, t := range topics {
+		clear(t.Partitions)
+		topics[i] = message.FetchableTopicResponse{Partitions: t.Partitions}
+	}
+	clear(s.parts)
+	*s = fetchScratch{response: message.FetchResponse{Responses: topics}, parts: s.parts[:0]}
+	fetchScratches.Put(s)
+}
+
 // decodeFetch converts a fetch response to an event. It does not copy the records.
-func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (machine.FetchReceived, []client.Node, error) {
-	var resp message.FetchResponse
-	if err := ReadReply(r, &resp); err != nil {
+func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge, into *fetchScratch) (machine.FetchReceived, []client.Node, error) {
+	resp := &into.response
+	if err := ReadReply(r, resp); err != nil {
 		return machine.FetchReceived{}, nil, err
 	}
 	ev := machine.FetchReceived{Broker: f.Broker, Code: errcode.Code(resp.ErrorCode), SessionID: resp.SessionId}
@@ -35,13 +57,15 @@ func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (mac
 	for i := range resp.Responses {
 		n += len(resp.Responses[i].Partitions)
 	}
-	ev.Parts = make([]machine.FetchedPart, 0, n)
+	ev.Parts = slices.Grow(into.parts, n)
 	for i := range resp.Responses {
 		t := &resp.Responses[i]
 		for j := range t.Partitions {
 			ev.Parts = append(ev.Parts, d.part(t, &t.Partitions[j], owner))
 		}
 	}
+	into.parts = ev.Parts
+
 	var nodes []client.Node
 	for _, e := range resp.NodeEndpoints {
 		n := client.Node{ID: e.NodeId, Host: e.Host, Port: e.Port}
