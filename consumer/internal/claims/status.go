@@ -121,12 +121,12 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	// A coordinator resolves a new pattern in the background, and the group looks settled until then.
 	final, known := g.settled(m, 0)
 	if known && (!final || g.Config.Subscribed.Load().Pattern == nil) {
-		return final
+		return final && g.countClaims() == 0 // partitions may have come since they were counted
 	}
 	if empty.IsZero() {
 		*empty = time.Now()
 	}
-	return time.Since(*empty) >= g.assignmentWait()
+	return time.Since(*empty) >= g.assignmentWait() && g.countClaims() == 0
 }
 
 // assignmentWait returns how long a member waits for partitions if the coordinator cannot say whether more will come.
