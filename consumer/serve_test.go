@@ -2,7 +2,10 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -122,5 +125,24 @@ func TestTheRecordsOfARevokedClaimEndByThemselves(t *testing.T) {
 		awaitClaims(t, a, 1)
 		cancel()
 		group.Wait()
+	})
+}
+
+// The partition halts at the moment of its start, a little before it gets its handler.
+func TestEachHandlerOfServeLearnsThatItsPartitionCannotStart(t *testing.T) {
+	const partitions = 300
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
+	withFleet(t, partitions, func(t *testing.T, fl *fleet) {
+		var halted atomic.Int32
+		c := fl.member(consumer.From(consumer.Fail))
+		_ = c.Serve(within(t, 2*time.Second), func(ctx context.Context, claim *consumer.Claim) error {
+			for _, err := range claim.Records(ctx) {
+				if errors.Is(err, consumer.ErrNoPosition) {
+					halted.Add(1)
+				}
+			}
+			return nil
+		})
+		require.EqualValues(t, partitions, halted.Load())
 	})
 }

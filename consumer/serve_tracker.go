@@ -36,6 +36,7 @@ func serve(ctx context.Context, c *Consumer, handle func(context.Context, *Claim
 
 // passOn gives the error of a partition to its handler.
 func (s *server) passOn(f *fetch.Failed) error {
+	s.c.group.AwaitAttach()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch t, served := s.trackers[f.TopicPartition].(*serveTracker); {

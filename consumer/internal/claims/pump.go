@@ -51,6 +51,13 @@ func (g *Group) attach(cl *Claim) {
 	}
 }
 
+// AwaitAttach returns once each claim that is being fetched has its tracker. Both begin in one step under g.mu, but the
+// reader takes no such lock. So it can get the error of a partition that halts at its start before that step has ended.
+func (g *Group) AwaitAttach() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+}
+
 // Feed lets the pump add the records of a batch from first to last to their tracker, unless they are not wanted any
 // more. add runs under g.mu.
 func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*TopicGeneration)) {

@@ -51,6 +51,7 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"an outage ends for the retry topics":             {300990},
 		"a Poll after a long pause":                       {300089},
 		"Serve ends before it has passed on a halt":       {303290},
+		"a partition halts before Serve has its handler":  {304900},
 		"Stuck records after the end of UntilEnd":         {304861},
 		"an abort undoes a Seek":                          {104707},
 		"a pipe loses its partition in an outage":         {108267},
