@@ -31,10 +31,17 @@ func (w *world) checkDelivery(m *member, in *record, attempt int) {
 		w.failLocked("a retry goes to the handler of another topic", "%s: %v", m.name, in.TopicPartition)
 	case foreign && !warned("no member"):
 		w.failLocked("a retry of a dropped topic has no warning", "%s: %v", m.name, in.TopicPartition)
-	case w.Latest && in.history && !(w.Migrated && in.Partition != 1 && warned("older than")):
+	case w.Latest && in.history && !(w.Migrated && in.Partition != 1):
 		w.failLocked("Latest reads a record from before the group", "%s: %v@%d", m.name, in.TopicPartition, in.offset)
 	case time.Now().Before(in.notBefore):
 		w.failLocked("a retry is early", "%v@%d by %v", in.TopicPartition, in.offset, time.Until(in.notBefore))
+	case w.Latest && in.history && !warned("older than"):
+		// The consumer counts such records with a request of its own, so the warning may follow the first of them.
+		time.AfterFunc(time.Millisecond, func() {
+			if !warned("older than") {
+				w.locked(func() { w.failLocked("Latest reads old records without a warning", "%s: %v", m.name, in.TopicPartition) })
+			}
+		})
 	}
 }
 
