@@ -64,6 +64,11 @@
 //   - The row pool is the manual's pool of 50 workers on Deliveries, with an empty handler. franz-go feeds 50 workers
 //     through a channel, with AutoCommitMarks and MarkCommitRecords. Each record must come once, in any order. No other
 //     peer takes part.
+//   - The rows live have 1,000 records a second, and otherwise the settings of records, handler and send. In live-submit
+//     all producers linger for 10 ms. franz-go writes the records for a consumer, which is measured once it has caught
+//     up. All other rows, but for those of latency, read or write a backlog at full speed.
+//   - The rows memory are the row handler behind 400,000 records of 1 KiB on 120 partitions. They end after an eighth of
+//     those. Each of a peer's goroutines has a queue of 64 records. Only Ottla gets a budget.
 //   - The rows latency have producer and consumer in one process, with records of 1 KiB. The time runs from before
 //     Submit until the consumer has the record.
 //

@@ -49,6 +49,8 @@ func allRows() (rows []row) {
 		rows = append(rows, r)
 	}
 	everydayRows(add)
+	liveRows(add)
+	memoryRows(add)
 	produceRows(add)
 	consumeRows(add)
 	brokerRows(add)
@@ -96,7 +98,7 @@ func everydayRows(add addRow) {
 	run.job.Handler = true
 	run.job.Records = 60_000
 	run.few = 60_000
-	add("handler", "group, Run, JSON and 1 ms of waiting", run, wall(0), cpu(0))
+	add("handler", "group, Run, JSON and 1 ms of waiting", run, wall(0), cpu(1))
 	add("submit", "Submit, defaults", everyday(work.Produce, 800_000, 120_000), cpu(0.4), wall(0.7))
 	add("send", "Send from 100 goroutines", everyday(work.Send, 50_000, 10_000), cpu(0.5), wall(0.7))
 
@@ -106,6 +108,40 @@ func everydayRows(add addRow) {
 	add("latency", "end to end, 2,000 a second, no linger", latency, percentiles...)
 	latency.job.Defaults = true
 	add("latency-defaults", "end to end, 2,000 a second, defaults", latency, percentiles...)
+}
+
+// liveRows have a service that keeps up with 1,000 records a second.
+func liveRows(add addRow) {
+	live := func(kind work.Kind) row {
+		r := everyday(kind, 3000, 3000)
+		r.job.Rate = 1000
+		return r
+	}
+	read := live(work.Consume)
+	read.job.Group = "group"
+	add("live-records", "live, Records", read, cpu(0.9))
+	read.job.Workers, read.job.Handler = true, true
+	add("live-run", "live, Run, JSON and 1 ms of waiting", read, cpu(0.9))
+	read.job.Partitions = 600
+	add("live-run-wide", "live, the same on 600 partitions", read, cpu(0.75))
+
+	add("live-send", "live, Send", live(work.Send), cpu(0.9))
+	submit := live(work.Produce)
+	submit.job.Defaults, submit.job.Linger = false, 10*time.Millisecond
+	add("live-submit", "live, Submit, a linger of 10 ms", submit, cpu(0.9))
+}
+
+// memoryRows have a service that starts behind 400 MB on 120 partitions.
+func memoryRows(add addRow) {
+	r, peak := everyday(work.Consume, 50_000, 50_000), report.Goal{Figure: report.Memory}
+	r.job.Partitions, r.job.Size = 120, 1024
+	r.job.Group, r.job.Backlog = "group", 8
+	r.job.Workers, r.job.Handler = true, true
+	add("memory", "behind a backlog, defaults", r, peak)
+	r.job.Budget = 32 << 20
+	add("memory-budget", "behind a backlog, a budget of 32 MiB", r, peak)
+	r.inputCodec = "zstd"
+	add("memory-budget-zstd", "behind a backlog, that budget, zstd", r, peak)
 }
 
 func produceRows(add addRow) {

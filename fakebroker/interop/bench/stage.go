@@ -46,7 +46,7 @@ func (st *stage) fill(ctx context.Context, codec string, records int) (string, e
 	j.Client = "franz-go"
 	j.Output = st.session.newName()
 	j.Codec = codec
-	j.Records = records
+	j.Records, j.Rate = records, 0
 	if err := st.topics.Create(ctx, j.Output, j.Partitions); err != nil {
 		return "", err
 	}
@@ -65,8 +65,12 @@ func (st *stage) job(ctx context.Context, client string, records int) (j work.Jo
 	if j.Group != "" || j.Kind == work.Pipeline {
 		j.Group = st.session.newName()
 	}
-	if st.row.reads() && st.inputs[records] == "" {
-		input, err := st.fill(ctx, st.row.inputCodec, records)
+	if st.row.reads() && (st.inputs[records] == "" || j.Rate > 0) {
+		written := records * max(j.Backlog, 1)
+		if j.Rate > 0 { // the first write to a partition is slow
+			written = min(records, 4*j.Partitions)
+		}
+		input, err := st.fill(ctx, st.row.inputCodec, written)
 		if err != nil {
 			return j, fmt.Errorf("writing the input: %w", err)
 		}
@@ -92,7 +96,7 @@ func (st *stage) play(ctx context.Context, client string, records int, run func(
 		return 0, err
 	}
 	if j.Output == "" {
-		return 0, run(j)
+		return 0, st.feeding(ctx, j, run)
 	}
 	before := 0
 	if j.Output != st.output {
@@ -119,6 +123,29 @@ func (st *stage) play(ctx context.Context, client string, records int, run func(
 		return 0, err
 	}
 	return st.topics.Bytes(ctx, j.Output)
+}
+
+// feeding calls run with the job of a consumer. If that reads live records, franz-go writes them meanwhile.
+func (st *stage) feeding(ctx context.Context, j work.Job, run func(work.Job) error) error {
+	if j.Rate == 0 {
+		return run(j)
+	}
+	feed := j
+	feed.Kind, feed.Client = work.Produce, "franz-go"
+	feed.Output, feed.Records = j.Input, j.Records+120*j.Rate // the consumer needs time to start
+
+	ctx, stop := context.WithCancel(ctx)
+	fed := make(chan error)
+	go func() {
+		_, err := work.InChild(ctx, st.session.programs.self, feed)
+		if ctx.Err() != nil {
+			err = nil
+		}
+		fed <- err
+	}()
+	err := run(j)
+	stop()
+	return errors.Join(err, <-fed)
 }
 
 // warm has franz-go do the row's job without measuring it, so that the JVM compiles the broker's code.

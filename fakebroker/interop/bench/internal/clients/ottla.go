@@ -17,7 +17,7 @@ func (ottla) connect(j work.Job) (*client.Client, error) {
 	if cfg := j.TLS(); cfg != nil {
 		return client.New(client.Seeds(j.Addr), client.TLS(cfg))
 	}
-	return client.New(client.Seeds(j.Addr))
+	return client.New(client.Seeds(j.Addr), client.MemoryBudget(j.Budget))
 }
 
 func (ottla) batching(j work.Job) []producer.Option {

@@ -15,7 +15,8 @@ const batchSize = 500_000
 
 // Fits reports whether a job has a floor.
 func Fits(j work.Job) bool {
-	return (j.Kind == work.Produce || j.Kind == work.Consume) && j.CA == "" && !j.Handler
+	plain := j.CA == "" && !j.Handler && j.Rate == 0
+	return (j.Kind == work.Produce || j.Kind == work.Consume) && plain
 }
 
 // batch is a full batch of a job, without its header.

@@ -45,7 +45,7 @@ var (
 	Elapsed = &Figure{"wall", "ms", func(r Result) float64 { return r.Wall * 1e3 }}
 	P50     = &Figure{"p50", "ms", func(r Result) float64 { return r.P50 * 1e3 }}
 	P99     = &Figure{"p99", "ms", func(r Result) float64 { return r.P99 * 1e3 }}
-	memory  = &Figure{"memory", "MiB", func(r Result) float64 { return float64(r.PeakMemory) / (1 << 20) }}
+	Memory  = &Figure{"memory", "MiB", func(r Result) float64 { return float64(r.PeakMemory) / (1 << 20) }}
 	stored  = &Figure{"stored", "B", func(r Result) float64 { return float64(r.Stored) / float64(r.Records) }}
 	allocs  = &Figure{"allocations", "", func(r Result) float64 { return float64(r.Allocs) / float64(r.Records) }}
 )

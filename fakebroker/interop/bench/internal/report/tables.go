@@ -78,8 +78,8 @@ func costs(all []*comparison) table {
 		bytes := c.ratios(Ottla, c.Reference, stored)
 		t = append(t, []string{
 			c.label(), fmt.Sprint(len(c.rounds(Ottla, Wall))), c.ratios(Ottla, c.Reference, Wall).spread(),
-			c.values(Ottla, memory).amount(memory), c.ratios(Ottla, c.Reference, memory).ratio(),
-			c.ratios(Ottla, Before, memory).ratio(), c.values(Ottla, allocs).amount(allocs),
+			c.values(Ottla, Memory).amount(Memory), c.ratios(Ottla, c.Reference, Memory).ratio(),
+			c.ratios(Ottla, Before, Memory).ratio(), c.values(Ottla, allocs).amount(allocs),
 			bytes.ratio(), verdict(bytes, storedGoal), c.ratios(Ottla, Before, stored).ratio(),
 		})
 	}

@@ -72,6 +72,9 @@ func runJob(text string, run func(Job, *Meter) error) error {
 
 // Do has a client do a job, and checks the outcome.
 func Do(c Client, j Job, m *Meter) error {
+	if j.Rate > 0 && j.Kind != Consume {
+		return produceLive(c, j, m)
+	}
 	switch j.Kind {
 	case Produce:
 		return produce(c, j, m)

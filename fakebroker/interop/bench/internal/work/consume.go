@@ -19,7 +19,9 @@ func consume(c Client, j Job, m *Meter) error {
 	if j.Handler && !j.Workers {
 		handle = byKey(j, handle)
 	}
-	m.Start()
+	if j.Rate == 0 {
+		m.Start()
+	}
 	go func() {
 		end.set(fmt.Errorf("the consumer has stopped: %w", c.Consume(context.Background(), j, handle)))
 	}()
@@ -41,6 +43,7 @@ func checking(j Job, m *Meter, end outcome) Handler {
 	var seen atomic.Int64
 	next := make([]int64, max(j.Partitions, customers)) // by partition, or by key
 	keyOrder := j.Workers || j.Handler
+	live := countLive(j, m, end)
 	return func(partition int32, offset int64, key, value []byte) {
 		lane := int(partition)
 		if keyOrder {
@@ -58,7 +61,11 @@ func checking(j Job, m *Meter, end outcome) Handler {
 				end.set(fmt.Errorf("partition %d, offset %d: %w", partition, offset, err))
 			}
 		}
-		count(seen.Add(1), j.Records, m, end)
+		if j.Rate > 0 {
+			live()
+		} else {
+			count(seen.Add(1), j.Records, m, end)
+		}
 	}
 }
 
@@ -109,16 +116,19 @@ func decodeAndWait(value []byte) error {
 const runWorkers = 16
 
 // byKey spreads the keys over as many goroutines as Run has, for clients whose loop is serial. The queues have room for
-// twice their share of the topic, so that no worker waits for another.
+// twice their share of the topic, so that no worker waits for another. They are short where memory is measured.
 func byKey(j Job, handle Handler) Handler {
 	type record struct {
 		partition  int32
 		offset     int64
 		key, value []byte
 	}
-	queues := make([]chan record, runWorkers)
+	queues, room := make([]chan record, runWorkers), 2*j.Records/runWorkers+1000
+	if j.Backlog > 0 {
+		room = 64
+	}
 	for i := range queues {
-		queues[i] = make(chan record, 2*j.Records/runWorkers+1000)
+		queues[i] = make(chan record, room)
 		go func() { // ends with the process
 			for r := range queues[i] {
 				handle(r.partition, r.offset, r.key, r.value)

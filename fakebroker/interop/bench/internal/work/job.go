@@ -47,6 +47,9 @@ type Job struct {
 	Workers    bool   `json:",omitempty"` // the client runs handlers side by side, in the order of each key
 	Pool       bool   `json:",omitempty"` // PoolSize workers take the records in any order, and acknowledge each
 	Handler    bool   `json:",omitempty"` // each record is decoded as JSON, and then waits for 1 ms
+	Rate       int    `json:",omitempty"` // records a second: a producer keeps to it, and a consumer's topic gets them live
+	Backlog    int    `json:",omitempty"` // the topic has so many times Records, and the consumer stops after Records
+	Budget     int64  `json:",omitempty"` // Ottla's MemoryBudget
 	Profile    string `json:",omitempty"` // the path of the profiles, without .cpu.pprof and .heap.pprof
 }
 
