@@ -16,16 +16,7 @@ type pin struct {
 func (rd *Reading) MayPin() bool {
 	c := rd.Chunk.Owner.(*charge)
 	pinned := c.d.prefetch.pinned.Load()
-	return rd.plain > 0 || c.pins.Load() > 0 || pinned < c.d.maxPinned()
-}
-
-// maxPinned returns the size of the pinned responses from which records are copied. It is low under a budget: a copy is
-// freed as soon as it is done, and a response only with the last record of its slowest partition.
-func (d *Driver) maxPinned() int64 {
-	if d.resident.budget > 0 {
-		return min(d.prefetch.limit, d.resident.budget/8)
-	}
-	return d.prefetch.limit
+	return rd.plain > 0 || c.pins.Load() > 0 || pinned < c.d.prefetch.limit
 }
 
 // Add notes that records of the open batch wait, up to the offset end.

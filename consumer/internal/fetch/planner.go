@@ -39,7 +39,6 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 	}
 	d.todo.Wake = false
 	d.resumeEvicted()
-	d.ration()
 	d.step(machine.Woke{})
 	todo := d.todo
 	d.todo = machine.Effects{Wake: todo.Wake}
@@ -56,7 +55,6 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 		d.connect(id)
 	}
 	d.carryOut(&todo)
-	d.awaitRoom()
 	return due, partitions
 }
 

@@ -59,13 +59,7 @@ func (d *Driver) applicationIdle() bool {
 
 // mayUnpark reports whether a parked fetch may be sent now. d.mu is held.
 func (d *Driver) mayUnpark() bool {
-	switch {
-	case len(d.prefetch.parked) == 0:
-		return false
-	case d.TakesTurns() && d.budgetLimitsPrefetch(): // above the limit, the plan has only small fetches
-		return !d.use().Full()
-	}
-	return d.prefetch.bytes.Load() < d.prefetch.limit || d.applicationIdle()
+	return len(d.prefetch.parked) > 0 && (d.prefetch.bytes.Load() < d.prefetch.limit || d.applicationIdle())
 }
 
 // admit returns the fetches that may be sent now, and parks the others. d.mu is held.
@@ -83,7 +77,6 @@ func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	if a.bytes.Load() >= a.limit {
 		for _, f := range out {
 			f.MaxBytes = min(f.MaxBytes, int32(d.Share()))
-			f.Backlog = min(f.Backlog, f.MaxBytes)
 		}
 	}
 	return out
