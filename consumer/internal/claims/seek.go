@@ -117,7 +117,7 @@ func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 	open := map[TopicPartition]int64{}
 	for _, cl := range claims {
 		unknown := cl.alive() && cl.committed.Offset > 0 && cl.done().Offset < 0
-		if !unknown || cl.Cell.Position().Offset >= 0 {
+		if !unknown || cl.Cell == nil || cl.Cell.Position().Offset >= 0 {
 			continue
 		}
 		switch timestamp, moves := cl.start.Moves(time.Now()); {

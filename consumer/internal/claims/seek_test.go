@@ -1,0 +1,21 @@
+package claims
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// The application may commit an offset while the start of its partition is still being looked up.
+func TestAClaimWithACommitCanBeRevokedBeforeItStarts(t *testing.T) {
+	g := &Group{Config: Config{AutoCommit: true}}
+	cl := newClaim(g, TopicPartition{Topic: "in"}, t.Context())
+	cl.committed = position{Offset: 7, Epoch: -1}
+	cl.machine.Step(machine.ClaimRevoking)
+
+	require.Empty(t, g.openSeeks([]*Claim{cl}))
+	_, uncommitted := cl.uncommitted()
+	require.False(t, uncommitted)
+}
