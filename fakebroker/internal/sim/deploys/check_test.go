@@ -39,7 +39,9 @@ func (w *world) checkDelivery(m *member, in *record, attempt int) {
 		// The consumer counts such records with a request of its own, so the warning may follow the first of them.
 		time.AfterFunc(time.Millisecond, func() {
 			if !warned("older than") {
-				w.locked(func() { w.failLocked("Latest reads old records without a warning", "%s: %v", m.name, in.TopicPartition) })
+				w.locked(func() {
+					w.failLocked("Latest reads old records without a warning", "%s: %v", m.name, in.TopicPartition)
+				})
 			}
 		})
 	}
