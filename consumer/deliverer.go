@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
 // deliverer is the sink of Deliveries and PollDeliveries in a consumer group. It has no goroutine: a call that finds no
@@ -102,7 +103,11 @@ func (d *deliverer) passOn() {
 
 // noteBacklog tells the driver whether new records wait for the application. If so, looking ahead must not lift the
 // bound on fetching.
-func (d *deliverer) noteBacklog() { d.c.driver.SetBusy(d.order.fresh.first != nil) }
+func (d *deliverer) noteBacklog() {
+	waiting := d.order.fresh.first != nil
+	d.c.driver.SetBusy(waiting)
+	d.c.driver.SetDemand(memory.DemandOf(waiting))
+}
 
 // read works the pump once. If there is nothing to deliver, it waits for records, or until one comes again. some says
 // that the call has records already, so errors are left for the next call. dry means that it has found no records. d.mu

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"testing"
 	"time"
 
@@ -172,13 +171,6 @@ func TestWaitingRecordsDoNotKeepTheirResponsesInMemory(t *testing.T) {
 			return nil
 		})
 		time.Sleep(10 * time.Second)
-		heap := func() int64 {
-			var stats runtime.MemStats
-			runtime.GC()
-			runtime.GC() // a sync.Pool keeps its buffers through one collection, also those of earlier tests
-			runtime.ReadMemStats(&stats)
-			return int64(stats.HeapAlloc)
-		}
 		both := []consumer.TopicPartition{tp("orders", 0), tp("orders", 1)}
 		large := make([]byte, 500<<10)
 		for i := range responses {
@@ -191,10 +183,10 @@ func TestWaitingRecordsDoNotKeepTheirResponsesInMemory(t *testing.T) {
 			require.NoError(t, c.Resume(both...))
 			time.Sleep(10 * time.Millisecond)
 		}
-		waiting := heap()
+		waiting := liveHeap()
 		close(wake)
 		time.Sleep(time.Second)
-		held := waiting - heap() // the broker's log is in both figures
+		held := waiting - liveHeap() // the broker's log is in both figures
 		t.Logf("the waiting records held %.1f MiB", float64(held)/(1<<20))
 		late.once(t, responses)
 		require.Less(t, held, int64(16<<20))

@@ -128,7 +128,7 @@ func (m *monitor) samplesOf(parts []PartitionState) (list []progress.Partition, 
 		}
 		if p.Lag() > 0 && !s.WaitsOnPurpose {
 			s.WaitsOnPurpose = m.waitsForFetch(p)
-			s.Blocked = s.WaitsOnPurpose && !arriving
+			s.Blocked = s.WaitsOnPurpose && !arriving && !m.driver.TakesTurns()
 		}
 		list = append(list, s)
 	}

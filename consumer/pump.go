@@ -87,7 +87,8 @@ func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
 	if p.stopping {
 		return nil
 	}
-	t := p.sink.track(buffer{Claim: cl, p: p, work: streak.NewWork(done, p.serial, &p.shared)})
+	work := streak.NewWork(done, p.serial, &p.shared)
+	t := p.sink.track(buffer{Claim: cl, p: p, work: work, footprint: p.c.driver.NewFootprint(cl.Cell)})
 	p.trackers[cl.TopicPartition] = t
 	return t
 }
@@ -175,6 +176,9 @@ func (p *pump) offer(rd *fetch.Reading, most int) {
 		if pin {
 			b.pins.Add(rd, last+1)
 		}
+		if b.footprint != nil {
+			b.footprint.Add(rd, last+1, pin, ownBytes(list, pin))
+		}
 		rd.Took(last)
 		t.add(list, size, rd.Expect())
 	})
@@ -188,6 +192,23 @@ func copyBytes(r *Record) {
 	for i, h := range r.Headers {
 		r.Headers[i].Value = bytes.Clone(h.Value)
 	}
+}
+
+// ownBytes returns the memory that records take outside their batch. Unless they are pinned to it, that includes copies.
+func ownBytes(list []Record, pinned bool) (n int) {
+	const headerBytes = 40 // a string and a slice
+	for i := range list {
+		r := &list[i]
+		n += len(r.Headers) * headerBytes
+		if pinned {
+			continue
+		}
+		n += sizeOf(r)
+		for _, h := range r.Headers {
+			n += len(h.Value)
+		}
+	}
+	return n
 }
 
 // fail ends the pump with the error of a handler. p.mu is held.

@@ -7,6 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -37,6 +38,9 @@ type buffer struct {
 	full                 bool       // see throttle
 	unread               bool       // its handler of Serve has returned
 	head                 head       // see warnHeldBack
+
+	footprint *fetch.Footprint // nil without a memory budget
+	slots     memory.Slots
 }
 
 // describeRecord returns what machine.Work needs to know of a record.
@@ -108,6 +112,9 @@ func (b *buffer) close() {
 	b.closed = true
 	b.charge(0)
 	b.pins.Clear()
+	if b.footprint != nil {
+		b.footprint.Update(memory.Stock{}, 0, 0)
+	}
 	delete(b.p.trackers, b.TopicPartition)
 }
 
@@ -138,6 +145,9 @@ func (b *buffer) throttle(counted int) {
 			b.pins.Release(b.work.Frontier().Offset)
 		}
 	}
+	if b.footprint != nil {
+		b.updateFootprint(records)
+	}
 
 	overHalf := records > b.maxRecords/2 || counted > b.maxBytes/2
 	full := records >= b.maxRecords || counted >= b.maxBytes
@@ -145,6 +155,15 @@ func (b *buffer) throttle(counted int) {
 		b.full = now
 		b.syncPause()
 	}
+}
+
+func (b *buffer) updateFootprint(records int) {
+	slots, shrink := b.slots.Note(b.work.Work.Len(), len(b.p.trackers), b.p.c.driver.Budget())
+	if shrink {
+		b.work.Shrink()
+	}
+	left := memory.Stock{Unfinished: int64(records), Runnable: int64(b.work.Backlog().Free)}
+	b.footprint.Update(left, b.work.Frontier().Offset, slots)
 }
 
 // syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
 // This file drives the queue of Run and RunBatches. It has their goroutines and timers.
@@ -26,6 +27,9 @@ func (e *engine) spawn(now time.Time) {
 		}
 	}
 	e.c.driver.SetBusy(n > e.fresh || e.c.retrier.InOutage())
+	if e.c.driver.Budget() > 0 {
+		e.c.driver.SetDemand(memory.DemandOf(e.queue.Saturated(now)))
+	}
 	if len(e.queue.Watched()) > 0 {
 		e.watchStreaks()
 	}

@@ -206,6 +206,7 @@ type Fetch struct {
 	Final     bool // only closes the session; the response is ignored
 	Parts     []FetchPart
 	Forget    []Forgotten
+	Backlog   int32 // the part of MaxBytes that is for partitions which are behind, and so is likely to come
 }
 
 // Fetcher reads a set of partitions. One owner calls Step, with a time that does not run backwards; it is not
@@ -222,6 +223,9 @@ type Fetcher struct {
 	view    View           // nil before the first TopologyChanged
 	served  uint64         // counts fetch responses, to serve partitions fairly
 	closed  bool
+
+	rationed Rationed
+	turns    uint64 // counts the fetches that may bring backlogs
 }
 
 // broker is what the fetcher knows of one broker.
@@ -236,6 +240,9 @@ type broker struct {
 
 	quiet quietSet
 	round round // of the latest plan
+
+	turn   uint64 // Fetcher.turns at its last such fetch
+	inTurn bool   // that is also its latest fetch
 
 	link      link
 	expected  int  // the limit of the fetch in flight, or the window at that time if that was smaller
@@ -292,6 +299,8 @@ func (f *Fetcher) Step(now time.Time, ev Event) Effects {
 		f.offsets(now, ev, &eff)
 	case EpochEndsReceived:
 		f.epochEnds(now, ev, &eff)
+	case Rationed:
+		f.rationed = ev
 	case Closed:
 		f.close(&eff)
 	}

@@ -29,3 +29,6 @@ func (q *fifo[T]) truncate(n int) {
 	clear(q.items[q.head+n:])
 	q.items = q.items[:q.head+n]
 }
+
+// shrink moves the items to an array that just fits.
+func (q *fifo[T]) shrink() { q.items, q.head = append([]T(nil), q.items[q.head:]...), 0 }

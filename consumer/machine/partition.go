@@ -83,6 +83,7 @@ type partition struct {
 	bufferedChunks int
 	servedAt       uint64    // Fetcher.served when it last returned data
 	leftOut        time.Time // when it was last paused, or else when its buffer filled up; zero while it may be fetched
+	awaitsTurn     time.Time // since when Rationed has kept it out of fetches, or zero
 
 	limit    int32 // of its last fetch, in bytes
 	appetite int   // what limit may grow to; see appetiteStep

@@ -29,11 +29,14 @@ type round struct {
 	leftOut  time.Time    // the latest partition.leftOut of those that are paused or held
 	offsets  *Lookup
 	epochs   *Lookup
+
+	most         int  // see Rationed: the limit of the response, if it is not zero
+	betweenTurns bool // want has no backlogs
 }
 
-func (r *round) leaveOut(p *partition) {
-	if p.leftOut.After(r.leftOut) {
-		r.leftOut = p.leftOut
+func (r *round) leaveOut(since time.Time) {
+	if since.After(r.leftOut) {
+		r.leftOut = since
 	}
 }
 
@@ -83,6 +86,9 @@ func (f *Fetcher) planRequests(now time.Time, placing bool, eff *Effects) {
 		if b.round.used {
 			brokers++
 		}
+	}
+	if f.rationed.IsSmall != nil {
+		f.ration(now, brokers)
 	}
 
 	for _, b := range f.brokers {
@@ -164,12 +170,12 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, eff *Effects) (plac
 		r.epochs.Broker = from
 		r.epochs.Epochs = true
 	case p.paused, !p.delayedUntil.IsZero():
-		r.leaveOut(p)
+		r.leaveOut(p.leftOut)
 	case p.bufferedBytes > int(max(f.cfg.MaxPartitionBytes, p.limit)) || p.bufferedChunks >= maxChunks:
 		if p.leftOut.IsZero() {
 			p.leftOut = now
 		}
-		r.leaveOut(p)
+		r.leaveOut(p.leftOut)
 		r.held++
 	default:
 		p.leftOut = zeroTime

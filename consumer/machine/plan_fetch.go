@@ -39,8 +39,13 @@ func (f *Fetcher) planFetch(b *broker, brokers int, now time.Time) *Fetch {
 		fetch.ByID = fetch.ByID && !p.topicID.IsZero()
 	}
 	fetch.MaxBytes = sizes.total(r.want, b.quiet.count)
+	if r.most > 0 {
+		fetch.MaxBytes = int32(min(int(fetch.MaxBytes), r.most))
+	}
+	fetch.Backlog = min(fetch.MaxBytes, int32(backlogBytes(r.want, &f.cfg)))
 	b.session.next(fetch, r.want)
 
+	f.noteTurn(b)
 	b.inFlight, b.sentAt = true, now
 	b.expected = min(int(fetch.MaxBytes), b.link.fit())
 	b.quiet.watermarkAt = b.respondedAt
@@ -65,7 +70,7 @@ func (b *broker) include(p *partition, sizes *sizes, now time.Time) {
 		b.session.lost() // removed and added again: only a full fetch reports the end of an idle log
 	}
 
-	p.lastFetch = b.id
+	p.lastFetch, p.awaitsTurn = b.id, zeroTime
 	if b.id == p.leader { // a follower's end offset may be stale
 		p.watermarkAt = p.confirmedAt()
 		p.fetchedBy = b

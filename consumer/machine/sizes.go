@@ -103,6 +103,13 @@ type sizes struct {
 	behind int // their number, at least 1
 }
 
+// mostBytes returns the limit of a response from one of so many brokers. All responses in flight total at most twice
+// fetch.max.bytes, however many brokers there are.
+func (c *Config) mostBytes(brokers int) int {
+	share := max(2*int64(c.MaxBytes)/int64(brokers), int64(c.MaxPartitionBytes))
+	return int(min(int64(c.MaxBytes), share))
+}
+
 // sizesOf returns the limits of a fetch of want, while so many brokers are fetched from.
 func sizesOf(cfg *Config, l *link, want []*partition, brokers int, now time.Time) sizes {
 	s := sizes{cfg: cfg, link: l}
@@ -112,9 +119,7 @@ func sizesOf(cfg *Config, l *link, want []*partition, brokers int, now time.Time
 		}
 	}
 	s.behind = max(s.behind, 1)
-	// All responses in flight total at most twice fetch.max.bytes, however many brokers there are.
-	share := max(2*int64(cfg.MaxBytes)/int64(brokers), int64(cfg.MaxPartitionBytes))
-	s.most = int(min(int64(cfg.MaxBytes), share))
+	s.most = cfg.mostBytes(brokers)
 	s.usual = int(min(int64(s.most), int64(s.behind)*int64(cfg.MaxPartitionBytes)))
 	roomy := int(min(int64(s.most), int64(s.behind)*manyBatches*int64(l.batch)))
 	if s.behind == 1 && l.batch >= l.size(0) { // one batch hides the round trip, and more would delay live partitions

@@ -297,6 +297,16 @@ func (w *Work[T]) Restart() {
 	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: nowhere}
 }
 
+// Shrink frees the memory that is kept for more records than there are now.
+func (w *Work[T]) Shrink() {
+	w.tasks.shrink()
+	w.ready.rising.shrink()
+	w.spare = nil
+	queues := make(map[uint32]*keyQueue, len(w.queues)) // a map never shrinks, and neither does its clone
+	maps.Copy(queues, w.queues)
+	w.queues = queues
+}
+
 // Pass advances the frontier over offsets without records for the application, such as transaction markers. It does
 // nothing while records are unfinished.
 func (w *Work[T]) Pass(to Position) {

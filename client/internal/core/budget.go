@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Budget limits memory use. Callers acquire bytes before they allocate them, and release them afterwards. Waiters are
@@ -15,6 +16,8 @@ import (
 // may use only three quarters of the limit, and other callers get their quarter without waiting for fetches.
 type Budget struct {
 	whole *Budget // set in the result of ForFetching, which has no other field set
+
+	resident atomic.Int64
 
 	mu      sync.Mutex
 	limit   int64 // <= 0: no limit
@@ -134,6 +137,13 @@ func (b *Budget) Fetches() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.fetches
+}
+
+// Resident returns the counter in which consumers add up what their records really take, with decompressed batches and
+// headers. They decide by it when to take no more of a backlog. It delays no call of Acquire.
+func (b *Budget) Resident() *atomic.Int64 {
+	b, _ = b.account()
+	return &b.resident
 }
 
 func (b *Budget) add(n int64, fetching bool) {

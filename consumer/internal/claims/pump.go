@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
 // A Pump moves records from the reader to the trackers that it gives to the claims. Group.mu is held in its methods.
@@ -130,6 +131,7 @@ func (g *Group) removePump() {
 
 	g.pump, g.deliveries = nil, false
 	g.Config.Driver.SetBusy(false)
+	g.Config.Driver.SetDemand(memory.Unlimited)
 	g.Config.Driver.SetReaders(1)
 	g.changed.Notify()
 }

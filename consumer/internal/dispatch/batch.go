@@ -24,9 +24,7 @@ func (q *Queue[T]) batchDue(now time.Time) bool {
 		if q.cfg.Delay == nil { // in retry topics, most of the backlog may not be due
 			records, bytes = records+b.Free, bytes+b.FreeBytes
 		}
-		full := records >= limit.Records || bytes >= limit.Bytes
-		crowds := limit.Crowded > 0 && int64(bytes) > limit.Crowded
-		if full || crowds || !p.Claim.Reading() {
+		if limit.filledBy(records, bytes) || !p.Claim.Reading() {
 			return true
 		}
 		if oldest.IsZero() || b.At.Before(oldest) {
@@ -43,6 +41,30 @@ func (q *Queue[T]) batchDue(now time.Time) bool {
 		q.dueOrSetAlarm(now, now.Add(endCheckEvery))
 	}
 	return q.dueOrSetAlarm(now, oldest.Add(limit.Wait))
+}
+
+func (b *Batch) filledBy(records, bytes int) bool {
+	crowds := b.Crowded > 0 && int64(bytes) > b.Crowded
+	return records >= b.Records || bytes >= b.Bytes || crowds
+}
+
+// batchFull reports whether the runnable records fill the next batch.
+func (q *Queue[T]) batchFull() bool {
+	if q.cfg.Delay != nil { // most of the backlog may not be due
+		return false
+	}
+	records, bytes := 0, 0
+	for _, p := range q.runnable {
+		if !p.Claim.Startable() {
+			continue
+		}
+		b := p.Work.Backlog()
+		records, bytes = records+b.Free, bytes+b.FreeBytes
+		if q.cfg.Batch.filledBy(records, bytes) {
+			return true
+		}
+	}
+	return false
 }
 
 // gather fills a batch from the runnable partitions, round robin.

@@ -73,6 +73,19 @@ func (q *Queue[T]) Pending(now time.Time) int {
 	return q.spared()
 }
 
+// Saturated reports whether more records would be of no use now: the next call only waits for a worker, or for the end
+// of a declared outage. A suspected outage needs new records for its probes.
+func (q *Queue[T]) Saturated(now time.Time) bool {
+	switch {
+	case q.cfg.Outage.InOutage():
+		suspected, _ := q.cfg.Outage.Suspicion(now)
+		return !suspected && q.Offered()+len(q.runnable) > 0
+	case q.cfg.Batch != nil:
+		return q.batchFull()
+	}
+	return q.Offered()+len(q.runnable) > 0
+}
+
 // spared returns how many units may start in an outage without being its probe.
 func (q *Queue[T]) spared() int {
 	if q.cfg.Spares == nil || len(q.retries) == 0 || !q.cfg.Spares() {

@@ -21,6 +21,8 @@ type Cell struct {
 	firstTopic      atomic.Pointer[wire.UUID]
 	firstInProgress atomic.Int64        // first offset that is delivered and not done, or -1; see MarkInProgress
 	end             atomic.Pointer[End] // where the current loop stops, or nil; see Reader.Until
+	unfinished      atomic.Int64        // see memory.Stock
+	runnable        atomic.Int64
 
 	// These are protected by Driver.mu.
 	items   []*item // its part of Driver.queue, in order

@@ -10,6 +10,8 @@ type charge struct {
 	users atomic.Int32
 	pins  atomic.Int32 // partitions whose waiting records refer to it; see Pins
 
+	resident *block
+
 	pool  *pool       // gets block back after the last reference; may be nil
 	block []byte      // the buffer of the response
 	kept  atomic.Bool // the application may keep records, so block is never reused
@@ -25,7 +27,7 @@ func (d *Driver) settle(reserved, size int64) *charge {
 		d.budget.Charge(size - reserved)
 	}
 	d.prefetch.bytes.Add(size)
-	c := &charge{d: d, bytes: size}
+	c := &charge{d: d, bytes: size, resident: d.newBlock(size, false)}
 	c.users.Store(1)
 	return c
 }
@@ -36,6 +38,7 @@ func (c *charge) use() { c.users.Add(1) }
 func (c *charge) leave() {
 	if c.users.Add(-1) == 0 {
 		c.d.Charge(-c.bytes)
+		c.resident.leave()
 		if c.pool != nil && !c.kept.Load() {
 			c.pool.put(c.block)
 		}

@@ -39,6 +39,8 @@ type Driver struct {
 	budget   *seam.Budget // the part of the client's memory budget that fetching may use
 	onBatch  []func(client.BatchEvent)
 	prefetch prefetch
+	resident resident
+	turns    turns
 	maxGrown int             // the most that a window may grow a fetch to
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -93,6 +95,8 @@ func New(o Options) *Driver {
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
 	if budget := o.Client.Config().MemoryBudget; budget > 0 {
 		d.maxGrown = int(min(int64(d.maxGrown), budget/grownShare))
+		d.resident.budget = budget
+		d.resident.recordBytes = map[string]int64{}
 	}
 	d.contacted = map[int32]bool{}
 	d.slow = map[int32]slowResponse{}
@@ -183,8 +187,9 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			ready = true
 		}
 		delete(d.cells, gone.TopicPartition)
+		delete(d.resident.recordBytes, gone.Topic)
 	}
-	return d.queueEffects(&eff) || d.mayUnpark(), ready
+	return d.queueEffects(&eff) || d.mayUnpark() || d.rationIsOver(), ready
 }
 
 // queueEffects queues requests and notices for the driver's goroutine, and reports whether that has work.
@@ -214,8 +219,7 @@ func (d *Driver) dropItems(c *Cell, goes func(*item) bool) {
 // drop releases the memory of a delivery that will not be read.
 func (d *Driver) drop(it *item) {
 	if it.reading != nil {
-		d.Charge(-it.reading.plain) // its decompressed open batch
-		it.reading.plain = 0
+		d.freeBatch(it.reading)
 	}
 	it.cell.leave(it.Generation)
 	if it.Chunk != nil {

@@ -73,6 +73,7 @@ func (d *Driver) fetch(f *machine.Fetch) {
 		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
 		return
 	}
+	d.addResident(int64(f.Backlog)) // until the response takes its place
 	reserve := int64(f.MaxBytes)
 	if d.budget.TryAcquire(reserve) {
 		d.issue(f, reserve)
@@ -89,6 +90,8 @@ func (d *Driver) fetch(f *machine.Fetch) {
 		d.mu.Unlock()
 		if err == nil {
 			d.issue(f, reserve)
+		} else {
+			d.addResident(-int64(f.Backlog))
 		}
 	})
 }
@@ -120,6 +123,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 // onFetchResponse handles the response or error of a fetch. It runs in the connection's goroutine.
 func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
 	charged := d.settle(reserve, int64(len(r.Body)))
+	d.addResident(-int64(f.Backlog))
 	if block != nil && r.Err == nil {
 		charged.pool, charged.block = d.pool, block
 	}

@@ -39,6 +39,7 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 	}
 	d.todo.Wake = false
 	d.resumeEvicted()
+	d.ration()
 	d.step(machine.Woke{})
 	todo := d.todo
 	d.todo = machine.Effects{Wake: todo.Wake}
@@ -55,6 +56,7 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 		d.connect(id)
 	}
 	d.carryOut(&todo)
+	d.awaitRoom()
 	return due, partitions
 }
 

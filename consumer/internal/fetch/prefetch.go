@@ -59,7 +59,15 @@ func (d *Driver) applicationIdle() bool {
 
 // mayUnpark reports whether a parked fetch may be sent now. d.mu is held.
 func (d *Driver) mayUnpark() bool {
-	return len(d.prefetch.parked) > 0 && (d.prefetch.bytes.Load() < d.prefetch.limit || d.applicationIdle())
+	switch {
+	case len(d.prefetch.parked) == 0:
+		return false
+	case d.prefetch.bytes.Load() < d.prefetch.limit:
+		return true
+	case d.TakesTurns() && d.budgetLimitsPrefetch(): // above the limit, the plan has only small fetches
+		return !d.use().Full()
+	}
+	return d.applicationIdle()
 }
 
 // admit returns the fetches that may be sent now, and parks the others. d.mu is held.
@@ -77,6 +85,7 @@ func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	if a.bytes.Load() >= a.limit {
 		for _, f := range out {
 			f.MaxBytes = min(f.MaxBytes, int32(d.Share()))
+			f.Backlog = min(f.Backlog, f.MaxBytes)
 		}
 	}
 	return out

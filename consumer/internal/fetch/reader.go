@@ -90,6 +90,9 @@ type Reading struct {
 	cursor cursor
 	open   bool
 	plain  int64 // bytes charged for the decompressed batch
+
+	decompressed *block
+	waited       bool // for memory, so its turn ends with the open batch
 }
 
 // Holds says which delivered records count as in progress, so that they are not committed yet.
@@ -258,12 +261,16 @@ func (r *Reader) advance() bool {
 	}
 	for {
 		if rd.open && rd.It.Left() > 0 {
-			return true
+			return !r.yields()
 		}
 		if rd.open {
 			r.closeBatch()
 			if err := rd.It.Err(); err != nil {
 				r.broken(wrap(err))
+				return false
+			}
+			if r.turnIsOver() {
+				r.endTurn()
 				return false
 			}
 		}
@@ -298,8 +305,9 @@ func (r *Reader) openBatch() {
 	if n := int64(cap(rd.It.Decompressed())); n > 0 {
 		r.spare = nil
 		r.d.Charge(n)
-		rd.plain = n
+		rd.plain, rd.decompressed = n, r.d.newBlock(n, true)
 	}
+	r.d.noteRecordBytes(rd)
 }
 
 func (r *Reader) closeBatch() {
@@ -310,9 +318,15 @@ func (r *Reader) closeBatch() {
 	if worthKeeping && !rd.Chunk.Owner.(*charge).kept.Load() {
 		r.spare = b[:0]
 	}
+	r.d.freeBatch(rd)
+}
+
+// freeBatch releases the memory of the open batch, if that was decompressed.
+func (d *Driver) freeBatch(rd *Reading) {
 	if rd.plain > 0 {
-		r.d.Charge(-rd.plain)
-		rd.plain = 0
+		d.Charge(-rd.plain)
+		rd.decompressed.leave()
+		rd.plain, rd.decompressed = 0, nil
 	}
 }
 
@@ -395,7 +409,7 @@ func (r *Reader) take() bool {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	it := d.queue.firstDue()
+	it := d.firstReadable()
 	switch {
 	case it == nil:
 		return false
