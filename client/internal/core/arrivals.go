@@ -42,7 +42,10 @@ func (a *Arrivals) Read(b []byte) (int, error) {
 		return n, err
 	}
 	now := time.Since(a.began)
-	a.last.Store(int64(now))
+	before := time.Duration(a.last.Swap(int64(now)))
+	if a.missing > 0 {
+		a.lowWater.notePiece(now - before)
+	}
 	a.missing = max(a.missing-n, 0)
 	a.recent += n
 	slow := a.missing > 0 && now-a.since >= slowAfter

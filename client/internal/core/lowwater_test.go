@@ -7,29 +7,42 @@ import (
 	"math/rand/v2"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
+// marksOf reads a response of 30,000 bytes and the start of the next one, in pieces that follow each other after gap.
+func marksOf(t *testing.T, gap time.Duration) (marks []int) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewArrivals(bytes.NewReader(make([]byte, 1<<20)))
+		a.lowWater.set = func(n int) error {
+			marks = append(marks, n)
+			return nil
+		}
+		a.Expect(30_000)
+		for range 8 {
+			time.Sleep(gap)
+			_, err := a.Read(make([]byte, 5000))
+			require.NoError(t, err)
+		}
+	})
+	return marks
+}
+
 func TestTheLowWaterMarkFollowsTheMissingBytes(t *testing.T) {
-	var marks []int
-	a := NewArrivals(bytes.NewReader(make([]byte, 1<<20)))
-	a.lowWater.set = func(n int) error {
-		marks = append(marks, n)
-		return nil
-	}
-	a.Expect(25_000)
-	for range 7 {
-		_, err := a.Read(make([]byte, 5000))
-		require.NoError(t, err)
-	}
-	require.Equal(t, []int{maxLowWater, 15_000, 10_000, 5000, 1}, marks)
+	require.Equal(t, []int{maxLowWater, 15_000, 10_000, 5000, 1}, marksOf(t, time.Millisecond))
+}
+
+func TestEachPieceOnASlowLinkIsASignOfLife(t *testing.T) {
+	require.Empty(t, marksOf(t, time.Second))
 }
 
 func TestASocketThatRefusesTheMarkIsStillRead(t *testing.T) {
 	a := NewArrivals(bytes.NewReader(make([]byte, 100)))
 	a.lowWater.set = func(int) error { return errors.ErrUnsupported }
+	a.lowWater.notePiece(0)
 	a.Expect(100)
 	got, err := io.ReadAll(a)
 	require.NoError(t, err)
