@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -12,7 +13,8 @@ import (
 //
 // The request also takes every other partition that has a sealed batch or has waited for half of linger.ms, up to
 // max.request.size and the broker's window. The Java producer takes every batch, however young. With many
-// partitions that halves the records per batch, and most of the cost is per batch.
+// partitions that halves the records per batch, and most of the cost is per batch. With few partitions
+// most of it is per request; see takesYoungBatches.
 
 // drain builds all requests that may be sent to one broker now.
 func (m *Machine) drain(now time.Time, b *broker) {
@@ -142,7 +144,10 @@ func (p *Partition) blocked() bool {
 // sealOpenBatches asks the driver to seal the open batch of each partition that has nothing else to send and has waited
 // long enough. It reports whether there was any.
 func (m *Machine) sealOpenBatches(now time.Time, b *broker) bool {
-	n := len(m.eff.Seal)
+	n, leastAge := len(m.eff.Seal), m.cfg.Linger/2
+	if m.takesYoungBatches(now, b) {
+		leastAge = 0
+	}
 	for _, p := range b.active {
 		if p.opened.IsZero() || m.awaitsEvent(p) || now.Before(p.retryAt) {
 			continue
@@ -150,12 +155,24 @@ func (m *Machine) sealOpenBatches(now time.Time, b *broker) bool {
 		if p.blocked() || p.next() != nil { // the open batch could not be sent yet, so it may as well take more records
 			continue
 		}
-		if !p.urgent && !m.skipLinger(b, p) && now.Before(p.opened.Add(m.cfg.Linger/2)) {
+		if !p.urgent && !m.skipLinger(b, p) && now.Before(p.opened.Add(leastAge)) {
 			continue
 		}
 		p.seal(&m.eff)
 	}
 	return len(m.eff.Seal) > n
+}
+
+// fewPartitions is how many batches cost about as much CPU as one more request.
+const fewPartitions = 16
+
+// takesYoungBatches reports whether the next request takes all open batches. It does when linger.ms has ended for one of a
+// few partitions on an idle connection. The young ones would otherwise cause a second request in each linger.ms.
+func (m *Machine) takesYoungBatches(now time.Time, b *broker) bool {
+	lingered := func(p *Partition) bool {
+		return !p.opened.IsZero() && len(p.queue) == 0 && now.Sub(p.opened) >= m.cfg.Linger
+	}
+	return b.inFlight == 0 && len(b.active) <= fewPartitions && slices.ContainsFunc(b.active, lingered)
 }
 
 // sealAll asks the driver to seal every open batch of the broker, so that they can be failed.
