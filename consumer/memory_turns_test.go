@@ -191,3 +191,47 @@ func TestPartitionsTakeNoTurnsWhileTheBudgetIsEnough(t *testing.T) {
 		}
 	})
 }
+
+// burstBesideBacklog reads 1,200 small records of each of so many partitions, in batches of 100. Meanwhile 200 records
+// arrive in a further one. It returns how long the last of those waits.
+func burstBesideBacklog(t *testing.T, partitions int32, budget int64) (waited time.Duration) {
+	withFleet(t, int(partitions)+1, func(t *testing.T, fl *fleet) {
+		p, err := producer.New(fl.cl, producer.Linger(time.Minute))
+		require.NoError(t, err)
+		write := func(partition int32, batches int) {
+			for range batches {
+				for range 100 {
+					submit(t, p, producer.Record{Topic: "orders", Value: make([]byte, 100)}.To(partition))
+				}
+				require.NoError(t, p.Flush(t.Context()))
+			}
+		}
+		for partition := range partitions {
+			write(partition, 12)
+		}
+		fl.createOffsetsTopic()
+
+		handled := make(chan struct{}, 200)
+		go pumpedWays["Run"](t.Context(), fl.budgeted(budget), 50*time.Millisecond, func(r consumer.Record) {
+			if r.Partition == partitions {
+				handled <- struct{}{}
+			}
+		})
+		time.Sleep(5 * time.Second)
+		sent := time.Now()
+		write(partitions, 2)
+		for range cap(handled) {
+			<-handled
+		}
+		waited = time.Since(sent)
+		require.NoError(t, p.Close())
+	}, threeLeaders)
+	return waited
+}
+
+func TestABurstBesideABacklogWaitsNoLongerUnderABudget(t *testing.T) {
+	for _, partitions := range []int32{9, 24} { // full buffers of the first would just fit
+		roomy := burstBesideBacklog(t, partitions, 1<<30)
+		assert.Less(t, burstBesideBacklog(t, partitions, turnsBudget), roomy*11/10, "%d partitions", partitions)
+	}
+}
