@@ -52,8 +52,7 @@ func (p *Partition) Use(s *Shared, now int64) int64 {
 		p.pace = 0
 	}
 	p.last, p.skip = now, p.pace/2*2 // one close pair of readings is not enough
-	burst := p.pace == maxSkip       // the timer costs more than a few readings
-	if burst && !s.sharing.Load() && s.sharing.CompareAndSwap(false, true) {
+	if p.skip > 0 && !s.sharing.Load() && s.sharing.CompareAndSwap(false, true) {
 		time.AfterFunc(shareFor, func() { s.sharing.Store(false) })
 	}
 	return now / 1e6
