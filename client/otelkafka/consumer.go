@@ -62,6 +62,9 @@ type processed struct {
 func (c *consuming) group() string { return cmp.Or(c.of.Group.ID, c.of.ShareGroup) }
 
 func (c *consuming) count(r *consumer.Record) {
+	if !c.consumed.Enabled(context.Background()) {
+		return // the attributes cost more than the record
+	}
 	c.consumed.Add(context.Background(), 1, metric.WithAttributes(append(poll.on(r.Topic, c.group()), c.source(r)...)...))
 }
 

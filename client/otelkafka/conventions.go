@@ -39,7 +39,8 @@ var (
 
 // on returns the attributes that spans and metrics share. topic and group may be empty.
 func (o operation) on(topic, group string) []attribute.KeyValue {
-	all := []attribute.KeyValue{semconv.MessagingSystemNameKafka, semconv.MessagingOperationName(o.name), o.class}
+	const most = 7 // with a topic, a group, and the host and port of a broker
+	all := append(make([]attribute.KeyValue, 0, most), semconv.MessagingSystemNameKafka, semconv.MessagingOperationName(o.name), o.class)
 	return withSubject(all, topic, group)
 }
 
