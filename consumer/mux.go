@@ -52,8 +52,8 @@ func (m *Mux) add(topic string, complete bool, handle Handler) {
 	}
 }
 
-// Run is Consumer.Run with the handler of each record's topic. It fails at once if the consumer reads a topic without
-// a handler. If such a topic comes later, as by Pattern or Subscribe, its records fail with a plain error.
+// Run is Consumer.Run with the handler of each record's topic. It fails at once if the program names a topic without
+// a handler. If such a topic matches a Pattern, or comes later by Subscribe, its records fail with a plain error.
 func (m *Mux) Run(ctx context.Context, opts ...RunOption) error {
 	if m.mistake != nil {
 		return m.mistake
@@ -64,10 +64,11 @@ func (m *Mux) Run(ctx context.Context, opts ...RunOption) error {
 	}
 
 	handlers := maps.Clone(m.handlers)
-	lacking := slices.DeleteFunc(m.topics(ctx, o.DeadLetter), func(topic string) bool { return handlers[topic] != nil })
+	lacking := slices.DeleteFunc(m.named(), m.handles)
 	if len(lacking) > 0 {
 		return fmt.Errorf("consumer: Run: %w", noHandler(lacking...))
 	}
+	m.warnOfMatches(ctx, o.DeadLetter)
 	m.warnOfUnread()
 
 	return m.c.Run(ctx, func(ctx context.Context, r Record) error {
@@ -86,23 +87,32 @@ func noHandler(topics ...string) error {
 // matchTimeout limits how long Mux.Run waits for the topics that match a pattern.
 const matchTimeout = 5 * time.Second
 
-// topics returns the topics of which the handlers will get records, as far as they are known.
-func (m *Mux) topics(ctx context.Context, deadLetter string) []string {
+func (m *Mux) handles(topic string) bool { return m.handlers[topic] != nil }
+
+// named returns the topics that the program has named in Topics or Assign.
+func (m *Mux) named() []string {
 	s := m.c.subscribed.Load()
 	if s == nil {
 		return topics.Names(m.c.source.partitions())
 	}
+	return slices.Compact(slices.Sorted(slices.Values(s.Topics)))
+}
 
-	names := slices.Clone(s.Topics)
-	if s.Pattern != nil {
-		ctx, cancel := context.WithTimeout(ctx, matchTimeout)
-		defer cancel()
-		found, _ := topics.Describe(ctx, m.c.cl, s) // Run waits for the cluster, and reports that
-		delete(found, deadLetter)                   // see ownLetters
-		names = slices.AppendSeq(names, maps.Keys(found))
+// warnOfMatches warns about topics without a handler that match the pattern. That is no error: anyone can create such a
+// topic, and a restart must not fail where the running process went on.
+func (m *Mux) warnOfMatches(ctx context.Context, deadLetter string) {
+	s := m.c.subscribed.Load()
+	if s == nil || s.Pattern == nil {
+		return
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	ctx, cancel := context.WithTimeout(ctx, matchTimeout)
+	defer cancel()
+	found, _ := topics.Describe(ctx, m.c.cl, s) // Run waits for the cluster, and reports that
+	delete(found, deadLetter)                   // see ownLetters
+	if lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(found)), m.handles); len(lacking) > 0 {
+		m.c.cl.Logger().Warn("kafka consumer: the Mux has no handler for topics that match the pattern, so their records "+
+			"will fail; call Handle for them, or change Pattern", "group", m.c.cfg.groupName(), "topics", strings.Join(lacking, ", "))
+	}
 }
 
 // warnOfUnread warns about handlers whose topic the consumer does not subscribe to. They may still get retries.

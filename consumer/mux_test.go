@@ -63,8 +63,7 @@ func TestAMuxRefusesMistakesAtTheStart(t *testing.T) {
 			topics consumer.Option
 			more   func(*consumer.Mux)
 		}{
-			"no handler for refunds":  {topics: only("orders", "refunds")},
-			"no handler for refunds:": {topics: func(c *consumer.Config) { c.Topics, c.Pattern = nil, "orders|refunds|dead" }},
+			"no handler for refunds": {topics: only("orders", "refunds")},
 			"no handler for other": {topics: func(c *consumer.Config) {
 				c.Topics, c.Assigned = nil, []consumer.Assignment{{TopicPartition: tp("other", 0)}}
 			}},
@@ -96,4 +95,17 @@ func TestALaterTopicWithoutAHandlerFailsItsRecords(t *testing.T) {
 		require.ErrorContains(t, failed, "no handler for refunds")
 		require.Len(t, log.Lines("does not read", "topics=returns"), 1)
 	}, fakebroker.Topic("refunds", 1))
+}
+
+func TestATopicThatMatchesThePatternKeepsNoMuxFromStarting(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		c, log := fl.logged(func(c *consumer.Config) { c.Topics, c.Pattern = nil, "orders.*" })
+		mux := consumer.NewMux(c)
+		route(mux, "orders", consumer.String, ignore)
+
+		require.ErrorIs(t, mux.Run(within(t, time.Minute), consumer.DeadLetter("orders-dead")), context.DeadlineExceeded)
+		require.EqualValues(t, 10, fl.committed(0)[0])
+		require.Len(t, log.Lines("no handler for topics that match", "topics=orders-eu"), 1)
+	}, fakebroker.Topic("orders-eu", 1), fakebroker.Topic("orders-dead", 1))
 }
