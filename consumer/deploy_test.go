@@ -242,7 +242,7 @@ func TestTenEvenKeysWithSlowCallsRepeatNothingInARebalance(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			fl.writeKeys(4000, func(int) string { return fmt.Sprint(random.IntN(10)) })
 			var l tally
-			c := fl.member(quiet)
+			c := fl.member(quiet, consumer.Assignors("cooperative-sticky"))
 			running(t, c, func(ctx context.Context, r consumer.Record) error {
 				time.Sleep(time.Second)
 				return l.handle(ctx, r)

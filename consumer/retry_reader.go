@@ -38,7 +38,7 @@ func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 		}
 	}
 	p.strays = newStrays(c)
-	p.slots = make(chan struct{}, p.run.Concurrency)
+	p.slots = newSlots(p.run.Concurrency)
 	p.quit, p.giveUp = context.WithCancelCause(context.Background())
 	defer p.giveUp(nil)
 	var reader sync.WaitGroup

@@ -60,7 +60,7 @@ type plan struct {
 	leavesOut func(topic string) bool // see ownLetters
 	letters   letter.Writer
 	strays    *strays                 // with retry topics
-	slots     chan struct{}           // with retry topics: limits running handlers across both engines
+	slots     *slots                  // with retry topics: limits running handlers across both engines
 	quit      context.Context         // with retry topics: ends when one of the engines has failed
 	giveUp    context.CancelCauseFunc // cancels quit
 }

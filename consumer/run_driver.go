@@ -110,7 +110,7 @@ func (e *engine) process(w *worker, u *unit, o *outcome) (stays bool) {
 		}
 
 		*o = outcome{by: w}
-		if e.slots == nil || e.awaitSlot(ctx, w) {
+		if e.slots == nil || e.awaitSlot(ctx, w, u) {
 			w.call, w.streak = call, u.Streak
 			w.reported = false
 			e.mu.Unlock()
@@ -147,28 +147,13 @@ func (e *engine) retire(w *worker) {
 	}
 }
 
-// awaitSlot waits until fewer than Concurrency handlers run, counting those of the retry topics. e.mu is held, except
-// while it waits.
-func (e *engine) awaitSlot(ctx context.Context, w *worker) (got bool) {
-	e.mu.Unlock()
-	select {
-	case e.slots <- struct{}{}:
-		got = true
-	case <-ctx.Done():
-	case <-e.live.Done():
-	}
-	e.mu.Lock()
-	w.since = time.Now()
-	return got
-}
-
 // handleOrExit is handle. If the handler calls runtime.Goexit, Run ends with a RecordError. A panic is not recovered.
 // No lock is held.
 func (e *engine) handleOrExit(ctx context.Context, u *unit, call []job, o *outcome) {
 	returned := false
 	defer func() {
 		if e.slots != nil {
-			<-e.slots
+			e.slots.release(e.queue.TopicOf(u))
 		}
 		if returned {
 			return

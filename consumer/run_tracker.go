@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -22,27 +21,14 @@ type runTracker struct {
 	part           dispatch.Partition[Record] // its place in the queue
 	confirmed      map[int64]bool             // unfinished records that the application has committed, by offset
 
-	drainBegan time.Time
-	drainUntil time.Time // no call starts after it
-	drainRest  int       // see evenRest
+	closesGaps dispatch.Drain
 }
-
-// A drain waits for the calls that run. The next owner would repeat what is finished after an unfinished record, so a
-// drain also starts the calls that close such gaps. But a hot or failing key can have hundreds, and the whole group may
-// be waiting. So they start only for drainGrace, plus drainCalls times the longest call that succeeds meanwhile. While
-// calls succeed side by side, no single key is to blame, and that time begins anew, up to drainLimit. If the keys are
-// used evenly, they have merely drifted apart, and the drain lasts until the gaps are closed.
-const (
-	drainGrace = 5 * time.Second
-	drainCalls = 3
-	drainLimit = 20 * time.Second // leaves Close the time to commit
-	evenKeys   = 5                // no key has more than one in so many records
-)
 
 func (e *engine) track(b buffer) tracker {
 	t := &runTracker{buffer: b, e: e, confirmed: map[int64]bool{}}
 	t.maxRecords, t.maxBytes = e.bufferLimits()
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
+	e.queue.Join(&t.part, t.Topic)
 	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
 	return t
 }
@@ -112,7 +98,7 @@ func (e *engine) releaseResumed(now time.Time) {
 
 // Startable implements dispatch.Claim.
 func (t *runTracker) Startable() bool {
-	return t.active() && t.handling.Err() == nil && (!t.draining || time.Now().Before(t.drainUntil))
+	return t.active() && t.handling.Err() == nil && (!t.draining || time.Now().Before(t.startsUntil()))
 }
 
 // Reading implements dispatch.Claim.
@@ -127,33 +113,20 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	}
 	delete(t.confirmed, j.Offset)
 	if t.draining && j.Handled {
-		t.extendDrain(drainGrace + drainCalls*o.took)
-		lasted := now.Sub(t.drainBegan).Truncate(time.Second)
-		if t.part.Calling() {
-			t.extendDrain(min(lasted+drainGrace, drainLimit))
-		}
-		if limit := t.evenLimit(o.took); t.drainRest > 0 && time.Duration(t.drainRest)*o.took < limit {
-			t.extendDrain(min(lasted+drainGrace+drainCalls*o.took.Truncate(time.Second), limit))
-		}
+		before := t.startsUntil()
+		t.closesGaps.Note(now, t.DrainDeadline(), dispatch.Success{Took: o.took, Longest: t.e.longest, SideBySide: t.part.Calling()})
+		t.wakeDrain(before)
 	}
 	t.changed(now)
 	t.settled()
 }
 
-// evenLimit returns for how long calls of that length may start in a drain of evenly used keys. In Close, the last of them
-// must return in time.
-func (t *runTracker) evenLimit(call time.Duration) time.Duration {
-	limit := t.e.c.cfg.Group.drain()
-	if t.e.owner.closing.Load() {
-		return min(limit, t.e.c.cl.Config().CloseTimeout/10*9-drainCalls*call)
-	}
-	return limit
-}
+// startsUntil returns the time from which the drain starts no call.
+func (t *runTracker) startsUntil() time.Time { return t.closesGaps.StartsUntil(t.DrainDeadline()) }
 
-// extendDrain lets calls start for at least that long after the drain began.
-func (t *runTracker) extendDrain(d time.Duration) {
-	if until := t.drainBegan.Add(d); until.After(t.drainUntil) {
-		t.drainUntil = until
+// wakeDrain makes the revocation look again at that time, unless it is the same as before.
+func (t *runTracker) wakeDrain(before time.Time) {
+	if until := t.startsUntil(); !until.Equal(before) {
 		time.AfterFunc(time.Until(until), t.Group.Wake)
 	}
 }
@@ -172,7 +145,7 @@ func (t *runTracker) Status() claims.Status {
 	s.Delayed = q.Delayed(now, &t.part)
 
 	// A drain does not sit out a backoff that ends after it, nor a long one that the handler has chosen.
-	longestWait := min(t.drainUntil.Sub(now), t.e.run.RetryBackoffMax)
+	longestWait := min(t.startsUntil().Sub(now), t.e.run.RetryBackoffMax)
 	s.Busy = s.Calling || (t.e.open() && t.Startable() && q.MayFinish(&t.part, now.Add(longestWait)))
 	if s.Busy && t.draining && !s.Calling {
 		_, misfit := t.e.c.retrier.Misfits()[t.TopicPartition] // only the next version of the program can finish that
@@ -210,14 +183,14 @@ func (t *runTracker) Confirmed() position {
 func (t *runTracker) Drain() {
 	defer t.lock()()
 	t.drain(t.e.flushes())
-	t.drainBegan, t.drainRest = time.Now(), t.evenRest()
-	t.extendDrain(cmp.Or(t.e.c.cfg.Group.DrainTimeout, drainGrace))
-	t.e.spawn(t.drainBegan)
+	now := time.Now()
+	t.closesGaps = dispatch.NewDrain(now, t.e.c.cfg.Group.DrainTimeout, t.Group.RebalancesEagerly(), t.gaps())
+	t.wakeDrain(time.Time{})
+	t.e.spawn(now)
 }
 
-// evenRest returns how many calls in a row close the gaps: the unfinished records of the key that is furthest behind.
-// It returns zero if that key is a hot one.
-func (t *runTracker) evenRest() (longest int) {
+func (t *runTracker) gaps() dispatch.Gaps {
+	longest := 0
 	counts := map[string]int{}
 	t.work.FrontierWith(func(r *Record) bool {
 		if r.Key != nil {
@@ -226,10 +199,7 @@ func (t *runTracker) evenRest() (longest int) {
 		}
 		return true
 	})
-	if longest*evenKeys > t.work.Len() {
-		return 0
-	}
-	return longest
+	return dispatch.Gaps{Records: t.work.Len(), OfOneKey: longest}
 }
 
 func (t *runTracker) Reset() {
@@ -241,6 +211,9 @@ func (t *runTracker) Reset() {
 
 func (t *runTracker) Close(cause error) {
 	defer t.lock()()
+	if !t.closed {
+		t.e.queue.Leave(&t.part)
+	}
 	t.close()
 	t.cancelHandling(cause)
 }

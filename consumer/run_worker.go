@@ -12,7 +12,7 @@ import (
 // worker is one goroutine of Run, with what stall detection needs to know of it.
 type worker struct {
 	id       string                 // of the goroutine
-	wake     chan bool              // capacity 1: while it is idle, true brings records and false ends it
+	wake     chan bool              // capacity 1: while it is idle, true brings records and false ends it; see also awaitSlot
 	call     []job                  // nil between two calls; others than the worker may read only From and Offset
 	streak   *streak.Streak[Record] // if set, it knows the record in place of call
 	since    time.Time

@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -21,6 +22,7 @@ type Claim struct {
 	Lifetime    context.Context // ends, with the cause, when the claim ends or its drain times out
 	end         context.CancelCauseFunc
 	assignedAt  time.Time
+	drainEnds   atomic.Pointer[time.Time] // see DrainDeadline
 
 	// The rest is protected by Group.mu. Cell does not change once a tracker is attached.
 	Cell            *fetch.Cell      // nil until fetching starts
@@ -145,6 +147,7 @@ func (cl *Claim) pumped() bool {
 // stop stops fetching the partition and delivering its records. g.mu is held.
 func (cl *Claim) stop(cause error) {
 	cl.beginEnding(cause)
+	cl.drainEnds.Store(new(time.Now().Add(cl.Group.Config.DrainTimeout)))
 	cl.rememberTopic()
 	cl.Group.Config.Driver.Step(machine.Removed{TopicPartition: cl.TopicPartition})
 	if cl.pumped() {

@@ -48,7 +48,21 @@ func (g *Group) limitDrains(ctx context.Context) (stop func() bool) {
 	if end, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(end)/10*9)
 	}
+	g.drainsEnd.Store(new(time.Now().Add(limit)))
 	return time.AfterFunc(limit, g.endDrains).Stop
+}
+
+// DrainDeadline returns when the drain of the claim gives up its records in progress, or zero before the drain. Close
+// can move that forward. It takes no lock.
+func (cl *Claim) DrainDeadline() time.Time {
+	own, ofClose := cl.drainEnds.Load(), cl.Group.drainsEnd.Load()
+	switch {
+	case own == nil:
+		return time.Time{}
+	case ofClose != nil && ofClose.Before(*own):
+		return *ofClose
+	}
+	return *own
 }
 
 // Abandon ends the membership without sending any request.

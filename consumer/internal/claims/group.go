@@ -26,13 +26,15 @@ type Group struct {
 	cancel    context.CancelCauseFunc
 	drainCtx  context.Context // ends when Close can no longer wait for records in progress
 	endDrains context.CancelFunc
-	work      clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
-	matcher   *topics.Matcher       // nil with manual assignment
+	drainsEnd atomic.Pointer[time.Time] // when Close will call endDrains
+	work      clientseam.Goroutines     // refuses once Close waits for it, even if the member has not ended by then
+	matcher   *topics.Matcher           // nil with manual assignment
 
 	currentMember currentMember
 	standalone    *standalone     // set by New, for manually assigned partitions
 	origins       *topics.Origins // which partitions are younger than the group
 
+	eager         atomic.Bool               // see RebalancesEagerly
 	hadAssignment atomic.Bool               // a static member has got its first one
 	subscribedAt  atomic.Pointer[time.Time] // of the last subscription; set before the member starts
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -21,6 +22,7 @@ type listener struct{ g *Group }
 // Assigned creates claims for new partitions. It calls OnAssigned first, so that a Seek there decides where they start.
 func (l listener) Assigned(a groupmember.Assignment) {
 	g, m := l.g, l.g.current()
+	g.eager.Store(a.Generation.Protocol == groupmember.ProtocolClassic && slices.ContainsFunc(g.Config.Member.Assignors, isEager))
 	returns := a.Generation.InstanceID != "" && a.Generation.Protocol == groupmember.ProtocolClassic
 	if returns && !g.hadAssignment.Swap(true) {
 		g.work.Go(func() { g.checkSubscription(m, a.All) }) // ends with one response, or with g.ctx
@@ -51,6 +53,12 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	}
 	g.startInBackground(claims)
 }
+
+func isEager(a groupmember.Assignor) bool { return !a.Cooperative() }
+
+// RebalancesEagerly reports whether all partitions of the group stand still during a revocation. They do not in Close,
+// because the rebalance begins only when the member leaves. It takes no lock.
+func (g *Group) RebalancesEagerly() bool { return g.eager.Load() && !g.closing() }
 
 // callBack calls a function of the application that partitions wait for. The table of waits has it if it takes long.
 func callBack(cfg *Config, name string, f func()) {

@@ -16,7 +16,7 @@ func (q *Queue[T]) batchDue(now time.Time) bool {
 	limit := q.cfg.Batch
 	records, bytes := 0, 0
 	var oldest time.Time
-	for _, p := range q.runnable {
+	for _, p := range q.runnable.common.line {
 		if !p.Claim.Startable() || !p.Work.Ready() {
 			continue
 		}
@@ -54,7 +54,7 @@ func (q *Queue[T]) batchFull() bool {
 		return false
 	}
 	records, bytes := 0, 0
-	for _, p := range q.runnable {
+	for _, p := range q.runnable.common.line {
 		if !p.Claim.Startable() {
 			continue
 		}
@@ -72,8 +72,8 @@ func (q *Queue[T]) gather(now time.Time, u *Unit[T]) {
 	limit := q.cfg.Batch
 	bytes := 0
 	full := false
-	for n := len(q.runnable); n > 0 && !full; n-- {
-		p := q.dequeue()
+	for n := q.runnable.count; n > 0 && !full; n-- {
+		p := q.runnable.pop()
 		if !p.Claim.Startable() {
 			continue
 		}

@@ -26,7 +26,9 @@ type Partition[T any] struct {
 	queued   bool // it is in Queue.runnable
 	watched  bool // it is in Queue.watched
 
-	newestHandled uint64 // the highest sequence that has succeeded
+	topic         *Topic[T] // see Queue.Join; may be nil
+	arrival       uint64    // higher for those that were queued later
+	newestHandled uint64    // the highest sequence that has succeeded
 }
 
 // overtaken reports whether a later record has succeeded, and most of the partition's records in memory are finished.
@@ -56,8 +58,8 @@ func (p *Partition[T]) Obsolete() bool { return p.obsolete }
 func (q *Queue[T]) Reset(p *Partition[T]) {
 	p.obsolete = p.calls > 0
 	if p.obsolete && p.queued {
-		p.queued = false
-		q.runnable = slices.DeleteFunc(q.runnable, func(other *Partition[T]) bool { return other == p })
+		t := q.runnable.topicOf(p)
+		q.runnable.remove(t, slices.Index(t.line, p))
 	}
 }
 

@@ -11,20 +11,22 @@ import (
 type Queue[T any] struct {
 	cfg Config[T]
 
-	runnable      []*Partition[T] // with records that may start, served round robin
-	retries       []*Unit[T]      // ready for their next attempt
-	waiting       []*Unit[T]      // in backoff before their next attempt, sorted by its end
-	inOutage      []*Unit[T]      // have failed in an outage
-	pausedRetries []*Unit[T]      // records of retry topics that wait for Resume
-	turns         uint64          // records taken so far
-	alarm         time.Time       // see Alarm
+	runnable      runnable[T]
+	retries       []*Unit[T] // ready for their next attempt
+	waiting       []*Unit[T] // in backoff before their next attempt, sorted by its end
+	inOutage      []*Unit[T] // have failed in an outage
+	pausedRetries []*Unit[T] // records of retry topics that wait for Resume
+	turns         uint64     // records taken so far
+	alarm         time.Time  // see Alarm
 
 	pace    streak.Pace
 	watched []*Partition[T] // whose work may be Exposed
 }
 
 // New makes an empty queue.
-func New[T any](cfg Config[T]) *Queue[T] { return &Queue[T]{cfg: cfg} }
+func New[T any](cfg Config[T]) *Queue[T] {
+	return &Queue[T]{cfg: cfg, runnable: runnable[T]{byName: map[string]*Topic[T]{}}}
+}
 
 // Enqueue lines a partition up if it has a runnable record. Call it after each change of its work.
 func (q *Queue[T]) Enqueue(now time.Time, p *Partition[T]) {
@@ -34,8 +36,7 @@ func (q *Queue[T]) Enqueue(now time.Time, p *Partition[T]) {
 	}
 	joins := p.Work.Ready() && !p.queued && !p.obsolete
 	if joins && q.firstIsDue(now, p) {
-		p.queued = true
-		q.runnable = append(q.runnable, p)
+		q.runnable.push(p)
 	}
 }
 
@@ -49,17 +50,6 @@ func (q *Queue[T]) Offer(p *Partition[T], record *T, attempts int) {
 
 // Offered returns how many records of Offer wait for a worker, or for the end of an outage.
 func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.inOutage) }
-
-func (q *Queue[T]) dequeue() *Partition[T] {
-	p := q.runnable[0]
-	if len(q.runnable) <= 16 { // copying a few is cheaper than the allocation that the next append would need
-		q.runnable = q.runnable[:copy(q.runnable, q.runnable[1:])]
-	} else {
-		q.runnable = q.runnable[1:]
-	}
-	p.queued = false
-	return p
-}
 
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
@@ -79,11 +69,11 @@ func (q *Queue[T]) Saturated(now time.Time) bool {
 	switch {
 	case q.cfg.Outage.InOutage():
 		suspected, _ := q.cfg.Outage.Suspicion(now)
-		return !suspected && q.Offered()+len(q.runnable) > 0
+		return !suspected && q.Offered()+q.runnable.count > 0
 	case q.cfg.Batch != nil:
 		return q.batchFull()
 	}
-	return q.Offered()+len(q.runnable) > 0
+	return q.Offered()+q.runnable.count > 0
 }
 
 // spared returns how many units may start in an outage without being its probe.
@@ -98,7 +88,7 @@ func (q *Queue[T]) spared() int {
 func (q *Queue[T]) pendingNew(now time.Time) int {
 	switch {
 	case q.cfg.Batch == nil:
-		return len(q.runnable)
+		return q.runnable.count
 	case q.batchDue(now):
 		return 1
 	}
@@ -123,7 +113,7 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 			q.takeProbe(now, u, givesUp)
 		case len(q.inOutage) > 0:
 			u.resume(&q.inOutage)
-		case len(q.retries) > 0:
+		case len(q.retries) > 0 && !q.runnable.goesBefore(q.retries[0]):
 			u.resume(&q.retries)
 		default:
 			q.takeNew(now, u)
@@ -141,7 +131,7 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 	call := u.Call()
 	for i := range call {
 		j := &call[i]
-		j.From.calls++
+		q.runnable.addCalls(j.From, 1)
 		j.Overtaken = j.From.overtaken(j.Seq)
 	}
 	return true
@@ -183,7 +173,7 @@ func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
 		q.gather(now, u)
 		return
 	}
-	p := q.dequeue()
+	p := q.runnable.pop()
 	if !p.Claim.Startable() || !q.firstIsDue(now, p) {
 		return
 	}
@@ -202,7 +192,7 @@ func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
 // Returned counts a record of a call as having left its handler.
 func (q *Queue[T]) Returned(now time.Time, j *Job[T]) {
 	p := j.From
-	p.calls--
+	q.runnable.addCalls(p, -1)
 	if j.Handled {
 		p.newestHandled = max(p.newestHandled, j.Seq)
 	}

@@ -16,7 +16,7 @@ func (q *Queue[T]) Quick() bool { return q.mayStreak() && q.pace.Quick() && !q.c
 // NotePace counts handler calls that took that long together.
 func (q *Queue[T]) NotePace(calls int, took time.Duration) {
 	if q.mayStreak() {
-		q.pace.Note(calls, took, max(len(q.runnable), len(q.watched)))
+		q.pace.Note(calls, took, max(q.runnable.count, len(q.watched)))
 	}
 }
 

@@ -1,0 +1,128 @@
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// longestWait keeps the longest time from a record's timestamp to its handler.
+type longestWait struct {
+	mu      sync.Mutex
+	longest time.Duration
+	records int
+}
+
+func (w *longestWait) add(r consumer.Record) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.longest = max(w.longest, time.Since(r.Timestamp))
+	w.records++
+}
+
+func (w *longestWait) isBelow(t *testing.T, limit time.Duration, records int) {
+	t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	t.Log("the longest wait is", w.longest)
+	assert.Less(t, w.longest, limit)
+	assert.Equal(t, records, w.records)
+}
+
+// slowJobs writes n records with keys of their own, and the value "slow".
+func (fl *fleet) slowJobs(topic string, n int) {
+	p, err := producer.New(fl.cl)
+	require.NoError(fl.t, err)
+	for i := range n {
+		submit(fl.t, p, producer.Record{Topic: topic, Key: fmt.Append(nil, "job-", i), Value: []byte("slow")})
+	}
+	require.NoError(fl.t, p.Close())
+}
+
+// aboutASecond is how long such a job takes.
+func aboutASecond(r consumer.Record) time.Duration {
+	return time.Duration(500+(r.Offset*389+int64(r.Partition)*211)%1000) * time.Millisecond
+}
+
+// fairSeconds is for how long quick records arrive.
+func (fl *fleet) fairSeconds() int { return wiretest.Effort(fl.t, 15, 480) }
+
+// writeQuickRecords writes so many records a second to "orders", and gives the last ones two seconds.
+func (fl *fleet) writeQuickRecords(rate int) (written int) {
+	p, err := producer.New(fl.cl)
+	require.NoError(fl.t, err)
+	for range fl.fairSeconds() * 5 {
+		writeWith(fl.t, p, "orders", written, rate/5)
+		written += rate / 5
+		time.Sleep(time.Second / 5)
+	}
+	time.Sleep(2 * time.Second)
+	return written
+}
+
+func TestATopicWithSlowCallsDoesNotTakeAllWorkers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		result error
+		option consumer.RunOption
+	}{
+		"that succeed":         {},
+		"beside a retry topic": {option: consumer.RetryTopic("retry", time.Minute)},
+		"that are retried":     {result: errWrite, option: consumer.Attempts(10_000)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 3, func(t *testing.T, fl *fleet) {
+				fl.slowJobs("mails", 9000)
+				var orders longestWait
+				var mails atomic.Int64
+				running(t, fl.member(only("orders", "mails")), func(_ context.Context, r consumer.Record) error {
+					if r.Topic == "mails" {
+						mails.Add(1)
+						time.Sleep(aboutASecond(r))
+						return tc.result
+					}
+					orders.add(r)
+					time.Sleep(5 * time.Millisecond)
+					return nil
+				}, tc.option)
+				time.Sleep(5 * time.Second)
+
+				mails.Store(0)
+				orders.isBelow(t, time.Second, fl.writeQuickRecords(60))
+				assert.Greater(t, int(mails.Load()), 15*(fl.fairSeconds()+2), "no worker is kept idle for the orders")
+			}, fakebroker.Topic("mails", 6), fakebroker.Topic("retry", 1))
+		})
+	}
+}
+
+func TestSlowFailuresInARetryTopicDoNotTakeAllWorkers(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		fl.slowJobs("orders", 300)
+		var good longestWait
+		var calls atomic.Int64
+		running(t, fl.member(), func(_ context.Context, r consumer.Record) error {
+			assert.LessOrEqual(t, calls.Add(1), int64(16))
+			defer calls.Add(-1)
+			if string(r.Value) == "slow" {
+				time.Sleep(aboutASecond(r))
+				return errWrite
+			}
+			good.add(r)
+			time.Sleep(20 * time.Millisecond)
+			return nil
+		}, consumer.RetryTopic("retry", time.Minute), consumer.DeadLetter("dead"), consumer.DeadLettersPerMinute(10))
+		time.Sleep(80 * time.Second)
+
+		good.isBelow(t, 2*time.Second, fl.writeQuickRecords(300))
+	}, fakebroker.Topic("retry", 3), fakebroker.Topic("dead", 1))
+}
