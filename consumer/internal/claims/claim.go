@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -37,22 +38,18 @@ type Claim struct {
 	startErr      error // error of the last attempt to find the start offset
 	startReported bool  // the application has got such an error
 
-	committed    position  // the group's offset, as far as known; Offset is -1 if none
-	confirmed    position  // after the highest record of Run that the application has committed; Offset is -1 if none
-	unordered    bool      // Run or RunBatches has its records
-	leftAt       *position // the first record that such a call has left unfinished, if any
-	replays      bool      // a pump has got records below committed, so the next commit goes backwards
-	stored       groupOffset
-	limit        *position // set by a Seek during the drain: no commit may pass it
-	first        int64     // first offset that was delivered; -1 if none
-	deliveredEnd int64     // offset after the last record that may have been delivered, or -1
-	overdue      bool      // the drain timed out with records in progress
-	missed       bool      // noteMissed has run
+	commitState  commits.Partition // see commits
+	unordered    bool              // Run or RunBatches has its records
+	limit        *position         // set by a Seek during the drain: no commit may pass it
+	first        int64             // first offset that was delivered; -1 if none
+	deliveredEnd int64             // offset after the last record that may have been delivered, or -1
+	overdue      bool              // the drain timed out with records in progress
+	missed       bool              // noteMissed has run
 }
 
 func newClaim(g *Group, tp TopicPartition, ownership context.Context) *Claim {
-	cl := &Claim{TopicPartition: tp, Group: g, Ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
-	cl.assignedAt, cl.confirmed = time.Now(), nowhere
+	cl := &Claim{TopicPartition: tp, Group: g, Ownership: ownership, first: -1, deliveredEnd: -1}
+	cl.assignedAt, cl.commitState = time.Now(), commits.New(g.Config.commitSettings())
 	cl.topicGeneration = &TopicGeneration{Claim: cl}
 	cl.Lifetime, cl.end = context.WithCancelCause(context.Background())
 	cl.Ending, cl.beginEnding = context.WithCancelCause(context.Background())
@@ -107,7 +104,7 @@ func (cl *Claim) inUse() bool { return cl.tracker.Status().Busy }
 func (cl *Claim) forgetRecords() {
 	cl.tracker.Reset()
 	if cl.limit == nil { // otherwise the final commit still has to go up to that
-		cl.confirmed = nowhere
+		cl.commits().ForgetConfirmed()
 	}
 }
 

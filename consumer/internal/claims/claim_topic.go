@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -15,7 +16,7 @@ type TopicGeneration struct {
 	*Claim
 	TopicID wire.UUID // zero if not known yet, or if the broker has no topic ids
 
-	ofTransaction atomic.Pointer[Offset] // the last committed offset, if a transaction has committed it
+	ofTransaction atomic.Pointer[Offset] // a transaction, which may take no lock, leaves its offset here for Claim.commits
 }
 
 // followTopic resets the claim if the reader has moved to a new topic of the same name. Records of the deleted topic
@@ -27,7 +28,7 @@ func (cl *Claim) followTopic() {
 		cl.topicGeneration.TopicID = id
 	default:
 		cl.topicGeneration = &TopicGeneration{Claim: cl, TopicID: id}
-		cl.committed, cl.stored = nowhere, groupOffset{seen: -1}
+		cl.commits().ForgetTopic()
 		cl.loop.forgetTransaction()
 		cl.first = -1
 		cl.deliveredEnd = -1
@@ -37,7 +38,9 @@ func (cl *Claim) followTopic() {
 
 // Offset converts a position to an Offset with this topic's id, so that it is never committed for a newer topic of the
 // same name.
-func (in *TopicGeneration) Offset(p position) Offset { return offsetOf(p).WithTopicID(in.TopicID) }
+func (in *TopicGeneration) Offset(p position) Offset {
+	return commits.OffsetOf(p).WithTopicID(in.TopicID)
+}
 
 // rewind seeks back, so that the records from the given position on are delivered again. g.mu is held.
 func (cl *Claim) rewind(to position) {

@@ -10,15 +10,11 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
-
-// offsetOf converts a position to the Offset to commit.
-func offsetOf(p position) Offset { return Offset{At: p.Offset}.WithEpoch(p.Epoch) }
-
-func positionOf(o Offset) position { return position{Offset: o.At, Epoch: o.Epoch()} }
 
 func fetchedOffset(o offsets.Offset) Offset {
 	return Offset{At: o.At, Metadata: o.Metadata}.WithEpoch(o.Epoch)
@@ -87,7 +83,7 @@ func (g *Group) Committed(ctx context.Context, list []TopicPartition) (map[Topic
 	}
 	// Whoever goes back to an undone offset after an abort would repeat committed transactions.
 	g.eachClaim(out, func(cl *Claim, o Offset) {
-		if last := cl.undoneBy(o.At); last != nil {
+		if last := cl.commits().UndoneBy(time.Now(), o.At); last != nil && cl.owned() {
 			out[cl.TopicPartition] = last.WithTopicID(o.TopicID())
 		}
 	})
@@ -124,7 +120,10 @@ func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 
 // noteTold records that offsets which the application has chosen are committed.
 func (g *Group) noteTold(offsets map[TopicPartition]Offset) {
-	g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.loop.committed, cl.replays = o.At, false })
+	g.eachClaim(offsets, func(cl *Claim, o Offset) {
+		cl.loop.committed = o.At
+		cl.commits().Chosen()
+	})
 	g.changed.Notify()
 }
 
@@ -188,36 +187,19 @@ func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 	offsets := map[TopicPartition]Offset{}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tp, cl := range g.claims {
+	for _, cl := range g.claims {
 		if !cl.alive() {
 			continue
 		}
 		if all && cl.Cell != nil && cl.tracker == &cl.loop {
 			cl.Cell.MarkDone()
 		}
-		if p, uncommitted := cl.uncommitted(); uncommitted {
-			offsets[tp] = cl.topicGeneration.Offset(p)
-		}
+		cl.addCommit(offsets, (*commits.Partition).Automatic)
 	}
 	if all {
 		g.changed.Notify()
 	}
 	return offsets
-}
-
-// uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a
-// manual commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is
-// held.
-func (cl *Claim) uncommitted() (p position, uncommitted bool) {
-	p = cl.done()
-	if confirmed := cl.confirmedUpTo(); confirmed.Offset > p.Offset {
-		p = confirmed
-	}
-	if p.Offset < 0 || p.Offset == cl.committed.Offset {
-		return p, false
-	}
-	back := cl.replays || cl.limited(cl.Cell.Position()).Offset < cl.committed.Offset // a pump reads ahead at once
-	return p, p.Offset > cl.committed.Offset || back
 }
 
 // autoCommit makes one automatic commit, unless the previous one is still in flight.
@@ -232,7 +214,7 @@ func (g *Group) autoCommit() {
 		if cl == nil || !cl.beforeFinal() {
 			return true
 		}
-		cl.stored.active = true
+		cl.commits().Queued()
 		return false
 	})
 	due := len(offsets) > 0 && !g.transacted && g.committing.CompareAndSwap(false, true)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -41,4 +42,9 @@ type Config struct {
 	OnCommit func(offsets map[TopicPartition]Offset, began time.Time, err error)
 	// OnStall reports a stall. If it returns an error, the member leaves the group, and the reader gets that error.
 	OnStall func(Stall) error
+}
+
+func (c *Config) commitSettings() commits.Settings {
+	_, moves := c.From.Moves(time.Now())
+	return commits.Settings{Member: c.Member != nil, AutoCommit: c.AutoCommit, ReadOnly: c.ReadOnly, StartMoves: moves}
 }

@@ -10,6 +10,7 @@ import (
 
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
@@ -109,7 +110,7 @@ func (g *Group) startTimers() {
 	if g.Config.AutoCommit {
 		every(max(g.Config.AutoCommitInterval, 10*time.Millisecond), g.autoCommit)
 	}
-	every(repeatEvery, func() { repeatQuietOffsets(g) })
+	every(commits.RepeatEvery, func() { repeatQuietOffsets(g) })
 	watch := &StallWatch{g: g, Limit: g.Config.MaxPollInterval}
 	every(min(max(watch.Limit/20, time.Millisecond), 5*time.Second), watch.check)
 }

@@ -33,10 +33,10 @@ func (cl *Claim) noteMissed(cause error) {
 		end = cl.done().Offset
 	}
 	end = min(end, cl.deliveredEnd) // transaction markers after the last record need no commit
-	if end <= cl.committed.Offset {
+	if end <= cl.committed() {
 		return
 	}
-	g.addMissed(cl.TopicPartition, missed{max(cl.committed.Offset, cl.first), end, cause, cl.confirmable})
+	g.addMissed(cl.TopicPartition, missed{max(cl.committed(), cl.first), end, cause, cl.confirmable})
 }
 
 // NoteLate records that a delivery was finished when its claim no longer counted results. It does nothing if the claim
@@ -49,9 +49,9 @@ func (cl *Claim) NoteLate(offset int64) {
 	if cl.Lost() {
 		cause = context.Cause(cl.Ownership)
 	}
-	committed := cl.committed.Offset
+	committed := cl.committed()
 	if successor := g.claims[cl.TopicPartition]; successor != nil {
-		committed = max(committed, successor.committed.Offset)
+		committed = max(committed, successor.committed())
 	}
 	if cause != nil && offset >= committed {
 		g.addMissed(cl.TopicPartition, missed{offset, offset + 1, cause, true})
@@ -76,10 +76,7 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	}
 	cl.deliveredEnd = last + 1
 	cl.loop.committed = -1
-	cl.stored.active, cl.stored.repeat = true, nil
-	if cl.stored.onlyRepeats { // a busy partition gets no other repeat, and the application may commit elsewhere
-		cl.stored.err = nil
-	}
+	cl.commits().Delivered()
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is

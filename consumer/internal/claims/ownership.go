@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -203,13 +204,8 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, cl := range claims {
-		if !cl.step(machine.ClaimReleased, cause).Commit || g.txn != nil {
-			continue
-		}
-		if !g.Config.AutoCommit {
-			cl.addConfirmed(offsets)
-		} else if p, uncommitted := cl.uncommitted(); uncommitted {
-			offsets[cl.TopicPartition] = cl.topicGeneration.Offset(p)
+		if cl.step(machine.ClaimReleased, cause).Commit && g.txn == nil {
+			cl.addCommit(offsets, (*commits.Partition).Final)
 		}
 	}
 	return offsets

@@ -75,12 +75,7 @@ func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*TopicGen
 		cl.rewind(position{Offset: first, Epoch: -1})
 		return
 	}
-	if first < max(cl.committed.Offset, cl.deliveredEnd) { // after a seek, an offset reset or a truncation
-		cl.replays = true
-	}
-	if first < cl.deliveredEnd {
-		cl.confirmed = nowhere
-	}
+	cl.commits().Buffered(first, cl.deliveredEnd)
 	cl.noteDelivered(first, last)
 	add(cl.topicGeneration)
 }
@@ -121,12 +116,12 @@ func (g *Group) removePump() {
 		if done.Offset >= 0 && done.Offset != cl.Cell.Position().Offset {
 			cl.rewind(done)
 			if cl.unordered {
-				cl.leftAt = &done
+				cl.commits().RunLeft(done)
 			}
 		}
 		cl.track(&cl.loop, context.Canceled)
 		cl.confirmable, cl.unordered = false, false
-		cl.confirmed = nowhere
+		cl.commits().ForgetConfirmed()
 	}
 
 	g.pump, g.deliveries = nil, false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -92,9 +93,9 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 	err := firstOffsets(ctx, &g.Config, maps.Clone(open), func(found map[TopicPartition]Offset) error {
 		g.eachClaim(found, func(cl *Claim, o Offset) {
 			delete(open, cl.TopicPartition)
-			if o.At < cl.committed.Offset {
-				cl.freeze(positionOf(o), cause)
-				cl.replays = true
+			if o.At < cl.committed() {
+				cl.freeze(commits.PositionOf(o), cause)
+				cl.commits().SoughtBack()
 			}
 		})
 		return nil
@@ -116,7 +117,7 @@ func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 
 	open := map[TopicPartition]int64{}
 	for _, cl := range claims {
-		unknown := cl.alive() && cl.committed.Offset > 0 && cl.done().Offset < 0
+		unknown := cl.alive() && cl.committed() > 0 && cl.done().Offset < 0
 		if !unknown || cl.Cell == nil || cl.Cell.Position().Offset >= 0 {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -12,10 +13,10 @@ import (
 func TestAClaimWithACommitCanBeRevokedBeforeItStarts(t *testing.T) {
 	g := &Group{Config: Config{AutoCommit: true}}
 	cl := newClaim(g, TopicPartition{Topic: "in"}, t.Context())
-	cl.committed = position{Offset: 7, Epoch: -1}
+	cl.commits().Stored(Offset{At: 7}, cl.progress)
 	cl.machine.Step(machine.ClaimRevoking)
 
 	require.Empty(t, g.openSeeks([]*Claim{cl}))
-	_, uncommitted := cl.uncommitted()
+	uncommitted := cl.commits().Automatic(cl.progress()).Reason != commits.None
 	require.False(t, uncommitted)
 }

@@ -44,7 +44,7 @@ func (g *Group) awaitOutcome(ctx context.Context, outcome chan error, partitions
 func (g *Group) noteActive(offsets map[TopicPartition]Offset) {
 	g.order.Lock()
 	defer g.order.Unlock()
-	g.eachClaim(offsets, func(cl *Claim, _ Offset) { cl.stored.active = true })
+	g.eachClaim(offsets, func(cl *Claim, _ Offset) { cl.commits().Queued() })
 }
 
 // eachClaim calls f under g.mu for the offsets whose partition has a claim.
@@ -74,7 +74,7 @@ func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
 		g.mu.Lock()
 		for tp, o := range offsets {
 			if cl := g.claims[tp]; cl != nil {
-				cl.noteCommitted(positionOf(o))
+				cl.commits().Stored(o, cl.progress)
 			}
 			if m, ok := g.missed[tp]; ok && o.At >= m.to {
 				delete(g.missed, tp) // the commit was in flight when the claim ended
@@ -104,16 +104,12 @@ func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error, isRepeat bool) {
 	of := errorsByPartition(err)
 	g.eachClaim(offsets, func(cl *Claim, _ Offset) {
-		s, err := &cl.stored, of(cl.TopicPartition)
+		err := of(cl.TopicPartition)
 		refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, client.ErrTimeout) && !errors.Is(err, ErrGroupInUse)
-		if s.err == nil {
-			s.failing = time.Now()
+		if !refused {
+			err = nil
 		}
-		s.onlyRepeats = isRepeat && (s.err == nil || s.onlyRepeats)
-		s.err = nil
-		if refused {
-			s.err = err
-		}
+		cl.commits().Responded(time.Now(), err, isRepeat)
 	})
 }
 

@@ -3,7 +3,6 @@ package claims
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -88,33 +87,5 @@ func (g *Group) awaitSettled(after time.Duration) {
 		if wait.Sleep(g.ctx, pauses.Exact(round)) != nil {
 			return
 		}
-	}
-}
-
-// checkSubscription starts a rebalance if a static member of the classic protocol has returned with a topic that no
-// member is assigned. The coordinator starts none for a changed subscription (KAFKA-12759).
-func (g *Group) checkSubscription(m *groupmember.Member, own []TopicPartition) {
-	topics := g.Config.Subscribed.Load()
-	lacking := func() (names []string) {
-		for _, t := range g.Config.Client.Topology().Topics() {
-			name := t.Name
-			has := slices.ContainsFunc(own, func(tp TopicPartition) bool { return tp.Topic == name })
-			if topics.Has(name) && len(t.Partitions) > 0 && !has {
-				names = append(names, name)
-			}
-		}
-		return names
-	}
-
-	generation := m.Generation()
-	for wait.Sleep(g.ctx, time.Second) == nil && m.Generation() == generation && len(lacking()) > 0 {
-		d, err := groups.Describe(g.ctx, g.Config.Client, g.Config.ID)
-		if err != nil && !groups.Refused(err) {
-			continue
-		}
-		if d.Stable && slices.ContainsFunc(lacking(), func(name string) bool { return !d.Assigns(name) }) {
-			m.Rejoin("a static member has returned with a topic that no member reads")
-		}
-		return
 	}
 }

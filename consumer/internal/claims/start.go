@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -101,10 +102,10 @@ func (g *Group) resolve(claims []*Claim) error {
 			fresh = append(fresh, cl)
 			pending[cl.TopicPartition] = topics.PendingSince(o.Metadata)
 		}
-		p := positionOf(o)
+		p := commits.PositionOf(o)
 		// Offsets are deleted with their topic, so this one is of the present topic. But the one of CommitReplaced
 		// is meant for a restart, and does not end the halt.
-		halted := o.At == 0 && g.lastRead[cl.TopicPartition].halted && g.commitsStarts()
+		halted := o.At == 0 && g.lastRead[cl.TopicPartition].halted && g.Config.commitSettings().CommitsStart()
 		return start{from: machine.AtPosition(p), committed: p, current: !halted}, known && o.At >= 0
 	})
 	g.repeat(claims, found)
@@ -143,9 +144,8 @@ func (g *Group) lookUp(ctx context.Context, claims []*Claim) (found map[TopicPar
 	return found, err
 }
 
-// startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or
-// a time), the offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a
-// later offset, and skip the records in between. pending has topics.PendingSince for each of them.
+// startWithoutOffset starts claims that have no committed offset, after commits.Start. pending has topics.PendingSince
+// for each of them.
 func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending map[TopicPartition]int64) error {
 	timestamp, moves := g.Config.From.Moves(time.Now())
 	if !moves || len(claims) == 0 {
@@ -166,7 +166,7 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 	doubtful := map[TopicPartition]topics.Age{}
 	take := func(found map[TopicPartition]Offset) error {
 		g.markPending(claims, unmarked, found)
-		if g.commitsStarts() && len(found) > 0 {
+		if g.Config.commitSettings().AtStart(true) == commits.Start && len(found) > 0 {
 			if err := g.commit(ctx, found); err != nil {
 				return fmt.Errorf("committing the start before the first fetch: %w", err)
 			}
@@ -174,8 +174,8 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 
 		g.startWith(claims, func(cl *Claim) (start, bool) {
 			o, known := found[cl.TopicPartition]
-			p := positionOf(o)
-			at := start{from: machine.AtPosition(p), committed: cl.committed}
+			p := commits.PositionOf(o)
+			at := start{from: machine.AtPosition(p), committed: cl.commits().Committed()}
 			if age := ages[cl.TopicPartition]; age.Young {
 				at.notice = &machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1,
 					Old: nowhere, New: p, Where: machine.Earliest, Reason: "all its records are younger than the group"}
@@ -197,10 +197,9 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 	return err
 }
 
-// markPending commits topics.Pending for the unmarked claims whose start was not found, and clears unmarked. Otherwise
-// the next member would take them for partitions that were added to the topic.
+// markPending sends commits.Pending for the unmarked claims whose start was not found, and clears unmarked.
 func (g *Group) markPending(claims []*Claim, unmarked map[TopicPartition]bool, found map[TopicPartition]Offset) {
-	if g.Manual() {
+	if g.Config.commitSettings().AtStart(false) != commits.Pending {
 		return
 	}
 	marks, mark := map[TopicPartition]Offset{}, Offset{At: -1, Metadata: topics.Pending(*g.subscribedAt.Load())}
@@ -278,8 +277,7 @@ func (cl *Claim) startReading(at start) {
 		return // the consumer is closed; a claim that is reading always has a cell
 	}
 	cl.machine.Step(machine.ClaimResolved)
-	cl.committed = at.committed
-	cl.stored.seen = at.committed.Offset
+	cl.commits().Started(at.committed)
 	delete(g.lastRead, tp)
 	g.attach(cl)
 	if at.notice != nil {

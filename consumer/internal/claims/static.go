@@ -4,8 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/groups"
+	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -28,4 +33,32 @@ func RemoveStaticMember(ctx context.Context, cl *client.Client, group, instance 
 		err = code
 	}
 	return fmt.Errorf("consumer: leaving group %q: %w", group, err)
+}
+
+// checkSubscription starts a rebalance if a static member of the classic protocol has returned with a topic that no
+// member is assigned. The coordinator starts none for a changed subscription (KAFKA-12759).
+func (g *Group) checkSubscription(m *groupmember.Member, own []TopicPartition) {
+	topics := g.Config.Subscribed.Load()
+	lacking := func() (names []string) {
+		for _, t := range g.Config.Client.Topology().Topics() {
+			name := t.Name
+			has := slices.ContainsFunc(own, func(tp TopicPartition) bool { return tp.Topic == name })
+			if topics.Has(name) && len(t.Partitions) > 0 && !has {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+
+	generation := m.Generation()
+	for wait.Sleep(g.ctx, time.Second) == nil && m.Generation() == generation && len(lacking()) > 0 {
+		d, err := groups.Describe(g.ctx, g.Config.Client, g.Config.ID)
+		if err != nil && !groups.Refused(err) {
+			continue
+		}
+		if d.Stable && slices.ContainsFunc(lacking(), func(name string) bool { return !d.Assigns(name) }) {
+			m.Rejoin("a static member has returned with a topic that no member reads")
+		}
+		return
+	}
 }

@@ -61,9 +61,9 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 			}
 			list = append(list, o)
 		}
-		if cl.stored.err != nil && cl.reading() {
-			err := fmt.Errorf("%s cannot be committed: %w", tp, cl.stored.err)
-			list = append(list, progress.At(tp, cl.stored.failing, "", err))
+		if since, refused := cl.commits().Refusal(); refused != nil && cl.reading() {
+			err := fmt.Errorf("%s cannot be committed: %w", tp, refused)
+			list = append(list, progress.At(tp, since, "", err))
 		}
 		if s.Unread && cl.reading() {
 			err := fmt.Errorf("%s is not read: its handler of Serve has returned", tp)
@@ -184,7 +184,7 @@ func (g *Group) Describe() (groupmember.State, groupmember.Generation, []claimIn
 	for _, cl := range g.sorted() {
 		done, s := cl.done(), cl.tracker.Status()
 		list = append(list, claimInfo{TopicPartition: cl.TopicPartition, State: cl.machine.State().String(),
-			Done: done.Offset, Committed: cl.committed.Offset, Waiting: s.Waiting, Paused: cl.paused, Throttled: s.Full,
+			Done: done.Offset, Committed: cl.committed(), Waiting: s.Waiting, Paused: cl.paused, Throttled: s.Full,
 			InHand: s.InHand})
 	}
 	g.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -153,14 +154,14 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 		cl.loop.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
-		nothingNew := !held && (at.Offset == cl.committed.Offset || at.Offset == 0)
+		nothingNew := !held && (at.Offset == cl.committed() || at.Offset == 0)
 		switch {
 		case cl.outdated():
 		case at.Offset >= 0 && !nothingNew:
 			cl.loop.txnOffset = at
 			p.Offsets[tp] = cl.topicGeneration.Offset(at)
-		case cl.stored.repeat != nil:
-			p.Offsets[tp] = *cl.stored.repeat
+		case cl.commits().RepeatInTransaction() != nil:
+			p.Offsets[tp] = *cl.commits().RepeatInTransaction()
 		}
 	}
 	return p, nil
@@ -222,7 +223,7 @@ func (x *TxnOffsets) Pending() bool {
 		}
 		cl.followTopic()
 		at := cl.limited(cl.Cell.Position()).Offset
-		uncommitted := (at > 0 && at != cl.committed.Offset) || cl.stored.repeat != nil
+		uncommitted := (at > 0 && at != cl.committed()) || cl.commits().RepeatInTransaction() != nil
 		if cl.Cell.InProgress() || (uncommitted && !cl.outdated()) {
 			return true
 		}
@@ -240,11 +241,10 @@ func (x *TxnOffsets) Settle(p Portion) {
 		if cl == nil {
 			continue
 		}
-		cl.stored.repeat = nil
-		cl.stored.err = nil
+		cl.commits().TransactionCommitted()
 		if cl.loop.txnOffset.Offset == o.At {
-			cl.noteCommitted(cl.loop.txnOffset)
-			cl.topicGeneration.ofTransaction.Store(&o)
+			cl.commits().Stored(commits.OffsetOf(cl.loop.txnOffset), cl.progress)
+			cl.commits().StoredByTransaction(o)
 		}
 	}
 	for _, cl := range g.claims {
@@ -334,7 +334,7 @@ func (cl *Claim) takeBack(to position) {
 	}
 	cl.Cell.MarkDone()
 	cl.loop.forgetTransaction()
-	cl.stored.repeat = nil // it may be outdated by the next transaction
+	cl.commits().TransactionAborted()
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
@@ -342,17 +342,10 @@ func (cl *Claim) takeBack(to position) {
 func (cl *Claim) rewound(have map[TopicPartition]Offset) position {
 	to := cl.txnSpan().from
 	o, ok := have[cl.TopicPartition]
-	if !ok {
-		return to
+	if ok && cl.commits().FoundAfterAbort(o.WithTopicID(cl.topicGeneration.TopicID), cl.loop.txnOffset.Offset) {
+		return commits.PositionOf(o)
 	}
-	at := positionOf(o)
-	before := cl.committed.Offset
-	cl.committed = at
-	if o.At == before || (before < 0 && o.At != cl.loop.txnOffset.Offset) {
-		return to // the committed offset is unchanged, and the application may have called Seek since
-	}
-	cl.topicGeneration.ofTransaction.Store(new(o.WithTopicID(cl.topicGeneration.TopicID)))
-	return at
+	return to // not the committed offset: the application may have called Seek since
 }
 
 // Watch returns contexts that end when a partition of the transaction is revoked or lost.

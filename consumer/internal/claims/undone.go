@@ -3,26 +3,16 @@ package claims
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
-// The coordinator keeps the commit that it receives last. So a request that has had no response can arrive after its
-// retry, and undo later commits. For the offset of a transaction that means duplicates, and a quiet partition has no
-// next transaction to put it right. A claim therefore remembers both offsets, and commits the transaction's again if a
-// lookup finds the other.
+// This file reports transactions and doubtful commits to the claims, for commits.Restore.
 
-const (
-	// lateFor is how long after a commit a broker may still apply an earlier one, whose request had timed out.
-	lateFor = 2 * time.Minute
-	// maxDoubtful limits groupOffset.doubtful.
-	maxDoubtful = 32
-	// restoreLimit is how long restoreUndone may hold up a revocation or Close.
-	restoreLimit = 5 * time.Second
-)
+// restoreLimit is how long restoreUndone may hold up a revocation or Close.
+const restoreLimit = 5 * time.Second
 
 // watchCommit precedes a commit. Its result notes the offsets as doubtful if the commit has failed, or may have been
 // sent more than once. The client counts the retries of all its requests, and each of them follows a backoff.
@@ -33,33 +23,9 @@ func (g *Group) watchCommit(offsets map[TopicPartition]Offset) (finished func(fa
 	return func(failed bool) {
 		retried := retries.Load() > before && time.Since(began) >= cl.Config().RetryBackoff/2
 		if failed || retried {
-			g.eachClaim(offsets, (*Claim).noteDoubtful)
+			g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.commits().Doubt(time.Now(), o.At) })
 		}
 	}
-}
-
-// noteDoubtful records a commit that the broker may yet apply after a later one. g.mu is held.
-func (cl *Claim) noteDoubtful(o Offset) {
-	s := &cl.stored
-	s.doubtful = append(s.doubtful[max(len(s.doubtful)-maxDoubtful, 0):], o.At)
-	s.doubtedAt = time.Now()
-}
-
-// isLate reports whether a doubtful commit explains that the broker holds this offset. Without a membership a reset may
-// explain it too, so the doubt ends. g.mu is held.
-func (cl *Claim) isLate(offset int64) bool {
-	s := &cl.stored
-	return slices.Contains(s.doubtful, offset) && (!cl.Group.Manual() || time.Since(s.doubtedAt) < lateFor)
-}
-
-// undoneBy returns the offset of the last transaction, if the given one is of a late commit that undoes it. Otherwise
-// it returns nil. g.mu is held.
-func (cl *Claim) undoneBy(offset int64) *Offset {
-	last := cl.topicGeneration.ofTransaction.Load()
-	if last == nil || last.At <= offset || !cl.isLate(offset) || !cl.alive() || cl.outdated() {
-		return nil
-	}
-	return last
 }
 
 // restoreUndone makes the last lookup for drained claims. It sends nothing unless one has a doubtful commit that the
@@ -68,10 +34,8 @@ func (g *Group) restoreUndone(claims []*Claim) {
 	var doubted []*Claim
 	g.mu.Lock()
 	for _, cl := range claims {
-		recent := time.Since(cl.stored.doubtedAt) < lateFor+2*repeatEvery
-		undoes := func(offset int64) bool { return cl.undoneBy(offset) != nil }
-		if recent && slices.ContainsFunc(cl.stored.doubtful, undoes) {
-			cl.stored.active = false
+		if cl.commits().MayBeUndone(time.Now()) && cl.owned() {
+			cl.commits().BeginLookup()
 			doubted = append(doubted, cl)
 		}
 	}

@@ -12,7 +12,10 @@ import (
 )
 
 // pure reports whether a package may only decide, and do no I/O.
-func pure(dir string) bool { return path.Base(dir) == "machine" || dir == "consumer/internal/dispatch" }
+func pure(dir string) bool {
+	others := []string{"consumer/internal/dispatch", "consumer/internal/commits", "consumer/internal/memory"}
+	return path.Base(dir) == "machine" || slices.Contains(others, dir)
+}
 
 // impure are the packages that a pure one may not import: locks, contexts and I/O.
 var impure = []string{"sync", "sync/atomic", "context", "os", "os/exec", "syscall", "io/ioutil", "log", "log/slog"}
