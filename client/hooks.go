@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -24,6 +25,7 @@ func init() {
 	hooks.IssueAndWait = func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error) {
 		return cl.(*Client).issueAndWait(ctx, broker, p, call)
 	}
+	hooks.SharedOf = func(cl any) *sync.Map { return &cl.(*Client).shared }
 	hooks.WrongClusterFor = func(cl any) time.Duration { return cl.(*Client).meta.strandedFor() }
 	hooks.AddKnownTopics = func(cl any, names []string) { cl.(*Client).meta.addKnownTopics(names) }
 }

@@ -32,7 +32,8 @@ import (
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
 	owners := []groupmember.Generation{g}
-	if g == (groupmember.Generation{ID: g.ID}) { // the program has made the value
+	if g == (groupmember.Generation{ID: g.ID}) {
+		// The caller built this Generation, so it has no link to a consumer. Look for one on the same client.
 		owners = intake.UnjoinedOwners(tx.s.cl, group, offsets)
 	}
 	var committed []func()

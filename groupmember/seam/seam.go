@@ -19,6 +19,8 @@ type committer interface {
 	Commit(context.Context, map[groupmember.TopicPartition]groupmember.Offset) error
 }
 
+var _ committer = (*groupmember.Member)(nil)
+
 // Unjoined returns the generation of a consumer that commits through c, without joining its group. c must be a pointer,
 // so that generations can be compared.
 func Unjoined(c committer) groupmember.Generation {
@@ -34,8 +36,9 @@ func AwaitCommits(ctx context.Context, g groupmember.Generation) {
 	}
 }
 
-// offsetKeeper is the listener of a consumer's member, or what stands in for that member.
-type offsetKeeper interface {
+// OffsetKeeper is the listener of a consumer's member, or what stands in for that member. SendingOffsets finds it
+// by a type assertion, so each implementation has to check at compile time that it is one.
+type OffsetKeeper interface {
 	SendingOffsets(string, map[groupmember.TopicPartition]groupmember.Offset) func()
 }
 
@@ -48,7 +51,7 @@ func SendingOffsets(g groupmember.Generation, group string,
 	if m, ok := owner.(*groupmember.Member); ok {
 		owner = hooks.ListenerOf(m)
 	}
-	if k, ok := owner.(offsetKeeper); ok {
+	if k, ok := owner.(OffsetKeeper); ok {
 		return k.SendingOffsets(group, offsets)
 	}
 	return func() {}

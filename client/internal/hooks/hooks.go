@@ -7,6 +7,7 @@ package hooks
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -42,6 +43,9 @@ var WaitsOf func(cl any) (*waits.Table, *waits.Log)
 
 // IssueAndWait is seam.IssueAndWait.
 var IssueAndWait func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error)
+
+// SharedOf returns the values of seam.SharedOf.
+var SharedOf func(cl any) *sync.Map
 
 // WrongClusterFor is seam.WrongClusterFor.
 var WrongClusterFor func(cl any) time.Duration

@@ -24,7 +24,7 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 	switch {
 	case g.Manual():
 		lost = g.standalone.shutDown(ctx)
-		unjoined.remove(g)
+		unjoined(g.Config.Client).remove(g)
 	case m == nil:
 	case leave:
 		lost = m.Leave(ctx)

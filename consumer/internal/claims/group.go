@@ -84,7 +84,7 @@ func New(cfg Config) *Group {
 		g.startMatching()
 	} else {
 		g.standalone = &standalone{g: g, next: map[TopicPartition]*Claim{}}
-		unjoined.add(g)
+		unjoined(cfg.Client).add(g)
 		g.startTimers()
 	}
 	return g

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 )
 
 // This file reports transactions and doubtful commits to the claims, for commits.Restore.
@@ -70,6 +71,11 @@ func (g *Group) sendingOffsets(group string, offsets map[TopicPartition]Offset) 
 		}
 	}
 }
+
+var (
+	_ memberseam.OffsetKeeper = listener{}
+	_ memberseam.OffsetKeeper = (*standalone)(nil)
+)
 
 // SendingOffsets implements groupmember/seam.SendingOffsets for a member.
 func (l listener) SendingOffsets(group string, offsets map[TopicPartition]Offset) (committed func()) {

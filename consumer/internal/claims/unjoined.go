@@ -5,13 +5,14 @@ import (
 	"sync"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/groupmember"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 )
 
-// unjoined has the open groups with manually assigned partitions. A program need not name their generation to a
-// transaction, which then has only its client to find them by.
-var unjoined groupList
+// unjoined returns the client's open groups with manually assigned partitions. A program need not name their generation
+// to a transaction, which then has only its client to find them by.
+func unjoined(cl *client.Client) *groupList { return seam.SharedOf[groupList](cl) }
 
 type groupList struct {
 	mu     sync.Mutex
@@ -30,11 +31,11 @@ func (l *groupList) remove(g *Group) {
 	l.groups = slices.DeleteFunc(l.groups, func(other *Group) bool { return other == g })
 }
 
-func (l *groupList) find(cl *client.Client, id string) (found []*Group) {
+func (l *groupList) find(id string) (found []*Group) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, g := range l.groups {
-		if g.Config.Client == cl && g.Config.ID == id {
+		if g.Config.ID == id {
 			found = append(found, g)
 		}
 	}
@@ -43,7 +44,7 @@ func (l *groupList) find(cl *client.Client, id string) (found []*Group) {
 
 // UnjoinedOwners implements seam.UnjoinedOwners.
 func UnjoinedOwners(cl *client.Client, group string, offsets map[TopicPartition]Offset) (list []groupmember.Generation) {
-	for _, g := range unjoined.find(cl, group) {
+	for _, g := range unjoined(cl).find(group) {
 		owns := false
 		g.eachClaim(offsets, func(*Claim, Offset) { owns = true })
 		if owns {
