@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/client/internal/waits"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // internalAPI implements hooks.Core: the private methods of a Client that package seam offers to the rest of the SDK.
@@ -26,6 +27,9 @@ func init() {
 		return cl.(*Client).issueAndWait(ctx, broker, p, call)
 	}
 	hooks.SharedOf = func(cl any) *sync.Map { return &cl.(*Client).shared }
+	hooks.RequestCounted = func(ctx context.Context, cl, to any, req message.Request, sent *int) (message.Response, error) {
+		return cl.(*Client).requestCounted(ctx, to.(Target), req, sent)
+	}
 	hooks.WrongClusterFor = func(cl any) time.Duration { return cl.(*Client).meta.strandedFor() }
 	hooks.AddKnownTopics = func(cl any, names []string) { cl.(*Client).meta.addKnownTopics(names) }
 }

@@ -19,6 +19,11 @@ import (
 // If the response has an error code for the whole request, Request returns the response together with the error. Check
 // the codes of single topics and partitions yourself. If ctx has already ended, nothing is sent.
 func (c *Client) Request(ctx context.Context, to Target, req message.Request) (message.Response, error) {
+	return c.requestCounted(ctx, to, req, new(int))
+}
+
+// requestCounted is Request. It adds one to *sent for each attempt that has a broker to go to.
+func (c *Client) requestCounted(ctx context.Context, to Target, req message.Request, sent *int) (message.Response, error) {
 	if err := c.checkUsable(ctx); err != nil {
 		return nil, c.requestError(ctx, to, req, err, 0, 0)
 	}
@@ -32,6 +37,7 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 	for attempt := 1; ; attempt++ {
 		broker, err := c.resolve(ctx, to)
 		if err == nil {
+			*sent++
 			resp, err = c.attempt(ctx, broker, to, req)
 		}
 		if err == nil {

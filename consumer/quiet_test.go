@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -129,6 +130,29 @@ func TestARepeatKeepsAReset(t *testing.T) {
 		require.NoError(t, other.CommitOffsets(t.Context(), reset))
 		time.Sleep(2 * week)
 		require.NoError(t, c.Close())
+		require.Equal(t, []int64{3}, fl.offsetsOf("g"))
+	})
+}
+
+// A commit is in doubt only if its own request was sent twice.
+func TestTheRetryOfAnotherRequestUndoesNoReset(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 3)
+		c := fl.alone([]int32{0})
+		running(t, c, nop)
+		time.Sleep(2 * time.Second)
+
+		fl.k.Inject(fault.On(wire.KeyOffsetCommit).Times(1).Delay(time.Second))
+		fl.k.Inject(fault.On(wire.KeyListGroups).Times(1).Error(errcode.CoordinatorLoadInProgress))
+		c.CommitAsync(func(error) {})
+		_, err := admin.New(c.Client()).ListGroups(t.Context())
+		require.NoError(t, err)
+		write(t, fl.cl, "orders", 3, 7)
+		time.Sleep(10 * time.Second)
+
+		reset := map[consumer.TopicPartition]consumer.Offset{tp("orders", 0): consumer.OffsetAt(3)}
+		require.NoError(t, fl.alone([]int32{}).CommitOffsets(t.Context(), reset))
+		time.Sleep(2 * time.Minute)
 		require.Equal(t, []int64{3}, fl.offsetsOf("g"))
 	})
 }

@@ -20,7 +20,7 @@ import (
 type commit struct {
 	offsets map[TopicPartition]Offset
 	claims  map[TopicPartition]*claim // the claims at the time of the call; nil for partitions not owned
-	done    func(error)
+	done    func(resent bool, err error)
 }
 
 // Commit stores offsets of partitions that this member holds. It retries temporary failures until ctx ends or
@@ -56,6 +56,11 @@ func (m *Member) CommitAsync(offsets map[TopicPartition]Offset, done func(error)
 	if done == nil {
 		done = func(error) {}
 	}
+	m.commitAsync(offsets, func(_ bool, err error) { done(err) })
+}
+
+// commitAsync implements seam.CommitWatched.
+func (m *Member) commitAsync(offsets map[TopicPartition]Offset, done func(resent bool, err error)) {
 	c := &commit{offsets: maps.Clone(offsets), claims: make(map[TopicPartition]*claim, len(offsets)), done: done}
 	topology := m.cl.Topology()
 	for tp, o := range c.offsets {
@@ -86,7 +91,7 @@ func (m *Member) commitPending() {
 		return
 	}
 	began := time.Now()
-	failed := m.commitTogether(list)
+	failed, resent := m.commitTogether(list)
 	for _, c := range list {
 		var errs []error
 		for _, tp := range slices.SortedFunc(maps.Keys(c.offsets), machine.ComparePartitions) {
@@ -104,7 +109,7 @@ func (m *Member) commitPending() {
 			meter.Commits.Add(1)
 			meter.CommitLatency.Add(time.Since(began))
 		}
-		c.done(err)
+		c.done(resent, err)
 		for _, held := range c.claims {
 			m.releaseCommit(held)
 		}
@@ -112,8 +117,8 @@ func (m *Member) commitPending() {
 }
 
 // commitTogether commits the newest offset of each partition in list, with retries. It returns the errors of those that
-// failed.
-func (m *Member) commitTogether(list []*commit) map[*claim]error {
+// failed, and whether a request was sent more than once.
+func (m *Member) commitTogether(list []*commit) (failed map[*claim]error, resent bool) {
 	rest, failed := map[*claim]Offset{}, map[*claim]error{}
 	for _, c := range list {
 		for tp, held := range c.claims {
@@ -144,7 +149,8 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 		if len(rest) == 0 {
 			break
 		}
-		again, err := m.commitOnce(ctx, generation, rest, failed, attempt)
+		twice, again, err := m.commitOnce(ctx, generation, rest, failed, attempt)
+		resent = resent || twice
 		if err != nil {
 			for _, held := range inOrder(rest) {
 				failed[held] = commitError(held.TopicPartition, attempt, err)
@@ -158,7 +164,7 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 			m.pause(ctx, changed)
 		}
 	}
-	return failed
+	return failed, resent
 }
 
 // replaced reports whether the topic was deleted and created again since it had this id. Brokers before 4.1 cannot
@@ -187,16 +193,17 @@ func inOrder(rest map[*claim]Offset) []*claim {
 
 // commitOnce sends one OffsetCommit. It removes from rest the partitions that succeeded or failed permanently. again is
 // the retriable error of the others.
-func (m *Member) commitOnce(ctx context.Context, g machine.Generation, rest map[*claim]Offset, failed map[*claim]error, attempt int) (again, err error) {
+func (m *Member) commitOnce(ctx context.Context, g machine.Generation, rest map[*claim]Offset, failed map[*claim]error,
+	attempt int) (resent bool, again, err error) {
 	list := make(map[TopicPartition]offsets.Offset, len(rest))
 	for _, held := range inOrder(rest) {
 		o := rest[held]
 		list[held.TopicPartition] = offsets.Offset{At: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: o.topic}
 	}
 	by := offsets.Member{ID: g.MemberID, InstanceID: g.InstanceID, Generation: g.ID, Epoch: g.Protocol == machine.Consumer}
-	outcome, err := offsets.Commit(ctx, m.cl, m.cfg.GroupID, by, list)
+	outcome, resent, err := offsets.CommitWatched(ctx, m.cl, m.cfg.GroupID, by, list)
 	if err != nil {
-		return nil, err
+		return resent, nil, err
 	}
 	for _, held := range inOrder(rest) {
 		switch err := outcome[held.TopicPartition]; {
@@ -208,7 +215,7 @@ func (m *Member) commitOnce(ctx context.Context, g machine.Generation, rest map[
 		}
 		delete(rest, held)
 	}
-	return again, nil
+	return resent, again, nil
 }
 
 // overtaken reports whether a commit failed because of a rebalance, so that it may succeed in the next generation.

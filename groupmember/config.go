@@ -75,5 +75,8 @@ func DefaultConfig() Config {
 func init() {
 	hooks.Owned = func(c any) { c.(*Config).owned = true }
 	hooks.CommitterOf = func(g any) *any { return &g.(*Generation).committer }
+	hooks.CommitWatched = func(m, offsets any, done func(bool, error)) {
+		m.(*Member).commitAsync(offsets.(map[TopicPartition]Offset), done)
+	}
 	hooks.ListenerOf = func(m any) any { return m.(*Member).cfg.Listener }
 }

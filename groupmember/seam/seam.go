@@ -14,6 +14,11 @@ import (
 // Owned marks a member as owned by a consumer. The client then closes only the consumer, which closes the member.
 func Owned(c *groupmember.Config) { hooks.Owned(c) }
 
+// CommitWatched is Member.CommitAsync, and reports whether a request of the commit was sent more than once.
+func CommitWatched(m *groupmember.Member, offsets map[groupmember.TopicPartition]groupmember.Offset, done func(resent bool, err error)) {
+	hooks.CommitWatched(m, offsets, done)
+}
+
 // committer is a groupmember.Member, or what stands in for one. Its commits finish in order, and an empty one sends nothing.
 type committer interface {
 	Commit(context.Context, map[groupmember.TopicPartition]groupmember.Offset) error

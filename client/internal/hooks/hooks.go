@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // Core is the internal API of a client. Package seam documents the methods.
@@ -46,6 +47,9 @@ var IssueAndWait func(ctx context.Context, cl any, broker int32, p core.Purpose,
 
 // SharedOf returns the values of seam.SharedOf.
 var SharedOf func(cl any) *sync.Map
+
+// RequestCounted is Client.Request, and counts in *sent how often the request is sent.
+var RequestCounted func(ctx context.Context, cl, target any, req message.Request, sent *int) (message.Response, error)
 
 // WrongClusterFor is seam.WrongClusterFor.
 var WrongClusterFor func(cl any) time.Duration

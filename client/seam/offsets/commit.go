@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -27,6 +28,14 @@ var Nobody = Member{Generation: -1}
 // uses topic names.
 func Commit(ctx context.Context, cl *client.Client, group string, by Member,
 	offsets map[client.TopicPartition]Offset) (map[client.TopicPartition]error, error) {
+	out, _, err := CommitWatched(ctx, cl, group, by, offsets)
+	return out, err
+}
+
+// CommitWatched is Commit, and reports whether it has sent the request more than once. The coordinator may then still
+// get an earlier attempt, after later commits.
+func CommitWatched(ctx context.Context, cl *client.Client, group string, by Member,
+	offsets map[client.TopicPartition]Offset) (_ map[client.TopicPartition]error, resent bool, _ error) {
 	req := message.NewOffsetCommitRequest()
 	req.GroupId = group
 	req.MemberId = by.ID
@@ -53,10 +62,11 @@ func Commit(ctx context.Context, cl *client.Client, group string, by Member,
 		t.Partitions = append(t.Partitions, message.OffsetCommitRequestPartition{PartitionIndex: tp.Partition, CommittedOffset: o.At,
 			CommittedLeaderEpoch: o.Epoch, CommittedMetadata: &o.Metadata})
 	}
-	resp, err := cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group).Versions(least, most), req)
+	to, sent := client.Coordinator(client.GroupCoordinator, group).Versions(least, most), 0
+	resp, err := hooks.RequestCounted(ctx, cl, to, req, &sent)
 	response, ok := resp.(*message.OffsetCommitResponse)
 	if !ok {
-		return nil, err
+		return nil, sent > 1, err
 	}
 	out := make(map[client.TopicPartition]error, len(offsets))
 	for tp := range offsets {
@@ -70,7 +80,7 @@ func Commit(ctx context.Context, cl *client.Client, group string, by Member,
 			out[client.TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}] = outcome(p.ErrorCode)
 		}
 	}
-	return out, nil
+	return out, sent > 1, nil
 }
 
 // Again reports whether a commit that failed for a partition may succeed later, such as after a rebalance. It is false

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -91,9 +92,10 @@ func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 		g.standalone.commitAsync(queuedCommit{offsets: offsets, done: done})
 		return
 	}
-	finished := g.watchCommit(offsets)
-	g.current().CommitAsync(offsets, func(err error) {
-		finished(err != nil)
+	memberseam.CommitWatched(g.current(), offsets, func(resent bool, err error) {
+		if resent || err != nil {
+			g.doubt(offsets)
+		}
 		done(err)
 	})
 }

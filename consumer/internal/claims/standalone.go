@@ -118,9 +118,10 @@ func (s *standalone) sendQueued() {
 		for _, c := range list {
 			maps.Copy(all, c.offsets)
 		}
-		finished := s.g.watchCommit(all)
-		failed := s.commit(maps.Clone(all))
-		finished(len(failed) > 0)
+		failed, resent := s.commit(maps.Clone(all))
+		if resent || len(failed) > 0 {
+			s.g.doubt(all)
+		}
 
 		for _, c := range list {
 			var errs []error
@@ -144,8 +145,8 @@ func (s *standalone) sendQueued() {
 }
 
 // commit commits offsets, and retries retriable errors until default.api.timeout.ms. It empties rest, and returns the
-// errors of the partitions that have failed.
-func (s *standalone) commit(rest map[TopicPartition]Offset) map[TopicPartition]error {
+// errors of the partitions that have failed, and whether a request was sent more than once.
+func (s *standalone) commit(rest map[TopicPartition]Offset) (failed map[TopicPartition]error, resent bool) {
 	cfg := &s.g.Config
 	ctx, cancel := s.g.withAPITimeout(s.g.ctx)
 	defer cancel()
@@ -156,7 +157,8 @@ func (s *standalone) commit(rest map[TopicPartition]Offset) map[TopicPartition]e
 		if len(send) == 0 {
 			break
 		}
-		outcome, whole := offsets.Commit(ctx, cfg.Client, cfg.ID, offsets.Nobody, send)
+		outcome, twice, whole := offsets.CommitWatched(ctx, cfg.Client, cfg.ID, offsets.Nobody, send)
+		resent = resent || twice
 		var again *client.OpError
 		for _, tp := range slices.SortedFunc(maps.Keys(outcome), TopicPartition.Compare) {
 			err := outcome[tp]
@@ -185,7 +187,7 @@ func (s *standalone) commit(rest map[TopicPartition]Offset) map[TopicPartition]e
 			break
 		}
 	}
-	return failed
+	return failed, resent
 }
 
 // withTopicIDs returns offsets as a request needs them. If a topic was deleted and created again since its offset was

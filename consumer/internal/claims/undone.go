@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 )
@@ -15,18 +14,9 @@ import (
 // restoreLimit is how long restoreUndone may hold up a revocation or Close.
 const restoreLimit = 5 * time.Second
 
-// watchCommit precedes a commit. Its result notes the offsets as doubtful if the commit has failed, or may have been
-// sent more than once. The client counts the retries of all its requests, and each of them follows a backoff.
-func (g *Group) watchCommit(offsets map[TopicPartition]Offset) (finished func(failed bool)) {
-	cl := g.Config.Client
-	retries := &seam.MeterOf(cl).RequestRetries
-	before, began := retries.Load(), time.Now()
-	return func(failed bool) {
-		retried := retries.Load() > before && time.Since(began) >= cl.Config().RetryBackoff/2
-		if failed || retried {
-			g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.commits().Doubt(time.Now(), o.At) })
-		}
-	}
+// doubt notes a commit that has failed or was sent more than once. The broker may yet apply it after a later one.
+func (g *Group) doubt(offsets map[TopicPartition]Offset) {
+	g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.commits().Doubt(time.Now(), o.At) })
 }
 
 // restoreUndone makes the last lookup for drained claims. It sends nothing unless one has a doubtful commit that the

@@ -10,3 +10,6 @@ var CommitterOf func(generation any) *any
 
 // ListenerOf returns the RebalanceListener of a *groupmember.Member, or nil.
 var ListenerOf func(member any) any
+
+// CommitWatched implements seam.CommitWatched.
+var CommitWatched func(member, offsets any, done func(resent bool, err error))
