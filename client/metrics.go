@@ -100,6 +100,11 @@ type PartitionLag struct {
 	Group     string // of the consumer; empty if it has none
 	// Age is how long the consumer has known of the oldest record that is not done, to within 5 s. The record itself may be older.
 	Age time.Duration
+
+	// SetAside is how many of those records consumer.SetAside keeps in memory. SetAsideAge is Age for them, and Age itself
+	// leaves them out.
+	SetAside    int64
+	SetAsideAge time.Duration
 }
 
 // LatencyStats sums up durations. Quantiles are exact to about 10 %.

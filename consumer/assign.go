@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 )
 
 var errGroupAssigns = errors.New("consumer: the group assigns the partitions of this consumer: change its topics with Subscribe")
@@ -85,6 +86,8 @@ type PartitionState struct {
 	// acks=all before this time are below HighWatermark. It does not advance while the partition is paused, or read
 	// from a follower.
 	HighWatermarkAt time.Time
+
+	ahead claims.Ahead
 }
 
 // String returns one line with the partition, its position and end, and whether it is paused or halted.
@@ -99,21 +102,27 @@ func (p PartitionState) String() string {
 	return s
 }
 
-// Lag returns End minus Position, or -1 if one of them is unknown.
+// Lag returns End minus Position, or -1 if one of them is unknown. With SetAside, it leaves out the records after
+// Position that are finished.
 func (p PartitionState) Lag() int64 {
 	if p.Position < 0 || p.End < 0 {
 		return -1
 	}
-	return max(p.End-p.Position, 0)
+	return max(p.End-p.Position-p.ahead.Finished, 0)
 }
 
 // lag returns the lag of each partition, for the client's metrics.
 func (c *Consumer) lag() (out []seam.Lag) {
 	now := time.Now()
 	for _, p := range c.Partitions() {
-		if lag := p.Lag(); lag >= 0 {
-			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: lag, Group: c.cfg.Group.ID,
-				Age: c.monitor.progress.Age(p.TopicPartition, p.Position, now)})
+		l := seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: p.Lag(), Group: c.cfg.Group.ID,
+			Age: c.monitor.progress.Age(p.TopicPartition, p.Position, now), SetAside: p.ahead.SetAside}
+		if l.SetAside > 0 {
+			l.SetAsideAge = l.Age
+			l.Age = c.monitor.progress.Age(p.TopicPartition, p.ahead.BufferStart, now)
+		}
+		if l.Lag >= 0 {
+			out = append(out, l)
 		}
 	}
 	return out
@@ -130,8 +139,16 @@ func (c *Consumer) Partitions() []PartitionState {
 		if done, differs := c.done(p.TopicPartition); differs {
 			out[i].Position = done.Offset
 		}
+		out[i].ahead = c.ahead(p.TopicPartition)
 	}
 	return out
+}
+
+func (c *Consumer) ahead(tp TopicPartition) claims.Ahead {
+	if c.group == nil {
+		return claims.Ahead{}
+	}
+	return c.group.Ahead(tp)
 }
 
 var errWholeTopics = errors.New("consumer: this consumer reads whole topics: change them with Subscribe, or use Assign in place of Topics to name partitions")

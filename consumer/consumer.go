@@ -38,7 +38,7 @@ type Consumer struct {
 
 	intercepting sync.Mutex   // interceptors need not be safe for concurrent use
 	requests     atomic.Int64 // without a group: how often the application has requested records
-	acknowledged atomic.Bool  // a delivery was acknowledged since the last sample, which moves no position by itself
+	acknowledged atomic.Bool  // see noteProgress
 	rested       atomic.Bool  // see seam.Rest
 	rewinds      rewinds      // shared by each Typed of the consumer
 

@@ -206,9 +206,7 @@ func (t *deliveryTracker) warnRejected(offset int64) {
 // apply applies an acknowledgement, and reports whether it has closed an open delivery.
 func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
 	c, open := t.d.c, t.work.Running()
-	if !c.acknowledged.Load() {
-		c.acknowledged.Store(true)
-	}
+	c.noteProgress()
 	switch kind {
 	case machine.Renew:
 		t.renew(at)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
 )
 
 // engine is the state of one call of Run or RunBatches. It is the driver of its queue: workers take the records from
@@ -17,6 +18,8 @@ type engine struct {
 	delayed bool          // the engine reads retry topics: records wait until they are due
 	begun   func()        // called once the engine owns the reader; may be nil
 	room    chan struct{} // capacity 1, in a share group: a worker may have become free
+
+	asideRoom ledger.Room
 
 	queue   *dispatch.Queue[Record]
 	alarm   *time.Timer // calls onAlarm
@@ -65,6 +68,10 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	}
 	if e.policy.Released {
 		cfg.Spares = e.sparesOthers
+	}
+	if e.setsAside() {
+		e.asideRoom.Limit = p.run.aside
+		cfg.MaxRetries = (p.run.Concurrency + 1) / 2
 	}
 	e.queue = dispatch.New(cfg)
 	context.AfterFunc(e.live, e.dismissIdle) // a panic of an interceptor skips stopWorkers

@@ -64,7 +64,7 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 
 // Lag returns how many offsets each partition is behind its end. There may be fewer records, because markers and
 // compacted records count. The result lacks partitions without a position. Lag sends requests; Partitions has the last
-// known figures.
+// known figures. With SetAside, the finished records after an unfinished one do not count.
 func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	if c.shares() {
 		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)
@@ -73,7 +73,7 @@ func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	out := make(map[TopicPartition]int64, len(ends))
 	for tp, end := range ends {
 		if p, ok := c.Position(tp); ok {
-			out[tp] = max(end-p.Offset, 0)
+			out[tp] = max(end-p.Offset-c.ahead(tp).Finished, 0)
 		}
 	}
 	return out, err

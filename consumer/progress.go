@@ -72,6 +72,13 @@ func (c *Consumer) countDeadLetter(topic string) {
 	c.meterOf(topic).DeadLetters.Add(1)
 }
 
+// noteProgress tells the next sample of work that moves no position by itself, such as an acknowledged delivery.
+func (c *Consumer) noteProgress() {
+	if !c.acknowledged.Load() {
+		c.acknowledged.Store(true)
+	}
+}
+
 // handlerFails reports whether a handler has just returned an error.
 func (c *Consumer) handlerFails() bool {
 	return time.Since(c.retrier.LastFailure().Until) < time.Minute

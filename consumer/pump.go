@@ -137,7 +137,7 @@ func (p *pump) endsWith(f *fetch.Failed) error {
 // offer decodes up to most records of the open batch, and adds them to their buffer. No lock is held.
 func (p *pump) offer(rd *fetch.Reading, most int) {
 	rd.Keep() // handlers may keep the records, so their memory must not be reused
-	pin, list := rd.MayPin(), p.decoded[:0]
+	list := p.decoded[:0]
 	shared := templateOf(rd, nil)
 	for len(list) < min(chunk, most) && rd.It.Advance() {
 		if rd.It.Offset() < rd.From {
@@ -146,19 +146,13 @@ func (p *pump) offer(rd *fetch.Reading, most int) {
 		shared.Key, shared.Value = rd.It.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&rd.It)
 		list = append(list, shared.Record)
-		r := &list[len(list)-1]
-		if !pin {
-			copyBytes(r)
-		}
-		if len(p.c.cfg.Interceptors) > 0 {
-			*r = p.c.intercept(*r)
-		}
 	}
 	if len(list) == 0 {
 		return
 	}
 
 	first, last := list[0].Offset, list[len(list)-1].Offset
+	list, pin := p.prepare(rd, list)
 	p.c.group.Feed(rd, first, last, func(in *claims.TopicGeneration) {
 		size := 0
 		for i := range list {
@@ -173,16 +167,41 @@ func (p *pump) offer(rd *fetch.Reading, most int) {
 		if b.work.Frontier().Offset < 0 {
 			b.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
 		}
+		rd.Took(last)
+		if len(list) == 0 {
+			b.settled()
+			return
+		}
 		if pin {
 			b.pins.Add(rd, last+1)
 		}
 		if b.footprint != nil {
 			b.footprint.Add(rd, last+1, pin, ownBytes(list, pin))
 		}
-		rd.Took(last)
 		t.add(list, size, rd.Expect())
 	})
 	clear(list)
+}
+
+// prepare drops the records that a former owner has finished, and passes the others to the interceptors. pin says that
+// they still point into their batch. No lock is held.
+func (p *pump) prepare(rd *fetch.Reading, list []Record) (_ []Record, pin bool) {
+	pin = rd.MayPin()
+	if filter := p.c.group.Filter(rd, list[0].Offset); filter != nil {
+		list = slices.DeleteFunc(list, func(r Record) bool { return filter.Finished(r.Offset, r.Key) })
+		pin = false // a few records must not keep the whole batch in memory
+		p.c.noteProgress()
+	}
+
+	for i := range list {
+		if !pin {
+			copyBytes(&list[i])
+		}
+		if len(p.c.cfg.Interceptors) > 0 {
+			list[i] = p.c.intercept(list[i])
+		}
+	}
+	return list, pin
 }
 
 // copyBytes gives a record memory of its own, so that it does not keep its fetch response.

@@ -21,6 +21,8 @@ type tracker interface {
 	add(list []Record, size, more int)
 	// wake is called when records may start that could not before, or the reverse.
 	wake()
+	// consequence says what follows from an unfinished record.
+	consequence() consequence
 }
 
 // buffer holds the unfinished records of one claim, and applies backpressure. It is the common part of the trackers.
@@ -65,7 +67,7 @@ func (b *buffer) lock() (unlock func()) {
 func (b *buffer) active() bool { return !b.closed && !b.Lost() }
 
 func (b *buffer) status() claims.Status {
-	return claims.Status{Waiting: b.work.Len(), Full: b.full, HeldBack: b.head.why, Unread: b.unread}
+	return claims.Status{Waiting: b.work.Len() + b.work.Aside(), Full: b.full, HeldBack: b.head.why, Unread: b.unread}
 }
 
 func (b *buffer) Frontier() position {
@@ -142,7 +144,7 @@ func (b *buffer) throttle(counted int) {
 		if records == 0 {
 			b.pins.Clear()
 		} else {
-			b.pins.Release(b.work.Frontier().Offset)
+			b.pins.Release(b.work.BufferStart().Offset)
 		}
 	}
 	if b.footprint != nil {
@@ -162,8 +164,8 @@ func (b *buffer) updateFootprint(records int) {
 	if shrink {
 		b.work.Shrink()
 	}
-	left := memory.Stock{Unfinished: int64(records), Runnable: int64(b.work.Backlog().Free)}
-	b.footprint.Update(left, b.work.Frontier().Offset, slots)
+	left := memory.Stock{Unfinished: int64(records), Runnable: int64(min(b.work.Backlog().Free, records))}
+	b.footprint.Update(left, b.work.BufferStart().Offset, slots)
 }
 
 // syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise.
@@ -194,6 +196,21 @@ type head struct {
 	why     progress.Obstacle // its Err is nil unless the record holds the partition back
 }
 
+// keyWaits is the cause of a wait that holds up no other key; see SetAside.
+const keyWaits = "key"
+
+type consequence struct {
+	text    string
+	onlyKey bool // the other keys of the partition go on
+}
+
+func (b *buffer) consequence() consequence {
+	if b.full {
+		return consequence{text: "nothing after it is committed; the buffer is full, so no more is read"}
+	}
+	return consequence{text: "nothing after it is committed"}
+}
+
 // warnHeldBack follows the oldest unfinished record. If it stays the same, that is a wait with the text and the error
 // of why, and later an event. An empty text means that the partition is merely slow.
 func (b *buffer) warnHeldBack(now time.Time, why func(first machine.Job[Record]) (string, error)) {
@@ -214,17 +231,21 @@ func (b *buffer) warnHeldBack(now time.Time, why func(first machine.Job[Record])
 	if reason == "" { // as during an attempt between two backoffs, which leaves the last reason true
 		return
 	}
-	if b.full {
-		reason = "the buffer is full, so no more is read; " + reason
-	}
-	text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s",
-		first.Item.Offset, now.Sub(h.since).Round(time.Second), reason)
+	follows := b.p.trackers[b.TopicPartition].consequence()
+	text := fmt.Sprintf("offset %d has been unfinished for %s, and %s; %s",
+		first.Item.Offset, now.Sub(h.since).Round(time.Second), follows.text, reason)
 
-	held := fmt.Errorf("one record holds a partition back: %s %s", b.TopicPartition, text)
-	h.why = progress.At(b.TopicPartition, h.since, "processing", held)
-	if err != nil {
-		h.why = progress.At(b.TopicPartition, h.since, "handler", fmt.Errorf("%w: %w", held, err))
+	what, cause := "one record holds a partition back", "processing"
+	if follows.onlyKey {
+		what, cause = "a key waits", keyWaits
+	} else if err != nil {
+		cause = "handler"
 	}
+	held := fmt.Errorf("%s: %s %s", what, b.TopicPartition, text)
+	if err != nil {
+		held = fmt.Errorf("%w: %w", held, err)
+	}
+	h.why = progress.At(b.TopicPartition, h.since, cause, held)
 	if now.Sub(h.since) >= heldBackAfter && h.warning.Due(now, heldBackAgain) {
 		b.p.c.driver.Note(machine.NoticeHeldBack, b.TopicPartition, text, err)
 	}

@@ -67,6 +67,9 @@ type plan struct {
 
 // run executes Run or RunBatches.
 func (c *Consumer) run(ctx context.Context, p plan) error {
+	if err := c.checkAside(p.run.aside); err != nil {
+		return err
+	}
 	p.owner, p.policy = c, p.run.policy()
 	p.leavesOut = c.ownLetters(p.run.retries(), p.run.DeadLetter)
 	return c.source.run(ctx, p)

@@ -42,6 +42,9 @@ func (e *engine) findStall(watch *claims.StallWatch, _ time.Time) (found *claims
 func (e *engine) warnHeldBack(now time.Time) {
 	failed, misfits := e.queue.OldestInBackoff(), e.c.retrier.Misfits()
 	for _, t := range trackersOf[*runTracker](&e.pump) {
+		if t.ledger != nil {
+			t.checkAside(now)
+		}
 		_, misfit := misfits[t.TopicPartition]
 		hasOwnCause := misfit || e.c.retrier.InOutage()
 		if hasOwnCause || t.waitsOnPurpose(now) || e.queue.PausedRetries(&t.part) > 0 {
@@ -55,6 +58,9 @@ func (e *engine) warnHeldBack(now time.Time) {
 						"the handler gets it if none returns within SessionTimeout", nil
 				}
 				advice := "use RetryTopic for long waits, or Unavailable if another system is down"
+				if t.ledger != nil {
+					advice = "'ottla groups describe' lists the records that wait"
+				}
 				if j.Limited {
 					advice = e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, " +
 						"or return Permanent for bad records"
@@ -78,6 +84,8 @@ func (t *runTracker) whyHeldBack(now time.Time, offset int64) string {
 	switch {
 	case t.part.Obsolete():
 		return "it waits for a call from before the last Seek; give the handler a time limit"
+	case t.ledger != nil && w == nil:
+		return ""
 	case t.full && t.part.Finished() > 0 && !t.work.Ready():
 		return handlerHangs + ", or raise Buffer"
 	case w != nil && now.Sub(w.since) >= t.e.hangsAfter():

@@ -38,6 +38,7 @@ type RunOptions struct {
 	retryTopics *[]retry.Topic // a pointer keeps RunOptions comparable
 	attemptsSet bool           // the option Attempts was used
 	limit       retry.Limit
+	aside       int // see SetAside
 }
 
 // RunOption changes RunOptions.
@@ -63,7 +64,7 @@ func Attempts(n int) RunOption { return func(o *RunOptions) { o.Attempts, o.atte
 
 // RetryBackoff sets how long Run waits before it tries a record again. The wait doubles with each attempt, up to
 // RetryBackoffMax, and jitter shortens it by up to a fifth. The partition is not committed meanwhile, and stands still
-// after Buffer records. For waits of minutes or more, use RetryTopic.
+// after Buffer records. For waits of minutes or more, use RetryTopic or SetAside.
 func RetryBackoff(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.RetryBackoff, o.RetryBackoffMax = d, max(d, o.RetryBackoffMax) }
 }
@@ -82,7 +83,7 @@ func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLet
 // with its backoff. Errors marked with Permanent do not count, and 0 is no limit.
 //
 // Such a record holds up its key, and after Buffer more records its whole partition. So more than n bad records a
-// minute delay the good ones. With a RetryTopic they wait there, and delay only other retries.
+// minute delay the good ones. RetryTopic and SetAside let the good ones go on.
 func DeadLettersPerMinute(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
 }

@@ -27,6 +27,8 @@ func (s *shared) run(ctx context.Context, p plan) error {
 	case o.DeadLetter != "":
 		return errors.New(prefix + "the broker writes the dead letters of a share group: " +
 			"set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
+	case o.aside != 0:
+		return errors.New(prefix + "a share group needs no SetAside, because its records keep no order: leave the option out")
 	case o.retryTopics != nil:
 		return errors.New(prefix + "a share group needs no RetryTopic: use RetryBackoff or RetryAfter")
 	case o.Attempts != DefaultRunOptions().Attempts:

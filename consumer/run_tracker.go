@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
@@ -15,6 +16,7 @@ import (
 // a retry or dead-letter topic.
 type runTracker struct {
 	buffer
+	asideState
 	e              *engine
 	handling       context.Context // passed to handlers; ends with the claim, or with Run
 	cancelHandling context.CancelCauseFunc
@@ -28,6 +30,9 @@ func (e *engine) track(b buffer) tracker {
 	t := &runTracker{buffer: b, e: e, confirmed: map[int64]bool{}}
 	t.maxRecords, t.maxBytes = e.bufferLimits()
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
+	if e.setsAside() {
+		t.ledger = ledger.New(&e.asideRoom)
+	}
 	e.queue.Join(&t.part, t.Topic)
 	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
 	return t
@@ -37,6 +42,7 @@ func trackerOf(j *job) *runTracker { return j.From.Claim.(*runTracker) }
 
 func (t *runTracker) add(list []Record, size, more int) {
 	e, now := t.e, time.Now()
+	t.noteArrivals(list)
 	if e.batch == nil && !e.delayed {
 		t.makeRoom(size / len(list))
 		t.work.Add(list, size, e.queue.Quick() && e.open() && len(list)+more >= streak.Worth)
@@ -73,6 +79,9 @@ func (t *runTracker) addTimed(now time.Time, list []Record) {
 // partition is lost, or its drain has timed out.
 func (t *runTracker) changed(now time.Time) {
 	if t.active() {
+		if t.ledger != nil {
+			t.setAside()
+		}
 		t.throttle(t.work.Bytes())
 		t.e.queue.Enqueue(now, &t.part)
 	}
@@ -108,11 +117,14 @@ func (t *runTracker) handlerContext() context.Context { return t.handling }
 func (t *runTracker) meter() *seam.TopicMeter         { return t.Cell.Meter }
 
 func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
+	if t.ledger != nil && t.active() && t.work.Has(j.Seq) {
+		t.noteResult(j)
+	}
 	if j.Done && t.active() {
 		t.work.Finish(j.Seq)
 	}
 	delete(t.confirmed, j.Offset)
-	if t.draining && j.Handled {
+	if t.closesGaps.Began() && j.Handled {
 		before := t.startsUntil()
 		t.closesGaps.Note(now, t.DrainDeadline(), dispatch.Success{Took: o.took, Longest: t.e.longest, SideBySide: t.part.Calling()})
 		t.wakeDrain(before)
@@ -141,6 +153,13 @@ func (t *runTracker) Status() claims.Status {
 	q, now := t.e.queue, time.Now()
 	s.Calling = t.part.Calling()
 	s.Finished = t.part.Finished()
+	if t.ledger != nil {
+		s.Ahead = t.ahead()
+		s.Finished += t.work.Aside() // each stands for the finished records after it
+	}
+	if t.gapsListed {
+		s.Finished = 0
+	}
 	s.WaitsOnPurpose = t.waitsOnPurpose(now) || q.Deferred(&t.part)
 	s.Delayed = q.Delayed(now, &t.part)
 
@@ -182,7 +201,13 @@ func (t *runTracker) Confirmed() position {
 
 func (t *runTracker) Drain() {
 	defer t.lock()()
-	t.drain(t.e.flushes())
+	flushes := t.e.flushes()
+	t.drain(flushes)
+	t.gapsListed = t.ledger != nil && t.fits(t.list(t.work.Frontier().Offset))
+	if t.gapsListed && !flushes {
+		return // no call starts
+	}
+
 	now := time.Now()
 	t.closesGaps = dispatch.NewDrain(now, t.e.c.cfg.Group.DrainTimeout, t.Group.RebalancesEagerly(), t.gaps())
 	t.wakeDrain(time.Time{})
@@ -205,6 +230,7 @@ func (t *runTracker) gaps() dispatch.Gaps {
 func (t *runTracker) Reset() {
 	defer t.lock()()
 	t.reset()
+	t.clearAside()
 	clear(t.confirmed)
 	t.e.queue.Reset(&t.part)
 }
@@ -215,5 +241,6 @@ func (t *runTracker) Close(cause error) {
 		t.e.queue.Leave(&t.part)
 	}
 	t.close()
+	t.clearAside()
 	t.cancelHandling(cause)
 }

@@ -97,8 +97,10 @@ func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	specific := slices.ContainsFunc(list, func(o progress.Obstacle) bool {
 		return o.Cause == "processing" || o.Cause == "handler"
 	})
+	keys := slices.ContainsFunc(list, func(o progress.Obstacle) bool { return o.Cause == keyWaits })
 	for _, o := range m.processingObstacles(now, h, others) {
-		if specific && o.Cause != "outage" {
+		explained := specific || (keys && h.Stuck < vagueAfter) // a waiting key must not hide that all calls hang
+		if explained && o.Cause != "outage" {
 			o.Role = ""
 		}
 		list = append(list, o)
@@ -127,7 +129,9 @@ func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
 // single record need hold it back for long. known are the other obstacles.
 func behindFailures(m *monitor, now time.Time, known []progress.Obstacle) (list []progress.Obstacle) {
 	failure := m.retrier.LastFailure()
-	named := slices.ContainsFunc(known, func(o progress.Obstacle) bool { return o.Cause == "handler" && o.Role != "" })
+	named := slices.ContainsFunc(known, func(o progress.Obstacle) bool {
+		return o.Cause == keyWaits || (o.Cause == "handler" && o.Role != "")
+	})
 	if named || now.Sub(failure.GaveUp) > time.Minute {
 		return nil
 	}

@@ -64,11 +64,12 @@ type partition struct {
 	foundIn int32
 	// where is what a resolving partition looks up, and why is the reason for its notice. For Nearest, nearest is set
 	// and nearFrom is the offset that was out of range.
-	where    Where
-	why      string
-	nearest  bool
-	nearFrom int64
-	started  bool // it has had a position, so a new one is reported as a reset
+	where        Where
+	why          string
+	nearest      bool
+	nearFrom     int64
+	nearestBelow int64 // see Added
+	started      bool  // it has had a position, so a new one is reported as a reset
 
 	leader          int32 // -1 unknown
 	leaderEpoch     int32
@@ -214,7 +215,11 @@ func (f *Fetcher) reset(p *partition, why string, err error, eff *Effects) {
 		f.halt(p, err, eff)
 		return
 	}
-	p.resolve(f.cfg.Reset, why)
+	to := f.cfg.Reset
+	if 0 <= p.next.Offset && p.next.Offset < p.nearestBelow && to != Earliest {
+		to = Nearest
+	}
+	p.resolve(to, why)
 	eff.Wake = true
 }
 

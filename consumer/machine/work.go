@@ -28,7 +28,8 @@ type Work[T any] struct {
 	queues   map[uint32]*keyQueue
 	spare    []*keyQueue // empty queues, for reuse
 	ready    oldest      // the runnable record of each queue; the oldest goes first, so that the frontier keeps up
-	frontier Position
+	frontier Position    // see BufferStart
+	aside    asideTasks[T]
 	running  int
 	bytes    int    // of all tasks
 	started  uint64 // one more than the highest sequence that was ever taken
@@ -214,7 +215,7 @@ func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) boo
 // task returns the task with that sequence number, or nil if the frontier has passed it or it was dropped.
 func (w *Work[T]) task(seq uint64) *task[T] {
 	if seq < w.first || seq-w.first >= uint64(w.tasks.len()) {
-		return nil
+		return w.aside.find(seq)
 	}
 	return w.tasks.at(int(seq - w.first))
 }
@@ -238,6 +239,16 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 			w.free(q)
 		}
 	}
+	if seq < w.first {
+		before := w.Frontier()
+		w.aside.remove(seq)
+		return w.Frontier() != before
+	}
+	return w.advance() && w.Aside() == 0
+}
+
+// advance drops the finished records at the start of the buffer, and reports whether there were any.
+func (w *Work[T]) advance() bool {
 	n := 0
 	for ; n < w.tasks.len() && w.tasks.at(n).state == finished; n++ {
 		w.frontier = w.tasks.at(n).next
@@ -316,7 +327,7 @@ func (w *Work[T]) Pass(to Position) {
 }
 
 // Frontier returns the position that may be committed. Its offset is -1 while it is unknown.
-func (w *Work[T]) Frontier() Position { return w.frontier }
+func (w *Work[T]) Frontier() Position { return w.beforeAside(w.frontier) }
 
 // FrontierWith returns what Frontier would be if the records for which done returns true were finished too.
 func (w *Work[T]) FrontierWith(done func(*T) bool) Position {
@@ -328,10 +339,10 @@ func (w *Work[T]) FrontierWith(done func(*T) bool) Position {
 		}
 		frontier = t.next
 	}
-	return frontier
+	return w.beforeAside(frontier)
 }
 
-// Len returns the number of records that the frontier has not passed yet.
+// Len returns the number of records that the frontier has not passed yet, from BufferStart on.
 func (w *Work[T]) Len() int { return w.tasks.len() }
 
 // Bytes returns the total size of the records that Len counts.
@@ -348,6 +359,10 @@ func (w *Work[T]) Has(seq uint64) bool { return w.task(seq) != nil }
 
 // First returns the oldest unfinished record. ok is false if there is none.
 func (w *Work[T]) First() (job Job[T], ok bool) {
+	if w.Aside() > 0 {
+		t := w.aside.byOffset[0]
+		return Job[T]{t.seq, t.item}, true
+	}
 	if w.tasks.len() == 0 {
 		return job, false
 	}

@@ -71,6 +71,9 @@ type Lag struct {
 	Lag       int64
 	Group     string
 	Age       time.Duration
+
+	SetAside    int64
+	SetAsideAge time.Duration
 }
 
 // StreamTask is client.StreamTask.

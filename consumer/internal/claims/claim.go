@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -39,6 +40,7 @@ type Claim struct {
 	startReported bool  // the application has got such an error
 
 	commitState  commits.Partition // see commits
+	inherited    *ledger.Filter    // see Inherited
 	unordered    bool              // Run or RunBatches has its records
 	limit        *position         // set by a Seek during the drain: no commit may pass it
 	first        int64             // first offset that was delivered; -1 if none
@@ -103,6 +105,7 @@ func (cl *Claim) inUse() bool { return cl.tracker.Status().Busy }
 // forgetRecords resets the tracker, after a seek or when the topic was replaced. g.mu is held.
 func (cl *Claim) forgetRecords() {
 	cl.tracker.Reset()
+	cl.inherited = nil
 	if cl.limit == nil { // otherwise the final commit still has to go up to that
 		cl.commits().ForgetConfirmed()
 	}
@@ -110,6 +113,9 @@ func (cl *Claim) forgetRecords() {
 
 // track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.mu is held.
 func (cl *Claim) track(t Tracker, cause error) {
+	if _, lists := cl.tracker.(Lister); lists {
+		cl.inherit(cl.list(cl.done()))
+	}
 	cl.closeTracker(cause)
 	cl.tracker = t
 	t.Pause(cl.paused)

@@ -38,6 +38,7 @@ type decision func(*commits.Partition, commits.Progress) commits.Commit
 // addCommit adds the claim's offset, if it needs that commit.
 func (cl *Claim) addCommit(offsets map[TopicPartition]Offset, decide decision) {
 	now := cl.progress() // first, because it may find that the topic was replaced
+	now.List, now.ListRoom = cl.list(now.Done), cl.Group.ListRoom(len(cl.Group.claims))
 	if c := decide(cl.commits(), now); c.Reason != commits.None {
 		offsets[cl.TopicPartition] = c.Offset.WithTopicID(cl.topicGeneration.TopicID)
 	}

@@ -51,7 +51,8 @@ func (g *Group) CommitRecords(ctx context.Context, list []Confirmation) error {
 	if starts {
 		g.work.Go(g.commitRest) // ends when nothing is owed, or with g.ctx
 	}
-	if err := g.awaitOutcome(ctx, outcome, len(offsets)); err != nil {
+	err := g.awaitOutcome(ctx, outcome, len(offsets))
+	if err := g.resendIfTooLarge(ctx, offsets, err); err != nil {
 		return err
 	}
 	g.noteTold(told)

@@ -39,15 +39,17 @@ type Group struct {
 	hadAssignment atomic.Bool               // a static member has got its first one
 	subscribedAt  atomic.Pointer[time.Time] // of the last subscription; set before the member starts
 
-	draining   atomic.Int32          // partitions being drained; while positive, readers notify changed
-	left       atomic.Bool           // the member left after a stall; the next read rejoins
-	idle       atomic.Bool           // see Idle
-	ticks      atomic.Int64          // counts reads and finished records, for stall detection
-	anyMissed  atomic.Bool           // missed may have a range for forgetMissed
-	inTxn      atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
-	committing atomic.Bool           // an automatic commit is in flight
-	readErr    atomic.Pointer[error] // see SetReadErr
-	changed    wait.Signal           // wakes waitUntil
+	draining    atomic.Int32          // partitions being drained; while positive, readers notify changed
+	left        atomic.Bool           // the member left after a stall; the next read rejoins
+	idle        atomic.Bool           // see Idle
+	ticks       atomic.Int64          // counts reads and finished records, for stall detection
+	anyMissed   atomic.Bool           // missed may have a range for forgetMissed
+	inTxn       atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
+	committing  atomic.Bool           // an automatic commit is in flight
+	readErr     atomic.Pointer[error] // see SetReadErr
+	hadList     atomic.Bool           // a claim has inherited a list, so Filter has to look
+	refusedList atomic.Int64          // see commits.ListRoom
+	changed     wait.Signal           // wakes waitUntil
 
 	// order is held from choosing the offsets of an automatic or repeated commit until it is queued. It comes before
 	// mu.

@@ -77,6 +77,7 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	cl.deliveredEnd = last + 1
 	cl.loop.committed = -1
 	cl.commits().Delivered()
+	cl.dropUnusedList(from)
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is

@@ -113,13 +113,13 @@ func (g *Group) removePump() {
 			cl.freeze(done, context.Canceled) // the partition is being revoked
 			continue
 		}
+		cl.track(&cl.loop, context.Canceled) // first, because the seek needs the tracker's list
 		if done.Offset >= 0 && done.Offset != cl.Cell.Position().Offset {
 			cl.rewind(done)
 			if cl.unordered {
 				cl.commits().RunLeft(done)
 			}
 		}
-		cl.track(&cl.loop, context.Canceled)
 		cl.confirmable, cl.unordered = false, false
 		cl.commits().ForgetConfirmed()
 	}

@@ -52,7 +52,7 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 		lookup := commits.Lookup{Found: o, Reading: cl.reading(), Owned: cl.owned(), InTransaction: g.txn != nil}
 		c := cl.commits().AfterLookup(time.Now(), lookup)
 		if c.Reason != commits.None {
-			offsets[cl.TopicPartition] = c.Offset
+			offsets[cl.TopicPartition] = commits.Shortened(c.Offset, g.ListRoom(len(g.claims)))
 		}
 		if c.Reason == commits.Restore {
 			undone = append(undone, cl.TopicPartition)

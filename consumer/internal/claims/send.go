@@ -23,7 +23,15 @@ func (g *Group) commit(ctx context.Context, offsets map[TopicPartition]Offset) e
 		g.noteActive(offsets)
 		g.send(offsets, func(err error) { outcome <- err })
 	}
-	return g.awaitOutcome(ctx, outcome, len(offsets))
+	return g.resendIfTooLarge(ctx, offsets, g.awaitOutcome(ctx, outcome, len(offsets)))
+}
+
+// resendIfTooLarge returns the error of a commit, or that of one with shorter lists if the broker has refused them.
+func (g *Group) resendIfTooLarge(ctx context.Context, offsets map[TopicPartition]Offset, err error) error {
+	if !refusesLists(g, offsets, err) {
+		return err
+	}
+	return g.commit(ctx, shortened(offsets, g.ListRoom(len(offsets))))
 }
 
 // awaitOutcome waits for the outcome of a commit of that many partitions.
@@ -146,6 +154,9 @@ func endsAttempts(err error) bool {
 
 // reportFailure reports a commit that has failed, as one event for each partition that has. err may be nil.
 func (g *Group) reportFailure(offsets map[TopicPartition]Offset, err error) {
+	if refusesLists(g, offsets, err) {
+		return // the next automatic commit has shorter lists
+	}
 	of := errorsByPartition(err)
 	for tp, o := range offsets {
 		if of(tp) != nil {

@@ -23,6 +23,7 @@ import (
 type start struct {
 	from      where
 	committed position        // the group's offset, or nowhere
+	metadata  string          // of committed
 	current   bool            // from is meant for the present topic of that name, whichever was read before
 	notice    *machine.Notice // explains a start that differs from Config.From; may be nil
 }
@@ -106,7 +107,7 @@ func (g *Group) resolve(claims []*Claim) error {
 		// Offsets are deleted with their topic, so this one is of the present topic. But the one of CommitReplaced
 		// is meant for a restart, and does not end the halt.
 		halted := o.At == 0 && g.lastRead[cl.TopicPartition].halted && g.Config.commitSettings().CommitsStart()
-		return start{from: machine.AtPosition(p), committed: p, current: !halted}, known && o.At >= 0
+		return start{from: machine.AtPosition(p), committed: p, metadata: o.Metadata, current: !halted}, known && o.At >= 0
 	})
 	g.repeat(claims, found)
 	g.order.Unlock()
@@ -261,6 +262,8 @@ func firstOffsets(ctx context.Context, cfg *Config, timestamps map[TopicPartitio
 // startReading starts fetching the claim's partition. g.mu is held.
 func (cl *Claim) startReading(at start) {
 	g, tp := cl.Group, cl.TopicPartition
+	committed := commits.OffsetOf(at.committed)
+	committed.Metadata = at.metadata
 	if !cl.start.IsZero() { // also a Seek that came during the lookup
 		at = start{from: cl.start, committed: at.committed, current: true}
 	}
@@ -271,13 +274,18 @@ func (cl *Claim) startReading(at start) {
 		return
 	}
 
-	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.paused, TopicID: g.lastRead[tp].id})
+	if cl.start.IsZero() {
+		cl.inheritCommitted(committed)
+	}
+	// If retention has passed the first waiting record, From could skip all the others.
+	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.paused, TopicID: g.lastRead[tp].id,
+		NearestBelow: cl.inherited.End()})
 	cl.Cell = g.Config.Driver.Cell(tp)
 	if cl.Cell == nil {
 		return // the consumer is closed; a claim that is reading always has a cell
 	}
 	cl.machine.Step(machine.ClaimResolved)
-	cl.commits().Started(at.committed)
+	cl.commits().Started(committed)
 	delete(g.lastRead, tp)
 	g.attach(cl)
 	if at.notice != nil {

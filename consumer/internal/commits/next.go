@@ -7,6 +7,7 @@ package commits
 import (
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -26,7 +27,8 @@ const (
 	Pending Reason = "pending"
 
 	// Automatic is the offset below which all records are done. With enable.auto.commit, it is committed every
-	// auto.commit.interval.ms if it has changed, unless transactions commit the offsets.
+	// auto.commit.interval.ms if it has changed, unless transactions commit the offsets. Its metadata is the list of
+	// SetAside, if there is one, and a change of that list alone is committed too.
 	Automatic Reason = "automatic"
 
 	// Rest is what CommitRecords could not commit at once, because Run had earlier records in progress. Without
@@ -92,6 +94,9 @@ type Progress struct {
 	Done            Position // all records below it are done
 	DoneOrConfirmed Position // all below it are done, or their handler has passed them to CommitRecords
 	Read            Position // of the next record that the consumer reads
+
+	List     *aside.List // which records after Done are unfinished; may be nil
+	ListRoom int
 }
 
 // Automatic returns that commit. It goes backwards after a seek or an offset reset. But it never undoes the
@@ -101,11 +106,16 @@ func (p *Partition) Automatic(now Progress) Commit {
 	if confirmed := p.confirmedUpTo(now); confirmed.Offset > to.Offset {
 		to = confirmed
 	}
-	return p.moveTo(Automatic, to, p.replays || now.Read.Offset < p.committed.Offset)
+	if to.Offset < 0 && now.List == nil { // a seek has dropped the list, and its own offset is not known yet
+		to = p.committed
+	}
+	return p.moveTo(Automatic, now.listed(to), p.replays || now.Read.Offset < p.committed.Offset)
 }
 
 // Rest returns that commit.
-func (p *Partition) Rest(now Progress) Commit { return p.moveTo(Rest, p.confirmedUpTo(now), p.replays) }
+func (p *Partition) Rest(now Progress) Commit {
+	return p.moveTo(Rest, now.listed(p.confirmedUpTo(now)), p.replays)
+}
 
 // Final returns that commit.
 func (p *Partition) Final(now Progress) Commit {
@@ -119,10 +129,25 @@ func (p *Partition) Final(now Progress) Commit {
 	return c
 }
 
-func (p *Partition) moveTo(why Reason, to Position, mayGoBack bool) Commit {
-	back := mayGoBack && to.Offset >= 0 && to.Offset < p.committed.Offset
-	if to.Offset > p.committed.Offset || back {
-		return Commit{why, OffsetOf(to)}
+// listed returns the offset to commit for a position, with its list.
+func (now Progress) listed(at Position) Offset {
+	list := now.List
+	if list != nil && list.Start == now.Done.Offset && 0 <= at.Offset {
+		longer := *list
+		longer.Start = min(at.Offset, list.Start) // a confirmed offset can be lower, and the records between are done
+		list = &longer
+	}
+	o := OffsetOf(at)
+	o.Metadata, _ = list.From(at.Offset).Text(now.ListRoom)
+	return o
+}
+
+func (p *Partition) moveTo(why Reason, to Offset, mayGoBack bool) Commit {
+	from := p.committed.Offset
+	back := to.At < from && mayGoBack
+	newList := to.At == from && to.Metadata != p.list
+	if changes := to.At > from || back || newList; changes && to.At >= 0 {
+		return Commit{why, to}
 	}
 	return Commit{}
 }

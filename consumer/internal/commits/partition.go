@@ -41,6 +41,8 @@ type stored struct {
 	// committed is the offset that the next commit is compared with, or nowhere. It does not follow the commits of
 	// others, so that a consumer without new records undoes no reset.
 	committed Position
+	// list is the metadata of committed, if that is a list of SetAside.
+	list string
 	// seen is the offset that the broker held at the last lookup or commit.
 	seen int64
 	// active is true if a record was delivered, or a commit was queued, since the last lookup began.
@@ -73,7 +75,10 @@ func New(s Settings) Partition {
 func (p *Partition) Committed() Position { return p.committed }
 
 // Started takes the group's offset when fetching begins.
-func (p *Partition) Started(committed Position) { p.committed, p.seen = committed, committed.Offset }
+func (p *Partition) Started(o Offset) {
+	p.committed, p.list = PositionOf(o), listOf(o)
+	p.seen = o.At
+}
 
 // ForgetTopic is called when the consumer goes on with a new topic of the same name.
 func (p *Partition) ForgetTopic() { p.stored = stored{committed: nowhere, seen: -1} }
@@ -106,7 +111,7 @@ func (p *Partition) Queued() { p.active = true }
 
 // Stored takes an offset that the broker has accepted. progress is only called after a seek.
 func (p *Partition) Stored(o Offset, progress func() Progress) {
-	p.committed = PositionOf(o)
+	p.committed, p.list = PositionOf(o), listOf(o)
 	p.seen, p.repeat = o.At, nil
 	if p.ofTransaction != nil && p.ofTransaction.At != o.At {
 		p.ofTransaction = nil
@@ -148,7 +153,7 @@ func (p *Partition) BeginLookup() (quiet bool) {
 // is a reset or another consumer's commit, unless a request with that very offset has had no response.
 func (p *Partition) noteChange(now time.Time, found Offset) {
 	if p.settings.Member || p.isLate(now, found.At) {
-		p.committed = PositionOf(found)
+		p.committed, p.list = PositionOf(found), listOf(found)
 	}
 	p.seen, p.repeat = found.At, nil
 }

@@ -52,7 +52,7 @@ func (p *player) command(t *testing.T, words []string) string {
 	case "new":
 		p.Partition = New(Settings{Member: has("member"), AutoCommit: has("auto"), ReadOnly: has("read-only"), StartMoves: has("latest")})
 	case "started":
-		p.Started(at)
+		p.Started(OffsetOf(at))
 		p.progress = Progress{Done: at, DoneOrConfirmed: at, Read: at}
 	case "read":
 		p.Delivered()

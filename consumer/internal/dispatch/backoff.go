@@ -11,6 +11,11 @@ import (
 // Requeue schedules the records of u that are not done, after a call with the first n of them: at once, after a
 // backoff, or after the outage. It leaves u empty.
 func (q *Queue[T]) Requeue(now time.Time, u *Unit[T], n int, s *retry.Summary) {
+	if u.retry {
+		u.retry = false
+		q.retrying--
+	}
+
 	last := n - 1 // index of the call's last unfinished record
 	for last >= 0 && u.Jobs[last].Done {
 		last--
@@ -74,6 +79,11 @@ func (u *Unit[T]) takeMisfitWait() (wait time.Duration) {
 func (q *Queue[T]) backOff(now time.Time, u *Unit[T], s *retry.Summary) {
 	u.due = now.Add(s.Wait)
 	u.asked = s.Asked
+	for i := range u.Jobs {
+		if u.asked {
+			u.Jobs[i].From.noteDeferred(u)
+		}
+	}
 	at := sort.Search(len(q.waiting), func(i int) bool { return q.waiting[i].due.After(u.due) })
 	q.waiting = slices.Insert(q.waiting, at, u)
 	q.dueOrSetAlarm(now, u.due)
@@ -105,6 +115,7 @@ func (q *Queue[T]) Alarm() time.Time { return q.alarm }
 func (q *Queue[T]) Wake(now time.Time) {
 	q.alarm = time.Time{}
 	for len(q.waiting) > 0 && q.dueOrSetAlarm(now, q.waiting[0].due) {
+		q.waiting[0].asked = false
 		q.retries = append(q.retries, q.waiting[0])
 		q.waiting[0] = nil
 		q.waiting = q.waiting[1:]

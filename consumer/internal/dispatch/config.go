@@ -13,6 +13,9 @@ type Config[T any] struct {
 	Outage   Outage
 	// Spares reports whether the records of Queue.Offer may start in spite of the outage. It may be nil.
 	Spares func() bool
+	// MaxRetries is how many calls at once may be further attempts, or zero for no limit. It leaves workers for other
+	// keys while failing calls run into their timeouts.
+	MaxRetries int
 
 	Batch *Batch    // nil if each call gets one record
 	Delay *Delay[T] // nil unless the records are from retry topics

@@ -76,3 +76,6 @@ func (d *Drain) Note(now, deadline time.Time, s Success) {
 func (d *Drain) StartsUntil(deadline time.Time) time.Time {
 	return d.began.Add(min(d.starts, deadline.Sub(d.began)-d.margin))
 }
+
+// Began reports whether it is not the zero value.
+func (d *Drain) Began() bool { return !d.began.IsZero() }

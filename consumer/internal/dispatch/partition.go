@@ -26,22 +26,23 @@ type Partition[T any] struct {
 	queued   bool // it is in Queue.runnable
 	watched  bool // it is in Queue.watched
 
-	topic         *Topic[T] // see Queue.Join; may be nil
-	arrival       uint64    // higher for those that were queued later
-	newestHandled uint64    // the highest sequence that has succeeded
+	topic         *Topic[T]  // see Queue.Join; may be nil
+	arrival       uint64     // higher for those that were queued later
+	deferred      []*Unit[T] // with its records, and a backoff that the handler has chosen; Deferred removes the ended ones
+	newestHandled uint64     // the highest sequence that has succeeded
 }
 
 // overtaken reports whether a later record has succeeded, and most of the partition's records in memory are finished.
 // The failure of such a record is no sign of an outage. Without this, the bad records that are left over in a full
 // buffer would all fail in a row.
 func (p *Partition[T]) overtaken(seq uint64) bool {
-	return seq < p.newestHandled && 2*p.Finished() > p.Work.Work.Len()
+	return seq < p.newestHandled && (p.Work.Aside() > 0 || 2*p.Finished() > p.Work.Work.Len())
 }
 
-// Finished returns how many finished records are kept from being committed by an earlier one.
+// Finished returns how many finished records of the buffer are kept from being committed by an earlier one.
 func (p *Partition[T]) Finished() int {
 	w := p.Work.Work
-	return w.Len() - w.Running() - w.Backlog().Offered
+	return w.Len() + w.Aside() - w.Running() - w.Backlog().Offered
 }
 
 func (p *Partition[T]) has(seq uint64) bool { return p.Work == nil || p.Work.Has(seq) }
@@ -66,7 +67,7 @@ func (q *Queue[T]) Reset(p *Partition[T]) {
 // MayFinish reports whether further calls could finish more of the partition's records. They cannot in an outage, nor
 // while a record waits for Resume, or for a backoff that ends after limit.
 func (q *Queue[T]) MayFinish(p *Partition[T], limit time.Time) bool {
-	if p.Work.Len() == 0 || q.cfg.Outage.InOutage() {
+	if p.Work.Len()+p.Work.Aside() == 0 || q.cfg.Outage.InOutage() {
 		return false
 	}
 	late := func(u *Unit[T]) bool { return u.due.After(limit) && u.count(p) > 0 }
@@ -92,14 +93,22 @@ func (q *Queue[T]) Gathering(now time.Time, p *Partition[T]) bool {
 
 // Deferred reports whether the partition's records only wait for the delays that their handler has chosen.
 func (q *Queue[T]) Deferred(p *Partition[T]) bool {
+	p.deferred = slices.DeleteFunc(p.deferred, func(u *Unit[T]) bool { return !u.asked || u.count(p) == 0 })
 	if p.calls > 0 || p.Work.Running() == 0 || p.Work.Ready() {
 		return false
 	}
 	n := 0
-	for _, u := range q.waiting {
-		if u.asked {
-			n += u.count(p)
-		}
+	for _, u := range p.deferred {
+		n += u.count(p)
 	}
 	return n == p.Work.Running()
+}
+
+func (p *Partition[T]) noteDeferred(u *Unit[T]) {
+	for len(p.deferred) > 0 && !p.deferred[0].asked {
+		p.deferred = p.deferred[1:]
+	}
+	if n := len(p.deferred); n == 0 || p.deferred[n-1] != u {
+		p.deferred = append(p.deferred, u)
+	}
 }

@@ -16,6 +16,7 @@ type Queue[T any] struct {
 	waiting       []*Unit[T] // in backoff before their next attempt, sorted by its end
 	inOutage      []*Unit[T] // have failed in an outage
 	pausedRetries []*Unit[T] // records of retry topics that wait for Resume
+	retrying      int        // units of retries that are in a call, if Config.MaxRetries limits them
 	turns         uint64     // records taken so far
 	alarm         time.Time  // see Alarm
 
@@ -53,7 +54,7 @@ func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.inOutage) }
 
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
-	n := len(q.inOutage) + len(q.retries) + q.pendingNew(now)
+	n := len(q.inOutage) + q.pendingRetries() + q.pendingNew(now)
 	switch {
 	case n == 0 || !q.cfg.Outage.InOutage():
 		return n
@@ -73,7 +74,23 @@ func (q *Queue[T]) Saturated(now time.Time) bool {
 	case q.cfg.Batch != nil:
 		return q.batchFull()
 	}
-	return q.Offered()+q.runnable.count > 0
+	return len(q.inOutage)+q.pendingRetries()+q.runnable.count > 0
+}
+
+// pendingRetries returns how many further attempts could start now.
+func (q *Queue[T]) pendingRetries() int {
+	if q.cfg.MaxRetries == 0 {
+		return len(q.retries)
+	}
+	return min(len(q.retries), q.cfg.MaxRetries-q.retrying)
+}
+
+func (q *Queue[T]) takeRetry(u *Unit[T]) {
+	u.resume(&q.retries)
+	u.retry = q.cfg.MaxRetries > 0 && len(u.Jobs) > 0
+	if u.retry {
+		q.retrying++
+	}
 }
 
 // spared returns how many units may start in an outage without being its probe.
@@ -113,8 +130,8 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 			q.takeProbe(now, u, givesUp)
 		case len(q.inOutage) > 0:
 			u.resume(&q.inOutage)
-		case len(q.retries) > 0 && !q.runnable.goesBefore(q.retries[0]):
-			u.resume(&q.retries)
+		case q.pendingRetries() > 0 && !q.runnable.goesBefore(q.retries[0]):
+			q.takeRetry(u)
 		default:
 			q.takeNew(now, u)
 		}

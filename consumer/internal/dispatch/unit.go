@@ -16,6 +16,7 @@ type Unit[T any] struct {
 
 	due   time.Time // the end of its backoff
 	asked bool      // the handler has chosen it
+	retry bool      // it counts in Queue.retrying
 }
 
 // A Job is one record of a unit. From Take until Returned, it belongs to its worker.

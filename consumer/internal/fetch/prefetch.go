@@ -22,13 +22,24 @@ type prefetch struct {
 // Charge accounts for the memory of fetched records; a negative value releases it. It never waits, so it may exceed the
 // client's budget.
 func (d *Driver) Charge(bytes int64) {
+	d.chargeBudget(bytes)
+	if now := d.prefetch.bytes.Add(bytes); now < d.prefetch.limit && now-bytes >= d.prefetch.limit {
+		signal(d.wake)
+	}
+}
+
+// ChargeAside is Charge for records that are set aside. They do not count as fetched ahead, or they would stop the fetches
+// for other keys.
+func (d *Driver) ChargeAside(bytes int64) {
+	d.chargeBudget(bytes)
+	d.addResident(bytes)
+}
+
+func (d *Driver) chargeBudget(bytes int64) {
 	if bytes > 0 {
 		d.budget.Charge(bytes)
 	} else if bytes < 0 {
 		d.budget.Release(-bytes)
-	}
-	if now := d.prefetch.bytes.Add(bytes); now < d.prefetch.limit && now-bytes >= d.prefetch.limit {
-		signal(d.wake)
 	}
 }
 

@@ -62,7 +62,7 @@ func NewWork[T any](from machine.Position, serial bool, shared *Shared[T]) *Work
 
 // Add copies the next records of the partition, which have that size together. With quick, it keeps them for a streak.
 func (w *Work[T]) Add(items []T, bytes int, quick bool) {
-	obstructed := w.obstacle > 0 && w.Has(w.obstacle-1)
+	obstructed := w.Aside() > 0 || (w.obstacle > 0 && w.Has(w.obstacle-1))
 	if w.buffered == 0 && (!quick || obstructed) {
 		w.offer(items)
 		return
@@ -175,6 +175,18 @@ func (w *Work[T]) Frontier() machine.Position {
 	}
 	return w.Work.Frontier()
 }
+
+// BufferStart is machine.Work.BufferStart, and follows a streak too.
+func (w *Work[T]) BufferStart() machine.Position {
+	if w.streak != nil {
+		return w.Frontier()
+	}
+	return w.Work.BufferStart()
+}
+
+// HasStreaks reports whether a streak runs or waits. No record may be set aside then, and Add keeps none for a streak while
+// one is set aside.
+func (w *Work[T]) HasStreaks() bool { return w.buffered > 0 }
 
 // Pass is machine.Work.Pass.
 func (w *Work[T]) Pass(to machine.Position) {

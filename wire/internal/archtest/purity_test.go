@@ -13,7 +13,7 @@ import (
 
 // pure reports whether a package may only decide, and do no I/O.
 func pure(dir string) bool {
-	others := []string{"consumer/internal/dispatch", "consumer/internal/commits", "consumer/internal/memory"}
+	others := []string{"consumer/internal/dispatch", "consumer/internal/commits", "consumer/internal/memory", "consumer/internal/ledger"}
 	return path.Base(dir) == "machine" || slices.Contains(others, dir)
 }
 

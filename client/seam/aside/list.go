@@ -1,0 +1,83 @@
+// Package aside has the list that consumer.SetAside commits as the metadata of an offset. It says which of the records
+// after that offset are unfinished. Packages consumer and admin share it; applications do not use it.
+//
+// Four rules keep a list from losing a record:
+//
+//  1. The offset alone is always safe. It never passes an unfinished record.
+//  2. A list counts only for the very offset and log that it names.
+//  3. It may call a finished record unfinished, and never the reverse. So it is shortened by lowering its end.
+//  4. It only filters the records that arrive. Nothing waits for a listed offset, which compaction may have removed.
+//
+// # Format
+//
+// The metadata is "aside1=", and then these bytes in standard Base64 without padding. Numbers of four bytes are big-endian.
+//
+//	4 bytes     LogID
+//	4 uvarints  the committed offset; End minus that; Epoch plus one; Waiting
+//	entries     in the order of their offsets
+//	4 bytes     CRC-32 (IEEE) of all bytes before
+//
+// An entry begins with a uvarint. Without its two lowest bits, that is the distance from the entry before it, or from the
+// committed offset. If the lowest bit is set, four bytes follow with Kafka's Murmur2 hash of a key. If the second bit is
+// set, a uvarint then follows with the number of failed attempts.
+package aside
+
+import (
+	"cmp"
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// A List says that each record from Start to before End is finished, unless an entry covers it. A List is never changed,
+// and nil is one that says nothing.
+type List struct {
+	Log        uint32 // see LogID
+	Start, End int64
+	Epoch      int32 // a record with a higher leader epoch was written after a truncation, and is not finished
+	Waiting    int64 // about how many records the entries cover; only for display
+	Entries    []Entry
+}
+
+// An Entry covers the record at Offset. With Keyed, it covers all records from there on whose key has that hash. The
+// records of a key finish in order, so one entry stands for any number of them.
+type Entry struct {
+	Offset   int64
+	Keyed    bool
+	Hash     uint32
+	Attempts int // that have failed for the record at Offset
+}
+
+// LogID returns what tells a partition from its copy in another cluster, and from one of a recreated topic. That is the
+// CRC-32 (IEEE) of the cluster's id, the 16 bytes of the topic's id, the topic's name, and the partition in four bytes.
+func LogID(cluster string, topicID wire.UUID, topic string, partition int32) uint32 {
+	b := slices.Concat([]byte(cluster), topicID[:], []byte(topic))
+	return crc32.ChecksumIEEE(binary.BigEndian.AppendUint32(b, uint32(partition)))
+}
+
+// From returns the list for a later offset, with its entries in order. It is nil for an offset outside the list.
+func (l *List) From(offset int64) *List {
+	if l == nil || offset < max(l.Start, 0) || offset >= l.End {
+		return nil
+	}
+
+	rest := &List{Log: l.Log, Start: offset, End: l.End, Epoch: l.Epoch, Waiting: l.Waiting}
+	for _, e := range l.Entries {
+		if e.Offset < offset {
+			rest.Waiting--
+		}
+		if e.Offset < offset && e.Keyed {
+			e.Offset, e.Attempts = offset, 0
+		}
+		if offset <= e.Offset && e.Offset < l.End {
+			rest.Entries = append(rest.Entries, e)
+		}
+	}
+	rest.Waiting = min(max(rest.Waiting, 0), l.End-offset)
+	slices.SortStableFunc(rest.Entries, func(a, b Entry) int {
+		return cmp.Or(cmp.Compare(a.Offset, b.Offset), cmp.Compare(a.Hash, b.Hash))
+	})
+	return rest
+}

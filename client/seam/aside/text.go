@@ -1,0 +1,156 @@
+package aside
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"strings"
+)
+
+// MaxText is the default of offset.metadata.max.bytes.
+const MaxText = 4096
+
+const (
+	prefix    = "aside1="
+	maxOffset = 1 << 60 // so that no sum overflows
+	crcBytes  = 4
+)
+
+// The lowest bits of an entry.
+const (
+	hasHash = 1 << iota
+	hasAttempts
+	flagBits = iota
+)
+
+// Text returns the metadata to commit with the offset Start, in at most room bytes. If the entries do not fit, the list
+// ends at the first one that is left out, and whole is false.
+func (l *List) Text(room int) (text string, whole bool) {
+	if l != nil {
+		l = l.From(l.Start) // a sorted copy
+	}
+	if l == nil {
+		return "", true
+	}
+
+	forEntries := base64.RawStdEncoding.DecodedLen(room-len(prefix)) - len(l.header()) - crcBytes
+	var entries []byte
+	previous, whole := l.Start, true
+	for i, e := range l.Entries {
+		longer := e.append(entries, previous)
+		if len(longer) > forEntries {
+			l.End, whole = e.Offset, false
+			l.Waiting = min(max(l.Waiting-int64(len(l.Entries)-i), 0), l.End-l.Start)
+			break
+		}
+		entries, previous = longer, e.Offset
+	}
+	if l.End == l.Start || forEntries < 0 {
+		return "", false
+	}
+
+	b := append(l.header(), entries...)
+	b = binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
+	return prefix + base64.RawStdEncoding.EncodeToString(b), whole
+}
+
+func (l *List) header() []byte {
+	b := binary.BigEndian.AppendUint32(nil, l.Log)
+	for _, n := range []int64{l.Start, l.End - l.Start, int64(l.Epoch) + 1, l.Waiting} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return b
+}
+
+func (e Entry) append(b []byte, previous int64) []byte {
+	head := uint64(e.Offset-previous) << flagBits
+	var rest []byte
+	if e.Keyed {
+		head |= hasHash
+		rest = binary.BigEndian.AppendUint32(rest, e.Hash)
+	}
+	if e.Attempts > 0 {
+		head |= hasAttempts
+		rest = binary.AppendUvarint(rest, uint64(e.Attempts))
+	}
+	return append(binary.AppendUvarint(b, head), rest...)
+}
+
+// IsList reports whether the metadata of an offset is meant as a list.
+func IsList(metadata string) bool { return strings.HasPrefix(metadata, prefix) }
+
+var errDamaged = errors.New("the list is damaged or cut off")
+
+// Parse reads the metadata of a committed offset. Both results are nil if that is no list. An error says why a list must
+// be ignored. The caller still has to compare Log.
+func Parse(offset int64, metadata string) (*List, error) {
+	if !IsList(metadata) {
+		return nil, nil
+	}
+	b, err := base64.RawStdEncoding.DecodeString(metadata[len(prefix):])
+	n := len(b) - crcBytes
+	if err != nil || n < 0 || crc32.ChecksumIEEE(b[:n]) != binary.BigEndian.Uint32(b[n:]) {
+		return nil, errDamaged
+	}
+
+	r := reader{rest: b[:n]}
+	l := r.list()
+	switch {
+	case r.failed:
+		return nil, errDamaged
+	case l.Start != offset:
+		return nil, fmt.Errorf("the list was written for offset %d, and the group's offset is %d", l.Start, offset)
+	}
+	return l.From(offset), nil
+}
+
+// reader returns zeros once it has failed.
+type reader struct {
+	rest   []byte
+	failed bool
+}
+
+func (r *reader) list() *List {
+	l := &List{Log: r.fixed()}
+	l.Start = r.number(maxOffset)
+	l.End = l.Start + r.number(maxOffset)
+	l.Epoch = int32(r.number(math.MaxInt32) - 1)
+	l.Waiting = r.number(maxOffset)
+
+	for at := l.Start; len(r.rest) > 0; {
+		head := r.number((l.End-at)<<flagBits | hasHash | hasAttempts)
+		at += head >> flagBits
+		e := Entry{Offset: at, Keyed: head&hasHash != 0}
+		if e.Keyed {
+			e.Hash = r.fixed()
+		}
+		if head&hasAttempts != 0 {
+			e.Attempts = int(r.number(math.MaxInt32))
+		}
+		l.Entries = append(l.Entries, e)
+	}
+	return l
+}
+
+func (r *reader) number(most int64) int64 {
+	v, size := binary.Uvarint(r.rest)
+	if size <= 0 || v > uint64(most) {
+		*r = reader{failed: true}
+		return 0
+	}
+	r.rest = r.rest[size:]
+	return int64(v)
+}
+
+func (r *reader) fixed() uint32 {
+	if len(r.rest) < 4 {
+		*r = reader{failed: true}
+		return 0
+	}
+	v := binary.BigEndian.Uint32(r.rest)
+	r.rest = r.rest[4:]
+	return v
+}

@@ -1,0 +1,142 @@
+package claims
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/aside"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+)
+
+// This file carries the lists of package aside: from the group's offset to a claim, from one tracker to the next, and into
+// commits. g.mu is held in the methods of Claim.
+
+// A Lister is a tracker that skips the records which a former owner has finished.
+type Lister interface {
+	// List returns the list to commit with an offset that Frontier has returned.
+	List(offset int64) *aside.List
+}
+
+// Inherited returns the list of the partition's former owner, or of the claim's former tracker.
+func (cl *Claim) Inherited() *ledger.Filter { return cl.inherited }
+
+// LogID returns aside.LogID for the topic that the claim reads.
+func (cl *Claim) LogID() uint32 {
+	cluster := ""
+	if top := cl.Group.Config.Client.Topology(); top != nil {
+		cluster = top.ClusterID
+	}
+	return aside.LogID(cluster, cl.topicGeneration.TopicID, cl.Topic, cl.Partition)
+}
+
+func (cl *Claim) inherit(l *aside.List) {
+	cl.inherited = ledger.NewFilter(l)
+	if l != nil {
+		cl.Group.hadList.Store(true)
+	}
+}
+
+// inheritCommitted takes the list of the offset at which the claim starts.
+func (cl *Claim) inheritCommitted(o Offset) {
+	list, err := aside.Parse(o.At, o.Metadata)
+	cl.inherit(list)
+	if err != nil {
+		cl.ignoreList(err)
+	}
+}
+
+// list returns what is known of the records after done. While that offset is unknown, it is the inherited list.
+func (cl *Claim) list(done position) *aside.List {
+	if t, lists := cl.tracker.(Lister); lists && done.Offset >= 0 {
+		return t.List(done.Offset)
+	}
+	return cl.inherited.List()
+}
+
+var (
+	errOtherLog  = errors.New("the list was written for another cluster, topic or partition")
+	errOtherWay  = errors.New("only Run and RunBatches read such a list")
+	errTruncated = errors.New("the log was truncated after the list was written")
+)
+
+func (cl *Claim) ignoreList(why error) {
+	cl.inherited = nil
+	cl.Warn("the list of SetAside beside an offset is ignored, so finished records may be processed again", "error", why)
+}
+
+// Warn logs a warning about the claim's partition, in the background because the logger is the application's code. It
+// needs no lock.
+func (cl *Claim) Warn(message string, attrs ...any) {
+	cfg := &cl.Group.Config
+	attrs = append([]any{"group", cfg.ID, "topic", cl.Topic, "partition", cl.Partition}, attrs...)
+	cl.Group.work.Go(func() { seam.Warn(cfg.Client, 0, "kafka consumer: "+message, attrs...) }) // ends with that line
+}
+
+// dropUnusedList is called before records are delivered.
+func (cl *Claim) dropUnusedList(from int64) {
+	if from >= cl.inherited.End() {
+		return
+	}
+	if _, lists := cl.tracker.(Lister); !lists {
+		cl.ignoreList(errOtherWay)
+	}
+}
+
+// Filter returns the filter for the records of a batch from the offset first on, or nil if all of them are unfinished.
+func (g *Group) Filter(batch *fetch.Reading, first int64) *ledger.Filter {
+	if !g.hadList.Load() {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	cl := g.claims[batch.Cell.TopicPartition]
+	if cl == nil || cl.Cell != batch.Cell || batch.Void() {
+		return nil
+	}
+
+	cl.followTopic()
+	_, lists := cl.tracker.(Lister)
+	switch f := cl.inherited; {
+	case first >= f.End() || !lists:
+	case f.List().Log != cl.LogID():
+		cl.ignoreList(errOtherLog)
+	case batch.Header.PartitionLeaderEpoch > f.List().Epoch:
+		cl.ignoreList(fmt.Errorf("from offset %d on: %w", first, errTruncated))
+		cl.inherited = f.Before(first)
+	default:
+		return f
+	}
+	return nil
+}
+
+// ListRoom returns how long the list of one of so many partitions may be. It takes no lock.
+func (g *Group) ListRoom(partitions int) int {
+	return commits.ListRoom(partitions, int(g.refusedList.Load()))
+}
+
+// refusesLists reports whether a commit has failed for the size of its lists. If so, it lowers ListRoom below that size.
+func refusesLists(g *Group, offsets map[TopicPartition]Offset, err error) bool {
+	longest := 0
+	for _, o := range offsets {
+		longest = max(longest, commits.RefusedList(o, err))
+	}
+	if longest > 0 && longest <= g.ListRoom(1) {
+		g.refusedList.Store(int64(longest))
+		g.Config.Client.Logger().Warn("kafka consumer: the broker refuses the lists of SetAside as too large, so they are "+
+			"shortened and fewer keys can wait; raise offset.metadata.max.bytes", "group", g.Config.ID,
+			"refused_bytes", longest, "new_limit", g.ListRoom(1))
+	}
+	return longest > 0
+}
+
+// shortened returns the offsets with lists of at most room bytes.
+func shortened(offsets map[TopicPartition]Offset, room int) map[TopicPartition]Offset {
+	out := map[TopicPartition]Offset{}
+	for tp, o := range offsets {
+		out[tp] = commits.Shortened(o, room)
+	}
+	return out
+}

@@ -1,0 +1,45 @@
+package commits
+
+import (
+	"errors"
+
+	"github.com/ottla-kafka/ottla/client/seam/aside"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// allLists limits the lists of one commit. That has to fit into one batch of the offsets topic, or Kafka refuses all of it.
+const allLists = 512 << 10
+
+// ListRoom returns how long the list of one of so many partitions may be. refused is the length of the shortest list that
+// the broker has found too large, or zero.
+func ListRoom(partitions, refused int) int {
+	room := min(aside.MaxText, allLists/max(partitions, 1))
+	for refused > 0 && room >= refused {
+		room /= 2
+	}
+	return room
+}
+
+// RefusedList returns the length of the offset's list, if its commit has failed for its size. Otherwise it returns zero.
+func RefusedList(o Offset, err error) int {
+	if errors.Is(err, errcode.OffsetMetadataTooLarge) || errors.Is(err, errcode.InvalidCommitOffsetSize) {
+		return len(listOf(o))
+	}
+	return 0
+}
+
+// Shortened returns the offset with a list of at most room bytes. Other metadata stays as it is.
+func Shortened(o Offset, room int) Offset {
+	if len(listOf(o)) > room {
+		list, _ := aside.Parse(o.At, o.Metadata) // one that is damaged is dropped
+		o.Metadata, _ = list.Text(room)
+	}
+	return o
+}
+
+func listOf(o Offset) string {
+	if aside.IsList(o.Metadata) {
+		return o.Metadata
+	}
+	return ""
+}

@@ -1,0 +1,215 @@
+package consumer
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/aside"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+)
+
+// SetAside lets the other keys of a partition go on while one key fails, is slow or is hot, and keeps the order of each
+// key. When such keys fill the partition's Buffer, Run or RunBatches keeps their records in up to that many bytes of
+// memory, for all partitions together, and reads on. Retries get at most half of the workers. Zero turns it off.
+//
+// The committed offset stays at the first unfinished record, and its metadata lists the unfinished ones. So the next
+// owner of the partition skips the others, and continues to count the attempts. Other clients and Kafka's tools ignore
+// that list: they count the finished records as lag, and would process them again.
+//
+// When the memory or the list is full, the partition stops as it does without the option. A list holds about 350 keys.
+// SetAside needs a Group with automatic commits, and may have at most a quarter of client.MemoryBudget.
+func SetAside(bytes int) RunOption { return func(o *RunOptions) { o.aside = bytes } }
+
+// recordOverhead is the memory of a record that is set aside, without its key, value and headers.
+const recordOverhead = 400
+
+// checkAside returns an error if the consumer cannot set so many bytes aside.
+func (c *Consumer) checkAside(bytes int) error {
+	const prefix = "consumer: Run: "
+	switch budget := c.cl.Config().MemoryBudget; {
+	case bytes == 0:
+	case bytes < 1<<10:
+		return fmt.Errorf(prefix+"SetAside is %d bytes, must be 0 or at least 1024; for 64 MiB, pass 64<<20", bytes)
+	case !c.cfg.Group.AutoCommit:
+		return errors.New(prefix + "SetAside needs automatic commits, which carry its list: leave ManualCommit out")
+	case budget > 0 && int64(bytes) > budget/4:
+		return fmt.Errorf(prefix+"SetAside is %d bytes, must be at most %d, a quarter of client.MemoryBudget", bytes, budget/4)
+	}
+	return nil
+}
+
+// asideState is the part of a runTracker that drives package ledger. The pump's mutex is held in the functions below.
+type asideState struct {
+	ledger       *ledger.Ledger // nil without the option
+	chargedAside int            // its bytes in the memory budget
+	noRoom       error          // why the buffer stays full, or nil
+	gapsListed   bool           // the list of the final commit has all gaps, so the drain need not close them
+	expired, cut wait.Every     // limit the warnings
+}
+
+var _ claims.Lister = (*runTracker)(nil)
+
+func (e *engine) setsAside() bool { return e.run.aside > 0 && !e.delayed }
+
+func forLedger(r *Record) ledger.Record {
+	if r.raw != nil {
+		return ledger.Record{Offset: r.Offset, Key: r.raw.Key}
+	}
+	return ledger.Record{Offset: r.Offset, Key: r.Key}
+}
+
+// setAside frees half of a full buffer whose records cannot keep the workers busy.
+func (t *runTracker) setAside() {
+	t.noRoom = nil
+	if w := t.work; t.isBlocked() {
+		for (w.Len() > t.maxRecords/2 || w.Bytes() > t.maxBytes/2) && w.SetAside(t.keep) {
+		}
+	}
+	t.chargeAside()
+}
+
+// isBlocked reports whether the buffer is full, and only records after it could give each worker something to do.
+func (t *runTracker) isBlocked() bool {
+	e, w := t.e, t.work
+	full := t.full || w.Len() >= t.maxRecords || w.Bytes() >= t.maxBytes
+	switch {
+	case !full, t.draining, w.HasStreaks(), e.c.retrier.InOutage():
+		return false
+	case e.batch != nil:
+		b := w.Backlog()
+		return b.Free < e.run.BatchRecords && b.FreeBytes < e.run.BatchBytes
+	}
+	return w.Runnable() < e.run.Concurrency
+}
+
+// keep reports whether there is room to set a record aside, and takes that room.
+func (t *runTracker) keep(seq uint64, r *Record) bool {
+	bytes := recordOverhead + ownBytes([]Record{*r}, false)
+	if r.raw != nil {
+		bytes += recordOverhead + ownBytes([]Record{{Key: r.raw.Key, Value: r.raw.Value, Headers: r.raw.Headers}}, false)
+	}
+	t.noRoom = t.ledger.Add(forLedger(r), seq, bytes, ledger.Limits{Partitions: len(t.e.trackers), Text: t.listRoom()})
+	if t.noRoom == nil {
+		detach(r)
+	}
+	return t.noRoom == nil
+}
+
+func (t *runTracker) listRoom() int { return t.Group.ListRoom(len(t.e.trackers)) }
+
+// detach is copyBytes for a record that has passed the interceptors.
+func detach(r *Record) {
+	copyBytes(r)
+	if r.raw != nil {
+		own := Record{Key: r.raw.Key, Value: r.raw.Value, Headers: r.raw.Headers}
+		copyBytes(&own)
+		r.raw = new(*r.raw)
+		r.raw.Key, r.raw.Value, r.raw.Headers = own.Key, own.Value, own.Headers
+	}
+}
+
+func (t *runTracker) chargeAside() {
+	if change := t.ledger.Bytes() - t.chargedAside; change != 0 {
+		t.e.c.driver.ChargeAside(int64(change))
+		t.chargedAside += change
+	}
+}
+
+func (t *runTracker) clearAside() {
+	if t.ledger != nil {
+		t.ledger.Clear()
+		t.chargeAside()
+	}
+}
+
+// noteArrivals takes the former owner's attempts for new records. The group's mutex is held too.
+func (t *runTracker) noteArrivals(list []Record) {
+	if f := t.Inherited(); t.ledger != nil && list[0].Offset < f.End() {
+		for i := range list {
+			t.ledger.Inherit(f, list[i].Offset)
+		}
+	}
+}
+
+// resumeAttempts gives those attempts to the records of a call.
+func resumeAttempts(u *unit) {
+	for i := range u.Jobs {
+		if j := &u.Jobs[i]; j.Attempts == 0 {
+			j.Attempts = trackerOf(j).ledger.AttemptsBefore(j.Offset)
+		}
+	}
+}
+
+// noteResult takes the result of a call for a record that the tracker still has.
+func (t *runTracker) noteResult(j *job) {
+	if !j.Done {
+		t.ledger.Failed(j.Offset, j.Attempts)
+		detach(&j.Record) // or it would keep its fetch response in memory until its last attempt
+		return
+	}
+	t.ledger.Finish(forLedger(&j.Record), j.Seq)
+	t.e.c.noteProgress()
+}
+
+// List implements claims.Lister. Without the option, the inherited list is passed on as it is.
+func (t *runTracker) List(offset int64) *aside.List {
+	if t.ledger == nil {
+		return t.Inherited().List()
+	}
+	defer t.lock()()
+	list := t.list(offset)
+	if t.work.Aside() > 0 && !t.fits(list) && t.cut.Due(time.Now(), heldBackAgain) {
+		t.Warn("the list of SetAside is shortened to fit into a commit, so a new owner would process finished records again",
+			"entries", len(list.Entries), "limit_bytes", t.listRoom())
+	}
+	return list
+}
+
+// list needs the group's mutex too.
+func (t *runTracker) list(offset int64) *aside.List {
+	var b ledger.Buffer
+	started, end := t.work.Buffered(func(r *Record) { b.Unfinished = append(b.Unfinished, forLedger(r)) })
+	b.Started, b.Known = started, end.Offset
+	return t.ledger.List(t.LogID(), offset, b, t.Inherited().List())
+}
+
+func (t *runTracker) fits(list *aside.List) bool {
+	_, whole := list.Text(t.listRoom())
+	return whole
+}
+
+// checkAside runs every few seconds.
+func (t *runTracker) checkAside(now time.Time) {
+	t.changed(now) // another partition may have made room
+	first, waits := t.work.First()
+	start := t.e.c.driver.Of(t.TopicPartition).Start
+	if waits && first.Item.Offset < start && t.expired.Due(now, heldBackAgain) {
+		t.Warn("retention has deleted records that are still unfinished, so a restart or a rebalance would lose them; "+
+			"raise the topic's retention, or lower Attempts", "offset", first.Item.Offset, "log_start", start)
+	}
+}
+
+// ahead returns how far the partition has got beyond its frontier.
+func (t *runTracker) ahead() claims.Ahead {
+	w := t.work.Work
+	a := claims.Ahead{SetAside: int64(w.Aside()), BufferStart: w.BufferStart().Offset}
+	if w.Aside()+w.Len() > 0 {
+		unfinished := w.Running() + w.Backlog().Offered
+		a.Finished = max(t.Cell.Position().Offset-w.Frontier().Offset-int64(unfinished+t.work.Len()-w.Len()), 0)
+	}
+	return a
+}
+
+// consequence says what follows from an unfinished record of the partition.
+func (t *runTracker) consequence() consequence {
+	switch {
+	case t.ledger == nil:
+		return t.buffer.consequence()
+	case t.full && t.noRoom != nil:
+		return consequence{text: "no more is read, because " + t.noRoom.Error()}
+	}
+	return consequence{onlyKey: true, text: fmt.Sprintf("other keys go on, with %d records set aside", t.work.Aside())}
+}
