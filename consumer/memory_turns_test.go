@@ -177,6 +177,29 @@ func TestAQuietPartitionDoesNotWaitForTheTurnsOfBacklogs(t *testing.T) {
 	}
 }
 
+func TestALargeRecordDoesNotWaitBehindManyShortBacklogs(t *testing.T) {
+	const partitions = 50
+	withFleet(t, partitions+1, func(t *testing.T, fl *fleet) {
+		fl.backlog(partitions, 500, 50)
+		handled := make(chan struct{}, 1)
+		go pumpedWays["Run"](t.Context(), fl.budgeted(turnsBudget), 100*time.Millisecond, func(r consumer.Record) {
+			if r.Partition == partitions {
+				handled <- struct{}{}
+			}
+		})
+
+		p, err := producer.New(fl.cl)
+		require.NoError(t, err)
+		for range 8 {
+			time.Sleep(10 * time.Second)
+			sent := time.Now()
+			submit(t, p, producer.Record{Topic: "orders", Value: make([]byte, 200*kB)}.To(partitions))
+			<-handled
+			assert.Less(t, time.Since(sent), time.Second)
+		}
+	}, threeLeaders)
+}
+
 func TestPartitionsTakeNoTurnsWhileTheBudgetIsEnough(t *testing.T) {
 	withFleet(t, turnsPartitions, func(t *testing.T, fl *fleet) {
 		fl.largeBacklog(producer.LZ4)

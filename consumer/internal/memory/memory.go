@@ -65,11 +65,14 @@ func (u Use) Pressure() Pressure {
 	return None
 }
 
-// Room returns how many bytes of backlogs may be fetched. It leaves a quarter of the budget to producers and small
-// lags. A consumer that holds next to nothing gets at least turn, the least that is worth a fetch.
+// Room returns how many bytes of backlogs may be fetched. It leaves a quarter of the budget to producers and small lags.
+//
+// A slow consumer would keep all of that room from a quick one of the same client. So each may have a quarter of the
+// budget while the budget lasts, and one that holds next to nothing gets turn, the least that is worth a fetch.
 func (u Use) Room(turn int64) int64 {
 	forDecoding := max(u.leastDecoded()-u.Decoded, 0)
-	room := max(u.sixteenths(12)-u.Client-forDecoding, 0)
+	ownShare := min(u.sixteenths(4)-u.Own, u.sixteenths(15)-u.Client)
+	room := max(u.sixteenths(12)-u.Client-forDecoding, ownShare, 0)
 	if u.Own < u.sixteenths(1) {
 		return max(room, turn)
 	}
@@ -87,7 +90,14 @@ func (u Use) Full() bool { return u.reserve() <= 0 }
 // The limit is a quarter of the reserve that is left, as in the shared buffer of a network switch. So a burst on one
 // partition passes, while many such partitions lower the limit for each other and leave room for smaller ones. Records
 // that wait for retries can use the reserve up, so each partition also has a share of its own.
+//
+// The last eighth of the budget is only for lags of a few records. Hundreds of short backlogs would otherwise keep the
+// limit below the size of one large record.
 func (u Use) IsSmall(lag, recordBytes int64, partitions int) bool {
-	limit := max(u.reserve()/4, u.sixteenths(1)/int64(max(partitions, 1)))
+	reserve := u.reserve()
+	if lag <= fewRecords {
+		reserve += u.sixteenths(2)
+	}
+	limit := max(reserve/4, u.sixteenths(1)/int64(max(partitions, 1)))
 	return lag <= limit/(recordBytes+slotBytes)
 }

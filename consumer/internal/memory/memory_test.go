@@ -32,11 +32,18 @@ func TestAnotherConsumerCannotTakeEverything(t *testing.T) {
 	assert.Equal(t, None, u.Pressure())
 	assert.EqualValues(t, 2*mib, u.Room(2*mib))
 	assert.False(t, u.Full())
+
+	u.Client = 20 * mib
+	assert.EqualValues(t, 8*mib, u.Room(2*mib), "a distant broker needs whole fetches")
 }
 
 func TestASmallLagDependsOnItsBytesAndOnTheReserve(t *testing.T) {
 	assert.True(t, alone(12, 12).IsSmall(1000, 200, 60))
-	assert.False(t, alone(12, 12).IsSmall(20, 100_000, 60))
+	assert.False(t, alone(12, 12).IsSmall(30, 100_000, 60))
+
+	shortBacklogs := alone(4, 23)
+	assert.False(t, shortBacklogs.IsSmall(500, 100, 200))
+	assert.True(t, shortBacklogs.IsSmall(1, 900_000, 200), "a quiet partition may have a large record")
 
 	retrying := alone(0, 40)
 	assert.False(t, retrying.IsSmall(1000, 200, 60))
