@@ -145,7 +145,7 @@ func TestTheRetryOfAnotherRequestUndoesNoReset(t *testing.T) {
 		fl.k.Inject(fault.On(wire.KeyOffsetCommit).Times(1).Delay(time.Second))
 		fl.k.Inject(fault.On(wire.KeyListGroups).Times(1).Error(errcode.CoordinatorLoadInProgress))
 		c.CommitAsync(func(error) {})
-		_, err := admin.New(c.Client()).ListGroups(t.Context())
+		_, err := admin.New(c.Client()).ListGroups(t.Context(), admin.GroupFilter{})
 		require.NoError(t, err)
 		write(t, fl.cl, "orders", 3, 7)
 		time.Sleep(10 * time.Second)

@@ -52,6 +52,7 @@ func (w *world) checkCommit(e consumer.CommitEvent) {
 	defer w.mu.Unlock()
 	for _, in := range w.records {
 		passed := e.Err == nil && e.Offsets[in.TopicPartition].At > in.offset
+		passed = passed || (e.Err == nil && w.listsAsFinished(e.Offsets[in.TopicPartition], in))
 		if passed && !in.settled() && !in.replayed {
 			w.failLocked("a commit passes an unfinished record", "%v@%d", in.TopicPartition, in.offset)
 		}

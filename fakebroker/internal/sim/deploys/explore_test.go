@@ -21,7 +21,7 @@ func TestExplore(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // it is cheaper, and a seed is more likely to repeat
 	seeds, found := wiretest.Seeds(t, 40), map[string][]uint64{}
 	for _, seed := range seeds {
-		p := draw(seed)
+		p := draw(seed).withSetAside(seed)
 		finding, trace := run(t, p)
 		if finding != "" {
 			found[finding] = append(found[finding], seed)

@@ -112,6 +112,9 @@ func (m *member) runOptions() []consumer.RunOption {
 	if m.release.Retry != "" && !m.w.shares() {
 		list = append(list, consumer.RetryTopic(m.release.Retry, retryDelay))
 	}
+	if m.w.KeyIsDown {
+		list = append(list, consumer.SetAside(m.release.Aside), consumer.Buffer(2), consumer.Attempts(10_000))
+	}
 	return list
 }
 
@@ -197,6 +200,8 @@ func (m *member) handle(ctx context.Context, r consumer.Record) error {
 	defer w.mu.Unlock()
 	repeats := m.release.runs() || strings.Contains(m.release.Way, "Deliveries")
 	switch {
+	case w.hasDownKey(in) && m.release.runs() && (!w.keyIsBack || w.overtakes(m, in)):
+		return errKeyIsDown
 	case in.delays > 0 && m.release.runs():
 		in.delays--
 		in.notBefore = time.Now().Add(longDelay)
@@ -206,7 +211,7 @@ func (m *member) handle(ctx context.Context, r consumer.Record) error {
 		in.retryTopic = m.release.Retry
 		return errFirstAttempt
 	}
-	in.done = true
+	in.done, in.everDone = true, true
 	return nil
 }
 

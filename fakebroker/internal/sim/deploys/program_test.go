@@ -16,12 +16,13 @@ var allTopics = []string{"orders", "refunds", "orders-test"}
 
 // program is everything that a seed draws.
 type program struct {
-	Group    string // classic, cooperative, consumer, share or assigned
-	Pods     int
-	Static   bool
-	Latest   bool // From has its default, and the topics have a history
-	Migrated bool // another client has run the group before, and has committed only partition 1 of each topic
-	Releases []release
+	Group     string // classic, cooperative, consumer, share or assigned
+	Pods      int
+	Static    bool
+	Latest    bool // From has its default, and the topics have a history
+	Migrated  bool // another client has run the group before, and has committed only partition 1 of each topic
+	KeyIsDown bool // see withSetAside
+	Releases  []release
 }
 
 // release is one version of the service, and how it replaces the one before.
@@ -36,6 +37,7 @@ type release struct {
 	InHandler string        // the method that is called after each record
 	Beside    string        // the method that another goroutine calls
 	Takes     time.Duration // for one record, or five times as long
+	Aside     int           // the bytes of SetAside
 	Fails     bool          // the first attempt of one record in three
 	Then      string        // what follows its traffic: seek, replace, or later: records ask for a long delay
 }

@@ -44,6 +44,7 @@ type record struct {
 	done       bool
 	replayed   bool // a Seek has asked for it again
 	failed     bool
+	everDone   bool
 	retryTopic string // where it went when it failed
 	delays     int    // how often it will still ask for longDelay
 	notBefore  time.Time
@@ -67,6 +68,7 @@ type world struct {
 	partitions map[string]int32
 	started    map[string]bool // the topics in which the group has its place
 	replaced   bool
+	keyIsBack  bool
 }
 
 // run carries out a program, and returns its first finding, or "".
@@ -89,6 +91,7 @@ func run(t *testing.T, p program) (finding, trace string) {
 			w.write(allTopics...)
 			w.follow(r, p.Releases[i+1:])
 		}
+		w.locked(func() { w.keyIsBack = true })
 		w.checkProgress()
 	})
 	return w.finding, w.trace.String()
@@ -161,7 +164,7 @@ func (w *world) write(topics ...string) {
 		for i := range 4 * w.partitionsOf(topic) {
 			in := w.newRecord(consumer.TopicPartition{Topic: topic, Partition: i / 4})
 			id := []byte(strconv.Itoa(in.id))
-			r := producer.Record{Topic: topic, Key: id, Value: id}
+			r := producer.Record{Topic: topic, Key: w.keyOf(in), Value: id}
 			if in.Partition >= 3 { // a backfill
 				r.Timestamp = w.began.Add(-time.Hour)
 			}

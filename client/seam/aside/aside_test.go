@@ -1,0 +1,73 @@
+package aside
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// sample has each kind of entry.
+var sample = &List{Log: LogID("cluster", wire.UUID{1, 2, 3}, "orders", 5), Start: 1000, End: 150_000, Epoch: 7, Waiting: 7712,
+	Entries: []Entry{{1000, true, 0xdeadbeef, 300}, {Offset: 1017}, {Offset: 5000, Attempts: 1}, {5001, true, 42, 0}}}
+
+// released returns that list in version 1 of the format. Groups have stored such lists, so never edit the file.
+func released(tb testing.TB) string {
+	text, err := os.ReadFile("testdata/version1.txt")
+	require.NoError(tb, err)
+	return strings.TrimSpace(string(text))
+}
+
+func TestTheReleasedFormatStays(t *testing.T) {
+	list, err := Parse(1000, released(t))
+	require.NoError(t, err)
+	require.Equal(t, sample, list)
+	text, whole := sample.Text(MaxText)
+	require.True(t, whole)
+	require.Equal(t, released(t), text)
+}
+
+func TestOnlyAWholeListOfThatOffsetIsRead(t *testing.T) {
+	text := released(t)
+	_, err := Parse(1001, text)
+	require.ErrorContains(t, err, "written for offset 1000")
+	for n := range len(text) {
+		list, err := Parse(1000, text[:n])
+		require.Nil(t, list)
+		require.Equal(t, n >= len(prefix), err != nil, "other metadata is no error")
+	}
+}
+
+func TestALaterOffsetKeepsTheKeys(t *testing.T) {
+	require.Equal(t, []Entry{{1018, true, 0xdeadbeef, 0}, sample.Entries[2], sample.Entries[3]}, sample.From(1018).Entries)
+	require.Nil(t, sample.From(999))
+	require.Nil(t, sample.From(150_000))
+}
+
+// The input gets a correct checksum, or it would never reach the reader.
+func FuzzParse(f *testing.F) {
+	b, err := base64.RawStdEncoding.DecodeString(released(f)[len(prefix):])
+	require.NoError(f, err)
+	f.Add(b[:len(b)-crcBytes], int64(1000), uint16(50))
+	f.Fuzz(func(t *testing.T, body []byte, offset int64, room uint16) {
+		signed := binary.BigEndian.AppendUint32(body[:len(body):len(body)], crc32.ChecksumIEEE(body))
+		list, _ := Parse(offset, prefix+base64.RawStdEncoding.EncodeToString(signed))
+
+		text, whole := list.Text(int(room))
+		require.LessOrEqual(t, len(text), int(room))
+		again, err := Parse(offset, text)
+		require.NoError(t, err)
+		if whole {
+			require.Equal(t, list, again)
+		} else if again != nil {
+			list.End, list.Waiting = again.End, again.Waiting
+			require.Equal(t, list.From(offset), again, "a shorter list keeps each entry before its end")
+		}
+	})
+}
