@@ -41,7 +41,7 @@ func (c *Consumer) checkAside(bytes int) error {
 	return nil
 }
 
-// asideState is the part of a runTracker that drives package ledger. The pump's mutex is held in the functions below.
+// asideState is the part of a runTracker that drives package ledger. The pump's mutex is held in its unexported methods.
 type asideState struct {
 	ledger       *ledger.Ledger // nil without the option
 	chargedAside int            // its bytes in the memory budget
@@ -192,13 +192,18 @@ func (t *runTracker) checkAside(now time.Time) {
 	}
 }
 
-// ahead returns how far the partition has got beyond its frontier.
-func (t *runTracker) ahead() claims.Ahead {
+// Ahead implements claims.Lister.
+func (t *runTracker) Ahead() claims.Ahead {
+	if t.ledger == nil {
+		return claims.Ahead{}
+	}
+	defer t.lock()()
 	w := t.work.Work
 	a := claims.Ahead{SetAside: int64(w.Aside()), BufferStart: w.BufferStart().Offset}
 	if w.Aside()+w.Len() > 0 {
 		unfinished := w.Running() + w.Backlog().Offered
-		a.Finished = max(t.Cell.Position().Offset-w.Frontier().Offset-int64(unfinished+t.work.Len()-w.Len()), 0)
+		forStreaks := t.work.Len() - w.Len()
+		a.Finished = max(t.Cell.Position().Offset-w.Frontier().Offset-int64(unfinished+forStreaks), 0)
 	}
 	return a
 }

@@ -152,13 +152,8 @@ func (t *runTracker) Status() claims.Status {
 	s := t.status()
 	q, now := t.e.queue, time.Now()
 	s.Calling = t.part.Calling()
-	s.Finished = t.part.Finished()
-	if t.ledger != nil {
-		s.Ahead = t.ahead()
-		s.Finished += t.work.Aside() // each stands for the finished records after it
-	}
-	if t.gapsListed {
-		s.Finished = 0
+	if !t.gapsListed {
+		s.Finished = t.part.Finished() + t.work.Aside() // a record that is set aside stands for the finished ones after it
 	}
 	s.WaitsOnPurpose = t.waitsOnPurpose(now) || q.Deferred(&t.part)
 	s.Delayed = q.Delayed(now, &t.part)

@@ -18,6 +18,26 @@ import (
 type Lister interface {
 	// List returns the list to commit with an offset that Frontier has returned.
 	List(offset int64) *aside.List
+	Ahead() Ahead
+}
+
+// Ahead says how far Run with SetAside has got beyond the frontier. It is zero without that option.
+type Ahead struct {
+	Finished    int64 // offsets after the frontier that need no more processing
+	SetAside    int64 // records
+	BufferStart int64 // the offset after those
+}
+
+// Ahead returns that for a partition.
+func (g *Group) Ahead(tp TopicPartition) Ahead {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if cl := g.claims[tp]; cl != nil {
+		if t, lists := cl.tracker.(Lister); lists {
+			return t.Ahead()
+		}
+	}
+	return Ahead{}
 }
 
 // Inherited returns the list of the partition's former owner, or of the claim's former tracker.

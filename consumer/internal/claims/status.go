@@ -21,16 +21,6 @@ func (g *Group) Position(tp TopicPartition) (p position, engaged bool) {
 	return p, false
 }
 
-// Ahead returns that for a partition.
-func (g *Group) Ahead(tp TopicPartition) Ahead {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if cl := g.claims[tp]; cl != nil {
-		return cl.tracker.Status().Ahead
-	}
-	return Ahead{}
-}
-
 // Paused reports whether the application has paused a partition.
 func (g *Group) Paused(tp TopicPartition) bool {
 	g.mu.Lock()

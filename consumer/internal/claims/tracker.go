@@ -43,14 +43,6 @@ type Status struct {
 	Problem        string            // for Health; empty if there is none
 	HeldBack       progress.Obstacle // the oldest record; its Err is nil unless that has been unfinished for long
 	Unread         bool              // the handler of Serve has returned
-	Ahead          Ahead
-}
-
-// Ahead says how far Run with SetAside has got beyond the frontier. It is zero without that option.
-type Ahead struct {
-	Finished    int64 // offsets after the frontier that need no more processing
-	SetAside    int64 // records
-	BufferStart int64 // the offset after those
 }
 
 // loopTracker follows the reader's cell, in which loops mark the records in progress without a lock.

@@ -19,7 +19,11 @@ var errKeyIsDown = errors.New("the endpoint of this key is down")
 // of its own, so that the seeds of fixed faults keep their programs.
 func (p program) withSetAside(seed uint64) program {
 	d := dice{rand.New(rand.NewPCG(seed, 1))}
-	p.KeyIsDown = d.oneIn(2) && !p.shares()
+	// Such a release commits nothing for the new topic, so a restart skips what it has left unfinished; see limits.md.
+	adopts := func(r release) bool {
+		return p.Latest && r.Then == "replace" && r.has("OnTopicReplaced") && r.has("ManualCommit")
+	}
+	p.KeyIsDown = d.oneIn(2) && !p.shares() && !slices.ContainsFunc(p.Releases, adopts)
 	if !p.KeyIsDown {
 		return p
 	}
