@@ -57,7 +57,7 @@ func (s *shop) open(opts ...Option) *Journal {
 	for _, o := range opts {
 		o(&cfg)
 	}
-	j, err := open(s.t.Context(), view{s.w.db, &process{w: s.w}}, sessions{cl: s.cl, mark: "m", opts: []txn.Option{cfg.session()}}, "orders", cfg, slog.New(slog.DiscardHandler), false)
+	j, err := open(s.t.Context(), view{s.w.db, &process{w: s.w}}.backend(), sessions{cl: s.cl, mark: "m", opts: []txn.Option{cfg.session()}}, "orders", cfg, slog.New(slog.DiscardHandler), false)
 	require.NoError(s.t, err)
 	return j
 }

@@ -38,7 +38,9 @@ func (j *Journal) commitGiven(ctx context.Context, t transaction, records []prod
 	}
 	defer leave()
 
-	tx := &Tx{t: t, j: j, given: true}
+	life, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	tx := &Tx{t: t, j: j, given: true, life: life, abort: abort}
 	for _, r := range records {
 		if err := tx.Submit(r); err != nil {
 			return err
@@ -52,14 +54,14 @@ func (j *Journal) insertFailed(tx *Tx, err error) error {
 	if tx.given && isMissingTable(err) {
 		return fmt.Errorf("%w: %w", j.otherDatabase(), err)
 	}
-	return err
+	return explain(tx.life, err)
 }
 
 // memberMissing rolls back a transaction that does not see the sender's member, and returns why it does not.
 func (j *Journal) memberMissing(ctx context.Context, tx *Tx, s *sender) error {
 	known := true
 	if tx.given {
-		holds, err := tx.t.holds(ctx, j.name, j.holder)
+		holds, err := tx.t.holds(tx.life, j.name, j.holder)
 		known = holds || err != nil
 	}
 	_ = tx.t.Rollback() // the next query may need its connection

@@ -41,10 +41,15 @@ func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
 type way struct {
 	given  int  // of two orders, how many have a transaction that the program begins
 	cutOff bool // the processes have ConnectInBackground, and each loses Kafka from time to time
+
+	event     func(*world) // happens to the database meanwhile
+	steady    bool         // the processes keep running, without faults
+	clock     bool         // they have NumberFromClock
+	onlyUsage bool         // they may not set the sequence
 }
 
 // safeguards have the first seed of those that need them.
-var safeguards = map[string]uint64{"generation": 23, "second look": 18, "witness": 0, "lock of the look-up": 8, "wait for open numbers": 0, "older rows of other members": 0}
+var safeguards = map[string]uint64{"generation": 30, "second look": 18, "witness": 6, "lock of the look-up": 12, "wait for open numbers": 0, "older rows of other members": 0}
 
 // Without any one of its safeguards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
@@ -75,8 +80,15 @@ func play(t *testing.T, seed uint64, without string, way way) (diff string) {
 			w.calm = 1 // so that it shows soon
 		}
 		var all sync.WaitGroup
+		if way.event != nil {
+			all.Go(func() { way.event(w) })
+		}
 		for range 3 {
 			all.Go(func() {
+				if way.steady {
+					w.live(2*perLife, false)
+					return
+				}
 				for range 3 {
 					w.live(perLife, true)
 				}
@@ -117,8 +129,8 @@ func (w *world) live(orders int, faults bool) {
 	defer cancel()
 	cfg := DefaultConfig()
 	cfg.Lease, cfg.closeTimeout = lease, 2*lease
-	cfg.background = w.cutOff
-	j, err := open(ctx, view{w.db, p}, p, "orders", cfg, slog.New(slog.DiscardHandler), w.without == "wait for open numbers")
+	cfg.background, cfg.fromClock = w.cutOff, w.clock
+	j, err := open(ctx, view{w.db, p}.backend(), p, "orders", cfg, slog.New(slog.DiscardHandler), w.without == "wait for open numbers")
 	if err != nil {
 		return
 	}
@@ -198,19 +210,20 @@ func commitOrder(ctx context.Context, j *Journal, r producer.Record, given bool,
 
 // compare returns the first difference between the database, the topic and what Do has said.
 func (w *world) compare() string {
-	if len(w.early) > 0 {
-		return fmt.Sprintf("Do has returned nil for orders %v before they were in the topic", w.early)
+	if early := w.db.later(w.early); len(early) > 0 {
+		return fmt.Sprintf("Do has returned nil for orders %v before they were in the topic", early)
 	}
 	committed := map[string]bool{}
 	for _, key := range slices.Sorted(maps.Keys(w.db.orders)) {
-		if key != "" && !slices.Equal(w.db.orders[key], w.topic.values(key)) {
-			return fmt.Sprintf("%s: database %v, topic %v", key, w.db.orders[key], w.topic.values(key))
+		sent := w.db.later(w.topic.values(key))
+		if key != "" && !slices.Equal(w.db.orders[key], sent) {
+			return fmt.Sprintf("%s: database %v, topic %v", key, w.db.orders[key], sent)
 		}
 		for _, v := range w.db.orders[key] {
 			committed[v] = true
 		}
 	}
-	for _, v := range slices.Sorted(maps.Keys(w.promised)) {
+	for _, v := range w.db.later(slices.Sorted(maps.Keys(w.promised))) {
 		if w.promised[v] != committed[v] {
 			return fmt.Sprintf("order %s: Do has said committed %v, and it is %v", v, w.promised[v], committed[v])
 		}

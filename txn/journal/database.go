@@ -11,7 +11,7 @@ import (
 // Database is a database with the tables of the journal. Postgres, SQLite and pgxjournal.Postgres make one.
 type Database struct {
 	names   names
-	store   store
+	store   backend
 	dialect dialect // for transactions that the program has begun
 	pgx     bool    // the store begins transactions of pgx
 }
@@ -23,6 +23,8 @@ type names interface {
 	register(ctx context.Context, name string, r registration, idle time.Duration) (registration, error)
 	// registered returns the zero value for a new name.
 	registered(ctx context.Context, name string, idle time.Duration) (registration, error)
+	// lacksRight returns the GRANT that raise needs, or "" if the role has it.
+	lacksRight(ctx context.Context) (grant string, err error)
 }
 
 // registration is what the database knows of a journal name.
@@ -35,13 +37,13 @@ type registration struct {
 type member struct {
 	name       string
 	number     int
-	generation int64 // goes up when another process takes the member
+	generation int64  // goes up when another process takes the member
+	holder     string // its process; a copy of the database, or a restored one, can issue the same generation
 }
 
 // memberLease is a member's lease, as other processes see it.
 type memberLease struct {
 	member
-	holder   string
 	released bool // no process holds it
 	expired  bool // its process has not renewed it in time
 }
@@ -58,16 +60,16 @@ type store interface {
 	members(ctx context.Context, name string) ([]memberLease, error)
 	// take raises the member's generation to m.generation, if it is one less; generation 1 creates the member. It waits
 	// for all transactions that inserted rows with the old generation. top is a number above those of their rows.
-	take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error)
-	// renew prolongs the lease. ok is false if the member has another generation.
+	take(ctx context.Context, m member, lease time.Duration) (top int64, ok bool, err error)
+	// renew prolongs the lease. ok is false if the member has another generation or holder.
 	renew(ctx context.Context, m member, lease time.Duration) (ok bool, err error)
 	// release ends the member's lease. With unsent, other processes must send its remaining rows.
 	release(ctx context.Context, m member, unsent bool) error
-	// current reports whether the member still has this generation.
+	// current reports whether the member still has this generation and holder.
 	current(ctx context.Context, m member) (bool, error)
 
 	begin(ctx context.Context) (transaction, error)
-	// landed reports whether row n was committed. If its transaction is still open, landed waits for it to end.
+	// landed reports whether a row n was committed. If its transaction is still open, landed waits for it to end.
 	landed(ctx context.Context, m member, n int64) (bool, error)
 	// rows returns the first rows with from < n <= upTo, at most limit of them. It may stop after maxBatch bytes.
 	rows(ctx context.Context, m member, from, upTo int64, limit int) ([]row, error)
@@ -78,7 +80,7 @@ type store interface {
 	first(ctx context.Context, name string, number int) (int64, error)
 	// backlog counts the rows of each member.
 	backlog(ctx context.Context, name string) (map[int]waitingRows, error)
-	// clear deletes rows that are in Kafka.
+	// clear deletes rows that are in Kafka, if the member is current. Otherwise those numbers may be of newer rows.
 	clear(ctx context.Context, m member, upTo int64) error
 
 	// owner returns the group that first read a topic, and registers this group if there is none. inherited is true if
@@ -86,13 +88,35 @@ type store interface {
 	owner(ctx context.Context, name, topic, group string) (owner string, inherited bool, err error)
 }
 
+// recovery is what the journal needs to get over a failover of the database.
+type recovery interface {
+	// lastNumbers returns the number that was drawn last, or less, and the highest one of the name's rows.
+	lastNumbers(ctx context.Context, name string) (last, stored int64, err error)
+	// raise draws a number. If that is not above known, or with toClock, it moves the sequence up to the database's clock
+	// in microseconds, and above known. last is where the sequence is then. Without the right, raise only draws.
+	raise(ctx context.Context, known int64, toClock bool) (drawn, last int64, err error)
+	// draw uses up so many numbers.
+	draw(ctx context.Context, count int64) (last int64, err error)
+	// writers identifies the open transactions that write to the journal's tables. A database without a network returns
+	// errors.ErrUnsupported.
+	writers(ctx context.Context) ([]string, error)
+}
+
+// backend is a database, as a running journal uses it.
+type backend struct {
+	store
+	recovery
+}
+
 // entry is what a transaction adds to the journal.
 type entry struct {
 	member
-	holder  string // no other database has it, not even a copy
 	keys    []int64
 	records []byte
 	idle    time.Duration // the database may end the transaction if no commit follows within this time
+
+	// unused returns n, or the next number that no call has had. It is for a database whose rollback undoes the counter.
+	unused func(n int64) int64
 }
 
 // transaction is a database transaction of Do or Commit.
@@ -127,8 +151,8 @@ type kafka interface {
 
 // link is a transactional session of a member.
 type link interface {
-	// witness returns the highest row number that Kafka has committed with records of any of these topics, or 0.
-	witness(ctx context.Context, topics []string) (int64, error)
+	// witnesses returns the last row number that Kafka has committed with records of each topic that has one.
+	witnesses(ctx context.Context, topics []string) ([]int64, error)
 	// send commits the records and the number in one transaction.
 	send(ctx context.Context, records []producer.Record, n int64) error
 	close()

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -35,13 +36,15 @@ func (j *Journal) do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	if err := j.awaitSender(ctx); err != nil { // before the transaction begins: it may take a while
 		return err
 	}
-	t, err := j.db.begin(ctx)
+	life, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	t, err := j.db.begin(life)
 	if err != nil {
 		return err
 	}
 	defer t.Rollback() // after Commit it does nothing
-	tx := &Tx{Tx: t.sqlTx(), t: t, j: j}
-	if err := f(ctx, tx); err != nil {
+	tx := &Tx{Tx: t.sqlTx(), t: t, j: j, life: life, abort: abort}
+	if err := f(life, tx); err != nil {
 		return err
 	}
 	if tx.refused != nil { // f has ignored the error of Submit
@@ -74,7 +77,10 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, opts []DoOption) error {
 	keys := slices.Compact(tx.keys)
 
 	s, t := j.newTicket()
-	r, ok, err := tx.t.insert(ctx, entry{s.member, j.holder, keys, tx.records, j.cfg.valid()})
+	unguard := j.guard(tx.abort) // all later rows wait for the ticket
+	defer unguard()
+	unused := func(n int64) int64 { return s.unused(t, n) }
+	r, ok, err := tx.t.insert(tx.life, entry{s.member, keys, tx.records, j.cfg.valid(), unused})
 	if err != nil {
 		s.rolledBack(t)
 		return j.insertFailed(tx, err)
@@ -83,10 +89,16 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, opts []DoOption) error {
 		s.rolledBack(t)
 		return j.memberMissing(ctx, tx, s)
 	}
-	s.numbered(t, r.n)
+	if !s.numbered(t, r) {
+		s.rolledBack(t)
+		j.wentBack(fmt.Sprintf("it has issued the row number %d again", r.n))
+		return errors.Join(errWentBack, j.numbers.trouble())
+	}
 
 	w := &waiting{s: s, t: t, row: r}
-	if err := tx.t.Commit(); err == nil {
+	err = explain(tx.life, tx.t.Commit())
+	unguard()
+	if err == nil {
 		w.committed()
 	} else if refusesCommit(err) {
 		s.rolledBack(t)
@@ -134,6 +146,9 @@ func (w *waiting) lookUp(cause error) error {
 		if err == nil {
 			ours, err = s.j.db.current(s.j.life, s.member)
 		}
+		if err == nil && there && !ours { // the new holder may have got the same number
+			there, err = w.isStored()
+		}
 		switch {
 		case err != nil:
 			if wait.Sleep(s.j.life, maxPause) != nil {
@@ -151,6 +166,13 @@ func (w *waiting) lookUp(cause error) error {
 			return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 		}
 	}
+}
+
+// isStored reports whether the row with this number has this call's records, down to their timestamps.
+func (w *waiting) isStored() (bool, error) {
+	s := w.s
+	rows, err := s.j.db.rows(s.j.life, s.member, w.row.n-1, w.row.n, 1)
+	return len(rows) == 1 && bytes.Equal(rows[0].records, w.row.records), err
 }
 
 // wait waits until the row is in Kafka.
@@ -199,15 +221,23 @@ func (j *Journal) newTicket() (*sender, *ticket) {
 	s := j.own
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s, s.q.enter()
+	t := s.q.enter()
+	t.floor = max(t.floor, j.numbers.floor())
+	return s, t
 }
 
 // The next methods call the queue's methods under s.mu.
 
-func (s *sender) numbered(t *ticket, n int64) {
+func (s *sender) unused(t *ticket, n int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.numbered(n)
+	return s.q.unused(t, n)
+}
+
+func (s *sender) numbered(t *ticket, r row) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.q.numbered(t, r)
 }
 
 func (s *sender) rolledBack(t *ticket) {
@@ -218,6 +248,7 @@ func (s *sender) rolledBack(t *ticket) {
 }
 
 func (s *sender) committed(t *ticket, r row) {
+	s.j.numbers.used(r.n)
 	s.mu.Lock()
 	s.q.committed(t, r)
 	s.mu.Unlock()

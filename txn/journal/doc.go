@@ -42,12 +42,24 @@
 //     warning and Health name its row. Remove the cause, or delete the row: DELETE FROM ottla_journal WHERE n = 17.
 //   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-".
 //     It needs Read and Write on its topics.
-//   - In PostgreSQL, a role that commits also needs the right UPDATE on ottla_journal_member, because it locks a row there.
+//   - In PostgreSQL, a role needs SELECT and INSERT on the four tables, UPDATE on ottla_journal_member and
+//     ottla_journal_position, and DELETE on ottla_journal. It needs USAGE and UPDATE on the sequence
+//     ottla_journal_number. With only USAGE the journal works, and Open warns.
+//
+// # Failover
+//
+// A database can go back: a lagging replica is promoted, a backup is restored, or the sequence is reset. What it
+// commits afterwards still arrives once, or Do refuses it with [ErrLeaseLost]. That needs processes that keep running,
+// or [NumberFromClock]. A process that sees the database go back logs it, and moves the row numbers as that option does.
+//
+// In PostgreSQL, the journal repeats a statement of its own on another connection after half of Lease. A slow one gets
+// twice the time in each round. That needs a driver that returns when its context ends, as pgx does. Your statements in
+// Do, and the COMMIT of a transaction that you have begun, end only with your context: give it a deadline.
 //
 // # Limits
 //
-// The guarantee ends where a server forgets what it has confirmed: failover to an asynchronous database replica, a
-// restore from a backup, or an unclean leader election in Kafka.
+// The guarantee does not cover what a server has confirmed and then forgets. Kafka may have the records of a
+// transaction that the database has lost, and may lose records in an unclean leader election.
 //
 // If a process dies between Kafka's commit and the deletion of the rows, those rows are sent again in two cases. No
 // process of the name reaches Kafka for offsets.retention.minutes (7 days). Or the next process reaches a former group
@@ -60,7 +72,8 @@
 //
 // A process caches at most 16 MiB of unsent rows, and reads the others back in parts of 4 MiB. Processes whose rows have
 // the same keys take turns, with one Kafka transaction for each turn. So one key that all processes use can limit the
-// whole journal to a few records a second. Records without a key take no turns.
+// whole journal to a few records a second. Records without a key take no turns. A warning says when turns delay records
+// by more than 5 s.
 package journal
 
 // For maintainers.
@@ -96,6 +109,10 @@ package journal
 //
 // Row numbers come from a sequence, so they are not in the order of commits. A ticket stands for a transaction that may
 // still commit a row, and has a lower bound for its number. Nothing above the lowest bound is sent.
+//
+// A member's numbers never go back, even if the database does; numbers.go has that rule. A holder also ignores an old
+// witness for the rows that it has inserted itself. The next holder cannot tell those rows from old ones, which is the
+// case that needs NumberFromClock.
 //
 // For the order of keys, the insert returns the newest rows of other members that have one of the keys. The member
 // sends its row when those are gone. Above READ COMMITTED it looks for them after the commit, once for each Kafka

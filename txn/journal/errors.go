@@ -9,8 +9,9 @@ var (
 	// was known. The call has changed both the database and Kafka, or neither. Look before you repeat it.
 	ErrOutcomeUnknown = errors.New("journal: the database did not say whether it has committed")
 	// ErrLeaseLost: others took over, because this process was suspended or had no free connection for longer than
-	// Lease. Nothing of the call is committed. Repeat the whole transaction.
-	ErrLeaseLost = errors.New("journal: this process did not renew its lease in time, and the transaction was rolled back; repeat it")
+	// Lease. Or the database has gone back, as after a failover. Nothing of the call is committed.
+	// Repeat the whole transaction.
+	ErrLeaseLost = errors.New("journal: this process has lost its lease or its row number, and the transaction was rolled back; repeat it")
 	// ErrClosed: the journal was closed.
 	ErrClosed = errors.New("journal: closed")
 )

@@ -25,7 +25,7 @@ func Example() {
 	if _, err := db.ExecContext(ctx, journal.PostgresSchema); err != nil {
 		log.Fatal(err)
 	}
-	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
+	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", journal.NumberFromClock())
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -18,7 +18,7 @@ type Health struct {
 	Name    string
 	Rows    int           // calls of Do whose records are not in Kafka yet, or not deleted yet; of all processes
 	Oldest  time.Duration // how long the first of them has been waiting
-	Trouble error         // why this process cannot send now; nil if it can
+	Trouble error         // why this process cannot commit or send now; nil if it can
 	Members []Member
 	// Sent counts the calls of Do that this process has sent since Open, and Transactions the Kafka transactions for
 	// them. The client pushes both to a cluster that subscribes to ottla.journal. The records themselves count in
@@ -38,7 +38,7 @@ type Member struct {
 
 // Health queries the database. An Oldest of more than a few seconds means that records are not sent.
 func (j *Journal) Health(ctx context.Context) (Health, error) {
-	h := Health{Name: j.name, Sent: j.sentRows.Load(), Transactions: j.sentBatches.Load()}
+	h := Health{Name: j.name, Sent: j.sentRows.Load(), Transactions: j.sentBatches.Load(), Trouble: j.trouble()}
 	all, err := j.db.members(ctx, j.name)
 	if err != nil {
 		return h, fmt.Errorf("journal %q: %w", j.name, err)
@@ -107,8 +107,22 @@ func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
 	}
 }
 
-// waits returns the senders whose last attempt has failed.
+// trouble returns why calls of this process wait or are refused, or nil.
+func (j *Journal) trouble() error {
+	j.mu.Lock()
+	own, err := j.own, j.joinErr
+	j.mu.Unlock()
+	if err != nil && errors.Is(context.Cause(own.life), errLost) {
+		return fmt.Errorf("this process has lost member %d, and cannot join again: %w", own.number, err)
+	}
+	return j.numbers.trouble()
+}
+
+// waits returns the journal's own trouble, and the senders whose last attempt has failed.
 func (j *Journal) waits() (list []client.Wait) {
+	if err := j.trouble(); err != nil {
+		list = append(list, client.Wait{Role: "journal", Group: j.name, Partition: -1, Cause: "outage", Err: err})
+	}
 	for _, s := range j.senders() {
 		s.mu.Lock()
 		if s.trouble != nil && s.life.Err() == nil {
@@ -126,11 +140,18 @@ func (j *Journal) failed(work string, err error) bool {
 	if err == nil || j.life.Err() != nil || errors.Is(err, context.Canceled) {
 		return err != nil
 	}
+	j.warn("kafka journal: the database fails, and the journal retries", "work", work, "error", err)
+	return true
+}
+
+// warn logs each message at most once a minute.
+func (j *Journal) warn(message string, args ...any) {
 	j.mu.Lock()
-	due := j.warning.Due(time.Now(), time.Minute)
+	every := j.warnings[message]
+	due := every.Due(time.Now(), time.Minute)
+	j.warnings[message] = every
 	j.mu.Unlock()
 	if due {
-		j.log.Warn("kafka journal: the database fails, and the journal retries", "name", j.name, "work", work, "error", err)
+		j.log.Warn(message, append([]any{"name", j.name}, args...)...)
 	}
-	return true
 }

@@ -21,7 +21,7 @@ import (
 
 // Journal commits to a database and to Kafka. All methods may be called from any goroutine.
 type Journal struct {
-	db    store
+	db    backend
 	kafka kafka
 	name  string
 	cfg   Config
@@ -38,17 +38,20 @@ type Journal struct {
 	calls      atomic.Int64   // running calls of Do and Commit
 	work       sync.WaitGroup // goroutines
 	memberLost chan struct{}  // wakes renewLeases when this process has lost its member
+	numbersDue chan struct{}  // wakes watchNumbers
+	numbers    numbers
 
 	sentRows, sentBatches atomic.Int64
 
-	mu      sync.Mutex
-	own     *sender
-	changed wait.Signal      // notified when own changes
-	adopts  map[int]*sender  // senders for dead processes' members, by number; nil while being taken
-	extra   map[*sender]bool // the successor of own, and its predecessors whose rows are not sent yet; see handover.go
-	gaveUp  time.Time        // when this process last left rows to the others
-	closed  bool
-	warning wait.Every // limits warnings about the database
+	mu       sync.Mutex
+	own      *sender
+	changed  wait.Signal      // notified when own changes
+	adopts   map[int]*sender  // senders for dead processes' members, by number; nil while being taken
+	extra    map[*sender]bool // the successor of own, and its predecessors whose rows are not sent yet; see handover.go
+	gaveUp   time.Time        // when this process last left rows to the others
+	closed   bool
+	warnings map[string]wait.Every // by message
+	joinErr  error                 // of the last attempt to join again
 
 	over     chan struct{} // closed when closeErr is set
 	closeErr error
@@ -79,6 +82,10 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	k, err := findCluster(ctx, cl, db.names, name, cfg)
 	if err != nil {
 		return nil, err
+	}
+	if grant, err := db.names.lacksRight(ctx); err == nil && grant != "" {
+		cl.Logger().Warn("kafka journal: this role cannot set the sequence, so new records can be lost after a failover "+
+			"or a restore of the database", "name", name, "remedy", grant)
 	}
 	j, err := open(ctx, db.store, k, name, cfg, cl.Logger(), false)
 	if err != nil {
@@ -123,8 +130,9 @@ func findCluster(ctx context.Context, cl *client.Client, db names, name string, 
 	return k, sameCluster(name, r.cluster, cluster.ID)
 }
 
-func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
+func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
 	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, holder: newHolder(), extra: map[*sender]bool{},
+		numbersDue: make(chan struct{}, 1), warnings: map[string]wait.Every{},
 		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
 	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
@@ -134,8 +142,9 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 		j.end(ErrClosed)
 		return nil, err
 	}
-	j.work.Go(j.renewLeases) // ends with j.life
-	j.work.Go(j.adopt)       // ends with j.life
+	j.work.Go(j.renewLeases)  // ends with j.life
+	j.work.Go(j.watchNumbers) // ends with j.life
+	j.work.Go(j.adopt)        // ends with j.life
 	if cfg.background {
 		j.work.Go(j.handOverWhenStalled) // ends with j.life
 		return j, nil

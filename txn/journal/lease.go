@@ -21,7 +21,7 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.own = s
+	j.own, j.joinErr = s, nil
 	j.changed.Notify()
 	return s, nil
 }
@@ -33,7 +33,7 @@ func (j *Journal) takeMember(ctx context.Context) (*sender, error) {
 		if err != nil {
 			return nil, err
 		}
-		m := member{name: j.name, number: 1, generation: 1}
+		m := member{name: j.name, number: 1, generation: 1, holder: j.holder}
 		for _, o := range all {
 			if o.released {
 				m.number, m.generation = o.number, o.generation+1
@@ -41,7 +41,7 @@ func (j *Journal) takeMember(ctx context.Context) (*sender, error) {
 			}
 			m.number = max(m.number, o.number+1)
 		}
-		top, ok, err := j.db.take(ctx, m, j.holder, j.cfg.valid())
+		top, ok, err := j.take(ctx, m)
 		if err != nil {
 			return nil, err
 		}
@@ -85,21 +85,65 @@ func (j *Journal) renewLeases() {
 			return
 		}
 		for _, s := range j.senders() {
-			if s.life.Err() != nil {
-				continue
-			}
-			if ok, err := j.db.renew(j.life, s.member, j.cfg.valid()); !j.failed("renew the lease", err) && !ok {
-				s.stop(errLost)
+			if s.life.Err() == nil {
+				s.renew()
 			}
 		}
 		lost := j.current()
 		if lost.life.Err() == nil || j.life.Err() != nil || lost != j.current() { // the last: it was handed over
 			continue
 		}
-		j.log.Info("kafka journal: this process did not renew its lease in time, and joins again", "name", j.name, "member", lost.number, "lease", j.cfg.Lease)
-		if _, err := j.join(j.life); j.failed("join again", err) && wait.Sleep(j.life, maxPause) == nil {
+		if err := j.joinAgain(lost.member); err != nil {
+			j.cannotJoin(err)
+			_ = wait.Sleep(j.life, maxPause)
 			poke(j.memberLost)
 		}
+	}
+}
+
+func (s *sender) renew() {
+	const work = "renew the lease"
+	j := s.j
+	defer time.AfterFunc(j.cfg.valid(), func() { j.failed(work, errSilent) }).Stop()
+	ok, err := j.db.renew(j.life, s.member, j.cfg.valid())
+	switch {
+	case j.failed(work, err):
+	case ok:
+		poke(s.sweepDue) // a failover can bring back deleted rows, and others would wait for them
+	default:
+		s.stop(errLost)
+	}
+}
+
+// joinAgain replaces a member that another process has taken, or that the database has forgotten.
+func (j *Journal) joinAgain(lost member) error {
+	defer time.AfterFunc(j.cfg.valid(), func() { j.cannotJoin(errSilent) }).Stop()
+	all, err := j.db.members(j.life, j.name)
+	if err != nil {
+		return err
+	}
+	taken := slices.ContainsFunc(all, func(o memberLease) bool {
+		return o.number == lost.number && o.generation > lost.generation
+	})
+	if taken {
+		j.log.Info("kafka journal: this process did not renew its lease in time, and joins again",
+			"name", j.name, "member", lost.number, "lease", j.cfg.Lease)
+	} else {
+		j.warnWentBack(fmt.Sprintf("it has forgotten generation %d of member %d", lost.generation, lost.number))
+		if err := j.catchUp(j.life, true); err != nil { // the next member may have a witness that no process knows
+			return err
+		}
+	}
+	_, err = j.join(j.life)
+	return err
+}
+
+func (j *Journal) cannotJoin(err error) {
+	j.mu.Lock()
+	j.joinErr = err
+	j.mu.Unlock()
+	if j.life.Err() == nil {
+		j.warn("kafka journal: this process cannot join again, and commits nothing until it has", "error", err)
 	}
 }
 
@@ -162,7 +206,8 @@ func (j *Journal) finish(o memberLease) {
 	}()
 	m := o.member
 	m.generation++
-	top, ok, err := j.db.take(j.life, m, j.holder, j.cfg.valid())
+	m.holder = j.holder
+	top, ok, err := j.take(j.life, m)
 	if j.failed("take over from a dead process", err) || !ok {
 		return
 	}

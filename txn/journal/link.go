@@ -87,21 +87,21 @@ type session struct {
 	k sessions
 }
 
-func (l session) witness(ctx context.Context, topics []string) (n int64, err error) {
+func (l session) witnesses(ctx context.Context, topics []string) (all []int64, err error) {
 	parts := make([]admin.TopicPartition, len(topics))
 	for i, t := range topics {
 		parts[i] = admin.TopicPartition{Topic: t}
 	}
 	found, err := admin.New(l.k.cl).ListGroupOffsets(ctx, l.s.ID(), parts...) // waits for open transactions
 	if err != nil {
-		return 0, fmt.Errorf("what is already in Kafka: %w", err)
+		return nil, fmt.Errorf("what is already in Kafka: %w", err)
 	}
 	for _, o := range found {
 		if o.Metadata == l.k.mark {
-			n = max(n, o.Offset)
+			all = append(all, o.Offset)
 		}
 	}
-	return n, nil
+	return all, nil
 }
 
 func (l session) send(ctx context.Context, records []producer.Record, n int64) error {

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -26,6 +27,7 @@ type memory struct {
 	locks   map[string]*memoryTx
 	orders  map[string][]string // by key, as committed
 	owners  map[string]string   // groups, by topic
+	earlier []string            // orders that were committed before a restore
 }
 
 type seat struct {
@@ -70,13 +72,15 @@ func (v view) registered(ctx context.Context, name string, idle time.Duration) (
 	return v.register(ctx, name, registration{}, idle)
 }
 
-func (v view) database() Database { return Database{names: v, store: v} }
+func (v view) database() Database { return Database{names: v, store: v.backend()} }
+
+func (v view) backend() backend { return backend{v, v} }
 
 func (v view) members(ctx context.Context, name string) (all []memberLease, err error) {
 	err = v.p.call(ctx, func() error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		for n := 1; n <= len(v.memory.members); n++ {
+		for _, n := range slices.Sorted(maps.Keys(v.memory.members)) {
 			s := v.memory.members[n]
 			s.expired = time.Now().After(s.until)
 			all = append(all, s.memberLease)
@@ -86,7 +90,7 @@ func (v view) members(ctx context.Context, name string) (all []memberLease, err 
 	return all, err
 }
 
-func (v view) take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error) {
+func (v view) take(ctx context.Context, m member, lease time.Duration) (top int64, ok bool, err error) {
 	err = v.p.call(ctx, func() error {
 		v.await(func() bool {
 			for t := range v.open {
@@ -109,7 +113,7 @@ func (v view) take(ctx context.Context, m member, holder string, lease time.Dura
 		if ok = before == m.generation-1; ok {
 			v.top++
 			top = v.top
-			v.memory.members[m.number] = &seat{memberLease: memberLease{member: m, holder: holder}, until: time.Now().Add(lease)}
+			v.memory.members[m.number] = &seat{memberLease: memberLease{member: m}, until: time.Now().Add(lease)}
 		}
 		return nil
 	})
@@ -122,7 +126,7 @@ func (v view) change(ctx context.Context, m member, f func(s *seat)) (ok bool, e
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		s := v.memory.members[m.number]
-		if ok = s.generation == m.generation; ok {
+		if ok = s != nil && s.member == m; ok {
 			f(s)
 		}
 		return nil
@@ -155,7 +159,7 @@ func (v view) landed(ctx context.Context, m member, n int64) (there bool, err er
 			return true
 		})
 		defer v.mu.Unlock()
-		there = slices.ContainsFunc(v.memory.rows, func(r saved) bool { return r.n == n })
+		there = slices.ContainsFunc(v.memory.rows, func(r saved) bool { return r.member == m.number && r.n == n })
 		return nil
 	})
 	return there, err
@@ -245,9 +249,56 @@ func (v view) clear(ctx context.Context, m member, upTo int64) error {
 	return v.p.call(ctx, func() error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
+		if s := v.memory.members[m.number]; s == nil || s.member != m {
+			return nil
+		}
 		v.memory.rows = slices.DeleteFunc(v.memory.rows, func(r saved) bool { return r.member == m.number && r.n <= upTo })
 		return nil
 	})
+}
+
+func (view) lacksRight(context.Context) (string, error) { return "", nil }
+
+func (view) writers(context.Context) ([]string, error) { return nil, errors.ErrUnsupported }
+
+// locked is a statement that runs under the lock.
+func (v view) locked(ctx context.Context, f func()) error {
+	return v.p.call(ctx, func() error {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		f()
+		return nil
+	})
+}
+
+func (v view) lastNumbers(ctx context.Context, _ string) (last, stored int64, err error) {
+	err = v.locked(ctx, func() {
+		last = v.top
+		for _, r := range v.memory.rows {
+			stored = max(stored, r.n)
+		}
+	})
+	return last, stored, err
+}
+
+func (v view) raise(ctx context.Context, known int64, toClock bool) (drawn, last int64, err error) {
+	err = v.locked(ctx, func() {
+		v.top++
+		drawn = v.top
+		if !v.p.w.onlyUsage && (drawn <= known || toClock) {
+			v.top = max(drawn, known, time.Now().UnixMicro())
+		}
+		last = v.top
+	})
+	return drawn, last, err
+}
+
+func (v view) draw(ctx context.Context, count int64) (last int64, err error) {
+	err = v.locked(ctx, func() {
+		v.top += count
+		last = v.top
+	})
+	return last, err
 }
 
 func (v view) begin(ctx context.Context) (transaction, error) {
@@ -291,7 +342,8 @@ func (t *memoryTx) insert(ctx context.Context, e entry) (r row, ok bool, err err
 		if !v.open[t] {
 			return errors.New("the transaction has ended")
 		}
-		if ok = v.memory.members[m.number].generation == m.generation || v.without == "generation"; ok {
+		s := v.memory.members[m.number]
+		if ok = s != nil && s.member == m || v.without == "generation"; ok {
 			v.top++
 			r = row{n: v.top, records: records, olderUnknown: v.top%2 == 0} // every other one is above READ COMMITTED
 			if !r.olderUnknown {

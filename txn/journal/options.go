@@ -18,6 +18,7 @@ type Config struct {
 	Producer []producer.Option
 
 	background                   bool          // ConnectInBackground
+	fromClock                    bool          // NumberFromClock
 	closeTimeout, requestTimeout time.Duration // the client's
 	seed                         uint64        // the client's
 }
@@ -42,6 +43,14 @@ func Producer(opts ...producer.Option) Option {
 // If the process cannot send for half of [Lease], it leaves its rows to the other processes, and does so again for as
 // long as that lasts. Records with the same keys then wait for up to about twice Lease.
 func ConnectInBackground() Option { return func(c *Config) { c.background = true } }
+
+// NumberFromClock also protects the records of a process that starts after the database has gone back, as after a
+// restore from a backup. Without it, that needs a process that has kept running. Give it to all processes of a name.
+//
+// Each start then moves the row numbers up to the database's clock, in microseconds. So the offsets of the groups
+// "journal-NAME-*" become about 1.8e15, for good, and for all names in these tables: leave them out of sums of consumer
+// lag. In PostgreSQL, the role needs UPDATE on the sequence ottla_journal_number.
+func NumberFromClock() Option { return func(c *Config) { c.fromClock = true } }
 
 // session is the option for the transactional sessions. Rows are gathered already, so they need not linger.
 func (c Config) session() txn.Option {

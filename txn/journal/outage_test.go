@@ -274,6 +274,10 @@ func (bottomless) sqlTx() *sql.Tx                               { return nil }
 func (bottomless) Commit() error                                { return nil }
 func (bottomless) Rollback() error                              { return nil }
 
+func (b bottomless) lastNumbers(context.Context, string) (last, stored int64, err error) {
+	return 1 + b.n.Load(), 0, nil
+}
+
 func (b bottomless) insert(_ context.Context, e entry) (row, bool, error) {
 	return row{n: 1 + b.n.Add(1), records: e.records}, true, nil
 }
@@ -292,7 +296,7 @@ func TestAnOutageKeepsTheBoundOfMemory(t *testing.T) {
 		cfg := DefaultConfig()
 		cfg.background = true
 		db := bottomless{view: view{s.w.db, &process{w: s.w}}, n: new(atomic.Int64)}
-		j, err := open(t.Context(), db, sessions{cl: s.cl}, "orders", cfg, slog.New(slog.DiscardHandler), false)
+		j, err := open(t.Context(), backend{db, db}, sessions{cl: s.cl}, "orders", cfg, slog.New(slog.DiscardHandler), false)
 		require.NoError(t, err)
 		defer j.abandon()
 

@@ -34,9 +34,9 @@ var errDone = errors.New("journal: the record is done already")
 // records that the database knows as done for the group are skipped, also after a Seek. Pipe handles partitions at the
 // same time, and the records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
-// Pipe repeats a record when the database fails to begin or commit, and when handle returns a serialization failure or
-// a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the consumer still retries, unless that has
-// FailFast.
+// Pipe repeats a record when the database fails to begin or commit, when the transaction loses its connection, and when
+// handle returns a serialization failure or a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the
+// consumer still retries, unless that has FailFast.
 //
 // The middleware of the consumer wraps handle. After consumer.Unavailable, Pipe waits until the other system is back.
 // After consumer.RetryAfter, it tries the record up to 10 times. It returns
@@ -91,6 +91,7 @@ type input struct {
 	handle  consumer.Handler
 	tx      *Tx      // of the current call of handle
 	at      position // the position after the current record
+	broken  int      // transactions of the current record that could not be rolled back
 }
 
 // retries is the policy for the failures of one Pipe's handler.
@@ -117,6 +118,7 @@ func (x *retries) excuse(c *consumer.Consumer) (stop func()) {
 // process calls handle until the record is done, or gets no more attempts.
 func (in *input) process(ctx context.Context, r consumer.Record) error {
 	x := in.retries
+	in.broken = 0
 	err := in.transact(ctx, r)
 	if _, failed := errors.AsType[*txn.HandlerError](err); !failed {
 		return err
@@ -177,18 +179,42 @@ func (in *input) attempt(ctx context.Context, r consumer.Record) error {
 		}
 		in.at.key = key
 	}
+	unguard := func() {}
+	defer func() { unguard() }()
 	return in.j.do(ctx, func(ctx context.Context, tx *Tx) error {
+		unguard = in.j.guard(tx.abort) // no deadline of a caller ends this transaction
 		fresh, err := tx.t.advance(ctx, in.j.name, in.at)
 		if err != nil {
-			return err
+			return explain(ctx, err)
 		}
 		if !fresh {
 			return errDone
 		}
 		in.tx = tx
-		if err := in.handle(ctx, r); err != nil {
-			return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
+		err = explain(ctx, in.handle(ctx, r))
+		if err == nil || in.lostConnection(err) {
+			return err
 		}
-		return nil
+		return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
 	}, NoWait())
+}
+
+// maxBroken ends the repeats for a handler that breaks its connection by itself.
+const maxBroken = 3
+
+// lostConnection reports whether the handler's error is due to the transaction's connection. The error alone does not
+// tell, since it may come from another system. A rollback does.
+func (in *input) lostConnection(err error) bool {
+	if errors.Is(err, errGone) {
+		return true
+	}
+	gaveUp := errors.Is(err, context.DeadlineExceeded) || in.tx.life.Err() != nil // a driver then closes the connection
+	if gaveUp || in.tx.t.Rollback() == nil {
+		return false
+	}
+	if isShutdown(err) {
+		return true
+	}
+	in.broken++
+	return in.broken <= maxBroken
 }

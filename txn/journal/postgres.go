@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -39,58 +40,139 @@ CREATE SEQUENCE IF NOT EXISTS ottla_journal_number;
 func Postgres(db *sql.DB) Database { return postgresWith(newStdPool(db)) }
 
 func postgresWith(db driver.Pool) Database {
-	return sqlStore{db, &postgres{}, "PostgresSchema", postgresMissing, postgresNow}.database()
+	return sqlStore{db, &postgres{}, "PostgresSchema", postgresMissing, postgresNow, postgresLast, postgresDraws}.database()
 }
 
 type postgres struct {
-	// relax is the SQL that starts a READ COMMITTED transaction for run. It is nil if that is the default level.
-	relax atomic.Pointer[string]
+	idle   atomic.Int64 // the time.Duration that prepare was given
+	strict atomic.Bool  // the default level is above READ COMMITTED
 }
+
+// limit is the time for the first attempt of a statement.
+func (p *postgres) limit() time.Duration { return max(time.Duration(p.idle.Load()), time.Second) }
 
 // readCommitted is true in a transaction whose statements see all that is committed.
 const readCommitted = `current_setting('transaction_isolation') IN ('read committed', 'read uncommitted')`
 
 func (p *postgres) prepare(ctx context.Context, db driver.Pool, idle time.Duration) error {
-	var fine bool
-	if err := db.Query(ctx, scanInto(&fine), `SELECT `+readCommitted); err != nil || fine {
-		return err
+	p.idle.Store(int64(idle))
+	var strict bool
+	err := p.run(ctx, db, queryOf(scanInto(&strict),
+		`SELECT current_setting('default_transaction_isolation') IN ('repeatable read', 'serializable')`))
+	if err == nil {
+		p.strict.Store(strict)
 	}
-	// The timeout frees the locks of a process that is suspended before its commit.
-	relax := fmt.Sprintf(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d`,
-		idle.Milliseconds())
-	p.relax.Store(&relax)
-	return nil
+	return err
 }
 
 // run uses READ COMMITTED. At a higher level the journal's statements fail on each other, and make those of Do fail.
-func (p *postgres) run(ctx context.Context, db driver.Pool, statement func(driver.Querier) error) error {
-	relax := p.relax.Load()
-	if relax == nil {
-		return statement(db)
+func (p *postgres) run(ctx context.Context, db driver.Pool, f statement) error {
+	committed := func(ctx context.Context, tx driver.Tx) error {
+		if err := p.relaxed(ctx, tx, f); err != nil {
+			return err
+		}
+		return tx.Commit()
 	}
-	tx, err := db.Begin(ctx)
-	if err != nil {
+	if p.strict.Load() {
+		return p.transact(ctx, db, committed)
+	}
+	late, err := within(ctx, p.limit(), func(ctx context.Context) error { return f(ctx, db) })
+	if !late {
 		return err
 	}
-	defer tx.Rollback()
-	if _, err := tx.Exec(ctx, *relax); err != nil {
+	return persist(ctx, db, p.limit(), committed)
+}
+
+func (p *postgres) try(ctx context.Context, db driver.Pool, f statement) error {
+	return p.transact(ctx, db, func(ctx context.Context, tx driver.Tx) error { return p.relaxed(ctx, tx, f) })
+}
+
+// transact calls f in a transaction, and rolls back unless f has committed.
+func (p *postgres) transact(ctx context.Context, db driver.Pool, f func(context.Context, driver.Tx) error) error {
+	late, err := within(ctx, p.limit(), func(ctx context.Context) error {
+		tx, err := db.Begin(ctx)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		return f(ctx, tx)
+	})
+	if !late {
 		return err
 	}
-	if err := statement(tx); err != nil {
+	return persist(ctx, db, p.limit(), f)
+}
+
+// relaxed runs f at READ COMMITTED. The timeout frees the locks of a process that is suspended before its commit.
+func (p *postgres) relaxed(ctx context.Context, tx driver.Tx, f statement) error {
+	relax := fmt.Sprintf(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d`,
+		time.Duration(p.idle.Load()).Milliseconds())
+	if _, err := tx.Exec(ctx, relax); err != nil {
 		return err
 	}
-	return tx.Commit()
+	return f(ctx, tx)
+}
+
+// start leaves a silent connection for another one, unless the caller has a deadline of its own.
+func (p *postgres) start(ctx context.Context, db driver.Pool) (driver.Tx, error) {
+	if _, limited := ctx.Deadline(); limited {
+		return db.Begin(ctx)
+	}
+	for limit := p.limit(); ; limit += p.limit() / 4 { // a busy pool may need longer
+		if b := beginWithin(ctx, db, limit); !errors.Is(b.err, errSilent) {
+			return b.Tx, b.err
+		}
+	}
+}
+
+// openWriters reads pg_locks, which shows the transactions of all roles.
+func (p *postgres) openWriters(ctx context.Context, db driver.Pool) ([]string, error) {
+	var ids string
+	err := p.run(ctx, db, queryOf(scanInto(&ids), `SELECT COALESCE(string_agg(virtualtransaction, ' '), '') FROM pg_locks
+		WHERE (mode <> 'AccessShareLock' OR NOT granted) AND relation IN (
+			to_regclass('ottla_journal'), to_regclass('ottla_journal_member'), to_regclass('ottla_journal_position'))`))
+	return strings.Fields(ids), err
+}
+
+func (p *postgres) missingGrant(ctx context.Context, db driver.Pool) (grant string, err error) {
+	err = p.run(ctx, db, queryOf(scanInto(&grant),
+		`SELECT '`+grantUpdate+` TO ' || quote_ident(current_user) WHERE NOT `+postgresMaySet))
+	return grant, err
+}
+
+// postgresRaise must never lower the sequence, which setval could. The lock keeps another setval from coming between
+// nextval and setval, and the margin leaves room for inserts that do.
+const postgresRaise = `
+SELECT n, CASE
+	WHEN NOT ` + postgresMaySet + ` THEN n
+	WHEN n <= $1::BIGINT THEN setval('ottla_journal_number', GREATEST(clock, $1::BIGINT + 100000))
+	WHEN $2::BOOLEAN AND n < clock - 100000 THEN setval('ottla_journal_number', clock)
+	ELSE n END
+FROM (
+	SELECT nextval('ottla_journal_number') AS n, ` + postgresNow + ` * 1000 AS clock
+	FROM pg_advisory_xact_lock('pg_class'::REGCLASS::INT, 'ottla_journal_number'::REGCLASS::INT)) drawn`
+
+func (p *postgres) raiseNumber(ctx context.Context, db driver.Pool, known int64, toClock bool) (drawn, last int64, err error) {
+	err = p.run(ctx, db, queryOf(scanInto(&drawn, &last), postgresRaise, known, toClock))
+	return drawn, last, err
 }
 
 const (
 	postgresMissing = `SELECT to_regclass('ottla_journal_name') IS NULL OR to_regclass('ottla_journal') IS NULL`
 	postgresNow     = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`
+	postgresMaySet  = `has_sequence_privilege('ottla_journal_number', 'UPDATE')`
+	postgresDraws   = `SELECT max(nextval('ottla_journal_number')) FROM generate_series(1, $1::BIGINT)`
+
+	// postgresLast is last_value of the view pg_sequences. Reading the sequence itself would need SELECT.
+	postgresLast = `COALESCE(CASE WHEN has_sequence_privilege('ottla_journal_number', 'SELECT, USAGE')
+		THEN pg_sequence_last_value('ottla_journal_number') END, 0)`
 )
 
 // claim draws the number in the statement that changes the member. So both become durable together, and a crash cannot
 // issue the number again.
 func (p *postgres) claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error) {
-	err = p.run(ctx, db, func(q driver.Querier) error {
+	err = p.run(ctx, db, func(ctx context.Context, q driver.Querier) error {
+		top = 0 // an earlier attempt may have been rolled back
 		return q.Query(ctx, scanInto(&top), statement+` RETURNING nextval('ottla_journal_number')`, args...)
 	})
 	return top, top != 0 && err == nil, err

@@ -20,11 +20,17 @@ type queue struct {
 	crowd int              // rows and tickets when Kafka last committed: the expected size of a batch
 	hasty bool             // ignore open tickets; tests set it to show that they are needed
 	waits map[int64]func() // called when the row of that number is in Kafka
+
+	inherited int64 // rows up to it are those of earlier holders
+	tried     int64 // the last row of the latest Kafka transaction
+	drawn     int64 // the highest result of unused
 }
 
 // ticket is a database transaction from the insert of its row to its end.
 type ticket struct {
 	bound int64 // its row will have a higher number than this
+	floor int64 // a number up to it shows that the database has gone back
+	n     int64 // of its row; 0 until that is known
 }
 
 // row is a row of the journal: the records of one call of Do.
@@ -49,18 +55,58 @@ type place struct {
 const maxReady = 16 << 20
 
 func newQueue(top int64) queue {
-	return queue{top: top, gap: top, open: map[*ticket]bool{}, waits: map[int64]func(){}}
+	return queue{top: top, gap: top, inherited: top, open: map[*ticket]bool{}, waits: map[int64]func(){}}
 }
 
 // enter is called before a row is inserted. The database gives the row a higher number than all that are committed.
 func (q *queue) enter() *ticket {
-	t := &ticket{bound: q.top}
+	t := &ticket{bound: q.top, floor: q.top}
 	q.open[t] = true
 	return t
 }
 
-// numbered notes the number that the database has chosen.
-func (t *ticket) numbered(n int64) { t.bound = n - 1 }
+// unused returns n, or a higher number if a call that was rolled back has had n. It leaves a number that has gone back
+// for numbered to refuse.
+func (q *queue) unused(t *ticket, n int64) int64 {
+	if n <= t.floor {
+		return n
+	}
+	q.drawn = max(n, q.drawn+1)
+	return q.drawn
+}
+
+// numbered notes the number that the database has chosen. It returns false if the row must not be committed: it would
+// count as sent, overtake an older row, or be taken for the row of another call.
+func (q *queue) numbered(t *ticket, r row) bool {
+	_, cached := q.search(r.n)
+	if cached || r.n <= t.floor || slices.ContainsFunc(r.older, func(o place) bool { return r.n <= o.n }) {
+		return false
+	}
+	for other := range q.open {
+		if other.n == r.n {
+			return false
+		}
+	}
+	t.n, t.bound = r.n, r.n-1
+	return true
+}
+
+func (q *queue) search(n int64) (at int, found bool) {
+	return slices.BinarySearchFunc(q.ready, n, func(r row, n int64) int { return cmp.Compare(r.n, n) })
+}
+
+// witnessed returns the number up to which the witnesses prove that rows are sent. foreign is the highest one that
+// neither this holder nor an earlier one can have written, or 0. It says nothing about this holder's rows.
+func (q *queue) witnessed(witnesses []int64) (sent, foreign int64) {
+	for _, n := range witnesses {
+		if n > max(q.inherited, q.sent) && n != q.tried {
+			foreign = max(foreign, n)
+			n = q.inherited
+		}
+		sent = max(sent, n)
+	}
+	return sent, foreign
+}
 
 // committed ends a ticket whose transaction has committed.
 func (q *queue) committed(t *ticket, r row) {
@@ -74,7 +120,7 @@ func (q *queue) committed(t *ticket, r row) {
 		q.forget()
 		return
 	}
-	at, _ := slices.BinarySearchFunc(q.ready, r.n, func(r row, n int64) int { return cmp.Compare(r.n, n) })
+	at, _ := q.search(r.n)
 	q.ready = slices.Insert(q.ready, at, r)
 }
 

@@ -98,7 +98,8 @@ func TestRowsThatCannotBeDeletedAreAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
 		var log wiretest.Log
-		j, err := open(t.Context(), withoutDelete{view{s.w.db, &process{w: s.w}}}, sessions{cl: s.cl}, "orders", DefaultConfig(), log.Logger(slog.LevelInfo), false)
+		db := view{s.w.db, &process{w: s.w}}
+		j, err := open(t.Context(), backend{withoutDelete{db}, db}, sessions{cl: s.cl}, "orders", DefaultConfig(), log.Logger(slog.LevelInfo), false)
 		require.NoError(t, err)
 		require.NoError(t, s.order(t.Context(), j))
 		time.Sleep(30 * time.Second)

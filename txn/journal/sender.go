@@ -24,6 +24,7 @@ type sender struct {
 	most    int   // rows in the next transaction, 0 for any number; only run uses it
 	page    []row // read back, and not sent yet; only run uses it
 	perPage int   // rows to read back next; only run uses it
+	turns   turns // only run uses it
 
 	life     context.Context // ends with the journal, or when the member is lost
 	stop     context.CancelCauseFunc
@@ -95,7 +96,7 @@ func (j *Journal) backoff(failures int) time.Duration {
 
 // send starts a transactional session, and sends rows until an error. It follows steps 2 to 4 in doc.go.
 func (s *sender) send() error {
-	s.page = nil
+	s.page, s.turns = nil, turns{}
 	s.beginTrying()
 	l, err := s.j.kafka.take(s.life, s.member)
 	if err != nil {
@@ -160,6 +161,9 @@ func (s *sender) sendRows(l link, rows []row) error {
 	records, err := unpack(rows)
 	if err == nil {
 		s.beginTrying()
+		s.mu.Lock()
+		s.q.tried = last
+		s.mu.Unlock()
 		err = l.send(s.life, records, last)
 	}
 	if err != nil {
@@ -244,7 +248,7 @@ func (s *sender) readBack(l link, from, upTo int64) ([]row, error) {
 		return nil, err
 	}
 	s.beginTrying()
-	sent, err := l.witness(s.life, topics)
+	sent, err := s.readWitness(l, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -275,8 +279,12 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 	}
 	for round := 1; ; round++ {
 		n, err := s.countFree(rows)
-		if err != nil || n > 0 {
-			return rows[:n], err
+		if err != nil {
+			return nil, err
+		}
+		if n > 0 {
+			s.noteTurn(rows, n)
+			return rows[:n], nil
 		}
 		s.endTrying()
 		if round == longWait {

@@ -17,11 +17,13 @@ type sqlStore struct {
 	schema  string // the name of the constant that makes the tables
 	missing string // a query that is true if the tables are missing
 	now     string // an expression for the time in milliseconds since 1970
+	last    string // an expression for the number that was drawn last, or less
+	draws   string // a query that draws $1 numbers, and returns the last
 }
 
 func (s sqlStore) database() Database {
 	_, std := s.db.(stdPool)
-	return Database{names: s, store: s, dialect: s.dialect, pgx: !std}
+	return Database{names: s, store: backend{s, s}, dialect: s.dialect, pgx: !std}
 }
 
 // dialect is the SQL that differs between databases.
@@ -29,16 +31,33 @@ type dialect interface {
 	// prepare checks the database's default isolation level, for run. The database may end a transaction of run that is
 	// idle for that long.
 	prepare(ctx context.Context, db driver.Pool, idle time.Duration) error
-	// run executes one statement of the journal's own, so that it conflicts with no transaction of Do.
-	run(ctx context.Context, db driver.Pool, statement func(driver.Querier) error) error
+	// run executes one statement of the journal's own, so that it conflicts with no transaction of Do. It may
+	// repeat a statement that had no response.
+	run(ctx context.Context, db driver.Pool, f statement) error
+	// try is run in a transaction that is rolled back.
+	try(ctx context.Context, db driver.Pool, f statement) error
+	// start begins a transaction of Do. ctx must end after it.
+	start(ctx context.Context, db driver.Pool) (driver.Tx, error)
 	// claim runs a statement that changes one member, and returns the next number if it has changed one.
 	claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error)
 	insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool, err error)
+
+	// These are raise, writers and lacksRight of the store.
+	raiseNumber(ctx context.Context, db driver.Pool, known int64, toClock bool) (drawn, last int64, err error)
+	openWriters(ctx context.Context, db driver.Pool) ([]string, error)
+	missingGrant(ctx context.Context, db driver.Pool) (string, error)
+}
+
+type statement func(context.Context, driver.Querier) error
+
+// queryOf is a query with at most one row, or one whose scan may see a row twice.
+func queryOf(scan func(driver.Row) error, query string, args ...any) statement {
+	return func(ctx context.Context, q driver.Querier) error { return q.Query(ctx, scan, query, args...) }
 }
 
 // exec runs a statement, and returns how many rows it has changed.
 func (s sqlStore) exec(ctx context.Context, statement string, args ...any) (n int64, err error) {
-	err = s.run(ctx, s.db, func(q driver.Querier) (err error) {
+	err = s.run(ctx, s.db, func(ctx context.Context, q driver.Querier) (err error) {
 		n, err = q.Exec(ctx, statement, args...)
 		return err
 	})
@@ -47,7 +66,15 @@ func (s sqlStore) exec(ctx context.Context, statement string, args ...any) (n in
 
 // query runs a query, and calls scan for each row.
 func (s sqlStore) query(ctx context.Context, scan func(driver.Row) error, query string, args ...any) error {
-	return s.run(ctx, s.db, func(q driver.Querier) error { return q.Query(ctx, scan, query, args...) })
+	return s.run(ctx, s.db, queryOf(scan, query, args...))
+}
+
+// collect is query for a scan that gathers rows. It calls reset before each attempt.
+func (s sqlStore) collect(ctx context.Context, reset func(), scan func(driver.Row) error, query string, args ...any) error {
+	return s.run(ctx, s.db, func(ctx context.Context, q driver.Querier) error {
+		reset()
+		return q.Query(ctx, scan, query, args...)
+	})
 }
 
 // scanInto is the scan of a query with at most one row.
@@ -92,7 +119,7 @@ func (s sqlStore) readName(ctx context.Context, name string) (r registration, er
 }
 
 func (s sqlStore) members(ctx context.Context, name string) (all []memberLease, err error) {
-	err = s.query(ctx, func(rows driver.Row) error {
+	err = s.collect(ctx, func() { all = nil }, func(rows driver.Row) error {
 		o := memberLease{member: member{name: name}}
 		err := rows.Scan(&o.number, &o.generation, &o.holder, &o.released, &o.expired)
 		all = append(all, o)
@@ -101,16 +128,16 @@ func (s sqlStore) members(ctx context.Context, name string) (all []memberLease, 
 	return all, err
 }
 
-func (s sqlStore) take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error) {
+func (s sqlStore) take(ctx context.Context, m member, lease time.Duration) (top int64, ok bool, err error) {
 	until := fmt.Sprintf("%s + %d", s.now, lease.Milliseconds())
 	if m.generation == 1 {
 		return s.claim(ctx, s.db,
 			`INSERT INTO ottla_journal_member (name, number, generation, holder, expires) VALUES ($1, $2, $3, $4, `+until+`) ON CONFLICT DO NOTHING`,
-			m.name, m.number, m.generation, holder)
+			m.name, m.number, m.generation, m.holder)
 	}
 	return s.claim(ctx, s.db, `UPDATE ottla_journal_member SET generation = generation + 1, holder = $1, expires = `+until+
 		` WHERE name = $2 AND number = $3 AND generation = $4`,
-		holder, m.name, m.number, m.generation-1)
+		m.holder, m.name, m.number, m.generation-1)
 }
 
 func (s sqlStore) renew(ctx context.Context, m member, lease time.Duration) (bool, error) {
@@ -127,34 +154,33 @@ func (s sqlStore) release(ctx context.Context, m member, unsent bool) error {
 }
 
 func (s sqlStore) expire(ctx context.Context, m member, at string) (bool, error) {
-	n, err := s.exec(ctx, `UPDATE ottla_journal_member SET expires = `+at+` WHERE name = $1 AND number = $2 AND generation = $3`,
-		m.name, m.number, m.generation)
+	n, err := s.exec(ctx, `UPDATE ottla_journal_member SET expires = `+at+` WHERE name = $1 AND number = $2 AND generation = $3 AND holder = $4`,
+		m.name, m.number, m.generation, m.holder)
 	return n == 1 && err == nil, err
 }
 
 func (s sqlStore) current(ctx context.Context, m member) (ok bool, err error) {
 	err = s.query(ctx, scanInto(&ok),
-		`SELECT count(*) = 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3`,
-		m.name, m.number, m.generation)
+		`SELECT count(*) = 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $3 AND holder = $4`,
+		m.name, m.number, m.generation, m.holder)
 	return ok, err
 }
 
 // landed inserts the same row and rolls that back: an insert waits for an open transaction that has inserted the row before.
 func (s sqlStore) landed(ctx context.Context, m member, n int64) (bool, error) {
-	tx, err := s.db.Begin(ctx)
-	if err != nil {
-		return false, err
-	}
-	defer tx.Rollback()
-	inserted, err := tx.Exec(ctx,
-		`INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`,
-		m.name, m.number, n)
+	var inserted int64
+	err := s.try(ctx, s.db, func(ctx context.Context, q driver.Querier) (err error) {
+		inserted, err = q.Exec(ctx,
+			`INSERT INTO ottla_journal (name, member, n, part, key, created) VALUES ($1, $2, $3, 1, 0, 0) ON CONFLICT DO NOTHING`,
+			m.name, m.number, n)
+		return err
+	})
 	return inserted == 0, err
 }
 
 func (s sqlStore) rows(ctx context.Context, m member, from, upTo int64, limit int) (all []row, err error) {
 	size := 0
-	err = s.query(ctx, func(rows driver.Row) error {
+	err = s.collect(ctx, func() { all, size = nil, 0 }, func(rows driver.Row) error {
 		if size >= maxBatch {
 			return nil
 		}
@@ -179,7 +205,7 @@ const olderRows = `SELECT j.n, o.member, max((
 
 func (s sqlStore) older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error) {
 	all := map[int64][]place{}
-	return all, s.query(ctx, func(rows driver.Row) error {
+	return all, s.collect(ctx, func() { clear(all) }, func(rows driver.Row) error {
 		var n int64
 		var other int
 		var last sql.NullInt64
@@ -198,7 +224,7 @@ func (s sqlStore) first(ctx context.Context, name string, number int) (n int64, 
 
 func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows, error) {
 	all := map[int]waitingRows{}
-	return all, s.query(ctx, func(found driver.Row) error {
+	return all, s.collect(ctx, func() { clear(all) }, func(found driver.Row) error {
 		var number, rows int
 		var millis int64
 		err := found.Scan(&number, &rows, &millis)
@@ -208,12 +234,34 @@ func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows
 }
 
 func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {
-	_, err := s.exec(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3`, m.name, m.number, upTo)
+	_, err := s.exec(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3 AND EXISTS (
+		SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $4 AND holder = $5)`,
+		m.name, m.number, upTo, m.generation, m.holder)
 	return err
 }
 
+func (s sqlStore) lastNumbers(ctx context.Context, name string) (last, stored int64, err error) {
+	err = s.query(ctx, scanInto(&stored, &last), `SELECT COALESCE(max((
+		SELECT max(n) FROM ottla_journal WHERE name = $1 AND member = m.number)), 0), `+s.last+`
+		FROM ottla_journal_member m WHERE name = $1`, name)
+	return last, stored, err
+}
+
+func (s sqlStore) raise(ctx context.Context, known int64, toClock bool) (drawn, last int64, err error) {
+	return s.raiseNumber(ctx, s.db, known, toClock)
+}
+
+func (s sqlStore) draw(ctx context.Context, count int64) (last int64, err error) {
+	err = s.query(ctx, scanInto(&last), s.draws, count)
+	return last, err
+}
+
+func (s sqlStore) writers(ctx context.Context) ([]string, error) { return s.openWriters(ctx, s.db) }
+
+func (s sqlStore) lacksRight(ctx context.Context) (string, error) { return s.missingGrant(ctx, s.db) }
+
 func (s sqlStore) begin(ctx context.Context) (transaction, error) {
-	tx, err := s.db.Begin(ctx)
+	tx, err := s.start(ctx, s.db)
 	return sqlTransaction{tx, s.dialect}, err
 }
 

@@ -22,6 +22,12 @@ func isConflict(err error) bool {
 	return state == "40001" || state == "40P01" // serialization failure, deadlock
 }
 
+// isShutdown reports whether the server has ended the connection because it stops, or was told to.
+func isShutdown(err error) bool {
+	state := stateOf(err)
+	return state == "57P01" || state == "57P02"
+}
+
 // isMissingTable reports whether a statement names a table that the database does not have.
 func isMissingTable(err error) bool {
 	return stateOf(err) == "42P01" || strings.Contains(err.Error(), "no such table") // PostgreSQL, SQLite

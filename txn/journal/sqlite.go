@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"time"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
@@ -31,7 +32,7 @@ INSERT INTO ottla_journal_number (id, n) VALUES (1, 0) ON CONFLICT DO NOTHING;
 // SQLite lets one transaction write at a time. Open the database so that the others wait, instead of failing: with modernc.org/sqlite
 // that is "file:orders.db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)".
 func SQLite(db *sql.DB) Database {
-	return sqlStore{newStdPool(db), sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow}.database()
+	return sqlStore{newStdPool(db), sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow, sqliteLast, sqliteDraws}.database()
 }
 
 type sqlite struct{}
@@ -39,13 +40,40 @@ type sqlite struct{}
 const (
 	sqliteMissing = `SELECT count(*) < 2 FROM sqlite_master WHERE name IN ('ottla_journal', 'ottla_journal_number')`
 	sqliteNow     = `CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)`
+	sqliteLast    = `(SELECT n FROM ottla_journal_number)`
+	sqliteDraws   = `UPDATE ottla_journal_number SET n = n + $1 RETURNING n`
 )
 
 // prepare has nothing to do: SQLite has one isolation level, and one writer at a time.
 func (sqlite) prepare(context.Context, driver.Pool, time.Duration) error { return nil }
 
-func (sqlite) run(_ context.Context, db driver.Pool, statement func(driver.Querier) error) error {
-	return statement(db)
+// run sets no deadline: SQLite has no connection that could go silent.
+func (sqlite) run(ctx context.Context, db driver.Pool, f statement) error { return f(ctx, db) }
+
+func (sqlite) try(ctx context.Context, db driver.Pool, f statement) error {
+	tx, err := db.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	return f(ctx, tx)
+}
+
+func (sqlite) start(ctx context.Context, db driver.Pool) (driver.Tx, error) { return db.Begin(ctx) }
+
+func (sqlite) openWriters(context.Context, driver.Pool) ([]string, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (sqlite) missingGrant(context.Context, driver.Pool) (string, error) { return "", nil }
+
+func (sqlite) raiseNumber(ctx context.Context, db driver.Pool, known int64, toClock bool) (drawn, last int64, err error) {
+	err = db.Query(ctx, scanInto(&drawn), sqliteNumber)
+	if err != nil || (drawn > known && !toClock) {
+		return drawn, drawn, err
+	}
+	err = db.Query(ctx, scanInto(&last), `UPDATE ottla_journal_number SET n = max(n, $1, `+sqliteNow+` * 1000) RETURNING n`, known)
+	return drawn, last, err
 }
 
 const sqliteNumber = `UPDATE ottla_journal_number SET n = n + 1 RETURNING n`
@@ -73,6 +101,12 @@ func (sqlite) insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool
 		e.name, e.number, e.generation, e.holder)
 	if err != nil || r.n == 0 {
 		return row{}, false, err
+	}
+	if n := e.unused(r.n); n != r.n { // the call that had this number may still look for its row
+		r.n = n
+		if _, err := tx.Exec(ctx, `UPDATE ottla_journal_number SET n = $1`, n); err != nil {
+			return row{}, false, err
+		}
 	}
 
 	r.records = e.records

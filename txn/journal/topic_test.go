@@ -86,16 +86,16 @@ func (l *memoryLink) step(ctx context.Context, f func()) error {
 	})
 }
 
-func (l *memoryLink) witness(ctx context.Context, topics []string) (n int64, err error) {
+func (l *memoryLink) witnesses(ctx context.Context, topics []string) (all []int64, err error) {
 	err = l.p.callKafka(ctx, func() error {
 		l.k.mu.Lock()
 		defer l.k.mu.Unlock()
 		if l.k.without != "witness" && slices.Contains(topics, "orders") {
-			n = l.k.witness[l.member]
+			all = []int64{l.k.witness[l.member]}
 		}
 		return nil
 	})
-	return n, err
+	return all, err
 }
 
 func (l *memoryLink) send(ctx context.Context, records []producer.Record, n int64) error {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -20,6 +21,9 @@ type Tx struct {
 	records []byte
 	given   bool  // the program has begun it
 	refused error // of the first Submit that failed
+
+	life  context.Context // of its statements; the call outlasts it, to find out the result
+	abort context.CancelCauseFunc
 }
 
 // Submit makes a record part of the transaction. It is sent to Kafka when the database has committed. Once Submit has returned, you may

@@ -79,7 +79,8 @@ func (s *shop) requireRecipesWork() {
 }
 
 func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
-	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", journal.ConnectInBackground()) // one name for all pods
+	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", // one name for all pods
+		journal.ConnectInBackground(), journal.NumberFromClock())
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,8 @@ func doRecipe(ctx context.Context, j *journal.Journal) (err error) {
 type CreateOrderParams = shopdb.CreateOrderParams
 
 func sqlcRecipe(ctx context.Context, cl *client.Client, pool *pgxpool.Pool, queries *shopdb.Queries) error {
-	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders", journal.ConnectInBackground())
+	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders",
+		journal.ConnectInBackground(), journal.NumberFromClock())
 	if err != nil {
 		return err
 	}

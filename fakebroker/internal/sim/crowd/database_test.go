@@ -64,6 +64,11 @@ func (t *tables) execute(statement string, args row) []row {
 	case is("SELECT number, (SELECT max(n) "), is("SELECT j.n, o.member"): // the rows of other processes
 		return nil
 
+	case is("SELECT COALESCE(max(("): // this database never goes back
+		return []row{{t.number, t.number}}
+	case is("UPDATE ottla_journal_number SET n = $1"):
+		t.number = args[0].(int64)
+		return changed
 	case is("UPDATE ottla_journal_number "):
 		t.number++
 		return []row{{t.number}}

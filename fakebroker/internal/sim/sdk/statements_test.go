@@ -80,6 +80,12 @@ var statements = []statement{
 	{"SELECT count(*) = 1 FROM ottla_journal_member ", func(t *tables, _ string, a row) []row {
 		return []row{{t.is(a[1], a[2])}}
 	}},
+	{"SELECT COALESCE(max((", func(t *tables, _ string, _ row) []row { // this database never goes back
+		return []row{{t.number, t.number}}
+	}},
+	{"UPDATE ottla_journal_number SET n = $1", func(t *tables, _ string, a row) []row {
+		return change(true, func() { t.number = a[0].(int64) })
+	}},
 	{"UPDATE ottla_journal_number ", func(t *tables, _ string, a row) []row {
 		if len(a) > 0 && !t.is(a[1], a[2]) {
 			return nil
