@@ -49,8 +49,8 @@ func takeOrders(ctx context.Context, w job) error {
 	if strings.HasPrefix(w.Way, "pgx") {
 		tables = pgxjournal.Postgres(pool)
 	}
-	if strings.HasSuffix(w.Way, "Commit") { // so that processes with and without it meet
-		opts = append(opts, journal.ConnectInBackground())
+	if strings.HasSuffix(w.Way, "Commit") { // so that processes with and without them meet
+		opts = append(opts, journal.ConnectInBackground(), journal.NumberFromClock())
 	}
 	j, err := journal.Open(ctx, cl, tables, w.Name, opts...)
 	if err != nil {

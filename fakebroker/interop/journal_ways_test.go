@@ -107,7 +107,8 @@ func TestJournalSurvivesInEachWay(t *testing.T) {
 	}
 }
 
-// One of the two processes is of the last release, as in a rolling upgrade. The test needs the git history.
+// One of the two processes is of the last release, as in a rolling upgrade. In a rollback, that release replaces each
+// process that is killed. The test needs the git history.
 func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -123,13 +124,21 @@ func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
-	present := allJournalWays()
-	workersSurvive(t, kafkaAddr, func(i int, w job) *exec.Cmd {
-		if i == 0 {
-			return exec.Command(filepath.Join(tree, "worker"), w.Addr, w.State, w.Name, nextVersion)
-		}
-		return present(w)
-	})
+	for name, isOld := range map[string]func(process, starts int) bool{
+		"upgrade":  func(process, _ int) bool { return process == 0 },
+		"rollback": func(_, starts int) bool { return starts > 2 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			present, starts := allJournalWays(), 0
+			workersSurvive(t, kafkaAddr, func(i int, w job) *exec.Cmd {
+				if starts++; isOld(i, starts) {
+					t.Logf("process %d starts with the last release", i)
+					return exec.Command(filepath.Join(tree, "worker"), w.Addr, w.State, w.Name, nextVersion)
+				}
+				return present(w)
+			})
+		})
+	}
 }
 
 func allJournalWays() func(job) *exec.Cmd { return inTurn("pgx Commit", "Do", "pgx Do", "Commit") }

@@ -41,19 +41,21 @@ func TestPostgres(t *testing.T) {
 	dsn := startPostgres(t)
 	owner := openDatabase(t, "pgx", dsn)
 	for name, test := range map[string]func(*shop){
-		"both or neither":      (*shop).requireBothOrNeither,
-		"one journal for all":  (*shop).requireAllWaysShareAJournal,
-		"another database":     (*shop).requireAnotherDatabaseIsRefused,
-		"lost lease":           (*shop).requireLostLeaseIsNotAnotherDatabase,
-		"wrong calls":          (*shop).requireWrongCallsAreExplained,
-		"round trips":          (*shop).requireSameRoundTrips,
-		"pipe of pgx":          (*shop).requirePgxPipeHandlesOnce,
-		"cut off":              (*shop).requireCutOffProcessFailsNoCall,
-		"recipes":              (*shop).requireRecipesWork,
-		"backlog of own keys":  func(s *shop) { s.requireBacklogDrains(2, `i`) },
-		"backlog of customers": func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 10000`) },
-		"backlog of few keys":  func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 100`) },
-		"backlog of a hot key": func(s *shop) { s.requireBacklogDrains(1, `i % 2 * i`) },
+		"both or neither":        (*shop).requireBothOrNeither,
+		"one journal for all":    (*shop).requireAllWaysShareAJournal,
+		"another database":       (*shop).requireAnotherDatabaseIsRefused,
+		"lost lease":             (*shop).requireLostLeaseIsNotAnotherDatabase,
+		"wrong calls":            (*shop).requireWrongCallsAreExplained,
+		"round trips":            (*shop).requireSameRoundTrips,
+		"pipe of pgx":            (*shop).requirePgxPipeHandlesOnce,
+		"cut off":                (*shop).requireCutOffProcessFailsNoCall,
+		"inbox, lost connection": (*shop).requirePipeOutlivesItsConnection,
+		"sequence goes back":     (*shop).requireSequenceCatchesUp,
+		"recipes":                (*shop).requireRecipesWork,
+		"backlog of own keys":    func(s *shop) { s.requireBacklogDrains(2, `i`) },
+		"backlog of customers":   func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 10000`) },
+		"backlog of few keys":    func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 100`) },
+		"backlog of a hot key":   func(s *shop) { s.requireBacklogDrains(1, `i % 2 * i`) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := owner.Exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables)

@@ -1,0 +1,106 @@
+//go:build unix
+
+package journals
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+)
+
+const podEnv = "OTTLA_JOURNAL_POD"
+
+func TestMain(m *testing.M) {
+	if text, ok := os.LookupEnv(podEnv); ok {
+		var p pod
+		if err := json.Unmarshal([]byte(text), &p); err != nil {
+			log.Fatal(err)
+		}
+		log.Fatal(p.serve())
+	}
+	m.Run()
+}
+
+// pod is a child process that takes 33 orders a second. It prints the id of each accepted one, which has its start.
+type pod struct {
+	Number      int
+	Kafka, DSN  string
+	Pgx, Recipe bool
+}
+
+const placeOrder = `WITH account AS (` + nextVersion + `)
+	INSERT INTO placed (id, key, version) SELECT $2, $1, version FROM account`
+
+// serve ends when its standard input does.
+func (p pod) serve() error {
+	cl, errClient := client.New(client.Seeds(p.Kafka), client.Logger(slog.Default()))
+	db, errDB := sql.Open("pgx", p.DSN)
+	pool, errPool := pgxpool.New(context.Background(), p.DSN+" pool_max_conns=10")
+	if err := errors.Join(errClient, errDB, errPool); err != nil {
+		return err
+	}
+	db.SetMaxOpenConns(10)
+	db.SetMaxIdleConns(10)
+	tables, opts := journal.Postgres(db), []journal.Option{journal.ConnectInBackground()}
+	if p.Pgx {
+		tables = pgxjournal.Postgres(pool)
+	}
+	if p.Recipe {
+		opts = append(opts, journal.NumberFromClock())
+	}
+	j, err := journal.Open(context.Background(), cl, tables, "orders", opts...)
+	if err != nil {
+		return err
+	}
+	go func() {
+		handlers := make(chan struct{}, 10) // without a bound, a busy machine would never catch up
+		random := rand.New(rand.NewPCG(1, uint64(p.Number)))
+		for now := range time.Tick(30 * time.Millisecond) {
+			key, id := fmt.Sprint(random.IntN(200)), fmt.Sprintf("%d-pod%d", now.UnixNano(), p.Number)
+			handlers <- struct{}{}
+			go func() {
+				p.order(j, key, id)
+				<-handlers
+			}()
+		}
+	}()
+	_, err = io.Copy(io.Discard, os.Stdin)
+	return err
+}
+
+func (p pod) order(j *journal.Journal, key, id string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	r := producer.Record{Topic: "orders", Key: []byte(key), Value: []byte(id)}
+	var err error
+	if p.Pgx {
+		err = pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
+			_, err := tx.Exec(ctx, placeOrder, key, id)
+			return errors.Join(err, tx.Submit(r))
+		}, journal.NoWait())
+	} else {
+		err = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+			_, err := tx.ExecContext(ctx, placeOrder, key, id)
+			return errors.Join(err, tx.Submit(r))
+		}, journal.NoWait())
+	}
+	if err == nil {
+		fmt.Println(id)
+	}
+}

@@ -1,0 +1,254 @@
+//go:build unix
+
+package journals
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// orderAgain repeats an order that the journal refuses.
+func (s *shop) orderAgain(j *journal.Journal, w way) {
+	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		err := s.order(j, w, "orders", "a")
+		if !errors.Is(err, journal.ErrLeaseLost) || time.Since(began) > time.Minute {
+			require.NoError(s.t, err)
+			return
+		}
+	}
+}
+
+func (s *shop) requireSequenceCatchesUp() {
+	const last = `SELECT last_value FROM ottla_journal_number`
+	s.exec(`CREATE ROLE shop LOGIN; GRANT USAGE ON SCHEMA public TO shop; SELECT setval('ottla_journal_number', 10000);` + rights)
+	app, w := s.with("user=shop default_query_exec_mode=simple_protocol"), way{pgx: true}
+	j := app.open(w)
+	reset := func() {
+		s.read("orders", s.count(`SELECT COALESCE(sum(version), 0) FROM accounts`))
+		s.exec(`ALTER SEQUENCE ottla_journal_number RESTART`)
+	}
+	reset()
+	app.orderAgain(j, w)
+	require.Less(s.t, s.count(last), 20000, "with USAGE, the missing numbers are drawn")
+
+	s.exec(rightToSet)
+	require.NoError(s.t, app.open(w).Close())
+	require.Less(s.t, s.count(last), 20000, "a start moves nothing")
+	reset()
+	app.orderAgain(j, w)
+	require.Greater(s.t, float64(s.count(last)), 1e15)
+
+	s.exec(`REVOKE UPDATE ON SEQUENCE ottla_journal_number FROM shop`)
+	reset()
+	require.Eventually(s.t, func() bool {
+		err := app.order(j, w, "orders", "a")
+		return assert.ErrorIs(s.t, err, journal.ErrLeaseLost) && strings.Contains(err.Error(), "GRANT UPDATE")
+	}, time.Minute, 10*time.Millisecond)
+	s.exec(rightToSet)
+	app.orderAgain(j, w)
+	s.requireAccounts(3)
+}
+
+// inbox makes an invoice of each order. Its handler first runs the statement that before returns.
+func (s *shop) inbox(j *journal.Journal, w way, before func() string) error {
+	c := s.consumer()
+	defer c.Close()
+	statements := func(r consumer.Record) string {
+		return fmt.Sprintf(`%s; INSERT INTO invoices (id) VALUES ('%s')`, before(), r.Value)
+	}
+	ctx, cancel := context.WithCancel(s.t.Context()) // without a deadline, as in a service
+	defer time.AfterFunc(time.Minute, cancel).Stop()
+	if w.pgx {
+		return pgxjournal.Pipe(ctx, j, c, func(ctx context.Context, tx pgxjournal.Tx, r consumer.Record) error {
+			_, err := tx.Exec(ctx, statements(r))
+			return err
+		})
+	}
+	return j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
+		_, err := tx.ExecContext(ctx, statements(r))
+		return err
+	})
+}
+
+func (s *shop) requirePipeOutlivesItsConnection() {
+	for i, w := range []way{{}, {pgx: true}} {
+		j := s.open(w)
+		require.NoError(s.t, s.order(j, w, "orders", "a"))
+		s.requireAccounts(i + 1)
+		calls := 0
+		err := s.inbox(j, w, func() string {
+			if calls++; calls == 1 {
+				return `SELECT pg_terminate_backend(pg_backend_pid())`
+			}
+			return `SELECT 1 / 0`
+		})
+		require.ErrorAs(s.t, err, new(*txn.HandlerError))
+		require.ErrorContains(s.t, err, "division by zero")
+		require.Equal(s.t, 2, calls, "only the lost connection is repeated")
+		require.NoError(s.t, s.inbox(j, w, func() string { return `SELECT 1` }))
+		require.Equal(s.t, i+1, s.count(`SELECT count(*) FROM invoices`))
+	}
+}
+
+// The first deadline of a statement is a second here.
+func TestDeadlines(t *testing.T) {
+	onlyWithFullEffort(t)
+	for name, test := range map[string]func(*shop, way, *endpoint){
+		"slow statements":  (*shop).requireSlowStatementsFinish,
+		"long transaction": (*shop).requireLocksAreAwaited,
+		"silent inbox":     (*shop).requireInboxOutlivesSilence,
+		"silent commit":    (*shop).requireSilentCommitIsResolved,
+	} {
+		for _, w := range []way{{}, {pgx: true}} {
+			t.Run(fmt.Sprint(name, "/pgx=", w.pgx), func(t *testing.T) {
+				t.Parallel()
+				s, address := &shop{t: t}, newEndpoint(t, emptyServer(t))
+				s.connect(address.dsn("ottla"))
+				s.exec(journal.PostgresSchema + shopTables +
+					`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NULL; END'`)
+				s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+				test(s, w, address)
+			})
+		}
+	}
+}
+
+const slowCommits = `CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON accounts INITIALLY DEFERRED
+	FOR EACH ROW EXECUTE FUNCTION slow();`
+
+var shortLease = journal.Lease(2 * time.Second)
+
+func (s *shop) requireSlowStatementsFinish(w way, _ *endpoint) {
+	s.exec(slowCommits + `CREATE TRIGGER slow AFTER INSERT OR DELETE ON ottla_journal FOR EACH ROW EXECUTE FUNCTION slow()`)
+	j := s.open(w, shortLease)
+	require.NoError(s.t, s.order(j, w, "orders", "a"))
+	s.requireAccounts(1)
+	calls := 0
+	require.NoError(s.t, s.inbox(j, w, func() string {
+		calls++
+		return `SELECT pg_sleep(4)`
+	}))
+	require.Equal(s.t, 1, calls)
+}
+
+func (s *shop) requireLocksAreAwaited(w way, _ *endpoint) {
+	j := s.open(w, shortLease)
+	migration, err := s.db.Begin()
+	require.NoError(s.t, err)
+	_, err = migration.Exec(`LOCK ottla_journal`)
+	require.NoError(s.t, err)
+	time.AfterFunc(8*time.Second, func() { _ = migration.Rollback() })
+	var calls sync.WaitGroup
+	calls.Go(func() { assert.NoError(s.t, s.order(j, w, "orders", "a")) })
+	s.with("").open(w, shortLease)
+	calls.Wait()
+	s.requireAccounts(1)
+}
+
+func (s *shop) requireInboxOutlivesSilence(w way, address *endpoint) {
+	j := s.open(w, shortLease)
+	require.NoError(s.t, s.order(j, w, "orders", "a"))
+	s.requireAccounts(1)
+	require.NoError(s.t, s.inbox(j, w, sync.OnceValue(func() string {
+		address.silence()
+		address.lead(address.to)
+		return `SELECT 1`
+	})))
+	require.Equal(s.t, 1, s.with("").count(`SELECT count(*) FROM invoices`))
+}
+
+func (s *shop) requireSilentCommitIsResolved(w way, address *endpoint) {
+	s.exec(slowCommits)
+	j := s.open(w, shortLease)
+	result := make(chan error, 1)
+	go func() { result <- s.order(j, w, "orders", "a") }()
+	require.Eventually(s.t, func() bool {
+		return s.count(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'`) == 1
+	}, time.Minute, 10*time.Millisecond)
+	address.silence()
+	address.lead(address.to)
+	require.NoError(s.t, <-result)
+	s.with("").requireAccounts(1)
+}
+
+// A rollback gives SQLite's row number to the next call, while the first one may still look for its row. OTTLA_EFFORT
+// sets the number of orders.
+func TestSQLiteSendsOnlyWhatItCommits(t *testing.T) {
+	orders := int64(wiretest.Amount(t, 400))
+	s := &shop{t: t, db: openDatabase(t, "sqlite", "file:"+filepath.Join(t.TempDir(), "db")+"?_txlock=immediate"+
+		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=foreign_keys(1)&_pragma=synchronous(off)")}
+	s.db.SetMaxOpenConns(1) // so that a waiting call comes before the lookup
+	s.exec(journal.SQLiteSchema +
+		`CREATE TABLE orders (id INTEGER PRIMARY KEY, parent INTEGER REFERENCES orders DEFERRABLE INITIALLY DEFERRED);
+		CREATE INDEX parents ON orders (parent)`)
+	s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 1))
+	j, err := journal.Open(t.Context(), s.cl, journal.SQLite(s.db), "orders")
+	require.NoError(t, err)
+
+	results := make([]error, orders+1)
+	var next atomic.Int64
+	var calls sync.WaitGroup
+	for range 4 {
+		calls.Go(func() {
+			for id := next.Add(1); id <= orders; id = next.Add(1) {
+				results[id] = riskyOrder(t.Context(), j, id)
+			}
+		})
+	}
+	calls.Wait()
+	require.NoError(t, j.Close())
+
+	var ids string
+	require.NoError(t, s.db.QueryRow(`SELECT group_concat(id, ' ') FROM orders`).Scan(&ids))
+	stored := map[string]bool{}
+	for id := range strings.FieldsSeq(ids) {
+		stored[id] = true
+	}
+	for i, err := range results[1:] {
+		if !errors.Is(err, journal.ErrOutcomeUnknown) {
+			require.Equal(t, err == nil, stored[fmt.Sprint(i+1)], "order %d: %v", i+1, err)
+		}
+		require.NotErrorIs(t, err, journal.ErrLeaseLost)
+	}
+	t.Logf("%d of %d orders are committed", len(stored), orders)
+	for _, r := range s.read("orders", len(stored)) {
+		require.True(t, stored[string(r.Value)], "order %s", r.Value)
+		delete(stored, string(r.Value))
+	}
+	require.Less(t, s.count(`SELECT n FROM ottla_journal_number`), 2*int(orders), "a rollback is no failover")
+}
+
+// riskyOrder fails each fifth COMMIT, and gives each third call a deadline of under 3 ms.
+func riskyOrder(ctx context.Context, j *journal.Journal, id int64) error {
+	parent, limit := id, time.Minute
+	if id%5 == 0 {
+		parent = -1
+	}
+	if id%3 == 0 {
+		limit = time.Duration(id*37%3000) * time.Microsecond
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+		_, err := tx.ExecContext(ctx, `INSERT INTO orders VALUES ($1, $2)`, id, parent)
+		return errors.Join(err, tx.Submit(producer.Record{Topic: "orders", Value: fmt.Append(nil, id)}))
+	}, journal.NoWait())
+}

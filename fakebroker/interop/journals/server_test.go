@@ -1,0 +1,134 @@
+//go:build unix
+
+package journals
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// server is a PostgreSQL that listens on a socket in its own directory.
+type server struct {
+	t    *testing.T
+	dir  string
+	stop func() // as in a crash
+}
+
+func startPostgres(t *testing.T) (dsn string) { return emptyServer(t).dsn() }
+
+func emptyServer(t *testing.T) *server {
+	s := newServer(t)
+	s.run("initdb", "-D", "data", "-U", "ottla", "-A", "trust", "--no-sync")
+	s.start()
+	return s
+}
+
+func newServer(t *testing.T) *server {
+	dir, err := os.MkdirTemp("", "ottla-postgres-") // the user postgres cannot see a directory of the test
+	require.NoError(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	if os.Getuid() == 0 {
+		require.NoError(t, exec.Command("chown", "postgres", dir).Run())
+	}
+	return &server{t: t, dir: dir}
+}
+
+func (s *server) dsn() string { return "user=ottla dbname=postgres host='" + s.dir + "'" }
+
+func (s *server) start() {
+	s.run("pg_ctl", "-D", "data", "start", "-l", "log", "-o", "-F -h '' -k '"+s.dir+"'")
+	s.stop = sync.OnceFunc(func() { s.run("pg_ctl", "-D", "data", "stop", "-m", "immediate") })
+	s.t.Cleanup(s.stop)
+}
+
+func (s *server) exec(statement string) { s.run("psql", "-d", s.dsn(), "-c", statement) }
+
+// run runs a program of PostgreSQL.
+func (s *server) run(args ...string) {
+	found, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	require.NoError(s.t, err)
+	require.NotEmpty(s.t, found, "no PostgreSQL; .ci/install installs it")
+	args[0] = filepath.Join(slices.Max(found), args[0])
+	if os.Getuid() == 0 { // PostgreSQL does not run as root
+		args = append([]string{"runuser", "-u", "postgres", "--"}, args...)
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = s.dir
+	out, err := cmd.CombinedOutput()
+	require.NoError(s.t, err, "%s", out)
+}
+
+// endpoint is the address of a hosted database, which leads to one server at a time.
+type endpoint struct {
+	t    *testing.T
+	port int
+
+	mu     sync.Mutex
+	to     *server
+	route  context.Context // its connections go silent when it ends
+	cancel context.CancelFunc
+}
+
+func newEndpoint(t *testing.T, to *server) *endpoint {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { l.Close() })
+	e := &endpoint{t: t, port: l.Addr().(*net.TCPAddr).Port}
+	e.lead(to)
+	go func() {
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
+			go e.serve(conn)
+		}
+	}()
+	return e
+}
+
+func (e *endpoint) dsn(user string) string {
+	return fmt.Sprintf("user=%s dbname=postgres host=127.0.0.1 port=%d sslmode=disable connect_timeout=5", user, e.port)
+}
+
+func (e *endpoint) lead(to *server) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.to = to
+	e.route, e.cancel = context.WithCancel(context.Background())
+}
+
+// silence lets all connections wait forever, also those that are made before the next lead.
+func (e *endpoint) silence() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.cancel()
+}
+
+func (e *endpoint) serve(conn net.Conn) {
+	defer conn.Close()
+	e.mu.Lock()
+	to, route := e.to, e.route
+	e.mu.Unlock()
+	if db, err := new(net.Dialer).DialContext(route, "unix", filepath.Join(to.dir, ".s.PGSQL.5432")); err == nil {
+		defer context.AfterFunc(route, func() { db.Close() })()
+		go func() {
+			_, _ = io.Copy(db, conn)
+			db.Close()
+		}()
+		_, _ = io.Copy(conn, db)
+	}
+	if route.Err() != nil {
+		<-e.t.Context().Done()
+	}
+}
