@@ -1,15 +1,12 @@
 package client
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // An address may be given to a broker of another cluster. Records must not go there, and none must come from there. So
@@ -75,32 +72,10 @@ func (c *conn) checkCluster(sent int16) error {
 		return nil
 	}
 
-	req := message.NewMetadataRequest()
-	req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
-	corr := c.nextCorr
-	c.nextCorr++
-	frame := wire.AppendRequestHeader(make([]byte, 4, 64), wire.KeyMetadata, version, corr, &cl.cfg.ClientID)
-	frame, err := req.AppendTo(frame, version)
-	if err != nil {
-		return err
-	}
-	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
-
-	frame, err = c.exchange(frame)
-	if err != nil {
-		return err
-	}
-	if got := int32(binary.BigEndian.Uint32(frame)); got != corr {
-		return protocolError(&machine.CorrelationError{Want: corr, Got: got, Key: wire.KeyMetadata})
-	}
-	var resp message.MetadataResponse
-	body, err := stripHeader(frame, wire.KeyMetadata, version)
-	if err == nil {
-		err = resp.ReadFrom(wire.NewReader(body), version)
-	}
+	resp, err := c.requestBrokers(version)
 	switch {
 	case err != nil:
-		return protocolError(err)
+		return err
 	case resp.ClusterId != nil && *resp.ClusterId != ours:
 		return &wrongClusterError{c.addr, *resp.ClusterId, ours}
 	}

@@ -4,13 +4,11 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // Diagnosis is what Diagnose found out about a broker, in the order of its steps. If a step fails, the fields of the later ones are
@@ -106,7 +104,11 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 	d.Lifetime = h.SessionLifetime()
 	d.Login = lap()
 	defer interruptAfter(ctx, nc)()
-	resp, err := conn.requestBrokers()
+	metadataVersion, err := conn.versions.Pick(wire.KeyMetadata, 1, 0)
+	if err != nil {
+		return h, firstRequest, err
+	}
+	resp, err := conn.requestBrokers(metadataVersion)
 	if err != nil {
 		return h, firstRequest, err
 	}
@@ -114,38 +116,6 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 	top := new(Topology).merge(last, resp, func(string) bool { return false })
 	d.ClusterID, d.Brokers = top.ClusterID, top.Nodes()
 	return h, "", nil
-}
-
-// requestBrokers requests metadata without topics. The caller must be the only user of the connection.
-func (c *conn) requestBrokers() (*message.MetadataResponse, error) {
-	version, err := c.versions.Pick(wire.KeyMetadata, 1, 0)
-	if err != nil {
-		return nil, err
-	}
-	frame := wire.AppendRequestHeader(make([]byte, 4), wire.KeyMetadata, version, c.nextCorr, &c.l.c.cfg.ClientID)
-	req := message.NewMetadataRequest()
-	req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
-	frame, err = req.AppendTo(frame, version)
-	if err != nil {
-		return nil, err
-	}
-	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
-	response, err := c.exchange(frame)
-	if err != nil {
-		return nil, err
-	}
-	if corr := int32(binary.BigEndian.Uint32(response)); corr != c.nextCorr {
-		return nil, fmt.Errorf("%w: a response to request %d, the request was %d", ErrProtocol, corr, c.nextCorr)
-	}
-	body, err := stripHeader(response, wire.KeyMetadata, version)
-	if err != nil {
-		return nil, protocolError(err)
-	}
-	resp := &message.MetadataResponse{}
-	if err := resp.ReadFrom(wire.NewReader(body), version); err != nil {
-		return nil, protocolError(err)
-	}
-	return resp, nil
 }
 
 // releases has the first metadata.version level of each release of Apache Kafka. Brokers report their supported levels
