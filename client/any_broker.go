@@ -4,24 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 )
 
 // recheckLate is how often a request that any broker could serve checks whether its broker is late.
-const recheckLate = lateAfter / 4
-
-// onlyReads reports whether a request may go to two brokers at once. An unused producer id does no harm.
-func onlyReads(key wire.Key) bool {
-	switch key {
-	case wire.KeyMetadata, wire.KeyFindCoordinator, wire.KeyApiVersions, wire.KeyInitProducerId, wire.KeyOffsetFetch:
-		return true
-	}
-	return strings.Contains(key.String(), "Describe") || strings.HasPrefix(key.String(), "List")
-}
+const recheckLate = liveness.LateAfter / 4
 
 // anyBroker waits for the list of brokers, and chooses one.
 func (c *Client) anyBroker(ctx context.Context) (int32, error) {

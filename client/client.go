@@ -259,7 +259,7 @@ func (c *Client) adoptSeeds(top *Topology) {
 				l.mu.Lock()
 				l.broker = id
 				if l.conn != nil {
-					c.dials.worked.Store(true)
+					c.dials.markWorked()
 				}
 				l.mu.Unlock()
 				l.usage.Store(c.usages.of(id, p))

@@ -7,25 +7,17 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 	"github.com/ottla-kafka/ottla/client/sasl"
 )
 
-// A failure to connect may be a wrong setting, which must fail at once, or a change in the cluster, such as a new
-// certificate authority. It is final only until a connection to a broker has worked.
-
-// tlsPatience is how long TLS handshakes may fail, at all brokers, before that is final again. A program that has
-// loaded its certificates at the start needs a restart then. Records have their own timeout.
-const tlsPatience = 2 * time.Minute
-
 // dialHistory is what a client's attempts to connect have shown.
 type dialHistory struct {
-	worked    atomic.Bool  // a connection to a broker; a bootstrap server may have another certificate
 	disturbed atomic.Bool  // a connection has failed, or the other side has closed one
 	took      atomic.Int64 // the time of the last attempt that worked
 
-	mu          sync.Mutex
-	tlsFailures period // since the last connection to a broker
-	triedAll    bool   // in that period
+	mu    sync.Mutex
+	state liveness.Dials
 }
 
 // succeeded records a new connection to a broker or bootstrap server.
@@ -34,44 +26,41 @@ func (h *dialHistory) succeeded(broker int32, took time.Duration) {
 	if broker < 0 {
 		return
 	}
-	h.worked.Store(true)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tlsFailures = period{}
+	h.state.Connected()
 }
 
-// tlsFailed records a failed handshake, and returns for how long none has succeeded. tryAll is true once, at half of
-// tlsPatience. A pause of more than gap begins a new period.
-func (h *dialHistory) tlsFailed(now time.Time, gap time.Duration) (lasted time.Duration, tryAll bool) {
+// markWorked records that a connected bootstrap server has turned out to be a broker.
+func (h *dialHistory) markWorked() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.tlsFailures.extend(now, now, gap) {
-		h.triedAll = false
-	}
-	lasted = now.Sub(h.tlsFailures.since)
-	tryAll = lasted >= tlsPatience/2 && !h.triedAll
-	h.triedAll = h.triedAll || tryAll
-	return lasted, tryAll
+	h.state.Worked = true
+}
+
+// failed is liveness.Dials.Failed under the lock.
+func (h *dialHistory) failed(now time.Time, f liveness.Failure) (final, tryAll bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.Failed(now, f)
 }
 
 // judge marks a failure to connect as temporary, unless it is final.
 func (l *link) judge(e *dialError) {
-	c := l.c
 	_, programGivesUp := errors.AsType[*sasl.FinalError](e)
-	if !c.dials.worked.Load() || programGivesUp || Retriable(e) {
+	if programGivesUp || Retriable(e) { // the error already has the right class
 		return
 	}
 
-	if errors.Is(e, ErrTLS) {
-		lasted, tryAll := c.dials.tlsFailed(time.Now(), max(time.Minute, l.retryGap()))
-		if tryAll {
-			c.tryAllBrokers()
-		}
-		if lasted >= tlsPatience && l.purpose.Base() != core.Produce {
-			return
-		}
+	final, tryAll := l.c.dials.failed(time.Now(), liveness.Failure{
+		TLS: errors.Is(e, ErrTLS), ForRecords: l.purpose.Base() == core.Produce, RetryGap: l.retryGap(),
+	})
+	if tryAll {
+		l.c.tryAllBrokers()
 	}
-	e.err = &temporaryError{e.err}
+	if !final {
+		e.err = &temporaryError{e.err}
+	}
 }
 
 // tryAllBrokers opens and closes a connection to each broker. Old connections outlive a change of certificates, so

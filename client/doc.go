@@ -63,4 +63,22 @@ package client
 // The state machines in package machine make the decisions, and the goroutines here carry them out. No goroutine blocks
 // while it holds a mutex, so all of it runs in testing/synctest.
 //
+// Package internal/liveness decides what a silence or a failure to connect means. "Usual" is the time of the link's last
+// response or handshake, and at most 4 s. A silence leaves out the time for which a broker may hold the request.
+//
+//	sign      threshold                                       action
+//	late      silent for over 1 s + 2 × usual                 lookups also go to another broker; look up the leaders
+//	                                                          each second, or each tenth of a longer silence
+//	moved     late, and each call is overdue or belongs       end the connection, so that the calls are retried
+//	          to another broker; at least one does
+//	overdue   no response at the deadline of the caller       later calls may overtake the call
+//	dead      silent for 100 ms and 4 × usual, a call is      later calls get a new connection; close idle connections
+//	          overdue, and none depends on the order          for lookups and groups
+//	outrun    dead, the new connection has responded, and     end the old connection
+//	          the oldest call is overdue or only reads
+//	bad TLS   all handshakes have failed for 1 min            connect to each broker once
+//	final     an error that is not retriable, before any      fail the calls
+//	          broker has worked; or bad TLS for 2 min,
+//	          except on a link for records
+//
 // The other packages of the SDK reach private code through package seam, which calls it through internal/hooks.

@@ -7,20 +7,18 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 )
 
 // A cluster replaces a silent broker after about nine seconds, long before a request to it times out. So while a link is
 // late, the client asks other brokers who leads now, and ends the link's calls once all of them belong elsewhere. A slow
 // broker that still leads keeps its time.
 
-// askLessAfter is how many pauses a silence lasts at most: the questions get rarer while nothing changes.
-const askLessAfter = 10
-
 // watchFailovers runs from the first connection until the client is closed.
 func (c *Client) watchFailovers() {
-	ticker := time.NewTicker(lateAfter)
+	ticker := time.NewTicker(liveness.LateAfter)
 	defer ticker.Stop()
-	var asked time.Time
+	var lastLookup time.Time
 	for {
 		select {
 		case <-ticker.C:
@@ -34,11 +32,11 @@ func (c *Client) watchFailovers() {
 		for _, l := range c.activeLinks() {
 			if silence := l.lateFor(now); silence > 0 && l.id() >= 0 {
 				late = append(late, l)
-				due = due || now.Sub(asked) >= silence/askLessAfter
+				due = due || liveness.LookupDue(now, lastLookup, silence)
 			}
 		}
 		if due {
-			asked = now
+			lastLookup = now
 			c.followFailover(late)
 		}
 	}
@@ -53,23 +51,19 @@ func (c *Client) followFailover(late []*link) {
 
 	top := c.Topology()
 	for _, l := range late {
-		broker := l.id()
-		_, listed := top.Brokers[broker]
+		broker := liveness.Broker{ID: l.id()}
+		_, broker.Listed = top.Brokers[broker.ID]
 		moved := func(call *core.Call) bool {
-			if id, found := coordinators[coordinatorOf(call)]; found {
-				return id != broker
-			}
-			if call.Moved != nil {
-				return call.Moved()
-			}
-			return !listed
+			id, found := coordinators[coordinatorOf(call)]
+			return broker.HasLost(call, id, found)
 		}
 
 		l.mu.Lock()
 		some := slices.ContainsFunc(l.calls(), moved)
 		l.mu.Unlock()
+		// The lookup has taken time, in which the broker may have responded.
 		if some && l.lateFor(time.Now()) > 0 {
-			l.breakOff(errTakenOver, func(call *core.Call) bool { return isOverdue(call) || moved(call) })
+			l.breakOff(errTakenOver, func(call *core.Call) bool { return liveness.IsOverdue(call) || moved(call) })
 		}
 	}
 }
@@ -105,7 +99,7 @@ func (c *Client) askOtherBroker(late []*link) map[coordKey]int32 {
 		l.mu.Unlock()
 	}
 
-	brief, cancel := context.WithTimeout(c.ctx, lateAfter)
+	brief, cancel := context.WithTimeout(c.ctx, liveness.LateAfter)
 	defer cancel()
 	before := c.Topology().At
 	if needsMetadata {

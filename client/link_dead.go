@@ -8,21 +8,19 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // A connection that stays silent until a caller's deadline may be dead, as behind a NAT, or its broker may be slow. Later
 // calls get a new connection, and the old one stays only for the callers that still wait. If the new one responds first,
-// the old one is closed, unless the broker may be working on a change that somebody waits for.
-
-// deadAfter is the least silence that casts doubt on a connection.
-const deadAfter = 100 * time.Millisecond
+// the old one is closed, unless the broker may be working on a change that a caller waits for.
 
 var errReplaced = errors.New("it was silent, and a new one has replaced it")
 
 // withdraw notes that the caller of a call has stopped waiting. A call that is still queued is never sent. One in flight
-// is overdue at the deadline of ctx. A cancel alone says nothing of how long the broker may take.
+// is overdue at the deadline of ctx.
 func (l *link) withdraw(ctx context.Context, call *core.Call) {
 	l.mu.Lock()
 	queued := len(l.queue)
@@ -30,12 +28,12 @@ func (l *link) withdraw(ctx context.Context, call *core.Call) {
 	unsent := len(l.queue) < queued
 	l.mu.Unlock()
 
-	deadline, limited := ctx.Deadline()
-	switch left := time.Until(deadline); {
+	deadline, _ := ctx.Deadline()
+	switch left, ever := liveness.OverdueIn(time.Now(), deadline, l.timeoutOf(call)); {
 	case unsent:
 		l.refuse(call, context.Cause(ctx), "")
-	case !limited || left >= l.timeoutOf(call):
-	case left <= 0: // before the caller's next call
+	case !ever:
+	case left <= 0: // without a timer, so that the caller's next call already gets the new connection
 		l.markOverdue(call)
 	default:
 		time.AfterFunc(left, func() { l.markOverdue(call) })
@@ -52,20 +50,13 @@ func (l *link) markOverdue(call *core.Call) {
 	l.c.replaceIfDead(l)
 }
 
-func isOverdue(call *core.Call) bool { return call.State.Overdue }
-
 // seemsDead reports whether a connection that used to respond has been silent until a caller's deadline. It is false
 // if any call depends on the order of the connection.
 func (l *link) seemsDead(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	lasted, usual := l.silence(now)
-	if l.conn == nil || l.conn.responses == 0 || lasted < max(deadAfter, 4*usual) {
-		return false
-	}
-	calls := l.calls()
-	ordered := func(call *core.Call) bool { return !call.State.Unordered }
-	return slices.ContainsFunc(calls, isOverdue) && !slices.ContainsFunc(calls, ordered)
+	hasResponded := l.conn != nil && l.conn.responses > 0
+	return l.silence(now).Suspect(hasResponded) && liveness.Replaceable(l.calls())
 }
 
 // replaceIfDead returns the link for the next call: l, or a new one if l's connection seems dead.
@@ -76,7 +67,7 @@ func (c *Client) replaceIfDead(l *link) *link {
 
 	key := linkKey{l.id(), l.purpose}
 	c.linksMu.Lock()
-	first := c.links[key] == l
+	first := c.links[key] == l // several callers may find it dead at once, and only one replaces it
 	if first {
 		c.links[key] = c.newLink(key.broker, key.purpose)
 		c.links[key].replaces = l
@@ -86,7 +77,7 @@ func (c *Client) replaceIfDead(l *link) *link {
 
 	if first {
 		l.retire()
-		l.breakOff(errReplaced, isOverdue)
+		l.breakOff(errReplaced, liveness.IsOverdue)
 		next.ping()
 		c.closeIdleLookups()
 	}
@@ -98,7 +89,7 @@ func (c *Client) replaceIfDead(l *link) *link {
 func (c *Client) closeIdleLookups() {
 	for _, l := range c.allLinks() {
 		up, load := l.connected()
-		idle := up && load == 0 && !l.servedSince(time.Now().Add(-lateAfter))
+		idle := up && load == 0 && !l.servedSince(time.Now().Add(-liveness.LateAfter))
 		forLookups := l.purpose == core.Metadata || l.purpose == core.Group
 		if idle && forLookups {
 			l.retire()
@@ -114,12 +105,12 @@ func (l *link) ping() {
 		State: core.CallState{Unordered: true}})
 }
 
-// outrun is called when the link that has replaced l has its first response. A broker works only on the oldest request of
-// a connection.
+// outrun closes l's connection, if that loses no result. It is called when the link that has replaced l has its first
+// response, which shows that the broker is not slow.
 func (l *link) outrun() {
 	l.mu.Lock()
 	oldest, waits := l.inflight.Oldest()
-	dead := waits && (isOverdue(oldest.Value) || onlyReads(oldest.Key))
+	dead := waits && liveness.MayClose(oldest.Value)
 	l.mu.Unlock()
 	if dead {
 		l.breakOff(errReplaced, func(*core.Call) bool { return true })

@@ -5,64 +5,48 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 )
 
 // A host that goes silent closes no connection, and neither does a NAT that forgets one. A link whose calls have heard
-// nothing for much longer than usual is late. That alone ends no call: it makes the client ask elsewhere.
-const (
-	// lateAfter is how long a quick broker may be silent.
-	lateAfter = time.Second
-	// mostUsual limits what counts as a broker's usual time, so that one slow response does not hide a failover.
-	mostUsual = 4 * time.Second
-	// usualJoin is how long a coordinator holds JoinGroup and SyncGroup in an ordinary rebalance.
-	usualJoin = 5 * time.Second
-)
+// nothing for much longer than usual is late. That alone ends no call: the client only checks with other brokers.
 
 var errTakenOver = fmt.Errorf("%w, and another broker has taken over", ErrTimeout)
 
 // heldFor returns how long a healthy broker may hold a call, such as a Fetch that waits for records.
 func (l *link) heldFor(call *core.Call) time.Duration {
-	if call.Key == wire.KeyJoinGroup || call.Key == wire.KeySyncGroup {
-		return usualJoin
-	}
-	return max(l.timeoutOf(call)-l.c.cfg.RequestTimeout, 0)
+	return liveness.HeldFor(call.Key, l.timeoutOf(call), l.c.cfg.RequestTimeout)
 }
 
-// silence returns for how long the link's calls have waited without a sign of life, and how long that usually takes.
-// The first is zero or less if nothing is due. The caller holds l.mu.
-func (l *link) silence(now time.Time) (lasted, usual time.Duration) {
+// silence returns for how long the link's calls have waited without a sign of life. The caller holds l.mu.
+func (l *link) silence(now time.Time) liveness.Silence {
 	if l.conn == nil {
 		if l.trouble.dialing.IsZero() {
-			return 0, 0
+			return liveness.Silence{}
 		}
-		return now.Sub(l.trouble.dialing), min(time.Duration(l.c.dials.took.Load()), mostUsual)
+		return liveness.Dial{Began: l.trouble.dialing, LastTook: time.Duration(l.c.dials.took.Load())}.Silence(now)
 	}
 
 	oldest, waits := l.inflight.Oldest()
 	if !waits {
-		return 0, 0
+		return liveness.Silence{}
 	}
-	since := oldest.At
-	for _, sign := range []time.Time{l.conn.arrivals.Last(), l.conn.wroteAt, l.muted} {
-		if sign.After(since) {
-			since = sign
-		}
-	}
-	return now.Sub(since) - l.heldFor(oldest.Value), min(max(l.latency, l.conn.roundTrip), mostUsual)
+	return liveness.Conn{
+		SentAt: oldest.At, HeldFor: l.heldFor(oldest.Value),
+		ReadAt: l.conn.arrivals.Last(), WroteAt: l.conn.wroteAt, MutedUntil: l.muted,
+		Latency: l.latency, RoundTrip: l.conn.roundTrip,
+	}.Silence(now)
 }
 
 // lateFor returns the silence of a late link, and otherwise zero.
 func (l *link) lateFor(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if lasted, usual := l.silence(now); lasted > lateAfter+2*usual {
-		return lasted
-	}
-	return 0
+	return l.silence(now).LateFor()
 }
 
-// lateBrokers returns the brokers that have a late link, and have served no lookup meanwhile.
+// lateBrokers returns the brokers that have a late link, and have served no lookup meanwhile. A broker that has
+// served one is alive, and only slow for that link.
 func (c *Client) lateBrokers(now time.Time) (ids []int32) {
 	for _, l := range c.activeLinks() {
 		silence := l.lateFor(now)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -137,7 +138,7 @@ func (c *Client) attempt(ctx context.Context, broker int32, to Target, req messa
 		Timeout: to.timeout, CoordinatorKind: int8(to.coord), CoordinatorKey: to.key}
 	var reply core.Reply
 	var err error
-	if to.kind == toAny && onlyReads(call.Key) {
+	if to.kind == toAny && liveness.OnlyReads(call.Key) {
 		broker, reply, err = c.askAny(ctx, broker, call)
 	} else {
 		reply, err = c.issueAndWait(ctx, broker, to.purpose, &call)

@@ -13,7 +13,8 @@ import (
 
 // pure reports whether a package may only decide, and do no I/O.
 func pure(dir string) bool {
-	others := []string{"consumer/internal/dispatch", "consumer/internal/commits", "consumer/internal/memory", "consumer/internal/ledger"}
+	others := []string{"client/internal/liveness", "consumer/internal/dispatch", "consumer/internal/commits",
+		"consumer/internal/memory", "consumer/internal/ledger", "txn/internal/turns"}
 	return path.Base(dir) == "machine" || slices.Contains(others, dir)
 }
 
