@@ -153,11 +153,12 @@ func (s *Session) carryOut(eff *machine.Effects) {
 func (s *Session) note(t *machine.Transition) {
 	clientseam.Note(s.cl, client.NoteEvent{Role: "txn", Kind: "session-state", Partition: -1,
 		Text: fmt.Sprintf("%s -> %s: %s (transactional id %q, producer id %d, epoch %d)", t.From, t.To, t.Reason, s.cfg.ID, t.ProducerID, t.Epoch)})
+	refusedCommit := t.From == machine.Committing && t.To == machine.Aborting
 	switch tx := s.newest(); {
 	case tx == nil: // New returns the error
 	case t.To == machine.Over:
 		s.cl.Logger().Warn("kafka transactions: the session has ended", "transactional.id", s.cfg.ID, "error", s.overErr("transaction"))
-	case t.To == machine.Doomed && errors.Is(tx.Err(), ErrTimedOut):
+	case (t.To == machine.Doomed || refusedCommit) && errors.Is(tx.Err(), ErrTimedOut):
 		clientseam.Warn(s.cl, 0, "kafka transactions: the broker has aborted a transaction",
 			"transactional.id", s.cfg.ID, "error", tx.Err())
 	}

@@ -142,7 +142,8 @@ func (tx *Tx) refused(op string, err error) error {
 // all of the transaction.
 //
 // After an error Class tells you what to do. Abortable: call Abort. OutcomeUnknown: call Committed, or Commit again. If ctx
-// ends while records are still on their way, the transaction stays open, and you may also call Commit again.
+// ends while records are still on their way, the transaction stays open, and you may also call Commit again. After
+// OutcomeUnknown the session ends the transaction by itself, and the next Begin waits for that.
 func (tx *Tx) Commit(ctx context.Context) error {
 	s := tx.s
 	tx.markEnding()
@@ -164,7 +165,7 @@ func (tx *Tx) Commit(ctx context.Context) error {
 			tx.step(machine.CommitAllowed{})
 		}
 	}
-	err := s.await(ctx, func() bool { return tx.decided() || tx.Err() != nil || s.ended() })
+	err := s.await(ctx, func() bool { return tx.decided() || tx.needsAbort() || s.ended() })
 	if err != nil {
 		tx.recall()
 	}
@@ -383,6 +384,14 @@ func (tx *Tx) knownOutcome() machine.Outcome {
 func (tx *Tx) decided() bool {
 	out := tx.knownOutcome()
 	return out == machine.Committed || out == machine.Aborted
+}
+
+// needsAbort reports whether the transaction has failed, and its caller must abort it. One that was in doubt is
+// aborted by the machine.
+func (tx *Tx) needsAbort() bool {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	return tx.abortErr != nil && tx.outcome == machine.Open
 }
 
 func (tx *Tx) markEnding() {

@@ -24,7 +24,7 @@ type (
 	// CommitAllowed permits EndTxn once all records and offsets are acknowledged.
 	CommitAllowed struct{}
 	// CommitRecalled says that the caller of Commit has stopped waiting. If EndTxn may have been sent, the commit
-	// continues. Otherwise the transaction is open again.
+	// continues, and becomes an abort if the coordinator refuses it. Otherwise the transaction is open again.
 	CommitRecalled struct{}
 	// AbortAsked starts an abort. Unsent records fail with Cause.
 	AbortAsked struct{ Cause error }

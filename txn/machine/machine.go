@@ -58,6 +58,10 @@ type transaction struct {
 	doubt    bool // a commit without a clear response may have been applied
 	abortErr error
 	fence    *fencing
+
+	// left is true if a caller has given up the commit while it was in doubt, by a recall or by an abort. No further
+	// call need come, so the machine ends the transaction by itself: it neither reopens it nor stays in Doomed.
+	left bool
 }
 
 // New returns a machine that waits for Started.
@@ -229,17 +233,22 @@ func (m *Machine) recall() {
 	case m.state != Committing:
 	case m.tx.fence != nil:
 		m.setFatal(m.fenceError(nil))
-	case m.InDoubt():
+	case m.InDoubt() || m.tx.left:
+		m.tx.left = true
 		m.eff.Finished = &Finish{Serial: m.serial, Outcome: InDoubt}
 	default:
 		m.state, m.eff.Unseal = InTransaction, true
 	}
 }
 
-// abort starts to abort the transaction. It does nothing if a commit may have been applied already.
+// abort starts to abort the transaction. If a commit may have been applied already, the abort follows only if the
+// coordinator refuses that commit.
 func (m *Machine) abort(cause error) {
-	mayUndoCommit := m.state == Committing && !m.InDoubt()
-	if m.state != InTransaction && m.state != Doomed && !mayUndoCommit {
+	if m.InDoubt() {
+		m.tx.left = true
+		return
+	}
+	if !m.mayCommit() && m.state != Doomed {
 		return
 	}
 	m.state = Aborting
@@ -254,13 +263,16 @@ func (m *Machine) setAbortable(err error) {
 	if !m.mayCommit() {
 		return // Aborting and Doomed have a reason already
 	}
-	if m.state == Committing && m.tx.doubt {
-		return // an earlier EndTxn may have committed it
+	if m.InDoubt() {
+		return // an EndTxn may have committed it
 	}
 	m.state = Doomed
 	m.tx.abortErr = err
 	m.eff.Doomed, m.eff.Drop = err, err
 	m.dropJobs(err)
+	if m.tx.left {
+		m.abort(err)
+	}
 }
 
 // setFatal ends the session with a fatal error.

@@ -20,7 +20,7 @@ import (
 // TestScripts plays testdata/*.txt. A line is a command, the lines after it that begin with a blank are what the
 // machine made of it. `OTTLA_UPDATE=1 go test ./txn/machine` rewrites those. Coordinators are found at once.
 //
-//	start | check [implicit] | begin | commit | allow | recall | abort | woke
+//	start | check [implicit] | begin | commit | allow | recall | abort | spoil | woke
 //	used TOPIC-P...                partitions have records
 //	failed CODE [doubt]            a batch was not acknowledged
 //	flushed                        the newest flush has come back
@@ -62,7 +62,8 @@ func play(t *testing.T, script string) string {
 
 func (p *player) command(name string, a []string) {
 	simple := map[string]machine.Event{"start": machine.Started{}, "begin": machine.Begun{}, "commit": machine.CommitAsked{}, "allow": machine.CommitAllowed{},
-		"recall": machine.CommitRecalled{}, "abort": machine.AbortAsked{Cause: errAborted}, "woke": machine.Woke{}}
+		"recall": machine.CommitRecalled{}, "abort": machine.AbortAsked{Cause: errAborted}, "woke": machine.Woke{},
+		"spoil": machine.Spoiled{Err: errAborted}}
 	switch e, ok := simple[name]; {
 	case ok:
 		p.step(e)

@@ -17,6 +17,7 @@ import (
 //	InTransaction  -> Doomed          a batch failed, or the coordinator refused partitions or offsets
 //	Committing     -> InTransaction   CommitRecalled, before EndTxn may have been sent
 //	Committing     -> Doomed          as above, or EndTxn refused with TRANSACTION_ABORTABLE
+//	Committing     -> Aborting        the same after the caller has left, or AbortAsked before EndTxn may have been sent
 //	Committing     -> Ready           EndTxn succeeded, or there was nothing to end
 //	Committing     -> Initializing    the same, and another epoch is needed
 //	Doomed         -> Aborting        AbortAsked
@@ -58,7 +59,7 @@ var transitions = [stateCount][]State{
 	Initializing:  {Ready},
 	Ready:         {InTransaction, Initializing},
 	InTransaction: {Committing, Aborting, Doomed},
-	Committing:    {InTransaction, Doomed, Ready, Initializing},
+	Committing:    {InTransaction, Doomed, Aborting, Ready, Initializing},
 	Doomed:        {Aborting},
 	Aborting:      {Ready, Initializing},
 }
