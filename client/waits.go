@@ -36,6 +36,7 @@ type Wait struct {
 	//	slow                     work moves, but too slowly, and nothing has failed
 	//	rebalance                a member waits for the other members, or for its own work to end
 	//	open-transaction         another producer's transaction blocks a partition
+	//	session-ended            a call has failed within the last minute on a txn.Session that has ended and is not closed
 	//	processing               the program has not finished a record: its handler hangs, or it does not read
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry

@@ -60,7 +60,12 @@ func (s *Session) Abandon() {
 func (s *Session) attach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.detach = seam.Attach(s.cl, seam.Session, s.Shutdown)
+	stopWaits := seam.WaitsFrom(s.cl, s.waits)
+	detach := seam.Attach(s.cl, seam.Session, s.Shutdown)
+	s.detach = func() {
+		stopWaits()
+		detach()
+	}
 	seam.MeterOf(s.cl).Describe("transactional_id", s.cfg.ID)
 }
 

@@ -157,7 +157,7 @@ func (s *Session) note(t *machine.Transition) {
 	switch tx := s.newest(); {
 	case tx == nil: // New returns the error
 	case t.To == machine.Over:
-		s.cl.Logger().Warn("kafka transactions: the session has ended", "transactional.id", s.cfg.ID, "error", s.overErr("transaction"))
+		s.cl.Logger().Warn("kafka transactions: the session has ended", "transactional.id", s.cfg.ID, "error", s.whyEnded("transaction"))
 	case (t.To == machine.Doomed || refusedCommit) && errors.Is(tx.Err(), ErrTimedOut):
 		clientseam.Warn(s.cl, 0, "kafka transactions: the broker has aborted a transaction",
 			"transactional.id", s.cfg.ID, "error", tx.Err())

@@ -211,8 +211,11 @@ func (s *Session) wrap(op string, class ErrorClass, err error) error {
 	return out
 }
 
-// overErr returns the error of a session that has ended, or nil.
-func (s *Session) overErr(op string) error {
+// overErr returns the error for a call on a session that has ended, or nil.
+func (s *Session) overErr(op string) error { return s.noteResult(s.whyEnded(op)) }
+
+// whyEnded is overErr for the log and for Health, which are not calls of the program.
+func (s *Session) whyEnded(op string) error {
 	s.mu.Lock()
 	state, err := s.m.State(), s.m.Err()
 	s.mu.Unlock()

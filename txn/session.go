@@ -39,6 +39,8 @@ type Session struct {
 	turn      chan struct{} // capacity 1: held by the call of Do that begins next, so that the others wait in order
 	early     int           // calls of Do that wait for their first turn; protected by mu
 
+	failedCalls failedCalls // since the session has ended; protected by mu
+
 	fences     atomic.Bool // a group coordinator is known to fence by generation; see checkAge
 	firstGroup sync.Once   // starts reachGroup
 	intakes    intakes     // consumers whose offsets the transactions commit

@@ -116,7 +116,7 @@ func (tx *Tx) Flush(ctx context.Context) error {
 	if err := tx.s.p.FlushWait(ctx); err != nil {
 		return tx.refused("Flush", err)
 	}
-	return tx.Err()
+	return tx.s.noteResult(tx.Err())
 }
 
 // notSubmitted returns the error for a record whose ctx had ended before it was submitted.
@@ -144,7 +144,9 @@ func (tx *Tx) refused(op string, err error) error {
 // After an error Class tells you what to do. Abortable: call Abort. OutcomeUnknown: call Committed, or Commit again. If ctx
 // ends while records are still on their way, the transaction stays open, and you may also call Commit again. After
 // OutcomeUnknown the session ends the transaction by itself, and the next Begin waits for that.
-func (tx *Tx) Commit(ctx context.Context) error {
+func (tx *Tx) Commit(ctx context.Context) error { return tx.s.noteResult(tx.commit(ctx)) }
+
+func (tx *Tx) commit(ctx context.Context) error {
 	s := tx.s
 	tx.markEnding()
 	if !tx.awaitOtherCommit(ctx) {
@@ -253,7 +255,7 @@ func (tx *Tx) uncommitted(cause error) error {
 //
 // A commit without a response cannot be aborted. Abort then waits for the response, and fails if the transaction is
 // committed.
-func (tx *Tx) Abort(ctx context.Context) error { return tx.abort(ctx, ErrAborted) }
+func (tx *Tx) Abort(ctx context.Context) error { return tx.s.noteResult(tx.abort(ctx, ErrAborted)) }
 
 func (tx *Tx) abort(ctx context.Context, cause error) error {
 	s := tx.s
