@@ -177,3 +177,40 @@ func TestCallsThatHaveSteppedAsideStillGetTheirTurn(t *testing.T) {
 		calls.Wait()
 	})
 }
+
+// idling returns a function for Do that takes some time, and needs no broker.
+func idling(takes time.Duration) func(context.Context, *txn.Tx) error {
+	return func(context.Context, *txn.Tx) error {
+		time.Sleep(takes)
+		return nil
+	}
+}
+
+// Workers keep the session busy. In the order of arrival, a call takes at most 0.43 s, 0.94 s and 0.9 s of its second.
+func TestNoCallFailsOnASessionThatHasTimeForAll(t *testing.T) {
+	for workers, takes := range map[int]time.Duration{16: 24 * time.Millisecond, 37: 24 * time.Millisecond, 3: 180 * time.Millisecond} {
+		for _, ofWorkers := range []time.Duration{time.Second, time.Hour} {
+			synctest.Test(t, func(t *testing.T) {
+				_, cl := cluster(t, 2)
+				s := open(t, cl, "billing")
+				busy, stop := context.WithCancel(t.Context())
+				var calls sync.WaitGroup
+				defer calls.Wait()
+				defer stop()
+				for range workers {
+					calls.Go(func() {
+						for busy.Err() == nil {
+							assert.NoError(t, s.Do(within(t, ofWorkers), idling(takes)))
+						}
+					})
+				}
+				for i := range 36 {
+					if i == 18 { // a call that has no chance must not make the others fail
+						require.Error(t, s.Do(within(t, time.Millisecond), idling(takes)))
+					}
+					require.NoError(t, s.Do(within(t, time.Second), idling(takes)), "call %d beside %d workers", i, workers)
+				}
+			})
+		}
+	}
+}

@@ -122,6 +122,7 @@ func (s *Session) finished(f *machine.Finish) {
 	} else {
 		s.byteLimit.aborted(size.bytes.Load(), time.Since(size.began), s.cfg.Timeout)
 	}
+	s.turns.Finished(time.Now())
 	s.tx.finished(f.Outcome, err)
 }
 

@@ -13,6 +13,7 @@ import (
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer/seam"
+	"github.com/ottla-kafka/ottla/txn/internal/turns"
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
@@ -35,9 +36,8 @@ type Session struct {
 	changed wait.Signal       // wakes await
 	timer   *time.Timer       // steps machine.Woke
 
-	byteLimit sizeLimit     // of the next transaction; protected by mu
-	turn      chan struct{} // capacity 1: held by the call of Do that begins next, so that the others wait in order
-	early     int           // calls of Do that wait for their first turn; protected by mu
+	byteLimit sizeLimit   // of the next transaction; protected by mu
+	turns     turns.Queue // the calls of Do that wait; protected by mu
 
 	failedCalls failedCalls // since the session has ended; protected by mu
 
@@ -90,7 +90,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error)
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	s := &Session{cl: cl, cfg: cfg, turn: make(chan struct{}, 1), closed: make(chan struct{}), detach: func() {}}
+	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
 	s.work = clientseam.Track(cl, transactionWait(cfg.ID))
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
@@ -178,10 +178,8 @@ func (s *Session) begin(ctx context.Context, ofDo bool) (*Tx, error) {
 		return nil, s.fail("Begin", Abortable, context.Cause(ctx))
 	}
 	for {
-		err := s.await(ctx, func() bool { return !s.busy() })
-		if err != nil {
-			s.intakes.void(err)
-			return nil, s.failed("Begin", Abortable, fmt.Errorf("waiting for the last transaction to end: %w", err))
+		if err := s.awaitIdle(ctx); err != nil {
+			return nil, err
 		}
 		if err := s.overErr("Begin"); err != nil {
 			return nil, err
@@ -203,11 +201,24 @@ func (s *Session) begin(ctx context.Context, ofDo bool) (*Tx, error) {
 		}
 		tx := newTx(s)
 		tx.ofDo = ofDo
+		if ofDo {
+			s.turns.Begun(tx.size.began)
+		}
 		s.tx = tx
 		s.stepLocked(machine.Begun{})
 		s.unlock()
 		return tx, nil
 	}
+}
+
+// awaitIdle waits until no transaction is ending. If ctx ends first, the consumers deliver their records again.
+func (s *Session) awaitIdle(ctx context.Context) error {
+	err := s.await(ctx, func() bool { return !s.busy() })
+	if err != nil {
+		s.intakes.void(err)
+		return s.failed("Begin", Abortable, fmt.Errorf("waiting for the last transaction to end: %w", err))
+	}
+	return nil
 }
 
 // newest returns the newest transaction, or nil before the first.
