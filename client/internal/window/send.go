@@ -28,6 +28,24 @@ const (
 	rest = 5
 )
 
+// The ratios by which two responses are compared. They come from trials, not from a model.
+const (
+	// clearly is the factor from which a size or a time differs from another by more than chance.
+	clearly = 2
+	// manyAtOnce is how many responses must arrive in the time of one request to show that the broker works on many.
+	// Half as many show that it works on two.
+	manyAtOnce = 3
+	// sameRate is the share by which two rates may differ, and still be those of one link.
+	sameRate = 0.1
+	// outdatedGain is timeGain and half as much again. The window alone cannot make a request take so many times as long.
+	outdatedGain = timeGain * 3 / 2
+	// mostlyUsed is three quarters of the usual window, which is two full requests.
+	mostlyUsed = fullRequest * 3 / 2
+)
+
+// withJitter returns the longest time that still counts as equal to d.
+func withJitter(d time.Duration) time.Duration { return d * 5 / 4 }
+
 // Sender has the window for the Produce requests of one connection. Its rule is that of TCP BBR: the window is a small
 // multiple of the bandwidth-delay product, which is the rate of delivery times the least response time. More would only
 // wait in a queue, and the records of other partitions would wait behind it.
@@ -37,6 +55,9 @@ const (
 //
 // The least response time expires, because a broker may slow down. Then the window shrinks for a probe, so that one
 // response shows it without a queue.
+//
+// The rule is frozen: each other one that was tried made some programs worse, because response times cannot always
+// distinguish the kinds of brokers. The scripts in testdata show that. Add no case; producer.ObjectStorage turns it off.
 //
 // The zero value knows nothing. Only one goroutine may use it at a time.
 type Sender struct {
@@ -76,8 +97,8 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 	}
 
 	gain := time.Duration(timeGain)
-	asLong := transfer.Took > s.quickest.Took/2 && transfer.Took < s.quickest.Took*5/4
-	if own.Bytes >= 2*s.quickest.Bytes && asLong { // the size has made no difference
+	asLong := transfer.Took > s.quickest.Took/clearly && transfer.Took < withJitter(s.quickest.Took)
+	if own.Bytes >= clearly*s.quickest.Bytes && asLong { // the size has made no difference
 		gain *= timeGain
 	}
 	if transfer.Took < quick {
@@ -103,20 +124,32 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 // a response follows the last one sooner than a request takes, the broker works on many at once. Its time then counts
 // like the round trip.
 func (s *Sender) neededFor(own, all Sample, roundTrip, gain time.Duration) float64 {
-	busy, unqueued := brokerTime, s.unqueued.Took
-	switch {
-	case own.Bytes < s.unqueued.Bytes/2: // a small request follows soon on any link
-	case own.Took < unqueued/3:
-		busy = max(busy, gain*unqueued)
-	case own.Took < unqueued*2/3:
-		busy = max(busy, 2*unqueued)
+	busy := brokerTime
+	switch s.concurrency(own) {
+	case manyAtOnce:
+		busy = max(busy, gain*s.unqueued.Took)
+	case 2:
+		busy = max(busy, 2*s.unqueued.Took)
 	}
 	return min(all.rate()*(roundTripGain*roundTrip+busy).Seconds(), float64(gain)*float64(all.Bytes))
 }
 
+// concurrency returns on how many requests at once the broker seems to work, by one response: 1, 2 or manyAtOnce.
+// The producer's machine makes a guess of its own in pace.go, for requests that are too small to fill the window.
+func (s *Sender) concurrency(own Sample) int {
+	switch {
+	case own.Bytes < s.unqueued.Bytes/clearly: // a small request follows soon on any link
+	case own.Took < s.unqueued.Took/manyAtOnce:
+		return manyAtOnce
+	case own.Took < s.unqueued.Took*2/manyAtOnce:
+		return 2
+	}
+	return 1
+}
+
 // addQuick notes a response that shows no limit. It proves that the link carries at least its rate.
 func (s *Sender) addQuick(all, transfer Sample, roundTrip time.Duration) {
-	if all.Bytes < least/2 { // the handshake has taken about as long as such a request, on any link
+	if all.Bytes < least/clearly { // the handshake has taken about as long as such a request, on any link
 		transfer.Took = max(all.Took, resolution)
 	}
 	s.proven = max(s.proven, transfer.rate()*(roundTrip+timeGain*quick).Seconds())
@@ -126,13 +159,13 @@ func (s *Sender) addQuick(all, transfer Sample, roundTrip time.Duration) {
 
 // expire starts a probe if the window is in use, and rests on a response time that may be out of date.
 func (s *Sender) expire(own, transfer Sample, roundTrip time.Duration) {
-	slower := s.quickest.Took > 0 && transfer.Took > 2*s.quickest.Took
-	if !slower && roundTrip+transfer.Took <= (roundTrip+s.unqueued.Took)*5/4 {
+	slower := s.quickest.Took > 0 && transfer.Took > clearly*s.quickest.Took
+	if !slower && roundTrip+transfer.Took <= withJitter(roundTrip+s.unqueued.Took) {
 		s.age = min(s.age, 0)
 		return
 	}
 	// A time in proportion to the size is most likely that of the link, unless the broker has slowed down by just as much.
-	if slower && math.Abs(transfer.rate()/s.quickest.rate()-1) < 0.1 {
+	if slower && math.Abs(transfer.rate()/s.quickest.rate()-1) < sameRate {
 		s.age += own.Took / rest
 	} else {
 		s.age += own.Took
@@ -144,8 +177,8 @@ func (s *Sender) expire(own, transfer Sample, roundTrip time.Duration) {
 	}
 	// If the link is the limit, the whole window takes only timeGain times as long as the quickest.
 	response := roundTrip + s.basis(probe)
-	outdated := slower && probe == least && own.Took > response*timeGain*3/2
-	inUse := transfer.Bytes+own.Bytes > min(s.allowed(), fullRequest*3/2) // another such request would not fit
+	outdated := slower && probe == least && own.Took > response*outdatedGain
+	inUse := transfer.Bytes+own.Bytes > min(s.allowed(), mostlyUsed) // another such request would not fit
 	if inUse && (outdated || s.age > lifetimeOf(response)) {
 		s.probe, s.doubted = probe, transfer
 	}
@@ -154,8 +187,8 @@ func (s *Sender) expire(own, transfer Sample, roundTrip time.Duration) {
 // showsRecovery reports whether the slowdown that started the last probe is over: such a request now takes under half
 // as long. On a link with low bandwidth its time is far from the least, so it must not size the window. Another probe does.
 func (s *Sender) showsRecovery(transfer Sample) bool {
-	asLarge := transfer.Bytes > max(2*least, s.doubted.Bytes/2)
-	quicker := transfer.Took < s.doubted.Took/2
+	asLarge := transfer.Bytes > max(clearly*least, s.doubted.Bytes/clearly)
+	quicker := transfer.Took < s.doubted.Took/clearly
 	lowBandwidth := transfer.Took >= quick && s.allowed() < fullRequest
 	return asLarge && quicker && lowBandwidth
 }
@@ -173,7 +206,7 @@ func lifetimeOf(response time.Duration) time.Duration { return max(lifetime, tim
 // endProbe compares a probe with the time that was assumed, and with that of the whole window before it.
 func (s *Sender) endProbe(probe Sample, roundTrip time.Duration) {
 	s.age = 0
-	if probe.Took <= s.basis(s.probe)*5/4 {
+	if probe.Took <= withJitter(s.basis(s.probe)) {
 		s.age = -rest * lifetimeOf(roundTrip+probe.Took)
 	}
 
