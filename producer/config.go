@@ -98,6 +98,7 @@ type Config struct {
 	idempotenceExplicit    bool
 	batchSizeSet           bool     // by the option or the property, perhaps to the default
 	maxInFlightSet         bool     // likewise
+	concurrentBrokers      bool     // set by ObjectStorage
 	levels                 [5]int   // by the codec's number; from Properties, which has a key for each
 	problems               []error  // errors of options, for Validate to report
 	warnings               []string // about properties that are ignored

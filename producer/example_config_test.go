@@ -47,6 +47,16 @@ func ExampleDurable() {
 	// 5ms 16 KiB none 10m0s
 }
 
+// An option after ObjectStorage can change its sizes.
+func ExampleObjectStorage() {
+	cfg := producer.DefaultConfig()
+	for _, opt := range []producer.Option{producer.ObjectStorage(), producer.BufferMemory(64 << 20)} {
+		opt(&cfg)
+	}
+	fmt.Println("requests of", cfg.MaxRequestSize>>20, "MiB, and a buffer of", cfg.BufferMemory>>20, "MiB")
+	// Output: requests of 16 MiB, and a buffer of 64 MiB
+}
+
 // Lint returns warnings about probable mistakes.
 func ExampleConfig_Lint() {
 	cfg := producer.DefaultConfig()

@@ -212,6 +212,9 @@ func (l *loop) applyWindow(r *request) {
 	if w == (seam.Window{}) {
 		return
 	}
+	if l.p.cfg.concurrentBrokers {
+		return // there is no window, and even a near broker responds so late that it needs the largest batches
+	}
 	r.m.Window = w.Size(2 * l.p.requestSize) // one for the broker to work on, and one on its way
 	if l.response.msg.ThrottleTimeMs > 0 {   // the response was quick, but the next request has to wait
 		r.m.Window = min(r.m.Window, l.p.requestSize)

@@ -91,6 +91,20 @@ func HighThroughput() Option {
 	}
 }
 
+// ObjectStorage is for brokers that take long for a write and work on many requests at once, such as those of WarpStream
+// and AutoMQ. The producer then sends full batches from the start, and does not measure the link first. The option also
+// sets MaxRequestSize to 16 MiB and BufferMemory to 128 MiB. A smaller MemoryBudget of the client still applies.
+//
+// Do not use it with Apache Kafka, which works on one request of a connection at a time. If such a broker becomes slow,
+// or a backlog fills the link, new records wait much longer than with the defaults.
+func ObjectStorage() Option {
+	return func(c *Config) {
+		c.concurrentBrokers = true
+		c.MaxRequestSize = 16 << 20
+		c.BufferMemory = 128 << 20
+	}
+}
+
 // Durable is for records that must survive long outages. All in-sync replicas must have a record, and the producer tries for ten
 // minutes to send it. The topic's min.insync.replicas sets how many replicas must be in sync.
 func Durable() Option {

@@ -134,6 +134,9 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	if cfg.Acks == AcksNone {
 		window = 0 // no response shows what has arrived
 	}
+	if cfg.concurrentBrokers {
+		window = 0 // it would take several slow responses to grow
+	}
 	if cfg.grows(txnID != nil) {
 		p.sizes = sizing.Growing(cfg.BatchSize, p.requestSize, memory)
 		if p.requestSize <= DefaultConfig().MaxRequestSize {
@@ -168,7 +171,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		RetryBackoff: cfg.RetryBackoff, RetryBackoffMax: cfg.RetryBackoffMax, Retries: cfg.Retries,
 		MaxInFlight: cfg.MaxInFlight, MaxFullInFlight: maxFull, MaxRequestSize: p.requestSize,
 		Idempotent: cfg.Idempotence, Compressed: cfg.Compression != None, NoAcks: cfg.Acks == AcksNone,
-		Transactional: txnID != nil, Seed: seed, Window: window, Partial: true,
+		Transactional: txnID != nil, Seed: seed, Window: window, Concurrent: cfg.concurrentBrokers, Partial: true,
 	}))
 	p.callbacks = &callbackQueue{p: p, limit: maxPendingCallbacks, wake: make(chan struct{}, 1), gone: make(chan struct{})}
 	p.goroutines.Go(p.loop.main) // until Close

@@ -89,3 +89,27 @@ func TestRefusedRecordsOfATransactionAreRetriedInSmallRequests(t *testing.T) {
 		require.Less(t, metrics.SendRetries, int64(5000), "20 retries of all records have 12,000")
 	})
 }
+
+func TestASessionOnObjectStorageNeedsFewResponseTimes(t *testing.T) {
+	const takes = 400 * time.Millisecond
+	inBubbles(t, func(t *testing.T, level int16) {
+		k, cl := cluster(t, level, fakebroker.Topic("out", 12))
+		s := open(t, cl, "writer", txn.Producer(producer.ObjectStorage()))
+		value := make([]byte, 1000)
+		require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
+			write := func(n int32) error {
+				for i := range n {
+					require.NoError(t, tx.Submit(ctx, producer.Record{Topic: "out", Value: value}.To(i%12), nil))
+				}
+				return tx.Flush(ctx)
+			}
+			require.NoError(t, write(12)) // adds the partitions
+			k.Net().Delay(takes/2, fakebroker.Clients)
+			began := time.Now()
+			err := write(20_000)
+			require.Less(t, time.Since(began), 3*takes)
+			return err
+		}))
+		require.EqualValues(t, 20_012, cl.Metrics().SentRecords)
+	})
+}

@@ -44,6 +44,7 @@
 //
 // Each broker has a window of bytes in flight, which the driver measures. A grown batch above it is split before it is
 // sent, unless it is in doubt. A request that is not full waits for a slow broker that works on one at a time; see pace.go.
+// Config.Concurrent replaces that guess, for brokers that are known to work on many.
 //
 // # Broker restarts
 //

@@ -24,6 +24,9 @@ type Config struct {
 	// Window is how many bytes may be in flight to a broker, until a Request sets another limit. Zero means no limit.
 	// One batch may exceed it, unless that is Grown and can be cut; see Batch.Head.
 	Window int
+	// Concurrent says that the brokers work on many requests of a connection at once. Requests that are not full are
+	// then always spread over a response time. Use it with a Window of zero.
+	Concurrent bool
 	// MaxFullInFlight, if it is above MaxInFlight, replaces that while the requests in flight are half full on average.
 	// Idempotence only limits the batches of each partition.
 	MaxFullInFlight int

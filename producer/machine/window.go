@@ -72,6 +72,9 @@ func (b *broker) wantsRequest(now time.Time) bool {
 	if !b.hasRoom() {
 		return false
 	}
+	if m.cfg.Concurrent {
+		return b.wantsConcurrentRequest(now)
+	}
 
 	at := b.pace.smallRequestAt(now, b.inFlight, m.cfg.MaxInFlight)
 	// With more in flight, others may go on submitting during the flush, and need the requests that are left.
@@ -82,6 +85,19 @@ func (b *broker) wantsRequest(now time.Time) bool {
 	}
 	b.wakeAt = earlier(b.wakeAt, at)
 	return m.fillsRequest(now, b) || b.leavesLinkIdle(now)
+}
+
+// wantsConcurrentRequest is wantsRequest for a broker that is known to work on many requests at once. Small requests are
+// spread out. Otherwise all that are allowed would leave together, and the next records would wait for their responses.
+func (b *broker) wantsConcurrentRequest(now time.Time) bool {
+	m := b.machine
+	at := b.pace.spreadAt(m.cfg.MaxInFlight)
+	callerWaits := m.flushes > 0 || m.memoryWaiters > 0 // so the request would not grow by waiting
+	if b.inFlight == 0 || callerWaits || !now.Before(at) {
+		return true
+	}
+	b.wakeAt = earlier(b.wakeAt, at)
+	return m.fillsRequest(now, b)
 }
 
 // leavesLinkIdle reports whether a backlog needs a second request on its way while the broker works on the first. A

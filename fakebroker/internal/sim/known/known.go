@@ -31,6 +31,10 @@ type Failure struct {
 	// The bound is the value of Measure that the last release reaches, with room for luck.
 	Measure string
 	AtMost  float64
+
+	// Of Releases. Remedy has the choices that follow the manual's advice, if it has any. WithRemedy is the bound then.
+	Remedy     string
+	WithRemedy float64
 }
 
 // Of returns the failures that are listed for a simulator.

@@ -84,6 +84,7 @@ var failures = []Failure{{
 	Simulator: Releases, Area: "producer", Seed: 4198,
 	Program: "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
 	Measure: "failed records", AtMost: 36, // v0.4.0 has 33, and 31 to 35 in reruns
+	Remedy: "ObjectStorage=true", WithRemedy: 23,
 }, {
 	// Seeds 67 and 636 show it as a delay. A cure must keep the mended seed 54.
 	Cause: "while a broker that works on many requests at once slows down, it looks as if they queued up",
@@ -92,6 +93,7 @@ var failures = []Failure{{
 	Simulator: Releases, Area: "producer", Seed: 80,
 	Program: "program=Send,slow=1.4s,slow.later=true,slow.rise=13s,deadline=1.7s",
 	Measure: "failed records", AtMost: 7, // v0.4.0 has 5, and 3 to 6 in reruns
+	Remedy: "ObjectStorage=true", WithRemedy: 2,
 }, {
 	// One request takes most of the window, so the next waits for its response. That costs up to a quarter of the link.
 	// A cure must not let other partitions wait longer behind a backlog, nor halve the requests to a broker that slows
@@ -102,6 +104,7 @@ var failures = []Failure{{
 	Simulator: Releases, Area: "producer", Seed: 323,
 	Program: "length=56s,records=200,kilobytes=15000,kilobytesPerSecond=260,slow=570ms",
 	Measure: "seconds of the longest delay", AtMost: 23.5, // v0.4.0 has 22.3, and 21.1 to 22.6 in reruns
+	Remedy: "ObjectStorage=true", WithRemedy: 8,
 }, {
 	// A slow clock and a slow producer leave the same log, so only one of them can be right. The order of the partition
 	// is what a live run gives. A cure must keep the mended seed 1348, which has a skew in place of this delay.

@@ -16,11 +16,6 @@ import (
 // upload is how long a broker on object storage takes for a Produce request. It works on many at once.
 const upload = 400 * time.Millisecond
 
-// hostedOptions are those of hosted.md.
-var hostedOptions = []producer.Option{
-	producer.BatchSize(1_000_000), producer.MaxRequestSize(16 << 20), producer.BufferMemory(128 << 20),
-}
-
 // onObjectStorage returns the work with such a broker. franz-go gets as large a buffer as Ottla has with opts.
 func onObjectStorage(do work, opts ...producer.Option) work {
 	cfg := producer.DefaultConfig()

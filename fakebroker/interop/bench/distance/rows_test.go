@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 var (
@@ -35,8 +37,8 @@ var rows = []row{
 	{"submit-1", "`Submit` 50 MB to one partition", 3, 1, bulk, nil, ourSubmit, theirSubmit},
 	{"object-storage", "`Submit` 100 MB to a broker on object storage", 1, 12, 2 * bulk, nil,
 		onObjectStorage(ourSubmit), onObjectStorage(theirSubmit)},
-	{"object-storage-options", "the same, with the options for it", 1, 12, 2 * bulk, nil,
-		onObjectStorage(ourSubmit, hostedOptions...), onObjectStorage(theirSubmit, hostedOptions...)},
+	{"object-storage-options", "the same, with `ObjectStorage`", 1, 12, 2 * bulk, nil,
+		onObjectStorage(ourSubmit, producer.ObjectStorage()), onObjectStorage(theirSubmit, producer.ObjectStorage())},
 	{"send", "`Send` from 100 goroutines", 3, 12, 5000, nil, ourSend, theirSend},
 	{"first-read", "first record read in a group", 3, 12, 1, fillEachPartition, ourLoop, theirLoop},
 	{"records-12", "`Records` 50 MB from 12 partitions", 3, 12, bulk, ourSubmit, ourLoop, theirLoop},

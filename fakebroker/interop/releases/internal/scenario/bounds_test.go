@@ -26,6 +26,15 @@ func TestKnownFailuresGetNoWorse(t *testing.T) {
 	}
 }
 
+func TestRemediesCureKnownFailures(t *testing.T) {
+	for _, f := range known.Of(known.Releases) {
+		if f.Remedy != "" {
+			b := bound{Area: f.Area, Seed: f.Seed, Only: f.Program + "," + f.Remedy, Measure: f.Measure, AtMost: f.WithRemedy}
+			t.Run(f.Cause, b.check)
+		}
+	}
+}
+
 func (b bound) check(t *testing.T) {
 	binary, err := os.Executable()
 	if err != nil {
@@ -46,6 +55,7 @@ func (b bound) check(t *testing.T) {
 	}
 
 	value, measured := o.Values[b.Measure]
+	t.Logf("%s: %g", b.Measure, value.Is)
 	if !measured {
 		t.Errorf("the run has no measure %q; its last error: %s", b.Measure, o.Error)
 	} else if value.Is > b.AtMost {

@@ -77,10 +77,19 @@ func (p *pod) clientOptions() []client.Option {
 	return o.list
 }
 
+// objectStorage is nil on the sides of a comparison, because no release has it yet.
+var objectStorage producer.Option
+
 func (p *pod) producerOptions() []producer.Option {
 	o := optionsOf[producer.Option](p.version, "producer")
 	o.flag("producer.HighThroughput", 0.12, producer.HighThroughput())
 	o.flag("producer.LowLatency", 0.08, producer.LowLatency())
+	if draw.Chance(o.choice("ObjectStorage"), 0) { // only if it is given, as a remedy
+		if objectStorage == nil {
+			outcome.Lacks("ObjectStorage")
+		}
+		o.add("ObjectStorage", "", objectStorage)
+	}
 	o.span("Linger", 0.15, producer.Linger, time.Millisecond, 500*time.Millisecond)
 	o.count("BatchSize", 0.12, producer.BatchSize, 4<<10, 900<<10)
 	o.count("BufferMemory", 0.12, func(n int) producer.Option { return producer.BufferMemory(int64(n)) }, 1<<20, 128<<20)
