@@ -35,6 +35,10 @@ type PartitionLag struct {
 	Lag         int64        // -1 without a committed offset, or with an error
 	Member      *GroupMember // the member that owns the partition; nil if none does
 	Err         error
+
+	// SetAside says that Metadata is a valid list of consumer.SetAside. Lag then leaves out the records after Committed
+	// that are finished.
+	SetAside bool
 }
 
 // String returns the partition with the committed offset, the end and the lag, or the error.
@@ -104,6 +108,7 @@ func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag 
 		}
 	}
 	a.fillEnds(ctx, rows)
+	a.subtractFinished(ctx, rows)
 	return rows
 }
 

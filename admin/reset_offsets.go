@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -30,6 +31,8 @@ type ResetRow struct {
 	Start, End int64 // the first offset of the partition and that of the next record; -1 with an error
 	Clamped    bool  // the partition does not have the wanted offset, so Offset is the nearest one
 	Err        error
+
+	list committedList
 }
 
 // String returns the partition with the committed and the new offset, or the error.
@@ -42,7 +45,7 @@ func (r ResetRow) Lag() int64 {
 	if r.Offset < 0 {
 		return -1
 	}
-	return r.End - r.Offset
+	return r.End - r.Offset - finishedIn(r.keptList())
 }
 
 // String returns the plan as a table.
@@ -51,12 +54,12 @@ func (p ResetPlan) String() string {
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "GROUP\tTOPIC\tPARTITION\tCOMMITTED\tNEW-OFFSET\tLAG\tNOTE")
 	for _, r := range p.Rows {
-		note := ""
+		note := r.Note()
 		switch {
 		case r.Err != nil:
 			note = r.Err.Error()
 		case r.Clamped:
-			note = fmt.Sprintf("the partition has %d to %d", r.Start, r.End)
+			note = strings.TrimSuffix(fmt.Sprintf("the partition has %d to %d; %s", r.Start, r.End, note), "; ")
 		}
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", p.Group, r.Topic, r.Partition,
 			numberOrDash(r.Committed), numberOrDash(r.Offset), numberOrDash(r.Lag()), note)
@@ -108,6 +111,7 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 			Message: "it has no committed offsets: name the partitions to reset"}
 	}
 	a.findOffsets(ctx, &plan)
+	a.findLists(ctx, plan.Rows, committed)
 	errs := []error{active}
 	for _, r := range plan.Rows {
 		errs = append(errs, r.Err)
@@ -166,12 +170,16 @@ func (r *ResetRow) chooseOffset(to Where, listed int64) {
 
 // Execute commits the offsets of the plan. If a row has an error, it commits nothing; drop such rows first to go on without
 // them.
+//
+// An offset that stays or moves forward keeps its list of consumer.SetAside, so finished records are not processed again.
+// See ResetRow.Note. To drop such a list, use AlterGroupOffsets.
 func (p ResetPlan) Execute(ctx context.Context, a *Admin) ([]AlteredOffset, error) {
 	offsets := make(map[TopicPartition]NewOffset, len(p.Rows))
 	var errs []error
 	for _, r := range p.Rows {
 		errs = append(errs, r.Err)
-		offsets[r.TopicPartition] = NewOffset{Offset: r.Offset}
+		list, _ := r.keptList().Text(aside.MaxText) // Note tells if it is shortened
+		offsets[r.TopicPartition] = NewOffset{Offset: r.Offset, Metadata: list}
 	}
 	if err := joinErrors(errs); err != nil {
 		return nil, fmt.Errorf("reset offsets of group %s: nothing was changed: %w", p.Group, err)
@@ -204,5 +212,6 @@ func (a *Admin) ResetGroupOffsets(ctx context.Context, group string, to Where, p
 	for i := range plan.Rows {
 		plan.Rows[i].Err = failed[plan.Rows[i].TopicPartition]
 	}
+	a.logWarnings(plan)
 	return plan, err
 }
