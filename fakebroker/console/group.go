@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 )
 
 // groupData is a group with its lag history and its rebalances.
@@ -16,6 +17,8 @@ type groupData struct {
 	History    []watch.Point `json:"history"`
 	Rebalances []watch.Event `json:"rebalances"`
 	Plan       *plan         `json:"plan,omitempty"`
+
+	Waiting []facts.WaitingRecord `json:"waiting,omitempty"`
 }
 
 func (v *view) group() (any, error) {
@@ -25,6 +28,7 @@ func (v *view) group() (any, error) {
 		return nil, err
 	}
 	d := groupData{Group: g, History: append([]watch.Point{}, g.History...), Rebalances: v.Rebalances(g)}
+	d.Waiting = g.WaitingRecords()
 	if v.Query.Get("to") != "" {
 		d.Plan, err = v.plan(g)
 	}
@@ -41,6 +45,14 @@ func (d groupData) Topics() (names []string) {
 
 func (v *view) PositionTable(g *watch.Group) part[watch.Position] { return paged(v, g.Positions) }
 func (v *view) MemberTable(g *watch.Group) part[watch.Member]     { return first(g.Members, tableRows) }
+
+// WaitingTable returns the oldest records that consumer.SetAside has listed.
+func (v *view) WaitingTable(g *watch.Group) part[facts.WaitingRecord] {
+	all := g.WaitingRecords()
+	table := first(facts.OldestWaiting(all), tableRows)
+	table.Total = len(all)
+	return table
+}
 
 // Rebalances returns the last events of a group, newest first. A coordinator in this process knows their causes. For
 // other clusters, the events come from comparing the member lists of two polls.

@@ -1,7 +1,11 @@
 package console
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"html"
+	"regexp"
 	"testing"
 	"time"
 
@@ -60,6 +64,44 @@ func TestAResetIsAPlanFirst(t *testing.T) {
 		s.post(303, "/groups/billing", "move", "orders 0 6 4")
 		require.Contains(s, s.post(409, "/groups/billing", "move", "orders 0 6 0"), "has moved from 6 to 4")
 		s.shows("/groups/billing", "orders 0 4 10 6")
+	})
+}
+
+func TestAWaitingRecordIsShownAndSkipped(t *testing.T) {
+	bubble(t, func(s *site) {
+		all := orders(40)
+		for i := range all {
+			all[i] = all[i].To(0)
+			all[i].Key = fmt.Append(nil, i%10)
+		}
+		s.write(all...)
+		run := func() (finished int) {
+			c, err := consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+			require.NoError(s, err)
+			defer c.Close()
+			ctx, cancel := context.WithCancel(s.Context())
+			time.AfterFunc(20*time.Second, cancel)
+			done := make(chan bool, len(all))
+			require.ErrorIs(s, c.Run(ctx, func(_ context.Context, r consumer.Record) error {
+				if r.Offset == 5 {
+					return errors.New("bad")
+				}
+				done <- true
+				return nil
+			}, consumer.SetAside(1<<20), consumer.Buffer(10), consumer.Attempts(1000)), context.Canceled)
+			return len(done)
+		}
+		require.Equal(s, 36, run())
+		s.shows("/groups/billing", "orders 0 5 40 4 ", "Waiting records", "the handler fails; later records of its key wait too")
+		require.Positive(s, api[groupData](s, "/groups/billing").Waiting[0].Attempts)
+		s.shows("/groups/billing?to=start", "moving back drops the list", "read 36 records again")
+
+		skip := regexp.MustCompile(`href="([^"]+)">Skip…`).FindStringSubmatch(s.get("/groups/billing"))
+		s.shows(html.UnescapeString(skip[1]), "orders 0 5 6 3", "skips what waits at offset 5;", "and skip 1.")
+		s.post(303, "/groups/billing", "move", "orders 0 5 6")
+		require.Equal(s, 3, run())
+		time.Sleep(5 * time.Second)
+		require.NotContains(s, s.get("/groups/billing"), "Waiting records")
 	})
 }
 

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
@@ -19,7 +21,7 @@ type plan struct {
 	Rows []move `json:"rows"`
 	loss.Reset
 	Blocked string   `json:"blocked,omitempty"` // why it cannot be executed now
-	Notes   []string `json:"notes,omitempty"`   // about a stream application
+	Notes   []string `json:"notes,omitempty"`   // about a stream application, or consumer.SetAside
 }
 
 type move struct {
@@ -50,6 +52,16 @@ func destination(to, at string) (admin.Where, error) {
 	return admin.Where{}, badRequest("to=%s: use start, end, offset, time or shift", to)
 }
 
+// SkipLink leads to the plan that skips a record.
+func (v *view) SkipLink(r facts.WaitingRecord) string {
+	query := url.Values{"to": {"offset"}, "at": {fmt.Sprint(r.SkipTo)}, "topic": {r.Topic}, "partition": {fmt.Sprint(r.Partition)}}
+	page := link("groups", v.Name)
+	if strings.Contains(page, "?") { // some names do not fit into a path
+		return page + "&" + query.Encode()
+	}
+	return page + "?" + query.Encode()
+}
+
 func (v *view) plan(g *watch.Group) (*plan, error) {
 	to, err := destination(v.Query.Get("to"), v.Query.Get("at"))
 	if err != nil {
@@ -77,7 +89,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	}
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
 	notes := loss.OfStreamReset(v.ctx(), v.c.admin, planned.Group)(&planned) // first, because it may remove rows
-	p := &plan{Reset: loss.OfReset(planned), Notes: notes}
+	p := &plan{Reset: loss.OfReset(planned), Notes: append(notes, loss.OfSetAside(planned)...)}
 	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
 		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
 	} else if err != nil {

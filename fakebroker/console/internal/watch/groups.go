@@ -104,6 +104,7 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 			p.exact = p.exact && entry.Committed == p.Committed
 			p.Committed = entry.Committed
 			p.End = entry.End
+			p.aside = facts.AsideListOf(entry)
 			p.flow = p.flow.at(now, entry.Committed)
 			p.Records = entry.Lag
 			p.Member = cmp.Or(entry.Member, &admin.GroupMember{}).ID
@@ -116,6 +117,14 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 		p.measure(cluster.Topic(p.Topic).Partition(p.Partition), g.Type == string(admin.ShareGroup), now)
 	}
 	return &g
+}
+
+// WaitingRecords returns the unfinished records that consumer.SetAside has listed.
+func (g *Group) WaitingRecords() (all []facts.WaitingRecord) {
+	for _, p := range g.Positions {
+		all = append(all, p.aside.Records()...)
+	}
+	return all
 }
 
 func members(d admin.Group) []Member {
@@ -148,7 +157,7 @@ func (p *Position) measure(in *Partition, share bool, now time.Time) {
 	}
 	p.Seconds = -1
 	if p.Committed >= 0 && p.End >= 0 && !share { // a share group finishes records in any order, so brokers count its lag
-		p.Records, p.Lost = facts.Backlog(max(0, p.End-p.Committed), p.Committed, p.Start)
+		p.Records, p.Lost = p.aside.Backlog(p.Committed, p.Start, p.End)
 	}
 	offline := in != nil && in.Leader < 0 // its end is the last one that was seen
 	p.AtLeast = offline || (p.Records < 0 && p.End != p.Start)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
@@ -158,6 +159,8 @@ type Position struct {
 	exact     bool      // false if written is still the time of an earlier record
 	read      int64     // the value of End when the record was last read
 	noRecords bool      // up to read, the log had only transaction markers or gaps
+
+	aside facts.AsideList
 }
 
 func (p *Position) place() client.TopicPartition {

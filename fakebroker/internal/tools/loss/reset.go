@@ -17,14 +17,25 @@ type Reset struct {
 func OfReset(plan admin.ResetPlan) (sum Reset) {
 	for _, r := range plan.Rows {
 		if r.Committed >= 0 && r.Err == nil {
-			next := max(r.Committed, r.Start) // deleted records are lost with or without the reset
-			sum.Again += max(0, next-r.Offset)
-			sum.Skipped += max(0, r.Offset-next)
+			now := r
+			now.Offset = max(r.Committed, r.Start) // deleted records are lost with or without the reset
+			sum.Again += max(0, r.Lag()-now.Lag())
+			sum.Skipped += max(0, now.Lag()-r.Lag())
 		} else {
 			sum.uncommitted++
 		}
 	}
 	return sum
+}
+
+// OfSetAside returns a note for each partition whose committed offset has a list of consumer.SetAside.
+func OfSetAside(plan admin.ResetPlan) (notes []string) {
+	for _, r := range plan.Rows {
+		if note := r.Note(); note != "" {
+			notes = append(notes, r.TopicPartition.String()+": "+note)
+		}
+	}
+	return notes
 }
 
 // Text returns a phrase such as "would read 3 records again and skip 0".

@@ -89,7 +89,11 @@ func (g *groupLag) measure(starts map[admin.TopicPartition]int64) {
 	for i := range g.partitions {
 		p := &g.partitions[i]
 		p.start = starts[p.TopicPartition]
-		p.Lag, p.lost = facts.Backlog(p.Lag, p.Committed, p.start)
+		if p.SetAside {
+			p.Lag, p.lost = facts.AsideListOf(p.PartitionLag).Backlog(p.Committed, p.start, p.End)
+		} else {
+			p.Lag, p.lost = facts.Backlog(p.Lag, p.Committed, p.start)
+		}
 		if empty := p.Err == nil && p.End == p.start; !empty { // nothing waits in an empty one, also without a commit
 			g.total.Add(p.Lag)
 		}

@@ -51,7 +51,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		if len(plan.Rows) > 0 {
 			notes := streamNotes(&plan) // first, because it may remove rows
 			warnOfReset(ctx, s, plan)
-			for _, note := range notes {
+			for _, note := range append(notes, loss.OfSetAside(plan)...) {
 				s.Notef("%s", note)
 			}
 		}

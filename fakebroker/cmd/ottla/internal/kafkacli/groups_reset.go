@@ -27,7 +27,8 @@ func (c *kafkaGroups) reset(ctx context.Context, all []admin.Group, topics []str
 			each = append(each, &plans[i])
 		}
 		notes, _ := cli.SideBySide(each, func(plan *admin.ResetPlan) ([]string, error) {
-			return loss.OfStreamReset(ctx, c.Admin, plan.Group)(plan), nil
+			ofStream := loss.OfStreamReset(ctx, c.Admin, plan.Group)(plan)
+			return append(ofStream, loss.OfSetAside(*plan)...), nil
 		})
 		for _, note := range slices.Concat(notes...) {
 			c.Session.Notef("%s", note)

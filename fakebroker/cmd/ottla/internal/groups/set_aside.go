@@ -1,0 +1,56 @@
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+)
+
+// waitingRecords returns the unfinished records that consumer.SetAside has listed.
+func (g groupLag) waitingRecords() (all []facts.WaitingRecord) {
+	for _, p := range g.partitions {
+		all = append(all, facts.AsideListOf(p.PartitionLag).Records()...)
+	}
+	return all
+}
+
+func (g groupLag) hasWaitingRecords() bool { return len(g.waitingRecords()) > 0 }
+
+// printWaitingRecords prints a second table, and how to skip one of its records.
+func printWaitingRecords(io cli.Streams, groups []groupLag) error {
+	t := cli.NewTable("group", "topic", "partition", "waiting_offset", "failed_attempts", "why")
+	total := 0
+	for _, g := range groups {
+		all := g.waitingRecords()
+		total += len(all)
+		for _, r := range facts.OldestWaiting(all) {
+			t.Add(g.ID, r.Topic, r.Partition, r.Offset, r.Attempts, r.Why())
+		}
+	}
+	io.Println()
+	err := io.PrintTable(t)
+
+	if total > len(t.Rows) {
+		io.Notef("these are the oldest records of each partition: -o json shows all %d", total)
+	}
+	for _, g := range groups {
+		noteHowToSkip(io, g)
+	}
+	return err
+}
+
+// noteHowToSkip takes the record that has failed most often as its example.
+func noteHowToSkip(io cli.Streams, g groupLag) {
+	firsts := slices.DeleteFunc(g.waitingRecords(), func(r facts.WaitingRecord) bool { return r.SkipTo == 0 })
+	if len(firsts) == 0 {
+		return
+	}
+	r := slices.MaxFunc(firsts, func(a, b facts.WaitingRecord) int { return cmp.Compare(a.Attempts, b.Attempts) })
+	io.Notef("to see a record: ottla consume %s -o %d:%d -n 1", cli.ShellWord(r.Topic), r.Partition, r.Offset)
+	io.Notef("to skip the first waiting record of a partition, stop the group's consumers and run: "+
+		"ottla groups reset-offsets %s --topic %s --to-offset %d",
+		cli.ShellWord(g.ID), cli.ShellWord(fmt.Sprint(r.Topic, ":", r.Partition)), r.SkipTo)
+}
