@@ -22,6 +22,8 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"explained.log,explained.metric,explained.end", "loop+,job+,pipe+", "hot_key+",
 		"a record that queues behind slow ones is lag, and no wait"},
 	{"contained", "sink+", "poison_record+,hung_call+", "a batch waits as a whole"},
+	{"healed", "set_aside+", "database_slow+",
+		"a key waits for a call of 30 s that began in the trouble, and then for the program's backoff of a minute"},
 	{"contained", "typed+", "poison_record+", "without a DLQ, Run ends at a record that keeps failing"},
 	{"probed.ready", "pipe+", "too_few_replicas+,full_disk+",
 		"a pipe that cannot end its transaction within MaxPollInterval leaves its group, and then cannot read"},

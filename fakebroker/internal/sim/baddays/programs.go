@@ -67,6 +67,8 @@ var recipes = []program{
 		main:    func(p *process, ctx context.Context) error { return p.run(ctx, p.client, p.handle) }},
 	{name: "in_memory", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
 		main: reading((*process).runInMemory)},
+	{name: "set_aside", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
+		main: reading((*process).runSettingAside)},
 	{name: "mux", member: inGroup, topics: []string{"orders", "refunds", "payouts"}, dead: "billing-dead", calls: true,
 		retries: []string{"billing-retry-1m", "billing-retry-1h"}, value: jsonOrder, main: (*process).runThreeTopics},
 	{name: "retries", member: inGroup, topics: twoTopics, dead: "billing-dead", calls: true,

@@ -88,6 +88,12 @@ func (proc *process) runWithRetryTopics(ctx context.Context, c *consumer.Consume
 	return err
 }
 
+// From client/docs/set-aside.md.
+func (proc *process) runSettingAside(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
+	return c.Run(ctx, handle, consumer.Buffer(20), consumer.SetAside(64<<20), consumer.Attempts(1000), consumer.RetryBackoffMax(time.Minute),
+		consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+}
+
 // From client/docs/production.md.
 func (proc *process) runGracefully(ctx context.Context, stop func(), cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
 	closed := make(chan error, 1)

@@ -33,6 +33,8 @@ var blocks = []struct{ page, from, head, tail string }{
 		"runInMemory(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error", ""},
 	{"retries.md", "err := c.Run(ctx, handle,",
 		"runWithRetryTopics(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error", "return err"},
+	{"set-aside.md", "return c.Run(ctx, handle, consumer.SetAside(",
+		"runSettingAside(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error", ""},
 	{"production.md", "closed := make(chan error, 1)",
 		"runGracefully(ctx context.Context, stop func(), cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error", ""},
 	{"batches.md", "return c.RunBatches(",
@@ -50,10 +52,13 @@ var blocks = []struct{ page, from, head, tail string }{
 	{"streams-joins.md", `orders := stream.From[string, Order](app, "orders").Table(`, "join(app *stream.App)", ""},
 }
 
-// edits let the table choose the records of a block, and see its consumer. Nothing else is changed.
+// edits let the table choose the records of a block, see its consumer, and fill its buffer. Nothing else is changed.
 var edits = map[string]string{
 	`producer\.Record\{Topic: "(orders|clicks)",.*\)\}`: "r",
 	`consumer\.New\(`: "proc.newConsumer(",
+
+	// A day has too few records to fill the default buffer, so none would be set aside.
+	`consumer\.SetAside\(`: "consumer.Buffer(20), consumer.SetAside(",
 }
 
 // declarations are copied from the examples as they are.

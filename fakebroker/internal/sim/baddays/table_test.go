@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -35,7 +36,7 @@ var someCells = append([]string{
 	"run_classic/no_coordinator_at_start", "retries/bad_deploy", "sink/database_slow", "loop_classic/no_leader",
 	"pool/hung_call", "pool_share/poison_record", "table/lost_right", "stream/good_day",
 	"run/new_ca", "submit/restored_cluster",
-	"in_memory/database_down", "mux/poison_record",
+	"in_memory/database_down", "mux/poison_record", "set_aside/hot_key",
 }, quickCells...)
 
 func TestSample(t *testing.T) {
@@ -50,6 +51,29 @@ func TestSample(t *testing.T) {
 			assert.True(t, samples.Swap(0) > 0 || c.program.every > 0, "only a job may end before each sample")
 		},
 	}.Run(t)
+}
+
+// The questions of the cell see to it that the other keys go on, and that no probe fails.
+func TestAKeyThatIsSetAsideIsOnlyAWarning(t *testing.T) {
+	causes, mostAside := map[string]bool{}, int64(0)
+	Table{
+		Only: func(program, day string) bool { return program == "set_aside" && day == "poison_record_and_deploy" },
+		Watch: func(c *Cell, _ int, cl *client.Client) {
+			m := cl.Metrics()
+			c.locked(func() {
+				for _, w := range m.Waits {
+					if time.Since(w.Since) > 30*time.Second { // as in the alerts
+						causes[w.Cause] = true
+					}
+				}
+				for _, l := range m.Lag {
+					mostAside = max(mostAside, l.SetAside)
+				}
+			})
+		},
+	}.Run(t)
+	assert.Equal(t, map[string]bool{"key": true}, causes)
+	assert.Positive(t, mostAside)
 }
 
 func TestNamesAreSpelledRight(t *testing.T) {
