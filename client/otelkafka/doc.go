@@ -48,6 +48,8 @@
 //	kafka.client.dead_letters         records that were written to a dead-letter topic
 //	kafka.client.assigned.partitions  partitions that are being read
 //	kafka.client.lag.age              seconds of lag, without partitions that are paused or wait for a retry's delay
+//	kafka.client.set_aside.records    unfinished records that consumer.SetAside keeps in memory, while there are any
+//	kafka.client.set_aside.age        seconds of the oldest of them, which lag.age leaves out
 //	kafka.client.wait.age             seconds of the oldest client.Wait, also by kafka.wait.role and kafka.wait.cause
 //
 // Each has about 500 series at most. The rest counts in the topic "(other)".

@@ -44,6 +44,8 @@ func Metrics(cl *client.Client, opts ...Option) (metric.Registration, error) {
 		assigned: gauge("assigned.partitions", "{partition}", "Partitions that are being read."),
 		lag:      gauge("lag.age", "s", "Lag, without partitions that are paused or wait for a retry's delay."),
 		wait:     gauge("wait.age", "s", `Age of the oldest work that does not move. The cause "chosen" is no fault.`),
+		aside:    gauge("set_aside.records", "{record}", "Unfinished records that SetAside keeps in memory, while there are any."),
+		asideAge: gauge("set_aside.age", "s", "Age of the oldest record that is set aside. The lag leaves those out."),
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -56,7 +58,7 @@ type clientMetrics struct {
 	cl                                            *client.Client
 	sent, size, failed                            metric.Float64Observable
 	fetched, calls, busy, retries, dead, assigned metric.Float64Observable
-	lag, wait                                     metric.Float64Observable
+	lag, wait, aside, asideAge                    metric.Float64Observable
 }
 
 func (m *clientMetrics) observe(_ context.Context, o metric.Observer) error {
@@ -71,7 +73,24 @@ func (m *clientMetrics) observe(_ context.Context, o metric.Observer) error {
 		role, cause := attribute.String("kafka.wait.role", s.role), attribute.String("kafka.wait.cause", s.cause)
 		o.ObserveFloat64(m.wait, age.Seconds(), m.on(s.topic, s.group, role, cause))
 	}
+	m.observeSetAside(o, now.Lag)
 	return nil
+}
+
+// observeSetAside gives no series to a program without the option.
+func (m *clientMetrics) observeSetAside(o metric.Observer, lags []client.PartitionLag) {
+	records, oldest := map[subject]int64{}, ages{}
+	for _, l := range lags {
+		if l.SetAside > 0 {
+			s := oldest.add(subject{group: l.Group, topic: l.Topic}, l.SetAsideAge)
+			records[s] += l.SetAside
+		}
+	}
+	for s, age := range oldest {
+		on := m.on(s.topic, s.group)
+		o.ObserveFloat64(m.aside, float64(records[s]), on)
+		o.ObserveFloat64(m.asideAge, age.Seconds(), on)
+	}
 }
 
 // observeTopic leaves out the series of a role that does not use the topic.

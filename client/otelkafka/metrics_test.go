@@ -106,3 +106,30 @@ func TestSeriesAreBoundedWhen5000TopicsWait(t *testing.T) {
 		require.Equal(s, 4501.0, got["kafka.client.send.errors"]["(other)"])
 	})
 }
+
+func TestRecordsThatAreSetAside(t *testing.T) {
+	inShop(t, func(s *shop) {
+		_, err := otelkafka.Metrics(s.cl, s.opts...)
+		require.NoError(s, err)
+		for i := range 50 {
+			_, err = s.p.Send(s.Context(), producer.Record{Topic: "orders", Key: fmt.Append(nil, i)})
+			require.NoError(s, err)
+		}
+		repaired := time.Now().Add(3 * time.Minute)
+		go s.consumer("orders").Run(s.Context(), func(_ context.Context, r consumer.Record) error {
+			if string(r.Key) == "7" && time.Now().Before(repaired) {
+				return errors.New("down")
+			}
+			return nil
+		}, consumer.SetAside(1<<20), consumer.Buffer(10), consumer.Attempts(1000))
+		time.Sleep(2 * time.Minute)
+
+		got := collect(s.T, s.metrics)
+		require.Equal(s, map[string]float64{"billing orders": 2}, got["kafka.client.set_aside.records"])
+		require.Greater(s, got["kafka.client.set_aside.age"]["billing orders"], 100.0)
+		require.Equal(s, map[string]float64{"billing orders": 0}, got["kafka.client.lag.age"])
+
+		time.Sleep(2 * time.Minute)
+		require.Empty(s, collect(s.T, s.metrics)["kafka.client.set_aside.records"])
+	})
+}

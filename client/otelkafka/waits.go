@@ -15,11 +15,13 @@ type subject struct{ role, cause, group, topic string }
 // ages has the highest age of each subject. Package promkafka has the same, since the two modules share no code.
 type ages map[subject]time.Duration
 
-func (a ages) add(s subject, age time.Duration) {
+// add returns the subject under which the age counts.
+func (a ages) add(s subject, age time.Duration) subject {
 	if _, known := a[s]; !known && len(a) >= maxAges {
 		s.group, s.topic = "", "(other)"
 	}
 	a[s] = max(a[s], age)
+	return s
 }
 
 func waitAges(waits []client.Wait) ages {

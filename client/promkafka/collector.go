@@ -43,6 +43,8 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	}
 	out <- c.handlerTime()
 	out <- c.topicLag()
+	out <- c.setAside()
+	out <- c.setAsideAge()
 	out <- c.wait()
 	prometheus.DescribeByCollect(c, out)
 }
@@ -92,6 +94,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	c.collectTasks(out, m.StreamTasks)
 	c.collectTopics(out, m.Topics)
 	c.collectTopicLag(out, m.Lag, m.Waits)
+	c.collectSetAside(out, m.Lag)
 	c.collectWaits(out, m.Waits)
 }
 

@@ -25,7 +25,7 @@ groups:
       - alert: KafkaClusterBlocksWork
         expr: |
           job:kafka_client_wait_seconds:max2m{
-            cause!~"login|tls|.*_AUTHORIZATION_FAILED|UNKNOWN_TOPIC_OR_PARTITION|processing|handler|outage|schema"
+            cause!~"login|tls|.*_AUTHORIZATION_FAILED|UNKNOWN_TOPIC_OR_PARTITION|processing|handler|outage|schema|key"
           } > 30
         for: 3m
         labels:
@@ -49,11 +49,18 @@ groups:
             The log line "work waits" names what is refused.
 
       # With retry topics nothing waits while a handler fails. The second part finds that: one retry for five records.
+      # With little traffic, one key that is set aside can cause that many. So while a key waits, it takes one retry a second.
       - alert: KafkaHandlerFails
         expr: |
           (
             max without (cause) (job:kafka_client_wait_seconds:max2m{cause=~"processing|handler|outage|schema"}) > 30
-            or sum without (instance, pod, pod_template_hash, node, client_id, group, topic) (rate(kafka_client_topic_handler_retries_total[2m]))
+            or sum without (instance, pod, pod_template_hash, node, client_id, group, topic) (
+                rate(kafka_client_topic_handler_retries_total[2m])
+                unless (
+                  rate(kafka_client_topic_handler_retries_total[2m]) < 1
+                  and ignoring (role, cause) max_over_time(kafka_client_wait_seconds{cause="key"}[2m])
+                )
+              )
               > 0.2 * sum without (instance, pod, pod_template_hash, node, client_id, group, topic) (rate(kafka_client_topic_fetch_records_total[2m]))
           )
           unless ignoring (alertname, alertstate, severity, cause, group, topic)
@@ -67,6 +74,25 @@ groups:
             Look at the last deploy, and at the systems that the handler calls. The log has the handler's error.
             A line "work waits" with the cause "processing" means that a call hangs, or the program does not read.
             The cause "schema" means that a record does not fit the program's type.
+
+      # With consumer.SetAside, the other keys go on. The second part finds a hot key, which moves but stays behind.
+      # When no more can be set aside, the partition stops, and KafkaHandlerFails fires.
+      - alert: KafkaKeyWaits
+        expr: |
+          max without (instance, pod, pod_template_hash, node, client_id, role, cause) (
+            max_over_time(kafka_client_wait_seconds{cause="key"}[2m]) > 30
+            or max_over_time(kafka_client_topic_set_aside_seconds[2m]) > 60
+          )
+          unless ignoring (alertname, alertstate, severity, cause, group, topic)
+            ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails|HandlerFails)", alertstate="firing"}
+        for: 4m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A key of {{ $labels.topic }} has waited for {{ $value | humanizeDuration }} in {{ $labels.group }}"
+          description: >-
+            Run 'ottla groups describe {{ $labels.group }}', which lists the records that wait.
+            If they have failed attempts, the log's line "work waits" has the error. Otherwise the key is hot or slow.
 
       # Set 60 to the delay that you accept. The new owner of a partition counts its lag from zero.
       - alert: KafkaConsumerLags

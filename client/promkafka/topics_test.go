@@ -165,3 +165,35 @@ func TestABusyRetryTopicHasNoLag(t *testing.T) {
 		require.Regexp(t, `consumer_lag_seconds.*"later".* 1\d\d`, scrape())
 	})
 }
+
+func TestRecordsThatAreSetAside(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := connect(t, fakebroker.Start(t, fakebroker.Topic("orders", 2)))
+		scrape := scraper(t, cl)
+		var records []producer.Record
+		for i := range int32(100) {
+			records = append(records, producer.Record{Topic: "orders", Key: fmt.Append(nil, i/6)}.To(i%2))
+		}
+		send(t, cl, records...)
+		repaired := time.Now().Add(3 * time.Minute)
+		go billing(t, cl).Run(t.Context(), func(_ context.Context, r consumer.Record) error {
+			if string(r.Key) == "0" && time.Now().Before(repaired) {
+				return errors.New("down")
+			}
+			return nil
+		}, consumer.SetAside(1<<20), consumer.Buffer(10), consumer.Attempts(1000))
+		time.Sleep(2 * time.Minute)
+
+		page := scrape()
+		lint(t, strings.NewReader(page))
+		const orders = `{group="billing",topic="orders"} `
+		require.Contains(t, page, `topic_set_aside_records`+orders+"6\n")
+		require.Regexp(t, `topic_set_aside_seconds`+orders+`1\d\d`, page)
+		require.Contains(t, page, `topic_lag_seconds`+orders+"0\n")
+		require.Contains(t, page, `consumer_lag{group="billing",partition="0",topic="orders"} 3`+"\n")
+		require.Contains(t, page, `wait_seconds{cause="key"`)
+
+		time.Sleep(2 * time.Minute)
+		require.NotContains(t, scrape(), "set_aside")
+	})
+}

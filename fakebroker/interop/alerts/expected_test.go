@@ -10,13 +10,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 )
 
-// programs are a producer, Run with a DLQ, Run with retry topics, and Pipe.
-var programs = []string{"send", "in_memory", "retries", "pipe"}
+// programs are a producer, Run with a DLQ, Run with retry topics, Run with SetAside, and Pipe.
+var programs = []string{"send", "in_memory", "retries", "set_aside", "pipe"}
 
 const (
 	cluster = "KafkaClusterBlocksWork"
 	access  = "KafkaAccessFails"
 	handler = "KafkaHandlerFails"
+	key     = "KafkaKeyWaits"
 	lags    = "KafkaConsumerLags"
 	sends   = "KafkaSendsFail"
 	dead    = "KafkaDeadLetters"
@@ -41,6 +42,7 @@ var expectations = []struct {
 	fault string
 }{
 	{"poison_record", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
+	{"database_down database_slow", "set_aside", must(key, handler), "the cause is key even if all keys fail"},
 
 	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
 	{"too_few_replicas full_disk", "send pipe", must(cluster), ""}, // Run can still read
@@ -49,6 +51,8 @@ var expectations = []struct {
 	{"slow_broker", "pipe", may(cluster), ""},                      // a transaction takes about 30 s
 	{"new_ca", "send", may(access), ""},                            // its records wait for less than 90 s
 	{"lost_right expired_login missing_topic new_ca", "", must(access), ""},
+
+	{"poison_record hung_call hot_key", "set_aside", must(key, lags), ""}, // a record is lag until it is set aside
 
 	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
 	{"database_down database_slow hung_call", "", must(handler), ""},

@@ -58,6 +58,35 @@ func TestOneNamespaceDoesNotSilenceAnother(t *testing.T) {
 		alert(dead, "production", ","+orders))
 }
 
+func TestAWaitingKeyIsAWarningUntilItsPartitionStops(t *testing.T) {
+	const rising = "0+10x360"
+	series := func(metric, more, values string) object {
+		return inPod("production", "p1", metric, orders+more, values)
+	}
+	waits := func(cause, values string) object {
+		return series("wait_seconds", `,role="consumer",cause="`+cause+`"`, values)
+	}
+	aside := series("topic_set_aside_seconds", "", rising)
+	retries, few := series("topic_handler_retries_total", "", "0+1x360"), series("topic_fetch_records_total", "", "0+1x360")
+	manyRetries := series("topic_handler_retries_total", "", "0+20x360")
+	warning, critical := alert(key, "production", ","+orders), alert(handler, "production", "")
+
+	for name, c := range map[string]struct {
+		input []object
+		want  []string
+	}{
+		"a failing key":         {[]object{waits("key", rising), aside}, []string{warning}},
+		"with little traffic":   {[]object{waits("key", rising), retries, few}, []string{warning}},
+		"retries without a key": {[]object{retries, few}, []string{critical}},
+		"many failing keys":     {[]object{waits("key", rising), manyRetries, few}, []string{critical}},
+		"a hot key":             {[]object{aside}, []string{warning}},
+		"a short wait":          {[]object{waits("key", "0+10x9 stale")}, nil},
+		"no more room":          {[]object{waits("handler", rising), aside}, []string{critical}},
+	} {
+		t.Run(name, func(t *testing.T) { expectFired(t, c.input, c.want...) })
+	}
+}
+
 // Prometheus marks all series of a target as stale when a scrape fails. The counters have their values from long ago.
 func TestFailedScrapesFireNothing(t *testing.T) {
 	for _, gap := range []string{"stale", "stale _x60"} {
