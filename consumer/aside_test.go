@@ -360,3 +360,13 @@ func TestSetAsideIsRefusedWhereItCannotWork(t *testing.T) {
 		require.ErrorContains(t, fl.member().Run(t.Context(), nop, consumer.SetAside(64)), "pass 64<<20")
 	})
 }
+
+func TestAnOutageOfAllKeysIsMoreThanAWaitingKey(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(30, ownKeys)
+		c, log := fl.logged()
+		running(t, c, func(context.Context, consumer.Record) error { return errWrite }, asideOptions()...)
+		time.Sleep(40 * time.Second)
+		require.Len(t, log.Lines("cause=handler", "other keys fail too"), 1)
+	})
+}

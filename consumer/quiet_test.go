@@ -7,12 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // week is the retention of offsets in these tests.
@@ -143,10 +144,11 @@ func TestTheRetryOfAnotherRequestUndoesNoReset(t *testing.T) {
 		time.Sleep(2 * time.Second)
 
 		fl.k.Inject(fault.On(wire.KeyOffsetCommit).Times(1).Delay(time.Second))
-		fl.k.Inject(fault.On(wire.KeyListGroups).Times(1).Error(errcode.CoordinatorLoadInProgress))
-		c.CommitAsync(func(error) {})
-		_, err := admin.New(c.Client()).ListGroups(t.Context(), admin.GroupFilter{})
+		fl.k.Inject(fault.On(wire.KeyListGroups).Times(1).Delay(time.Second).Error(errcode.CoordinatorLoadInProgress))
+		time.AfterFunc(time.Second/2, func() { c.CommitAsync(nil) })
+		_, err := c.Client().Request(t.Context(), client.Coordinator(client.GroupCoordinator, "g"), message.NewListGroupsRequest())
 		require.NoError(t, err)
+		require.Positive(t, c.Client().Metrics().RequestRetries)
 		write(t, fl.cl, "orders", 3, 7)
 		time.Sleep(10 * time.Second)
 

@@ -107,7 +107,8 @@ func detach(r *Record) {
 		own := Record{Key: r.raw.Key, Value: r.raw.Value, Headers: r.raw.Headers}
 		copyBytes(&own)
 		r.raw = new(*r.raw)
-		r.raw.Key, r.raw.Value, r.raw.Headers = own.Key, own.Value, own.Headers
+		r.raw.Key, r.raw.Value = own.Key, own.Value
+		r.raw.Headers = own.Headers
 	}
 }
 
@@ -152,6 +153,9 @@ func (t *runTracker) noteResult(j *job) {
 	}
 	t.ledger.Finish(forLedger(&j.Record), j.Seq)
 	t.e.c.noteProgress()
+	if j.Handled {
+		t.e.asideRoom.NoteSuccess()
+	}
 }
 
 // List implements claims.Lister. Without the option, the inherited list is passed on as it is.
@@ -215,6 +219,8 @@ func (t *runTracker) consequence() consequence {
 		return t.buffer.consequence()
 	case t.full && t.noRoom != nil:
 		return consequence{text: "no more is read, because " + t.noRoom.Error()}
+	case t.e.asideRoom.AllFail():
+		return consequence{text: "the records of other keys fail too"}
 	}
 	return consequence{onlyKey: true, text: fmt.Sprintf("other keys go on, with %d records set aside", t.work.Aside())}
 }

@@ -113,8 +113,11 @@ func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	failure := m.retrier.LastFailure()
 	for i := range list {
 		o := &list[i]
-		if o.Cause == "processing" && !o.Since.IsZero() && failure.Until.After(o.Since.Add(-2*progressEvery)) {
-			o.Cause = "handler"
+		lacksError := o.Cause == "processing" || (o.Cause == keyWaits && !errors.Is(o.Err, failure.Err))
+		if lacksError && !o.Since.IsZero() && failure.Until.After(o.Since.Add(-2*progressEvery)) {
+			if o.Cause != keyWaits {
+				o.Cause = "handler"
+			}
 			o.Err = fmt.Errorf("%w; the handler said: %w", o.Err, failure.Err)
 		}
 	}

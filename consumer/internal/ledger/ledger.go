@@ -35,9 +35,19 @@ func (r Record) group() group {
 
 // Room is the memory that all partitions share.
 type Room struct {
-	Limit int
-	used  int
+	Limit  int
+	used   int
+	failed int // records whose first attempt has failed since the last success
 }
+
+// manyKeys is how many records fail in a row before the trouble counts as that of all keys.
+const manyKeys = 10
+
+// NoteSuccess is called when a handler has succeeded.
+func (r *Room) NoteSuccess() { r.failed = 0 }
+
+// AllFail reports whether no key seems to go on, as in an outage that the handler does not recognize.
+func (r *Room) AllFail() bool { return r.failed >= manyKeys }
 
 // A Ledger counts the records that one partition has set aside.
 type Ledger struct {
@@ -142,13 +152,20 @@ func (l *Ledger) Finish(r Record, seq uint64) {
 
 // Failed notes how many attempts of an unfinished record have failed.
 func (l *Ledger) Failed(offset int64, attempts int) {
+	if attempts > 0 && l.attempts[offset] == 0 {
+		l.room.failed++
+	}
+	l.noteAttempts(offset, attempts)
+}
+
+func (l *Ledger) noteAttempts(offset int64, attempts int) {
 	if attempts > l.attempts[offset] {
 		l.attempts[offset] = attempts
 	}
 }
 
 // Inherit notes the attempts of a former owner, for a record that has arrived.
-func (l *Ledger) Inherit(f *Filter, offset int64) { l.Failed(offset, f.offsets[offset]) }
+func (l *Ledger) Inherit(f *Filter, offset int64) { l.noteAttempts(offset, f.offsets[offset]) }
 
 // AttemptsBefore returns how many attempts count as failed at this owner's first call for a record. That call repeats
 // the last attempt under its number, so that deploys neither reset the attempts nor use them up.

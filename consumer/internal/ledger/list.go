@@ -29,7 +29,8 @@ func (l *Ledger) List(log uint32, start int64, b Buffer, former *aside.List) *as
 	list := &aside.List{Log: log, Start: start, End: min(b.Started.Offset, b.Known), Epoch: b.Started.Epoch}
 	if former.From(start) != nil && former.End >= list.End {
 		// If no record has arrived yet, nothing has shown that the former list is of this log. So it keeps its own id.
-		list.Log, list.End, list.Epoch = former.Log, former.End, former.Epoch
+		list.Log = former.Log
+		list.End, list.Epoch = former.End, former.Epoch
 	}
 	groups := l.waitingBefore(list.End, b.Unfinished)
 

@@ -42,7 +42,6 @@ var expectations = []struct {
 	fault string
 }{
 	{"poison_record", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
-	{"database_down database_slow", "set_aside", must(key, handler), "the cause is key even if all keys fail"},
 
 	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
 	{"too_few_replicas full_disk", "send pipe", must(cluster), ""}, // Run can still read
