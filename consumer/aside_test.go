@@ -302,16 +302,15 @@ func TestRetriesThatTimeOutLeaveWorkersForOtherKeys(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		fl.slowJobs("orders", 100)
 		var good longestWait
-		running(t, fl.member(), func(_ context.Context, r consumer.Record) error {
+		running(t, fl.member(), func(ctx context.Context, r consumer.Record) error {
 			if string(r.Value) == "slow" {
-				time.Sleep(5 * time.Second)
+				time.Sleep(3 * aboutASecond(r))
 				return errWrite
 			}
-			good.add(r)
-			return nil
+			return good.failsOnce(ctx, r)
 		}, asideOptions()...)
-		time.Sleep(80 * time.Second)
-		good.isBelow(t, time.Second, fl.writeQuickRecords(50))
+		time.Sleep(3 * time.Minute)
+		good.isBelow(t, 4*time.Second, fl.writeQuickRecords(50))
 	})
 }
 
@@ -368,5 +367,18 @@ func TestAnOutageOfAllKeysIsMoreThanAWaitingKey(t *testing.T) {
 		running(t, c, func(context.Context, consumer.Record) error { return errWrite }, asideOptions()...)
 		time.Sleep(40 * time.Second)
 		require.Len(t, log.Lines("cause=handler", "other keys fail too"), 1)
+	})
+}
+
+func TestAHotKeyThatFillsTheRoomIsLogged(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(2000, everySecondIsHot)
+		c, log := fl.logged()
+		running(t, c, func(context.Context, consumer.Record) error {
+			time.Sleep(700 * time.Millisecond)
+			return nil
+		}, asideOptions(consumer.SetAside(20<<10))...)
+		time.Sleep(time.Minute)
+		require.NotEmpty(t, log.Lines("cause=processing", "the memory of SetAside is used up"))
 	})
 }

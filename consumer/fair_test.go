@@ -58,7 +58,7 @@ func aboutASecond(r consumer.Record) time.Duration {
 // fairSeconds is for how long quick records arrive.
 func (fl *fleet) fairSeconds() int { return wiretest.Effort(fl.t, 15, 480) }
 
-// writeQuickRecords writes so many records a second to "orders", and gives the last ones two seconds.
+// writeQuickRecords writes so many records a second to "orders", and gives the last ones four seconds.
 func (fl *fleet) writeQuickRecords(rate int) (written int) {
 	p, err := producer.New(fl.cl)
 	require.NoError(fl.t, err)
@@ -67,7 +67,7 @@ func (fl *fleet) writeQuickRecords(rate int) (written int) {
 		written += rate / 5
 		time.Sleep(time.Second / 5)
 	}
-	time.Sleep(2 * time.Second)
+	time.Sleep(4 * time.Second)
 	return written
 }
 
@@ -99,7 +99,7 @@ func TestATopicWithSlowCallsDoesNotTakeAllWorkers(t *testing.T) {
 
 				mails.Store(0)
 				orders.isBelow(t, time.Second, fl.writeQuickRecords(60))
-				assert.Greater(t, int(mails.Load()), 15*(fl.fairSeconds()+2), "no worker is kept idle for the orders")
+				assert.Greater(t, int(mails.Load()), 15*(fl.fairSeconds()+4), "no worker is kept idle for the orders")
 			}, fakebroker.Topic("mails", 6), fakebroker.Topic("retry", 1))
 		})
 	}
@@ -125,4 +125,41 @@ func TestSlowFailuresInARetryTopicDoNotTakeAllWorkers(t *testing.T) {
 
 		good.isBelow(t, 2*time.Second, fl.writeQuickRecords(300))
 	}, fakebroker.Topic("retry", 3), fakebroker.Topic("dead", 1))
+}
+
+// failsOnce is a handler's result for records of which some fail in their first attempt.
+func (w *longestWait) failsOnce(ctx context.Context, r consumer.Record) error {
+	if r.Offset%20 == 0 && consumer.Attempt(ctx) == 1 {
+		return errWrite
+	}
+	w.add(r)
+	return nil
+}
+
+func TestTheRetryOfASlowTopicHoldsUpNoOtherRetry(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.slowJobs("mails", 11)
+		retried := make(chan struct{})
+		running(t, fl.member(only("orders", "mails")), func(ctx context.Context, r consumer.Record) error {
+			first := r.Offset == 0
+			switch {
+			case first && consumer.Attempt(ctx) == 1 && r.Topic == "mails":
+				return consumer.RetryAfter(errWrite, 6*time.Second)
+			case first && consumer.Attempt(ctx) == 1:
+				return consumer.RetryAfter(errWrite, 2*time.Second)
+			case r.Topic == "mails":
+				time.Sleep(time.Minute)
+			case first:
+				close(retried)
+			}
+			time.Sleep(200 * time.Millisecond)
+			return nil
+		})
+		time.Sleep(5 * time.Second)
+
+		began := time.Now()
+		fl.writeKeys(900, ownKeys)
+		<-retried
+		assert.Less(t, time.Since(began), 4*time.Second)
+	}, fakebroker.Topic("mails", 1))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 )
 
 // SetAside lets the other keys of a partition go on while one key fails, is slow or is hot, and keeps the order of each
@@ -46,6 +47,8 @@ type asideState struct {
 	ledger       *ledger.Ledger // nil without the option
 	chargedAside int            // its bytes in the memory budget
 	noRoom       error          // why the buffer stays full, or nil
+	noRoomSince  time.Time      // since when each check has found noRoom
+	knownAtDrain int64          // see known
 	gapsListed   bool           // the list of the final commit has all gaps, so the drain need not close them
 	expired, cut wait.Every     // limit the warnings
 }
@@ -176,8 +179,20 @@ func (t *runTracker) List(offset int64) *aside.List {
 func (t *runTracker) list(offset int64) *aside.List {
 	var b ledger.Buffer
 	started, end := t.work.Buffered(func(r *Record) { b.Unfinished = append(b.Unfinished, forLedger(r)) })
-	b.Started, b.Known = started, end.Offset
+	b.Started, b.Known = started, max(end.Offset, t.known())
 	return t.ledger.List(t.LogID(), offset, b, t.Inherited().List())
+}
+
+// known returns an offset below which the tracker has all unfinished records. It also passes those that the inherited
+// list has let it skip.
+func (t *runTracker) known() int64 {
+	switch {
+	case t.draining:
+		return t.knownAtDrain
+	case t.work.HasStreaks():
+		return 0
+	}
+	return t.Cell.Position().Offset
 }
 
 func (t *runTracker) fits(list *aside.List) bool {
@@ -188,12 +203,28 @@ func (t *runTracker) fits(list *aside.List) bool {
 // checkAside runs every few seconds.
 func (t *runTracker) checkAside(now time.Time) {
 	t.changed(now) // another partition may have made room
+	if !t.full || t.noRoom == nil {
+		t.noRoomSince = time.Time{}
+	} else if t.noRoomSince.IsZero() {
+		t.noRoomSince = now
+	}
+
 	first, waits := t.work.First()
 	start := t.e.c.driver.Of(t.TopicPartition).Start
 	if waits && first.Item.Offset < start && t.expired.Due(now, heldBackAgain) {
 		t.Warn("retention has deleted records that are still unfinished, so a restart or a rebalance would lose them; "+
 			"raise the topic's retention, or lower Attempts", "offset", first.Item.Offset, "log_start", start)
 	}
+}
+
+// fullRoom returns the obstacle of a partition that has lacked room for long. A hot key keeps finishing records, so no
+// single one holds its partition back.
+func (t *runTracker) fullRoom(now time.Time) progress.Obstacle {
+	if t.noRoom == nil || t.noRoomSince.IsZero() || now.Sub(t.noRoomSince) < progress.ReportAfter {
+		return progress.Obstacle{}
+	}
+	err := fmt.Errorf("%s is read only as fast as its waiting keys finish, because %w", t.TopicPartition, t.noRoom)
+	return progress.At(t.TopicPartition, t.noRoomSince, "processing", err)
 }
 
 // Ahead implements claims.Lister.
@@ -222,5 +253,6 @@ func (t *runTracker) consequence() consequence {
 	case t.e.asideRoom.AllFail():
 		return consequence{text: "the records of other keys fail too"}
 	}
-	return consequence{onlyKey: true, text: fmt.Sprintf("other keys go on, with %d records set aside", t.work.Aside())}
+	unfinished := t.work.Running() + t.work.Backlog().Offered
+	return consequence{onlyKey: true, text: fmt.Sprintf("other keys go on, while %d records wait in memory", unfinished)}
 }

@@ -84,6 +84,8 @@ func (t *runTracker) whyHeldBack(now time.Time, offset int64) string {
 	switch {
 	case t.part.Obsolete():
 		return "it waits for a call from before the last Seek; give the handler a time limit"
+	case t.ledger != nil && t.ledger.Attempts(offset) > 0:
+		return fmt.Sprintf("its attempt %d runs, or waits for a worker", t.ledger.Attempts(offset)+1)
 	case t.ledger != nil && w == nil:
 		return ""
 	case t.full && t.part.Finished() > 0 && !t.work.Ready():

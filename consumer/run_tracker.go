@@ -152,6 +152,9 @@ func (t *runTracker) Status() claims.Status {
 	s := t.status()
 	q, now := t.e.queue, time.Now()
 	s.Calling = t.part.Calling()
+	if s.HeldBack.Err == nil {
+		s.HeldBack = t.fullRoom(now)
+	}
 	if !t.gapsListed {
 		s.Finished = t.part.Finished() + t.work.Aside() // a record that is set aside stands for the finished ones after it
 	}
@@ -197,7 +200,11 @@ func (t *runTracker) Confirmed() position {
 func (t *runTracker) Drain() {
 	defer t.lock()()
 	flushes := t.e.flushes()
+	known, records := t.known(), t.work.Len()
 	t.drain(flushes)
+	if t.work.Len() == records { // a list would take a dropped record for a finished one
+		t.knownAtDrain = known
+	}
 	t.gapsListed = t.ledger != nil && t.fits(t.list(t.work.Frontier().Offset))
 	if t.gapsListed && !flushes {
 		return // no call starts

@@ -113,7 +113,8 @@ func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	failure := m.retrier.LastFailure()
 	for i := range list {
 		o := &list[i]
-		lacksError := o.Cause == "processing" || (o.Cause == keyWaits && !errors.Is(o.Err, failure.Err))
+		_, hasError := o.Err.(interface{ Unwrap() []error }) // as warnHeldBack adds it
+		lacksError := o.Cause == "processing" || (o.Cause == keyWaits && !hasError)
 		if lacksError && !o.Since.IsZero() && failure.Until.After(o.Since.Add(-2*progressEvery)) {
 			if o.Cause != keyWaits {
 				o.Cause = "handler"
@@ -140,6 +141,9 @@ func behindFailures(m *monitor, now time.Time, known []progress.Obstacle) (list 
 	}
 
 	for _, p := range m.Partitions() {
+		if p.ahead.Finished > 0 {
+			continue // with SetAside, that would be the age of a waiting key
+		}
 		age := m.progress.Age(p.TopicPartition, p.Position, now)
 		if p.Lag() > 0 && age >= vagueAfter && !m.waitsOnPurpose(p) {
 			err := fmt.Errorf("%s is %s behind, and records keep failing: %w",

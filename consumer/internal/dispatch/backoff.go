@@ -116,7 +116,7 @@ func (q *Queue[T]) Wake(now time.Time) {
 	q.alarm = time.Time{}
 	for len(q.waiting) > 0 && q.dueOrSetAlarm(now, q.waiting[0].due) {
 		q.waiting[0].asked = false
-		q.retries = append(q.retries, q.waiting[0])
+		q.lineUp(q.waiting[0])
 		q.waiting[0] = nil
 		q.waiting = q.waiting[1:]
 	}

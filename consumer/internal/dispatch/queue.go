@@ -17,6 +17,7 @@ type Queue[T any] struct {
 	inOutage      []*Unit[T] // have failed in an outage
 	pausedRetries []*Unit[T] // records of retry topics that wait for Resume
 	retrying      int        // units of retries that are in a call, if Config.MaxRetries limits them
+	searched      int        // see promoteRetry
 	turns         uint64     // records taken so far
 	alarm         time.Time  // see Alarm
 
@@ -77,22 +78,6 @@ func (q *Queue[T]) Saturated(now time.Time) bool {
 	return len(q.inOutage)+q.pendingRetries()+q.runnable.count > 0
 }
 
-// pendingRetries returns how many further attempts could start now.
-func (q *Queue[T]) pendingRetries() int {
-	if q.cfg.MaxRetries == 0 {
-		return len(q.retries)
-	}
-	return min(len(q.retries), q.cfg.MaxRetries-q.retrying)
-}
-
-func (q *Queue[T]) takeRetry(u *Unit[T]) {
-	u.resume(&q.retries)
-	u.retry = q.cfg.MaxRetries > 0 && len(u.Jobs) > 0
-	if u.retry {
-		q.retrying++
-	}
-}
-
 // spared returns how many units may start in an outage without being its probe.
 func (q *Queue[T]) spared() int {
 	if q.cfg.Spares == nil || len(q.retries) == 0 || !q.cfg.Spares() {
@@ -130,7 +115,7 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 			q.takeProbe(now, u, givesUp)
 		case len(q.inOutage) > 0:
 			u.resume(&q.inOutage)
-		case q.pendingRetries() > 0 && !q.runnable.goesBefore(q.retries[0]):
+		case q.retryIsNext():
 			q.takeRetry(u)
 		default:
 			q.takeNew(now, u)

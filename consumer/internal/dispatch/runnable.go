@@ -105,11 +105,6 @@ func (r *runnable[T]) reorder(t *Topic[T]) {
 	}
 }
 
-// goesBefore reports whether a new record gets the next worker, and not a retry.
-func (r *runnable[T]) goesBefore(retry *Unit[T]) bool {
-	return r.count > 0 && len(retry.Jobs) > 0 && r.topics[0].calls < r.topicOf(retry.Jobs[0].From).calls
-}
-
 // topicHeap implements heap.Interface.
 type topicHeap[T any] []*Topic[T]
 

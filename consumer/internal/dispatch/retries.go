@@ -1,0 +1,75 @@
+package dispatch
+
+import (
+	"slices"
+	"sort"
+)
+
+// This file decides in which order the retries that are due get workers.
+
+const (
+	// firstAttempts is how often a record can fail by chance. Its key is probably not down.
+	firstAttempts = 2
+	// searchStep is how many retries one free worker looks at, so that thousands of them do not slow each call.
+	searchStep = 32
+)
+
+func (u *Unit[T]) keepsFailing() bool { return len(u.Jobs) > 0 && u.Jobs[0].Attempts > firstAttempts }
+
+// lineUp adds a retry whose backoff has ended. With Config.MaxRetries, the keys that are down can keep that line long
+// for hours. So the first retries of a record go before theirs.
+func (q *Queue[T]) lineUp(u *Unit[T]) {
+	at := len(q.retries)
+	if q.cfg.MaxRetries > 0 && !u.keepsFailing() {
+		at = sort.Search(at, func(i int) bool { return q.retries[i].keepsFailing() })
+	}
+	q.retries = slices.Insert(q.retries, at, u)
+}
+
+// pendingRetries returns how many further attempts could start now.
+func (q *Queue[T]) pendingRetries() int {
+	if q.cfg.MaxRetries == 0 {
+		return len(q.retries)
+	}
+	return min(len(q.retries), q.cfg.MaxRetries-q.retrying)
+}
+
+// retryIsNext reports whether the first retry gets the next worker. A new record goes before it only if its topic has
+// fewer running calls.
+func (q *Queue[T]) retryIsNext() bool {
+	if q.pendingRetries() == 0 {
+		return false
+	}
+	q.promoteRetry()
+	return q.runnable.count == 0 || q.callsOf(q.retries[0]) <= q.runnable.topics[0].calls
+}
+
+// promoteRetry moves a retry to the front if its topic has fewer running calls than that of the first one. Each search
+// goes on where the last has ended.
+func (q *Queue[T]) promoteRetry() {
+	if len(q.runnable.byName) < 2 {
+		return
+	}
+	for range min(searchStep, len(q.retries)) {
+		q.searched = (q.searched + 1) % len(q.retries)
+		if u := q.retries[q.searched]; q.callsOf(u) < q.callsOf(q.retries[0]) {
+			copy(q.retries[1:], q.retries[:q.searched])
+			q.retries[0] = u
+		}
+	}
+}
+
+func (q *Queue[T]) callsOf(u *Unit[T]) int {
+	if len(u.Jobs) == 0 {
+		return 0
+	}
+	return q.TopicOf(u).calls
+}
+
+func (q *Queue[T]) takeRetry(u *Unit[T]) {
+	u.resume(&q.retries)
+	u.retry = q.cfg.MaxRetries > 0 && len(u.Jobs) > 0
+	if u.retry {
+		q.retrying++
+	}
+}
