@@ -44,7 +44,7 @@ func (j *Journal) do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	}
 	defer t.Rollback() // after Commit it does nothing
 	tx := &Tx{Tx: t.sqlTx(), t: t, j: j, life: life, abort: abort}
-	if err := f(life, tx); err != nil {
+	if err := f(ctx, tx); err != nil {
 		return err
 	}
 	if tx.refused != nil { // f has ignored the error of Submit

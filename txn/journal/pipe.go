@@ -181,7 +181,8 @@ func (in *input) attempt(ctx context.Context, r consumer.Record) error {
 	}
 	unguard := func() {}
 	defer func() { unguard() }()
-	return in.j.do(ctx, func(ctx context.Context, tx *Tx) error {
+	return in.j.do(ctx, func(_ context.Context, tx *Tx) error {
+		ctx := tx.life
 		unguard = in.j.guard(tx.abort) // no deadline of a caller ends this transaction
 		fresh, err := tx.t.advance(ctx, in.j.name, in.at)
 		if err != nil {
