@@ -1,7 +1,8 @@
 // Package turns decides in which order the concurrent calls of Session.Do get the session. It is pure: times are
 // arguments, and the session's lock protects a Queue.
 //
-// Calls go in the order of their arrival, as behind a lock. So no call fails while that order has time for all.
+// Calls go in the order of their arrival, as behind a lock. So no call fails while that order has time for all. But
+// of the calls with a deadline, the one with the earliest goes first, so that a burst with much time fails no urgent call.
 //
 // In an overload, that order would give each call its turn just before its deadline, and none would commit. So once a
 // call has missed its deadline, the queue skips the calls that have too little time left. They keep their position, and
@@ -34,8 +35,8 @@ func (c *Call) expired(now time.Time) bool { return !c.Deadline.IsZero() && !now
 
 // hasTime reports whether a call should begin a transaction that may take that long. It gets a quarter more, for
 // jitter. A call that still has three quarters of its time always should: its caller expects a quicker transaction.
-func (c *Call) hasTime(now time.Time, longest time.Duration) bool {
-	return c.Deadline.IsZero() || c.Deadline.Sub(now) >= min(longest*5/4, c.Deadline.Sub(c.Arrived)*3/4)
+func (c *Call) hasTime(now time.Time, takes time.Duration) bool {
+	return c.Deadline.IsZero() || c.Deadline.Sub(now) >= min(takes*5/4, c.Deadline.Sub(c.Arrived)*3/4)
 }
 
 // Queue has the calls that have not begun their transactions. The zero value is an empty queue.
@@ -68,6 +69,21 @@ func (q *Queue) Yield(now time.Time) {
 		c.skipped = true
 	}
 	q.holder = q.waiting[next]
+
+	usual := q.usual()
+	for _, c := range q.waiting[next:] {
+		if !c.Deadline.IsZero() && c.Deadline.Before(q.holder.Deadline) && c.hasTime(now, usual) {
+			q.holder = c
+		}
+	}
+}
+
+// usual returns the time within which most transactions end. A rare slow one must not make quick calls look hopeless.
+func (q *Queue) usual() time.Duration {
+	if len(q.took) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(q.took))[len(q.took)*7/8]
 }
 
 // next returns the index of the first call that has time, or else of the one with the most.
@@ -75,9 +91,9 @@ func (q *Queue) next(now time.Time) (best int) {
 	if q.overloadLeft == 0 || len(q.took) == 0 {
 		return 0
 	}
-	longest := slices.Max(q.took)
+	usual := q.usual()
 	for i, c := range q.waiting {
-		if c.hasTime(now, longest) {
+		if c.hasTime(now, usual) {
 			return i
 		}
 		if c.Deadline.After(q.waiting[best].Deadline) {

@@ -69,3 +69,24 @@ func TestSkippedCallsProlongAnOverloadOnlyIfTheQueueIsTooLongForThem(t *testing.
 		require.Equal(t, stillSkips, s.serve() != tight, "with %d calls in the queue", others)
 	}
 }
+
+func TestAnEarlierDeadlineGoesBeforeABurstWithMuchTime(t *testing.T) {
+	s := &session{now: time.Unix(1000, 0)}
+	patient := &Call{Arrived: s.now}
+	s.Join(patient)
+	burst, urgent := s.join(9*takes), s.join(3*takes)
+	for _, want := range []*Call{patient, urgent, burst} {
+		require.Same(t, want, s.serve())
+	}
+}
+
+func TestOneSlowTransactionMakesNoQuickCallLookHopeless(t *testing.T) {
+	s := afterAMiss()
+	s.took = append(s.took, 9*takes)
+	for range 20 {
+		s.took = append(s.took, takes)
+	}
+	quick := s.join(3 * takes)
+	s.Join(&Call{Arrived: s.now})
+	require.Same(t, quick, s.serve())
+}
