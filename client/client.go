@@ -35,7 +35,7 @@ type Client struct {
 	budget     *core.Budget
 
 	roles       roles
-	shared      sync.Map // see seam.SharedOf
+	shared      sharedValues
 	waits       waitTable
 	reached     reachedAddresses
 	dials       dialHistory

@@ -26,7 +26,7 @@ func init() {
 	hooks.IssueAndWait = func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error) {
 		return cl.(*Client).issueAndWait(ctx, broker, p, call)
 	}
-	hooks.SharedOf = func(cl any) *sync.Map { return &cl.(*Client).shared }
+	hooks.SharedOf = func(cl, key, fresh any) any { return cl.(*Client).shared.loadOrStore(key, fresh) }
 	hooks.RequestCounted = func(ctx context.Context, cl, to any, req message.Request, sent *int) (message.Response, error) {
 		return cl.(*Client).requestCounted(ctx, to.(Target), req, sent)
 	}
@@ -49,4 +49,23 @@ func (c internalAPI) Budget() *core.Budget { return c.budget }
 
 func (c internalAPI) ForgetCoordinator(kind int8, key string) {
 	c.forgetCoordinator(CoordinatorKind(kind), key)
+}
+
+// sharedValues has the values of seam.SharedOf. With a sync.Map, each package that names Client would compile a hundred
+// generic functions more.
+type sharedValues struct {
+	mu     sync.Mutex
+	values map[any]any
+}
+
+func (s *sharedValues) loadOrStore(key, fresh any) any {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.values == nil {
+		s.values = map[any]any{}
+	}
+	if s.values[key] == nil {
+		s.values[key] = fresh
+	}
+	return s.values[key]
 }

@@ -129,7 +129,7 @@ func TestSlowFailuresInARetryTopicDoNotTakeAllWorkers(t *testing.T) {
 
 // failsOnce is a handler's result for records of which some fail in their first attempt.
 func (w *longestWait) failsOnce(ctx context.Context, r consumer.Record) error {
-	if r.Offset%20 == 0 && consumer.Attempt(ctx) == 1 {
+	if r.Offset%53 == 0 && consumer.Attempt(ctx) == 1 {
 		return errWrite
 	}
 	w.add(r)

@@ -8,6 +8,5 @@ import (
 // SharedOf returns the client's one value of type T, which begins as the zero value. Roles of one client find each
 // other through it. T has to be safe for concurrent use.
 func SharedOf[T any](cl *client.Client) *T {
-	v, _ := hooks.SharedOf(cl).LoadOrStore((*T)(nil), new(T))
-	return v.(*T)
+	return hooks.SharedOf(cl, (*T)(nil), new(T)).(*T)
 }

@@ -7,7 +7,6 @@ package hooks
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -45,8 +44,8 @@ var WaitsOf func(cl any) (*waits.Table, *waits.Log)
 // IssueAndWait is seam.IssueAndWait.
 var IssueAndWait func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error)
 
-// SharedOf returns the values of seam.SharedOf.
-var SharedOf func(cl any) *sync.Map
+// SharedOf returns the client's value for a key, which is fresh the first time.
+var SharedOf func(cl, key, fresh any) any
 
 // RequestCounted is Client.Request, and counts in *sent how often the request is sent.
 var RequestCounted func(ctx context.Context, cl, target any, req message.Request, sent *int) (message.Response, error)
