@@ -82,7 +82,7 @@ func ExampleMeterOf() {
 	stop()
 	fmt.Println(c.Metrics().Lag)
 	// Output:
-	// 500 1 [{orders 3 40 billing 0s}]
+	// 500 1 [{orders 3 40 billing 0s 0 0s}]
 	// []
 }
 
