@@ -56,6 +56,16 @@ var Prices = []Price{{
 	Measures:  []string{"seconds of the longest delay"},
 	Remedy:    "DrainTimeout=5s,new.DrainTimeout=5s",
 }, {
+	Name:      "the workers of a share group sit out backoffs while no record succeeds",
+	Reason:    "Without a limit on dead letters, an outage would otherwise use up the deliveries of all records.",
+	Release:   "v0.3.0",
+	Upgrading: "use a share group without `DeadLettersPerMinute`",
+}, {
+	Name:      "a classic group that grows rebalances more often",
+	Reason:    "Members learn of a rebalance sooner, so fewer new members share one.",
+	Release:   "v0.3.0",
+	Upgrading: "add many members to a classic group at once",
+}, {
 	Name:      "the recipe for panics returns a plain error",
 	Reason:    "With Permanent, a bad deploy moves the whole topic to the dead-letter topic. Copies of the old recipe work as before.",
 	Release:   "v0.3.0",
