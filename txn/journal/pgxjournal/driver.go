@@ -8,12 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
 
-// querier is the driver.Querier of a pool or a transaction.
+// querier is the driver.Querier of a connection or a transaction.
 type querier struct {
 	of interface {
 		Exec(ctx context.Context, statement string, args ...any) (pgconn.CommandTag, error)
@@ -40,26 +39,17 @@ func (q querier) Query(ctx context.Context, scan func(driver.Row) error, query s
 	return rows.Err()
 }
 
-// database implements driver.Pool.
-type database struct {
-	querier
-	pool *pgxpool.Pool
-}
-
-func (d database) Begin(ctx context.Context) (driver.Tx, error) {
-	tx, err := d.pool.Begin(ctx)
-	return newTransaction(ctx, tx), err
-}
-
 // transaction implements driver.Tx. Like a transaction of database/sql, it keeps the context of its call.
 type transaction struct {
 	querier
 	ctx context.Context
 	tx  pgx.Tx
+
+	release func() // gives the connection back; may be called again
 }
 
 func newTransaction(ctx context.Context, tx pgx.Tx) transaction {
-	return transaction{querier{tx}, ctx, tx}
+	return transaction{querier{tx}, ctx, tx, func() {}}
 }
 
 func (t transaction) Commit() error {
@@ -67,6 +57,7 @@ func (t transaction) Commit() error {
 		_ = t.Rollback()
 		return notSent{context.Cause(t.ctx)}
 	}
+	defer t.release()
 	err := t.tx.Commit(t.ctx)
 	if errors.Is(err, pgx.ErrTxClosed) {
 		return notSent{err}
@@ -88,5 +79,6 @@ const rollbackTimeout = time.Second
 func (t transaction) Rollback() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), rollbackTimeout)
 	defer cancel()
+	defer t.release()
 	return t.tx.Rollback(ctx)
 }

@@ -28,7 +28,7 @@ var core = driver.Bridge.(interface {
 //
 // Call this package's [Do] and [Pipe] with that journal. Its methods of those names have no *sql.Tx, and fail.
 func Postgres(pool *pgxpool.Pool) journal.Database {
-	return core.Postgres(database{querier{pool}, pool})
+	return core.Postgres(database{pool})
 }
 
 // Tx is a transaction of pgx that carries records. Do and Pipe end it, so its own Commit and Rollback fail.
