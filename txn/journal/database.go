@@ -128,8 +128,8 @@ type transaction interface {
 	// holds reports whether the transaction sees any member of this holder.
 	holds(ctx context.Context, name, holder string) (bool, error)
 	// advance moves a position forward. ok is false if it is there already. Others who move the same position wait
-	// until the transaction ends.
-	advance(ctx context.Context, name string, to position) (ok bool, err error)
+	// until the transaction ends. If the position is below expected, it stays, and the error is a forgotten.
+	advance(ctx context.Context, name string, to position, expected int64) (ok bool, err error)
 	// Commit and Rollback are those of sql.Tx.
 	Commit() error
 	Rollback() error

@@ -358,7 +358,7 @@ func (t *memoryTx) insert(ctx context.Context, e entry) (r row, ok bool, err err
 
 func (t *memoryTx) holds(context.Context, string, string) (bool, error) { return true, nil }
 
-func (t *memoryTx) advance(_ context.Context, _ string, to position) (bool, error) {
+func (t *memoryTx) advance(_ context.Context, _ string, to position, _ int64) (bool, error) {
 	if err := t.put(fmt.Sprint(to.key, " ", to.partition, " ", to.incarnation), fmt.Sprint(to.next)); err != nil {
 		return false, err
 	}

@@ -34,6 +34,9 @@ var errDone = errors.New("journal: the record is done already")
 // records that the database knows as done for the group are skipped, also after a Seek. Pipe handles partitions at the
 // same time, and the records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
+// If the database goes back while Pipe runs, as in a failover, the partition's next record shows that. Pipe then
+// warns, and handles the lost records again.
+//
 // Pipe repeats a record when the database fails to begin or commit, when the transaction loses its connection, and when
 // handle returns a serialization failure or a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the
 // consumer still retries, unless that has FailFast.
@@ -56,7 +59,7 @@ func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(co
 	defer retries.ForPipe(c, "", 0, 0)()
 	defer retries.excuse(c)()
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
-		in := &input{j: j, group: c.Config().Group.ID, retries: retries, ending: claim.Ending()}
+		in := &input{j: j, c: c, group: c.Config().Group.ID, retries: retries, ending: claim.Ending()}
 		in.work = clientseam.Track(c.Client(), client.Wait{Role: "journal", Group: in.group,
 			Topic: claim.TopicPartition().Topic, Partition: claim.TopicPartition().Partition, Cause: "outage"})
 		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, in.tx, r) })
@@ -85,13 +88,15 @@ func isHalted(c *consumer.Consumer, tp consumer.TopicPartition) bool {
 type input struct {
 	work    *clientseam.Work // the attempts with one record
 	j       *Journal
+	c       *consumer.Consumer
 	group   string
 	retries *retries
 	ending  context.Context // ends when the partition must be given up
 	handle  consumer.Handler
 	tx      *Tx      // of the current call of handle
 	at      position // the position after the current record
-	broken  int      // transactions of the current record that could not be rolled back
+	seen    progress
+	broken  int // transactions of the current record that could not be rolled back
 }
 
 // retries is the policy for the failures of one Pipe's handler.
@@ -152,11 +157,15 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 	for attempt := 1; ; attempt++ {
 		err := in.attempt(ctx, r)
 		var failed *txn.HandlerError
+		var lost forgotten
 		switch {
 		case err == nil, errors.Is(err, errDone):
+			in.seen.next = in.at.next
 			return nil
 		case errors.As(err, &failed) && !isConflict(err), errors.Is(err, ErrClosed):
 			return err
+		case errors.As(err, &lost):
+			return in.readAgain(r, lost.stored)
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
@@ -165,6 +174,22 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 			return err
 		}
 	}
+}
+
+// readAgain moves the consumer back to the first record whose transaction the database has lost. The Seek drops r.
+func (in *input) readAgain(r consumer.Record, stored int64) error {
+	confirmed := in.seen.next
+	from := in.seen.rewind(stored, r.Offset)
+	in.at.key = "" // the database may also have lost which group owns the topic's positions
+	in.j.log.Warn("kafka journal: the database has gone back, and has lost the changes of some records; "+
+		"Pipe handles them again, so their output can be in Kafka twice",
+		"name", in.j.name, "group", in.group, "topic", r.Topic, "partition", r.Partition, "from", from, "to", confirmed-1)
+
+	err := in.c.Seek(r.TopicPartition(), consumer.AtOffset(from))
+	if errors.Is(err, consumer.ErrNotAssigned) { // the loop ends with the claim
+		return nil
+	}
+	return err
 }
 
 // attempt moves the position and handles the record in one transaction.
@@ -184,7 +209,7 @@ func (in *input) attempt(ctx context.Context, r consumer.Record) error {
 	return in.j.do(ctx, func(_ context.Context, tx *Tx) error {
 		ctx := tx.life
 		unguard = in.j.guard(tx.abort) // no deadline of a caller ends this transaction
-		fresh, err := tx.t.advance(ctx, in.j.name, in.at)
+		fresh, err := tx.t.advance(ctx, in.j.name, in.at, in.seen.expected(in.at.incarnation, r.Offset))
 		if err != nil {
 			return explain(ctx, err)
 		}

@@ -27,6 +27,41 @@ type position struct {
 	next        int64
 }
 
+// progress is what the reader of a partition has seen of its stored position. A database that has gone back has a
+// lower one, and has lost the changes of the records between the two.
+type progress struct {
+	incarnation string
+	first       int64 // the first offset that this reader was given
+	next        int64 // the last position that the database has confirmed; 0 if there is none
+}
+
+// expected returns the least position that the database must have before it takes this offset. It is 0 for an offset
+// that the program reads again, and for the first of a topic: an operator may have skipped the records before it.
+func (p *progress) expected(incarnation string, offset int64) int64 {
+	if p.next == 0 || p.incarnation != incarnation {
+		*p = progress{incarnation: incarnation, first: offset}
+	}
+	if offset < p.next {
+		return 0
+	}
+	return p.next
+}
+
+// rewind returns the offset of the first record that the database has lost. The check leaves out the records up to
+// offset, because compaction may have removed the lost ones.
+func (p *progress) rewind(stored, offset int64) int64 {
+	p.next = offset + 1
+	if stored == 0 {
+		return p.first
+	}
+	return stored
+}
+
+// forgotten is the error of a transaction that finds a lower position than the database has confirmed.
+type forgotten struct{ stored int64 } // 0 if the database has none for this topic
+
+func (forgotten) Error() string { return "journal: the database has lost the position" }
+
 // groupText escapes a group id for the table, since it may have bytes that a text column rejects.
 func groupText(group string) string { return url.PathEscape(group) }
 
@@ -69,11 +104,34 @@ func (s sqlStore) owner(ctx context.Context, name, topic, group string) (owner s
 	return owner, unowned && added == 1, err
 }
 
-func (t sqlTransaction) advance(ctx context.Context, name string, to position) (bool, error) {
+func (t sqlTransaction) advance(ctx context.Context, name string, to position, expected int64) (bool, error) {
+	if expected > 0 {
+		return t.advanceFrom(ctx, name, to, expected)
+	}
 	n, err := t.Exec(ctx, `INSERT INTO ottla_journal_position AS p (name, topic, part, incarnation, next) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (name, topic, part) DO UPDATE
 		SET incarnation = COALESCE(NULLIF(excluded.incarnation, ''), p.incarnation), next = excluded.next
 		WHERE p.next < excluded.next OR p.incarnation <> excluded.incarnation AND p.incarnation <> '' AND excluded.incarnation <> ''`,
 		name, to.key, to.partition, to.incarnation, to.next)
 	return n == 1, err
+}
+
+// ownPosition selects the row of a position, unless that belongs to an earlier topic of the same name.
+const ownPosition = `name = $1 AND topic = $2 AND part = $3 AND (incarnation IN ($4, '') OR $4 = '')`
+
+// advanceFrom needs a second statement only if it has moved nothing.
+func (t sqlTransaction) advanceFrom(ctx context.Context, name string, to position, expected int64) (bool, error) {
+	n, err := t.Exec(ctx, `UPDATE ottla_journal_position SET next = $5, incarnation = COALESCE(NULLIF($4, ''), incarnation)
+		WHERE `+ownPosition+` AND next >= $6 AND next < $5`, name, to.key, to.partition, to.incarnation, to.next, expected)
+	if err != nil || n == 1 {
+		return err == nil, err
+	}
+
+	var stored int64
+	err = t.Query(ctx, scanInto(&stored), `SELECT next FROM ottla_journal_position WHERE `+ownPosition,
+		name, to.key, to.partition, to.incarnation)
+	if err == nil && stored < to.next {
+		return false, forgotten{stored}
+	}
+	return false, err
 }

@@ -71,11 +71,15 @@ func (s *shop) requireSequenceCatchesUp() {
 func (s *shop) inbox(j *journal.Journal, w way, before func() string) error {
 	c := s.consumer()
 	defer c.Close()
+	ctx, cancel := context.WithCancel(s.t.Context()) // without a deadline, as in a service
+	defer time.AfterFunc(time.Minute, cancel).Stop()
+	return s.makeInvoices(ctx, j, w, c, before)
+}
+
+func (s *shop) makeInvoices(ctx context.Context, j *journal.Journal, w way, c *consumer.Consumer, before func() string) error {
 	statements := func(r consumer.Record) string {
 		return fmt.Sprintf(`%s; INSERT INTO invoices (id) VALUES ('%s')`, before(), r.Value)
 	}
-	ctx, cancel := context.WithCancel(s.t.Context()) // without a deadline, as in a service
-	defer time.AfterFunc(time.Minute, cancel).Stop()
 	if w.pgx {
 		return pgxjournal.Pipe(ctx, j, c, func(ctx context.Context, tx pgxjournal.Tx, r consumer.Record) error {
 			_, err := tx.Exec(ctx, statements(r))
@@ -108,6 +112,35 @@ func (s *shop) requirePipeOutlivesItsConnection() {
 	}
 }
 
+// The database loses the transactions of the last records while Pipe runs, as in the promotion of a lagging replica.
+func (s *shop) requirePipeHandlesLostRecordsAgain(w way, forget string) {
+	j := s.open(w)
+	p, err := producer.New(s.cl)
+	require.NoError(s.t, err)
+	send := func(from, to int) {
+		for i := from; i < to; i++ {
+			require.NoError(s.t, p.Submit(s.t.Context(), producer.Record{Topic: "orders", Value: fmt.Append(nil, i)}.To(0), nil))
+		}
+		all := func() bool { return s.count(`SELECT count(*) FROM invoices`) == to }
+		require.Eventually(s.t, all, 20*time.Second, 10*time.Millisecond, "the invoices of %d orders", to)
+	}
+	c, err := consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	require.NoError(s.t, err)
+	ended := make(chan error, 1)
+	go func() { ended <- s.makeInvoices(s.t.Context(), j, w, c, func() string { return `SELECT 1` }) }()
+
+	send(0, 6)
+	s.exec(forget)
+	send(6, 10)
+	require.NoError(s.t, c.Close())
+	require.NotErrorAs(s.t, <-ended, new(*txn.HandlerError), "a repeated record violates the primary key")
+}
+
+const (
+	forgetThreeRecords = `DELETE FROM invoices WHERE id >= '3'; UPDATE ottla_journal_position SET next = 3 WHERE part = 0`
+	forgetAllRecords   = `DELETE FROM invoices; DELETE FROM ottla_journal_position`
+)
+
 // The first deadline of a statement is a second here.
 func TestDeadlines(t *testing.T) {
 	onlyWithFullEffort(t)
@@ -115,6 +148,7 @@ func TestDeadlines(t *testing.T) {
 		"slow statements":  (*shop).requireSlowStatementsFinish,
 		"long transaction": (*shop).requireLocksAreAwaited,
 		"silent inbox":     (*shop).requireInboxOutlivesSilence,
+		"silent pool":      (*shop).requireSilentConnectionsLeaveThePool,
 		"silent commit":    (*shop).requireSilentCommitIsResolved,
 	} {
 		for _, w := range []way{{}, {pgx: true}} {
@@ -173,6 +207,50 @@ func (s *shop) requireInboxOutlivesSilence(w way, address *endpoint) {
 		return `SELECT 1`
 	})))
 	require.Equal(s.t, 1, s.with("").count(`SELECT count(*) FROM invoices`))
+}
+
+// Requests with a deadline of 4 s occupy the whole pool when its address goes silent.
+func (s *shop) requireSilentConnectionsLeaveThePool(w way, address *endpoint) {
+	size := int(s.pool.Config().MaxConns)
+	s.db.SetMaxOpenConns(size)
+	j := s.open(w)
+	var begun, calls sync.WaitGroup
+	begun.Add(size)
+	silence := sync.OnceFunc(func() {
+		begun.Wait()
+		address.silence()
+		address.lead(address.to)
+	})
+	for range size {
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(s.t.Context(), 4*time.Second)
+			defer cancel()
+			assert.Error(s.t, selectOneAfter(ctx, j, w, func() {
+				begun.Done()
+				silence()
+			}))
+		})
+	}
+	calls.Wait()
+
+	began := time.Now()
+	require.NoError(s.t, selectOneAfter(s.t.Context(), j, w, func() {}))
+	require.Less(s.t, time.Since(began), 10*time.Second, "pgx needs 15 s to close a silent connection")
+}
+
+func selectOneAfter(ctx context.Context, j *journal.Journal, w way, first func()) error {
+	if w.pgx {
+		return pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
+			first()
+			_, err := tx.Exec(ctx, `SELECT 1`)
+			return err
+		})
+	}
+	return j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+		first()
+		_, err := tx.ExecContext(ctx, `SELECT 1`)
+		return err
+	})
 }
 
 func (s *shop) requireSilentCommitIsResolved(w way, address *endpoint) {

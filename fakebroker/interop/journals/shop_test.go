@@ -50,6 +50,8 @@ func TestPostgres(t *testing.T) {
 		"pipe of pgx":            (*shop).requirePgxPipeHandlesOnce,
 		"cut off":                (*shop).requireCutOffProcessFailsNoCall,
 		"inbox, lost connection": (*shop).requirePipeOutlivesItsConnection,
+		"inbox goes back":        func(s *shop) { s.requirePipeHandlesLostRecordsAgain(way{}, forgetThreeRecords) },
+		"inbox loses its row":    func(s *shop) { s.requirePipeHandlesLostRecordsAgain(way{pgx: true}, forgetAllRecords) },
 		"sequence goes back":     (*shop).requireSequenceCatchesUp,
 		"recipes":                (*shop).requireRecipesWork,
 		"backlog of own keys":    func(s *shop) { s.requireBacklogDrains(2, `i`) },
