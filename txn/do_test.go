@@ -2,8 +2,10 @@ package txn_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -213,4 +215,38 @@ func TestNoCallFailsOnASessionThatHasTimeForAll(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Three times as many calls come as the session can commit. One in ten takes 400 ms of its second, and the others 50.
+func TestAnOverloadedSessionServesFreshCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cl := cluster(t, 2)
+		s := open(t, cl, "billing")
+		random := rand.New(rand.NewPCG(1, 1))
+		var calls sync.WaitGroup
+		var slow, all, waited atomic.Int64
+		for range 2000 {
+			takes := 50 * time.Millisecond
+			if random.IntN(10) == 0 {
+				takes = 400 * time.Millisecond
+			}
+			calls.Go(func() {
+				began := time.Now()
+				if s.Do(within(t, time.Second), writing("paid", takes)) != nil {
+					return
+				}
+				all.Add(1)
+				waited.Add(int64(time.Since(began) - takes))
+				if takes > 50*time.Millisecond {
+					slow.Add(1)
+				}
+			})
+			time.Sleep(28 * time.Millisecond)
+		}
+		calls.Wait()
+		wait := time.Duration(waited.Load() / all.Load())
+		t.Logf("%d calls commit, %d of them slow ones, after a mean wait of %s", all.Load(), slow.Load(), wait)
+		require.Greater(t, slow.Load(), all.Load()/15)
+		require.Less(t, wait, 300*time.Millisecond)
+	})
 }

@@ -6,7 +6,8 @@
 //
 // In an overload, that order would give each call its turn just before its deadline, and none would commit. So once a
 // call has missed its deadline, the queue skips the calls that have too little time left. They keep their position, and
-// still get the turn if transactions become quicker, or if no other call has more time.
+// still get the turn if transactions become quicker, or if no other call has more time. While the queue is too long
+// for any order, a call needs three quarters of its time. Callers then wait little, and slow transactions commit too.
 package turns
 
 import (
@@ -38,6 +39,9 @@ func (c *Call) expired(now time.Time) bool { return !c.Deadline.IsZero() && !now
 func (c *Call) hasTime(now time.Time, takes time.Duration) bool {
 	return c.Deadline.IsZero() || c.Deadline.Sub(now) >= min(takes*5/4, c.Deadline.Sub(c.Arrived)*3/4)
 }
+
+// isCrowdedOut reports whether the waiting calls together need more than this call's whole time.
+func (c *Call) isCrowdedOut(backlog time.Duration) bool { return backlog > c.Deadline.Sub(c.Arrived) }
 
 // Queue has the calls that have not begun their transactions. The zero value is an empty queue.
 type Queue struct {
@@ -91,9 +95,13 @@ func (q *Queue) next(now time.Time) (best int) {
 	if q.overloadLeft == 0 || len(q.took) == 0 {
 		return 0
 	}
-	usual := q.usual()
+	usual, backlog := q.usual(), q.backlog()
 	for i, c := range q.waiting {
-		if c.hasTime(now, usual) {
+		takes := usual
+		if c.isCrowdedOut(backlog) {
+			takes = backlog
+		}
+		if c.hasTime(now, takes) {
 			return i
 		}
 		if c.Deadline.After(q.waiting[best].Deadline) {
@@ -109,7 +117,7 @@ func (q *Queue) Begun(now time.Time) { q.running, q.began = q.holder, now }
 // Leave removes a call that has begun its transaction, or has given up.
 func (q *Queue) Leave(now time.Time, c *Call) {
 	// A skipped call may have failed only because it was skipped. If that always counted, the skipping would never end.
-	if c.expired(now) && (!c.skipped || q.backlog() > c.Deadline.Sub(c.Arrived)) {
+	if c.expired(now) && (!c.skipped || c.isCrowdedOut(q.backlog())) {
 		q.overloadLeft = overloadTurns
 	}
 
