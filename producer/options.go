@@ -48,7 +48,9 @@ func BufferMemory(bytes int64) Option { return func(c *Config) { c.BufferMemory 
 // MaxRequestSize sets the largest request, and so the largest record, in bytes (max.request.size). The default is 1 MiB. The
 // topic's max.message.bytes limits records too. For Azure Event Hubs use MaxRequestSize(1_000_000): it closes the connection at
 // a request above 1,046,528 bytes.
-func MaxRequestSize(bytes int) Option { return func(c *Config) { c.MaxRequestSize = bytes } }
+func MaxRequestSize(bytes int) Option {
+	return func(c *Config) { c.MaxRequestSize, c.requestSizeBefore = bytes, 0 }
+}
 
 // DeliveryTimeout sets how long the producer tries to send a record (delivery.timeout.ms). The default is 2 minutes.
 func DeliveryTimeout(d time.Duration) Option { return func(c *Config) { c.DeliveryTimeout = d } }
@@ -100,9 +102,20 @@ func HighThroughput() Option {
 func ObjectStorage() Option {
 	return func(c *Config) {
 		c.concurrentBrokers = true
-		c.MaxRequestSize = 16 << 20
+		c.requestSizeBefore = c.expectedRecordSize()
+		c.MaxRequestSize = objectStorageRequestSize
 		c.BufferMemory = 128 << 20
 	}
+}
+
+const objectStorageRequestSize = 16 << 20
+
+// expectedRecordSize is seam.ExpectedRecordSize.
+func (c *Config) expectedRecordSize() int {
+	if c.requestSizeBefore > 0 && c.MaxRequestSize == objectStorageRequestSize {
+		return c.requestSizeBefore
+	}
+	return c.MaxRequestSize
 }
 
 // Durable is for records that must survive long outages. All in-sync replicas must have a record, and the producer tries for ten

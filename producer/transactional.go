@@ -16,6 +16,7 @@ import (
 type transactional struct{ *Producer }
 
 func init() {
+	hooks.ExpectedRecordSize = func(cfg any) int { return cfg.(*Config).expectedRecordSize() }
 	hooks.NewTransactional = func(cl *client.Client, cfg any, id string, h hooks.Hooks) (any, error) {
 		c := cfg.(Config)
 		if err := c.Validate(); err != nil {

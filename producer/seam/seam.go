@@ -67,3 +67,7 @@ func NewTransactional(cl *client.Client, cfg producer.Config, id string, h Hooks
 	}
 	return t.(Transactional), nil
 }
+
+// ExpectedRecordSize returns the largest record that the program expects its topics to take. That is MaxRequestSize,
+// unless only ObjectStorage has raised it: that option needs larger requests, and says nothing about the topics.
+func ExpectedRecordSize(cfg producer.Config) int { return hooks.ExpectedRecordSize(&cfg) }

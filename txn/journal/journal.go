@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	producerseam "github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/txn"
 )
 
@@ -135,7 +136,7 @@ func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log
 		numbersDue: make(chan struct{}, 1), warnings: map[string]wait.Every{},
 		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
-	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
+	j.maxRecord = int(min(int64(producerseam.ExpectedRecordSize(p)), p.BufferMemory))
 	j.life, j.end = context.WithCancelCause(context.Background())
 	s, err := j.join(ctx)
 	if err != nil {

@@ -107,3 +107,23 @@ func TestRowsThatCannotBeDeletedAreAWarning(t *testing.T) {
 		require.Equal(t, 1, strings.Count(log.String(), `work="delete sent rows" error="permission denied"`), log.String())
 	})
 }
+
+// A committed row that its topic rejects would block all later ones.
+func TestObjectStorageDoesNotRaiseTheLimitOfARecord(t *testing.T) {
+	storage, large := producer.ObjectStorage(), producer.MaxRequestSize(16<<20)
+	for name, c := range map[string]struct {
+		opts []producer.Option
+		want error
+	}{
+		"the option alone": {[]producer.Option{storage}, producer.ErrRecordTooLarge},
+		"a size before it": {[]producer.Option{large, storage}, nil},
+		"a size after it":  {[]producer.Option{storage, large}, nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			j := newShop(t).open(Producer(c.opts...))
+			defer j.abandon()
+			tx := &Tx{j: j}
+			require.ErrorIs(t, tx.Submit(producer.Record{Topic: "orders", Value: make([]byte, 2<<20)}), c.want, name)
+		})
+	}
+}

@@ -1,5 +1,5 @@
-// Package hooks lets producer/seam call private code of package producer. Package producer sets the function variable
-// in init, and seam calls it. This keeps the API for package txn out of the producer's documentation.
+// Package hooks lets producer/seam call private code of package producer. Package producer sets the function variables
+// in init, and seam calls them. This keeps the API for package txn out of the producer's documentation.
 package hooks
 
 import (
@@ -14,6 +14,9 @@ var ErrOver = errors.New("transaction takes no more records")
 
 // NewTransactional makes a seam.Transactional. cfg is a producer.Config.
 var NewTransactional func(cl *client.Client, cfg any, id string, h Hooks) (any, error)
+
+// ExpectedRecordSize is seam.ExpectedRecordSize. cfg is a *producer.Config.
+var ExpectedRecordSize func(cfg any) int
 
 // Hooks are the callbacks from a transactional producer to its owner, package txn. Both are required. They are called
 // one at a time and must not block. They may call the methods of Transactional that do not take a ctx.
