@@ -302,14 +302,22 @@ func TestRetriesThatTimeOutLeaveWorkersForOtherKeys(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		fl.slowJobs("orders", 100)
 		var good longestWait
-		running(t, fl.member(), func(ctx context.Context, r consumer.Record) error {
+		handle := func(ctx context.Context, r consumer.Record) error {
 			if string(r.Value) == "slow" {
 				time.Sleep(3 * aboutASecond(r))
 				return errWrite
 			}
 			return good.failsOnce(ctx, r)
-		}, asideOptions()...)
+		}
+		c := fl.member()
+		running(t, c, handle, asideOptions()...)
 		time.Sleep(3 * time.Minute)
+		good.isBelow(t, 4*time.Second, fl.writeQuickRecords(50))
+
+		require.NoError(t, c.Close())
+		good = longestWait{}
+		running(t, fl.member(), handle, asideOptions()...) // its first calls for the listed records are retries too
+		time.Sleep(4 * time.Second)
 		good.isBelow(t, 4*time.Second, fl.writeQuickRecords(50))
 	})
 }
@@ -357,6 +365,19 @@ func TestSetAsideIsRefusedWhereItCannotWork(t *testing.T) {
 			require.ErrorContains(t, c.Run(t.Context(), nop, consumer.SetAside(1<<20)), want)
 		}
 		require.ErrorContains(t, fl.member().Run(t.Context(), nop, consumer.SetAside(64)), "pass 64<<20")
+	})
+}
+
+func TestTheConsumersOfAClientShareAQuarterOfItsBudgetForSetAside(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		pod := fl.remote(client.MemoryBudget(4 << 20))
+		stop := running(t, pod.reader(), nop, consumer.SetAside(1<<20))
+		time.Sleep(time.Second)
+		second := pod.reader()
+		require.ErrorContains(t, second.Run(within(t, time.Second), nop, consumer.SetAside(1<<20)), "its other consumers have 1048576")
+
+		require.ErrorIs(t, stop(), context.Canceled)
+		require.ErrorIs(t, second.Run(within(t, time.Second), nop, consumer.SetAside(1<<20)), context.DeadlineExceeded)
 	})
 }
 

@@ -72,6 +72,7 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	if e.setsAside() {
 		e.asideRoom.Limit = p.run.aside
 		cfg.MaxRetries = (p.run.Concurrency + 1) / 2
+		cfg.Failed = inheritedAttempts
 	}
 	e.queue = dispatch.New(cfg)
 	context.AfterFunc(e.live, e.dismissIdle) // a panic of an interceptor skips stopWorkers

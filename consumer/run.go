@@ -70,6 +70,12 @@ func (c *Consumer) run(ctx context.Context, p plan) error {
 	if err := c.checkAside(p.run.aside); err != nil {
 		return err
 	}
+	release, err := c.reserveAside(int64(p.run.aside))
+	if err != nil {
+		return err
+	}
+	defer release()
+
 	p.owner, p.policy = c, p.run.policy()
 	p.leavesOut = c.ownLetters(p.run.retries(), p.run.DeadLetter)
 	return c.source.run(ctx, p)

@@ -3,8 +3,10 @@ package consumer
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
@@ -21,7 +23,8 @@ import (
 // that list: they count the finished records as lag, and would process them again.
 //
 // When the memory or the list is full, the partition stops as it does without the option. A list holds about 350 keys.
-// SetAside needs a Group with automatic commits, and may have at most a quarter of client.MemoryBudget.
+// SetAside needs a Group with automatic commits. All consumers of a client together may set aside a quarter of
+// client.MemoryBudget.
 func SetAside(bytes int) RunOption { return func(o *RunOptions) { o.aside = bytes } }
 
 // recordOverhead is the memory of a record that is set aside, without its key, value and headers.
@@ -30,16 +33,36 @@ const recordOverhead = 400
 // checkAside returns an error if the consumer cannot set so many bytes aside.
 func (c *Consumer) checkAside(bytes int) error {
 	const prefix = "consumer: Run: "
-	switch budget := c.cl.Config().MemoryBudget; {
+	switch {
 	case bytes == 0:
 	case bytes < 1<<10:
 		return fmt.Errorf(prefix+"SetAside is %d bytes, must be 0 or at least 1024; for 64 MiB, pass 64<<20", bytes)
 	case !c.cfg.Group.AutoCommit:
 		return errors.New(prefix + "SetAside needs automatic commits, which carry its list: leave ManualCommit out")
-	case budget > 0 && int64(bytes) > budget/4:
-		return fmt.Errorf(prefix+"SetAside is %d bytes, must be at most %d, a quarter of client.MemoryBudget", bytes, budget/4)
 	}
 	return nil
+}
+
+// asideTotal is the sum of SetAside over the running consumers of a client. If those records could fill its memory
+// budget, no consumer would fetch.
+type asideTotal struct{ atomic.Int64 }
+
+// reserveAside adds to that sum until release is called.
+func (c *Consumer) reserveAside(bytes int64) (release func(), err error) {
+	most := c.cl.Config().MemoryBudget / 4
+	total := seam.SharedOf[asideTotal](c.cl)
+	release = func() { total.Add(-bytes) }
+	sum := total.Add(bytes)
+	if bytes == 0 || c.cl.Config().MemoryBudget <= 0 || sum <= most {
+		return release, nil
+	}
+
+	release()
+	err = fmt.Errorf("consumer: Run: SetAside is %d bytes, must be at most %d, a quarter of client.MemoryBudget", bytes, most)
+	if sum > bytes {
+		err = fmt.Errorf("%w; that is for the whole client, and its other consumers have %d", err, sum-bytes)
+	}
+	return nil, err
 }
 
 // asideState is the part of a runTracker that drives package ledger. The pump's mutex is held in its unexported methods.
@@ -138,14 +161,8 @@ func (t *runTracker) noteArrivals(list []Record) {
 	}
 }
 
-// resumeAttempts gives those attempts to the records of a call.
-func resumeAttempts(u *unit) {
-	for i := range u.Jobs {
-		if j := &u.Jobs[i]; j.Attempts == 0 {
-			j.Attempts = trackerOf(j).ledger.AttemptsBefore(j.Offset)
-		}
-	}
-}
+// inheritedAttempts returns those attempts for a record that has not had a call here.
+func inheritedAttempts(j *job) int { return trackerOf(j).ledger.Attempts(j.Offset) }
 
 // noteResult takes the result of a call for a record that the tracker still has.
 func (t *runTracker) noteResult(j *job) {

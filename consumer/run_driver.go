@@ -131,9 +131,6 @@ func (e *engine) process(w *worker, u *unit, o *outcome) (stays bool) {
 // take fills u with a worker's next records. It returns false if there are none. e.mu is held.
 func (e *engine) take(now time.Time, u *unit) bool {
 	took := e.open() && e.queue.Take(now, u)
-	if took && e.setsAside() {
-		resumeAttempts(u)
-	}
 	if e.delayed {
 		e.c.group.Wake() // a revocation does not wait for records that wait for Resume
 	}

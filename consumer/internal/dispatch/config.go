@@ -16,6 +16,8 @@ type Config[T any] struct {
 	// MaxRetries is how many calls at once may be further attempts, or zero for no limit. It leaves workers for other
 	// keys while failing calls run into their timeouts.
 	MaxRetries int
+	// Failed returns how many attempts of a new record have failed at a former owner of its partition. It may be nil.
+	Failed func(*Job[T]) int
 
 	Batch *Batch    // nil if each call gets one record
 	Delay *Delay[T] // nil unless the records are from retry topics

@@ -173,6 +173,7 @@ func (q *Queue[T]) takeProbe(now time.Time, u *Unit[T], givesUp bool) {
 func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
 	if q.cfg.Batch != nil {
 		q.gather(now, u)
+		q.lineUpInherited(u)
 		return
 	}
 	p := q.runnable.pop()
@@ -188,6 +189,7 @@ func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
 	} else if j, ok := p.Work.Take(); ok {
 		q.add(u, p, j.Seq, &j.Item)
 	}
+	q.lineUpInherited(u)
 	q.Enqueue(now, p)
 }
 

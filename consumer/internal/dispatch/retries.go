@@ -1,8 +1,11 @@
 package dispatch
 
 import (
+	"cmp"
 	"slices"
 	"sort"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
 // This file decides in which order the retries that are due get workers.
@@ -72,4 +75,31 @@ func (q *Queue[T]) takeRetry(u *Unit[T]) {
 	if u.retry {
 		q.retrying++
 	}
+}
+
+// lineUpInherited takes the records that have failed at a former owner out of the new unit u, with the later ones of
+// their keys, and makes them a retry. As the oldest records, they would otherwise get all workers after each deploy.
+//
+// Their first call here repeats the last attempt under its number, so that deploys neither reset the attempts nor use
+// them up.
+func (q *Queue[T]) lineUpInherited(u *Unit[T]) {
+	if q.cfg.Failed == nil {
+		return
+	}
+	inherited := func(j *Job[T]) bool { return q.cfg.Failed(j) > 0 }
+	some := false
+	for i := range u.Jobs {
+		if j := &u.Jobs[i]; inherited(j) {
+			j.Attempts, some = q.cfg.Failed(j)-1, true
+		}
+	}
+	if !some || u.Streak != nil {
+		return
+	}
+
+	var parts [][]Job[T]
+	parts, u.Jobs = retry.SplitOff(u.Jobs, inherited, q.Key)
+	jobs := slices.Concat(parts...)
+	slices.SortFunc(jobs, func(a, b Job[T]) int { return cmp.Compare(a.turn, b.turn) })
+	q.lineUp(&Unit[T]{Jobs: jobs})
 }

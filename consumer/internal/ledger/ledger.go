@@ -169,7 +169,3 @@ func (l *Ledger) Inherit(f *Filter, offset int64) { l.noteAttempts(offset, f.off
 
 // Attempts returns how many attempts of an unfinished record have failed.
 func (l *Ledger) Attempts(offset int64) int { return l.attempts[offset] }
-
-// AttemptsBefore returns how many attempts count as failed at this owner's first call for a record. That call repeats
-// the last attempt under its number, so that deploys neither reset the attempts nor use them up.
-func (l *Ledger) AttemptsBefore(offset int64) int { return max(l.attempts[offset]-1, 0) }
