@@ -67,7 +67,9 @@ func TestAWaitingRecordIsShownAndSkipped(t *testing.T) {
 		skipped := v.must("", skip+" --execute")
 		require.Contains(t, skipped.errs, "the reset skips what waits at offset 1; the list of SetAside is kept")
 		require.Contains(t, v.must("", "groups describe").errs, "--to-offset 3\n")
-		require.EqualValues(t, 4, v.setAside(""))
+		v.must("", "groups reset-offsets billing --to-offset 3 --execute")
+		require.NotContains(t, v.must("", "groups describe").errs, "--to-offset", "offset 3 is finished")
+		require.EqualValues(t, 3, v.setAside(""))
 		require.NotContains(t, v.must("", "groups describe -o json").out, "waiting")
 	})
 }

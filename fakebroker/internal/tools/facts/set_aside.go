@@ -40,7 +40,8 @@ type WaitingRecord struct {
 	Offset    int64  `json:"offset"`
 	Attempts  int    `json:"failed_attempts"`
 	KeyWaits  bool   `json:"key_waits"` // the later records of its key wait too, and have no entries
-	// SkipTo is the offset of a reset that skips only this record. It is zero if another record waits before it.
+	// SkipTo is the offset of a reset that skips only this record. It is zero if another record waits before it, or if
+	// the entry only says from where on its key waits.
 	SkipTo int64 `json:"skip_to,omitempty"`
 }
 
@@ -49,10 +50,11 @@ func (a AsideList) Records() (all []WaitingRecord) {
 	if a.list == nil {
 		return nil
 	}
-	for i, e := range a.list.Entries {
+	for _, e := range a.list.Entries {
 		r := WaitingRecord{Topic: a.partition.Topic, Partition: a.partition.Partition, Offset: e.Offset,
 			Attempts: e.Attempts, KeyWaits: e.Keyed}
-		if i == 0 {
+		namesRecord := !e.Keyed || e.Attempts > 0 // a reset moves a key's entry to an offset that may have another key
+		if namesRecord && e.Offset == a.list.Entries[0].Offset {
 			r.SkipTo = e.Offset + 1
 		}
 		all = append(all, r)
