@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -24,16 +25,16 @@ import (
 //	security     a lost right to read, or to write; an expired login, if opts have a fakebroker.User
 //	the service  it is killed while it processes a record; its database fails or hangs, if it uses [CallDatabase]
 //
-// Each day runs again with a deploy in its middle. Two processes overlap for a minute, and then the ctx of the old one
-// ends while it has records in progress. The troubles of writing hit the topics that the service has written to before
-// the trouble. That begins after a minute, or when the first record is done.
+// Each day runs again with a deploy in its middle. A new process joins while records come steadily. After a minute, the
+// ctx of the old one ends while it has records in progress. The troubles of writing hit the topics that the service has
+// written to before the trouble. That begins after a minute, or when the first record is done.
 //
 // record returns an input record that carries this id. Its topic gets three partitions, unless opts create it. opts set
 // up the cluster, for example with further topics. Leave brokers, listeners, TLS and ACLs to the days.
 //
 // run is one process of the service, with any Go client. It must connect with client.Cluster(k), or with k.Addrs and
-// k.DialContext. It must return when ctx ends, and leave no goroutine running. If it returns earlier, it is restarted
-// after ten seconds.
+// k.DialContext. It must return when ctx ends. If it returns earlier, it is restarted after ten seconds. Its connections
+// are cut when it returns. Goroutines that it leaves are listed, and fail no day.
 //
 // run calls done with a record's id when the work for that record is safe: in place of the write to its database, or
 // right after it, and before it commits the record. If it writes idempotently, it need not call done for a record that
@@ -43,9 +44,12 @@ import (
 // Each day logs these figures:
 //
 //	lost       records that were never done, although later ones of their partition were; they fail the day
-//	stalled    other records that were not done eight minutes after the trouble; they fail the day
+//	stalled    other records that were not done when the service made no more progress; they fail the day
 //	repeated   records that were done more than once
 //	longest    the longest time from a record's write until it was done
+//
+// A slow service passes. After the traffic, a day waits until no record was done for six minutes, plus the time that the
+// first record took. It waits an hour for a service that has done none.
 //
 // A record is neither lost nor stalled if a copy of it waits in a topic that was empty before the trouble, such as a
 // dead-letter topic.
@@ -172,9 +176,12 @@ func liveDay(t *testing.T, day days.Day, service days.Service) outcome {
 		o.LogAt = size.(int64)
 		return o
 	}
-	// A killed process may never end. The other days show whether the service leaves goroutines.
-	if o.End == passed || (o.End == leaked && report.killed != nil) {
-		return outcome{Text: report.String(), Skipped: report.run.Lacking != ""}
+	if o.End != passed && o.End != leaked {
+		return o
 	}
-	return o
+	text := report.String()
+	if left := b.goroutines(); left != "" {
+		text += "\n  the service has left goroutines, which the end of its process would stop" + strings.ReplaceAll(left, "\n", "\n  ")
+	}
+	return outcome{Text: text, Skipped: report.run.Lacking != ""}
 }

@@ -35,6 +35,9 @@ func (r *dayReport) lossCause(rec *days.Record) string {
 			"its call of done. If two attempts of a record can overlap, call done in both"
 	case rec.Made <= run.Replaced && run.Replaced-rec.Made < lastBurst:
 		return "it was in progress when the deploy ended the process's ctx: do not commit work that was canceled or left out"
+	case run.Deployed > 0 && rec.Made >= run.Deployed && rec.Made < run.Deployed+days.Joining:
+		return "it was in progress when the deploy's new process joined the group: when a partition is revoked, " +
+			"finish its records, or do not commit them"
 	}
 
 	switch r.trouble() {
@@ -60,7 +63,6 @@ func (r *dayReport) lossCause(rec *days.Record) string {
 func (r *dayReport) stallCause() string {
 	processes := r.run.Processes
 	last := processes[len(processes)-1]
-	isRecent := func(rec *days.Record) bool { return rec.Times > 0 && rec.Done > last.Stopped-time.Minute }
 	switch {
 	case len(r.stalled) == r.records && r.run.Day.Name == "good_day":
 		return "no record was done: does the service read this topic, and call done with the id?"
@@ -68,8 +70,6 @@ func (r *dayReport) stallCause() string {
 		return "its partition was created after the service had started: does the consumer watch for new partitions?"
 	case last.Started > r.run.Ended+time.Minute:
 		return "the service still ends and restarts after the trouble"
-	case len(r.run.Select(isRecent)) > 0:
-		return "the service was still catching up at the end of the day: it is too slow for 12 records every 10 s"
 	}
 	return fmt.Sprintf("process %d still ran at the end of the day: has its loop ended after an error, or does a call hang?", last.Number)
 }

@@ -22,6 +22,7 @@ type dayReport struct {
 	records, repeated int
 	lost, stalled     []*days.Record // the oldest first
 	longest           time.Duration
+	lastDone          time.Duration
 	killed            *days.Process // nil on most days
 	parked            []days.Parked
 	copies            map[string]int // how many of parked are copies of owed records, by topic
@@ -56,6 +57,7 @@ func (r *dayReport) add(rec *days.Record, overtaken bool) {
 	}
 	if !owed(rec) {
 		r.longest = max(r.longest, rec.Done-rec.Due)
+		r.lastDone = max(r.lastDone, rec.Done)
 		return
 	}
 
@@ -116,6 +118,10 @@ func describeFailed(what string, records []*days.Record) []string {
 
 // notes returns what is worth knowing also on a day that has passed.
 func (r *dayReport) notes() (lines []string) {
+	if late := r.lastDone - r.run.TrafficEnded; late > days.ToCatchUp {
+		lines = append(lines, fmt.Sprintf("the service is slow, or waits: it did its last record %s after the traffic had ended",
+			late.Round(time.Second)))
+	}
 	for _, topic := range slices.Sorted(maps.Keys(r.copies)) {
 		lines = append(lines, fmt.Sprintf("not done, but kept in %s: %d", topic, r.copies[topic]))
 	}

@@ -12,16 +12,32 @@ const (
 	Overlap     = time.Minute
 )
 
+// While the new process of a foreign service joins, records come steadily, so that the rebalance meets a busy service.
+const (
+	// Joining is longer than the interval of heartbeats, by which the old process learns of the rebalance. It ends before
+	// the next burst.
+	Joining         = 6 * time.Second
+	joiningInterval = 50 * time.Millisecond
+)
+
 func (r *Run) deploy() {
 	time.Sleep(DeployAfter)
 	old := r.pod.Swap(r.newPod())
 	old.replaced.Store(true)
-	time.Sleep(Overlap)
-	if r.Service.Foreign {
-		r.awaitWork(old)
-		r.Replaced = r.Now()
+	defer old.stop()
+	if !r.Service.Foreign {
+		time.Sleep(Overlap)
+		return
 	}
-	old.stop()
+
+	r.Deployed = r.Now()
+	for r.Now() < r.Deployed+Joining {
+		r.Feed(1)
+		time.Sleep(joiningInterval)
+	}
+	time.Sleep(r.Deployed + Overlap - r.Now())
+	r.awaitWork(old)
+	r.Replaced = r.Now()
 }
 
 // awaitWork returns when a pod has records in progress, or when it has been idle for a minute.

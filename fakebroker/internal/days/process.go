@@ -34,13 +34,17 @@ func (p *Process) Addrs() []string { return p.Run.Cluster.Addrs() }
 
 // DialContext implements client.ClusterSource.
 func (p *Process) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if p.exited() { // an error would make a client that was left open try again for the rest of the day
+		<-ctx.Done()
+		return nil, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()}
+	}
 	conn, err := p.Run.Cluster.DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.Killed() {
+	if p.Killed() || p.exited() {
 		_ = conn.Close()
 		return nil, &net.OpError{Op: "dial", Net: network, Err: net.ErrClosed}
 	}
@@ -57,10 +61,28 @@ func (p *Process) kill() {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.disconnect()
+	p.die()
+}
+
+// exit cuts a foreign process off from the cluster, as the end of a real one does. Otherwise a client that it has left
+// open would keep its partitions.
+func (p *Process) exit() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.returned.Store(true)
+	if p.exited() {
+		p.disconnect()
+	}
+}
+
+func (p *Process) exited() bool { return p.Run.Service.Foreign && p.returned.Load() }
+
+// disconnect closes the connections of the process. The caller holds mu.
+func (p *Process) disconnect() {
 	for _, conn := range p.conns {
 		_ = conn.Close()
 	}
-	p.die()
 }
 
 // Killed reports whether the process was killed. Nothing that it does from then on counts.
@@ -84,7 +106,7 @@ func (p *Process) Done(id string) {
 		r.noteStray(id)
 	case p.Killed():
 		r.update(func() { rec.Unheard = true })
-	case r.Service.Foreign && p.returned.Load() && r.isCommitted(rec):
+	case p.exited() && r.isCommitted(rec):
 		// A real process would have exited. Without the commit, the next one gets the record, and may skip it as a duplicate.
 		r.update(func() { rec.AfterExit = true })
 	default:
@@ -182,7 +204,7 @@ func (p *Process) start(ctx context.Context) <-chan error {
 	go func() { // ends with the service
 		defer end()
 		err := r.Service.Run(ctx, p)
-		p.returned.Store(true)
+		p.exit()
 		r.log("process %d returns: %v", p.Number, err)
 		returned <- err
 	}()

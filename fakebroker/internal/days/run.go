@@ -3,6 +3,7 @@ package days
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -55,10 +56,12 @@ type Run struct {
 	Began, Ended time.Duration // the trouble
 	Records      []*Record
 	Processes    []*Process
-	Replaced     time.Duration // when the deploy stopped a foreign service
-	Outputs      []Output      // of a foreign service
-	Lacking      string        // the result of Day.Lacks
-	strays       []string      // see Strays
+	Deployed     time.Duration // when the deploy started the new process of a foreign service
+	Replaced     time.Duration // when it stopped the old one
+	TrafficEnded time.Duration
+	Outputs      []Output // of a foreign service
+	Lacking      string   // the result of Day.Lacks
+	strays       []string // see Strays
 
 	t      *testing.T
 	ctx    context.Context
@@ -164,10 +167,13 @@ const (
 	serviceStart  = 2 * time.Second
 	beforeTrouble = time.Minute
 	afterTrouble  = 2 * time.Minute
-	toCatchUp     = 6 * time.Minute // above metadata.max.age.ms
+	// ToCatchUp is how long the day waits for progress after the traffic. It is above metadata.max.age.ms.
+	ToCatchUp = 6 * time.Minute
+	// toBegin is that time for a foreign service that has done no record yet. It may delay all, or collect long batches.
+	toBegin = time.Hour
 )
 
-// Live runs the day. After the traffic it waits until no record is open, for at most six minutes.
+// Live runs the day. After the traffic it waits until no record is open, or the service has stalled.
 func (r *Run) Live(open func(*Record) bool) {
 	time.AfterFunc(serviceStart, func() { r.pod.Store(r.newPod()) })
 	var traffic sync.WaitGroup
@@ -186,11 +192,41 @@ func (r *Run) Live(open func(*Record) bool) {
 
 	stopFeeding()
 	traffic.Wait()
-	for limit := r.Now() + toCatchUp; r.Now() < limit && len(r.Select(open)) > 0; {
-		time.Sleep(interval)
-	}
+	r.TrafficEnded = r.Now()
+	r.catchUp(open)
 	r.pod.Load().stop()
 	r.awaitProcesses()
+}
+
+// catchUp waits for the open records. The speed of a foreign service is its own affair, so the wait starts again
+// whenever it has finished one.
+func (r *Run) catchUp(open func(*Record) bool) {
+	left, since := len(r.Select(open)), r.Now()
+	for left > 0 && r.Now()-since < r.stallTimeout() {
+		time.Sleep(interval)
+		before := left
+		left = len(r.Select(open))
+		if left < before && r.Service.Foreign {
+			since = r.Now()
+		}
+	}
+}
+
+// stallTimeout returns how long a service may finish no record. A foreign one that waits on purpose has shown that
+// with its first record, and gets that time in addition.
+func (r *Run) stallTimeout() time.Duration {
+	if !r.Service.Foreign {
+		return ToCatchUp
+	}
+	timeout, firstDone := toBegin, time.Duration(math.MaxInt64)
+	r.update(func() {
+		for _, rec := range r.Records {
+			if rec.Times > 0 && rec.Done < firstDone {
+				timeout, firstDone = ToCatchUp+rec.Done-rec.Made, rec.Done
+			}
+		}
+	})
+	return timeout
 }
 
 // observe notes what a foreign service does while all is well. One with long batches gets the time for its first.

@@ -37,11 +37,19 @@ var correct = []service{
 	{name: "ottla_abandons_its_worker", main: inGroup(ottla.abandonsItsWorker), days: "good_day_and_deploy"},
 	{name: "ottla_ensures_its_topic", main: inGroup(ottla.ensuresItsTopic), days: "missing_topic new_partitions"},
 	{name: "ottla_queue", main: inShareGroup(ottla.sink), days: "service_killed"},
+	{name: "ottla_slow", main: inGroup(ottla.slow), days: "blackout", report: isSlow},
+	{name: "ottla_delays", main: inGroup(ottla.delays), days: "good_day", report: isSlow},
+	{name: "ottla_long_batches", main: inGroup(ottla.longBatches), days: "good_day"},
+	{name: "ottla_has_a_cache", main: inGroup(ottla.hasACache), days: "good_day", report: leftGoroutines + `hasACache`},
+	{name: "ottla_router", main: withClient(ottla.router), days: "blackout_and_deploy", report: leftGoroutines + `router`},
+	{name: "ottla_collects", main: ottlaCollects(writeBatch), days: "good_day_and_deploy"},
 
 	{name: "franz_batches", main: polling(franz.batches, manualCommits...), days: "database_down"},
 	{name: "franz_forwarder", main: polling(franz.forwarder), days: "service_killed"},
 	{name: "franz_offsets_in_database", main: franzOffsetsInDatabase, days: "service_killed"},
 	{name: "franz_transactions", main: franzTransactions, days: "service_killed good_day_and_deploy"},
+	{name: "franz_collects", main: franzCollects(writeBatch), days: "good_day_and_deploy"},
+	{name: "franz_never_closes", main: franzNeverCloses, days: "good_day_and_deploy", report: leftGoroutines + `kgo`},
 
 	{name: "sarama_sink", main: claiming(sarama.OffsetOldest, claims.sink), days: "service_killed"},
 	{name: "sarama_dead_letters", main: claiming(sarama.OffsetOldest, claims.deadLetters), days: "database_down"},
@@ -52,14 +60,17 @@ var correct = []service{
 
 // What the reports say.
 const (
-	lost          = `lost [1-9].*first lost: id \d+ .*`
-	stalled       = `stalled [1-9].*first stalled: id \d+ .*`
-	atDeploy      = lost + `in progress when the deploy ended`
-	atKill        = lost + `committed, but not done, when the process was killed`
-	atExit        = lost + `done only after its process had returned`
-	atWrite       = lost + `writes to invoices failed`
-	atDatabase    = lost + `calls of the database failed`
-	writeTroubles = "lost_right_to_write full_disk too_few_replicas"
+	lost           = `lost [1-9].*first lost: id \d+ .*`
+	stalled        = `stalled [1-9].*first stalled: id \d+ .*`
+	atDeploy       = lost + `in progress when the deploy ended`
+	atRebalance    = lost + `when the deploy's new process joined`
+	atKill         = lost + `committed, but not done, when the process was killed`
+	atExit         = lost + `done only after its process had returned`
+	atWrite        = lost + `writes to invoices failed`
+	atDatabase     = lost + `calls of the database failed`
+	isSlow         = `the service is slow, or waits`
+	leftGoroutines = `(?s)the service has left goroutines.*`
+	writeTroubles  = "lost_right_to_write full_disk too_few_replicas"
 )
 
 // Each of buggy passes the good day.
@@ -82,12 +93,14 @@ var buggy = []service{
 	{name: "ottla_accepts_first", main: inShareGroup(ottla.acceptsFirst), days: "service_killed", report: atKill},
 	{name: "ottla_loop_ends_in_silence", main: inGroup(ottla.loopEndsInSilence), days: "lost_right",
 		report: stalled + `has its loop ended.*cannot read`},
+	{name: "ottla_drops_revoked_batch", main: ottlaCollects(dropBatch), days: "good_day_and_deploy", report: atRebalance},
 
 	{name: "franz_commits_first", main: polling(franz.commitsFirst, manualCommits...), days: "service_killed", report: atKill},
 	{name: "franz_ignores_produce", main: polling(franz.ignoresProduce), days: "lost_right_to_write",
 		report: atWrite + `.*cannot produce: TOPIC_AUTHORIZATION_FAILED`},
 	{name: "franz_flushes_canceled", main: franzFlushesCanceled, days: "good_day_and_deploy", report: atDeploy},
 	{name: "franz_commits_the_rest", main: polling(franz.commitsTheRest, manualCommits...), days: "good_day_and_deploy", report: atDeploy},
+	{name: "franz_drops_revoked_batch", main: franzCollects(dropBatch), days: "good_day_and_deploy", report: atRebalance},
 
 	{name: "sarama_marks_after_an_error", main: claiming(sarama.OffsetOldest, claims.marksAfterAnError), days: "database_down",
 		report: atDatabase},

@@ -118,6 +118,7 @@ func TestTheZooHasTheCodeOfTheManual(t *testing.T) {
 		{"../../docs/days.md", "## The service", "billing_test.go"},
 		{"../../docs/days.md", "## The test", "billing_test.go"},
 		{"../../../client/docs/production.md", "## Graceful shutdown", "ottla_test.go"},
+		{"../../../client/docs/recipes.md", "## Delay a record", "slow_test.go"},
 	} {
 		page, err := os.ReadFile(c.page)
 		require.NoError(t, err)
