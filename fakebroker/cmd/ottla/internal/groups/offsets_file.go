@@ -39,6 +39,8 @@ func (f offsetsFile) take(group string) map[admin.TopicPartition]int64 {
 
 // readOffsetsFile also reads the file as a spreadsheet saves it: with semicolons or tabs, a header, and empty cells
 // or rows. It skips comments, which begin with "# ". A group's name may begin with # alone.
+//
+// It also reads the tables of 'ottla groups lag' and kafka-consumer-groups --describe.
 func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (offsetsFile, error) {
 	data, err := cli.ReadText(name, stdin)
 	if err != nil {
@@ -48,8 +50,8 @@ func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (o
 	if err != nil {
 		return nil, err
 	}
-	if !strings.ContainsAny(content, ",;\t|") { // rpk has blanks between the columns
-		content = blanks().ReplaceAllString(content, ",")
+	if !strings.ContainsAny(content, ",;\t|") || tableHeader().MatchString(content) { // tools print blanks between the columns
+		content = blanks().ReplaceAllString(content, "\t")
 	}
 	rows, file := csv.NewReader(strings.NewReader(content)), offsetsFile{}
 	rows.Comma = delimiter(content)
@@ -57,10 +59,14 @@ func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (o
 	rows.LazyQuotes = true
 	rows.TrimLeadingSpace = rows.Comma != '\t'
 	var last header
+	uncommitted := 0
 	var title error // for a row before the first offsets; it is no error if a header follows
 	for {
 		cells, err := rows.Read()
 		if err == io.EOF {
+			if uncommitted > 0 {
+				note("%s has no committed offset in %s, so those partitions stay as they are", name, cli.Count(uncommitted, "row"))
+			}
 			return file, title
 		} else if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
@@ -75,9 +81,13 @@ func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (o
 			if len(file) == 0 {
 				title = nil
 			}
-			last, err = h.withoutLogBound(cells, note)
+			last, err = h.withOffsetColumn(cells, note)
 		} else {
 			err = file.addRow(last, cells)
+		}
+		if errors.Is(err, errUncommitted) {
+			uncommitted++
+			continue
 		}
 		if err == nil {
 			continue
@@ -98,8 +108,14 @@ func (f offsetsFile) addRow(h header, cells []string) error {
 	if err != nil {
 		return err
 	}
+	if h.width > 0 && len(cells) == len(h.order) && cells[len(cells)-1] == "-" {
+		return errUncommitted
+	}
 	return f.add(cells)
 }
+
+// errUncommitted is for a row in which a tool has printed a dash for the offset.
+var errUncommitted = errors.New("the group has no committed offset")
 
 // maxRow is the most bytes in a line. A group's name has at most 32,767.
 const maxRow = 64 << 10
@@ -131,8 +147,16 @@ var (
 	committedColumn = lazy.Regexp(`(?i)commit|^[\W_]*(current|position)[\W_]*$`)
 
 	columnNames = []func() *regexp.Regexp{lazy.Regexp(`(?i)^\W*group`), lazy.Regexp(`(?i)^\W*topic`),
-		lazy.Regexp(`(?i)^\W*partition`), lazy.Regexp(`(?i)offset\W*$`)}
-	skippedLine = lazy.Regexp(`^(#+(\s|$)|sep=.$)`) // sep=; is Excel's
+		lazy.Regexp(`(?i)^\W*partition`)}
+	offsetColumn = lazy.Regexp(`(?i)offset\W*$`)
+	// onlyCommitted is stricter than committedColumn: "Commit time" must not be taken for offsets.
+	onlyCommitted = lazy.Regexp(`(?i)^[\W_]*((last[\W_]*)?committed|current|position)([\W_]*offsets?)?[\W_]*$`)
+	// wantedColumn matches a column that may have the offsets to move to.
+	wantedColumn = lazy.Regexp(`(?i)^[\W_]*(new|target|wanted|desired|reset|to\b)`)
+	// tableHeader matches the header of a tool's table. Its other columns may have commas, as in a client id.
+	tableHeader = lazy.Regexp(`(?m)^(GROUP +)?TOPIC +PARTITION( +[A-Z-]+)+$`)
+	// skippedLine matches a comment, Excel's sep=; and the remarks of kafka-consumer-groups.
+	skippedLine = lazy.Regexp(`^(#+(\s|$)|sep=.$|(Warning: )?Consumer group '.*' (has no active members|is rebalancing)\.$)`)
 	blanks      = lazy.Regexp(` +`)
 	// partitionCell finds the delimiter. A group's name may contain any of them, but a topic's name cannot.
 	partitionCell = lazy.Regexp(`[\w.-]"? *([,;\t|]) *"?\d+"? *[,;\t|] *"?[-+]?\d`)
@@ -144,7 +168,7 @@ type header struct {
 	width int
 }
 
-// parseHeader takes no header with several offsets, such as CURRENT-OFFSET and LOG-END-OFFSET.
+// parseHeader finds all columns but that of the offsets.
 func parseHeader(cells []string) (h header, ok bool) {
 	h.width = len(cells)
 	for _, name := range columnNames {
@@ -157,7 +181,38 @@ func parseHeader(cells []string) (h header, ok bool) {
 			return h, false
 		}
 	}
-	return h, true
+	// A group may be called topic-reader, and its topic partition-events.
+	hasNumber := slices.ContainsFunc(cells, func(cell string) bool { return cell != "" && strings.Trim(cell, "+-.0123456789") == "" })
+	return h, slices.ContainsFunc(cells, offsetColumn().MatchString) || (len(cells) >= 3 && !hasNumber)
+}
+
+// withOffsetColumn adds the only column with "offset" in its name, or else the only one with committed offsets. It
+// refuses a table that also has new offsets, as the plan of a reset does.
+func (h header) withOffsetColumn(names []string, note func(string, ...any)) (header, error) {
+	var offsets, committed []int
+	ambiguous := false
+	for i, name := range names {
+		isOffset := offsetColumn().MatchString(name)
+		if isOffset {
+			offsets = append(offsets, i)
+		}
+		if onlyCommitted().MatchString(name) {
+			committed = append(committed, i)
+		} else if wantedColumn().MatchString(name) || (isOffset && !logBound().MatchString(name)) {
+			ambiguous = true
+		}
+	}
+
+	switch {
+	case len(offsets) == 1:
+		h.order = append(h.order, offsets[0])
+		return h.withoutLogBound(names, note)
+	case len(committed) == 1 && !ambiguous:
+		h.order = append(h.order, committed[0])
+		return h, nil
+	}
+	return h, errors.New("expected [GROUP,]TOPIC,PARTITION,OFFSET, but the header does not say which column has the offsets: " +
+		`name that one "Offset", and remove the other offsets`)
 }
 
 // withoutLogBound takes the committed offsets in place of a column such as "End offset", which describes the log.

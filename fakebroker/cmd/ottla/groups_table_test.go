@@ -1,0 +1,38 @@
+package main
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+func TestASavedTableOfOffsetsUndoesAReset(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 2))
+	k.send(t, "orders", time.Now(), "a", "b", "c")
+	k.commit(t, "billing", "orders", 2)
+	saved := succeeds(t, "groups", "offsets", "billing")
+	restore := func(table string) []string {
+		return []string{"groups", "reset-offsets", "billing", "--from-file", fileWith(t, table), "-y"}
+	}
+	for _, table := range []string{
+		succeeds(t, "groups", "lag", "billing"),
+		"\nConsumer group 'billing' has no active members.\n\n" +
+			"GROUP    TOPIC   PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  CONSUMER-ID  HOST       CLIENT-ID\n" +
+			"billing  orders  0          2               3               1    a,b-1        /10.0.0.1  a,b\n" +
+			"billing  orders  1          -               0               -    -            -          -\n",
+		"Topic,Partition,Committed\norders,0,2\n",
+		"Topic;Partition;End;Committed;Commit time\norders;0;3;2;1\n",
+	} {
+		k.commit(t, "billing", "orders", 0)
+		succeeds(t, restore(table)...)
+		require.Equal(t, saved, succeeds(t, "groups", "offsets", "billing"), table)
+	}
+
+	for _, header := range []string{"Current offset,New offset", "Committed,Target", "Commit time,Lag", "Start offset,End offset"} {
+		require.Contains(t, fails(t, cli.ExitUsage, restore("Topic,Partition,"+header+"\norders,0,1,3\n")...), "which column has the offsets")
+	}
+}
