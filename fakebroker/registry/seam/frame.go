@@ -17,11 +17,11 @@ import (
 //	00 id(4) [indexes] payload    in the key or value itself
 //	01 guid(16) [indexes]         in the header __key_schema_id or __value_schema_id; the payload has no prefix
 //
-// Only Protobuf has indexes. They select a message of the file.
+// Only Protobuf has indexes. They select a message of the file. A frame of ProtoFiles has only the payload.
 type Frame struct {
 	Version
-	prefix  []byte // nil if a header names the schema
-	schema  *found
+	prefix  []byte            // nil if a header names the schema
+	schema  *found            // nil for a message of ProtoFiles
 	message *protobuf.Message // nil in the other languages
 	branch  string            // of an Avro union, that Encode must write; empty means any
 }
@@ -88,6 +88,9 @@ func (c *Client) Newest(ctx context.Context, subject string) (*Frame, error) {
 
 // String returns a name such as "orders-value 3, Avro".
 func (f *Frame) String() string {
+	if f.schema == nil {
+		return f.Type() + ", " + f.Language()
+	}
 	if f.Subject == "" {
 		return fmt.Sprintf("schema %d, %s", f.ID, f.Language())
 	}

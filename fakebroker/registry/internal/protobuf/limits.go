@@ -23,11 +23,16 @@ func withinLimits(text string) error {
 	if mayBeBase64(text) && len(text) > maxBase64 {
 		return fmt.Errorf("a descriptor of more than %d KiB in base64: split the file, and use references", maxBase64>>10)
 	}
+	return withinWords(text, maxWords, "split the file, and use references")
+}
+
+// withinWords limits the tokens of a text, and their nesting. advice is for a text with too many.
+func withinWords(text string, most int, advice string) error {
 	var s scanner.Scanner // Go's syntax of comments and strings is the same as Protobuf's
 	s.Init(strings.NewReader(text))
 	s.Mode = scanner.ScanIdents | scanner.ScanFloats | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
 	s.Error = func(*scanner.Scanner, string) {} // the compiler reports them
-	for level, words := 0, 0; words <= maxWords; words++ {
+	for level, words := 0, 0; words <= most; words++ {
 		switch s.Scan() {
 		case scanner.EOF:
 			return nil
@@ -40,5 +45,5 @@ func withinLimits(text string) error {
 			level = max(level-1, 0)
 		}
 	}
-	return ordered.At(text, s.Offset, fmt.Sprintf("more than %d words and signs: split the file, and use references", maxWords))
+	return ordered.At(text, s.Offset, fmt.Sprintf("more than %d words and signs: %s", most, advice))
 }

@@ -1,5 +1,5 @@
 // Package protobuf parses and prints Protobuf schemas, as text or as a serialized descriptor, and checks their
-// compatibility. It also converts records to JSON and back.
+// compatibility. It also converts records to JSON and back, with those schemas or with local files.
 //
 // The library protocompile validates and links schemas. The printed text must compile to the same types again.
 package protobuf
@@ -35,6 +35,8 @@ const self = "default"
 // edition2024 finds the files that protocompile cannot compile yet. Their new keywords are syntax errors to it.
 var edition2024 = lazy.Regexp(`edition\s*=\s*.2024`)
 
+var errEdition2024 = errors.New("edition 2024 is not supported: use edition 2023, proto3 or proto2")
+
 // Parse reads a schema: text, or a FileDescriptorProto in base64. imports are the files that it imports.
 //
 // Custom options play no part in bytes, JSON or compatibility, so none is refused. Kafka Connect uses some without
@@ -45,18 +47,19 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 		return nil, err
 	}
 	files := &resolver{texts: append([]schema.Import{{Name: self, Text: text}}, imports...)}
-	result, err := files.compile()
+	linked, err := files.compile(self)
 	if err != nil {
 		files = &resolver{texts: files.texts, optionsAsText: true}
-		result, err = files.compile()
+		linked, err = files.compile(self)
 	}
 	if err != nil && edition2024().MatchString(text) {
-		return nil, errors.New("edition 2024 is not supported: use edition 2023, proto3 or proto2")
+		return nil, errEdition2024
 	}
 	if err != nil {
 		return nil, explain(err)
 	}
-	types := linker.Files(dependencies(result, nil)).AsResolver()
+	result := linked[0].(linker.Result) // the compiler has linked it itself
+	types := withImports(linked).AsResolver()
 	d, err := withOptionsOf(types, result)
 	if err != nil {
 		return nil, err
@@ -83,6 +86,14 @@ func (s *Schema) countedEntries() map[protoreflect.FullName]bool {
 	}
 	visit(s.file.Messages())
 	return entries
+}
+
+// withImports returns files and all their direct and indirect imports, each once.
+func withImports(files linker.Files) (all linker.Files) {
+	for _, f := range files {
+		all = dependencies(f, all)
+	}
+	return all
 }
 
 // dependencies appends a file and all its direct and indirect imports to seen.

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/ast"
 	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -20,6 +21,7 @@ import (
 // resolver finds a schema and the files that it imports, and compiles them.
 type resolver struct {
 	texts         []schema.Import
+	local         *localFiles // in place of texts
 	optionsAsText bool
 
 	mu     sync.Mutex // the compiler has goroutines, which can outlast its error
@@ -27,14 +29,14 @@ type resolver struct {
 	marked map[string]*descriptorpb.FileDescriptorProto // for the second pass; see entries.go
 }
 
-func (r *resolver) compile() (linker.Result, error) {
+func (r *resolver) compile(names ...string) (linker.Files, error) {
 	r.parsed = map[string]*seam.File{}
-	result, err := r.link()
+	result, err := r.link(names)
 	if err != nil {
 		return nil, err
 	}
 	marked := map[string]*descriptorpb.FileDescriptorProto{}
-	for _, file := range dependencies(result, nil) {
+	for _, file := range withImports(result) {
 		f := r.parsed[file.Path()]
 		if f == nil || f.Tree == nil {
 			continue
@@ -58,7 +60,7 @@ func (r *resolver) compile() (linker.Result, error) {
 		return result, nil
 	}
 	r.marked = marked
-	return r.link()
+	return r.link(names)
 }
 
 // withOptionsOf returns a copy of a file's descriptor. Its custom options are parsed if types has them, and else bytes.
@@ -72,13 +74,9 @@ func withOptionsOf(types protoregistry.ExtensionTypeResolver,
 	return d, proto.UnmarshalOptions{Resolver: types}.Unmarshal(b, d)
 }
 
-func (r *resolver) link() (linker.Result, error) {
+func (r *resolver) link(names []string) (linker.Files, error) {
 	c := protocompile.Compiler{Resolver: r, MaxParallelism: 1}
-	linked, err := c.Compile(context.Background(), self)
-	if err != nil {
-		return nil, err
-	}
-	return linked[0].(linker.Result), nil // the compiler has linked it itself
+	return c.Compile(context.Background(), names...)
 }
 
 // FindFileByPath implements protocompile.Resolver.
@@ -86,10 +84,22 @@ func (r *resolver) FindFileByPath(path string) (protocompile.SearchResult, error
 	if i := slices.IndexFunc(r.texts, func(i schema.Import) bool { return i.Name == path }); i >= 0 {
 		return r.parse(r.texts[i])
 	}
+	if r.local != nil {
+		if d := r.local.descriptors[path]; d != nil {
+			return protocompile.SearchResult{Proto: d}, checkEntries(d.GetMessageType())
+		}
+		if text := r.local.text(path); text != "" {
+			found, err := r.parse(schema.Import{Name: path, Text: text})
+			if err != nil {
+				return found, fileError{r.local.explain(err)}
+			}
+			return found, nil
+		}
+	}
 	if f, err := include.Open("include/" + path); err == nil {
 		return protocompile.SearchResult{Source: f}, nil
 	}
-	found, err := protocompile.WithStandardImports(protocompile.CompositeResolver{}).FindFileByPath(path)
+	found, err := findStandard(path)
 	if err != nil {
 		return found, fmt.Errorf("the import \"%s\" is missing: name the subject that has it in \"references\"", path)
 	}
@@ -106,6 +116,9 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 			return found, err
 		}
 		r.parsed[file.Name] = f
+		if err := r.locateImports(file.Name, f.Tree); err != nil {
+			return found, err
+		}
 		if f.Tree != nil && r.optionsAsText {
 			found.ParseResult, err = withOptionsAsText(f.Tree)
 			return found, err
@@ -118,6 +131,23 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 		nameFields(d.GetExtension(), d.GetMessageType())
 	}
 	return protocompile.SearchResult{Proto: d}, checkEntries(d.GetMessageType())
+}
+
+// locateImports gives each import of a local text the name under which that file is compiled.
+func (r *resolver) locateImports(importer string, tree *ast.FileNode) error {
+	if r.local == nil || tree == nil {
+		return nil
+	}
+	for _, declaration := range tree.Decls {
+		if node, ok := declaration.(*ast.ImportNode); ok {
+			name, err := r.local.locate(importer, node.Name.AsString())
+			if err != nil {
+				return err
+			}
+			node.Name = ast.NewStringLiteralNode(name, node.Name.Start())
+		}
+	}
+	return nil
 }
 
 // nameFields sets the default JSON names of fields. Clients leave them out, and the compiler checks them for conflicts.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -21,7 +22,7 @@ type Message struct {
 	// Other is the message that the record's indexes name in the other way to count them. Mostly there is none.
 	Other string
 
-	schema     *Schema
+	types      linker.Resolver // of its file and the imports
 	descriptor protoreflect.MessageDescriptor
 }
 
@@ -39,7 +40,7 @@ func (s *Schema) Values(b []byte) (m *Message, n int, err error) {
 	if !ok {
 		return nil, 0, fmt.Errorf("the schema has no message %s", name)
 	}
-	m = &Message{schema: s, descriptor: d}
+	m = &Message{types: s.types, descriptor: d}
 	if other >= 0 {
 		m.Other = string(s.outline.Messages[other].Name)
 	}
@@ -81,11 +82,11 @@ func (v *Message) Name() string { return string(v.descriptor.FullName()) }
 
 // Known returns the fields that the schema has as JSON. omitted names the others, such as "field 3 of shop.Line".
 func (v *Message) Known(payload []byte) (text []byte, omitted string, err error) {
-	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.schema.types}
+	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.types}
 	if err := seam.CheckValues(payload, v.descriptor, types); err != nil {
 		return nil, "", err
 	}
-	if err := (proto.UnmarshalOptions{Resolver: v.schema.types}).Unmarshal(payload, m); err != nil {
+	if err := (proto.UnmarshalOptions{Resolver: v.types}).Unmarshal(payload, m); err != nil {
 		return nil, "", err
 	}
 	if err := types.wrapUnknown(m); err != nil {
@@ -122,7 +123,7 @@ func (t *anyTypes) unknownFields(m protoreflect.Message) string {
 
 // Payload encodes a value that is given as JSON.
 func (v *Message) Payload(json []byte) ([]byte, error) {
-	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.schema.types}
+	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.types}
 	err := protojson.UnmarshalOptions{Resolver: types, RecursionLimit: maxValueDepth}.Unmarshal(json, m)
 	if err != nil && types.unknown != "" {
 		return nil, fmt.Errorf(`%w: the schema and its imports have no message %q, so an Any of that type takes only `+
