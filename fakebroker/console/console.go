@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
@@ -40,6 +41,10 @@ type Console struct {
 	life     context.Context
 	end      context.CancelFunc
 	requests sync.WaitGroup
+}
+
+func init() {
+	datatypes.UseInConsole = func(c any, types *datatypes.Set) { c.(*Console).source.Types = types }
 }
 
 // New returns a console for the cluster of a client. The console copies the client's settings and credentials, and

@@ -26,6 +26,7 @@ func (v *view) ConsumeLine() string {
 	if v.HasRegistry() {
 		words = append(words, "--decode")
 	}
+	words = append(words, v.c.source.Types.Flags(q.Topic)...)
 	if q.Isolation == consumer.ReadCommitted {
 		words = append(words, "--isolation", "read_committed")
 	}

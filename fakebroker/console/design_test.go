@@ -38,11 +38,11 @@ func TestASearchShowsItsCommand(t *testing.T) {
 		s.write(orders(3)...)
 		s = s.with(Bootstrap("kafka:1"))
 		command := func(query string) string {
-			m := regexp.MustCompile(`id="command"><code>([^<]*)`).FindStringSubmatch(s.get("/topics/orders?" + query))
+			m := regexp.MustCompile(`id="command"><code>(.*?)</code>`).FindStringSubmatch(s.get("/topics/orders?" + query))
 			if m == nil {
 				return ""
 			}
-			return html.UnescapeString(m[1])
+			return html.UnescapeString(tags.ReplaceAllString(m[1], ""))
 		}
 		const start = "ottla consume -b kafka:1 -e -o jsonl "
 		require.Equal(s, start+"--isolation read_committed -p 1 -o @2026-01-31T09:00:00Z --filter='total > 1' -- orders",

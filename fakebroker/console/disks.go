@@ -34,7 +34,7 @@ type topicSize struct {
 	Largest  int64  `json:"largest_replica_bytes"` // shows a skewed key
 }
 
-// disks requests the sizes when the page is opened. The watcher does not poll them: the response lists every replica.
+// disks requests the sizes when the page is opened. The watcher keeps only the sum for each topic.
 func (v *view) disks() (any, error) {
 	ctx, cancel := context.WithTimeoutCause(v.ctx(), apiWait, fmt.Errorf("no response within %v", apiWait))
 	defer cancel()

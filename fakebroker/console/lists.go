@@ -102,11 +102,24 @@ func (v *view) byOwner() (own, internal []*watch.Topic) {
 	return own, internal
 }
 
-func (v *view) topics() []*watch.Topic {
-	return matching(v, slices.Concat(v.byOwner()), topicName, map[string]func(*watch.Topic) float64{
-		"records": func(t *watch.Topic) float64 { return float64(t.Records) },
-		"rate":    func(t *watch.Topic) float64 { return t.Rate },
-		"health":  func(t *watch.Topic) float64 { return 1e6*float64(t.Offline) + float64(t.Lacking) },
+// topicRow is a row of the list of topics.
+type topicRow struct {
+	*watch.Topic
+	Bytes int64 `json:"bytes"` // on disk, of all replicas; -1 if unknown
+}
+
+func (t topicRow) name() string { return t.Name }
+
+func (v *view) topics() []topicRow {
+	var rows []topicRow
+	for _, t := range slices.Concat(v.byOwner()) {
+		rows = append(rows, topicRow{t, v.SizeOf(t)})
+	}
+	return matching(v, rows, topicRow.name, map[string]func(topicRow) float64{
+		"records": func(t topicRow) float64 { return float64(t.Records) },
+		"size":    func(t topicRow) float64 { return float64(t.Bytes) },
+		"rate":    func(t topicRow) float64 { return t.Rate },
+		"health":  func(t topicRow) float64 { return 1e6*float64(t.Offline) + float64(t.Lacking) },
 	})
 }
 
@@ -119,7 +132,7 @@ func (v *view) groups() []*watch.Group {
 
 func (v *view) subjects() []seam.Version { return matching(v, v.Subjects, subjectName, nil) }
 
-func (v *view) TopicTable() part[*watch.Topic]   { return paged(v, v.topics()) }
+func (v *view) TopicTable() part[topicRow]       { return paged(v, v.topics()) }
 func (v *view) GroupTable() part[*watch.Group]   { return paged(v, v.groups()) }
 func (v *view) SubjectTable() part[seam.Version] { return paged(v, v.subjects()) }
 func (v *view) BrokerRail() part[broker]         { return first(v.BrokerTable(), railRows) }
@@ -149,7 +162,7 @@ type hit struct {
 }
 
 func (v *view) find() (any, error) {
-	all := append([]hit{}, slices.Concat(hits(v, "topic", v.topics(), topicName), hits(v, "group", v.groups(), groupName),
+	all := append([]hit{}, slices.Concat(hits(v, "topic", v.topics(), topicRow.name), hits(v, "group", v.groups(), groupName),
 		hits(v, "schema", v.subjects(), subjectName))...)
 	return all, nil
 }

@@ -86,6 +86,7 @@ func (s *stream) draw() error {
 		return nil
 	}
 	s.drawn = time.Now()
+	s.wantSizes()
 	parts, err := s.Render("live", s.view)
 	if err != nil || (parts == s.parts && time.Since(s.sent) < keepAlive) {
 		return err

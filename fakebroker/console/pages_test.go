@@ -114,7 +114,7 @@ func TestAConsoleThatNobodyLooksAtAsksNothing(t *testing.T) {
 		s.write(orders(5)...)
 		time.Sleep(time.Minute)
 		require.Equal(s, asked, s.k.Requests(wire.KeyListOffsets))
-		s.shows("/", "orders 3 1 5 idle")
+		s.shows("/", "orders 3 1 5 ", " bytes idle")
 	})
 }
 

@@ -1,10 +1,15 @@
 package console
 
 import (
+	"encoding/hex"
+	"fmt"
 	"html/template"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // This file is the only place where the content of a record becomes HTML without a template. All of it is escaped by
@@ -16,10 +21,20 @@ const (
 )
 
 // line returns the start of a key or a value as HTML, for a table row.
-func line(d records.Data) template.HTML { return paint(d.Within(lineBytes), false) }
+func line(d records.Data) template.HTML {
+	if d.Format == records.Hex {
+		return paintHex(d.Within(3*lineBytes), false)
+	}
+	return paint(d.Within(lineBytes), false)
+}
 
 // lines returns a key or a value as HTML, with a line for each field.
-func lines(d records.Data) template.HTML { return paint(d, true) }
+func lines(d records.Data) template.HTML {
+	if d.Format == records.Hex {
+		return paintHex(d, true)
+	}
+	return paint(d, true)
+}
 
 type painter struct{ strings.Builder }
 
@@ -38,8 +53,6 @@ func paint(d records.Data, wide bool) template.HTML {
 		p.span("", "null")
 	case records.JSON:
 		p.json(d.Text, wide)
-	case records.Hex:
-		p.span("", d.Text)
 	default:
 		p.span("text", d.Text)
 	}
@@ -47,6 +60,51 @@ func paint(d records.Data, wide bool) template.HTML {
 		p.span("", "…")
 	}
 	return template.HTML(p.String())
+}
+
+// hexWidth is the number of bytes in a line of the panel.
+const hexWidth = 8
+
+// paintHex returns the digits of binary data, and beside them its readable characters. Each is one element, so that it
+// can be selected alone.
+func paintHex(d records.Data, wide bool) template.HTML {
+	data, _ := hex.DecodeString(strings.ReplaceAll(d.Text, " ", "")) // the text may end within a byte
+	var digits, characters strings.Builder
+	for i, next := 0, 0; i < len(data); i++ {
+		switch {
+		case wide && i > 0 && i%hexWidth == 0:
+			digits.WriteByte('\n')
+			characters.WriteByte('\n')
+		case i > 0:
+			digits.WriteByte(' ')
+		}
+		fmt.Fprintf(&digits, "%02x", data[i])
+		if i == next {
+			character, size := readable(data[i:])
+			characters.WriteString(character)
+			next += size
+		}
+	}
+	if d.Cut {
+		digits.WriteString("…")
+	}
+
+	var p painter
+	p.WriteString(`<span class="hex">`)
+	p.span("digits", digits.String())
+	p.span("text", characters.String())
+	p.WriteString("</span>")
+	return template.HTML(p.String())
+}
+
+// readable returns the first character of data and its size, or a dot for one byte.
+func readable(data []byte) (character string, size int) {
+	r, size := utf8.DecodeRune(data)
+	standsAlone := unicode.IsPrint(r) && !unicode.IsMark(r) && r != utf8.RuneError
+	if !standsAlone || shown.Text(string(r)) != string(r) {
+		return "·", 1
+	}
+	return string(r), size
 }
 
 // json highlights the tokens without parsing the text, so numbers keep all digits and fields keep their order. The text

@@ -151,13 +151,17 @@ func FuzzPaint(f *testing.F) {
 	for _, text := range []string{`{"<a>":["<b>",1e9,null,{ }]}`, `{"a\`, `"":`, `]]<`, strings.Repeat("[", 500)} {
 		f.Add(text)
 	}
-	colours := strings.NewReplacer(`<span class="text">`, "", `<span class="late">`, "", `<span class="figure">`, "", `</span>`, "")
+	colours := strings.NewReplacer(`<span class="text">`, "", `<span class="late">`, "", `<span class="figure">`, "", `</span>`, "",
+		`<span class="hex">`, "", `<span class="digits">`, "")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, format := range []string{records.JSON, records.Text, records.Hex} {
 			d := records.Data{Format: format, Text: text}
+			if format == records.Hex {
+				d.Text = fmt.Sprintf("% x", text)
+			}
 			out := string(line(d) + lines(d))
 			require.False(t, strings.ContainsAny(colours.Replace(out), `<>"'`), out)
-			require.Less(t, len(out), 100*(len(text)+1))
+			require.Less(t, len(out), 100*(len(text)+2))
 		}
 	})
 }

@@ -37,10 +37,12 @@ func (v *view) draft() (any, error) {
 	for i := range form.Fields {
 		f := &form.Fields[i]
 		subject := v.Name + "-" + f.Name
-		if f.Frame == nil && slices.ContainsFunc(v.Subjects, func(s seam.Version) bool { return s.Subject == subject }) {
+		hasSubject := slices.ContainsFunc(v.Subjects, func(s seam.Version) bool { return s.Subject == subject })
+		if f.Frame == nil && f.Named == nil && hasSubject {
 			f.Frame, _ = v.c.source.Registry.Newest(v.ctx(), subject) // on an error, the form does not offer the schema
 		}
-		if blank := form.Partition == "" || (f.Name == "key" && f.Format == records.Null); blank && f.Frame != nil {
+		blank := form.Partition == "" || (f.Name == "key" && f.Format == records.Null)
+		if blank && (f.Frame != nil || f.Named != nil) {
 			f.Format = records.Schema
 		} else if blank {
 			f.Format = records.Text

@@ -47,6 +47,14 @@ func (c *Console) view(q *http.Request) *view {
 func (v *view) show(p page) {
 	v.Page, v.Section = p.template, strings.Split(p.path, "/")[1]
 	v.Path = strings.Replace(p.path, "{name}", url.PathEscape(v.q.PathValue("name")), 1)
+	v.wantSizes()
+}
+
+// wantSizes keeps the watcher polling the sizes of topics, if the page shows them.
+func (v *view) wantSizes() {
+	if v.Page == "topics" {
+		v.c.watcher.WantSizes()
+	}
 }
 
 func (v *view) ctx() context.Context          { return v.q.Context() }

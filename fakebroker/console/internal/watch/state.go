@@ -13,6 +13,8 @@ import (
 
 // State is a snapshot of a cluster. It is immutable, with everything in it. Lists are sorted by name or id.
 type State struct {
+	sizes sizes
+
 	Layout
 	Groups   []*Group
 	Subjects []seam.Version // the newest version of each, without its text

@@ -1,8 +1,8 @@
 // Package watch polls a cluster and records how it changes. All pages show the same State, so the load on the cluster
 // does not grow with the number of browsers.
 //
-// Four goroutines poll: topics and offsets, the KRaft quorum, groups, and the schema registry. They run only while
-// pages use the state. Each publishes a new, immutable State under the Watcher's mutex.
+// Five goroutines poll: topics and offsets, the KRaft quorum, groups, the schema registry, and sizes on disk. They run
+// only while pages use the state. Each publishes a new, immutable State under the Watcher's mutex.
 package watch
 
 import (
@@ -23,13 +23,14 @@ const idleTimeout = 10 * time.Minute
 
 // Watcher polls a cluster and holds its State. It is safe for concurrent use.
 type Watcher struct {
-	source records.Source
-	fence  *Fence       // of the source's client
-	prefer func() int32 // the broker with the newest metadata; 0 if unknown
-	loops  []*loop
-	stop   context.CancelFunc
-	ended  sync.WaitGroup
-	focus  atomic.Value // the group id from Focus
+	source      records.Source
+	fence       *Fence       // of the source's client
+	prefer      func() int32 // the broker with the newest metadata; 0 if unknown
+	loops       []*loop
+	stop        context.CancelFunc
+	ended       sync.WaitGroup
+	focus       atomic.Value // the group id from Focus
+	sizesWanted atomic.Bool  // a page has shown sizes since their last poll
 
 	mu      sync.Mutex // also guards the fields of each loop
 	state   *State
@@ -52,7 +53,7 @@ type loop struct {
 func New(source records.Source, fence *Fence, prefer func() int32) *Watcher {
 	ctx, stop := context.WithCancel(context.Background())
 	w := &Watcher{source: source, fence: fence, prefer: prefer, stop: stop, state: &State{}}
-	for _, poll := range []func(context.Context) time.Duration{w.pollCluster, w.pollQuorum, w.pollGroups, w.pollRegistry} {
+	for _, poll := range []func(context.Context) time.Duration{w.pollCluster, w.pollQuorum, w.pollGroups, w.pollRegistry, w.pollSizes} {
 		l := &loop{poll: poll, wake: make(chan struct{}, 1), asleep: true}
 		w.loops = append(w.loops, l)
 		w.ended.Go(func() { w.run(ctx, l) }) // Stop ends it

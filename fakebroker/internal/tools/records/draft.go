@@ -12,22 +12,25 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
 // The formats of a Field, besides Null, Text and Hex.
 const (
-	Schema = "schema" // JSON, encoded with the original's schema or else the topic's latest
+	Schema = "schema" // JSON, encoded with the topic's type, the original's schema, or else the topic's latest
 	Same   = "same"   // the original's bytes, if they are too large for a form
 )
 
 // Field is a key or a value in a form.
 type Field struct {
 	Format, Text string
-	Frame        *seam.Frame // for the format Schema; may be nil
-	Message      string      // the Protobuf message that was chosen; empty means that of Frame
-	Omitted      string      // the fields of the original that Text lacks
+	Frame        *seam.Frame    // for the format Schema; may be nil
+	Named        datatypes.Type // in place of Frame
+	Message      string         // the Protobuf message that was chosen; empty means that of Frame
+	Omitted      string         // the fields of the original that Text lacks
 }
 
 // Messages returns the Protobuf messages from which a form can choose.
@@ -55,14 +58,17 @@ func (s Source) Draft(ctx context.Context, raw consumer.Record) Draft {
 		}
 		headers.WriteByte('\n')
 	}
-	return Draft{fieldOf(r.Key), fieldOf(r.Value), headers.String()}
+	d := Draft{fieldOf(r.Key), fieldOf(r.Value), headers.String()}
+	d.Key.Named = s.Types.Of(raw.Topic, schemajson.Key)
+	d.Value.Named = s.Types.Of(raw.Topic, schemajson.Value)
+	return d
 }
 
 func fieldOf(d Data) Field {
 	switch {
 	case d.Within(inForm).Cut:
 		return Field{Format: Same}
-	case d.Frame != nil:
+	case d.decoded:
 		var wide bytes.Buffer
 		if len(d.Text) <= InList && json.Indent(&wide, []byte(d.Text), "", "  ") == nil {
 			d.Text = wide.String()
@@ -104,7 +110,7 @@ func (s Source) Build(ctx context.Context, d Draft, original consumer.Record) (r
 func (s Source) bytes(ctx context.Context, subject string, f, before Field, original []byte) (b []byte, err error) {
 	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n") // browsers change the ends of lines
 	text := lines.Replace(f.Text)
-	sameMessage := f.Message == "" || before.Format != Schema || f.Message == before.Frame.Type()
+	sameMessage := f.Message == "" || before.Frame == nil || f.Message == before.Frame.Type()
 	unchanged := f.Format == before.Format && text == lines.Replace(before.Text) && sameMessage
 	switch {
 	case (f.Format == Null || f.Format == Same) && text != "":
@@ -126,11 +132,13 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 		return b, nil
 	case f.Format != Schema:
 		return nil, fmt.Errorf("%q is no format: use text, hex, schema or null", f.Format)
-	case s.Registry == nil:
+	case s.Registry == nil && before.Named == nil:
 		return nil, errors.New("the console has no schema registry: start it with --registry URL")
 	case before.Omitted != "":
 		return nil, fmt.Errorf("an edit would lose %s, which the schema lacks: send the text unchanged, "+
 			"or copy it into a new record", before.Omitted)
+	case before.Named != nil:
+		return before.Named.Encode([]byte(text))
 	case before.Frame == nil:
 		before.Frame, err = s.Registry.Newest(ctx, subject)
 		if err != nil {

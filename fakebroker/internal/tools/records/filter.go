@@ -16,7 +16,7 @@ import (
 
 // Filter is a list of conditions that all have to hold. The empty filter matches every record.
 //
-//	lyon   "two words"          text in the key, the value or a header, in upper or lower case
+//	lyon   "two words"          text in the key, the value or a header, in upper or lower case; also in binary data
 //	key:4711                    text in the key
 //	header:trace                text in a header, which is written as name=value
 //	total > 100                 a field of the value; also = != < <= >=
@@ -24,8 +24,28 @@ import (
 type Filter []condition
 
 type condition struct {
-	holds func(*Record) bool
-	onKey bool // it looks only at the key
+	test    func(*Record) outcome
+	meaning string // what a record has that meets it, such as: the text "lyon"
+	field   string // the path of a comparison
+	onKey   bool   // it looks only at the key
+}
+
+// outcome is how near a record comes to meeting a condition.
+type outcome uint8
+
+const (
+	lacksField outcome = iota
+	unmet
+	met
+)
+
+func testOf(holds func(*Record) bool) func(*Record) outcome {
+	return func(r *Record) outcome {
+		if holds(r) {
+			return met
+		}
+		return unmet
+	}
 }
 
 // maxFilter is the most bytes in a filter. Each condition looks at each record.
@@ -74,12 +94,15 @@ func ParseFilter(text string) (f Filter, err error) {
 			if err := checkComparison(operator, argument, text, now); err != nil && !quoted {
 				return nil, fmt.Errorf("%s %s %s: %w; for text, use quotes", path, operator, typed, err)
 			}
-			f = append(f, condition{holds: field(strings.Split(path, "."), operator, argument, now)})
+			f = append(f, condition{test: field(strings.Split(path, "."), operator, argument, now),
+				meaning: path + " " + operator + " " + typed, field: path})
 		case place == "" && len(f) > 0 && text != "" && (strings.EqualFold(typed, "and") || typed == "&&"):
 		case place == "" && besideForm && (strings.EqualFold(typed, "or") || typed == "||"):
 			return nil, fmt.Errorf("a filter has no %s: all its conditions have to hold; for text, use quotes", typed)
 		default:
-			f = append(f, condition{contains(place, strings.ToLower(argument)), place == "key"})
+			where := map[string]string{"key": " in its key", "header": " in a header"}[place]
+			f = append(f, condition{test: testOf(contains(place, strings.ToLower(argument))),
+				meaning: fmt.Sprintf("the text %q%s", argument, where), onKey: place == "key"})
 		}
 		afterForm = operator+place != ""
 	}
@@ -122,7 +145,7 @@ func checkComparison(operator, argument, rest string, now time.Time) error {
 
 // Matches reports whether all conditions hold.
 func (f Filter) Matches(r *Record) bool {
-	return !slices.ContainsFunc(f, func(c condition) bool { return !c.holds(r) })
+	return !slices.ContainsFunc(f, func(c condition) bool { return c.test(r) != met })
 }
 
 // OnKey returns the conditions that look only at the key. A tombstone can meet no others.
@@ -131,14 +154,16 @@ func (f Filter) OnKey() Filter {
 }
 
 func contains(place, part string) func(*Record) bool {
-	has := func(s string) bool { return hasText(s, part) }
+	has := func(prefix string, d *Data) bool {
+		return hasText(prefix+d.Text, part) || (d.raw != nil && hasText(prefix+string(d.raw), part))
+	}
 	return func(r *Record) bool {
-		return (place != "header" && has(r.Key.Text)) || (place == "" && has(r.Value.Text)) ||
-			(place != "key" && slices.ContainsFunc(r.Headers, func(h Header) bool { return has(h.Key + "=" + h.Value.Text) }))
+		return (place != "header" && has("", &r.Key)) || (place == "" && has("", &r.Value)) ||
+			(place != "key" && slices.ContainsFunc(r.Headers, func(h Header) bool { return has(h.Key+"=", &h.Value) }))
 	}
 }
 
-func field(path []string, operator, wanted string, now time.Time) func(*Record) bool {
+func field(path []string, operator, wanted string, now time.Time) func(*Record) outcome {
 	var limit *big.Float
 	if plain, err := when.Decimal(wanted); err == nil {
 		limit = number(plain)
@@ -170,14 +195,21 @@ func field(path []string, operator, wanted string, now time.Time) func(*Record) 
 		return strings.IndexByte(operator, "<=>"[order+1]) >= 0
 	}
 	asText := contains("", strings.ToLower(strings.Join(path, ".")+operator+wanted))
-	return func(r *Record) bool {
+	return func(r *Record) outcome {
 		if r.Value.Format != JSON {
-			return asText(r) // for a value that is not JSON, such as level=error
+			if asText(r) { // for a value that is not JSON, such as level=error
+				return met
+			}
+			return lacksField
 		}
-		var value any
-		d := json.NewDecoder(strings.NewReader(r.Value.Text))
-		d.UseNumber()
-		return d.Decode(&value) == nil && anyAt(value, path, holds)
+		value := parseJSON(r.Value.Text)
+		switch {
+		case anyAt(value, path, holds):
+			return met
+		case hasPath(value, path):
+			return unmet
+		}
+		return lacksField
 	}
 }
 
@@ -188,6 +220,21 @@ func number(s string) *big.Float {
 	}
 	n, _, _ := big.ParseFloat(s, 10, 128, big.ToNearestEven)
 	return n
+}
+
+// hasPath reports whether a value has a field, which may be an empty list.
+func hasPath(value any, path []string) bool {
+	switch v := value.(type) {
+	case []any:
+		return len(path) == 0 || slices.ContainsFunc(v, func(element any) bool { return hasPath(element, path) })
+	case map[string]any:
+		for n := range path {
+			if inner, ok := v[strings.Join(path[:n+1], ".")]; ok {
+				return hasPath(inner, path[n+1:])
+			}
+		}
+	}
+	return len(path) == 0
 }
 
 // anyAt reports whether holds is true for any value at the path.

@@ -40,6 +40,10 @@ type Page struct {
 	Searched int      `json:"searched"`       // records that were read
 	Early    bool     `json:"early"`          // the search timed out before the page was full
 	Problem  string   `json:"problem,omitempty"`
+
+	Undecoded int      `json:"undecoded,omitempty"` // records that were read, and whose key or value does not fit its type or schema
+	Unmet     []string `json:"unmet,omitempty"`     // see Search
+	Blind     string   `json:"blind,omitempty"`
 }
 
 // partitionScan is the progress of a page's search in one partition.
@@ -56,9 +60,11 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.search(ctx, q, scans, page); err != nil {
+	search := NewSearch(q.Filter)
+	if err := s.search(ctx, q, search, scans, page); err != nil {
 		page.Problem = ErrorText(err)
 	}
+	page.Unmet, page.Blind = search.Unmet(), search.Blind()
 	lists := make([][]Record, len(q.Ends))
 	for p, l := range scans {
 		lists[p] = l.found
@@ -127,7 +133,7 @@ func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*par
 
 // search reads until each partition has enough records or no more. A log can only be read forwards, so a search for the
 // newest records goes back in growing steps.
-func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionScan, page *Page) error {
+func (s Source) search(ctx context.Context, q Query, search *Search, scans map[int32]*partitionScan, page *Page) error {
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	enough := min(pageSize, max(5, maxHeld/max(1, len(scans))))
@@ -147,7 +153,11 @@ func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionS
 		}
 		err := s.scan(limited, q.Topic, spans, func(b consumer.Batch, raw consumer.Record) bool {
 			page.Searched++
-			if r := s.Decode(ctx, raw); q.Filter.Matches(&r) {
+			r := s.Decode(ctx, raw)
+			if r.Key.Problem != "" || r.Value.Problem != "" {
+				page.Undecoded++
+			}
+			if search.Matches(&r) {
 				if b.Transactional {
 					r.Transaction = Unresolved
 				}

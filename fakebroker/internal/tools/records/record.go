@@ -16,6 +16,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
@@ -23,7 +24,8 @@ import (
 // Source is where records and their schemas come from.
 type Source struct {
 	Client   *client.Client
-	Registry *seam.Client // may be nil
+	Registry *seam.Client   // may be nil
+	Types    *datatypes.Set // they win over the registry; may be nil
 }
 
 // The formats of Data.
@@ -46,7 +48,10 @@ type Data struct {
 	Omitted   string      `json:"omitted,omitempty"`    // the fields that Text lacks
 	Violation string      `json:"violation,omitempty"`  // as in seam.Reading
 	Problem   string      `json:"problem,omitempty"`    // why it was not decoded
-	Frame     *seam.Frame `json:"-"`
+	Frame     *seam.Frame `json:"-"`                    // nil unless the schema is the registry's
+
+	decoded bool
+	raw     []byte // for filters: the record's bytes, if Text does not show all that they have
 }
 
 // Header is a header of a Record.
@@ -55,7 +60,7 @@ type Header struct {
 	Value Data   `json:"value"`
 }
 
-// Record is a record as the console shows it. It does not keep the memory of its fetch response alive.
+// Record is a record as the console shows it. The result of Within does not keep the memory of its fetch response alive.
 type Record struct {
 	Topic       string    `json:"topic"`
 	Partition   int32     `json:"partition"`
@@ -75,10 +80,26 @@ const (
 	inForm  = 1 << 20
 )
 
-// Decode converts a record for display, with its schemas if it has any.
+// Decode converts a record for display, with its types or schemas if it has any.
 func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
-	out := Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Headers: []Header{},
-		Key: s.data(ctx, r, schemajson.Key, r.Key), Value: s.data(ctx, r, schemajson.Value, r.Value)}
+	return newRecord(r, s.data(ctx, r, schemajson.Key, r.Key), s.data(ctx, r, schemajson.Value, r.Value))
+}
+
+// ForFilter converts a record that the caller has decoded. A reading without JSON stands for the record's own bytes.
+func ForFilter(r consumer.Record, key, value seam.Reading) *Record {
+	side := func(b []byte, read seam.Reading) Data {
+		if read.JSON == nil {
+			return plain(b)
+		}
+		d := plain(read.JSON)
+		d.markDecoded(b, read)
+		return d
+	}
+	return new(newRecord(r, side(r.Key, key), side(r.Value, value)))
+}
+
+func newRecord(r consumer.Record, key, value Data) Record {
+	out := Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Headers: []Header{}, Key: key, Value: value}
 	if year := r.Timestamp.UTC().Year(); year >= 0 && year <= 9999 { // JSON needs such a year; some producers write nanoseconds
 		out.Time = r.Timestamp.UTC()
 	}
@@ -89,20 +110,47 @@ func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
 }
 
 func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Side, b []byte) Data {
-	if s.Registry == nil {
-		return plain(b)
+	var err error
+	var read seam.Reading
+	var frame *seam.Frame
+	switch named := s.Types.Of(r.Topic, side); {
+	case b == nil:
+	case named != nil:
+		read, err = named.Read(b)
+		if err == nil {
+			return decoded(b, read, named.String())
+		}
+	case s.Registry != nil:
+		read, frame, err = schemajson.Read(ctx, s.Registry, r.Topic, side, b, r.Headers)
+		if frame != nil {
+			d := decoded(b, read, frame.String())
+			d.Frame = frame
+			return d
+		}
 	}
-	read, frame, err := schemajson.Read(ctx, s.Registry, r.Topic, side, b, r.Headers)
-	if frame != nil {
-		violation, _ := start(read.Violation, 1000)
-		return Data{Format: JSON, Text: string(read.JSON), Size: len(b), Schema: frame.String(), Frame: frame,
-			Type: read.Type, OtherType: read.OtherType, Omitted: read.Omitted, Violation: violation}
-	}
+
 	d := plain(b)
 	if err != nil {
 		d.Problem, _ = start(err.Error(), 1000)
 	}
 	return d
+}
+
+func decoded(b []byte, read seam.Reading, schema string) Data {
+	violation, _ := start(read.Violation, 1000)
+	d := Data{Format: JSON, Text: string(read.JSON), Size: len(b), Schema: schema,
+		Type: read.Type, OtherType: read.OtherType, Omitted: read.Omitted, Violation: violation}
+	d.markDecoded(b, read)
+	return d
+}
+
+// markDecoded lets filters search the bytes only if the JSON omits fields. In bytes, a text runs on into the tag of the
+// next field, which may be a digit: "order-20" would also be found as "order-202".
+func (d *Data) markDecoded(b []byte, read seam.Reading) {
+	d.decoded = true
+	if read.Omitted != "" {
+		d.raw = b
+	}
 }
 
 // plain converts bytes that have no schema: to JSON, text or hex.
@@ -112,7 +160,7 @@ func plain(b []byte) Data {
 	case b == nil:
 		return Data{Format: Null}
 	case !utf8.Valid(b) || bytes.ContainsFunc(b, control):
-		return Data{Format: Hex, Text: fmt.Sprintf("% x", b[:min(len(b), inForm)]), Size: len(b), Cut: len(b) > inForm}
+		return Data{Format: Hex, Text: fmt.Sprintf("% x", b[:min(len(b), inForm)]), Size: len(b), Cut: len(b) > inForm, raw: b}
 	case bytes.ContainsAny(b, "{[") && json.Valid(b):
 		return Data{Format: JSON, Text: string(b), Size: len(b)}
 	}
@@ -140,6 +188,7 @@ func (r Record) Within(n int) Record {
 func (d Data) Within(n int) Data {
 	text, cut := start(d.Text, n)
 	d.Text, d.Cut = text, d.Cut || cut
+	d.raw = nil
 	return d
 }
 

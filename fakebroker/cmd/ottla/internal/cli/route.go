@@ -156,7 +156,7 @@ func (c *Connection) routeTo(to route) (route, error) {
 		}
 		maps.DeleteFunc(own, func(key, _ string) bool {
 			_, overridden := to.properties[key]
-			return overridden || slices.Contains(of.keys, key)
+			return overridden || slices.Contains(of.keys, key) || IsTypeKey(key)
 		})
 		login := of.loginKeys(own)
 		urlHasLogin := of == registrySide && strings.Contains(to.address, "@")

@@ -68,6 +68,7 @@ type setCmd struct {
 	TokenCommand  string            `placeholder:"COMMAND" help:"Program that prints an OAuth token for the brokers."`
 	Unset         []string          `placeholder:"KEY" help:"Remove a property (may be repeated)."`
 	cli.ReuseFlag
+	cli.TypeFlags
 }
 
 // Run merges the flags into the profile. It saves only settings that a client accepts.
@@ -122,6 +123,9 @@ func (c *setCmd) change(p *cli.Profile, isCreate bool) error {
 	}
 	changed := maps.Clone(p.Properties)
 	if err := c.apply(changed, typed); err != nil {
+		return err
+	}
+	if err := c.SaveTypes(changed); err != nil {
 		return err
 	}
 	if isCreate && len(p.Properties) > 0 && !maps.Equal(changed, p.Properties) {
@@ -232,7 +236,7 @@ var publicKey = lazy.Regexp(`^(bootstrap\.servers|acks|(client|group|transaction
 
 func shownValue(key, value string) string {
 	switch {
-	case value == "" || publicKey().MatchString(key):
+	case value == "" || publicKey().MatchString(key) || cli.IsTypeKey(key):
 		return value
 	case strings.HasSuffix(key, ".url") && !strings.ContainsAny(value, "@?"): // no login, and no token in a query
 		return value

@@ -42,6 +42,7 @@ type ConsumeCmd struct {
 
 	Decode       decodeFlag `aliases:"use-schema-registry" group:"Schema registry" help:"Print Avro, Protobuf and JSON Schema data as JSON. --decode=value or --decode=key decodes only one side. --registry implies it."`
 	registryFlag `group:"Schema registry"`
+	cli.TypeFlags
 }
 
 // Run prints records until Ctrl-C, the count of -n, or with -e the end of the topics.
@@ -61,6 +62,10 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if err != nil {
 		return cli.Usagef("consume: %w", err)
 	}
+	show.decoder.types, err = c.LoadTypes(&c.Connection, std, c.Topics...)
+	if err != nil {
+		return err
+	}
 	if show.decoder.sides != (decodeFlag{}) {
 		schemas, err := c.connectRegistry(&c.Connection, std)
 		if err != nil {
@@ -75,6 +80,10 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	} else {
 		err = c.consume(ctx, std, where, show)
 	}
+	explainSearch(std, show.search, show.decoder.advice())
+	if interrupted := ctx.Err() != nil; interrupted && show.decoder.failed > 0 { // main then prints no error
+		std.Notef("%v", show.decoder.err())
+	}
 	return cmp.Or(err, show.decoder.err())
 }
 
@@ -86,6 +95,8 @@ func (c *ConsumeCmd) positions() (positions, error) {
 		return positions{}, fmt.Errorf("-n %d: expected a number of records", c.Count)
 	case c.Until+c.Filter != "" && c.Group+c.ShareGroup != "":
 		return positions{}, errors.New("--until and --filter take no group: it would lose the other records")
+	case c.Key != "" && c.Group+c.ShareGroup != "":
+		return positions{}, errors.New("--key takes no group: it would lose the other records")
 	case c.Exit || c.Until != "":
 		c.Exit = true
 		return c.parse(c.Offset, atStart) // from the end, it would print nothing
@@ -95,7 +106,7 @@ func (c *ConsumeCmd) positions() (positions, error) {
 
 func (c *ConsumeCmd) newPrinter(std cli.Streams, filter browse.Filter) (p *printer, err error) {
 	p = &printer{w: bufio.NewWriterSize(cli.Unescaped(std.Out), 1<<16), out: std.Out, form: c.Output,
-		filter: filter, most: c.Count}
+		filter: filter, search: browse.NewSearch(filter), most: c.Count}
 	format := cmp.Or(c.Format, `%s\n`)
 	switch {
 	case c.Format != "" && c.Output != "text":
@@ -115,7 +126,7 @@ func (c *ConsumeCmd) newPrinter(std cli.Streams, filter browse.Filter) (p *print
 	}
 	interprets := cli.IsTerminal(std.Out) || c.Output != "text" || filter != nil // and does not just pass on the bytes
 	suggests := c.Output != "text" || (interprets && sides == decodeFlag{})      // a dump may go to another cluster
-	p.decoder = decoder{std: std,
+	p.decoder = decoder{std: std, needed: decodeFlag{key: p.prints("k"), value: p.prints("sv")},
 		sides: decodeFlag{key: sides.key && p.prints("k"), value: sides.value && p.prints("sv")}}
 	if suggests {
 		p.decoder.suggest = decodeFlag{key: !sides.key && p.prints("k"), value: !sides.value && p.prints("sv")}

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
@@ -52,44 +53,77 @@ type decodedRecord struct {
 
 type decodedSide struct {
 	data   []byte
-	schema string // such as "orders-value 3, Avro"; empty if data is the record's own bytes
-	kind   string // the type of seam.Reading
-	omits  string // the fields that data lacks
+	schema string       // such as "orders-value 3, Avro"; empty if data is the record's own bytes
+	read   seam.Reading // zero in that case; otherwise its JSON is data
 }
 
 // maxDecodeWarnings is how many records that cannot be decoded are described.
 const maxDecodeWarnings = 5
 
-// decoder converts keys and values that name a schema to JSON.
+// decoder converts keys and values to JSON, if the user has named their type or they name a schema.
 type decoder struct {
-	schemas *seam.Client // nil without --decode
-	sides   decodeFlag
-	std     cli.Streams
-	suggest decodeFlag // say once that --decode exists, when one of these sides seems to need it
-	guess   guessedRegistry
-	failed  int
-	partial int  // how many keys and values lack fields
-	invalid int  // how many violate their JSON Schema
-	noted   bool // a message with two readings has been reported
+	schemas    *seam.Client // nil without --decode
+	sides      decodeFlag   // to decode with schemas
+	types      *datatypes.Set
+	needed     decodeFlag // the sides that the output or the filter uses
+	std        cli.Streams
+	suggest    decodeFlag // say once that --decode exists, when one of these sides seems to need it
+	guess      guessedRegistry
+	failed     int
+	failedType bool // one of those has a named type
+	partial    int  // how many keys and values lack fields
+	invalid    int  // how many violate their JSON Schema
+	noted      bool // a message with two readings has been reported
 }
 
 // decode keeps the bytes of a side that does not fit its schema, so that one poison pill does not hide the other
 // records. It returns an error only if the registry is unreachable or refuses the request.
 func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRecord, err error) {
 	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}}
-	if d.suggest.value {
+	keyType, valueType := d.types.Of(r.Topic, schemajson.Key), d.types.Of(r.Topic, schemajson.Value)
+	if d.suggest.value && valueType == nil {
 		d.suggestDecoding(r, schemajson.Value, r.Value)
 	}
-	if d.suggest.key {
+	if d.suggest.key && keyType == nil {
 		d.suggestDecoding(r, schemajson.Key, r.Key)
 	}
-	if d.sides.key {
+
+	if keyType != nil && d.needed.key {
+		d.decodeAs(keyType, r, schemajson.Key, &out.key)
+	} else if d.sides.key {
 		err = d.decodeSide(ctx, r, schemajson.Key, &out.key)
 	}
-	if d.sides.value && err == nil {
+	if valueType != nil && d.needed.value {
+		d.decodeAs(valueType, r, schemajson.Value, &out.value)
+	} else if d.sides.value && err == nil {
 		err = d.decodeSide(ctx, r, schemajson.Value, &out.value)
 	}
 	return out, err
+}
+
+func (d *decoder) decodeAs(t datatypes.Type, r *consumer.Record, side schemajson.Side, to *decodedSide) {
+	if to.data == nil {
+		return
+	}
+	read, err := t.Read(to.data)
+	if err != nil {
+		d.failedType = true
+		d.warn(r, side, err)
+		return
+	}
+	d.accept(r, side, t, read, to)
+}
+
+// accept puts the JSON of a reading in place of the bytes.
+func (d *decoder) accept(r *consumer.Record, side schemajson.Side, t datatypes.Type, read seam.Reading, to *decodedSide) {
+	var line bytes.Buffer
+	if json.Compact(&line, read.JSON) != nil { // the payload of a JSON Schema is whatever the producer wrote
+		d.warn(r, side, fmt.Errorf("the bytes are not JSON (%v)", t))
+		return
+	}
+	read.JSON = line.Bytes()
+	*to = decodedSide{read.JSON, t.String(), read}
+	d.note(r, side, read)
 }
 
 func (d *decoder) suggestDecoding(r *consumer.Record, side schemajson.Side, data []byte) {
@@ -132,14 +166,8 @@ func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schem
 	switch {
 	case err == nil && frame == nil:
 	case err == nil:
-		var line bytes.Buffer
-		if json.Compact(&line, read.JSON) != nil { // the payload of a JSON Schema is whatever the producer wrote
-			d.warn(r, side, fmt.Errorf("the bytes are not JSON (%v)", frame))
-			return nil
-		}
-		*to = decodedSide{line.Bytes(), frame.String(), read.Type, read.Omitted}
 		d.guess.check(d.std, r.Topic, frame)
-		d.note(r, side, read)
+		d.accept(r, side, frame, read, to)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case isRegistryFailure(err):
@@ -186,10 +214,25 @@ func (d *decoder) report(r *consumer.Record, side schemajson.Side, format string
 	d.std.Notef("%s-%d at offset %d: the %s %s", r.Topic, r.Partition, r.Offset, side, fmt.Sprintf(format, args...))
 }
 
+// advice says what to do about values that have stayed binary.
+func (d *decoder) advice() string {
+	switch {
+	case d.failed > 0:
+		return "They may be those that could not be decoded"
+	case d.sides.value:
+		return "To decode them, name their type with --value-type"
+	}
+	return "To decode them, add --decode for a registry's schemas, or name their type with --value-type"
+}
+
 // err reports how many keys and values could not be decoded.
 func (d *decoder) err() error {
 	if d.failed == 0 {
 		return nil
+	}
+	if d.failedType {
+		return fmt.Errorf("%d of the keys and values could not be decoded; --value-type bytes or --key-type bytes leaves a side as it is",
+			d.failed)
 	}
 	return fmt.Errorf("%d of the keys and values could not be decoded; --decode=value or --decode=key decodes one side",
 		d.failed)

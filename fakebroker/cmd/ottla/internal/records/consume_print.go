@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"io"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 // printer writes records as text, json or jsonl.
@@ -25,6 +25,7 @@ type printer struct {
 	n, most int64 // records; most is 0 without a limit
 	decoder decoder
 	filter  browse.Filter
+	search  *browse.Search // with filter
 }
 
 // piece is a part of the format of -f: literal text, or a field such as %k.
@@ -88,20 +89,14 @@ func (p *printer) prints(letters string) bool {
 		slices.ContainsFunc(p.pieces, func(x piece) bool { return strings.IndexByte(letters, x.letter) >= 0 })
 }
 
-// matches applies a filter to a record, whose key and value are given as they are shown.
-func matches(ctx context.Context, filter browse.Filter, r consumer.Record, key, value []byte) bool {
-	if filter == nil {
-		return true
-	}
-	r.Key, r.Value = key, value
-	return filter.Matches(new(browse.Source{}.Decode(ctx, r)))
-}
-
 // record writes one record, if the filter takes it.
 func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 	decoded, err := p.decoder.decode(ctx, original)
-	if err != nil || !matches(ctx, p.filter, *original, decoded.key.data, decoded.value.data) {
+	if err != nil {
 		return err
+	}
+	if p.filter != nil && !p.search.Matches(browse.ForFilter(*original, decoded.key.read, decoded.value.read)) {
+		return nil
 	}
 	r := &decoded
 	p.n++

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
@@ -55,6 +56,7 @@ type selection struct {
 	Partition []int32 `short:"p" aliases:"partitions" help:"Read only these partitions."`
 	Until     string  `placeholder:"WHERE" help:"Stop before this offset of each partition, or at its first record of @TIME or later."`
 	Filter    string  `placeholder:"TEXT" help:"Take only records that match, as in the console: TEXT, key:4711, header:trace or 'total > 100'."`
+	Key       string  `placeholder:"KEY" help:"Take only records with exactly this key: its text, its bytes as in '00 2a', or its JSON if it is decoded."`
 }
 
 // cutFormat returns the values of -o that are offsets. It sets format to one that is json, jsonl or the command's own.
@@ -78,6 +80,9 @@ func (c *selection) parse(offsets []string, kind startKind) (p positions, err er
 	p.filter, err = browse.ParseFilter(c.Filter)
 	if err != nil {
 		return p, fmt.Errorf("--filter: %w", err)
+	}
+	if c.Key != "" {
+		p.filter = p.filter.WithKey(c.Key)
 	}
 	if at, isTime := strings.CutPrefix(c.Until, "@"); isTime {
 		p.untilTime, err = when.Time(at, now)
@@ -121,6 +126,16 @@ func (c *selection) parse(offsets []string, kind startKind) (p positions, err er
 		return p, fmt.Errorf("-o %s does not work together with -o PARTITION:OFFSET", general)
 	}
 	return p, nil
+}
+
+// explainSearch says why a search has found nothing, and which records it could not look into.
+func explainSearch(io cli.Streams, s *browse.Search, decodeAdvice string) {
+	for _, line := range s.Unmet() {
+		io.Notef("%s", line)
+	}
+	if blind := s.Blind(); blind != "" {
+		io.Notef("warning: %s. %s", blind, decodeAdvice)
+	}
 }
 
 // parse reads a start position that applies to all partitions.

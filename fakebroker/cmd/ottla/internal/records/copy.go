@@ -8,7 +8,9 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -32,8 +34,10 @@ type CopyCmd struct {
 
 	registryFlag `group:"Schema registry"`
 	Register     bool       `group:"Schema registry" help:"Register the schemas that the target lacks. A new subject gets all versions of the source's, and its settings."`
-	BadRecords   string     `group:"Schema registry" default:"stop" enum:"stop,copy,skip" help:"What to do with a record that does not fit the schema that it names: stop, copy or skip."`
+	BadRecords   string     `group:"Schema registry" default:"stop" enum:"stop,copy,skip" help:"What to do with a record that does not fit the schema that it names, or its type for the filter: stop, copy or skip."`
 	Raw          decodeFlag `group:"Schema registry" help:"Copy the bytes of all records as they are, for a topic without schemas. --raw=key or --raw=value does so for one side."`
+
+	cli.TypeFlags
 }
 
 // Help is the long text of --help.
@@ -59,6 +63,10 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 		return err
 	}
 	c.Repartition = c.Repartition || partitioner != nil
+	types, err := c.LoadTypes(&c.Connection, io, c.Topic)
+	if err != nil {
+		return err
+	}
 	other, err := c.Target()
 	if err != nil {
 		return err
@@ -68,7 +76,7 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 			if partitioner != nil {
 				to.Producer.Partitioner = partitioner
 			}
-			job := copyJob{CopyCmd: c, source: source{from: from, where: where}, to: to, other: other,
+			job := copyJob{CopyCmd: c, source: source{from: from, where: where}, to: to, other: other, types: types,
 				places: map[copiedSchema][]schemajson.Place{}}
 			return job.run(ctx)
 		}
@@ -87,6 +95,8 @@ type copyJob struct {
 	other *cli.Connection // nil within one cluster
 	plan  copyPlan
 
+	types   *datatypes.Set
+	search  *browse.Search        // of the current write
 	schemas schemajson.Translator // its clients are nil until a record needs them
 	places  map[copiedSchema][]schemajson.Place
 	guess   guessedRegistry
@@ -137,12 +147,14 @@ func (j *copyJob) run(ctx context.Context) error {
 	if len(at.read) == 0 { // it has not begun
 		return failed
 	}
+	explainSearch(j.from.Streams, j.search, "To decode them, name their type with --value-type")
 	return j.report(ctx, at, failed)
 }
 
 // write copies the records, and returns when each that it has submitted has its result.
 func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, error) {
 	at := newCopyProgress(j.To)
+	j.search = browse.NewSearch(j.where.filter)
 	p, err := producer.New(j.to.Client, func(c *producer.Config) { *c = j.to.Producer })
 	if err != nil {
 		return at, cli.UsageError(err)

@@ -1,8 +1,10 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +12,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
@@ -18,25 +22,30 @@ import (
 // copySide is the key or the value of a record that is copied.
 type copySide struct {
 	schemajson.Side
-	data    *[]byte // in the new record
+	data    *[]byte        // in the new record
+	named   datatypes.Type // nil unless the user has named one; the bytes then have no schema id
 	raw     bool
 	decoded *bool // this side of an earlier record has fit its schema
 
-	frame *seam.Frame // nil if the bytes name no schema
-	shown []byte      // for the filter
-	bad   error       // why the bytes do not fit the schema that they seem to name
+	frame *seam.Frame  // nil if the bytes name no schema
+	read  seam.Reading // for the filter; zero unless the side is decoded
+	bad   error        // why the bytes do not fit their type, or the schema that they seem to name
 }
 
 func (j *copyJob) sidesOf(out *producer.Record) []copySide {
-	return []copySide{{Side: schemajson.Key, data: &out.Key, raw: j.Raw.key, decoded: &j.decoded.key},
+	sides := []copySide{{Side: schemajson.Key, data: &out.Key, raw: j.Raw.key, decoded: &j.decoded.key},
 		{Side: schemajson.Value, data: &out.Value, raw: j.Raw.value, decoded: &j.decoded.value}}
+	for i := range sides {
+		sides[i].named = j.types.Of(j.Topic, sides[i].Side)
+	}
+	return sides
 }
 
 // seemsToNameSchema reports whether the side of a record has what may be a schema id.
 func (s *copySide) seemsToNameSchema(headers producer.Headers) bool {
 	data := *s.data
 	beginsWithID := len(data) >= 5 && data[0] == 0 && int32(binary.BigEndian.Uint32(data[1:])) > 0
-	return !s.raw && (beginsWithID || headers.Get(s.Header()) != nil)
+	return !s.raw && s.named == nil && (beginsWithID || headers.Get(s.Header()) != nil)
 }
 
 // convert returns the record for the target, unless the filter or --bad-records leaves it out.
@@ -73,14 +82,16 @@ func (j *copyJob) convert(ctx context.Context, r *consumer.Record) (out producer
 // choose applies --bad-records and the filter.
 func (j *copyJob) choose(ctx context.Context, r *consumer.Record, sides []copySide) (wanted bool, _ error) {
 	key, value := sides[0], sides[1]
-	keyPasses := func() bool { return key.bad != nil || matches(ctx, j.where.filter.OnKey(), *r, key.shown, nil) }
+	keyPasses := func() bool {
+		return key.bad != nil || j.where.filter.OnKey().Matches(browse.ForFilter(*r, key.read, value.read))
+	}
 	if i := slices.IndexFunc(sides, func(s copySide) bool { return s.bad != nil }); i >= 0 {
 		if !keyPasses() {
 			return false, nil
 		}
 		return j.handleBad(ctx, r, sides[i])
 	}
-	if matches(ctx, j.where.filter, *r, key.shown, value.shown) {
+	if j.where.filter == nil || j.search.Matches(browse.ForFilter(*r, key.read, value.read)) {
 		return true, nil
 	}
 
@@ -97,8 +108,13 @@ func (j *copyJob) choose(ctx context.Context, r *consumer.Record, sides []copySi
 	return false, nil
 }
 
+const badRecordsAdvice = "add --bad-records copy or --bad-records skip for this record and others like it"
+
 // handleBad does what --bad-records says.
 func (j *copyJob) handleBad(ctx context.Context, r *consumer.Record, side copySide) (wanted bool, _ error) {
+	if side.named != nil && j.BadRecords == "stop" {
+		return false, fmt.Errorf("the filter cannot read the %s: %w\nottla: %s", side.Side, side.bad, badRecordsAdvice)
+	}
 	if advice := j.stopsAt(ctx, side); advice != "" {
 		return false, fmt.Errorf("the %s seems to name a schema: %w\nottla: %s", side.Side, side.bad, advice)
 	}
@@ -109,7 +125,7 @@ func (j *copyJob) handleBad(ctx context.Context, r *consumer.Record, side copySi
 		outcome = "is skipped, so its key may keep an old value"
 	case j.BadRecords == "skip":
 		outcome = "is skipped"
-	case side.frame == nil && j.other != nil:
+	case side.frame == nil && side.named == nil && j.other != nil:
 		outcome = "is copied as it is, and in the target its id may mean another schema"
 	}
 	j.bad++
@@ -122,7 +138,7 @@ func (j *copyJob) handleBad(ctx context.Context, r *consumer.Record, side copySi
 // stopsAt returns what to do about a bad record that ends the copy, or "". Good binary data can begin like a schema id,
 // so nothing is skipped for a side that shows no other sign of schemas. Numbers as keys can even fit one by chance.
 func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
-	if j.BadRecords == "copy" || (j.BadRecords == "skip" && *side.decoded) {
+	if side.named != nil || j.BadRecords == "copy" || (j.BadRecords == "skip" && *side.decoded) {
 		return ""
 	}
 	unproven := side.frame == nil && (!*side.decoded || side.Side == schemajson.Key)
@@ -132,7 +148,7 @@ func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
 
 	switch {
 	case j.BadRecords == "stop":
-		return advice + "add --bad-records copy or --bad-records skip for this record and others like it"
+		return advice + badRecordsAdvice
 	case advice != "":
 		return advice + "continue after this record"
 	}
@@ -159,7 +175,10 @@ func (j *copyJob) decodeSides(ctx context.Context, r *consumer.Record, sides []c
 // unless the schema is that of the topic.
 func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide) error {
 	data := *side.data
-	side.shown = data
+	if side.named != nil && data != nil && j.where.filter != nil {
+		side.read, side.bad = side.named.Read(data)
+		side.read.JSON = compact(side.read.JSON)
+	}
 	if !side.seemsToNameSchema(r.Headers) {
 		return nil
 	}
@@ -188,7 +207,7 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 	case side.Side == schemajson.Key && strings.HasSuffix(frame.Subject, "-value"): // as many keys that are numbers do
 		side.bad = errors.New("that is a schema of values (" + frame.String() + ")")
 	default:
-		side.frame, side.shown = frame, read.JSON
+		side.frame, side.read = frame, read
 		*side.decoded = true
 		j.guess.check(j.from.Streams, r.Topic, frame)
 	}
@@ -217,4 +236,13 @@ func (j *copyJob) translate(ctx context.Context, side copySide, headers producer
 	}
 	*name = schemajson.WithID(*name, id)
 	return nil
+}
+
+// compact returns JSON as consume prints it, so that a text filter finds the same records. It returns nil for nil.
+func compact(text []byte) []byte {
+	var line bytes.Buffer
+	if json.Compact(&line, text) != nil {
+		return text
+	}
+	return line.Bytes()
 }

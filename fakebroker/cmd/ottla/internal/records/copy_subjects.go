@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -115,7 +116,7 @@ func (j *copyJob) prepareSubjects(ctx context.Context) error {
 			return fmt.Errorf("%v: %w", placeOf(&r), err)
 		}
 		isBad := sides[0].bad != nil || sides[1].bad != nil // the copy reports it, and says where to continue
-		if !isBad && matches(ctx, j.where.filter, r, sides[0].shown, sides[1].shown) {
+		if !isBad && j.where.filter.Matches(browse.ForFilter(r, sides[0].read, sides[1].read)) {
 			needed = append(needed, slices.DeleteFunc(sides, func(s copySide) bool { return s.frame == nil })...)
 		}
 	}
@@ -131,7 +132,7 @@ func (j *copyJob) prepareSubjects(ctx context.Context) error {
 
 	defer cli.ReportRegistryWait(j.from.Streams)()
 	for _, side := range j.sidesOf(&producer.Record{}) {
-		if side.raw {
+		if side.raw || side.named != nil {
 			continue
 		}
 		if err := j.schemas.Prepare(ctx, side.Subject(j.To), side.Subject(j.Topic)); err != nil {

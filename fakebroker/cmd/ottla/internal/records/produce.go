@@ -27,10 +27,11 @@ type ProduceCmd struct {
 	Acks          string   `enum:",all,-1,0,1" default:"" placeholder:"all|0|1" help:"Wait for all in-sync replicas, for the leader (1), or not at all (0). Default: acks of the properties, or all."`
 	Compression   string   `short:"z" name:"compression" aliases:"codec" placeholder:"CODEC" help:"Compression codec: gzip, snappy, lz4, zstd or none."`
 	TxnID         string   `name:"txn-id" placeholder:"ID" help:"Write all records in one transaction with this transactional id. If one fails, none is written (default: transactional.id of the properties)."`
-	Input         string   `default:"lines" enum:"lines,jsonl,json,raw" help:"lines: each line is a value. jsonl or json: records, as 'ottla consume -o jsonl' or -o json prints them. raw: lines, with every byte but the line feed unchanged."`
+	Input         string   `default:"lines" enum:"lines,json-values,jsonl,json,raw" help:"lines: each line is a value. json-values: each JSON value, or each element of an array, is a value, also if it is indented. jsonl or json: records, as 'ottla consume -o jsonl' or -o json prints them. raw: lines, with every byte but the line feed unchanged."`
 	MaxFailedShow int      `name:"max-errors" default:"5" help:"Describe at most this many failed records."`
 
 	schemaFlags `group:"Schema registry"`
+	cli.TypeFlags
 }
 
 // Help is the long text of --help.
@@ -40,7 +41,8 @@ From a pipe, the lines before it are written.
 
     echo book | ottla produce orders
     ottla produce orders -k : orders.txt
-    echo '{"id": 7}' | ottla produce orders --value-schema latest`
+    echo '{"id": 7}' | ottla produce orders --value-schema latest
+    ottla produce orders --proto shop.proto --value-type shop.Order --input json-values orders.json`
 }
 
 // Run writes all input, waits for the acknowledgements, and prints a row for each partition.
@@ -49,6 +51,9 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 	parser, err := c.newParser()
 	if err != nil {
 		return cli.UsageError(err)
+	}
+	if err := c.useTypes(io, parser); err != nil {
+		return err
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		c.configure(&s.Producer)
@@ -112,7 +117,7 @@ func (c *ProduceCmd) newParser() (p *recordParser, err error) {
 		}
 		c.Topic = c.TopicFlag
 	}
-	p = &recordParser{cmd: c, json: strings.HasPrefix(c.Input, "json"), separator: []byte(c.KeySeparator)}
+	p = &recordParser{cmd: c, json: c.Input == "json" || c.Input == "jsonl", separator: []byte(c.KeySeparator)}
 	if unescaped, err := unescape(c.KeySeparator); err == nil { // a lone backslash is a separator, too
 		p.separator = unescaped
 	}
@@ -121,8 +126,10 @@ func (c *ProduceCmd) newParser() (p *recordParser, err error) {
 		return nil, errors.New("<topic> is missing: ottla produce <topic> [<file> ...]")
 	case c.SameSchemas && !p.json:
 		return nil, errors.New("--same-schemas needs records that name their schemas: add --input jsonl")
+	case c.Input == jsonValues && c.KeySeparator != "":
+		return nil, errors.New("-k splits lines, and --input json-values has none: use --key, or --input jsonl")
 	case c.KeySchema+c.KeyMessage != "" || c.KeySchemaID != 0:
-		if !p.json && c.KeySeparator == "" && c.Key == nil {
+		if !p.hasKeys() {
 			return nil, errors.New("the key has a schema, but lines have no key: add -k SEP, --key or --input jsonl")
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -28,11 +28,11 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 	if err != nil {
 		return rec, err
 	}
-	key := jsonField{"key", in.Key, in.KeyBase64, in.KeySchema}
-	value := jsonField{"value", in.Value, in.ValueBase64, in.ValueSchema}
+	key := jsonField{"key", in.Key, in.KeyBase64, in.KeySchema, in.KeyType}
+	value := jsonField{"value", in.Value, in.ValueBase64, in.ValueSchema, in.ValueType}
 	keyFrame := p.key.chosen
 	if p.cmd.Key == nil {
-		keyFrame, err = key.frame(p.key, in.KeyType, in.KeyOmits)
+		keyFrame, err = key.frame(p.key, in.KeyOmits)
 		if err == nil {
 			rec.Key, err = key.bytes(keyFrame)
 		}
@@ -40,7 +40,7 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 			return rec, err
 		}
 	}
-	valueFrame, err := value.frame(p.value, in.ValueType, in.ValueOmits)
+	valueFrame, err := value.frame(p.value, in.ValueOmits)
 	if err == nil {
 		rec.Value, err = value.bytes(valueFrame)
 	}
@@ -176,29 +176,33 @@ type jsonField struct {
 	json   json.RawMessage
 	base64 []byte
 	schema string // with which consume has decoded it
+	kind   string // the type of seam.Reading
 }
 
 // frame returns the frame that keeps the field's type, or nil if the field is not encoded.
-func (f jsonField) frame(s sideSchema, kind, omits string) (*seam.Frame, error) {
+func (f jsonField) frame(s sideSchema, omits string) (datatypes.Type, error) {
 	switch {
 	case omits != "":
-		return nil, fmt.Errorf("the %s was decoded without %s: consume without --decode to copy all of it, "+
+		return nil, fmt.Errorf("the %s was decoded without %s: consume without --decode and --%[1]s-type to copy all of it, "+
 			"or remove %[1]s_omits from the line to write the rest", f.name, omits)
-	case s.copy == nil:
+	case s.copy == nil, s.named && f.base64 != nil: // consume prints in base64 what does not fit its type
 		return nil, nil
 	}
-	return s.copy(schemajson.Origin{Schema: f.schema, Type: kind}, f.json)
+	return s.copy(schemajson.Origin{Schema: f.schema, Type: f.kind}, f.json)
 }
 
 // bytes returns the data for the record. A missing field or null is nil. Without a frame, a string is its text, and
 // any other JSON is written as it stands.
-func (f jsonField) bytes(frame *seam.Frame) ([]byte, error) {
+func (f jsonField) bytes(frame datatypes.Type) ([]byte, error) {
 	null := len(f.json) == 0 || string(f.json) == "null"
 	switch {
 	case f.base64 != nil && !null:
 		return nil, fmt.Errorf("%s and %[1]s_base64 are both set: keep one of them", f.name)
 	case f.base64 != nil && frame != nil:
 		return nil, fmt.Errorf("%s_base64 cannot be encoded with a schema: write the %[1]s as JSON", f.name)
+	case f.schema != "" && frame == nil && (f.schema == f.kind || f.schema == f.kind+", Protobuf"): // it has no subject
+		return nil, fmt.Errorf("the %s was decoded as %s: add --%[1]s-type %[2]s to encode it again, "+
+			"or consume with --%[1]s-type bytes to copy its bytes", f.name, f.kind)
 	case f.schema != "" && frame == nil:
 		return nil, fmt.Errorf("the %s was decoded with a schema (%s): add --%[1]s-schema latest or --same-schemas "+
 			"to encode it again, or consume without --decode to copy its bytes", f.name, f.schema)

@@ -8,7 +8,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -24,6 +24,7 @@ type recordParser struct {
 	stderr       io.Writer
 	latestSecond int64 // the last timestamp that is read as seconds; fixed, so that both passes over a file agree
 	notedUnit    bool  // a timestamp in another unit has been reported
+	notedIndent  bool  // likewise indented JSON
 }
 
 // jsonGrowth is how many times longer than its record a line of JSON may be. An escape has six bytes for one, and
@@ -32,10 +33,12 @@ const jsonGrowth = 16
 
 func (p *recordParser) raw() bool { return p.cmd.Input == "raw" }
 
+func (p *recordParser) hasKeys() bool { return p.json || p.cmd.KeySeparator != "" || p.cmd.Key != nil }
+
 // maxLine returns the length of the longest line that can still be a record.
 func (p *recordParser) maxLine() int {
 	limit := int64(p.maxRecord) + int64(len(p.cmd.KeySeparator))
-	if p.json || p.key.chosen != nil || p.value.chosen != nil {
+	if p.json || p.cmd.Input == jsonValues || p.key.chosen != nil || p.value.chosen != nil {
 		limit *= jsonGrowth
 	}
 	return int(min(limit, math.MaxInt32-16))
@@ -51,9 +54,12 @@ func (p *recordParser) parse(name string, r io.Reader, submit func(producer.Reco
 		}
 		return submit(rec, position{name, line})
 	}
+	if p.cmd.Input == jsonValues {
+		return p.parseValues(name, r, emit)
+	}
 	separator := p.separator
 	defer func() { p.separator = separator }()
-	first := true
+	first, begun := true, false // begun: a line was not blank
 	line, err := forEachLine(r, p.raw(), p.maxLine(), func(line []byte, n int) error {
 		if p.json {
 			return objects.add(line, n, emit)
@@ -65,14 +71,20 @@ func (p *recordParser) parse(name string, r io.Reader, submit func(producer.Reco
 			p.separator = typed // the data has the backslash itself
 		}
 		first = false
-		return emit(line, n)
+		beginsInput := !begun
+		begun = begun || len(bytes.TrimSpace(line)) > 0
+		err := emit(line, n)
+		if beginsInput && !p.raw() {
+			return p.adviseOnJSON(line, position{name, n}, err)
+		}
+		return err
 	})
 	if err == nil {
 		err = objects.end()
 	}
 	if errors.Is(err, errLineTooLong) {
 		err = fmt.Errorf("%w: a record may have %d bytes. Split the line, or raise -X max.request.size=N "+
-			"and the topic's max.message.bytes", err, p.maxRecord)
+			"and the topic's max.message.bytes. For a JSON array of values, add --input json-values", err, p.maxRecord)
 	}
 	if err != nil {
 		return fmt.Errorf("%v: %w", position{name, cmp.Or(objects.start, line)}, err)
@@ -122,14 +134,14 @@ func (p *recordParser) recordFromLine(line []byte) (rec producer.Record, err err
 		line = value
 	}
 	rec.Value, err = encode(p.value.chosen, "value", line)
-	if err != nil && string(bytes.TrimSpace(line)) == "{" {
-		err = errors.New("each value needs one line: put indented JSON through 'jq -c .' first")
+	if err != nil && isIncompleteJSON(line) {
+		err = fmt.Errorf("each value needs one line, and this one does not end on its line. For indented JSON, %s", jsonValuesAdvice)
 	}
 	return rec, err
 }
 
 // encode converts JSON to the format of a schema. Without a schema it returns data.
-func encode(frame *seam.Frame, side string, data []byte) ([]byte, error) {
+func encode(frame datatypes.Type, side string, data []byte) ([]byte, error) {
 	if frame == nil {
 		return data, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
@@ -92,9 +93,10 @@ func (f *schemaFlags) check() error {
 
 // sideSchema encodes the keys or the values. Its zero value has no schema.
 type sideSchema struct {
-	chosen *seam.Frame // by the flags; may be nil
+	chosen datatypes.Type // by the flags or the profile; may be nil
+	named  bool           // chosen is no schema of a registry
 	// copy returns the frame for JSON that consume has decoded, or chosen. It is nil if the side is not encoded.
-	copy func(from schemajson.Origin, json []byte) (*seam.Frame, error)
+	copy func(from schemajson.Origin, json []byte) (datatypes.Type, error)
 }
 
 // lookUp gets the schema of a side once, so that all records have the same version.
@@ -110,14 +112,15 @@ func (f *schemaFlags) lookUp(ctx context.Context, schemas *seam.Client, topic st
 		}
 		return explainUnreachable(err)
 	}
+	copier := &schemajson.Copier{Schemas: schemas, Message: choice.Message}
 	if ok {
-		s.chosen, err = schemajson.Frame(ctx, schemas, choice)
+		copier.Chosen, err = schemajson.Frame(ctx, schemas, choice)
 		if err != nil {
 			return s, explain(fmt.Errorf("the schema of the %s: %w", side, err))
 		}
+		s.chosen = copier.Chosen
 	}
-	copier := &schemajson.Copier{Schemas: schemas, Chosen: s.chosen, Message: choice.Message}
-	s.copy = func(from schemajson.Origin, json []byte) (*seam.Frame, error) {
+	s.copy = func(from schemajson.Origin, json []byte) (datatypes.Type, error) {
 		frame, err := copier.Frame(ctx, from, json)
 		if errors.Is(err, schemajson.ErrChanges) {
 			err = fmt.Errorf("%w. Use --same-schemas in place of the %s's flags to keep its schema, "+
@@ -125,6 +128,9 @@ func (f *schemaFlags) lookUp(ctx context.Context, schemas *seam.Client, topic st
 		}
 		if err != nil {
 			return nil, explain(fmt.Errorf("the %s (%s): %w", side, from.Schema, err))
+		}
+		if frame == nil {
+			return nil, nil // and not an interface that holds nil
 		}
 		return frame, nil
 	}
@@ -142,8 +148,10 @@ func (f *schemaFlags) connect(ctx context.Context, c *cli.Connection, io cli.Str
 		return func() {}, err
 	}
 	defer cli.ReportRegistryWait(io)()
-	p.key, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Key)
-	if err == nil {
+	if !p.key.named {
+		p.key, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Key)
+	}
+	if err == nil && !p.value.named {
 		p.value, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Value)
 	}
 	return schemas.Disconnect, err

@@ -95,15 +95,15 @@ func recordToJSON(r *decodedRecord) []byte {
 		out.Key = r.key.data
 		out.KeyBase64 = nil
 		out.KeySchema = r.key.schema
-		out.KeyType = r.key.kind
-		out.KeyOmits = r.key.omits
+		out.KeyType = r.key.read.Type
+		out.KeyOmits = r.key.read.Omitted
 	}
 	if r.value.schema != "" {
 		out.Value = r.value.data
 		out.ValueBase64 = nil
 		out.ValueSchema = r.value.schema
-		out.ValueType = r.value.kind
-		out.ValueOmits = r.value.omits
+		out.ValueType = r.value.read.Type
+		out.ValueOmits = r.value.read.Omitted
 	}
 	for _, header := range r.Headers {
 		var h headerJSON

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/console"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
@@ -26,6 +27,7 @@ type ConsoleCmd struct {
 	Listen   string `default:"127.0.0.1" placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0 other machines can connect, and need the token."`
 	Port     uint16 `default:"8080" help:"TCP port. 0 takes a free one."`
 	Token    string `env:"OTTLA_CONSOLE_TOKEN" placeholder:"SECRET" help:"Secret that opens the console. Default: none on loopback, otherwise a random one."`
+	cli.TypeFlags
 }
 
 // Help adds the limits to --help.
@@ -36,6 +38,10 @@ func (c *ConsoleCmd) Help() string {
 
 // Run serves until ctx ends. Each change is logged to stderr.
 func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
+	types, err := c.LoadTypes(&c.Connection, io)
+	if err != nil {
+		return err
+	}
 	schemas, err := c.NamedRegistryClient(io)
 	if err != nil {
 		return err
@@ -60,6 +66,7 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 			return cli.UsageError(err)
 		}
 		defer pages.Close()
+		datatypes.UseInConsole(pages, types)
 		srv := newServer(pages, log)
 		defer context.AfterFunc(ctx, func() { srv.Close() })()
 		io.Printf("ready console=%s\n", address) // the one line that scripts wait for

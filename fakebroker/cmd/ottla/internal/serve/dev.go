@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 )
 
 // DevCmd is 'ottla serve' with a schema registry and a console. It also reads the variables of compose files.
@@ -30,7 +31,9 @@ type DevCmd struct {
 	HealthSocket
 	Cmd
 	redpandaFlags
+	cli.TypeFlags
 
+	types             *datatypes.Set // for the console
 	dataDirs          string         // the data directories that the user has named
 	Setup             *compose.Setup `kong:"-"`
 	registry, console site
@@ -58,6 +61,12 @@ Registry and console need no Kafka login, and ACLs do not limit them. Both serve
 
 // Run binds all ports, and then serves until ctx ends.
 func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
+	types, wrongTypes := c.LoadTypes(nil, io)
+	if wrongTypes != nil {
+		return wrongTypes
+	}
+	c.types = types
+
 	err := c.Settle(os.Environ(), compose.Locator(ctx))
 	for _, warning := range c.Setup.Warnings {
 		io.Notef("%s", warning)

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/console"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 )
 
@@ -57,6 +58,7 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers)
 			return err
 		}
 		defer pages.Close()
+		datatypes.UseInConsole(pages, c.types)
 		serve(&c.console, pages)
 		board = switchboard.OfConsole(pages)
 	}

@@ -1,0 +1,133 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes/shoptest"
+)
+
+var towns = []string{"Lyon", "Köln", "Lyon", "Porto"}
+
+// startShop has an order for each town in the topic orders, and the empty topic other. It changes to the directory of
+// shoptest.Files.
+func startShop(t *testing.T) broker {
+	k := startBroker(t, fakebroker.Topic("orders", 1), fakebroker.Topic("other", 1))
+	for n, town := range towns {
+		k.send(t, "orders", time.Now(), string(shoptest.Bytes(t, shoptest.NewOrder(n, town))))
+	}
+	t.Chdir(shoptest.Files(t))
+	return k
+}
+
+func asOrders(args ...string) []string {
+	return append(args, "--proto", "proto/shop/v1/order.proto", "--value-type", "Order")
+}
+
+func (b broker) requireOrders(t *testing.T, topic string, numbers ...int) {
+	t.Helper()
+	stored, err := b.Records(topic, 0, 0)
+	require.NoError(t, err)
+	require.Len(t, stored, len(numbers))
+	for i, n := range numbers {
+		shoptest.RequireEqual(t, shoptest.NewOrder(n, towns[n]), stored[i].Value)
+	}
+}
+
+func TestPlainProtobufIsShownFoundAndSentBack(t *testing.T) {
+	k := startShop(t)
+	for filter, want := range map[string]string{"id = 18446744073709551614": "1 ", "ship_to = Lyon": "0 2 ", "state = PAID": "1 3 ",
+		"lines.price.cents < -9223372036854775807": "0 ", "points.spent = -3": "3 ", "card = visa": "0 2 ",
+		"placed > 2026-01-31T09:02:30Z": "3 ", "köln": "1 "} {
+		require.Equal(t, want, succeeds(t, asOrders("consume", "orders", "-e", "-f", "%o ", "--filter", filter)...), filter)
+	}
+
+	values := succeeds(t, asOrders("consume", "orders", "-e")...)
+	require.True(t, strings.HasPrefix(values, `{"id":"18446744073709551615","ship_to":"Lyon","state":"OPEN",`), values)
+	succeeds(t, asOrders("produce", "other", fileWith(t, values))...)
+	dump := fileWith(t, succeeds(t, asOrders("consume", "orders", "-e", "-o", "jsonl")...))
+	succeeds(t, asOrders("produce", "other", "--input", "jsonl", dump)...)
+	succeeds(t, asOrders("copy", "orders", "other", "--filter", "state = PAID")...)
+	succeeds(t, "copy", "orders", "other", "--filter", "Lyon")
+	k.requireOrders(t, "other", 0, 1, 2, 3, 0, 1, 2, 3, 1, 3, 0, 2)
+
+	require.Contains(t, fails(t, cli.ExitFailed, "produce", "other", "--input", "jsonl", dump), "add --value-type shop.v1.Order")
+	require.Contains(t, fails(t, cli.ExitFailed, "produce", "other", "--input", "jsonl", dump, "--proto", "buf.binpb", "--value-type", "Money"),
+		"decoded as shop.v1.Order, and would be written as shop.common.Money")
+	require.Contains(t, fails(t, cli.ExitFailed, asOrders("produce", "other", fileWith(t, `{"town":"Lyon"}`))...), `unknown field "town"`)
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "--proto", "protoc.pb"), "The files have shop.common.Money, shop.v1.Order")
+	require.Contains(t, fails(t, cli.ExitUsage, asOrders("produce", "other", "--value-schema", "latest")...), "use only one of")
+}
+
+func TestARecordThatDoesNotFitItsTypeIsShownAndCounted(t *testing.T) {
+	k := startShop(t)
+	k.send(t, "orders", time.Now(), "\xff\xff")
+	code, out, errs := typed(t, "", asOrders("consume", "orders", "-e", "-o", "jsonl")...)
+	require.Equal(t, cli.ExitFailed, code)
+	require.Contains(t, out, `"value_base64":"//8="`)
+	require.Regexp(t, `(?s)offset 4: the value is printed as it is: the bytes do not fit .*1 of the keys and values could not`, errs)
+	succeeds(t, asOrders("produce", "other", "--input", "jsonl", fileWith(t, out))...)
+	require.Equal(t, "<nil>=\xff\xff", k.stored(t, "other", 0)[4])
+
+	copyPaid := asOrders("copy", "orders", "other", "--filter", "state = PAID")
+	require.Contains(t, fails(t, cli.ExitFailed, copyPaid...), "orders-0:4: the filter cannot read the value")
+	code, _, errs = typed(t, "", append(copyPaid, "--bad-records", "skip")...)
+	require.Zero(t, code, errs)
+	require.Contains(t, errs, "--bad-records skip has applied to 1 record")
+}
+
+func TestASearchSaysWhatItCouldNotFind(t *testing.T) {
+	startShop(t)
+	for _, command := range [][]string{{"consume", "orders", "-e"}, {"copy", "orders", "other"}} {
+		code, _, errs := typed(t, "", append(command, "--filter", "ship_to = Lyon")...)
+		require.Zero(t, code)
+		require.Regexp(t, `(?s)no record of 4 has a field "ship_to".*cannot see the fields of 4 binary values.*--value-type`, errs)
+	}
+}
+
+func TestKeysAreJavaNumbersAndOneCanBeChosen(t *testing.T) {
+	k := startShop(t)
+	succeeds(t, "produce", "other", "-k", ":", "--key-type", "long", fileWith(t, "4:a\n42:b\n4294967296:c\n4:d\n"))
+	require.Equal(t, "\x00\x00\x00\x00\x00\x00\x00\x2a=b", k.stored(t, "other", 0)[1])
+	require.Equal(t, "4 a\n4 d\n", succeeds(t, "consume", "other", "-e", "-K", " ", "--key-type", "other=int64", "--key", "4"))
+
+	// This key begins like a schema id, and there is no registry.
+	succeeds(t, "copy", "other", "orders", "--key-type", "int64", "--key", "4294967296")
+	require.Equal(t, []string{"\x00\x00\x00\x01\x00\x00\x00\x00=c"}, k.stored(t, "orders", 0)[len(towns):])
+
+	require.Contains(t, fails(t, cli.ExitUsage, "consume", "other", "--key", "4", "-g", "g"), "takes no group")
+	require.Contains(t, fails(t, cli.ExitUsage, "produce", "other", "--key-type", "long"), "has no keys")
+	require.Contains(t, fails(t, cli.ExitFailed, "consume", "other", "-e", "-K:", "--key-type", "int32"), "has 8 bytes, and the type int32 has 4")
+}
+
+func TestAProfileKeepsTheTypesOfTopics(t *testing.T) {
+	k := startShop(t)
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	set := []string{"profiles", "set", "shop", "-b", k.Addrs()[0], "--proto", "proto"}
+	require.Contains(t, fails(t, cli.ExitUsage, append(set, "--value-type", "Order")...), "TOPIC=Order")
+	require.Contains(t, fails(t, cli.ExitUsage, append(set, "--value-type", "orders=Ordr")...), "shop.v1.Order")
+	succeeds(t, append(set, "--value-type", "orders=Order", "--key-type", "orders=int64")...)
+	require.Regexp(t, `ottla.value.type.orders +Order`, succeeds(t, "profiles", "describe", "shop"))
+
+	files, err := filepath.Abs("proto")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	t.Setenv("OTTLA_PROFILE", "shop")
+	succeeds(t, "produce", "orders", fileWith(t, `{"shipTo":"Graz"}`))
+	last := []string{"consume", "orders", "-e", "-o", fmt.Sprint(len(towns))}
+	require.Contains(t, succeeds(t, last...), `"ship_to":"Graz"`)
+	require.Equal(t, "\x12\x04Graz\n", succeeds(t, append(last, "--value-type", "bytes")...))
+
+	require.NoError(t, os.RemoveAll(files))
+	require.Contains(t, fails(t, cli.ExitUsage, last...), files)
+	succeeds(t, "consume", "other", "-e")
+	succeeds(t, "profiles", "set", "shop", "-X", "client.id=ann")
+}
