@@ -79,7 +79,8 @@ func addSaved(n *datatypes.Names, properties map[string]string) {
 	for key, name := range properties {
 		place, isType := placeOfKey(key)
 		named := n.Types[place] + n.Types[datatypes.Place{Side: place.Side}]
-		if name = strings.TrimSpace(name); isType && named == "" && name != "" {
+		name = strings.TrimSpace(name)
+		if isType && named == "" && name != "" {
 			n.Types[place] = name
 		}
 	}
@@ -87,7 +88,8 @@ func addSaved(n *datatypes.Names, properties map[string]string) {
 
 func pathList(list string) (paths []string) {
 	for _, path := range filepath.SplitList(list) {
-		if path = strings.TrimSpace(path); path != "" {
+		path = strings.TrimSpace(path)
+		if path != "" {
 			paths = append(paths, path)
 		}
 	}

@@ -138,7 +138,8 @@ func (j *copyJob) handleBad(ctx context.Context, r *consumer.Record, side copySi
 // stopsAt returns what to do about a bad record that ends the copy, or "". Good binary data can begin like a schema id,
 // so nothing is skipped for a side that shows no other sign of schemas. Numbers as keys can even fit one by chance.
 func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
-	if side.named != nil || j.BadRecords == "copy" || (j.BadRecords == "skip" && *side.decoded) {
+	hasFormat := *side.decoded || side.named != nil
+	if j.BadRecords == "copy" || (j.BadRecords == "skip" && hasFormat) {
 		return ""
 	}
 	unproven := side.frame == nil && (!*side.decoded || side.Side == schemajson.Key)

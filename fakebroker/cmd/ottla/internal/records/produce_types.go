@@ -10,7 +10,8 @@ import (
 
 // useTypes gives the parser the types that the flags or the profile name. A schema on the line wins over the profile.
 func (c *ProduceCmd) useTypes(io cli.Streams, p *recordParser) error {
-	if c.Proto != nil && c.ValueMessage+c.KeyMessage != "" && c.ValueType == nil && c.KeyType == nil {
+	namesType := c.ValueType != nil || c.KeyType != nil
+	if c.Proto != nil && c.ValueMessage+c.KeyMessage != "" && !namesType {
 		return cli.Usagef("--value-message and --key-message are for a registry: with --proto, use --value-type and --key-type")
 	}
 	types, err := c.LoadTypes(&c.Connection, io, c.Topic)

@@ -117,7 +117,8 @@ func (v *valueReader) skipToValue() error {
 
 // readValue reads to the end of a value, and leaves its syntax to the caller.
 func (v *valueReader) readValue() (text []byte, _ error) {
-	depth, inString, escaped := 0, false, false
+	var inString, escaped bool
+	depth := 0
 	for len(text) <= v.limit {
 		b, err := v.source.ReadByte()
 		inWord := depth == 0 && !inString && len(text) > 0 // such as a number, which has no end of its own
