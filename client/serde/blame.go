@@ -131,15 +131,20 @@ func (s *untyped) judgeValue(r *reader, m *format.Message, cause error) error {
 	if _, misfit := errors.AsType[format.Misfit](cause); !misfit {
 		return cause
 	}
-	if s.isForeign(r.topic, m) {
+	foreign, lookupErr := s.isForeign(r.topic, m)
+	if foreign {
 		return cause
 	}
 
 	if state, _ := s.blame.failed(r.schemaName, machine.Evidence{}); state == machine.Blamed { // by GiveUpAfter
 		return cause
 	}
+	advice := s.adviceFor(r.topic, m)
+	if lookupErr != nil { // only as text: the record waits for its type, and not because of an outage
+		advice = fmt.Sprintf("the registry may know more (%v); %s", lookupErr, advice)
+	}
 	return &schemaError{cause: cause, misfit: true, doubt: !m.Own,
-		advice: s.adviceFor(r.topic, m) + "; except in a Table, the record waits; to go on without it, pass serde.GiveUpAfter"}
+		advice: advice + "; except in a Table, the record waits; to go on without it, pass serde.GiveUpAfter"}
 }
 
 // adviceFor says what ends the wait of a record of the type m, which does not fit.

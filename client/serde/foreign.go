@@ -1,8 +1,10 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -31,34 +33,46 @@ type programType struct {
 	name   string
 }
 
+// finding is what the registry has shown about a type in a topic.
+type finding struct {
+	foreign bool
+	err     error // why the registry may know more than it has shown
+}
+
 // isForeign reports whether a record of the type m, which does not fit, is in a topic that also has the program's type.
-func (s *untyped) isForeign(topic string, m *format.Message) bool {
+// If not, the error is that of a request that might have shown it.
+func (s *untyped) isForeign(topic string, m *format.Message) (bool, error) {
 	switch {
 	case m.Own:
-		return false
+		return false, nil
 	case s.hasDecodedOnlyOthers(topic, m):
-		return true
+		return true, nil
 	case m.Name == "", m.MayBeOwn, !s.hasNamedType():
-		return false
+		return false, nil
 	case s.registersFor(topic):
-		return false
+		return false, nil
 	}
 
 	ctx := context.Background() // a Decoder has none
-	foreign, _ := s.foreign.Get(ctx, typeInTopic{topic, m.Name}, func() (foreign bool, never time.Time, _ error) {
+	found, _ := s.foreign.Get(ctx, typeInTopic{topic, m.Name}, func() (_ finding, never time.Time, _ error) {
 		began := time.Now()
 		foreign, err := s.askRegistry(ctx, topic, m.Name)
 		if foreign {
-			return true, never, nil
+			return finding{foreign: true}, never, nil
 		}
 		keep := keepSubjects
-		if e, ok := errors.AsType[*Error](err); ok && e.retriable() {
+		if isRetriable(err) {
 			keep = time.Second
 		}
 		// A loop reads no other partition during the requests, so a slow registry gets fewer of them.
-		return false, time.Now().Add(keep + 10*time.Since(began)), nil
+		return finding{err: err}, time.Now().Add(keep + 10*time.Since(began)), nil
 	})
-	return foreign
+	return found.foreign, found.err
+}
+
+func isRetriable(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.retriable()
 }
 
 // registersFor reports whether the Serde puts its own type into the topic's subjects. A wrong program does that too, so
@@ -104,20 +118,54 @@ func (s *untyped) askRegistry(ctx context.Context, topic, record string) (bool, 
 	prefix := inContextOf(own, "")
 	program := machine.Program{Name: s.format.Name, Reads: codec.Reads, Others: s.otherTypes(),
 		Subject: func(name string) string { return strings.TrimPrefix(s.strategy(topic, name, s.key), prefix) }}
-	all, err := s.subjectsIn(ctx, prefix)
-	if err != nil {
-		return false, err
+	if aliased, ok := codec.(format.Aliased); ok {
+		program.Aliases = aliased.OwnNames()
 	}
-	subjects := machine.Subjects{Topic: topic, All: all}
 
-	ofTopic := program.Subject(s.format.Name)
-	if program.Subject(record) != ofTopic {
-		ofTopic = TopicNameStrategy(topic, "", s.key)
+	// The list of all subjects comes last: it needs a right of its own, and some registries cut it short.
+	known := machine.Subjects{Topic: topic}
+	var lookups []func() error
+	for _, subject := range machine.SubjectsThatMatter(record, program, topic) {
+		lookups = append(lookups, func() error {
+			versions, err := s.versionsOf(ctx, prefix+subject)
+			if len(versions) > 0 {
+				known.All = append(known.All, subject)
+			}
+			return err
+		})
 	}
-	if s.versionsNameTypes() && slices.Contains(subjects.All, ofTopic) {
-		subjects.Versions, err = s.typesOf(ctx, codec, prefix+ofTopic)
+	if s.versionsNameTypes() {
+		ofTopic := program.Subject(s.format.Name)
+		if program.Subject(record) != ofTopic {
+			ofTopic = TopicNameStrategy(topic, "", s.key)
+		}
+		lookups = append(lookups, func() (err error) {
+			known.Versions, err = s.typesOf(ctx, codec, prefix+ofTopic)
+			return err
+		})
 	}
-	return machine.IsForeign(record, program, subjects), err
+	lookups = append(lookups, func() error {
+		all, err := s.subjectsIn(ctx, prefix)
+		known.All = append(known.All, all...)
+		return err
+	})
+	return lookUpUntil(func() bool { return machine.IsForeign(record, program, known) }, lookups)
+}
+
+// lookUpUntil makes lookups until they have shown something. A refused one does not end it, because the program may have
+// the rights for another. The error is that of the first that has failed.
+func lookUpUntil(isShown func() bool, lookups []func() error) (shown bool, first error) {
+	for _, lookUp := range lookups {
+		err := lookUp()
+		switch {
+		case isShown():
+			return true, nil
+		case isRetriable(err): // the registry is down, and each further request would wait as long
+			return false, err
+		}
+		first = cmp.Or(first, err)
+	}
+	return false, first
 }
 
 // otherTypes returns the types of the program's other Serdes, if it chooses between them by RecordName.
@@ -154,7 +202,7 @@ func (s *untyped) subjectsIn(ctx context.Context, prefix string) (names []string
 	}
 	var all []string
 	if err := s.registry.Request(ctx, "GET", path, nil, &all); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("listing the subjects: %w", err)
 	}
 
 	for _, subject := range all {
@@ -165,10 +213,19 @@ func (s *untyped) subjectsIn(ctx context.Context, prefix string) (names []string
 	return names, nil
 }
 
+// versionsOf returns the versions of a subject. One that is missing or deleted has none.
+func (s *untyped) versionsOf(ctx context.Context, subject string) (versions []int, _ error) {
+	err := s.registry.Request(ctx, "GET", subjectPath(subject)+"/versions", nil, &versions)
+	if err != nil && !isNotFound(err) {
+		return nil, fmt.Errorf("looking up the subject %q: %w", subject, err)
+	}
+	return versions, nil
+}
+
 // typesOf returns the names of the types in the versions of a subject.
 func (s *untyped) typesOf(ctx context.Context, codec format.Codec, subject string) (all []string, _ error) {
-	var versions []int
-	if err := s.registry.Request(ctx, "GET", subjectPath(subject)+"/versions", nil, &versions); err != nil {
+	versions, err := s.versionsOf(ctx, subject)
+	if err != nil {
 		return nil, err
 	}
 

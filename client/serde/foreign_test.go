@@ -159,7 +159,7 @@ func TestTheRegistryShowsTheOwnType(t *testing.T) {
 			refused(t, "record shop.Paid")(otherNamespace("orders", nil, foreign))
 			time.Sleep(time.Second)
 		}
-		require.EqualValues(t, 2, s.requests.Load()-before, "the schema, and the subjects")
+		require.EqualValues(t, 4, s.requests.Load()-before, "the schema, two subjects, and the list")
 
 		placed.write(t, s.Registry, "sales", inBlue)
 		foreign = paid.write(t, s.Registry, "sales", inBlue)
@@ -191,7 +191,38 @@ func TestTheWrongMessageOfAFileWaits(t *testing.T) {
 	})
 }
 
-func TestWithoutTheRightToListSubjectsDecodedRecordsDecide(t *testing.T) {
+// Apicurio cuts the list of subjects short, and Confluent Platform needs a right of its own for it.
+func TestTheSubjectsThatMatterAreFoundWithoutTheList(t *testing.T) {
+	placed, paid := event{serde.Avro, "shop", "Placed"}, event{serde.Avro, "shop", "Paid"}
+	renamed := `{"type":"record","name":"shop.Ordered","aliases":["Placed"],"fields":[{"name":"placed","type":"long"}]}`
+	for status, body := range map[int]string{http.StatusOK: `["another"]`, http.StatusForbidden: `{"error_code":40301}`} {
+		withSite(t, func(t *testing.T, s *site) {
+			unlisted := scripted(func(q *http.Request) (*http.Response, error) {
+				if q.URL.Path == "/subjects" {
+					return respond(status, body)
+				}
+				return s.server.RoundTrip(q)
+			})
+			require.NoError(t, s.Request(t.Context(), "PUT", "/config", map[string]string{"compatibility": "NONE"}, nil))
+
+			for topic, strategy := range strategies {
+				placed.write(t, s.another(), topic, strategy)
+				foreign := paid.write(t, s.another(), topic, strategy)
+				refused(t, "record shop.Paid")(placed.reader(unlisted, strategy, false)(topic, nil, foreign))
+				byAlias := anyDecoder(avroserde.New[map[string]any](unlisted, renamed, strategy))
+				if topic != "record" { // there, no subject ties the alias to the topic
+					refused(t, "record shop.Paid")(byAlias(topic, nil, foreign))
+				}
+			}
+
+			event{serde.Avro, "shop", "Cancelled"}.write(t, s.another(), "sales", byBoth)
+			third := paid.write(t, s.another(), "sales", byBoth)
+			refused(t, "record shop.Paid")(recipe(unlisted, byTopic, "shop.Cancelled")("sales", nil, third))
+		})
+	}
+}
+
+func TestWithoutTheRightToReadSubjectsDecodedRecordsDecide(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		placed := event{serde.Avro, "shop", "Placed"}
 		own := placed.write(t, s.Registry, "orders", byBoth)
@@ -203,6 +234,7 @@ func TestWithoutTheRightToListSubjectsDecodedRecordsDecide(t *testing.T) {
 			return s.server.RoundTrip(q)
 		})
 		waits(t, "record shop.Paid")(placed.reader(restricted, byBoth, false)("orders", nil, foreign))
+		waits(t, "403 Forbidden")(placed.reader(restricted, byBoth, false)("orders", nil, foreign))
 
 		handled, dead := s.runForAWhile(t, placed.reader(restricted, byTopic, false), foreign, own)
 		require.Equal(t, 1, handled)

@@ -53,6 +53,9 @@ func numbered(kind serde.Type, schemas ...string) *serde.Registry {
 		if q.URL.Path == "/subjects" {
 			return respond(http.StatusOK, "[]")
 		}
+		if path.Base(q.URL.Path) == "versions" {
+			return respond(http.StatusNotFound, `{"error_code":40401}`)
+		}
 		id := must(strconv.Atoi(path.Base(q.URL.Path)))
 		return respond(http.StatusOK, fmt.Sprintf(`{"schemaType":%q,"schema":%q}`, kind, schemas[id-1]))
 	})

@@ -34,7 +34,7 @@ type untyped struct {
 	recent  [64]atomic.Pointer[reader] // of readers, so that most records need no lock
 	blame   blame
 
-	foreign    cache.Cache[typeInTopic, bool]
+	foreign    cache.Cache[typeInTopic, finding]
 	versions   cache.Cache[string, []string] // the names of the types in a version of a subject, by its path
 	dispatches atomic.Bool                   // the program calls RecordName, so its other Serdes may read the topic too
 }

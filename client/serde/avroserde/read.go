@@ -67,6 +67,7 @@ func (b *binding) Names(source format.Source) (names []string, _ error) {
 }
 
 func (b *binding) Reads(name string) bool { return b.own.Reads(name) }
+func (b *binding) OwnNames() []string     { return b.own.OwnNames() }
 
 func (b *binding) newReader(source format.Source) (*reader, error) {
 	written, err := parse(source)

@@ -44,6 +44,12 @@ type Codec interface {
 	Reads(name string) bool
 }
 
+// Aliased is a Codec whose schema names more types than its own.
+type Aliased interface {
+	// OwnNames returns the full names of its types, and their aliases.
+	OwnNames() []string
+}
+
 // Writer encodes values with one schema.
 type Writer struct {
 	Indexes []byte // the path to a Protobuf message in its file

@@ -12,7 +12,7 @@ import (
 // Subjects is what the registry has, without the deleted subjects and versions.
 type Subjects struct {
 	Topic    string
-	All      []string // of the topic's context, without its prefix
+	All      []string // those that are known to exist in the topic's context, without its prefix
 	Versions []string // the full names of the types in the subject TOPIC-value, or TOPIC-key
 }
 
@@ -20,8 +20,30 @@ type Subjects struct {
 type Program struct {
 	Name    string                   // of the Serde's own type; may be empty
 	Reads   func(name string) bool   // the Serde reads it, also by an alias or in another namespace
+	Aliases []string                 // the names of Reads that its schema spells out
 	Others  []string                 // the types of the Serdes that it chooses between by RecordName
 	Subject func(name string) string // its strategy
+}
+
+// SubjectsThatMatter returns the subjects that IsForeign looks for by name, the likeliest first. Only a list of all
+// subjects shows the further types that the program Reads.
+func SubjectsThatMatter(record string, p Program, topic string) (subjects []string) {
+	add := func(subject string) {
+		if !slices.Contains(subjects, subject) {
+			subjects = append(subjects, subject)
+		}
+	}
+	for _, name := range slices.Concat([]string{p.Name}, p.Others, p.Aliases) {
+		if name == "" || name == record {
+			continue
+		}
+		add(topic + "-" + name)
+		if p.Subject(name) != p.Subject(record) {
+			add(p.Subject(name))
+			add(p.Subject(record))
+		}
+	}
+	return subjects
 }
 
 // IsForeign reports whether the subjects show that the topic has a type of the program, beside the record's type.

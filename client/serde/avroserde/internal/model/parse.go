@@ -56,6 +56,26 @@ func (s *Schema) Reads(name string) bool {
 	})
 }
 
+// OwnNames returns the full names of the schema or its branches, and of their aliases. s may be nil.
+func (s *Schema) OwnNames() (names []string) {
+	if s == nil {
+		return nil
+	}
+	for _, own := range s.options() {
+		if own.name != "" {
+			names = append(names, own.name)
+		}
+		space := strings.TrimSuffix(own.name, shortName(own.name))
+		for _, alias := range own.aliases {
+			if !strings.Contains(alias, ".") {
+				alias = space + alias
+			}
+			names = append(names, strings.TrimPrefix(alias, "."))
+		}
+	}
+	return names
+}
+
 type parser struct {
 	names     map[string]*Type
 	ahead     map[string]*Type // used, and not yet defined
