@@ -88,10 +88,15 @@ func startService(t *testing.T, broker string) string {
 	return address
 }
 
+// startPrometheus scrapes a target three times: in two namespaces, and without one.
 func startPrometheus(t *testing.T, target string) string {
+	var targets []object
+	for _, namespace := range []string{"staging", "production", ""} {
+		targets = append(targets, object{"targets": []string{target}, "labels": object{"namespace": namespace}})
+	}
 	config, err := json.Marshal(object{
 		"global":         object{"scrape_interval": "1s"},
-		"scrape_configs": []object{{"job_name": "service", "static_configs": []object{{"targets": []string{target}}}}},
+		"scrape_configs": []object{{"job_name": "service", "static_configs": targets}},
 	})
 	require.NoError(t, err)
 	dir, address := t.TempDir(), freeAddress(t)
@@ -101,7 +106,7 @@ func startPrometheus(t *testing.T, target string) string {
 }
 
 // variables has what Grafana puts into a query for "All".
-var variables = strings.NewReplacer("$job", ".*", "$topic", ".*", "$__rate_interval", "1m")
+var variables = strings.NewReplacer("$namespace", ".*", "$job", ".*", "$topic", ".*", "$__rate_interval", "1m")
 
 // countSeries returns how many series a query of Grafana finds that have a number.
 func countSeries(t require.TestingT, prometheus, query string) (n int) {
@@ -168,6 +173,9 @@ func TestEachQueryOfTheDashboardReturnsData(t *testing.T) {
 
 	var ofWaits []string
 	for _, query := range queriesOfDashboard(t) {
+		if !strings.HasPrefix(query, "label_values") { // a panel has series of their own for each of the three
+			query = fmt.Sprintf("count(count by (namespace) ((%s) >= 0)) == 3", query)
+		}
 		if strings.Contains(query, "kafka_client_wait_seconds") {
 			ofWaits = append(ofWaits, query)
 		} else {
