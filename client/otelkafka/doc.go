@@ -60,7 +60,7 @@
 //	kafka.stream.lag                   offsets that are not processed
 //	kafka.stream.restore.lag           offsets of changelogs that are not restored; 0 while the task runs
 //	kafka.stream.dropped.records       records that came late, had no key, or failed
-//	kafka.stream.out_of_order.records  records for which a replay may have another result
+//	kafka.stream.out_of_order.records  records whose results may be wrong, or differ in a replay
 //	kafka.stream.state.rows            rows of state, timers included
 //	kafka.stream.state.size            bytes of their keys and values
 package otelkafka

@@ -30,7 +30,7 @@ func Streams(cl *client.Client, opts ...Option) (metric.Registration, error) {
 		return c
 	}
 	dropped := counter("kafka.stream.dropped.records", "Records that came late, had no key, or failed.")
-	outOfOrder := counter("kafka.stream.out_of_order.records", "Records for which a replay may have another result.")
+	outOfOrder := counter("kafka.stream.out_of_order.records", "Records whose results may be wrong, or differ in a replay.")
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}

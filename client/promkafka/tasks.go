@@ -22,7 +22,7 @@ var taskMetrics = []taskMetric{
 		prometheus.GaugeValue, func(t client.StreamTask) int64 { return t.Restoring }},
 	{"stream_dropped_records_total", "Records that came late, had no key, or failed.",
 		prometheus.CounterValue, func(t client.StreamTask) int64 { return t.Dropped }},
-	{"stream_out_of_order_records_total", "Records for which a replay may have another result.",
+	{"stream_out_of_order_records_total", "Records whose results may be wrong, or differ in a replay.",
 		prometheus.CounterValue, func(t client.StreamTask) int64 { return t.OutOfOrder }},
 	{"stream_state_rows", "Rows of a task's state, timers included.",
 		prometheus.GaugeValue, func(t client.StreamTask) int64 { return t.Rows }},

@@ -100,8 +100,8 @@ type Status struct {
 	Dropped   int64 // records that came late, had no key, or failed; counted by this process
 	Rows      int64 // of its state, timers included
 	Bytes     int64 // of the keys and values of those rows
-	// OutOfOrder counts the records for which a replay may have another result: they came too late for their turn, or
-	// were joined with the past of a compacted topic. It is counted by this process.
+	// OutOfOrder counts the records whose results may be wrong, or differ in a replay: they came too late for their turn
+	// or for some of their windows, or were joined with the past of a compacted topic. It is counted by this process.
 	OutOfOrder int64
 }
 

@@ -30,6 +30,8 @@ func dueInJoin(suffix, value []byte) (section int, time int64, ok bool) {
 //
 // f gets a record without a partner once, with nil for the other side, when time has passed it by Size and Grace. So one
 // function makes an inner, a left or an outer join. A record that is later than that is not dropped, but may miss partners.
+// Status.OutOfOrder counts it, and one whose partner already had a result with nil.
+//
 // JoinWithin skips null values. The streams must be co-partitioned, as for Join.
 func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], name string, w Windows, f func(*A, *B) (R, bool)) *Stream[K, R] {
 	app, label := a.app, "JoinWithin "+name
@@ -38,6 +40,7 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 	app.check(w.Step == 0 && !w.Updates, "%s: Step and Updates are not for joins", label)
 	out := newStream[K, R](app, label, a.node, b.node)
 	out.node.Nulls = machine.SkipsNulls
+	out.node.Window = span.describe(machine.Pairs)
 	left, formats := newStore[K, A](app, out.node, name, machine.Store{Kind: "join", Suffix: joinSuffix,
 		Scanned: true, Numbered: true, Due: dueInJoin})
 	right := format.For[B](&app.formats, left.Topic)
@@ -88,6 +91,7 @@ type streamJoin[K comparable, A, B, R any] struct {
 
 	clock    *machine.Clock
 	sides    [2]*machine.Clock // each side forgets its records by its own time
+	lonely   *machine.Schedule // of the records without a partner
 	sequence int64
 
 	partners      []machine.Row
@@ -105,7 +109,7 @@ func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
 	j.clock, j.sides = st.Clock(n), [2]*machine.Clock{st.Clock(n), st.Clock(n)}
 	st.Keep(s, &j.clock.Seen, &j.clock.Now, &j.sides[0].Seen, &j.sides[0].Now,
 		&j.sides[1].Seen, &j.sides[1].Now, &j.sequence)
-	st.Schedule(machine.Schedule{Node: n, Table: j.table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle,
+	j.lonely = st.Schedule(machine.Schedule{Node: n, Table: j.table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle,
 		Fire:   j.staysAlone,
 		Letter: func(r *consumer.Record) { r.Value = r.Value[1:] }})
 	for side, clock := range j.sides {
@@ -114,14 +118,16 @@ func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
 	}
 }
 
-// send calls f, and passes its result on.
-func (j *streamJoin[K, A, B, R]) send(key K, s stamp, both pair[A, B]) {
+// send calls f, and passes its result on. It reports whether there was one.
+func (j *streamJoin[K, A, B, R]) send(key K, s stamp, both pair[A, B]) bool {
 	if j.stageTask.Failed() {
-		return
+		return false
 	}
-	if result, ok := j.f(both.a, both.b); ok {
+	result, ok := j.f(both.a, both.b)
+	if ok {
 		j.next(event[K, R]{key, result, s})
 	}
+	return ok
 }
 
 // with returns a pair with one side set to a stored value.
@@ -154,8 +160,8 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 		}
 		return
 	}
-	if s.time+j.waitFor() <= j.clock.Now { // a partner may have been sent alone
-		j.stageTask.OutOfOrder()
+	if s.time+j.size+j.grace <= j.clock.Now { // a partner may have been deleted
+		j.stageTask.OutOfOrder(machine.MissedWindow)
 	}
 	j.sides[side].Observe(s.time)
 	other := 1 - side
@@ -172,10 +178,21 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 		if row.Value[0] == 1 {
 			j.rowKey = append(withSuffix(&j.rowKey, key), row.Suffix...)
 			j.put(j.rowKey, false, row.Value[1:], time)
+		} else if j.wasSentAlone(key, other, time) {
+			j.stageTask.OutOfOrder(machine.MissedWindow)
 		}
 	}
 	j.rowKey = j.table.Unused(machine.AppendNumbers(append(withSuffix(&j.rowKey, key), side), s.time), &j.sequence)
 	j.put(j.rowKey, len(j.partners) == 0, value, s.time)
+}
+
+// wasSentAlone reports whether a record may have had a result without a partner.
+func (j *streamJoin[K, A, B, R]) wasSentAlone(key []byte, side byte, time int64) bool {
+	if time > j.lonely.DueUpTo() {
+		return false
+	}
+	j.rowKey = append(withSuffix(&j.rowKey, key), side)
+	return j.lonely.MayHaveSent(j.rowKey, time)
 }
 
 // staysAlone handles a record whose time for a partner is over.
@@ -183,7 +200,9 @@ func (j *streamJoin[K, A, B, R]) staysAlone(key []byte, time int64) {
 	cut := len(key) - joinSuffix
 	stored, _ := j.table.Get(key)
 	if k, ok := j.decodeKey(key[:cut]); ok && stored != nil {
-		j.send(k, stamp{time: time}, j.with(pair[A, B]{}, key[cut], stored))
+		if j.send(k, stamp{time: time}, j.with(pair[A, B]{}, key[cut], stored)) {
+			j.lonely.NoteSent(key[:cut+1], time)
+		}
 		j.put(key, false, stored[1:], time)
 	}
 }

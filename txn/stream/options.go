@@ -73,6 +73,9 @@ func EventTime[T any](f func(T) time.Time) Option {
 // waits that long for earlier ones: before windows and timers, and where inputs or tasks meet at state. So Join waits
 // that long for its row, and timers fire that much later. By default only records after a repartition wait, for 200 ms.
 // Status.OutOfOrder counts those that came later.
+//
+// Grace never sorts the records of one key in one partition. A window stays open for a record that waits after a later
+// one of its key, but a Table, a Join or that key's timer gets the later one first.
 func Grace(d time.Duration) Option {
 	return func(c *config) {
 		c.check(d >= 0, "Grace is %s, and must not be negative", d)

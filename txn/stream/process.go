@@ -25,12 +25,15 @@ type State[S any] struct {
 // inputs are caught up. So a replay sees a payment before its reminder is due. Results of a timer have its time. If a
 // timer sets Wake to its own time or an earlier one, that counts as a millisecond later.
 //
+// The records of a key keep their order, also with Grace. So if a slow producer shares keys with others, a later record
+// may fire the timer before its own arrives: set the timer later by its delay. A large state costs as much as with Fold.
+//
 // Timers are stored in the topic APP-NAME-timers-changelog, and fire exactly once.
 func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r Record[K, V], s *State[S], emit func(R)) error) *Stream[K, R] {
 	a := s.app
 	a.check(f != nil, "Process %s: the function is nil", name)
 	out := newStream[K, R](a, "Process "+name, s.node)
-	values, formats := newStore[K, S](a, out.node, name, machine.Store{Kind: "process"})
+	values, formats := newStore[K, S](a, out.node, name, machine.Store{Kind: "process", Accumulates: true})
 	timers := a.addStore(out.node, name+"-timers",
 		machine.Store{Kind: "timers", Formats: formats.key.Format.Name + ", int64", Keys: values.Keys, Due: dueAtValue})
 	out.node.HasTimers = true

@@ -30,6 +30,7 @@ func RegroupWithKey[K, N comparable, R, V, A any](t *Table[K, R], name string, g
 	node.Reframed.Key, node.Reframed.Value = true, true
 	out := newTable[N, A](a, name, label, node)
 	out.store.From = []*machine.Store{t.store}
+	out.store.Accumulates = true
 	node.Read = func(st *machine.StageTask) machine.Reader {
 		return &moveReader[N, V, A]{formats: f, out: openWriter(st, out), add: add, remove: remove}
 	}

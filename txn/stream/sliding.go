@@ -27,8 +27,9 @@ func Sliding[K comparable, V, A any](s *Stream[K, V], name string, w Windows,
 	a.check(w.Step == 0, "%s: Step is only for Window", label)
 	out := newStream[K, Windowed[A]](a, label, s.node)
 	out.node.Nulls = machine.SkipsNulls
+	out.node.Window = span.describe(machine.Sliding)
 	store, formats := newStore[K, A](a, out.node, name, machine.Store{Kind: fmt.Sprint("sliding/", span.size),
-		Suffix: windowSuffix, Scanned: true, Due: dueSliding})
+		Suffix: windowSuffix, Scanned: true, Due: dueSliding, Accumulates: true})
 	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		r := openWindows(st, out, store, formats, span, span.size+span.grace+1, span.grace, span.bounds)
 		var e event[K, V]
@@ -122,7 +123,7 @@ func (s *slider) receive(key []byte, at int64) {
 	s.key = key
 	s.closing.Clock.Observe(at)
 	if at+s.grace < s.closing.Clock.Now { // some of its windows are closed
-		s.stageTask.OutOfOrder()
+		s.stageTask.OutOfOrder(machine.MissedWindow)
 	}
 
 	counted := false

@@ -110,6 +110,9 @@ func (s *Stream[K, V]) Table(name string) *Table[K, V] {
 
 // Fold adds the values of each key up, beginning with the zero A. If add returns null, such as a nil pointer, the row is
 // deleted.
+//
+// Each record decodes and encodes the whole row. So a row that collects a set or a list costs the square of its records,
+// and the log warns of it. Keep a row for each member instead. The same holds for windows and for Process.
 func Fold[K comparable, V, A any](s *Stream[K, V], name string, add func(A, V) A) *Table[K, A] {
 	s.app.check(add != nil, "Fold %s: the function is nil", name)
 	return fold(s, "Fold", name, add)
@@ -131,6 +134,7 @@ func (t *Table[K, V]) AnyOrder() *Table[K, V] {
 func fold[K comparable, V, A any](s *Stream[K, V], operator, name string, add func(A, V) A) *Table[K, A] {
 	t := newTable[K, A](s.app, name, operator+" "+name, s.node)
 	t.node.Nulls = machine.SkipsNulls
+	t.store.Accumulates = true
 	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		w := openWriter(st, t)
 		return func(e event[K, V]) {

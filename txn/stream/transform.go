@@ -27,6 +27,7 @@ func Transform[K, N comparable, V, R any](s *Stream[K, V], name string,
 	f func(r Record[K, V], emit func(Record[N, R])) error) *Stream[N, R] {
 	s.app.check(f != nil, "Transform %s: the function is nil", name)
 	out, writer := shuffled[N, R](s.app, "Transform "+name, s.node, machine.Rekey, name)
+	out.node.SetsTimes = true
 	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		write := writer(st)
 		t := &transformer{stageTask: st, node: out.node, stateFollows: st.StateFollows(out.node)}

@@ -61,6 +61,11 @@ func (w Windows) span(a *App, label string) span {
 	return s
 }
 
+// describe returns the span for the plan.
+func (s span) describe(kind machine.WindowKind) *machine.Window {
+	return &machine.Window{Kind: kind, Size: s.size, Step: s.step, Grace: s.grace, Idle: s.idle, Updates: s.updates}
+}
+
 // windowRows is what Window, Sliding and Sessions have in common, in one task.
 type windowRows[K comparable, A any] struct {
 	*rows[K, A]
@@ -124,8 +129,10 @@ func dueAtSuffix(suffix, _ []byte) (section int, time int64, ok bool) { return 0
 // operator's time reaches its end plus Grace, and then sends its result, with the time of its newest record. A window
 // without records sends none.
 //
-// A record whose windows are all closed is late; see DeadLetter. Windows, sessions and JoinWithin send results after
-// their times. So a window that follows one of them needs a Grace for that delay.
+// A record whose windows are all closed is late; see DeadLetter. If only some are, Status.OutOfOrder counts it.
+//
+// Windows, sessions and JoinWithin send results after their times. So a window that follows one of them needs a Grace
+// for that delay: the Size, Grace and Idle of the first, added up.
 func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add func(A, V) A) *Stream[K, Windowed[A]] {
 	a, label := s.app, "Window "+name
 	span := w.span(a, label)
@@ -135,8 +142,9 @@ func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add
 		label, span.size/span.step, maxOverlap)
 	out := newStream[K, Windowed[A]](a, label, s.node)
 	out.node.Nulls = machine.SkipsNulls
-	store, formats := newStore[K, A](a, out.node, name,
-		machine.Store{Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Suffix: windowSuffix, Due: dueAtSuffix})
+	out.node.Window = span.describe(machine.Fixed)
+	store, formats := newStore[K, A](a, out.node, name, machine.Store{Suffix: windowSuffix, Due: dueAtSuffix,
+		Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Accumulates: true})
 	subscribe(&s.out, func(st *machine.StageTask) func(event[K, V]) {
 		delay := span.size + span.grace
 		r := openWindows(st, out, store, formats, span, delay, span.grace, span.bounds)
@@ -155,9 +163,10 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 		return
 	}
 	r.clock.Observe(s.time)
-	late := true
+	late, missed := true, false
 	for start := max(s.time-r.size+r.step, 0) / r.step * r.step; start <= s.time; start += r.step {
 		if start <= r.schedule.DueUpTo() {
+			missed = true
 			continue
 		}
 		late = false
@@ -179,5 +188,7 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 	}
 	if late {
 		r.stageTask.Late(r.node, s.time, r.clock.Now)
+	} else if missed {
+		r.stageTask.OutOfOrder(machine.MissedWindow)
 	}
 }

@@ -48,7 +48,8 @@ func FuzzTurn(f *testing.F) {
 		require.Equal(t, ok, read.Headers == nil)
 		require.Contains(t, []int32{0, 1, 2}, read.writer)
 		if bytes.Equal(b, good) || bytes.Equal(b, released) {
-			require.Equal(t, front{entry: order.Entry{Entered: 9, Floor: 3}, writer: 2, hasTurn: true}, read)
+			want := front{record: record{writer: 2}, entry: order.Entry{Entered: 9, Floor: 3}, hasTurn: true}
+			require.Equal(t, want, read)
 		}
 	})
 }

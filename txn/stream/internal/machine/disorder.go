@@ -8,22 +8,48 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
 )
 
-// These count the records for which another run may have another result.
+// These count the records for which another run may have another result, or which a result lacks.
+
+// Cause says why a record is counted as out of order. Each cause has its own remedy.
+type Cause uint8
+
+// The causes.
+const (
+	TooLate      Cause = iota // it came after its wait, and a later record of its key had gone
+	Crowded                   // the queues had no room to wait for it
+	KeyOrder                  // it follows a later record of its key, and no wait would swap them
+	AfterTimer                // the timer of its key had fired, or its row had expired
+	NewerRow                  // Join has found a row with a later time
+	LateResult                // it is the result of a window, and that of a later window had gone
+	MissedWindow              // some of its windows were closed
+
+	Causes // their number
+)
 
 // noteOrder counts the head of an input if a later record of its key has gone before it.
 func (st *StageTask) noteOrder(in *Input, g *group) {
-	r := in.head()
+	r, f := in.head(), in.feed
 	if in.next == &in.front.entry || r.Key == nil || st.task.layout.Plan.ArrivalOrder {
 		return
 	}
 	// The rows of a first load are meant to go before older records, and Versioned keeps the rows that those need.
-	remember := st.load.inputs == nil && !in.feed.versioned
-	var log any // within a partition of an input topic, a key has the same order in every run
-	if in.feed.Writer == nil {
-		log = in
-	}
-	if g.latest.IsLate(maphash.Bytes(keySeed, r.Key), in.next.OwnPlace(), log, remember) {
-		st.OutOfOrder()
+	remember := st.load.inputs == nil && !f.versioned
+	log := uint64(slices.Index(st.inputs, in)+1)<<48 ^ uint64(r.writer)<<32 ^ r.origin
+	found := g.latest.Compare(maphash.Bytes(keySeed, r.Key), in.next.OwnPlace(), log, remember)
+
+	// Windows count the records that they miss. They get these in an order that no run and no option would correct.
+	suitsWindows := f.afterWindow || (found.SameLog && r.origin != 0)
+	switch {
+	case !found.Late:
+	case found.SameLog && f.Writer == nil: // the order of a key in an input topic is the one that its producers chose
+	case f.onlyWindows && suitsWindows:
+	case f.spread > 0 && found.By <= f.spread: // windows that close together send their results in any order
+	case f.spread > 0 && !found.SameLog:
+		st.OutOfOrder(LateResult)
+	case found.SameLog && st.task.layout.Plan.Grace > 0: // without Grace, the log may be a whole partition; see origin
+		st.OutOfOrder(KeyOrder)
+	default:
+		st.OutOfOrder(TooLate)
 	}
 }
 
@@ -40,29 +66,39 @@ func (s *Shuffle) noteSwap(key []byte) {
 	offset := in.head().Offset
 	hasOvertaken := in.queues.Lowest() < offset
 	id := maphash.Bytes(keySeed, key) ^ uint64(s.feed.Writer.ID)
-	if in.overtakers.IsLate(id, order.Place{Time: offset}, nil, hasOvertaken) && t.Counts.Swapped == "" {
+	if in.overtakers.IsLate(id, order.Place{Time: offset}, hasOvertaken) && t.Counts.Swapped == "" {
 		t.Counts.Swapped = fmt.Sprint(in.head(), ", at ", s.feed.Writer.Label)
 	}
 }
 
 // firedAfter reports whether the timer of a key has fired with a later time. remember is for a timer that fires.
 func (s *Schedule) firedAfter(key []byte, time int64, remember bool) bool {
-	return s.fired.IsLate(maphash.Bytes(keySeed, key), order.Place{Time: time}, nil, remember)
+	return s.fired.IsLate(maphash.Bytes(keySeed, key), order.Place{Time: time}, remember)
 }
 
-// OutOfOrder counts the current item, once, because it comes too late for its turn.
-func (st *StageTask) OutOfOrder() {
+// NoteSent remembers that the row of a key with a time has sent its result. It is for an operator without FireBefore.
+func (s *Schedule) NoteSent(key []byte, time int64) { s.firedAfter(key, time+1, true) }
+
+// MayHaveSent reports whether a row of a key with a time from then on has sent its result. Of the rows that were due
+// before the task was built, nothing is known.
+func (s *Schedule) MayHaveSent(key []byte, from int64) bool {
+	return from <= s.dueAtStart || s.firedAfter(key, from, false)
+}
+
+// OutOfOrder counts the current item, once.
+func (st *StageTask) OutOfOrder(cause Cause) {
 	if st.current.counted {
 		return
 	}
 	st.current.counted = true
 
-	c, in := &st.task.Counts.TooLate, st.current.input
+	in := st.current.input
 	isCrowded := func(other *Input) bool { return in.headTime <= other.queues.CrowdedTo }
-	if in != nil && slices.ContainsFunc(st.inputs, isCrowded) {
-		c = &st.task.Counts.Crowded
+	if cause == TooLate && slices.ContainsFunc(st.inputs, isCrowded) {
+		cause = Crowded
 	}
 
+	c := &st.task.Counts.Disorder[cause]
 	c.Records++
 	if c.First != "" { // the warning names only one
 		return
@@ -78,6 +114,15 @@ func (st *StageTask) OutOfOrder() {
 type Disorder struct {
 	Records int64
 	First   string
+}
+
+// OutOfOrder returns the sum of all causes.
+func (c *Counts) OutOfOrder() int64 {
+	sum := c.Compacted
+	for _, d := range c.Disorder {
+		sum += d.Records
+	}
+	return sum
 }
 
 // liveWithin is how far behind an input may be, and still expect all versions of its rows. The cleaner spares a log's
@@ -110,7 +155,7 @@ func (in *Input) noteGaps(records int, end, now int64) {
 func (st *StageTask) Joined(time, since int64) {
 	switch {
 	case since > time:
-		st.OutOfOrder()
+		st.OutOfOrder(NewerRow)
 	case slices.ContainsFunc(st.task.Inputs, func(in *Input) bool { return time < in.Gaps.At }):
 		st.task.Counts.Compacted++
 	}

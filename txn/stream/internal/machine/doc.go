@@ -49,9 +49,10 @@
 //     [Table], and write results. A [Shuffle] writes to a repartition topic (shuffle.go), with a turn in each record
 //     (turn.go), and with marks that promise the lowest time of a block of records (block.go).
 //  5. Fire (schedule.go). An operator with windows or timers has a [Clock], its event time, which follows its records up
-//     to the limit and the hold. A [Schedule] fires the rows that are due by it, before the next record. Timers and
-//     idle windows also fire once the inputs are caught up at their time. If the timers before a record do not fit
-//     into the transaction, the record is postponed (postponement.go).
+//     to the limit and the hold. With Grace it also waits for the queued records of windows and joins (windows.go). A
+//     [Schedule] fires the rows that are due by it, before the next record. Timers and idle windows also fire once the
+//     inputs are caught up at their time. If the timers before a record do not fit into the transaction, the record is
+//     postponed (postponement.go).
 //  6. Wait (needs.go). [Task.Plan] collects what is wanted. The driver then requests watermarks, and the task's marks
 //     request marks from the other tasks. An idle application therefore writes nothing.
 //  7. Commit (task.go). The driver commits the results, the changed rows and [Task.Offsets], and calls
@@ -75,6 +76,7 @@
 // one Schedule (index.go). An extent says how much of its changelog a table has (state.go). It also says whether the
 // table has Expire: that adds an index, so a table on a Disk with the other setting is restored anew. A [Copy] is a table
 // on a Disk that no State uses (disk.go). expiry.go deletes old rows, and query.go reads committed ones for Table.Get.
+// growth.go notices a row that keeps growing.
 //
 // # Failures
 //
@@ -100,6 +102,7 @@
 //   - A Task changes only its State and what it writes to its Env. Both belong to one transaction.
 //   - A Disk has only committed rows, together with the changelog offsets that they stand for.
 //   - An operator's time never passes a record that an upstream task has yet to write.
+//   - The time of a window never passes a queued record that came within Grace.
 //   - State gets its records in an order that no task's speed changes, unless they come later than their wait.
 //   - The changes of one row pass a repartition in their order, however late their causes came.
 //

@@ -250,7 +250,7 @@ type Counts struct {
 	Ahead                            error // about the first record whose time was well ahead of the clock
 	Revived                          *StageTask
 
-	TooLate, Crowded Disorder // the second are those for which the queues had no room to wait
-	Compacted        int64    // see Joined
-	Swapped          string   // the first record of noteSwap
+	Disorder  [Causes]Disorder
+	Compacted int64  // see Joined
+	Swapped   string // the first record of noteSwap
 }

@@ -51,6 +51,7 @@ func (st *StageTask) take(now int64) bool {
 		return st.task.hasRead
 	}
 
+	st.hasTaken = true
 	st.process(earliest, itsGroup)
 	return true
 }

@@ -47,6 +47,8 @@ type Node struct {
 	Nulls  Nulls
 	Dated  bool // it is a Source with EventTime
 
+	Window    *Window // nil unless it has windows
+	SetsTimes bool    // it may give its results later times
 	HasTimers bool
 	IsJoined  bool // it is the table of a Join
 	Versioned bool // it is a table with a history
@@ -117,6 +119,11 @@ type Feed struct {
 	dated      bool // a reader has EventTime
 	dropsNulls bool // it has EventTime, and all operators skip its tombstones
 
+	holdsClocks bool  // it leads to a window or a join in its own stage, so clocks wait for its queued records
+	onlyWindows bool  // of the state that depends on the order of its records, only windows get them
+	afterWindow bool  // it gets results that windows send after their times
+	spread      int64 // how far apart the times of results can be whose windows close together
+
 	contents []int64 // the numbers of its typeNote
 
 	keepsOrder  bool // without Grace, no record overtakes another of its partition; see findOrigins
@@ -145,6 +152,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findStages()
 	p.findOrder()
 	p.findOrigins()
+	p.findWindows()
 	p.findUnusedNulls()
 	p.findContents()
 	return p, p.check()

@@ -24,7 +24,7 @@ var errPostponed = errors.New("its timers do not fit into one transaction")
 func (s *Schedule) FireBefore(key []byte, time int64) {
 	st := s.Clock.stageTask
 	if s.firedAfter(key, time, false) {
-		st.OutOfOrder()
+		st.OutOfOrder(AfterTimer)
 	}
 
 	again := s.reached == st.outermost

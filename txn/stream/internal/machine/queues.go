@@ -23,13 +23,15 @@ import (
 type record struct {
 	consumer.Record
 	undated bool // it is a tombstone without an event time, and moves no time
+	// These are from its turn, and zero without one.
+	writer int32
+	origin uint64
 }
 
 // front is the first record of Input.fetched.
 type front struct {
 	record
 	entry   order.Entry // its place among the others
-	writer  int32       // from its turn; zero without one
 	hasTurn bool
 }
 
@@ -52,6 +54,9 @@ func (in *Input) openQueues(offset int64, metadata string) error {
 	var ok bool
 	in.queues, ok = order.NewPartition(int(in.writers()), cmp.Or(plan.HeldBudget, defaultBudget), offset, metadata)
 	in.queues.HasRows = in.feed.table && in.feed.Writer != nil
+	if in.feed.holdsClocks && plan.Grace > 0 {
+		in.queues.Times = new(order.Times)
+	}
 	if !ok {
 		return fmt.Errorf("the metadata %q does not say what was processed of %d writers: "+
 			"reset the application with %s", metadata, in.writers(), plan.ResetCommand())
@@ -115,7 +120,7 @@ func (in *Input) findFront() bool {
 		}
 
 		f, at := &in.front, r.Timestamp.UnixMilli()
-		*f = front{record: record{*r, in.isUndated(r)}}
+		*f = front{record: record{Record: *r, undated: in.isUndated(r)}}
 		f.entry = order.Entry{Place: order.Place{Time: at, Timestamp: at, IsRow: in.feed.joinRows},
 			Record: &f.record, Offset: r.Offset, Entered: in.fetched[0].readable, Floor: never}
 		// A record without a turn is of no known writer, so the input never passes over it.
@@ -147,8 +152,8 @@ func (st *StageTask) enqueue(in *Input) {
 		e.Size += len(h.Key) + len(h.Value)
 	}
 
-	// Entries with the same Key keep their order. So far it is the origin from the turn, or zero.
-	e.Key ^= maphash.Bytes(keySeed, r.Key)
+	// Entries with the same Key keep their order.
+	e.Key = r.origin ^ maphash.Bytes(keySeed, r.Key)
 	if in.hasNoPredecessor(&r.Record) {
 		e.Key = uint64(r.Offset)
 	}

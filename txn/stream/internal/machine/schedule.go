@@ -25,11 +25,12 @@ func (c *Clock) Observe(time int64) int64 {
 	return time
 }
 
-// refresh moves Now toward Seen, as far as the marks of upstream tasks and the rows of earlier operators allow.
+// refresh moves Now toward Seen, as far as the marks of upstream tasks, the rows of earlier operators and the queued
+// records allow.
 func (c *Clock) refresh() {
 	if c.Now < c.Seen {
 		c.stageTask.highest = max(c.stageTask.highest, c.Seen)
-		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.stageTask.hold))
+		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.stageTask.hold, c.stageTask.queuedTime(c.Seen)))
 	}
 }
 
@@ -61,6 +62,8 @@ type Schedule struct {
 	items   int          // of Task.Items
 	reached int64        // StageTask.outermost when FireBefore was last called; zero if it never is
 	fired   order.Latest // the timers that have fired, to count the records that come after them
+
+	dueAtStart int64 // DueUpTo when the task was built
 }
 
 // wallDelay returns how long after its time a row is due by the wall clock.

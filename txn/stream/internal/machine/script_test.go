@@ -239,8 +239,10 @@ func (k *task) commit() {
 		k.append(r)
 	}
 	k.written = nil
-	if late := k.core.Counts.TooLate; late.Records > 0 {
-		k.printf("too late for its turn: %s", late.First)
+	for cause, late := range k.core.Counts.Disorder {
+		if late.Records > 0 && machine.Cause(cause) != machine.Crowded {
+			k.printf("too late for its turn: %s", late.First)
+		}
 	}
 
 	offsets := k.core.Offsets(false)

@@ -22,8 +22,9 @@ type StageTask struct {
 
 	onTimeAt int64 // when the last record entered the application that was not ahead of the clock; see isStray
 
-	groups []*group  // each input is in one
-	load   firstLoad // holds inputs back for LoadFirst
+	hasTaken bool      // a record, since the task was built. So the queues have had what was before it
+	groups   []*group  // each input is in one
+	load     firstLoad // holds inputs back for LoadFirst
 
 	early         []item        // timers that fire as items of their own, because one may have a result that is refused
 	postponed     *postponement // the timers that fire before the next record
@@ -90,6 +91,7 @@ func (st *StageTask) Schedule(s Schedule) *Schedule {
 	if s.Idle > 0 { // a record may come that long after its time
 		s.Idle = max(s.Idle, st.task.layout.Plan.Grace)
 	}
+	s.dueAtStart = s.DueUpTo()
 	st.schedules = append(st.schedules, &s)
 	return &s
 }

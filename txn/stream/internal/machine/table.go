@@ -32,6 +32,8 @@ type Store struct {
 	Due func(suffix, value []byte) (section int, time int64, ok bool)
 	// MaxAge, if positive, is how long a row lasts; see Expiry. Such a store has no Due.
 	MaxAge int64
+	// Accumulates means that the operator makes each row from the one before.
+	Accumulates bool
 }
 
 // Table is one partition of a Store. Its keys are those of the changelog.
@@ -42,6 +44,7 @@ type Table struct {
 	index  index
 	extent // as it is now
 	saved  extent
+	growth growth
 
 	local []byte // buffer for localKey
 	found []*row // buffer for Scan
@@ -110,6 +113,7 @@ func (t *Table) Put(key, value []byte, time int64) {
 		t.count++
 		t.bytes += int64(len(key) + len(value))
 		t.newest = max(t.newest, time)
+		t.growth.note(len(value))
 	}
 
 	if s := t.store; s.Due != nil || s.MaxAge > 0 {
@@ -170,6 +174,7 @@ func (t *Table) Restore(offset int64, key, value []byte, time int64) error {
 	}
 	t.Put(key, value, max(time, 0))
 	t.position = offset + 1
+	t.growth = growth{} // the program may have been corrected since
 	return nil
 }
 

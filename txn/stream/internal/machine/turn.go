@@ -136,7 +136,7 @@ func (f *front) readTurn(tasks int32) bool {
 	f.entry.Floor = entered - next() - next()
 	f.entry.Timestamp += next()
 	f.undated = next() == 1
-	f.entry.Key = uint64(next())
+	f.origin = uint64(next())
 
 	f.Headers = f.Headers[:last:last]
 	if last == 0 {

@@ -11,30 +11,43 @@ type Latest struct {
 
 type sighting struct {
 	Place
-	log any
+	log uint64
 }
 
 // latestKeys is the size of each of the two maps. Both take about 1 MB when they are full.
 const latestKeys = 8192
 
-// IsLate reports whether a later place of a key was remembered, or may have been. Within one log the offsets have fixed
-// the order, so that does not count. log is nil for a record that has none.
-func (l *Latest) IsLate(key uint64, e Place, log any, remember bool) (late bool) {
+// Lateness says whether a later place of a key was remembered, or may have been.
+type Lateness struct {
+	Late    bool
+	By      int64 // how much later that place is; if its key is forgotten, as much as is known
+	SameLog bool  // both records are of one log, whose offsets have fixed their order
+}
+
+// IsLate is Compare for a record that has no log.
+func (l *Latest) IsLate(key uint64, e Place, remember bool) bool {
+	return l.Compare(key, e, 0, remember).Late
+}
+
+// Compare compares the place of a record with the latest of its key. log is a hash, and zero for a record that has none.
+func (l *Latest) Compare(key uint64, e Place, log uint64, remember bool) (result Lateness) {
 	if e.isBefore(l.highest) {
 		last, known := l.recent[key]
 		if !known {
 			last, known = l.older[key]
 		}
 		if known && e.isBefore(last.Place) {
-			return log == nil || log != last.log
+			return Lateness{Late: true, By: last.Time - e.Time, SameLog: log != 0 && log == last.log}
 		}
-		late = !known && e.Time < l.olderSince
+		if !known && e.Time < l.olderSince {
+			result = Lateness{Late: true, By: l.olderSince - e.Time}
+		}
 	}
 
 	if remember {
 		l.remember(key, sighting{e, log})
 	}
-	return late
+	return result
 }
 
 func (l *Latest) remember(key uint64, s sighting) {

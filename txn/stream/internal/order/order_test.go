@@ -409,13 +409,14 @@ func TestTheWorstSkewNeedsOnePassForEachWriter(t *testing.T) {
 
 func TestLatestKnowsTheKeysThatALateRecordConcerns(t *testing.T) {
 	var l Latest
-	require.False(t, l.IsLate(1, Place{Time: 10}, "a", true))
-	require.False(t, l.IsLate(2, Place{Time: 5}, "b", true), "another key")
-	require.False(t, l.IsLate(1, Place{Time: 5}, "a", true), "the same log")
-	require.True(t, l.IsLate(1, Place{Time: 7}, "b", true))
+	const a, b = 1, 2
+	require.Zero(t, l.Compare(1, Place{Time: 10}, a, true))
+	require.Zero(t, l.Compare(2, Place{Time: 5}, b, true), "another key")
+	require.Equal(t, Lateness{Late: true, By: 5, SameLog: true}, l.Compare(1, Place{Time: 5}, a, true))
+	require.Equal(t, Lateness{Late: true, By: 3}, l.Compare(1, Place{Time: 7}, b, true))
 
 	for key := range uint64(3 * latestKeys) {
-		require.False(t, l.IsLate(100+key, Place{Time: 100 + int64(key)}, nil, true))
+		require.False(t, l.IsLate(100+key, Place{Time: 100 + int64(key)}, true))
 	}
-	require.True(t, l.IsLate(1, Place{Time: 7}, "b", true), "it is forgotten, and so may be late")
+	require.True(t, l.IsLate(1, Place{Time: 7}, true), "it is forgotten, and so may be late")
 }

@@ -12,6 +12,8 @@ type Partition struct {
 	Draining bool
 	// HasRows means that other records look up those of this partition. While it drains, they go early if need be.
 	HasRows bool
+	// Times, if the reader sets it before the first Add, follows the records that wait.
+	Times *Times
 
 	// Merge.Next sets these.
 
@@ -60,6 +62,7 @@ func (p *Partition) Add(writer int32, e *Entry) {
 
 	e.queue = q
 	e.own = e.Place
+	e.punctual = e.Entered-e.Time <= e.Wait
 	e.mark = q.mark
 	e.after = min(p.caughtUp, e.Entered)
 	e.from = q.end
@@ -213,6 +216,7 @@ func (p *Partition) RollBack() bool {
 		return false
 	}
 	p.taken, p.takenBytes = nil, 0
+	p.Times.clear()
 
 	for i := range p.queues {
 		q := &p.queues[i]

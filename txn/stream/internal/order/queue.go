@@ -47,6 +47,7 @@ type Entry struct {
 	from     int64  // the offset after the writer's previous record
 	follower *Entry // the next record of its key. That enters queue.sorted when this one is taken
 	taken    bool
+	punctual bool // it has entered within Wait of its time
 }
 
 // OwnPlace returns the Place that it had before it became Early.
@@ -98,6 +99,7 @@ func (q *queue) enlist(e *Entry) {
 	e.taken = false
 	e.follower = nil
 	q.noteHold(e)
+	q.partition.Times.add(e)
 
 	previous := q.newest[e.Key]
 	q.newest[e.Key] = e
@@ -167,6 +169,7 @@ func (q *queue) removeSorted(e *Entry) {
 func (q *queue) take(e *Entry) {
 	q.count(-1, -e.Size)
 	e.taken = true
+	q.partition.Times.remove(e)
 	q.processed.add(e.from, e.Offset)
 	for q.head < len(q.entries) && q.entries[q.head].taken {
 		q.head++

@@ -42,6 +42,7 @@ type instance struct {
 	restorer *restorer
 	joined   atomic.Bool                     // a worker has got an assignment, which may be empty
 	unsorted atomic.Pointer[map[string]bool] // see machine.Task.Unsorted
+	growing  sync.Map                        // the names of the stores about whose rows it has warned
 
 	differSince time.Time // see checkPeers; zero while all tasks have our description
 }
@@ -92,6 +93,9 @@ func (i *instance) run(ctx context.Context) error {
 	}
 	if hazards := i.layout.Hazards(); len(hazards) > 0 {
 		i.log.Warn("kafka streams: a backlog may give other results than a live run", "because", hazards)
+	}
+	for _, text := range i.layout.Plan.ShortGraces() {
+		i.log.Warn("kafka streams: " + text)
 	}
 	if err := i.findSorters(ctx); err != nil {
 		return err

@@ -222,7 +222,7 @@ func (w *worker) count(t *task) {
 	}
 	w.statuses.update(t, func(e *entry) {
 		w.statuses.dropped[t.number] += c.Late + c.NoKey + c.Failed
-		w.statuses.outOfOrder[t.number] += c.TooLate.Records + c.Crowded.Records + c.Compacted
+		w.statuses.outOfOrder[t.number] += c.OutOfOrder()
 		if t.core.Items > 0 { // a task without a partition of a repartition topic writes marks for ever
 			w.statuses.committedAt = now
 		}
@@ -249,16 +249,8 @@ func (w *worker) count(t *task) {
 	if c.Ahead != nil {
 		w.warn(0, "a record is ahead of the clock", "task", t.number, "first", c.Ahead)
 	}
-	if c.TooLate.Records > 0 {
-		w.warn(c.TooLate.Records, "records came too late for their turn, so a join may have missed its row, and a "+
-			"replay may differ. Raise stream.Grace for a slow producer, or set stream.MaxAhead for a fast clock",
-			"task", t.number, "first", c.TooLate.First)
-	}
-	if c.Crowded.Records > 0 {
-		w.warn(c.Crowded.Records, "more records are out of order than a task can sort, so a join may have missed its "+
-			"row, and a replay may differ. A longer Grace does not help: correct the clocks of the producers, or give "+
-			"slow ones a topic of their own", "task", t.number, "first", c.Crowded.First)
-	}
+	w.warnOfDisorder(t)
+	w.warnOfGrowth(t)
 	if c.Swapped != "" {
 		w.warn(0, "sorting by time has swapped two records of one partition that get the same new key, so a replay may "+
 			"differ. If a producer is slow, set stream.Grace. If the order of the partition is right, correct the "+

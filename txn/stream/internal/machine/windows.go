@@ -1,0 +1,165 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A window sends its result after the time that the result has. This file works out what that means for the operators
+// after it, and which queued records a window waits for.
+
+// Window says when an operator with windows sends its results. Its durations are those of stream.Windows.
+type Window struct {
+	Kind                    WindowKind
+	Size, Step, Grace, Idle int64
+	Updates                 bool
+}
+
+// WindowKind says where windows end.
+type WindowKind uint8
+
+// The kinds of window.
+const (
+	Fixed    WindowKind = iota // at multiples of Step, plus Size
+	Sliding                    // at each record, and Size after it
+	Sessions                   // Size after their last record
+	Pairs                      // the same, for a record of JoinWithin. It may send nothing then
+)
+
+func isWindow(n *Node) bool { return n.Window != nil }
+
+// sendsAtClose reports whether a node may send results when its windows close.
+func sendsAtClose(n *Node) bool { return n.Window != nil && !n.Window.Updates }
+
+// findWindows notes the windows before and after each feed.
+func (p *Plan) findWindows() {
+	needsEachTurn := func(n *Node) bool { return needsOrder(n) && !isWindow(n) }
+	for _, f := range p.Inputs {
+		hasOtherState := func(n *Node) bool { return p.follows(n, needsEachTurn, sendsAtClose) }
+		f.onlyWindows = !slices.ContainsFunc(f.readers, hasOtherState)
+	}
+
+	for _, n := range p.nodes {
+		for _, f := range p.feeds[n.ID] {
+			f.holdsClocks = f.holdsClocks || isWindow(n) || n.Lookup != nil
+		}
+		if !isWindow(n) {
+			continue
+		}
+		for _, f := range p.Inputs {
+			if p.follows(n, func(other *Node) bool { return other == f.Writer }, nil) {
+				f.noteWindow(n.Window)
+			}
+		}
+	}
+}
+
+// noteWindow notes that the results of a window reach a repartition topic.
+func (f *Feed) noteWindow(w *Window) {
+	if w.Updates && w.Kind != Sessions { // an update has the time of its record. A session also retracts older ones
+		return
+	}
+	f.afterWindow = true
+	if w.Kind != Pairs { // most of those have the time of a record, and their order would go unchecked
+		f.spread += w.Size
+	}
+}
+
+// queuedTime returns the event time that a clock must not pass, because a record waits that came within Grace. In a
+// backlog, those are the records that are at most Grace before seen, the highest time of the clock.
+func (st *StageTask) queuedTime(seen int64) int64 {
+	earliest := int64(never)
+	for _, in := range st.inputs {
+		if in.queues.Times == nil {
+			continue
+		}
+		if !st.hasTaken && in.readAt == 0 { // the records that waited at the last commit are not yet read again
+			return -1
+		}
+		earliest = min(earliest, in.queues.Times.Earliest(seen-st.task.layout.Plan.Grace))
+	}
+	return earliest
+}
+
+// ShortGraces describes each window whose Grace is too short for the results of a window before it.
+func (p *Plan) ShortGraces() (list []string) {
+	for _, first := range p.nodes {
+		if !sendsAtClose(first) || first.Window.Kind == Pairs { // an inner join sends nothing late
+			continue
+		}
+		for _, second := range p.nodes {
+			if advice := p.adviceOnGrace(first, second); advice != "" {
+				list = append(list, fmt.Sprintf("%s may close before the results of %s reach it, and would drop them. %s",
+					second.Label, first.Label, advice))
+			}
+		}
+	}
+	return list
+}
+
+// adviceOnGrace says what a node needs to get all results of a window in time. It is empty if nothing is known to lack.
+func (p *Plan) adviceOnGrace(first, second *Node) string {
+	isSecond := func(n *Node) bool { return n == second }
+	reachesWithout := func(between func(*Node) bool) bool {
+		return p.follows(first, isSecond, func(n *Node) bool { return n != second && (sendsAtClose(n) || between(n)) })
+	}
+	if !isWindow(second) || !reachesWithout(func(*Node) bool { return false }) {
+		return ""
+	}
+
+	a, b := p.effective(first.Window), p.effective(second.Window)
+	enough := time.Duration(a.Size+a.Grace+a.Idle) * time.Millisecond
+	keepsTimes := reachesWithout(func(n *Node) bool { return n.SetsTimes || n.HasTimers })
+	changesTasks := !reachesWithout(func(n *Node) bool { return p.reads[n.ID] != nil })
+	switch {
+	case a.Idle == 0 && b.Idle > 0: // after the last record, only the second closes
+		return fmt.Sprintf("Give %s an Idle too. Then set Windows.Grace of %s to %s plus that Idle",
+			first.Label, second.Label, enough)
+	case b.Grace < leastWindowGrace(a, b, keepsTimes, changesTasks):
+		return fmt.Sprintf("Set Windows.Grace of %s to %s", second.Label, enough)
+	}
+	return ""
+}
+
+// effective returns a window with the Idle that its Schedule has.
+func (p *Plan) effective(w *Window) Window {
+	result := *w
+	if w.Idle > 0 {
+		result.Idle = max(w.Idle, p.Grace)
+	}
+	return result
+}
+
+// leastWindowGrace returns the Grace below which b drops results of a, although all records are punctual. It assumes the
+// best of an operator between them that sets the times.
+func leastWindowGrace(a, b Window, keepsTimes, changesTasks bool) int64 {
+	// The bounds of both are multiples of grid. A window of a that has a result for one of b ends up to overhang later.
+	grid := int64(0)
+	if a.Kind == Fixed && b.Kind == Fixed {
+		grid = gcd(a.Step, gcd(b.Step, b.Size))
+	}
+	overhang := a.Size - grid
+	if !keepsTimes {
+		overhang = 0
+	}
+
+	least := int64(0)
+	if a.Kind != Sessions { // sessions close in the order of the times of their results
+		least = overhang
+	}
+	if changesTasks && overhang+a.Idle > grid { // a quiet task sends its results after the next ones of a busy task
+		least += a.Idle
+	}
+	if b.Idle > 0 {
+		least = max(least, overhang+a.Grace+a.Idle-b.Idle)
+	}
+	return least
+}
+
+func gcd(a, b int64) int64 {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
+}
