@@ -8,6 +8,9 @@
 // Each derived table must also fit the final rows of its parents, whatever the log has warned of; see fits_test.go.
 // Every third seed checks only that. It puts any operator behind any other, with slow producers and wrong clocks.
 //
+// Every sixth seed is about late records; see late_test.go. A wrong result passes only if a metric and a warning both
+// say that it may be wrong. Input that is in order must raise neither.
+//
 // To add an operator, give it an entry in operators_test.go: how to build it, and its plain loop. To add a trouble,
 // give it an entry in troubles_test.go, or in inputs_test.go if it is about times.
 // A run of many seeds fails unless it has reached each entry.

@@ -47,7 +47,7 @@ func TestApplications(t *testing.T) {
 		for _, op := range operators {
 			require.Positive(t, reached[op.name], op.name)
 		}
-		for _, trouble := range slices.Concat(troubles, realInputs, freeTroubles) {
+		for _, trouble := range slices.Concat(troubles, realInputs, freeTroubles, lateInputs) {
 			require.Positive(t, reached[trouble.name], trouble.name)
 		}
 	}
@@ -92,13 +92,16 @@ func (l *life) run() (outcome string) {
 	for _, text := range l.warnings {
 		require.NotEmpty(l.t, l.log.Lines(text), "no warning has %q", text)
 	}
-	excused := slices.ContainsFunc(l.excuses, func(text string) bool { return len(l.log.Lines(text)) > 0 })
+	excused := l.isExcused()
 	if isPlaced := len(l.place)+len(l.spell) == 0; isPlaced && !l.unchecked { // joins need co-partitioned inputs
 		l.requireFits()
 	}
 	if !l.unchecked && !l.free && !excused {
 		want, got := l.compare()
 		require.Equal(l.t, want, got)
+	}
+	if l.inOrder || (len(l.troubles) == 0 && !l.free) {
+		l.requireNoAlarm()
 	}
 	for _, p := range l.running {
 		require.Empty(l.t, p.client.Health(l.t.Context()).Problems)

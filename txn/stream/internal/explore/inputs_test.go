@@ -39,13 +39,13 @@ var realInputs = []trouble{
 		s.delayPartitions()
 	}},
 	{name: "slow producers without Grace", fits: followsTimes, prepare: func(s *scenario) {
-		s.excuses = []string{tooLate}
+		s.excuses = []string{tooLate, missedWindows}
 		s.delayPartitions()
 	}},
 	{name: "topics that fill after the start",
 		fits: func(s *scenario) bool { return followsTimes(s) && s.has("Join") },
 		prepare: func(s *scenario) {
-			s.excuses = []string{tooLate, dropped}
+			s.excuses = []string{tooLate, missedWindows, dropped}
 			s.byTime = true
 			first := []string{"a", "t"}[s.IntN(2)]
 			for _, in := range s.inputs {
@@ -81,7 +81,7 @@ var realInputs = []trouble{
 	{name: "an application that feeds it",
 		fits: func(s *scenario) bool { return followsTimes(s) && !s.has("Sessions", "JoinExpiring") },
 		prepare: func(s *scenario) {
-			s.excuses = []string{tooLate, dropped}
+			s.excuses = []string{tooLate, missedWindows, dropped}
 			s.place["a"] = crc // a key keeps its order, but a partition has the records of several tasks
 			for _, in := range s.inputs {
 				if in.topic == "a" {

@@ -76,6 +76,7 @@ func (l *life) idle(d time.Duration) {
 
 // process is an instance of the program, with a client of its own.
 type process struct {
+	app    *stream.App
 	client *client.Client
 	cancel context.CancelFunc
 	ended  chan struct{}
@@ -91,7 +92,7 @@ func (l *life) launch() { l.start(l.build(l.version).app) }
 
 func (l *life) start(app *stream.App) {
 	ctx, cancel := context.WithCancel(l.t.Context())
-	p := &process{cancel: cancel, ended: make(chan struct{})}
+	p := &process{app: app, cancel: cancel, ended: make(chan struct{})}
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := l.cluster.DialContext(ctx, network, addr)
 		if err != nil {

@@ -36,6 +36,7 @@ type scenario struct {
 	warnings   []string                                       // the log must have these texts
 	excuses    []string                                       // a warning with one stands for the results
 	byTime     bool                                           // the plain loop sorts the inputs
+	inOrder    bool                                           // no record is late, so no alarm may say so
 	unchecked  bool                                           // the manual promises no results
 	free       bool                                           // the chain has no plain loop; see drawFreeChain
 	hasGrace   bool                                           // of a free chain
@@ -62,6 +63,8 @@ type version struct {
 	repartition bool // the inputs are repartitioned first
 	rawTable    bool // a table has the records of "a"
 	grace       time.Duration
+
+	hurriesTotals bool // the second window of Totals has no Grace
 }
 
 // The inputs take this long. The first part of them is a backlog.
@@ -72,11 +75,15 @@ func draw(seed uint64, now time.Time) *scenario {
 		version: version{grace: time.Second}, spell: map[string]string{}, hooks: map[int64]func() error{},
 		place: map[string]func([]byte, int32) int32{}}
 	s.partitions = 1 + s.Int32N(4)
-	if seed%3 == 0 {
+	switch {
+	case seed%3 == 0:
 		s.drawFreeChain()
 		s.drawInputs()
 		s.drawFreeTroubles()
-	} else {
+	case seed%6 == 1:
+		s.drawLateChain()
+		s.drawInputs()
+	default:
 		s.drawChain()
 		s.drawInputs()
 		s.drawTroubles()

@@ -40,8 +40,10 @@ var (
 	stranded     = []string{"away from their state"}
 )
 
+const misplaced = "in the wrong partition"
+
 // fewMisplaced accepts a warning in place of a refusal. With few keys, the fault can look like stray records.
-func fewMisplaced(l *life) { l.excuses = []string{"in the wrong partition"} }
+func fewMisplaced(l *life) { l.excuses = []string{misplaced} }
 
 // joinsT is for a table that meets the stream.
 func joinsT(s *scenario) bool { return s.reads("t") && s.partitions > 1 }
