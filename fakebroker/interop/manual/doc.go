@@ -18,7 +18,8 @@
 //
 //	<!-- go: var insert func([]string) error -->
 //
-// The blocks of recipes.md are also run: recipes_test.go must have a copy of each.
+// The blocks of recipes.md are also run: recipes_test.go must have a copy of each. Those of streams-recipes.md are in
+// stream_recipes_test.go.
 //
 // # Shell blocks
 //

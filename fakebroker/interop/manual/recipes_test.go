@@ -31,13 +31,15 @@ import (
 func TestEachRecipeIsRun(t *testing.T) {
 	flat := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	addresses := strings.NewReplacer(`client.Seeds("localhost:9092")`, "seeds", `client.Seeds("broker.example.com:9093")`, "seeds")
-	tests := flat(readFile(t, "fakebroker/interop/manual/recipes_test.go"))
 
-	blocks := readPage(t, "client/docs/recipes.md").blocks
-	require.NotEmpty(t, blocks)
-	for _, b := range blocks {
-		if !strings.Contains(tests, flat(addresses.Replace(b.code))) {
-			t.Errorf("recipes.md:%d: copy this block into a test of recipes_test.go", b.line)
+	for page, file := range map[string]string{"recipes.md": "recipes_test.go", "streams-recipes.md": "stream_recipes_test.go"} {
+		tests := flat(readFile(t, "fakebroker/interop/manual/"+file))
+		blocks := readPage(t, "client/docs/"+page).blocks
+		require.NotEmpty(t, blocks)
+		for _, b := range blocks {
+			if !strings.Contains(tests, flat(addresses.Replace(b.code))) {
+				t.Errorf("%s:%d: copy this block into a test of %s", page, b.line, file)
+			}
 		}
 	}
 }

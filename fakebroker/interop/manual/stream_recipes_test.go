@@ -1,0 +1,173 @@
+package manual
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+	_ "time/tzdata" // a system may lack the zones
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/streamtest"
+	"github.com/ottla-kafka/ottla/txn/stream"
+)
+
+// The tests of this file run the blocks of streams-recipes.md.
+
+type Visit struct {
+	Page, User string
+	At         time.Time
+}
+
+// startRecipe runs a recipe. It must count no record as late or out of order.
+func startRecipe(t *testing.T, recipe func(*stream.Stream[string, Visit]) error) *streamtest.Test {
+	app := stream.New("app")
+	require.NoError(t, recipe(stream.From[string, Visit](app, "visits")))
+	x := streamtest.Start(t, app)
+	t.Cleanup(func() {
+		for _, task := range app.Status() {
+			require.Zero(t, task.Dropped+task.OutOfOrder)
+		}
+	})
+	return x
+}
+
+func visit(x *streamtest.Test, page, user string, age time.Duration) {
+	at := time.Now().Add(-age)
+	x.SendAt(at, "visits", user, Visit{page, user, at})
+}
+
+func lastValues[V any](x *streamtest.Test, topic string) map[string]V {
+	last := map[string]V{}
+	for _, r := range streamtest.Read[string, V](x, topic) {
+		last[r.Key] = r.Value
+	}
+	return last
+}
+
+func countDistinct(visits *stream.Stream[string, Visit]) error {
+	type Pair struct{ Page, User string }
+	pairs := stream.KeyBy(visits, "pairs", func(v Visit) Pair { return Pair{v.Page, v.User} })
+	firsts := stream.MapValues(pairs.Count("visits").Changes(), func(p Pair, n int64) (string, bool) {
+		return p.Page, n == 1 // only the user's first visit
+	})
+	byPage := stream.KeyBy(firsts, "pages", func(page string) string { return page })
+	byPage.Count("users").Changes().To("users")
+	return nil
+}
+
+func TestRecipeCountsDistinctValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := startRecipe(t, countDistinct)
+		for i := range 60 {
+			visit(x, "home", fmt.Sprint(i%7), 0)
+			visit(x, "cart", fmt.Sprint(i%3), time.Duration(i%2)*time.Second)
+		}
+		require.Equal(t, map[string]int64{"home": 7, "cart": 3}, lastValues[int64](x, "users"))
+	})
+}
+
+func findTopThree(visits *stream.Stream[string, Visit]) error {
+	type Rank struct {
+		Page   string
+		Visits int64
+	}
+	minute := stream.Windows{Size: time.Minute, Grace: 5 * time.Second, Idle: 5 * time.Second}
+	byPage := stream.KeyBy(visits, "pages", func(v Visit) string { return v.Page })
+	counts := stream.Window(byPage, "counts", minute, func(n int64, _ Visit) int64 { return n + 1 })
+	ranks := stream.MapValues(counts, func(page string, w stream.Windowed[int64]) (Rank, bool) {
+		return Rank{page, w.Value}, true
+	})
+
+	all := stream.KeyBy(ranks, "all", func(Rank) string { return "top" })
+	minute.Grace += minute.Idle // the counts of a minute come that long after its end
+	stream.Window(all, "top", minute, func(top []Rank, r Rank) []Rank {
+		top = append(top, r)
+		slices.SortFunc(top, func(a, b Rank) int {
+			return cmp.Or(cmp.Compare(b.Visits, a.Visits), cmp.Compare(a.Page, b.Page))
+		})
+		return top[:min(len(top), 3)]
+	}).To("top")
+	return nil
+}
+
+func TestRecipeFindsTheTopOfEachWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := startRecipe(t, findTopThree)
+		for _, pages := range []string{"abcdeabcaba", "eeedddcbbaa"} {
+			for i, page := range pages {
+				visit(x, string(page), fmt.Sprint(i), 0)
+				time.Sleep(5 * time.Second)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		time.Sleep(20 * time.Second)
+
+		tops := streamtest.Read[string, stream.Windowed[json.RawMessage]](x, "top")
+		require.Len(t, tops, 2)
+		const three = `[{"Page":%q,"Visits":%d},{"Page":%q,"Visits":%d},{"Page":%q,"Visits":%d}]`
+		require.JSONEq(t, fmt.Sprintf(three, "a", 4, "b", 3, "c", 2), string(tops[0].Value.Value))
+		require.JSONEq(t, fmt.Sprintf(three, "d", 3, "e", 3, "a", 2), string(tops[1].Value.Value))
+	})
+}
+
+func countDays(visits *stream.Stream[string, Visit]) error {
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		return err
+	}
+	byDay := stream.KeyBy(visits, "days", func(v Visit) string { return v.At.In(zone).Format(time.DateOnly) })
+	stream.Process(byDay, "daily", func(r stream.Record[string, Visit], s *stream.State[int64], emit func(int64)) error {
+		if s.Woke {
+			emit(s.Value)
+			s.Value = 0 // deletes the state
+			return nil
+		}
+		year, month, day := r.Value.At.In(zone).Date()
+		midnight := time.Date(year, month, day+1, 0, 0, 0, 0, zone)
+		s.Value, s.Wake = s.Value+1, midnight.Add(time.Minute) // a minute for slow producers
+		return nil
+	}).To("daily")
+	return nil
+}
+
+// That day has 23 hours in Berlin, and ends at 22:00 UTC.
+func TestRecipeEndsADayAtLocalMidnight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2000, 3, 26, 21, 59, 45, 0, time.UTC)))
+		x := startRecipe(t, countDays)
+		visit(x, "home", "ann", 0)
+		time.Sleep(30 * time.Second)
+		visit(x, "home", "ann", 0)
+		visit(x, "home", "bob", 20*time.Second)
+		require.Empty(t, lastValues[int64](x, "daily"))
+
+		time.Sleep(time.Minute)
+		require.Equal(t, map[string]int64{"2000-03-26": 2}, lastValues[int64](x, "daily"))
+	})
+}
+
+func keepLatest(visits *stream.Stream[string, Visit]) error {
+	byUser := stream.KeyBy(visits, "users", func(v Visit) string { return v.User })
+	stream.Fold(byUser, "latest", func(latest, v Visit) Visit {
+		if v.At.Before(latest.At) {
+			return latest
+		}
+		return v
+	}).AnyOrder().Changes().To("latest")
+	return nil
+}
+
+func TestRecipeKeepsTheRecordWithTheLatestTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := startRecipe(t, keepLatest)
+		visit(x, "home", "ann", 2*time.Second)
+		visit(x, "checkout", "ann", 0)
+		visit(x, "cart", "ann", time.Second)
+		require.Equal(t, "checkout", lastValues[Visit](x, "latest")["ann"].Page)
+	})
+}
