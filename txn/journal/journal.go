@@ -41,6 +41,7 @@ type Journal struct {
 	memberLost chan struct{}  // wakes renewLeases when this process has lost its member
 	numbersDue chan struct{}  // wakes watchNumbers
 	numbers    numbers
+	positions  progresses
 
 	sentRows, sentBatches atomic.Int64
 

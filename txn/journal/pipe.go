@@ -34,8 +34,8 @@ var errDone = errors.New("journal: the record is done already")
 // records that the database knows as done for the group are skipped, also after a Seek. Pipe handles partitions at the
 // same time, and the records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
-// If the database goes back while Pipe runs, as in a failover, the partition's next record shows that. Pipe then
-// warns, and handles the lost records again.
+// If the database goes back, as in a failover, a journal that has read a partition notices that at its next record.
+// Pipe then warns, and handles the lost records again.
 //
 // Pipe repeats a record when the database fails to begin or commit, when the transaction loses its connection, and when
 // handle returns a serialization failure or a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the
@@ -63,6 +63,10 @@ func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(co
 		in.work = clientseam.Track(c.Client(), client.Wait{Role: "journal", Group: in.group,
 			Topic: claim.TopicPartition().Topic, Partition: claim.TopicPartition().Partition, Cause: "outage"})
 		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, in.tx, r) })
+		key := groupPartition{in.group, claim.TopicPartition()}
+		in.seen = j.positions.load(key)
+		defer func() { j.positions.store(key, in.seen) }()
+
 		for r, err := range claim.Records(ctx) {
 			switch {
 			case err == nil:
@@ -165,7 +169,7 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 		case errors.As(err, &failed) && !isConflict(err), errors.Is(err, ErrClosed):
 			return err
 		case errors.As(err, &lost):
-			return in.readAgain(r, lost.stored)
+			return in.readAgain(ctx, r, lost.stored)
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
@@ -177,19 +181,37 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 }
 
 // readAgain moves the consumer back to the first record whose transaction the database has lost. The Seek drops r.
-func (in *input) readAgain(r consumer.Record, stored int64) error {
-	confirmed := in.seen.next
+func (in *input) readAgain(ctx context.Context, r consumer.Record, stored int64) error {
+	tp, confirmed := r.TopicPartition(), in.seen.next
 	from := in.seen.rewind(stored, r.Offset)
 	in.at.key = "" // the database may also have lost which group owns the topic's positions
+	about := []any{"name", in.j.name, "group", in.group, "topic", r.Topic, "partition", r.Partition, "from", from, "to", confirmed - 1}
+	if start := logStart(in.c, tp); start > from { // a Seek below it would continue where From says, by default at the end
+		about = append(about, "deleted_before", start)
+		from = start
+	}
 	in.j.log.Warn("kafka journal: the database has gone back, and has lost the changes of some records; "+
-		"Pipe handles them again, so their output can be in Kafka twice",
-		"name", in.j.name, "group", in.group, "topic", r.Topic, "partition", r.Partition, "from", from, "to", confirmed-1)
+		"Pipe handles those again that Kafka still has, so their output can be in Kafka twice", about...)
 
-	err := in.c.Seek(r.TopicPartition(), consumer.AtOffset(from))
+	err := in.c.Seek(tp, consumer.AtOffset(from))
 	if errors.Is(err, consumer.ErrNotAssigned) { // the loop ends with the claim
 		return nil
 	}
+	if err == nil {
+		// Another process would not know of the loss, so it must begin there too. After a failure, the next commit does that.
+		_ = in.c.CommitOffsets(ctx, map[consumer.TopicPartition]consumer.Offset{tp: consumer.OffsetAt(from)})
+	}
 	return err
+}
+
+// logStart returns the first offset of a partition at its last fetch, or -1.
+func logStart(c *consumer.Consumer, tp consumer.TopicPartition) int64 {
+	for _, p := range c.Partitions() {
+		if p.TopicPartition == tp {
+			return p.LogStart
+		}
+	}
+	return -1
 }
 
 // attempt moves the position and handles the record in one transaction.

@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/url"
+	"sync"
 
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -27,11 +29,11 @@ type position struct {
 	next        int64
 }
 
-// progress is what the reader of a partition has seen of its stored position. A database that has gone back has a
+// progress is what this process has seen of a partition's stored position. A database that has gone back has a
 // lower one, and has lost the changes of the records between the two.
 type progress struct {
 	incarnation string
-	first       int64 // the first offset that this reader was given
+	first       int64 // the first offset that it was given
 	next        int64 // the last position that the database has confirmed; 0 if there is none
 }
 
@@ -55,6 +57,33 @@ func (p *progress) rewind(stored, offset int64) int64 {
 		return p.first
 	}
 	return stored
+}
+
+// progresses keeps the progress of each partition between its claims, and between two calls of Pipe. A failover often
+// ends a Pipe, and the next one must still notice what is lost. Other owners meanwhile only raise the position.
+type progresses struct {
+	mu sync.Mutex
+	of map[groupPartition]progress
+}
+
+type groupPartition struct {
+	group string
+	consumer.TopicPartition
+}
+
+func (p *progresses) load(key groupPartition) progress {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.of[key]
+}
+
+func (p *progresses) store(key groupPartition, seen progress) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.of == nil {
+		p.of = map[groupPartition]progress{}
+	}
+	p.of[key] = seen
 }
 
 // forgotten is the error of a transaction that finds a lower position than the database has confirmed.

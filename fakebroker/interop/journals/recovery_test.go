@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
@@ -112,34 +113,74 @@ func (s *shop) requirePipeOutlivesItsConnection() {
 	}
 }
 
-// The database loses the transactions of the last records while Pipe runs, as in the promotion of a lagging replica.
-func (s *shop) requirePipeHandlesLostRecordsAgain(w way, forget string) {
+// lossyInbox is a Pipe whose database loses the transactions of its last records, as in the promotion of a lagging replica.
+type lossyInbox struct {
+	*shop
+	p     *producer.Producer
+	start func() (stop func())
+}
+
+// withSixInvoices starts the consumer with the default From, which is the end of the log.
+func (s *shop) withSixInvoices(w way) (in lossyInbox, stop func()) {
 	j := s.open(w)
 	p, err := producer.New(s.cl)
 	require.NoError(s.t, err)
-	send := func(from, to int) {
-		for i := from; i < to; i++ {
-			require.NoError(s.t, p.Submit(s.t.Context(), producer.Record{Topic: "orders", Value: fmt.Append(nil, i)}.To(0), nil))
-		}
-		all := func() bool { return s.count(`SELECT count(*) FROM invoices`) == to }
-		require.Eventually(s.t, all, 20*time.Second, 10*time.Millisecond, "the invoices of %d orders", to)
-	}
-	c, err := consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(s.cl, consumer.Group("billing"), consumer.Assign("orders", 0))
 	require.NoError(s.t, err)
-	ended := make(chan error, 1)
-	go func() { ended <- s.makeInvoices(s.t.Context(), j, w, c, func() string { return `SELECT 1` }) }()
+	require.NoError(s.t, c.Seek(firstOrders, consumer.Earliest))
 
-	send(0, 6)
-	s.exec(forget)
-	send(6, 10)
-	require.NoError(s.t, c.Close())
-	require.NotErrorAs(s.t, <-ended, new(*txn.HandlerError), "a repeated record violates the primary key")
+	in = lossyInbox{s, p, func() func() {
+		ctx, cancel := context.WithCancel(s.t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- s.makeInvoices(ctx, j, w, c, func() string { return `SELECT 1` }) }()
+		return func() {
+			cancel()
+			require.NotErrorAs(s.t, <-ended, new(*txn.HandlerError), "a repeated record violates the primary key")
+		}
+	}}
+	stop = in.start()
+	in.send(0, 6, 6)
+	return in, stop
 }
 
-const (
-	forgetThreeRecords = `DELETE FROM invoices WHERE id >= '3'; UPDATE ottla_journal_position SET next = 3 WHERE part = 0`
-	forgetAllRecords   = `DELETE FROM invoices; DELETE FROM ottla_journal_position`
-)
+var firstOrders = consumer.TopicPartition{Topic: "orders"}
+
+// send writes some orders, and waits until there are so many invoices.
+func (in lossyInbox) send(from, to, invoices int) {
+	for i := from; i < to; i++ {
+		require.NoError(in.t, in.p.Submit(in.t.Context(), producer.Record{Topic: "orders", Value: fmt.Append(nil, i)}.To(0), nil))
+	}
+	all := func() bool { return in.count(`SELECT count(*) FROM invoices`) == invoices }
+	require.Eventually(in.t, all, time.Minute, 10*time.Millisecond, "%d invoices", invoices)
+}
+
+const forgetThreeRecords = `DELETE FROM invoices WHERE id >= '3'; UPDATE ottla_journal_position SET next = 3 WHERE part = 0`
+
+func (s *shop) requirePipeHandlesLostRecordsAgain() {
+	in, stop := s.withSixInvoices(way{pgx: true})
+	defer stop()
+	s.exec(forgetThreeRecords)
+	in.send(6, 8, 8)
+	s.exec(`DELETE FROM invoices; DELETE FROM ottla_journal_position`)
+	in.send(8, 10, 10)
+}
+
+func (s *shop) requireTheNextPipeHandlesLostRecordsAgain() {
+	in, stop := s.withSixInvoices(way{})
+	stop()
+	s.exec(forgetThreeRecords)
+	defer in.start()()
+	in.send(6, 10, 10)
+}
+
+func (s *shop) requirePipeGoesOnIfLostRecordsAreDeleted() {
+	in, stop := s.withSixInvoices(way{})
+	defer stop()
+	_, err := admin.New(s.cl).DeleteRecords(s.t.Context(), map[admin.TopicPartition]int64{{Topic: "orders"}: 5})
+	require.NoError(s.t, err)
+	s.exec(forgetThreeRecords)
+	in.send(6, 10, 8) // without 3 and 4
+}
 
 // The first deadline of a statement is a second here.
 func TestDeadlines(t *testing.T) {
