@@ -75,7 +75,8 @@ var keys = seam.Table[Config]{
 // allKeys adds librdkafka's key "partitioner". Ignoring it would send keys to other partitions than the file asks for.
 var allKeys = slices.Concat(keys,
 	seam.Table[Config]{{Key: "partitioner", Default: "murmur2_random", Accept: []string{"murmur2"},
-		Refuse: "is librdkafka's key, and only murmur2_random is the default here: use producer.Partitioner"}})
+		Refuse: "is librdkafka's key, and only murmur2_random is the default here: use producer.Partitioner, " +
+			"with partition.Librdkafka for consistent_random"}})
 
 // levelKey returns the property for the level of a codec.
 func levelKey(codec Codec) seam.Property[Config] {

@@ -4,7 +4,8 @@
 //
 // [Default] is the partitioner of Kafka's Java client. Records with the same key go to the same partition. Records
 // without a key fill a batch for one partition, then one for another. [RoundRobin], [Random] and [IgnoreKeys] do not
-// look at keys. [Func] makes a [Partitioner] from a function.
+// look at keys. [Sarama] and [Librdkafka] keep the keys of those clients on their partitions. [Func]
+// makes a [Partitioner] from a function.
 package partition
 
 import (

@@ -2,6 +2,7 @@ package partition_test
 
 import (
 	"encoding/hex"
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -69,4 +70,19 @@ func TestRandomStaysInRange(t *testing.T) {
 	require.Len(t, seen, 2)
 	require.Positive(t, seen[0])
 	require.Positive(t, seen[2])
+}
+
+// Module fakebroker/interop compares with sarama and kafka-go themselves.
+func TestKeysGoWhereLibrdkafkaPutsThem(t *testing.T) {
+	data, err := os.ReadFile("testdata/librdkafka.tsv")
+	require.NoError(t, err)
+	require.NotEmpty(t, data)
+	for line := range strings.Lines(string(data)) {
+		var key []byte
+		var partitions, want int32
+		_, err := fmt.Sscanf(line, "%x %d %d", &key, &partitions, &want)
+		require.NoError(t, err)
+		require.Equal(t, want, partition.Librdkafka.Partition(&partition.Topic{Partitions: partitions}, key, nil), line)
+	}
+	require.Equal(t, partition.Sticky, partition.Librdkafka.Partition(&partition.Topic{Partitions: 3}, []byte{}, nil))
 }
