@@ -1,8 +1,8 @@
-// Package protoserde writes and reads records in Protobuf, with a schema registry. Make a Serde with [New], and use it
-// as package [serde] shows.
+// Package protoserde writes and reads records in Protobuf. Without a schema registry, use [Encode] and [Decode]. With
+// one, make a Serde with [New], and use it as package [serde] shows.
 //
-// The schema comes from the message's descriptor, so the program needs no .proto file. Files that it imports are registered
-// first, each under its path. Those that registries have built in, such as google/protobuf/timestamp.proto, are not.
+// A Serde's schema comes from the message's descriptor, so the program needs no .proto file. Files that it imports are
+// registered first, each under its path. Those that registries have built in, such as google/protobuf/timestamp.proto, are not.
 //
 // client/docs/protobuf.md has the rules for subjects and for nested messages.
 package protoserde
