@@ -361,6 +361,22 @@ func TestWrongClusterIsRefused(t *testing.T) {
 	})
 }
 
+func TestProbesOfAClientThatReachesAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer, c := start(t, 1, serveCluster)
+		require.NoError(t, c.Ready(t.Context()))
+		peer.SetCluster("another-cluster")
+		peer.SetTopic("orders", 0, 1)
+		for range 12 {
+			require.NoError(t, c.Live())
+			_, err := c.AwaitTopics(t.Context(), "orders")
+			require.ErrorIs(t, err, client.ErrWrongCluster)
+			time.Sleep(5 * time.Second)
+		}
+		require.ErrorIs(t, c.Live(), client.ErrWrongCluster)
+	})
+}
+
 func TestBrokerThatIsSomebodyElseMakesTheClientStartOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var misplaced atomic.Bool

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Health is the state of a client. OK is for a readiness probe, and Waits is for alarms.
+// Health is the state of a client. Waits is for alarms. For probes, call [Client.Ready] and [Client.Live].
 type Health struct {
 	OK          bool          // a broker has responded, and there are no Problems; otherwise Err or Problems say why
 	ClusterID   string        // empty before the first metadata

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 )
 
 // errAbandoned is the cause of the contexts that Abandon ends.
@@ -79,6 +80,9 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	waits := ctx.Err() == nil // with an ended ctx, the caller does not expect goroutines to be gone
 	retriesClosed := c.closeRetries(ctx, leave)
 	lost, left := c.source.close(ctx, leave)
+	if leave && c.staticStays.Swap(false) {
+		lost = errors.Join(lost, claims.RemoveStaticMember(ctx, c.cl, c.cfg.Group.ID, c.cfg.Group.InstanceID))
+	}
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
 	if c.group != nil && !c.group.AwaitPump(ctx) { // the contexts of its handlers have ended
@@ -101,15 +105,22 @@ func (c *Consumer) attach() {
 	c.watchers.Go(c.monitor.watch)       // ends with c.life
 	c.watchers.Go(c.monitor.watchTopics) // ends with c.life
 	meter := seam.MeterOf(c.cl)
-	unlag, unreport := meter.LagFrom(c.lag), func() {}
+	unlag := meter.LagFrom(c.lag)
+	unreport, unprobe := func() {}, func() {}
 	if c.cfg.retriesOf == nil { // otherwise that consumer reports them
 		unreport = meter.ProblemsFrom(func() []string {
 			_, unready := c.health()
 			return unready
 		})
+		unprobe = seam.LivenessFrom(c.cl, c.hangs)
 	}
 	unwait := seam.WaitsFrom(c.cl, c.monitor.waits)
-	c.stopReports = func() { unlag(); unreport(); unwait() }
+	c.stopReports = func() {
+		unlag()
+		unreport()
+		unprobe()
+		unwait()
+	}
 	c.closeLock = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())
 	c.closeLock <- struct{}{} // a concurrent Close of the client must wait until detach is set

@@ -94,6 +94,9 @@ type Config struct {
 
 	fromSet, groupSet bool // by the options
 
+	handlerTimeout time.Duration // see HandlerTimeout
+	recoverPanics  bool          // see RecoverPanics
+
 	retriesOf   *Consumer                // set in the consumer of the retry topics: the application's consumer
 	retryDelays map[string]time.Duration // of its topics, with retriesOf
 	readOnly    bool                     // for a dry run of Redrive: offsets are not even repeated

@@ -42,15 +42,18 @@ type Consumer struct {
 	rested       atomic.Bool  // see seam.Rest
 	rewinds      rewinds      // shared by each Typed of the consumer
 
-	closeLock chan struct{} // capacity 1: held by the call that is closing
-	closeErr  error         // first error of Close; protected by closeLock
-	killed    context.Context
-	kill      context.CancelCauseFunc // called by Abandon
-	detach    func()                  // unregisters the consumer from the client
+	closeLock   chan struct{} // capacity 1: held by the call that is closing
+	closeErr    error         // first error of Close; protected by closeLock
+	killed      context.Context
+	kill        context.CancelCauseFunc // called by Abandon
+	staticStays atomic.Bool             // a graceful stop has closed a static member, which Leave may still remove
+	detach      func()                  // unregisters the consumer from the client
 
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	jumps      jumps
 	stalledAt  atomic.Pointer[time.Time] // when the record of the last stall began
+
+	limitedCalls limitedCalls
 
 	transactionalID atomic.Value // a string; see waitsForCluster
 	writingLetters  atomic.Int32 // calls that write to a retry topic or the dead-letter topic
@@ -101,6 +104,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	}
 	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now(), retriesLock: make(chan struct{}, 1)}
 	c.monitor.Consumer = c
+	c.addOwnMiddleware()
 	c.life, c.end = context.WithCancel(context.Background())
 	c.retrier = retrier.New(cl.Logger().With("group", cfg.groupName()), c.reportOutage)
 	if owner := cfg.retriesOf; owner != nil {

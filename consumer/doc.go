@@ -15,7 +15,8 @@
 //	}, consumer.DeadLetter("orders-dead"))
 //
 // [New] makes a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
-// [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ).
+// [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ). For
+// production, add [GracePeriod], [HandlerTimeout] and [RecoverPanics].
 //
 // # Ways to read
 //

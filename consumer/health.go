@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -8,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 )
 
-// Health is the state of a consumer, for liveness and readiness probes.
+// Health is the state of a consumer. For probes, call the client's Ready and Live, which use it.
 type Health struct {
 	// OK means that the consumer can read. It stays true if the consumer is slow or waits for a rebalance, if its
 	// handler fails, and if only some of its partitions cannot be fetched.
@@ -84,6 +85,27 @@ func (c *Consumer) health() (h Health, unready []string) {
 	}
 	h.OK = len(unready) == 0
 	return h, unready
+}
+
+// hangs returns why a restart may help the consumer, or nil.
+func (c *Consumer) hangs() error {
+	name := "the consumer"
+	if group := c.cfg.groupName(); group != "" {
+		name += " of group " + group
+	}
+	limit := c.cfg.handlerTimeout
+	if call, ok := c.limitedCalls.oldest(); ok && time.Since(call.began) >= limit+overdueAfter {
+		return fmt.Errorf("%s hangs: the call for %s offset %d has run for %s, and ignores its HandlerTimeout of %s",
+			name, call.TopicPartition, call.offset, time.Since(call.began).Round(time.Second), limit)
+	}
+
+	h, _ := c.health()
+	mustRead := c.cfg.joins() || c.shares() || !h.OK // others may take as long as they like between two calls that read
+	if limit := c.cfg.Group.MaxPollInterval; mustRead && limit > 0 && h.Stuck >= limit && h.Outage == 0 {
+		return fmt.Errorf("%s hangs: records have waited for a handler for %s, and MaxPollInterval is %s",
+			name, h.Stuck.Round(time.Second), limit)
+	}
+	return nil
 }
 
 func appendOfRetries(list, problems []string) []string {

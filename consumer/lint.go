@@ -26,6 +26,10 @@ func (c *Config) Lint() []string {
 		warn("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): one lost heartbeat may cost the membership",
 			g.HeartbeatInterval, g.SessionTimeout)
 	}
+	if c.handlerTimeout >= g.MaxPollInterval && c.groupName() != "" && g.StallPolicy != StallWarn {
+		warn("HandlerTimeout (%s) is not below max.poll.interval.ms (%s), so a slow call stalls the consumer first: raise MaxPollInterval",
+			c.handlerTimeout, g.MaxPollInterval)
+	}
 	hasMemberSettings := g.InstanceID != "" || g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil
 	if !c.joins() && hasMemberSettings {
 		warn("group.instance.id, OnAssigned, OnRevoked and OnLost are for members of a group; this consumer is none, so they have no effect")

@@ -9,8 +9,7 @@ import (
 // Handler processes one record, as the function of Run does.
 type Handler = func(ctx context.Context, r Record) error
 
-// Middleware wraps a handler, for example with a span or a time limit. The module client/otelkafka has one for
-// OpenTelemetry.
+// Middleware wraps a handler, for example with a span. The module client/otelkafka has one for OpenTelemetry.
 type Middleware func(next Handler) Handler
 
 // Use adds middleware. It wraps each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first
@@ -37,6 +36,35 @@ func (c *Consumer) wrap(handle Handler) Handler {
 		handle = m(handle)
 	}
 	return handle
+}
+
+// A call is a handler of records or of batches.
+type call[T any] = func(context.Context, T) error
+
+// addOwnMiddleware puts HandlerTimeout and RecoverPanics into the Config, where pipes find them too.
+func (c *Consumer) addOwnMiddleware() {
+	c.cfg.Middleware = withOwn(c, c.cfg.Middleware, func(r Record) *Record { return &r })
+	c.cfg.BatchMiddleware = withOwn(c, c.cfg.BatchMiddleware, func(batch []Record) *Record {
+		if len(batch) == 0 { // a middleware may have left none
+			return &Record{}
+		}
+		return &batch[0]
+	})
+}
+
+// withOwn returns a list of middleware with the consumer's own around it. Panics are also recovered inside it, so that
+// a span or a metric sees a handler's panic as an error.
+func withOwn[T any, M ~func(call[T]) call[T]](c *Consumer, list []M, first func(T) *Record) []M {
+	if c.cfg.recoverPanics && len(list) > 0 {
+		list = append(slices.Clip(list), recovering(c, first))
+	}
+	if c.cfg.handlerTimeout > 0 {
+		list = slices.Concat([]M{limiting(c, first)}, list)
+	}
+	if c.cfg.recoverPanics {
+		list = slices.Concat([]M{recovering(c, first)}, list)
+	}
+	return list
 }
 
 // CommitEvent is the result of a commit, after all its retries.

@@ -25,7 +25,7 @@ import (
 //
 // The ctx of handle ends with Run's, and when the partition is lost or must be given up. context.Cause says why:
 // ErrRevoked, ErrLost, ErrFenced or ErrClosed. Results for partitions that this member no longer owns are ignored.
-// After Run's ctx has ended, nil still marks a record as done.
+// After Run's ctx has ended, nil still marks a record as done. With [GracePeriod], the running calls may finish first.
 //
 // With ShareGroup, nil accepts the record and Permanent rejects it. Another error releases it after RetryBackoff, so
 // that some member gets it again. The lock of the record is renewed while handle works, up to MaxPollInterval. If the
@@ -34,20 +34,26 @@ import (
 // Run returns when ctx ends, when the consumer is closed (ErrClosed), when a record or a partition fails permanently,
 // when the member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval (*StallError). It waits for
 // handlers and commits what is done. You may call Run again. After a failed authentication or a rejection by the group,
-// it joins again. Only ErrFenced and ErrClosed are final, and a halted partition needs a Seek. Run does not recover a
-// panic of handle.
+// it joins again. Only ErrFenced and ErrClosed are final, and a halted partition needs a Seek. Run recovers a panic of
+// handle only with [RecoverPanics].
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error, opts ...RunOption) (err error) {
-	if err := c.checkReadContext(ctx); err != nil {
-		return err
-	}
 	o := DefaultRunOptions()
-	if err := o.apply(opts); err != nil {
+	if err := c.applyRunOptions(ctx, &o, opts); err != nil {
 		return err
 	}
 	if handle == nil {
 		return errors.New("consumer: Run: the handler is nil")
 	}
 	return c.run(ctx, plan{run: &o, each: c.wrap(handle)})
+}
+
+// applyRunOptions also fails if ctx has ended, unless that is a graceful stop.
+func (c *Consumer) applyRunOptions(ctx context.Context, o *RunOptions, opts []RunOption) error {
+	invalid := o.apply(opts)
+	if ended := c.checkReadContext(ctx); ended != nil && !o.graceful {
+		return ended
+	}
+	return invalid
 }
 
 // plan holds the handler and options of one call of Run or RunBatches. The engine of the retry topics has a copy.
@@ -78,5 +84,8 @@ func (c *Consumer) run(ctx context.Context, p plan) error {
 
 	p.owner, p.policy = c, p.run.policy()
 	p.leavesOut = c.ownLetters(p.run.retries(), p.run.DeadLetter)
+	if p.run.graceful {
+		return c.runGracefully(ctx, p)
+	}
 	return c.source.run(ctx, p)
 }

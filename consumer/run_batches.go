@@ -17,7 +17,7 @@ import (
 //
 // handle is called when BatchRecords or BatchBytes are reached, or when a record has waited for BatchWait. It is also
 // called before a partition is given up, at Close, at the end of UntilEnd, and when client.MemoryBudget has no room for
-// more records. When ctx ends, records that still wait are not committed, so they come again.
+// more records. When ctx ends without a GracePeriod, records that still wait are not committed, so they come again.
 //
 // A batch has records of any partitions. Those of one partition are in order. handle may keep or sort the slice. One
 // batch is processed at a time, unless you set Concurrency. A key is never in two batches at once.
@@ -35,12 +35,9 @@ import (
 // is lost. Config.BatchMiddleware wraps it; the middleware of Use does not. RunBatches needs Group; it does not work
 // with ShareGroup.
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
-	if err := c.checkReadContext(ctx); err != nil {
-		return err
-	}
 	o := DefaultRunOptions()
 	o.Concurrency = 1
-	switch err := o.apply(opts); {
+	switch err := c.applyRunOptions(ctx, &o, opts); {
 	case err != nil:
 		return err
 	case handle == nil:

@@ -38,7 +38,9 @@ type RunOptions struct {
 	retryTopics *[]retry.Topic // a pointer keeps RunOptions comparable
 	attemptsSet bool           // the option Attempts was used
 	limit       retry.Limit
-	aside       int // see SetAside
+	aside       int           // see SetAside
+	grace       time.Duration // see GracePeriod
+	graceful    bool          // that option was used
 }
 
 // RunOption changes RunOptions.
@@ -132,6 +134,8 @@ func (o *RunOptions) validate() error {
 		return fmt.Errorf("consumer: Run: Buffer is %d records, must be at least 1", o.Buffer)
 	case o.Attempts < 1:
 		return fmt.Errorf("consumer: Run: Attempts is %d, must be at least 1", o.Attempts)
+	case o.grace < 0:
+		return fmt.Errorf("consumer: Run: GracePeriod is %s, must not be negative", o.grace)
 	case o.limit.Records < 0:
 		return fmt.Errorf("consumer: Run: %s, must not be negative", o.limit)
 	case o.RetryBackoff < 0 || o.RetryBackoffMax < o.RetryBackoff:

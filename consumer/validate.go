@@ -24,6 +24,7 @@ func (c *Config) Validate() error {
 	v.size("max.decompressed.batch.bytes", c.MaxDecompressed, 1)
 	v.check(c.MaxWait >= 0 && c.MaxWait.Milliseconds() <= math.MaxInt32, "fetch.max.wait.ms", c.MaxWait, "must be from 0 to 2147483647 ms")
 	v.check(c.Standstill >= 0, "Standstill", c.Standstill, "must not be negative; zero turns the warning off")
+	v.check(c.handlerTimeout >= 0, "HandlerTimeout", c.handlerTimeout, "must not be negative; zero is no limit")
 	v.check(c.APITimeout >= 0, "default.api.timeout.ms", c.APITimeout, "must not be negative")
 	v.check(c.Isolation == ReadCommitted || c.Isolation == ReadUncommitted, "isolation.level", int(c.Isolation), "is read_committed or read_uncommitted")
 	v.err("auto.offset.reset", c.From, c.validFrom())

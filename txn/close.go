@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer"
@@ -61,8 +62,11 @@ func (s *Session) attach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stopWaits := seam.WaitsFrom(s.cl, s.waits)
+	stopProbe := seam.LivenessFrom(s.cl, s.needsRestart)
+	seam.SharedOf[newestSession](s.cl).Store(new(time.Now()))
 	detach := seam.Attach(s.cl, seam.Session, s.Shutdown)
 	s.detach = func() {
+		stopProbe()
 		stopWaits()
 		detach()
 	}

@@ -2,9 +2,12 @@ package txn
 
 import (
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
@@ -52,4 +55,25 @@ func (s *Session) waits() []client.Wait {
 	w.Err = s.whyEnded("transaction")
 	w.Hint = "every call on this session fails; restart the program, or close the session and make a new one"
 	return []client.Wait{w}
+}
+
+// newestSession is when a client has last got a session.
+type newestSession struct{ atomic.Pointer[time.Time] }
+
+// timeToReplace is how long a program may take to close or replace a session on which a call has failed.
+const timeToReplace = 3 * time.Second
+
+// needsRestart returns an error if the program has no other session than one that has ended. Unlike the wait, that
+// lasts: the next call may be an hour away, and would fail too.
+func (s *Session) needsRestart() error {
+	s.mu.Lock()
+	over, calls := s.isIn(machine.Over), s.failedCalls
+	s.mu.Unlock()
+	if !over || s.closing.Load() || calls.first.IsZero() || time.Since(calls.first) < timeToReplace {
+		return nil
+	}
+	if newest := seam.SharedOf[newestSession](s.cl).Load(); newest != nil && !newest.Before(calls.last) {
+		return nil
+	}
+	return fmt.Errorf("every call fails on the session %s: %w", s.cfg.ID, s.whyEnded("transaction"))
 }

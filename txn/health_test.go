@@ -60,3 +60,21 @@ func TestHealthForgetsAnEndedSessionThatIsNotUsed(t *testing.T) {
 		require.Equal(t, 5*time.Second, time.Since(waits[0].Since), "a later call begins a new wait")
 	})
 }
+
+func TestProbesFailOnAnEndedSessionUntilItIsReplacedOrClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, s := replacedSession(t)
+		time.Sleep(5 * time.Second)
+		require.NoError(t, cl.Live(), "the program has a newer session")
+		require.NoError(t, cl.Ready(t.Context()))
+
+		require.ErrorIs(t, s.Do(t.Context(), writing("v", 0)), txn.ErrFenced)
+		require.ErrorIs(t, cl.Ready(t.Context()), txn.ErrFenced)
+		time.Sleep(10 * time.Minute)
+		require.ErrorIs(t, cl.Live(), txn.ErrFenced)
+		require.ErrorContains(t, cl.Live(), "session billing")
+
+		require.NoError(t, s.Close())
+		require.NoError(t, cl.Live())
+	})
+}

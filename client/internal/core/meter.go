@@ -30,6 +30,7 @@ type Meter struct {
 	lag      Sources[Lag]
 	tasks    Sources[StreamTask]
 	problems Sources[string]
+	liveness Sources[error]
 
 	topicsMu sync.RWMutex
 	topics   map[[2]string]*TopicMeter // by topic and group
@@ -136,6 +137,9 @@ func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) {
 
 // Problems returns the results of all functions from ProblemsFrom.
 func (m *Meter) Problems() []string { return Collect(&m.problems) }
+
+// LivenessOf returns the functions that say why a restart of the program may help.
+func LivenessOf(m *Meter) *Sources[error] { return &m.liveness }
 
 // Sources is a set of functions whose results are concatenated. It has no methods, because Go would compile them
 // again in each package that names a Client.

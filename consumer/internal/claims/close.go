@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/closing"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
@@ -41,12 +42,15 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 // CloseDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.
 const CloseDrain = 30 * time.Second
 
-// limitDrains ends all drains after nine tenths of the time that ctx has. The rest is for the last commit and for
-// leaving the group.
+// limitDrains ends all drains after nine tenths of the time that ctx has, or after its grace period. The rest is for
+// the last commit and for leaving the group.
 func (g *Group) limitDrains(ctx context.Context) (stop func() bool) {
 	limit := CloseDrain
 	if end, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(end)/10*9)
+	}
+	if grace, ok := closing.Grace(ctx); ok {
+		limit = grace
 	}
 	g.drainsEnd.Store(new(time.Now().Add(limit)))
 	return time.AfterFunc(limit, g.endDrains).Stop

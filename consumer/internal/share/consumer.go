@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/closing"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -214,6 +215,11 @@ func (c *Consumer) Close(ctx context.Context) error {
 	c.wakeSessions()
 	c.awaitSessions(ctx)
 	c.mu.Unlock()
+	if grace, ok := closing.Grace(ctx); ok && busy != nil { // as in a consumer group, a cancelled call is no failure
+		c.cfg.Client.Logger().Warn("kafka consumer: the grace period has ended, so the running calls are cancelled, "+
+			"and their records are released", "grace_period", grace)
+		busy = nil
+	}
 	c.cancel(fetch.ErrClosed)
 	_ = c.work.Wait(context.Background())
 	c.unwatch()
@@ -249,6 +255,9 @@ func (c *Consumer) drain(ctx context.Context) error {
 	limit := c.cfg.CloseDrain
 	if end, ok := ctx.Deadline(); ok {
 		limit = time.Until(end) / 10 * 9
+	}
+	if grace, ok := closing.Grace(ctx); ok {
+		limit = grace
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -1,0 +1,47 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
+)
+
+// Ready is a readiness probe. It returns nil if the client's producers, consumers and sessions can work. Otherwise the
+// error says why: no broker responds, a consumer cannot read, or calls fail on a session that has ended. Rebalances,
+// failing handlers and dead letters do not count.
+//
+// Ready sends one request, and connects if necessary. While no broker responds, it waits for one until ctx ends, or for
+// APITimeout (60 s). So it also serves to wait for Kafka when a program starts.
+func (c *Client) Ready(ctx context.Context) error {
+	h := c.Health(ctx)
+	switch {
+	case !h.OK && len(h.Problems) == 0:
+		return fmt.Errorf("kafka is not ready: %w", h.Err)
+	case !h.OK:
+		return errors.Join(fmt.Errorf("kafka is not ready: %s", strings.Join(h.Problems, "; ")), h.Err)
+	case slices.ContainsFunc(h.Waits, func(w Wait) bool { return w.Cause == "session-ended" }):
+		return c.Live() // passes if the program has made a new session
+	}
+	return nil
+}
+
+// Live is a liveness probe. It sends no request, and returns an error only if a restart of the program may help:
+//
+//   - A handler hangs. It has outlasted its consumer.HandlerTimeout by a minute, or records have waited for
+//     consumer.MaxPollInterval (5 minutes) while no handler returned.
+//   - For APITimeout (60 s), the brokers' addresses have led only to another cluster; see ErrWrongCluster.
+//   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor made a new one.
+//
+// An outage of Kafka does not count, nor does one that handlers report with consumer.Unavailable.
+func (c *Client) Live() error {
+	reasons := core.Collect(core.LivenessOf(&c.meter))
+	if wrong := c.meta.strandedFor(); wrong > 0 && wrong >= c.cfg.APITimeout {
+		reasons = append(reasons, fmt.Errorf("for %s: %w", wrong.Round(time.Second), ErrWrongCluster))
+	}
+	return errors.Join(reasons...)
+}

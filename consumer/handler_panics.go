@@ -1,0 +1,54 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/client/seam"
+)
+
+// RecoverPanics turns a panic of a handler, a decoder or a middleware into a plain error, and logs its stack. The record
+// is retried, and counts for DeadLettersPerMinute. Without the option, such a record crashes each process that reads it.
+//
+// It applies to the same calls as HandlerTimeout. It cannot recover a panic of a goroutine that the handler has started.
+func RecoverPanics() Option { return func(c *Config) { c.recoverPanics = true } }
+
+// recovering returns the middleware of RecoverPanics, for records or for batches.
+func recovering[T any](c *Consumer, first func(T) *Record) func(call[T]) call[T] {
+	return func(next call[T]) call[T] {
+		return func(ctx context.Context, records T) (err error) {
+			defer func() {
+				if v := recover(); v != nil {
+					err = c.reportPanic(v, first(records))
+				}
+			}()
+			return next(ctx, records)
+		}
+	}
+}
+
+// reportPanic runs in a deferred call, where the stack still has the frames of the panic. The error does not wrap the
+// panic's value, which could be a Permanent one.
+func (c *Consumer) reportPanic(value any, r *Record) error {
+	function := panickedIn()
+	seam.Warn(c.cl, 1, "kafka consumer: a handler has panicked", "in", function, "group", c.cfg.groupName(),
+		"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
+	return fmt.Errorf("panic in %s: %v", function, value)
+}
+
+// panickedIn returns the function that has panicked. The log limits its lines for each, so one bug hides no other.
+func panickedIn() string {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for panicked := false; ; {
+		frame, more := frames.Next()
+		ofRuntime := strings.HasPrefix(frame.Function, "runtime.") || strings.HasPrefix(frame.Function, "internal/runtime/")
+		if !more || (panicked && !ofRuntime) {
+			return frame.Function
+		}
+		panicked = panicked || frame.Function == "runtime.gopanic"
+	}
+}

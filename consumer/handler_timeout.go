@@ -1,0 +1,77 @@
+package consumer
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// HandlerTimeout gives the ctx of each handler call a deadline. The error that the handler then returns is treated as
+// any other: a plain one is retried, and counts for DeadLettersPerMinute. A call that still returns nil is done. Zero,
+// the default, is no limit.
+//
+// It applies to Run, RunBatches, the pipes of packages txn and journal, and the result of Consumer.Wrap. A batch has
+// that time as a whole.
+//
+// Go cannot stop a call that ignores its ctx, so its record keeps waiting. If such a call is still running a minute
+// after its deadline, the client's Live fails.
+func HandlerTimeout(d time.Duration) Option { return func(c *Config) { c.handlerTimeout = d } }
+
+// overdueAfter is how long a call may outlast its deadline before it counts as hanging.
+const overdueAfter = time.Minute
+
+// limiting returns the middleware of HandlerTimeout, for records or for batches.
+func limiting[T any](c *Consumer, first func(T) *Record) func(call[T]) call[T] {
+	limit := c.cfg.handlerTimeout
+	timedOut := fmt.Errorf("the call has taken longer than its HandlerTimeout of %s: %w", limit, context.DeadlineExceeded)
+	return func(next call[T]) call[T] {
+		return func(ctx context.Context, records T) error {
+			ctx, cancel := context.WithTimeoutCause(ctx, limit, timedOut)
+			defer cancel()
+			defer c.limitedCalls.remove(c.limitedCalls.add(first(records)))
+			err := next(ctx, records)
+
+			_, ofRecords := err.(BatchErrors)
+			if err == nil || ofRecords || context.Cause(ctx) != timedOut || errors.Is(err, timedOut) {
+				return err
+			}
+			return fmt.Errorf("after the HandlerTimeout of %s: %w", limit, err)
+		}
+	}
+}
+
+// limitedCalls has the running calls that have a HandlerTimeout, the oldest first.
+type limitedCalls struct {
+	mu      sync.Mutex
+	running list.List // of limitedCall
+}
+
+type limitedCall struct {
+	TopicPartition
+	offset int64
+	began  time.Time
+}
+
+func (l *limitedCalls) add(r *Record) *list.Element {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.running.PushBack(limitedCall{r.TopicPartition(), r.Offset, time.Now()})
+}
+
+func (l *limitedCalls) remove(call *list.Element) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.running.Remove(call)
+}
+
+func (l *limitedCalls) oldest() (_ limitedCall, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if front := l.running.Front(); front != nil {
+		return front.Value.(limitedCall), true
+	}
+	return limitedCall{}, false
+}
