@@ -123,6 +123,25 @@ func TestAGracefulStopReportsALostCommitInTime(t *testing.T) {
 	})
 }
 
+// The session expires while a call still runs, so no commit is even tried for the record before it.
+func TestAGracefulStopReportsFinishedRecordsOfALostPartition(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		defer fl.k.Net().Heal()
+		fl.writeKeys(2, func(int) string { return "one key" })
+		ctx, signal := context.WithCancel(t.Context())
+		defer signal()
+		err := fl.member(quiet).Run(ctx, func(ctx context.Context, r consumer.Record) error {
+			if r.Offset == 0 {
+				return nil
+			}
+			fl.k.Net().Split(fakebroker.Clients)
+			signal()
+			return callOf(time.Hour)(ctx)
+		}, consumer.GracePeriod(20*time.Second))
+		require.ErrorContains(t, err, "the finished records of orders-0 are not committed")
+	})
+}
+
 func TestAGracefulStopReportsARecordThatFailsMeanwhile(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1)

@@ -1,12 +1,18 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/closing"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
 // Close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to
@@ -34,9 +40,39 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 	}
 
 	g.cancel(fetch.ErrClosed)
-	lost = errors.Join(lost, g.endAll())
+	lost = errors.Join(lost, g.takeFailure())
+	g.endAll()
 	g.currentMember.close()
-	return lost, g.work.Wait(ctx) // g.cancel has told those goroutines to end
+	left = g.work.Wait(ctx) // g.cancel has told those goroutines to end
+
+	// A member whose session has expired ends before its last commit has returned.
+	return cmp.Or(lost, g.takeFailure()), left
+}
+
+// takeFailure returns the errors of the final commits so far.
+func (g *Group) takeFailure() (failure error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	failure, g.failure = g.failure, nil
+	return failure
+}
+
+// noteUncommitted makes a graceful stop fail if it loses partitions with finished records. g.mu is held.
+func (g *Group) noteUncommitted(lost []TopicPartition, cause error) {
+	if !g.graceful.Load() || g.txn != nil {
+		return
+	}
+	offsets := map[TopicPartition]Offset{}
+	for _, tp := range lost {
+		if cl := g.claims[tp]; cl != nil && cl.alive() {
+			cl.addCommit(offsets, (*commits.Partition).Final)
+		}
+	}
+	if len(offsets) > 0 {
+		parts := topics.Format(slices.SortedFunc(maps.Keys(offsets), TopicPartition.Compare))
+		g.failure = errors.Join(g.failure,
+			fmt.Errorf("consumer: group %q: the finished records of %s are not committed: %w", g.Config.ID, parts, cause))
+	}
 }
 
 // CloseDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.
@@ -51,6 +87,7 @@ func (g *Group) limitDrains(ctx context.Context) (stop func() bool) {
 	}
 	if grace, ok := closing.Grace(ctx); ok {
 		limit = grace
+		g.graceful.Store(true)
 	}
 	g.drainsEnd.Store(new(time.Now().Add(limit)))
 	return time.AfterFunc(limit, g.endDrains).Stop

@@ -28,6 +28,7 @@ type Group struct {
 	drainCtx  context.Context // ends when Close can no longer wait for records in progress
 	endDrains context.CancelFunc
 	drainsEnd atomic.Pointer[time.Time] // when Close will call endDrains
+	graceful  atomic.Bool               // that Close is a graceful stop
 	work      clientseam.Goroutines     // refuses once Close waits for it, even if the member has not ended by then
 	matcher   *topics.Matcher           // nil with manual assignment
 

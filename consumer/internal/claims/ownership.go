@@ -215,9 +215,7 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 func (g *Group) endReleased(claims []*Claim, cause, failure error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if failure != nil && !g.closed { // otherwise Close has timed out and has returned its own error
-		g.failure = errors.Join(g.failure, failure)
-	}
+	g.failure = errors.Join(g.failure, failure)
 	for _, cl := range claims {
 		cl.step(machine.ClaimCommitted, cause)
 	}
@@ -228,6 +226,7 @@ func (g *Group) endReleased(claims []*Claim, cause, failure error) {
 func (g *Group) endLost(parts []TopicPartition, cause error) (lost []TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.noteUncommitted(parts, cause)
 	for _, tp := range parts {
 		if cl := g.claims[tp]; cl != nil && cl.step(machine.ClaimLost, cause).Report {
 			lost = append(lost, tp)
@@ -237,8 +236,8 @@ func (g *Group) endLost(parts []TopicPartition, cause error) (lost []TopicPartit
 	return lost
 }
 
-// endAll ends the claims that Close has had no time for. It returns the errors of the final commits.
-func (g *Group) endAll() (failure error) {
+// endAll ends the claims that Close has had no time for.
+func (g *Group) endAll() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, cl := range g.claims {
@@ -248,10 +247,8 @@ func (g *Group) endAll() (failure error) {
 		}
 	}
 	g.changed.Notify()
-	failure = g.failure
-	g.failure, g.closed = nil, true
+	g.closed = true
 	g.voidDeliveries()
-	return failure
 }
 
 // waitUntil waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
