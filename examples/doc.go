@@ -5,6 +5,7 @@
 //
 //	produce     send a record
 //	consume     a worker of a consumer group that can be stopped at any time
+//	worker      the same for production, in 40 lines: with probes, a time limit and recovery from panics
 //	sink        records into a database, 500 at a time
 //	retries     calls to an API that fails: outages, Retry-After, retry topics and dead letters
 //	pipeline    read, process and write, exactly once

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer"
 )
 
 func main() {
@@ -25,24 +24,13 @@ func main() {
 
 // run works until an error, Ctrl-C or SIGTERM. After a signal, the running handlers finish and are committed.
 func run() error {
-	cl, err := client.New(client.Seeds("localhost:9092"))
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 	if err != nil {
 		return err
 	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() {
-		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
-		defer cancel()
-		closed <- cl.Shutdown(deadline) // closes the consumer too, within half of that time
-	})
-
-	err = work(context.WithoutCancel(ctx), cl)
-	stop() // also shuts down after an error
-	if errors.Is(err, consumer.ErrClosed) {
-		err = nil
-	}
-	return errors.Join(err, <-closed)
+	err = work(ctx, cl)
+	return errors.Join(err, cl.Close())
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -18,5 +19,5 @@ func work(ctx context.Context, cl *client.Client) error {
 	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 		_, err := fmt.Printf("%s: %s\n", r.Key, r.Value)
 		return err // nil: the record is done; an error: it is retried, and at last goes to orders-dead
-	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
 }

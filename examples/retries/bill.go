@@ -13,7 +13,7 @@ import (
 )
 
 func bill(ctx context.Context, c *consumer.Consumer, api payments) error {
-	return c.Run(ctx, api.charge,
+	return c.Run(ctx, api.charge, consumer.GracePeriod(20*time.Second),
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
 		consumer.DeadLetter("billing-dead"),

@@ -30,7 +30,7 @@ func main() {
 
 // run works until an error, Ctrl-C or SIGTERM. After a signal, the running handlers finish and are committed.
 func run(api payments) error {
-	cl, err := client.New(client.Seeds("localhost:9092"))
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 	if err != nil {
 		return err
 	}
@@ -41,17 +41,6 @@ func run(api payments) error {
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() {
-		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
-		defer cancel()
-		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
-	})
-
-	err = bill(context.WithoutCancel(ctx), c, api)
-	stop() // also shuts down after an error
-	if errors.Is(err, consumer.ErrClosed) {
-		err = nil
-	}
-	return errors.Join(err, <-closed)
+	err = bill(ctx, c, api)
+	return errors.Join(err, cl.Close())
 }

@@ -65,7 +65,7 @@ func TestOrdersOutlastAnOutageAndOnlyTheBadOneIsGivenUp(t *testing.T) {
 		defer cancel()
 		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
 		require.NoError(t, err)
-		require.ErrorIs(t, bill(ctx, c, payments{&http.Client{Transport: s}, "http://shop.invalid/charges"}), context.DeadlineExceeded)
+		require.NoError(t, bill(ctx, c, payments{&http.Client{Transport: s}, "http://shop.invalid/charges"}))
 
 		require.Len(t, s.charged, 2)
 		require.InDelta(t, time.Minute, s.charged["locked"]-s.charged["book"], float64(time.Second))

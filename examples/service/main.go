@@ -11,6 +11,7 @@ import (
 	"errors"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -30,7 +31,7 @@ func main() {
 
 // run serves until an error, Ctrl-C or SIGTERM. After a signal, the running requests and handlers finish.
 func run() error {
-	cl, err := client.New(client.Seeds("localhost:9092"))
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 	if err != nil {
 		return err
 	}
@@ -43,44 +44,43 @@ func run() error {
 		return errors.Join(err, cl.Close())
 	}
 
+	l, err := net.Listen("tcp", "localhost:8080")
+	if err != nil {
+		return errors.Join(err, cl.Close())
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	http.Handle("POST /orders", accept(p))
-	http.Handle("GET /ready", ready(c))
-	http.Handle("GET /live", live(c))
-	srv := &http.Server{Addr: "localhost:8080"}
-	served := make(chan error, 1)
+	http.Handle("GET /ready", ready(cl))
+	http.Handle("GET /live", live(cl))
+	err = serve(ctx, &http.Server{}, l, c)
+	return errors.Join(err, cl.Close()) // last, because requests and handlers send until they end
+}
+
+// serve runs the server and the consumer until ctx ends, or one of them fails. They then stop side by side, so that a
+// slow request cannot keep the consumer from committing and leaving its group.
+func serve(ctx context.Context, srv *http.Server, l net.Listener, c *consumer.Consumer) error {
+	const grace = 20 * time.Second
+	ctx, stop := context.WithCancel(ctx)
+	consumed, served := make(chan error, 1), make(chan error, 1)
+	go func() { // ends with ctx
+		defer stop()
+		consumed <- c.Run(ctx, ship, consumer.GracePeriod(grace), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	}()
 	go func() { // ends with Shutdown
 		defer stop()
-		served <- ignore(http.ErrServerClosed, srv.ListenAndServe())
+		served <- srv.Serve(l)
 	}()
 
-	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() { closed <- shutDown(srv, c, cl) })
-
-	err = c.Run(context.WithoutCancel(ctx), ship, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
-	stop() // also shuts down after an error
-	return errors.Join(ignore(consumer.ErrClosed, err), <-served, <-closed)
-}
-
-// shutDown stops the server first, because its requests still send. It gets only a part of the time, so that a slow
-// request cannot keep the consumer from committing and leaving its group.
-func shutDown(srv *http.Server, c *consumer.Consumer, cl *client.Client) error {
-	deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+	<-ctx.Done()
+	deadline, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
-	requests, cancel := context.WithTimeout(deadline, 10*time.Second)
-	defer cancel()
-
-	err := srv.Shutdown(requests)
-	return errors.Join(err, c.Shutdown(deadline), cl.Shutdown(deadline))
-}
-
-// ignore returns err, unless it is the expected one.
-func ignore(expected, err error) error {
-	if errors.Is(err, expected) {
-		return nil
+	err := srv.Shutdown(deadline)
+	if failure := <-served; failure != http.ErrServerClosed {
+		err = errors.Join(err, failure)
 	}
-	return err
+	return errors.Join(err, <-consumed)
 }
 
 // accept responds when the brokers have the order. Sends of many requests share their requests to Kafka.

@@ -46,10 +46,11 @@ func TestASlowRequestLeavesTheConsumerTimeToLeave(t *testing.T) {
 		require.NoError(t, err)
 		c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"))
 		require.NoError(t, err)
-		go c.Run(t.Context(), ship)
 
 		srv, conns := &http.Server{Handler: accept(p)}, make(listener)
-		go srv.Serve(conns)
+		ctx, signal := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- serve(ctx, srv, conns, c) }()
 		upload, served := net.Pipe()
 		defer upload.Close()
 		conns <- served
@@ -67,7 +68,10 @@ func TestASlowRequestLeavesTheConsumerTimeToLeave(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.Equal(t, 1, members())
 
-		require.ErrorIs(t, shutDown(srv, c, cl), context.DeadlineExceeded)
+		signal()
+		time.Sleep(time.Second)
 		require.Zero(t, members())
+		require.ErrorIs(t, <-ended, context.DeadlineExceeded)
+		require.NoError(t, cl.Close())
 	})
 }

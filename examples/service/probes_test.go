@@ -39,7 +39,7 @@ func TestProbesTellAnOutageFromAHandlerThatHangs(t *testing.T) {
 		}
 		after := func(d time.Duration) []int {
 			time.Sleep(d)
-			return []int{status(live(c)), status(ready(c))}
+			return []int{status(live(cl)), status(ready(cl))}
 		}
 		require.Equal(t, []int{200, 200}, after(10*time.Second))
 
@@ -50,6 +50,7 @@ func TestProbesTellAnOutageFromAHandlerThatHangs(t *testing.T) {
 		require.Equal(t, []int{200, 200}, after(time.Minute))
 
 		require.Equal(t, 202, status(accept(p)))
-		require.Equal(t, 503, after(4 * time.Minute)[0])
+		require.Equal(t, 200, after(4 * time.Minute)[0], "a call may take MaxPollInterval")
+		require.Equal(t, 503, after(90 * time.Second)[0])
 	})
 }

@@ -26,7 +26,7 @@ func main() {
 
 // run works until an error, Ctrl-C or SIGTERM. After a signal, the running handlers finish and are committed.
 func run() error {
-	cl, err := client.New(client.Seeds("localhost:9092"))
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 	if err != nil {
 		return err
 	}
@@ -37,19 +37,8 @@ func run() error {
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() {
-		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
-		defer cancel()
-		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
-	})
-
-	err = sink(context.WithoutCancel(ctx), c, insert)
-	stop() // also shuts down after an error
-	if errors.Is(err, consumer.ErrClosed) {
-		err = nil
-	}
-	return errors.Join(err, <-closed)
+	err = sink(ctx, c, insert)
+	return errors.Join(err, cl.Close())
 }
 
 // insert stands for one INSERT into a database. After a crash it may get orders again, so a real one would skip the rows that it has,

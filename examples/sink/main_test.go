@@ -50,7 +50,7 @@ func TestGoodOrdersAreWrittenOnceAndBadOnesAreDeadLetters(t *testing.T) {
 			}
 			return nil
 		})
-		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NoError(t, err)
 		require.Equal(t, 600, cents)
 		dead, err := k.Records("orders-dead", 0, 0)
 		require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestAnOutageWithPlainErrorsCostsFewOrders(t *testing.T) {
 			rows += len(batch)
 			return nil
 		})
-		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NoError(t, err)
 		dead, err := k.Records("orders-dead", 0, 0)
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(dead), 2*10, "ten for each minute")

@@ -19,7 +19,7 @@ type Row = consumer.TypedRecord[string, Order]
 // sink retries a batch that insert fails on. An order that is no JSON, or that insert keeps refusing, goes to the dead letters.
 func sink(ctx context.Context, c *consumer.Consumer, insert func(context.Context, []Row) error) error {
 	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
-	return orders.RunBatches(ctx, insert,
+	return orders.RunBatches(ctx, insert, consumer.GracePeriod(20*time.Second),
 		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"),
 		consumer.DeadLettersPerMinute(10)) // in case insert does not recognize an outage
 }

@@ -426,8 +426,8 @@ func TestRecipeForACheckAtTheStart(t *testing.T) {
 	check := func(ctx context.Context, cl *client.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		if h := cl.Health(ctx); !h.OK {
-			return fmt.Errorf("kafka is not ready: %v %v", h.Err, h.Problems)
+		if err := cl.Ready(ctx); err != nil {
+			return err
 		}
 		return nil
 	}

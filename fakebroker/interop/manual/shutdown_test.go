@@ -20,6 +20,12 @@ import (
 
 // runGracefully is the shutdown of production.md. The end of ctx stands for the signal.
 func runGracefully(ctx context.Context, cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
+	err := c.Run(ctx, handle, consumer.GracePeriod(20*time.Second))
+	return errors.Join(err, cl.Close())
+}
+
+// runAsCopied is the shutdown that released programs have copied from the manual of v0.4.0.
+func runAsCopied(ctx context.Context, cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	closed := make(chan error, 1)
@@ -36,6 +42,39 @@ func runGracefully(ctx context.Context, cl *client.Client, c *consumer.Consumer,
 	return errors.Join(err, <-closed)
 }
 
+// A shutdown gives a running handler its grace, and ends within its limit.
+type shutdown struct {
+	run          func(context.Context, *client.Client, *consumer.Consumer, consumer.Handler) error
+	grace, limit time.Duration
+}
+
+// worker is a client with the CloseTimeout of the page, its consumer and its producer.
+type worker struct {
+	shutdown
+	cl *client.Client
+	c  *consumer.Consumer
+	p  *producer.Producer
+}
+
+func withEachShutdown(t *testing.T, test func(context.Context, *fixture, worker, consumer.Handler) error) {
+	for _, s := range []shutdown{
+		{runGracefully, 19900 * time.Millisecond, 29 * time.Second},
+		{runAsCopied, 22 * time.Second, 25 * time.Second},
+	} {
+		inVirtualTime(t, func(ctx context.Context, f *fixture, _ *client.Client, handle consumer.Handler) error {
+			f.send("orders", 1, producer.Record{})
+			cl, err := client.New(client.Cluster(f.k), client.CloseTimeout(4*time.Second), client.Logger(nil))
+			require.NoError(f.t, err)
+			p, err := producer.New(cl)
+			require.NoError(f.t, err)
+			require.NoError(f.t, p.Warm(ctx, "replies"))
+			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+			require.NoError(f.t, err)
+			return test(ctx, f, worker{s, cl, c, p}, handle)
+		})
+	}
+}
+
 func TestTheShutdownIsThatOfThePage(t *testing.T) {
 	flat := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	_, recipe, found := strings.Cut(readPage(t, "client/docs/production.md").blocks[0].code, "defer stop()")
@@ -44,14 +83,13 @@ func TestTheShutdownIsThatOfThePage(t *testing.T) {
 }
 
 func TestTheShutdownFinishesTheRunningHandlers(t *testing.T) {
-	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
-		f.send("orders", 1, producer.Record{})
+	withEachShutdown(t, func(ctx context.Context, f *fixture, w worker, handle consumer.Handler) error {
 		running, signal := context.WithCancel(ctx)
 		defer signal()
-		require.NoError(f.t, runGracefully(running, cl, f.billing(), func(ctx context.Context, r consumer.Record) error {
+		require.NoError(f.t, w.run(running, w.cl, w.c, func(ctx context.Context, r consumer.Record) error {
 			signal()
-			time.Sleep(22 * time.Second)
-			_, err := f.p.Send(ctx, r.Forward("replies"))
+			time.Sleep(w.grace)
+			_, err := w.p.Send(ctx, r.Forward("replies"))
 			return errors.Join(err, handle(ctx, r))
 		}))
 		f.expect(0, 1)
@@ -61,35 +99,31 @@ func TestTheShutdownFinishesTheRunningHandlers(t *testing.T) {
 
 // Kubernetes kills a process 30 s after the signal, so it must have reported its losses by then.
 func TestTheShutdownKeepsItsDeadlineWhileKafkaIsDown(t *testing.T) {
-	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
-		f.send("orders", 1, producer.Record{})
+	withEachShutdown(t, func(ctx context.Context, f *fixture, w worker, _ consumer.Handler) error {
 		running, signal := context.WithCancel(ctx)
 		defer signal()
 		var signalled time.Time
-		c := f.billing()
-		require.NoError(f.t, f.p.Warm(ctx, "replies"))
-		err := runGracefully(running, cl, c, func(ctx context.Context, r consumer.Record) error {
+		err := w.run(running, w.cl, w.c, func(ctx context.Context, r consumer.Record) error {
 			f.k.Net().Split(fakebroker.Clients)
-			if err := f.p.Submit(ctx, r.Forward("replies"), nil); err != nil {
+			if err := w.p.Submit(ctx, r.Forward("replies"), nil); err != nil {
 				return err
 			}
 			signalled = time.Now()
 			signal()
-			_, err := f.p.Send(ctx, r.Forward("replies"))
+			_, err := w.p.Send(ctx, r.Forward("replies"))
 			return err
 		})
-		_ = c.Close() // the examples defer it
-		require.LessOrEqual(f.t, time.Since(signalled), 25*time.Second)
+		_ = w.c.Close() // the examples defer it
+		require.LessOrEqual(f.t, time.Since(signalled), w.limit)
 		require.ErrorAs(f.t, err, new(*producer.LostError))
 		return nil
 	})
 }
 
 func TestTheShutdownReturnsTheErrorOfRun(t *testing.T) {
-	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
-		f.send("orders", 1, producer.Record{})
+	withEachShutdown(t, func(ctx context.Context, f *fixture, w worker, _ consumer.Handler) error {
 		bad := errors.New("a bad record")
-		err := runGracefully(ctx, cl, f.billing(), func(context.Context, consumer.Record) error { return consumer.Permanent(bad) })
+		err := w.run(ctx, w.cl, w.c, func(context.Context, consumer.Record) error { return consumer.Permanent(bad) })
 		require.ErrorIs(f.t, err, bad)
 		require.NoError(f.t, ctx.Err(), "it has not waited for a signal")
 		return nil

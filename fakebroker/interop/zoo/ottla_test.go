@@ -75,7 +75,18 @@ func (o ottla) sink(ctx context.Context) error {
 	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error { return o.store(ctx, r) })
 }
 
-// graceful has the recipe "Graceful shutdown" of client/docs/production.md.
+// gracePeriod has the recipe "Graceful shutdown" of client/docs/production.md.
+func (o ottla) gracePeriod(ctx context.Context) error {
+	c, cl := o.c, o.cl
+	handle := func(ctx context.Context, r consumer.Record) error { return o.store(ctx, r) }
+
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	err := c.Run(ctx, handle, consumer.GracePeriod(20*time.Second))
+	return errors.Join(err, cl.Close())
+}
+
+// graceful has the shutdown that released programs have copied from the manual of v0.4.0.
 func (o ottla) graceful(ctx context.Context) error {
 	c, cl := o.c, o.cl
 	handle := func(ctx context.Context, r consumer.Record) error { return o.store(ctx, r) }

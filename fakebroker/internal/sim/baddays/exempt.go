@@ -12,7 +12,7 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 		"a broker mutes the whole connection, and a throttle time outlasts its quota"},
 	{"whole.lost", "loop+,pipe+", "no_coordinator_at_start+", "a new group with Latest starts at the end"},
 	{"whole.lost", "loop+", "no_leader_at_start+", "with Latest, a partition starts at the end once it has a leader"},
-	{"whole.reported", "pool_share,run_share,graceful_share,table", "retention_passes+",
+	{"whole.reported", "pool_share,run_share,graceful_share,grace_period_share,table", "retention_passes+",
 		"without an offset of its own, a consumer cannot know what is deleted"},
 	{"contained", "stream+", "gradual_slowdown+", "each stage waits for the slow writes of the one before"},
 	{"whole.lost,contained", "stream+", "new_partitions+", "keys move away from their state, so a table needs a reset"},

@@ -107,10 +107,10 @@ func (p *process) probe(ctx context.Context, restart context.CancelCauseFunc) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	for days.Sleep(ctx, p.cell.untilSample()) {
-		s := sample{at: p.Run.Now(), live: true, metrics: p.client.Metrics()}
+		s := sample{at: p.Run.Now(), live: p.client.Live() == nil, metrics: p.client.Metrics()}
 		s.idle = s.at - time.Duration(p.worked.Load())
 		if c := p.consumer.Load(); c != nil {
-			s.live = succeeds(live(c), nil)
+			s.live = s.live && isLive(c)
 		}
 		if watch := p.cell.table.Watch; watch != nil {
 			watch(p.cell, p.number, p.client)

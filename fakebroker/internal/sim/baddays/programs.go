@@ -89,9 +89,16 @@ var recipes = []program{
 	{name: "run_share", member: inShareGroup, topics: twoTopics, calls: true, main: reading((*process).runJobs)},
 	{name: "graceful_share", member: inShareGroup, topics: twoTopics, calls: true,
 		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-			ctx, stop := context.WithCancel(ctx)
-			return p.runGracefully(ctx, stop, p.client, c, handle)
+			return runGracefully(ctx, p.client, c, handle)
 		})},
+	{name: "grace_period_share", member: inShareGroup, topics: twoTopics, calls: true,
+		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
+			return p.runWithGrace(ctx, p.client, c, handle)
+		})},
+	{name: "worker", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
+		main: func(p *process, ctx context.Context) error {
+			return p.work(ctx, p.client, http.NewServeMux(), p.handle)
+		}},
 	{name: "table", topics: []string{"prices"}, value: price, usualDelay: time.Second, main: (*process).lookPricesUp},
 
 	{name: "pipe", member: inGroup, topics: orders, output: "invoices", dead: "orders-dead", calls: true,

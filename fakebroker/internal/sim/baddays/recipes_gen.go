@@ -95,19 +95,31 @@ func (proc *process) runSettingAside(ctx context.Context, c *consumer.Consumer, 
 }
 
 // From client/docs/production.md.
-func (proc *process) runGracefully(ctx context.Context, stop func(), cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
-	closed := make(chan error, 1)
-	context.AfterFunc(ctx, func() {
-		deadline, cancel := context.WithTimeout(context.Background(), 25*time.Second)
-		defer cancel()
-		closed <- errors.Join(c.Shutdown(deadline), cl.Shutdown(deadline))
-	})
-	err := c.Run(context.WithoutCancel(ctx), handle)
-	stop() // also shuts down after an error
-	if errors.Is(err, consumer.ErrClosed) {
-		err = nil
+func (proc *process) runWithGrace(ctx context.Context, cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error {
+	err := c.Run(ctx, handle, consumer.GracePeriod(20*time.Second))
+	return errors.Join(err, cl.Close())
+}
+
+// From examples/worker/main.go.
+func (proc *process) work(ctx context.Context, cl *client.Client, mux *http.ServeMux, handle consumer.Handler) error {
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+	if err != nil {
+		return errors.Join(err, cl.Close())
 	}
-	return errors.Join(err, <-closed)
+	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
+		if err := cl.Ready(r.Context()); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	mux.HandleFunc("GET /live", func(w http.ResponseWriter, _ *http.Request) {
+		if err := cl.Live(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	err = c.Run(ctx, handle, consumer.GracePeriod(20*time.Second),
+		consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	return errors.Join(err, cl.Close())
 }
 
 // From client/docs/batches.md.
@@ -277,13 +289,4 @@ func prices(ctx context.Context, cl *client.Client) (http.HandlerFunc, error) {
 			http.NotFound(w, r)
 		}
 	}, nil
-}
-
-// From examples/service/probes.go.
-func live(c *consumer.Consumer) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		if h := c.Health(); h.Stuck > 200*time.Second && h.Outage == 0 {
-			http.Error(w, fmt.Sprint("no record was done for ", h.Stuck), http.StatusServiceUnavailable)
-		}
-	}
 }

@@ -35,8 +35,10 @@ var blocks = []struct{ page, from, head, tail string }{
 		"runWithRetryTopics(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error", "return err"},
 	{"set-aside.md", "return c.Run(ctx, handle, consumer.SetAside(",
 		"runSettingAside(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error", ""},
-	{"production.md", "closed := make(chan error, 1)",
-		"runGracefully(ctx context.Context, stop func(), cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error", ""},
+	{"production.md", "err := c.Run(ctx, handle, consumer.GracePeriod(",
+		"runWithGrace(ctx context.Context, cl *client.Client, c *consumer.Consumer, handle consumer.Handler) error", ""},
+	{"../../examples/worker/main.go", "\tc, err := consumer.New(",
+		"work(ctx context.Context, cl *client.Client, mux *http.ServeMux, handle consumer.Handler) error", ""},
 	{"batches.md", "return c.RunBatches(",
 		"sink(ctx context.Context, c *consumer.Consumer, insert func(context.Context, []consumer.Record) error) error", ""},
 	{"consuming.md", "for r, err := range c.Records(ctx)",
@@ -65,7 +67,6 @@ var edits = map[string]string{
 var declarations = [][]string{
 	{"avro/main.go", "topic", "orderSchema", "order", "sendAndRead"},
 	{"table/main.go", "Price", "prices"},
-	{"service/probes.go", "live"},
 }
 
 // importable are the packages that a recipe may use.
@@ -84,7 +85,7 @@ func TestRecipesAreThoseOfTheManual(t *testing.T) {
 			body = regexp.MustCompile(pattern).ReplaceAllString(body, replacement)
 		}
 		body = strings.TrimSpace(body + "\n" + b.tail)
-		fmt.Fprintf(&code, "\n// From client/docs/%s.\nfunc (proc *process) %s {\n%s\n}\n", b.page, b.head, body)
+		fmt.Fprintf(&code, "\n// From %s.\nfunc (proc *process) %s {\n%s\n}\n", path.Join("client/docs", b.page), b.head, body)
 	}
 	for _, d := range declarations {
 		for _, name := range d[1:] {
@@ -110,7 +111,11 @@ func read(t *testing.T, file string) string {
 func blockOf(t *testing.T, page, from string) string {
 	_, rest, found := strings.Cut(read(t, repository+"client/docs/"+page), "\n"+from)
 	require.True(t, found, "no line of %s begins with %s: correct its entry in blocks", page, from)
-	body, _, _ := strings.Cut(rest, "\n```")
+	end := "\n```"
+	if path.Ext(page) == ".go" { // an example, whose block is the rest of a function
+		end = "\n}\n"
+	}
+	body, _, _ := strings.Cut(rest, end)
 	return from + body
 }
 
