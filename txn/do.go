@@ -12,8 +12,9 @@ import (
 // Do does not run f again. Class tells you whether you may; after Abortable, run Do again with the same work. The error is that
 // of f, joined with that of the abort, or that of the commit. If f calls Commit or Abort itself, Do returns what f returns.
 //
-// Concurrent calls take turns in the order of their arrival, each within its ctx, but an earlier deadline goes before a
-// later one. While calls miss their deadlines, one with too little time left for a transaction lets later ones go first.
+// Concurrent calls take turns in the order of their arrival, each within its ctx. A call that would miss its deadline
+// may pass those with time to spare. While calls miss their deadlines, one with too little time left for a transaction
+// lets later ones go first.
 //
 // Do fails with ErrOpen at once if it gets the ctx of a running f, or if Begin or Pipe has a transaction open. It also does
 // after a third of TransactionTimeout behind one transaction, so that a call from f with another ctx cannot hang.

@@ -1,8 +1,9 @@
 // Package turns decides in which order the concurrent calls of Session.Do get the session. It is pure: times are
 // arguments, and the session's lock protects a Queue.
 //
-// Calls go in the order of their arrival, as behind a lock. So no call fails while that order has time for all. But
-// of the calls with a deadline, the one with the earliest goes first, so that a burst with much time fails no urgent call.
+// Calls go in the order of their arrival, as behind a lock. So no call fails while that order has time for all. A
+// call that would miss its deadline may pass those that have time to spare, so that a burst fails no urgent call. That
+// at most doubles the number of transactions for which any call waits.
 //
 // In an overload, that order would give each call its turn just before its deadline, and none would commit. So once a
 // call has missed its deadline, the queue skips the calls that have too little time left. They keep their position, and
@@ -29,7 +30,8 @@ type Call struct {
 	Deadline time.Time // zero if it has none
 	Owner    any       // opaque data of the driver
 
-	skipped bool // a later call has gone first
+	skipped bool // a later call has gone first, because this one had too little time
+	yields  int  // so many more urgent calls may pass it
 }
 
 func (c *Call) expired(now time.Time) bool { return !c.Deadline.IsZero() && !now.Before(c.Deadline) }
@@ -60,6 +62,7 @@ func (q *Queue) Holder() *Call { return q.holder }
 
 // Join adds a call at the end.
 func (q *Queue) Join(c *Call) {
+	c.yields = len(q.waiting)
 	q.waiting = append(q.waiting, c)
 	if q.holder == nil {
 		q.holder = c
@@ -72,14 +75,29 @@ func (q *Queue) Yield(now time.Time) {
 	for _, c := range q.waiting[:next] {
 		c.skipped = true
 	}
-	q.holder = q.waiting[next]
 
-	usual := q.usual()
-	for _, c := range q.waiting[next:] {
-		if !c.Deadline.IsZero() && c.Deadline.Before(q.holder.Deadline) && c.hasTime(now, usual) {
-			q.holder = c
+	line := q.waiting[next:]
+	urgent := q.urgent(now, line)
+	for _, c := range line[:urgent] {
+		c.yields--
+	}
+	q.holder = line[urgent]
+}
+
+// urgent returns the index of the first call that is in time only if it goes now, provided that all calls before it can
+// wait. Otherwise it returns 0.
+func (q *Queue) urgent(now time.Time, line []*Call) int {
+	usual, mean := q.usual(), q.mean()
+	for i, c := range line {
+		itsTurn := now.Add(time.Duration(i) * mean)
+		switch {
+		case c.hasTime(now, usual) && !c.hasTime(itsTurn, usual):
+			return i
+		case c.yields == 0, c.hasTime(now, usual) && !c.hasTime(itsTurn.Add(usual), usual):
+			return 0
 		}
 	}
+	return 0
 }
 
 // usual returns the time within which most transactions end. A rare slow one must not make quick calls look hopeless.
@@ -132,12 +150,13 @@ func (q *Queue) Leave(now time.Time, c *Call) {
 }
 
 // backlog returns how long the transactions of all waiting calls would take.
-func (q *Queue) backlog() time.Duration {
-	var mean time.Duration
+func (q *Queue) backlog() time.Duration { return q.mean() * time.Duration(len(q.waiting)) }
+
+func (q *Queue) mean() (mean time.Duration) {
 	for _, d := range q.took {
 		mean += d / time.Duration(len(q.took))
 	}
-	return mean * time.Duration(len(q.waiting))
+	return mean
 }
 
 // Finished records that the session's transaction has ended, or that its caller has left it in doubt.

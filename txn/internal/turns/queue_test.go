@@ -90,3 +90,29 @@ func TestOneSlowTransactionMakesNoQuickCallLookHopeless(t *testing.T) {
 	s.Join(&Call{Arrived: s.now})
 	require.Same(t, quick, s.serve())
 }
+
+func TestShortDeadlinesThatHaveTimePassNoLongOne(t *testing.T) {
+	s := &session{now: time.Unix(1000, 0)}
+	s.join(time.Second)
+	s.join(time.Second)
+	job := s.join(10 * time.Minute)
+	for range 2 {
+		require.NotSame(t, job, s.serve())
+		s.join(time.Second)
+	}
+	require.Same(t, job, s.serve())
+}
+
+func TestUrgentCallsAtMostDoubleTheWaitOfAnother(t *testing.T) {
+	s := &session{now: time.Unix(1000, 0)}
+	for range 3 {
+		s.join(time.Hour)
+	}
+	job := s.join(time.Hour)
+	served := 0
+	for ; s.serve() != job; served++ {
+		s.join(takes * 3 / 2)
+	}
+	require.Greater(t, served, 3)
+	require.LessOrEqual(t, served, 6)
+}
