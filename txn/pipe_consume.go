@@ -117,6 +117,19 @@ func (s *Session) releaseFeedAfter(tx *Tx, f *feed, sent intake.Portion) {
 	f.in.Release()
 }
 
+// rewindWithoutTx rewinds the consumers when no transaction has begun with their records. It leaves them alone while
+// the last transaction may still commit offsets that they do not know of: a rewind would forget those, and repeat their
+// records. The next Begin rewinds them, after it has settled that transaction.
+func (s *Session) rewindWithoutTx(ctx context.Context) error {
+	if tx := s.newest(); tx != nil {
+		out, settled, over := tx.ending()
+		if mayCommit := out == machine.InDoubt || out == machine.Committed; mayCommit && !settled && !over {
+			return nil
+		}
+	}
+	return s.intakes.rewind(ctx)
+}
+
 // lintConsumer reports consumer settings that are valid with transactions, but probably mistakes. Consume and Pipe log
 // each line as a warning.
 func lintConsumer(cfg consumer.Config) []string {

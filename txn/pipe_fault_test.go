@@ -350,3 +350,26 @@ func TestAnAbortDuringARebalanceCommitsNothing(t *testing.T) {
 		})
 	}
 }
+
+// Pipe runs in slices of time, and two of them end while one commit is in doubt.
+func TestAPipeThatCannotBeginKeepsTheCommitInDoubt(t *testing.T) {
+	everyLevel(t, func(t *testing.T, level int16) {
+		inPlant(t, level, 2, func(t *testing.T, p *plant) {
+			p.write(20)
+			lost := p.k.Inject(fault.On(wire.KeyEndTxn).LoseResponse())
+			w := p.start("a", "classic", nil, txn.Grace(time.Second))
+			time.Sleep(10 * time.Second)
+			w.cancel()
+			<-w.ended
+			require.ErrorIs(t, w.err, txn.ErrOutcomeUnknown)
+			require.Error(t, w.s.Pipe(within(t, time.Second), w.c, passOn, txn.Grace(time.Second)))
+
+			lost.Remove()
+			p.write(20)
+			time.Sleep(5 * time.Second)
+			require.ErrorIs(t, w.s.Pipe(within(t, 10*time.Second), w.c, passOn), context.DeadlineExceeded)
+			p.once()
+			w.close(t)
+		})
+	})
+}

@@ -80,7 +80,7 @@ func (t *round) begin() error {
 	tx, err := t.p.s.Begin(t.p.bounded)
 	if err != nil {
 		t.p.unclear = true
-		return errors.Join(err, t.p.s.intakes.rewind(t.p.bounded))
+		return errors.Join(err, t.p.s.rewindWithoutTx(t.p.bounded))
 	}
 	tx.late = &lateness{t.ctx, t.p.bounded}
 	t.tx, t.p.unclear = tx, false
@@ -250,7 +250,7 @@ func (t *round) commit() error {
 func (t *round) abort(cause error) error {
 	p := t.p
 	if t.tx == nil {
-		return errors.Join(cause, p.s.intakes.rewind(p.bounded))
+		return errors.Join(cause, p.s.rewindWithoutTx(p.bounded))
 	}
 	t.unwatchTx()
 	p.callLimit.aborted(time.Since(t.tx.size.began), p.s.cfg.Timeout)
