@@ -58,3 +58,13 @@ func TestObjectStorageKeepsToASmallerMemoryBudget(t *testing.T) {
 		})
 	}
 }
+
+// A record that fails only at the broker would abort its whole transaction, and so end a Pipe with a dead-letter topic.
+func TestObjectStorageRefusesALargeRecordAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := connected(t, 0, producer.ObjectStorage())
+		err := s.p.Submit(t.Context(), producer.Record{Topic: "orders", Value: make([]byte, 2<<20)}, nil)
+		require.ErrorIs(t, err, producer.ErrRecordTooLarge)
+		require.ErrorContains(t, err, "set MaxRequestSize")
+	})
+}

@@ -95,7 +95,8 @@ func HighThroughput() Option {
 
 // ObjectStorage is for brokers that take long for a write and work on many requests at once, such as those of WarpStream
 // and AutoMQ. The producer then sends full batches from the start, and does not measure the link first. The option also
-// sets MaxRequestSize to 16 MiB and BufferMemory to 128 MiB. A smaller MemoryBudget of the client still applies.
+// sets MaxRequestSize to 16 MiB and BufferMemory to 128 MiB. A smaller MemoryBudget of the client still applies. The
+// limit for one record stays as it was, unless you set MaxRequestSize yourself.
 //
 // Do not use it with Apache Kafka, which works on one request of a connection at a time. If such a broker becomes slow,
 // or a backlog fills the link, new records wait much longer than with the defaults.

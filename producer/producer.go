@@ -30,6 +30,7 @@ type Producer struct {
 	mem          *buffer.Memory
 	sizes        *sizing.Policy
 	requestSize  int   // of a full request
+	recordSize   int   // of the largest record
 	ageStep      int64 // ms; see ageSteps
 	batches      batchPool
 	unfinished   unfinished
@@ -128,7 +129,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {
 		p.mem.Shared, memory = seam.BudgetOf(cl), min(memory, limit)
 	}
-	p.requestSize = cfg.MaxRequestSize
+	p.requestSize, p.recordSize = cfg.MaxRequestSize, cfg.expectedRecordSize()
 	p.sizes = sizing.Fixed(cfg.BatchSize)
 	window := sizing.FirstWindow
 	if cfg.Acks == AcksNone {

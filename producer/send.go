@@ -214,7 +214,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		}
 	}
 	s.size = maxSize(r)
-	if s.size > p.cfg.MaxRequestSize || int64(s.size) > p.cfg.BufferMemory {
+	if s.size > p.recordSize || int64(s.size) > p.cfg.BufferMemory {
 		if err := p.checkSize(r); err != nil {
 			return err
 		}
@@ -280,6 +280,10 @@ func (p *Producer) bufferFullError(need int) error {
 // bound exceeds one of them.
 func (p *Producer) checkSize(r *Record) error {
 	size := exactSize(r)
+	if size > p.recordSize && p.recordSize != p.cfg.MaxRequestSize {
+		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds %d; ObjectStorage allows larger requests, but for a larger record "+
+			"set MaxRequestSize, and max.message.bytes of the topic", ErrRecordTooLarge, size, p.recordSize))
+	}
 	if size > p.cfg.MaxRequestSize {
 		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds max.request.size %d; raise it, and max.message.bytes of the topic",
 			ErrRecordTooLarge, size, p.cfg.MaxRequestSize))
