@@ -2,7 +2,10 @@
 // transactions, ACLs, users and quotas.
 //
 //	cl, err := client.New(client.Seeds("localhost:9092"))
-//	...
+//	if err != nil {
+//		return err
+//	}
+//	defer cl.Close()
 //	adm := admin.New(cl)
 //	rows, err := adm.EnsureTopics(ctx, []admin.NewTopic{
 //		{Name: "orders", Partitions: 6, Replicas: 3, Configs: map[string]string{"retention.ms": "86400000"}},
@@ -28,7 +31,9 @@
 // others still succeed. The error of the call is not nil if any row has one, so it is enough to check err. Use
 // errors.Is to find the cause:
 //
-//	if errors.Is(err, errcode.UnknownTopicOrPartition) { ... }
+//	if errors.Is(err, errcode.UnknownTopicOrPartition) {
+//		log.Print("a topic does not exist")
+//	}
 //
 // # Retries and timeouts
 //

@@ -12,7 +12,7 @@
 //	defer c.Close() // commits the finished records, and leaves the group
 //	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 //		return bill(ctx, r.Key, r.Value)
-//	}, consumer.DeadLetter("orders-dead"))
+//	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 //
 // [New] makes a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
 // [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ). For
@@ -43,12 +43,13 @@
 //   - When you break out of a loop, call Commit if the last record is done.
 //   - Delivery is at least once: after a crash, uncommitted records are read again.
 //   - In a rebalance, the member finishes its records before it releases a partition, and commits them unless
-//     ManualCommit is set. So the next owner repeats none. If that takes longer than DrainTimeout, the handlers'
-//     contexts end.
+//     ManualCommit is set. So the next owner usually repeats none. If that takes longer than DrainTimeout, the
+//     handlers' contexts end.
 //   - A record may take 5 minutes (MaxPollInterval). Then the member leaves the group and returns a *StallError.
 //   - Keys, values and headers stay valid for as long as you keep them, unless ReuseMemory is set. Do not write to
 //     them.
-//   - One goroutine reads at a time. All other methods are safe for concurrent use, also inside a loop.
+//   - One goroutine reads at a time, except with Deliveries. All other methods are safe for concurrent use, also inside
+//     a loop.
 //
 // # Errors
 //

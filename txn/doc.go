@@ -5,6 +5,9 @@
 // to which [Tx.Submit] adds records:
 //
 //	s, err := txn.New(ctx, cl, "billing-1")
+//	if err != nil {
+//		return err
+//	}
 //	defer s.Close()
 //	err = s.Do(ctx, func(ctx context.Context, tx *txn.Tx) error { // nil commits, an error aborts
 //		return errors.Join(
@@ -17,6 +20,9 @@
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 //		consumer.Isolation(consumer.ReadCommitted))
+//	if err != nil {
+//		return err
+//	}
 //	defer c.Close()
 //	err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 //		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}, nil)

@@ -1,6 +1,9 @@
 package manual
 
 import (
+	"go/doc/comment"
+	"go/parser"
+	"go/token"
 	"go/types"
 	"path"
 	"regexp"
@@ -34,6 +37,37 @@ func TestPackageCommentsLinkTheirMainNames(t *testing.T) {
 		}
 		slices.Sort(names)
 		assert.GreaterOrEqual(t, len(slices.Compact(names)), 10, "the names that %s/doc.go links", dir)
+	}
+}
+
+// usedInComments is what the examples of the package comments leave to their reader.
+const usedInComments = `
+var (
+	name           string
+	password       sasl.Secret
+	payment, entry []byte
+	invoice        func([]byte) []byte
+	bill           func(ctx context.Context, key, value []byte) error
+	newServer      func(string) http.Handler
+)
+`
+
+func TestGoBlocksOfPackageCommentsCompile(t *testing.T) {
+	l, err := loadLibrary()
+	require.NoError(t, err)
+	for _, dir := range strings.Fields("admin client consumer fakebroker producer txn") {
+		file, err := parser.ParseFile(token.NewFileSet(), "", readFile(t, dir+"/doc.go"), parser.ParseComments)
+		require.NoError(t, err)
+		checked := 0
+		for _, part := range new(comment.Parser).Parse(file.Doc.Text()).Content {
+			code, ok := part.(*comment.Code)
+			if !ok || !strings.Contains(code.Text, "(") || strings.Contains(code.Text, "   ") { // the last is a table
+				continue
+			}
+			checked++
+			assert.Empty(t, l.check(dir+"/doc.go", block{line: 1, code: code.Text, declared: usedInComments}), code.Text)
+		}
+		assert.NotZero(t, checked, dir)
 	}
 }
 

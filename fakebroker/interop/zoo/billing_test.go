@@ -4,13 +4,18 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -23,29 +28,32 @@ import (
 
 type Order struct{ ID string }
 
+// ErrNoConnection is the error of a Store whose database is down. Its other errors are about one order.
+var ErrNoConnection = errors.New("no connection to the database")
+
 type Store interface {
 	Insert(context.Context, Order) error // ignores an order that it already has
 }
 
 // Billing is the whole service. main passes its brokers, its database, and the mux of its HTTP server.
 func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.ServeMux) error {
-	cl, err := client.New(kafka)
+	cl, err := client.New(kafka, client.CloseTimeout(4*time.Second))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted), consumer.HandlerTimeout(10*time.Second))
 	if err != nil {
 		return err
 	}
 	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
-		if !cl.Health(r.Context()).OK {
+		if cl.Ready(r.Context()) != nil {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})
 	mux.HandleFunc("GET /live", func(w http.ResponseWriter, _ *http.Request) {
-		if h := c.Health(); h.Stuck > 200*time.Second && h.Outage == 0 {
+		if cl.Live() != nil {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})
@@ -57,14 +65,13 @@ func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.Se
 		if err := json.Unmarshal(r.Value, &order); err != nil {
 			return consumer.Permanent(err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		defer cancel()
-		if err := store.Insert(ctx, order); err != nil {
-			return consumer.Unavailable(err)
+		err := store.Insert(ctx, order)
+		if errors.Is(err, ErrNoConnection) {
+			return consumer.Unavailable(err) // all orders wait
 		}
-		return nil
-	}, consumer.DeadLetter("orders-dead"))
-	return errors.Join(err, c.Close())
+		return err // this order is retried, and at last becomes a dead letter
+	}, consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	return errors.Join(err, cl.Close())
 }
 
 func TestBillingOnBadDays(t *testing.T) {
@@ -90,7 +97,7 @@ type fakeStore struct {
 
 func (s fakeStore) Insert(ctx context.Context, o Order) error {
 	if err := harness.CallDatabase(ctx, s.k); err != nil { // takes 20 ms; on some days it fails or hangs
-		return err
+		return errors.Join(ErrNoConnection, err)
 	}
 	if _, known := s.rows.LoadOrStore(o.ID, o); !known {
 		s.done(o.ID)
@@ -108,4 +115,43 @@ func probe(ctx context.Context, mux *http.ServeMux, restart func()) {
 			restart()
 		}
 	}
+}
+
+// checkingStore rejects one order, as a constraint of the database would.
+type checkingStore struct{ stored *atomic.Int64 }
+
+func (s checkingStore) Insert(_ context.Context, o Order) error {
+	if o.ID == "10" {
+		return errors.New("a check constraint is violated")
+	}
+	s.stored.Add(1)
+	return nil
+}
+
+func TestBillingGoesOnAfterARejectedOrder(t *testing.T) {
+	warm, stop := signal.NotifyContext(t.Context(), syscall.SIGTERM) // package signal must start outside the bubble
+	defer stop()
+	require.NoError(t, warm.Err())
+
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Topic("orders-dead", 1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		for id := range 600 {
+			r := producer.Record{Topic: "orders", Key: []byte("shop"), Value: fmt.Appendf(nil, `{"ID":"%d"}`, id)}
+			require.NoError(t, p.Submit(t.Context(), r, nil))
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		var stored atomic.Int64
+		require.NoError(t, Billing(ctx, client.Cluster(k), checkingStore{&stored}, http.NewServeMux()))
+		require.EqualValues(t, 599, stored.Load())
+		dead, err := k.Records("orders-dead", 0, 0)
+		require.NoError(t, err)
+		require.Len(t, dead, 1)
+	})
 }
