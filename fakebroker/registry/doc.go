@@ -9,7 +9,7 @@
 //
 // [Start] returns a [Server], and takes options such as [Compatibility]. Outside of tests, [New] returns a [Registry],
 // which is an http.Handler. 'ottla dev' and 'ottla registry serve' serve one. Package client/serde is the client.
-// fakebroker/docs/registry.md has the daily jobs. registry-reference.md, beside it, has the differences from
+// fakebroker/docs/registry.md has the daily jobs, and the differences from
 // Confluent's registry.
 //
 // # Storage

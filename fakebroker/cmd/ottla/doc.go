@@ -32,10 +32,9 @@
 //
 // Each command has --help. The manual is in fakebroker/docs:
 //
-//   - connecting.md: addresses, logins and profiles
+//   - connecting.md: addresses, credentials, profiles and token commands
 //   - cli.md: daily jobs
 //   - copying.md: moves, compacted topics and schemas
-//   - logins.md: token commands
 //   - tools-reference.md: input, output, exit codes, and the habits of other tools
 //   - running.md and configuration.md: brokers on one machine or several, compose files, TLS, SASL and ACLs
 //   - control.md and any-language.md: reset, faults and waits for tests in other languages

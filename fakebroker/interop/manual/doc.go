@@ -49,5 +49,5 @@
 // # Readers
 //
 // The pages are for users. They print measured figures, but not the project's aims, and they name no commit.
-// They describe the present: only the pages on upgrading and the changelog may use words of history, such as "no longer".
+// They describe the present: only the page on upgrading and the changelog may use words of history, such as "no longer".
 package manual

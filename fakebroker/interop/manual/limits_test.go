@@ -69,7 +69,7 @@ func TestPagesDescribeThePresent(t *testing.T) {
 	require.Empty(t, wordsOfHistory("Older brokers log `not read any more`. The first build compiles it now."))
 
 	for _, p := range usersPages(t) {
-		if !strings.HasPrefix(p.name, "client/docs/upgrading") && p.name != ".github/CHANGELOG.md" {
+		if p.name != "client/docs/upgrading.md" && p.name != ".github/CHANGELOG.md" {
 			assert.Empty(t, wordsOfHistory(p.prose), "%s: say what holds today", p.name)
 		}
 	}

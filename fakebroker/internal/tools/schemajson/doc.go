@@ -17,5 +17,5 @@
 // A Copier finds the frames for JSON that Read has made, so that each record keeps its type.
 //
 // An error wraps seam.ErrUnreachable if the registry does not respond, and a *registry.Error if it refuses.
-// fakebroker/docs/registry-reference.md shows how each type is written in JSON.
+// fakebroker/docs/registry.md shows how each type is written in JSON.
 package schemajson

@@ -10,24 +10,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// rowsFrom returns the rows of the table in upgrading.md for the upgrade from a release, without their first bar.
-func rowsFrom(t *testing.T, release string) []string {
+// headingsFrom returns the headings of the changes that upgrading.md has for the upgrade from a release.
+func headingsFrom(t *testing.T, release string) []string {
 	page, err := os.ReadFile("../../../../../client/docs/upgrading.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(page), "\n## From "+release+" to ")
 	require.True(t, found, "upgrading.md has no section for the upgrade from %s", release)
-	section, _, _ = strings.Cut(section, "\n#")
+	section, _, _ = strings.Cut(section, "\n## ")
 
-	var rows []string
-	for line := range strings.Lines(section) {
-		if row, ok := strings.CutPrefix(line, "| "); ok && !strings.HasPrefix(row, "if you |") {
-			rows = append(rows, row)
+	var headings []string
+	for line := range strings.SplitSeq(section, "\n") {
+		if heading, ok := strings.CutPrefix(line, "#### "); ok {
+			headings = append(headings, heading)
 		}
 	}
-	return rows
+	return headings
 }
 
-func TestPricesAreTheRowsOfUpgrading(t *testing.T) {
+func TestPricesAreTheHeadingsOfUpgrading(t *testing.T) {
 	byRelease := map[string][]Price{}
 	for _, p := range Prices {
 		byRelease[p.Release] = append(byRelease[p.Release], p)
@@ -36,14 +36,13 @@ func TestPricesAreTheRowsOfUpgrading(t *testing.T) {
 	}
 
 	for release, prices := range byRelease {
-		rows := rowsFrom(t, release)
+		headings := headingsFrom(t, release)
 		for _, p := range prices {
-			hasRow := slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, p.Upgrading) })
-			assert.True(t, hasRow, "no row of upgrading.md begins with %q", p.Upgrading)
+			assert.Contains(t, headings, p.Upgrading)
 		}
-		for _, row := range rows {
-			hasPrice := slices.ContainsFunc(prices, func(p Price) bool { return strings.HasPrefix(row, p.Upgrading) })
-			assert.True(t, hasPrice, "add this row of upgrading.md to Prices: %s", row)
+		for _, heading := range headings {
+			hasPrice := slices.ContainsFunc(prices, func(p Price) bool { return p.Upgrading == heading })
+			assert.True(t, hasPrice, "add this heading of upgrading.md to Prices: %s", heading)
 		}
 	}
 }

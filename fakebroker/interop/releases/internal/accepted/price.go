@@ -1,5 +1,5 @@
 // Package accepted lists the prices: the changes since a release that were made on purpose, and that users must know
-// of. Each has a row in upgrading.md. The comparison counts a seed that a price explains, and does not flag it.
+// of. Each has a heading in upgrading.md. The comparison counts a seed that a price explains, and does not flag it.
 //
 // A price may excuse only a time or a load, and needs a bound or a remedy. A lost, wrong or failed record is a failure:
 // mend it, or see fakebroker/internal/sim/known.
@@ -12,12 +12,12 @@ type Price struct {
 	Name      string
 	Reason    string
 	Release   string // the last one without it
-	Upgrading string // how its row in upgrading.md begins
+	Upgrading string // its heading in upgrading.md
 
 	Areas    []string
 	Measures []string // that it makes worse; none if it excuses nothing
 	Needs    []string // choices without which it cannot show, as in "slow=*"
-	Remedy   string   // choices that follow the row's advice, and must cure the measure; empty if there is no cure
+	Remedy   string   // choices that follow that page's advice, and must cure the measure; empty if there is no cure
 
 	// The bound of a measure is MostTimes the value of the release, plus MostAdded. MostTimes is for a count that grows
 	// with the length of the run, and zero means 1. If both are zero, there is no bound.
