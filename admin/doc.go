@@ -69,6 +69,10 @@
 //
 // The methods work with brokers from 2.1 on, unless their comment names a later version. With an older broker the error
 // matches client.ErrUnsupportedVersion, and nothing has changed.
+//
+// # Manual
+//
+// The guide is https://github.com/ottla-kafka/ottla/blob/main/client/docs/admin.md
 package admin
 
 // For maintainers: an Admin has no state beside its client. Each call runs on its caller's goroutine, and waits for any

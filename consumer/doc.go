@@ -61,6 +61,10 @@
 // # Manual
 //
 // The guide is https://github.com/ottla-kafka/ottla/blob/main/client/docs/consuming.md
+//
+// [github.com/ottla-kafka/ottla/client/serde] decodes Avro, Protobuf and JSON Schema.
+// [github.com/ottla-kafka/ottla/txn/stream] has tables, windows and joins.
+// The command [github.com/ottla-kafka/ottla/fakebroker/cmd/ottla] shows and resets the groups of any cluster.
 package consumer
 
 // For maintainers. This package is the public API, the loops, and the pump with its three sinks: Run, Serve and

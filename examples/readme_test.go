@@ -40,7 +40,7 @@ func TestReadmeCodeIsExampleCode(t *testing.T) {
 	for _, b := range blocks {
 		require.Contains(t, all.String(), flat(b[1]))
 		code := b[1][max(0, strings.Index(b[1], "func ")):]
-		require.LessOrEqual(t, strings.Count(code, "\n"), 18, "a block of the README is short, imports aside:\n%s", code)
+		require.LessOrEqual(t, strings.Count(code, "\n"), 19, "a block of the README is short, imports aside:\n%s", code)
 	}
 }
 

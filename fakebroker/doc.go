@@ -18,8 +18,8 @@
 //		require.Len(t, records, 1) // sent twice, written once
 //	}
 //
-// The guide docs/testing.md continues from here to faults, virtual time, forks, crash points and seeds. This comment is
-// an index of the API.
+// This comment is an index of the API. The guide continues to faults, virtual time, forks, crash points and seeds:
+// https://github.com/ottla-kafka/ottla/blob/main/fakebroker/docs/testing.md
 //
 // # Connect
 //

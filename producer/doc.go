@@ -31,7 +31,8 @@
 // # See also
 //
 // [NewTyped] sends Go values, for example as JSON. [Properties] takes the settings of a Java producer. Package txn
-// sends records in transactions. Package partition has other partitioners. The guide is
+// sends records in transactions. Package partition has other partitioners.
+// [github.com/ottla-kafka/ottla/client/serde] encodes Avro, Protobuf and JSON Schema. The guide is
 // https://github.com/ottla-kafka/ottla/blob/main/client/docs/producing.md
 package producer
 

@@ -7,6 +7,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
 	"os"
 	"os/signal"
@@ -14,23 +15,25 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 )
 
 func main() {
-	if err := run(); err != nil {
-		log.Fatal(err)
-	}
-}
-
-// run works until an error, Ctrl-C or SIGTERM. After a signal, the running handlers finish and are committed.
-func run() error {
-	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
-	if err != nil {
-		return err
-	}
-
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err = work(ctx, cl)
-	return errors.Join(err, cl.Close())
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
+	if err != nil {
+		log.Fatal(err)
+	}
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	if err != nil {
+		log.Fatal(err)
+	}
+	err = c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		_, err := fmt.Printf("%s: %s\n", r.Key, r.Value)
+		return err // nil: the record is done; an error: it is retried, and at last goes to orders-dead
+	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+	if err := errors.Join(err, cl.Close()); err != nil {
+		log.Fatal(err)
+	}
 }
