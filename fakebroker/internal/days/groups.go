@@ -58,11 +58,19 @@ func (r *Run) noteCommitted() {
 		return
 	}
 	groups := r.groupProgress(r.ctx, r.must)
+	retries := r.findRetries(groups)
 	r.update(func() {
 		for _, rec := range r.Records {
 			rec.Committed = rec.Due > 0 && groups.passed(rec.Topic, rec.Partition, rec.Offset)
 		}
 	})
+
+	// A record in a retry topic is delivered again, although its input offset is committed.
+	for _, rec := range r.Select(func(rec *Record) bool { return rec.Committed && Unfinished(rec) }) {
+		if r.CopyOf(rec, retries) != "" {
+			r.update(func() { rec.Committed = false })
+		}
+	}
 }
 
 // isCommitted reports whether the groups have passed a record. It is false if the trouble hides that.

@@ -102,3 +102,20 @@ func (r *Run) CopyOf(rec *Record, parked []Parked) string {
 	}
 	return ""
 }
+
+// findRetries returns the records of other topics that a group reads, and has not passed yet.
+func (r *Run) findRetries(groups progress) (all []Parked) {
+	for at := range groups {
+		if slices.Contains(r.Service.Topics, at.Topic) {
+			continue
+		}
+		records, err := r.Cluster.Records(at.Topic, at.Partition, 0)
+		r.must(err)
+		for _, rec := range records {
+			if !groups.passed(at.Topic, at.Partition, rec.Offset) {
+				all = append(all, Parked{at.Topic, rec.Key, rec.Value})
+			}
+		}
+	}
+	return all
+}

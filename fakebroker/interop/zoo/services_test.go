@@ -39,7 +39,7 @@ var correct = []service{
 	{name: "ottla_ensures_its_topic", main: inGroup(ottla.ensuresItsTopic), days: "missing_topic new_partitions"},
 	{name: "ottla_queue", main: inShareGroup(ottla.sink), days: "service_killed"},
 	{name: "ottla_slow", main: inGroup(ottla.slow), days: "blackout", report: isSlow},
-	{name: "ottla_delays", main: inGroup(ottla.delays), days: "good_day", report: isSlow},
+	{name: "ottla_delays", main: inGroup(ottla.delays), days: "good_day service_killed", report: isSlow},
 	{name: "ottla_long_batches", main: inGroup(ottla.longBatches), days: "good_day"},
 	{name: "ottla_has_a_cache", main: inGroup(ottla.hasACache), days: "good_day", report: leftGoroutines + `hasACache`},
 	{name: "ottla_router", main: withClient(ottla.router), days: "blackout_and_deploy", report: leftGoroutines + `router`},
