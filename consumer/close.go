@@ -95,7 +95,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	_ = c.watchers.Wait(context.Background()) // returns at once: c.end has stopped them
 	c.detach()
 	if lost == nil && left != nil && waits {
-		return fmt.Errorf("consumer: a handler or callback has not returned: %w", left)
+		return fmt.Errorf("consumer: a handler or callback has not returned, or a broker has not responded: %w", left)
 	}
 	return lost
 }

@@ -12,6 +12,7 @@ import (
 // GracePeriod makes the end of ctx a graceful stop of Run or RunBatches. Pass the context of your signal, or that of an
 // errgroup. The calls that are running then have up to d before their own ctx ends. Their work is committed, the
 // consumer is closed, and Run returns nil unless something has failed. A record whose call was cancelled is redelivered.
+// With UntilEnd, a stop before the end is an error that wraps the cause of ctx.
 //
 // Run returns at most 5 s after the grace period, also while Kafka is down or a handler ignores its ctx. The error then
 // says what was not committed. A shorter DrainTimeout shortens the grace period. A member with an InstanceID stays in
@@ -51,6 +52,9 @@ func (c *Consumer) runGracefully(ctx context.Context, p plan) error {
 	c.staticStays.Store(c.cfg.joins() && c.cfg.Group.InstanceID != "")
 	select {
 	case err := <-ended:
+		if c.cfg.UntilEnd && errors.Is(err, ErrClosed) { // a job that has not done all its work must not exit with 0
+			err = errors.Join(err, fmt.Errorf("consumer: stopped before the end of the log: %w", context.Cause(ctx)))
+		}
 		return errors.Join(failuresOf(err, lost), lost)
 	case <-deadline.Done():
 	}

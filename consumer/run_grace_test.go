@@ -211,3 +211,35 @@ func TestAStaticMemberStaysAfterAGracefulStopUntilLeave(t *testing.T) {
 		})
 	}
 }
+
+func TestAJobThatIsStoppedBeforeItsEndFails(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(40, func(int) string { return "one key" })
+		err := fl.member(consumer.UntilEnd()).Run(within(t, 5*time.Second), func(ctx context.Context, _ consumer.Record) error {
+			return callOf(time.Second)(ctx)
+		}, consumer.GracePeriod(20*time.Second))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "stopped before the end")
+	})
+}
+
+// In a rolling deploy, the signal comes while the member gives one of its partitions to the new pod.
+func TestAStopDuringARevocationCancelsNoCallThatFits(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(200, ownKeys)
+		protocol := consumer.GroupProtocol("consumer")
+		var cancelled atomic.Int64
+		stop := running(t, fl.member(protocol), func(ctx context.Context, r consumer.Record) error {
+			err := callOf(12*time.Second + 2*aboutASecond(r))(ctx)
+			if err != nil {
+				cancelled.Add(1)
+			}
+			return err
+		}, consumer.GracePeriod(20*time.Second))
+		time.Sleep(16 * time.Second)
+		running(t, fl.member(protocol), nop)
+		time.Sleep(3 * time.Second)
+		require.NoError(t, stop())
+		require.Zero(t, cancelled.Load())
+	})
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // Close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to
@@ -28,6 +29,7 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 
 	defer g.limitDrains(ctx)()
 	g.awaitReplaced(ctx)
+	g.drainAll()
 	switch {
 	case g.Manual():
 		lost = g.standalone.shutDown(ctx)
@@ -47,6 +49,19 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 
 	// A member whose session has expired ends before its last commit has returned.
 	return cmp.Or(lost, g.takeFailure()), left
+}
+
+// drainAll stops the delivery to Run or Serve. The member revokes its partitions only after a revocation that is under
+// way. Until then they would start calls, which the deadline of Close would cancel.
+func (g *Group) drainAll() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.pump == nil || g.deliveries || g.draining.Load() == 0 {
+		return
+	}
+	for _, cl := range g.sorted() {
+		cl.step(machine.ClaimRevoking, fetch.ErrClosed)
+	}
 }
 
 // takeFailure returns the errors of the final commits so far.
