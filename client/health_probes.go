@@ -33,7 +33,7 @@ func (c *Client) Ready(ctx context.Context) error {
 // Live is a liveness probe. It sends no request, and returns an error only if a restart of the program may help:
 //
 //   - A handler hangs. It has outlasted its consumer.HandlerTimeout by a minute, or records have waited for
-//     consumer.MaxPollInterval (5 minutes) while no handler returned.
+//     consumer.MaxPollInterval (5 minutes) while no handler returned. A function of a stream application has 5 minutes.
 //   - For APITimeout (60 s), the brokers' addresses have led only to another cluster; see ErrWrongCluster.
 //   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor made a new one.
 //

@@ -89,7 +89,7 @@ type StreamTask struct {
 	Dropped     int64 // total of the records that came late, had no key, or failed in this process
 	Rows        int64 // of its state, timers included
 	Bytes       int64 // of the keys and values of those rows
-	OutOfOrder  int64 // total of the records for which a replay may have another result, in this process
+	OutOfOrder  int64 // total of the records whose results may be wrong, or differ in a replay, in this process
 }
 
 // PartitionLag is how far a consumer is behind the end of a partition, in offsets.

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -77,6 +78,14 @@ func (i *instance) problems() []string {
 		}
 	}
 	return list
+}
+
+// hangs returns an error for client.Live if a call of a task has not returned.
+func (i *instance) hangs() error {
+	if _, hung := i.hungTasks(); len(hung) > 0 {
+		return errors.New(hung[0])
+	}
+	return nil
 }
 
 // hungTasks counts the running tasks, and describes those in which a call has lasted for unhealthyAfter.

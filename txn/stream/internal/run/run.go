@@ -69,6 +69,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 			app: plan.App, statuses: statuses}
 		stopWaits := seam.WaitsFrom(cl, i.waits)
 		stopProblems := seam.MeterOf(cl).ProblemsFrom(i.problems)
+		stopProbe := seam.LivenessFrom(cl, i.hangs)
 		err := i.retry(ctx, "checking the topics and the group", func() (err error) {
 			i.layout, err = Prepare(ctx, cl, plan)
 			return err
@@ -76,6 +77,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 		if err == nil {
 			err = i.runWithGlobals(ctx)
 		}
+		stopProbe()
 		stopProblems()
 		stopWaits()
 		if !errors.Is(err, errGrown) {
