@@ -43,8 +43,7 @@ func TestPackageCommentsLinkTheirMainNames(t *testing.T) {
 // usedInComments is what the examples of the package comments leave to their reader.
 const usedInComments = `
 var (
-	name           string
-	password       sasl.Secret
+	name, password string
 	payment, entry []byte
 	invoice        func([]byte) []byte
 	bill           func(ctx context.Context, key, value []byte) error
