@@ -35,7 +35,8 @@ func limiting[T any](c *Consumer, first func(T) *Record) func(call[T]) call[T] {
 			err := next(ctx, records)
 
 			_, ofRecords := err.(BatchErrors)
-			if err == nil || ofRecords || context.Cause(ctx) != timedOut || errors.Is(err, timedOut) {
+			lacksCause := context.Cause(ctx) == timedOut && !errors.Is(err, timedOut)
+			if err == nil || ofRecords || !lacksCause {
 				return err
 			}
 			return fmt.Errorf("after the HandlerTimeout of %s: %w", limit, err)

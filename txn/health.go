@@ -69,7 +69,8 @@ func (s *Session) needsRestart() error {
 	s.mu.Lock()
 	over, calls := s.isIn(machine.Over), s.failedCalls
 	s.mu.Unlock()
-	if !over || s.closing.Load() || calls.first.IsZero() || time.Since(calls.first) < timeToReplace {
+	failsForLong := !calls.first.IsZero() && time.Since(calls.first) >= timeToReplace
+	if !over || s.closing.Load() || !failsForLong {
 		return nil
 	}
 	if newest := seam.SharedOf[newestSession](s.cl).Load(); newest != nil && !newest.Before(calls.last) {

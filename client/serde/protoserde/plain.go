@@ -64,8 +64,17 @@ func registryPrefix(data []byte) error {
 		return fmt.Errorf("the data begins with the prefix of a schema registry (schema id %d)"+remedy, binary.BigEndian.Uint32(data[1:]))
 	case len(data) > 17 && data[0] == 1:
 		return errors.New("the data begins with the prefix of a schema registry (a schema GUID)" + remedy)
-	case len(data) >= 18 && data[0] == 3 && (data[1] == 0 || data[1] == 5):
+	case hasGluePrefix(data):
 		return errors.New("the data begins with the prefix of AWS Glue's schema registry, which is not supported")
 	}
 	return nil
+}
+
+// hasGluePrefix reports whether data begins with Glue's version, a kind of compression, and a UUID.
+func hasGluePrefix(data []byte) bool {
+	const version, uncompressed, zlib = 3, 0, 5
+	if len(data) < 18 || data[0] != version {
+		return false
+	}
+	return data[1] == uncompressed || data[1] == zlib
 }
