@@ -132,6 +132,33 @@ func TestLiveTakesItsLimitFromMaxPollInterval(t *testing.T) {
 	}
 }
 
+func TestLivePassesForACallWithinItsTimeout(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 2)
+		c := fl.member(consumer.MaxPollInterval(time.Minute), consumer.HandlerTimeout(5*time.Minute), consumer.StallPolicy(consumer.StallWarn))
+		running(t, c, func(ctx context.Context, _ consumer.Record) error { return callOf(3 * time.Minute)(ctx) })
+		time.Sleep(170 * time.Second)
+		require.NoError(t, c.Client().Live())
+	})
+}
+
+func TestLivePassesBetweenTwoPollsWithoutAGroupDuringAnOutage(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		defer fl.k.Net().Heal()
+		write(t, fl.cl, "orders", 0, 50)
+		c, err := consumer.New(fl.cl, consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		defer c.Close()
+		fl.poll(c, 1)
+		time.Sleep(7 * time.Minute)
+
+		fl.k.Net().Split(fakebroker.Clients)
+		time.Sleep(3 * time.Minute)
+		require.False(t, c.Health().OK)
+		require.NoError(t, fl.cl.Live())
+	})
+}
+
 func TestLivePassesThroughOutages(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 2)

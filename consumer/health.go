@@ -100,8 +100,11 @@ func (c *Consumer) hangs() error {
 	}
 
 	h, _ := c.health()
-	mustRead := c.cfg.joins() || c.shares() || !h.OK // others may take as long as they like between two calls that read
-	if limit := c.cfg.Group.MaxPollInterval; mustRead && limit > 0 && h.Stuck >= limit && h.Outage == 0 {
+	limit = c.cfg.Group.MaxPollInterval
+	mustRead := c.shares() || c.monitor.mustRead(&h, time.Now().Add(-limit))
+	callsAreOver := c.cfg.handlerTimeout == 0 || h.Stuck >= c.cfg.handlerTimeout+overdueAfter // StallWarn allows longer ones
+	overdue := limit > 0 && h.Stuck >= limit && callsAreOver
+	if mustRead && overdue && h.Outage == 0 {
 		return fmt.Errorf("%s hangs: records have waited for a handler for %s, and MaxPollInterval is %s",
 			name, h.Stuck.Round(time.Second), limit)
 	}

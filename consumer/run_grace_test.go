@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -140,6 +141,24 @@ func TestAGracefulStopReportsFinishedRecordsOfALostPartition(t *testing.T) {
 		}, consumer.GracePeriod(20*time.Second))
 		require.ErrorContains(t, err, "the finished records of orders-0 are not committed")
 	})
+}
+
+func TestAGracefulStopReportsWhatAnOutageHasLostUnlessTheMemberIsBack(t *testing.T) {
+	for _, back := range []bool{false, true} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			defer fl.k.Net().Heal()
+			fl.writeKeys(2, func(int) string { return "one key" })
+			if back {
+				time.AfterFunc(2*time.Minute, fl.k.Net().Heal)
+			}
+			outage := sync.OnceFunc(func() { fl.k.Net().Split(fakebroker.Clients) })
+			err := fl.member(quiet).Run(within(t, 4*time.Minute), func(context.Context, consumer.Record) error {
+				outage()
+				return nil
+			}, consumer.GracePeriod(20*time.Second))
+			require.Equal(t, back, err == nil, "%v", err)
+		})
+	}
 }
 
 func TestAGracefulStopReportsARecordThatFailsMeanwhile(t *testing.T) {

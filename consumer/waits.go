@@ -239,8 +239,7 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 	}
 
 	limit := m.cfg.Group.MaxPollInterval
-	mustRead := m.cfg.joins() || (h.Reading && !m.progress.UnreadSince(now.Add(-min(limit, still))))
-	if !mustRead || still == 0 || still < min(vagueAfter, limit) {
+	if !m.mustRead(h, now.Add(-min(limit, still))) || still == 0 || still < min(vagueAfter, limit) {
 		return list
 	}
 
@@ -263,6 +262,12 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 		o.Severity = progress.Alarm
 	}
 	return append(list, o)
+}
+
+// mustRead reports whether the application has owed progress since a time. Without a membership, it may take as long as
+// it likes between two calls that read.
+func (m *monitor) mustRead(h *Health, since time.Time) bool {
+	return m.cfg.joins() || (h.Reading && !m.progress.UnreadSince(since))
 }
 
 // waitsForCluster reports whether work on behalf of this consumer waits: a commit, a letter, or the transaction that

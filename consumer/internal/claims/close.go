@@ -68,25 +68,39 @@ func (g *Group) drainAll() {
 func (g *Group) takeFailure() (failure error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	failure, g.failure = g.failure, nil
+	failure = g.failure
+	if g.graceful.Load() {
+		failure = errors.Join(failure, g.unsaved)
+	}
+	g.failure, g.unsaved = nil, nil
 	return failure
 }
 
-// noteUncommitted makes a graceful stop fail if it loses partitions with finished records. g.mu is held.
+// noteUncommitted makes a graceful stop fail if partitions with finished records are lost during it, or in an outage that
+// lasts until then. g.mu is held.
 func (g *Group) noteUncommitted(lost []TopicPartition, cause error) {
-	if !g.graceful.Load() || g.txn != nil {
+	if g.txn != nil {
 		return
 	}
 	offsets := map[TopicPartition]Offset{}
 	for _, tp := range lost {
-		if cl := g.claims[tp]; cl != nil && cl.alive() {
+		if cl := g.claims[tp]; cl != nil && cl.machine.State() != machine.ClaimEnded {
 			cl.addCommit(offsets, (*commits.Partition).Final)
 		}
 	}
 	if len(offsets) > 0 {
 		parts := topics.Format(slices.SortedFunc(maps.Keys(offsets), TopicPartition.Compare))
-		g.failure = errors.Join(g.failure,
+		g.unsaved = errors.Join(g.unsaved,
 			fmt.Errorf("consumer: group %q: the finished records of %s are not committed: %w", g.Config.ID, parts, cause))
+	}
+}
+
+// forgetUncommitted is for a member that is in its group again. The group then processes those records once more.
+func (g *Group) forgetUncommitted() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.graceful.Load() {
+		g.unsaved = nil
 	}
 }
 

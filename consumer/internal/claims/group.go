@@ -68,6 +68,7 @@ type Group struct {
 	readerID   string        // goroutine.ID of the reading loop
 	overtaken  wait.Every    // limits the warnings of WarnIfOvertaken
 	failure    error         // errors of the final commits, for Close to return
+	unsaved    error         // the same for a graceful Close: finished records of partitions lost since the last assignment
 	delivered  []*fetch.Cell // partitions of the records that a loop has delivered last
 	closed     bool          // Close has ended all claims, and nothing can be committed any more
 

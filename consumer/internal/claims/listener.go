@@ -22,6 +22,7 @@ type listener struct{ g *Group }
 // Assigned creates claims for new partitions. It calls OnAssigned first, so that a Seek there decides where they start.
 func (l listener) Assigned(a groupmember.Assignment) {
 	g, m := l.g, l.g.current()
+	g.forgetUncommitted()
 	g.eager.Store(a.Generation.Protocol == groupmember.ProtocolClassic && slices.ContainsFunc(g.Config.Member.Assignors, isEager))
 	returns := a.Generation.InstanceID != "" && a.Generation.Protocol == groupmember.ProtocolClassic
 	if returns && !g.hadAssignment.Swap(true) {
