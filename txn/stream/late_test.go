@@ -409,6 +409,47 @@ func TestIdleKeepsTheResultsOfAQuietPartitionInOrder(t *testing.T) {
 	}
 }
 
+func TestTheResultOfAQuietPartitionIsCountedUnlessItsOrderDoesNotMatter(t *testing.T) {
+	for _, advised := range []bool{false, true} {
+		inCluster(t, 2, func(t *testing.T, c *cluster) {
+			app := describe(func(in textStream) {
+				sum := stream.Fold(totals(in, stream.Windows{Size: 6 * time.Second, Idle: 5 * time.Second}), "sum", addCounts)
+				if advised {
+					sum.AnyOrder()
+				}
+			})
+			c.run(app)
+			c.submit(keyed("in", "quiet", "v").To(1))
+			for i := range 12 {
+				time.Sleep(time.Second)
+				c.submit(keyed("in", "busy", fmt.Sprint(i)).To(0))
+			}
+			require.Equal(t, advised, outOfOrder(app) == 0)
+			require.Equal(t, advised, len(c.log.Lines("closes a window later than a busy one")) == 0)
+		})
+	}
+}
+
+func TestAWindowOnAnotherBranchExcusesNoLateRecord(t *testing.T) {
+	for name, meet := range map[string]func(in, counts textStream) textStream{
+		"join": func(in, counts textStream) textStream {
+			return stream.Join(in, counts.Table("counts"), func(v string, _ *string) (string, bool) { return v, true })
+		},
+		"merge": func(in, counts textStream) textStream { return in.Merge(counts) },
+	} {
+		app := stream.New("app")
+		hourly := stream.Window(textsOf(app, "rows"), "hourly", stream.Windows{Size: time.Hour, Idle: time.Minute}, one)
+		counts := stream.MapValues(hourly, func(string, stream.Windowed[int]) (string, bool) { return "n", true })
+		met := meet(textsOf(app, "in"), counts)
+		stream.KeyBy(met, "all", func(string) string { return "all" }).Table("last").Changes().To("out")
+		stream.Window(met, "short", windowsWith(4*time.Second, 0, 2*time.Second), one)
+
+		_, warnings, counted := hosts{keys: 2, slow: 1500 * ms}.results(t, app, true)
+		require.Positive(t, counted, name)
+		require.Equal(t, name == "merge", strings.Contains(strings.Join(warnings, "\n"), "Set Windows.Grace of Window short"), name)
+	}
+}
+
 func TestARowThatKeepsGrowingIsOneWarning(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.run(describe(func(in textStream) {

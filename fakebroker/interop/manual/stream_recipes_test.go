@@ -25,8 +25,9 @@ type Visit struct {
 
 // startRecipe runs a recipe. It must count no record as late or out of order.
 func startRecipe(t *testing.T, recipe func(*stream.Stream[string, Visit]) error) *streamtest.Test {
-	app := stream.New("app")
-	require.NoError(t, recipe(stream.From[string, Visit](app, "visits")))
+	app := stream.New("app", stream.EventTime(func(v Visit) time.Time { return v.At }))
+	visits := stream.From[string, Visit](app, "visits")
+	require.NoError(t, recipe(visits))
 	x := streamtest.Start(t, app)
 	t.Cleanup(func() {
 		for _, task := range app.Status() {
@@ -37,8 +38,7 @@ func startRecipe(t *testing.T, recipe func(*stream.Stream[string, Visit]) error)
 }
 
 func visit(x *streamtest.Test, page, user string, age time.Duration) {
-	at := time.Now().Add(-age)
-	x.SendAt(at, "visits", user, Visit{page, user, at})
+	x.SendAt(time.Now(), "visits", user, Visit{page, user, time.Now().Add(-age)})
 }
 
 func lastValues[V any](x *streamtest.Test, topic string) map[string]V {
@@ -129,6 +129,9 @@ func countDays(visits *stream.Stream[string, Visit]) error {
 		}
 		year, month, day := r.Value.At.In(zone).Date()
 		midnight := time.Date(year, month, day+1, 0, 0, 0, 0, zone)
+		if midnight.Day() == day { // in some zones, the clocks skip midnight
+			midnight = midnight.Add(time.Hour)
+		}
 		s.Value, s.Wake = s.Value+1, midnight.Add(time.Minute) // a minute for slow producers
 		return nil
 	}).To("daily")
@@ -148,6 +151,19 @@ func TestRecipeEndsADayAtLocalMidnight(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		require.Equal(t, map[string]int64{"2000-03-26": 2}, lastValues[int64](x, "daily"))
+	})
+}
+
+func TestRecipeCountsADayThatIsLoadedLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2000, 3, 10, 12, 0, 0, 0, time.UTC)))
+		x := startRecipe(t, countDays)
+		for range 5 {
+			visit(x, "home", "ann", 24*time.Hour)
+		}
+		visit(x, "home", "ann", 0)
+		time.Sleep(time.Minute)
+		require.Equal(t, map[string]int64{"2000-03-09": 5}, lastValues[int64](x, "daily"))
 	})
 }
 

@@ -21,6 +21,7 @@ const (
 	AfterTimer                // the timer of its key had fired, or its row had expired
 	NewerRow                  // Join has found a row with a later time
 	LateResult                // it is the result of a window, and that of a later window had gone
+	QuietResult               // it is the result of a window, and a busier task had sent that of a window that ends with it
 	MissedWindow              // some of its windows were closed
 
 	Causes // their number
@@ -39,11 +40,14 @@ func (st *StageTask) noteOrder(in *Input, g *group) {
 
 	// Windows count the records that they miss. They get these in an order that no run and no option would correct.
 	suitsWindows := f.afterWindow || (found.SameLog && r.origin != 0)
+	closedTogether := f.spread > 0 && found.By <= f.spread
 	switch {
 	case !found.Late:
 	case found.SameLog && f.Writer == nil: // the order of a key in an input topic is the one that its producers chose
 	case f.onlyWindows && suitsWindows:
-	case f.spread > 0 && found.By <= f.spread: // windows that close together send their results in any order
+	case found.SameLog && closedTogether: // a task sends those in the same order in each run
+	case closedTogether:
+		st.OutOfOrder(QuietResult)
 	case f.spread > 0 && !found.SameLog:
 		st.OutOfOrder(LateResult)
 	case found.SameLog && st.task.layout.Plan.Grace > 0: // without Grace, the log may be a whole partition; see origin

@@ -119,10 +119,9 @@ type Feed struct {
 	dated      bool // a reader has EventTime
 	dropsNulls bool // it has EventTime, and all operators skip its tombstones
 
-	holdsClocks bool  // it leads to a window or a join in its own stage, so clocks wait for its queued records
-	onlyWindows bool  // of the state that depends on the order of its records, only windows get them
-	afterWindow bool  // it gets results that windows send after their times
-	spread      int64 // how far apart the times of results can be whose windows close together
+	holdsClocks bool // it leads to a window or a join in its own stage, so clocks wait for its queued records
+	onlyWindows bool // of the state that depends on the order of its records, only windows get them
+	windowResults
 
 	contents []int64 // the numbers of its typeNote
 

@@ -44,26 +44,69 @@ func (p *Plan) findWindows() {
 		for _, f := range p.feeds[n.ID] {
 			f.holdsClocks = f.holdsClocks || isWindow(n) || n.Lookup != nil
 		}
-		if !isWindow(n) {
-			continue
-		}
-		for _, f := range p.Inputs {
-			if p.follows(n, func(other *Node) bool { return other == f.Writer }, nil) {
-				f.noteWindow(n.Window)
-			}
+	}
+
+	results := make([]windowResults, len(p.nodes))
+	for _, n := range p.nodes {
+		results[n.ID] = windowResultsOf(n, results)
+		if f := p.reads[n.ID]; f != nil && f.Writer != nil {
+			f.windowResults = results[n.ID]
 		}
 	}
 }
 
-// noteWindow notes that the results of a window reach a repartition topic.
-func (f *Feed) noteWindow(w *Window) {
-	if w.Updates && w.Kind != Sessions { // an update has the time of its record. A session also retracts older ones
-		return
+// windowResults says what the windows before a node do to the order of its records.
+type windowResults struct {
+	afterWindow bool // it gets results that windows send after their times
+	// spread is how far apart the times of results can be whose windows close together. It is zero if other records come
+	// too, since their order would go unchecked.
+	spread int64
+}
+
+// windowResultsOf derives them from those of the node's parents, by Node.ID.
+func windowResultsOf(n *Node, known []windowResults) (r windowResults) {
+	hasOthers := false
+	for _, parent := range n.Parents {
+		if !sendsOn(parent, n) {
+			continue
+		}
+		above := known[parent.ID]
+		r.afterWindow = r.afterWindow || above.afterWindow
+		r.spread = max(r.spread, above.spread)
+		hasOthers = hasOthers || above.spread == 0
 	}
-	f.afterWindow = true
-	if w.Kind != Pairs { // most of those have the time of a record, and their order would go unchecked
-		f.spread += w.Size
+	if hasOthers {
+		r.spread = 0
 	}
+
+	w := n.Window
+	if w == nil || (w.Updates && w.Kind != Sessions) { // an update has the time of its record. A session also retracts older ones
+		return r
+	}
+	r.afterWindow = true
+	if w.Kind != Pairs { // most of those have the time of a record
+		r.spread += w.Size
+	}
+	return r
+}
+
+// sendsOn reports whether a record of a parent can cause a result of a node. The rows of a Join are only looked up.
+func sendsOn(parent, n *Node) bool {
+	isJoin := n.Lookup != nil && len(n.Stores) == 0
+	return !isJoin || parent == n.Parents[0]
+}
+
+// reaches reports whether a result of first can cause a record for n, with no node between them for which stop is true.
+func (p *Plan) reaches(first, n *Node, stop func(*Node) bool) bool {
+	passes := make([]bool, len(p.nodes))
+	passes[first.ID] = true
+	gets := func(n *Node) bool {
+		return slices.ContainsFunc(n.Parents, func(parent *Node) bool { return passes[parent.ID] && sendsOn(parent, n) })
+	}
+	for _, between := range p.nodes[first.ID+1:] {
+		passes[between.ID] = gets(between) && !stop(between)
+	}
+	return gets(n)
 }
 
 // queuedTime returns the event time that a clock must not pass, because a record waits that came within Grace. In a
@@ -100,9 +143,8 @@ func (p *Plan) ShortGraces() (list []string) {
 
 // adviceOnGrace says what a node needs to get all results of a window in time. It is empty if nothing is known to lack.
 func (p *Plan) adviceOnGrace(first, second *Node) string {
-	isSecond := func(n *Node) bool { return n == second }
 	reachesWithout := func(between func(*Node) bool) bool {
-		return p.follows(first, isSecond, func(n *Node) bool { return n != second && (sendsAtClose(n) || between(n)) })
+		return p.reaches(first, second, func(n *Node) bool { return sendsAtClose(n) || between(n) })
 	}
 	if !isWindow(second) || !reachesWithout(func(*Node) bool { return false }) {
 		return ""
