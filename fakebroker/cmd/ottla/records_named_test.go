@@ -131,3 +131,30 @@ func TestAProfileKeepsTheTypesOfTopics(t *testing.T) {
 	succeeds(t, "consume", "other", "-e")
 	succeeds(t, "profiles", "set", "shop", "-X", "client.id=ann")
 }
+
+func TestADumpKeepsTextThatDoesNotFitItsType(t *testing.T) {
+	k := startShop(t)
+	succeeds(t, "topics", "create", "mixed")
+	succeeds(t, "produce", "mixed", "-k", "|", fileWith(t, `42|{"ship_to":"Graz"}`+"\n"+`|{}`+"\n"))
+	_, dump, _ := typed(t, "", asOrders("consume", "mixed", "-e", "-o", "jsonl", "--key-type", "int64")...)
+	succeeds(t, asOrders("produce", "other", "--input", "jsonl", "--key-type", "int64", fileWith(t, dump))...)
+	require.ElementsMatch(t, strings.Fields(succeeds(t, "consume", "mixed", "-e", "-K", "=")), k.stored(t, "other", 0))
+}
+
+func TestAFilterFindsTextInAFieldOfBytes(t *testing.T) {
+	startShop(t)
+	require.NoError(t, os.WriteFile("mail.proto", []byte(`syntax = "proto3"; message Mail { string id = 1; bytes body = 6; }`), 0o600))
+	asMail := func(args ...string) []string { return append(args, "--proto", "mail.proto", "--value-type", "Mail") }
+	succeeds(t, asMail("produce", "other", fileWith(t, `{"id":"mail-20","body":"/wBIZWxsbw=="}`))...)
+	require.Equal(t, "0", succeeds(t, asMail("consume", "other", "-e", "-f", "%o", "--filter", "hello")...))
+	require.Empty(t, succeeds(t, asMail("consume", "other", "-e", "--filter", "mail-202")...), "the tag of the body is the digit 2")
+}
+
+func TestACopyTranslatesSchemaIDsInSpiteOfANamedType(t *testing.T) {
+	to, at := twoClusters(t)
+	line(t, `"string"`, "registry register - -s sales-value --type avro")
+	line(t, "", "topics create sales")
+	line(t, `"Lyon"`, "produce sales --value-schema latest")
+	line(t, "", "copy sales copied --create --register --value-type int32 %s", to)
+	require.Equal(t, `"Lyon"`+"\n", printed(t, "consume copied -e --decode %s", at))
+}

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -155,12 +156,26 @@ func (f Filter) OnKey() Filter {
 
 func contains(place, part string) func(*Record) bool {
 	has := func(prefix string, d *Data) bool {
-		return hasText(prefix+d.Text, part) || (d.raw != nil && hasText(prefix+string(d.raw), part))
+		inRaw := d.raw != nil && hasText(prefix+string(d.raw), part)
+		return inRaw || hasText(prefix+d.Text, part) || d.hasInBytesField(part)
 	}
 	return func(r *Record) bool {
 		return (place != "header" && has("", &r.Key)) || (place == "" && has("", &r.Value)) ||
 			(place != "key" && slices.ContainsFunc(r.Headers, func(h Header) bool { return has(h.Key+"=", &h.Value) }))
 	}
+}
+
+// hasInBytesField reports whether a Protobuf field of the type bytes has a text. JSON shows such a field in base64.
+func (d *Data) hasInBytesField(part string) bool {
+	if d.encoded == nil || !hasText(string(d.encoded), part) {
+		return false
+	}
+	for quoted := range strings.SplitSeq(d.Text, `"`) {
+		if b, err := base64.StdEncoding.DecodeString(quoted); err == nil && hasText(string(b), part) {
+			return true
+		}
+	}
+	return false
 }
 
 func field(path []string, operator, wanted string, now time.Time) func(*Record) outcome {

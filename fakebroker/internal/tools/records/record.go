@@ -52,6 +52,7 @@ type Data struct {
 
 	decoded bool
 	raw     []byte // for filters: the record's bytes, if Text does not show all that they have
+	encoded []byte // for filters: the record's bytes, if Text was decoded from them
 }
 
 // Header is a header of a Record.
@@ -148,6 +149,7 @@ func decoded(b []byte, read seam.Reading, schema string) Data {
 // next field, which may be a digit: "order-20" would also be found as "order-202".
 func (d *Data) markDecoded(b []byte, read seam.Reading) {
 	d.decoded = true
+	d.encoded = b
 	if read.Omitted != "" {
 		d.raw = b
 	}
@@ -188,7 +190,7 @@ func (r Record) Within(n int) Record {
 func (d Data) Within(n int) Data {
 	text, cut := start(d.Text, n)
 	d.Text, d.Cut = text, d.Cut || cut
-	d.raw = nil
+	d.raw, d.encoded = nil, nil
 	return d
 }
 

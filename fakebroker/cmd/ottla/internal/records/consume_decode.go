@@ -55,6 +55,7 @@ type decodedSide struct {
 	data   []byte
 	schema string       // such as "orders-value 3, Avro"; empty if data is the record's own bytes
 	read   seam.Reading // zero in that case; otherwise its JSON is data
+	unfit  bool         // the bytes do not fit their named type
 }
 
 // maxDecodeWarnings is how many records that cannot be decoded are described.
@@ -108,6 +109,7 @@ func (d *decoder) decodeAs(t datatypes.Type, r *consumer.Record, side schemajson
 	read, err := t.Read(to.data)
 	if err != nil {
 		d.failedType = true
+		to.unfit = true
 		d.warn(r, side, err)
 		return
 	}
@@ -122,7 +124,7 @@ func (d *decoder) accept(r *consumer.Record, side schemajson.Side, t datatypes.T
 		return
 	}
 	read.JSON = line.Bytes()
-	*to = decodedSide{read.JSON, t.String(), read}
+	*to = decodedSide{data: read.JSON, schema: t.String(), read: read}
 	d.note(r, side, read)
 }
 

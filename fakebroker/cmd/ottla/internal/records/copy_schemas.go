@@ -23,7 +23,7 @@ import (
 type copySide struct {
 	schemajson.Side
 	data    *[]byte        // in the new record
-	named   datatypes.Type // nil unless the user has named one; the bytes then have no schema id
+	named   datatypes.Type // nil unless the user has named one
 	raw     bool
 	decoded *bool // this side of an earlier record has fit its schema
 
@@ -41,11 +41,16 @@ func (j *copyJob) sidesOf(out *producer.Record) []copySide {
 	return sides
 }
 
-// seemsToNameSchema reports whether the side of a record has what may be a schema id.
+// seemsToNameSchema reports whether the side of a record has what may be a schema id. Bytes that fit their named type
+// begin with none. Others may: the topic can have moved to a registry since a profile got the type.
 func (s *copySide) seemsToNameSchema(headers producer.Headers) bool {
 	data := *s.data
 	beginsWithID := len(data) >= 5 && data[0] == 0 && int32(binary.BigEndian.Uint32(data[1:])) > 0
-	return !s.raw && s.named == nil && (beginsWithID || headers.Get(s.Header()) != nil)
+	if beginsWithID && s.named != nil {
+		_, err := s.named.Read(data)
+		beginsWithID = err != nil
+	}
+	return !s.raw && (beginsWithID || headers.Get(s.Header()) != nil)
 }
 
 // convert returns the record for the target, unless the filter or --bad-records leaves it out.
@@ -176,11 +181,14 @@ func (j *copyJob) decodeSides(ctx context.Context, r *consumer.Record, sides []c
 // unless the schema is that of the topic.
 func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide) error {
 	data := *side.data
+	if j.other != nil && side.seemsToNameSchema(r.Headers) {
+		side.named = nil // in the target, the id may mean another schema
+	}
 	if side.named != nil && data != nil && j.where.filter != nil {
 		side.read, side.bad = side.named.Read(data)
 		side.read.JSON = compact(side.read.JSON)
 	}
-	if !side.seemsToNameSchema(r.Headers) {
+	if side.named != nil || !side.seemsToNameSchema(r.Headers) {
 		return nil
 	}
 	if err := j.connectSource(); err != nil {

@@ -132,7 +132,7 @@ func (j *copyJob) prepareSubjects(ctx context.Context) error {
 
 	defer cli.ReportRegistryWait(j.from.Streams)()
 	for _, side := range j.sidesOf(&producer.Record{}) {
-		if side.raw || side.named != nil {
+		if side.raw {
 			continue
 		}
 		if err := j.schemas.Prepare(ctx, side.Subject(j.To), side.Subject(j.Topic)); err != nil {

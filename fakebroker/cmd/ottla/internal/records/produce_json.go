@@ -185,7 +185,9 @@ func (f jsonField) frame(s sideSchema, omits string) (datatypes.Type, error) {
 	case omits != "":
 		return nil, fmt.Errorf("the %s was decoded without %s: consume without --decode and --%[1]s-type to copy all of it, "+
 			"or remove %[1]s_omits from the line to write the rest", f.name, omits)
-	case s.copy == nil, s.named && f.base64 != nil: // consume prints in base64 what does not fit its type
+	case s.copy == nil:
+		return nil, nil
+	case s.named && (f.base64 != nil || string(f.json) == `""`): // so consume prints what does not fit its type
 		return nil, nil
 	}
 	return s.copy(schemajson.Origin{Schema: f.schema, Type: f.kind}, f.json)

@@ -91,6 +91,12 @@ func recordToJSON(r *decodedRecord) []byte {
 	}
 	out.Key, out.KeyBase64 = textOrBytes(r.Key)
 	out.Value, out.ValueBase64 = textOrBytes(r.Value)
+	if r.key.unfit && len(r.Key) > 0 { // produce would encode a text as the type
+		out.Key, out.KeyBase64 = nil, r.Key
+	}
+	if r.value.unfit && len(r.Value) > 0 {
+		out.Value, out.ValueBase64 = nil, r.Value
+	}
 	if r.key.schema != "" {
 		out.Key = r.key.data
 		out.KeyBase64 = nil
