@@ -34,7 +34,7 @@ import (
 //
 // run is one process of the service, with any Go client. It must connect with client.Cluster(k), or with k.Addrs and
 // k.DialContext. It must return when ctx ends. If it returns earlier, it is restarted after ten seconds. Its connections
-// are cut when it returns. Goroutines that it leaves are listed, and fail no day.
+// are cut when it returns, so processes cannot share a client. Goroutines that it leaves are listed, and fail no day.
 //
 // run calls done with a record's id when the work for that record is safe: in place of the write to its database, or
 // right after it, and before it commits the record. If it writes idempotently, it need not call done for a record that

@@ -19,6 +19,10 @@ func (r *dayReport) causes() []string {
 		lines = append(lines, r.parked[0].Topic+" has records, but none with the value of a lost one: "+
 			"if those are dead letters, call done for them")
 	}
+	if i := slices.IndexFunc(r.run.Processes, (*days.Process).LeftAClient); i >= 0 && len(r.lost) == 0 {
+		lines = append(lines, fmt.Sprintf("a client of process %d was still open after that process had returned, and was cut off: "+
+			"if processes share a client, such as one in a package variable, give each its own", i+1))
+	}
 	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 }
 

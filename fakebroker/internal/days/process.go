@@ -24,6 +24,7 @@ type Process struct {
 	alive    context.Context
 	die      context.CancelFunc
 	returned atomic.Bool
+	dialed   atomic.Bool // after it has returned
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -35,6 +36,7 @@ func (p *Process) Addrs() []string { return p.Run.Cluster.Addrs() }
 // DialContext implements client.ClusterSource.
 func (p *Process) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if p.exited() { // an error would make a client that was left open try again for the rest of the day
+		p.dialed.Store(true)
 		<-ctx.Done()
 		return nil, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()}
 	}
@@ -77,6 +79,9 @@ func (p *Process) exit() {
 }
 
 func (p *Process) exited() bool { return p.Run.Service.Foreign && p.returned.Load() }
+
+// LeftAClient reports whether a client has tried to connect as this process after the process had returned.
+func (p *Process) LeftAClient() bool { return p.dialed.Load() }
 
 // disconnect closes the connections of the process. The caller holds mu.
 func (p *Process) disconnect() {

@@ -2,9 +2,15 @@ package zoo
 
 import (
 	"context"
+	"sync"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // These services are correct. They leave goroutines, which the end of a real process would stop.
@@ -46,4 +52,23 @@ func franzNeverCloses(ctx context.Context, p *process) error {
 		}
 	}
 	return nil
+}
+
+// sharesAProducer cannot pass: its producer belongs to the first process.
+func sharesAProducer(*testing.T) mainFunc {
+	var once sync.Once
+	var shared *producer.Producer
+	return inGroup(func(o ottla, ctx context.Context) error {
+		once.Do(func() {
+			cl, _ := client.New(client.Cluster(o.k))
+			shared, _ = producer.New(cl)
+		})
+		return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+			if _, err := shared.Send(ctx, invoiceFor(r)); err != nil {
+				return consumer.Unavailable(err)
+			}
+			o.done(string(r.Value))
+			return nil
+		})
+	})
 }

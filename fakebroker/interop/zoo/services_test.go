@@ -119,6 +119,7 @@ var unfit = []service{
 	{name: "ottla_listens", main: inGroup(ottla.listens), days: "good_day", report: `listens on a socket.*httptest.NewRecorder`},
 	{name: "ottla_calls_server", setUp: callsServer, days: "good_day", report: `keeps a socket open.*serde.Transport`},
 	{name: "ottla_shares_pool", setUp: sharesPool, days: "good_day", report: `Open and close pools and clients inside the run`},
+	{name: "ottla_shares_a_producer", setUp: sharesAProducer, days: "good_day_and_deploy", report: `if processes share a client`},
 	{name: "ottla_registers_globally", main: inGroup(ottla.registersGlobally), days: "good_day_and_deploy", report: `share their globals`},
 	{name: "ottla_exits", main: inGroup(ottla.exits), days: "database_down", report: `database is down.*log.Fatal, let it return`},
 	{name: "ottla_waits_for_signal", main: inGroup(ottla.waitsForSignal), days: "good_day", report: `the days send no signal`},
