@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -425,7 +426,7 @@ func TestTheResultOfAQuietPartitionIsCountedUnlessItsOrderDoesNotMatter(t *testi
 				c.submit(keyed("in", "busy", fmt.Sprint(i)).To(0))
 			}
 			require.Equal(t, advised, outOfOrder(app) == 0)
-			require.Equal(t, advised, len(c.log.Lines("closes a window later than a busy one")) == 0)
+			require.Equal(t, advised, len(c.log.Lines("closes its windows at its own time")) == 0)
 		})
 	}
 }
@@ -448,6 +449,29 @@ func TestAWindowOnAnotherBranchExcusesNoLateRecord(t *testing.T) {
 		require.Positive(t, counted, name)
 		require.Equal(t, name == "merge", strings.Contains(strings.Join(warnings, "\n"), "Set Windows.Grace of Window short"), name)
 	}
+}
+
+func TestALatePairIsCountedBeforeAWindow(t *testing.T) {
+	results := func(h hosts, options ...stream.Option) ([]string, int64) {
+		app := stream.New("app", options...)
+		pairs := stream.JoinWithin(textsOf(app, "in"), textsOf(app, "rows"), "pairs", windowsWith(100*ms, 0, 3*time.Second),
+			func(a, b *string) (string, bool) { return *cmp.Or(a, b), a != nil && b != nil })
+		all := stream.KeyBy(pairs, "all", func(string) string { return "all" })
+		stream.Window(all, "list", windowsWith(4*time.Second, 0, 20*time.Second), func(list, v string) string { return list + v }).To("out")
+		lines, _, counted := h.results(t, app, false)
+		return lines, counted
+	}
+	want, counted := results(hosts{keys: 40})
+	require.Zero(t, counted)
+
+	slow := hosts{keys: 40, slow: 1500 * ms}
+	got, counted := results(slow)
+	require.NotEqual(t, want, got)
+	require.Positive(t, counted)
+
+	got, counted = results(slow, stream.Grace(2*time.Second))
+	require.Equal(t, want, got)
+	require.Zero(t, counted)
 }
 
 func TestARowThatKeepsGrowingIsOneWarning(t *testing.T) {

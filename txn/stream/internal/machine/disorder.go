@@ -38,8 +38,9 @@ func (st *StageTask) noteOrder(in *Input, g *group) {
 	log := uint64(slices.Index(st.inputs, in)+1)<<48 ^ uint64(r.writer)<<32 ^ r.origin
 	found := g.latest.Compare(maphash.Bytes(keySeed, r.Key), in.next.OwnPlace(), log, remember)
 
-	// Windows count the records that they miss. They get these in an order that no run and no option would correct.
-	suitsWindows := f.afterWindow || (found.SameLog && r.origin != 0)
+	// Windows count the records that they miss. No option would correct the order of these: the results of other windows,
+	// and the records of one partition.
+	suitsWindows := f.spread > 0 || (found.SameLog && r.origin != 0)
 	closedTogether := f.spread > 0 && found.By <= f.spread
 	switch {
 	case !found.Late:

@@ -119,9 +119,9 @@ type Feed struct {
 	dated      bool // a reader has EventTime
 	dropsNulls bool // it has EventTime, and all operators skip its tombstones
 
-	holdsClocks bool // it leads to a window or a join in its own stage, so clocks wait for its queued records
-	onlyWindows bool // of the state that depends on the order of its records, only windows get them
-	windowResults
+	holdsClocks bool  // it leads to a window or a join in its own stage, so clocks wait for its queued records
+	onlyWindows bool  // of the state that depends on the order of its records, only windows get them
+	spread      int64 // see spreadOf
 
 	contents []int64 // the numbers of its typeNote
 

@@ -46,48 +46,36 @@ func (p *Plan) findWindows() {
 		}
 	}
 
-	results := make([]windowResults, len(p.nodes))
+	spreads := make([]int64, len(p.nodes))
 	for _, n := range p.nodes {
-		results[n.ID] = windowResultsOf(n, results)
+		spreads[n.ID] = spreadOf(n, spreads)
 		if f := p.reads[n.ID]; f != nil && f.Writer != nil {
-			f.windowResults = results[n.ID]
+			f.spread = spreads[n.ID]
 		}
 	}
 }
 
-// windowResults says what the windows before a node do to the order of its records.
-type windowResults struct {
-	afterWindow bool // it gets results that windows send after their times
-	// spread is how far apart the times of results can be whose windows close together. It is zero if other records come
-	// too, since their order would go unchecked.
-	spread int64
-}
-
-// windowResultsOf derives them from those of the node's parents, by Node.ID.
-func windowResultsOf(n *Node, known []windowResults) (r windowResults) {
-	hasOthers := false
+// spreadOf returns how far apart the times of a node's results can be if they come from windows that close together. It
+// is zero if the node also sends other records, whose order would go unchecked. known has the parents', by Node.ID.
+func spreadOf(n *Node, known []int64) (spread int64) {
 	for _, parent := range n.Parents {
 		if !sendsOn(parent, n) {
 			continue
 		}
-		above := known[parent.ID]
-		r.afterWindow = r.afterWindow || above.afterWindow
-		r.spread = max(r.spread, above.spread)
-		hasOthers = hasOthers || above.spread == 0
-	}
-	if hasOthers {
-		r.spread = 0
+		if known[parent.ID] == 0 {
+			spread = 0
+			break
+		}
+		spread = max(spread, known[parent.ID])
 	}
 
-	w := n.Window
-	if w == nil || (w.Updates && w.Kind != Sessions) { // an update has the time of its record. A session also retracts older ones
-		return r
+	// An update and a pair have the time of a record. A session also retracts older ones.
+	switch w := n.Window; {
+	case w == nil, w.Kind == Pairs, w.Updates && w.Kind != Sessions:
+		return spread
+	default:
+		return spread + w.Size
 	}
-	r.afterWindow = true
-	if w.Kind != Pairs { // most of those have the time of a record
-		r.spread += w.Size
-	}
-	return r
 }
 
 // sendsOn reports whether a record of a parent can cause a result of a node. The rows of a Join are only looked up.

@@ -24,8 +24,8 @@ var disorderWarnings = [machine.Causes]string{
 	machine.LateResult: "results of windows came too late for their turn, after those of later windows, so a " +
 		"replay may differ. If a partition is quiet, set Windows.Idle to at most their Size. If their order does " +
 		"not matter to a table, call its AnyOrder",
-	machine.QuietResult: "results of windows came too late for their turn, so a replay may differ: a quiet partition " +
-		"closes a window later than a busy one. Fold them with a function to which their order does not matter, and " +
+	machine.QuietResult: "results of windows came too late for their turn, so a replay may differ: each partition " +
+		"closes its windows at its own time. Fold them with a function to which their order does not matter, and " +
 		"call AnyOrder",
 	machine.MissedWindow: "records came too late for some of their windows, so results lack them. A longer " +
 		"Windows.Grace would keep those windows open",
