@@ -72,7 +72,11 @@ func registryPrefix(data []byte) error {
 
 // hasGluePrefix reports whether data begins with Glue's version, a kind of compression, and a UUID.
 func hasGluePrefix(data []byte) bool {
-	const version, uncompressed, zlib = 3, 0, 5
+	const (
+		version      = 3
+		uncompressed = 0
+		zlib         = 5
+	)
 	if len(data) < 18 || data[0] != version {
 		return false
 	}

@@ -128,6 +128,7 @@ func TestAProfileKeepsTheTypesOfTopics(t *testing.T) {
 
 	require.NoError(t, os.RemoveAll(files))
 	require.Contains(t, fails(t, cli.ExitUsage, last...), files)
+	require.Contains(t, fails(t, cli.ExitUsage, last...), "of your profile")
 	succeeds(t, "consume", "other", "-e")
 	succeeds(t, "profiles", "set", "shop", "-X", "client.id=ann")
 }
@@ -157,4 +158,30 @@ func TestACopyTranslatesSchemaIDsInSpiteOfANamedType(t *testing.T) {
 	line(t, `"Lyon"`, "produce sales --value-schema latest")
 	line(t, "", "copy sales copied --create --register --value-type int32 %s", to)
 	require.Equal(t, `"Lyon"`+"\n", printed(t, "consume copied -e --decode %s", at))
+}
+
+func TestAProtobufKeyIsFoundAsItWasWrittenAndItsOneofIsAWarning(t *testing.T) {
+	k := startShop(t)
+	const file = `syntax = "proto3"; message Key { oneof id { string user_id = 1; } string tenant = 2; int32 shard = 3; }`
+	require.NoError(t, os.WriteFile("key.proto", []byte(file), 0o600))
+	withKey := func(key string, args ...string) []string {
+		return append(args, "--proto", "key.proto", "--key-type", "Key", "--key", key)
+	}
+	for _, key := range []string{`{"userId":"ann"}`, `{"userId":"bob","tenant":"t"}`} {
+		code, _, errs := typed(t, "text\n", withKey(key, "produce", "other")...)
+		require.Zero(t, code, errs)
+		require.Contains(t, errs, "Java and Python may write other bytes")
+		require.Equal(t, "text\n", succeeds(t, withKey(key, "consume", "other", "-e")...))
+	}
+
+	// The filter need not read the values, which do not fit their type.
+	succeeds(t, withKey(`{"userId":"ann"}`, "copy", "other", "orders", "--value-type", "int64")...)
+	require.Equal(t, []string{"\n\x03ann=text"}, k.stored(t, "orders", 0)[len(towns):])
+
+	code, _, errs := typed(t, "text\n", "produce", "orders", "--proto", "proto", "--key-type", "Money", "--key", "{}")
+	require.Zero(t, code, errs)
+	require.NotContains(t, errs, "warning")
+
+	dump := fileWith(t, succeeds(t, "consume", "other", "-e", "-o", "jsonl"))
+	require.Contains(t, fails(t, cli.ExitFailed, "produce", "other", "--input", "jsonl", "--key-type", "int64", dump), "--key-type bytes")
 }

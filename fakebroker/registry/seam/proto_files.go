@@ -26,3 +26,7 @@ func (p *ProtoFiles) Frame(message string) (*Frame, error) {
 
 // String lists the first messages.
 func (p *ProtoFiles) String() string { return p.local.Candidates("") }
+
+// OrderVaries reports whether the frame has a Protobuf message whose fields Go writes in another order than Java and
+// Python do. As keys, equal messages can then be different bytes.
+func (f *Frame) OrderVaries() bool { return f.message != nil && f.message.OrderVaries() }

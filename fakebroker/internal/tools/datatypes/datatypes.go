@@ -145,3 +145,15 @@ func (m message) Read(data []byte) (seam.Reading, error) {
 	}
 	return read, err
 }
+
+// OrderVaries is seam.Frame.OrderVaries for any type, or nil.
+func OrderVaries(t Type) bool {
+	frame, ok := t.(interface{ OrderVaries() bool })
+	return ok && frame.OrderVaries()
+}
+
+// IsNamed reports whether a type is one that a user can name, and no schema of a registry.
+func IsNamed(t Type) bool {
+	_, ofRegistry := t.(*seam.Frame)
+	return t != nil && !ofRegistry
+}

@@ -126,6 +126,9 @@ func (f *TypeFlags) LoadTypes(c *Connection, io Streams, topics ...string) (*dat
 		return nil, UsageError(noTypeError(n))
 	}
 	types, err := n.Load()
+	if err != nil && f.Proto == nil && n.Files != nil {
+		err = fmt.Errorf("the .proto files of your profile or properties (%s): %w", protoKey, err)
+	}
 	if err != nil {
 		return nil, UsageError(err)
 	}

@@ -54,6 +54,12 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if c.FromBeginning {
 		c.Offset = append(c.Offset, "start")
 	}
+	types, err := c.LoadTypes(&c.Connection, std, c.Topics...)
+	if err != nil {
+		return err
+	}
+	c.spellKey(types, c.Topics...)
+
 	where, err := c.positions()
 	if err := cmp.Or(c.checkShare(), err); err != nil {
 		return cli.Usagef("consume: %w", err)
@@ -62,10 +68,7 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if err != nil {
 		return cli.Usagef("consume: %w", err)
 	}
-	show.decoder.types, err = c.LoadTypes(&c.Connection, std, c.Topics...)
-	if err != nil {
-		return err
-	}
+	show.decoder.types = types
 	if show.decoder.sides != (decodeFlag{}) {
 		schemas, err := c.connectRegistry(&c.Connection, std)
 		if err != nil {

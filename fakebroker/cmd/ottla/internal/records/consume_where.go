@@ -11,8 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
@@ -70,6 +72,27 @@ func cutFormat(values []string, format *string, own string) (offsets []string) {
 		}
 	}
 	return offsets
+}
+
+// spellKey gives --key the JSON in which the keys of the topics are shown, if those have one named type. Protobuf has
+// two spellings of each field, and shows the default values too.
+func (c *selection) spellKey(types *datatypes.Set, topics ...string) {
+	t := types.Of(topics[0], schemajson.Key)
+	differs := func(topic string) bool {
+		other := types.Of(topic, schemajson.Key)
+		return other == nil || other.Type() != t.Type()
+	}
+	if c.Key == "" || t == nil || slices.ContainsFunc(topics, differs) {
+		return
+	}
+
+	data, err := t.Encode([]byte(c.Key))
+	if err != nil { // it may still be the text of a key that does not fit the type
+		return
+	}
+	if read, err := t.Read(data); err == nil {
+		c.Key = string(compact(read.JSON))
+	}
 }
 
 // parse reads the flags, and the values of -o. kind is the start without one.

@@ -54,6 +54,12 @@ At its end it prints the flags with which a later run copies the rest.
 func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	c.Offset = cutFormat(c.Offset, &c.Output, "table")
 	io = io.As(c.Output)
+	types, err := c.LoadTypes(&c.Connection, io, c.Topic)
+	if err != nil {
+		return err
+	}
+	c.spellKey(types, c.Topic)
+
 	where, err := c.parse(c.Offset, atStart)
 	if err != nil {
 		return cli.Usagef("copy: %w", err)
@@ -63,10 +69,6 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 		return err
 	}
 	c.Repartition = c.Repartition || partitioner != nil
-	types, err := c.LoadTypes(&c.Connection, io, c.Topic)
-	if err != nil {
-		return err
-	}
 	other, err := c.Target()
 	if err != nil {
 		return err

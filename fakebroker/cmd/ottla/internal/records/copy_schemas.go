@@ -184,7 +184,9 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 	if j.other != nil && side.seemsToNameSchema(r.Headers) {
 		side.named = nil // in the target, the id may mean another schema
 	}
-	if side.named != nil && data != nil && j.where.filter != nil {
+	filter := j.where.filter
+	isFiltered := filter != nil && (side.Side == schemajson.Key || len(filter.OnKey()) < len(filter))
+	if side.named != nil && data != nil && isFiltered {
 		side.read, side.bad = side.named.Read(data)
 		side.read.JSON = compact(side.read.JSON)
 	}

@@ -218,7 +218,10 @@ func (f jsonField) bytes(frame datatypes.Type) ([]byte, error) {
 	}
 	data, err := encode(frame, f.name, f.json)
 	if err != nil && isString && json.Valid([]byte(s)) { // JSON inside a string, as consume prints a plain value
-		return encode(frame, f.name, []byte(s))
+		data, err = encode(frame, f.name, []byte(s))
+	}
+	if err != nil && isString && datatypes.IsNamed(frame) {
+		err = fmt.Errorf("%w. If the line has the record's own bytes, add --%s-type bytes, which also overrides a profile", err, f.name)
 	}
 	return data, err
 }

@@ -25,6 +25,7 @@ type recordParser struct {
 	latestSecond int64 // the last timestamp that is read as seconds; fixed, so that both passes over a file agree
 	notedUnit    bool  // a timestamp in another unit has been reported
 	notedIndent  bool  // likewise indented JSON
+	checkedKey   bool  // the type of the keys was checked; see warnOfKeyType
 }
 
 // jsonGrowth is how many times longer than its record a line of JSON may be. An escape has six bytes for one, and
@@ -113,6 +114,7 @@ func (p *recordParser) record(data []byte) (rec producer.Record, err error) {
 	if err == nil && c.Key != nil {
 		rec.Key, err = encode(p.key.chosen, "key", []byte(*c.Key))
 	}
+	p.warnOfKeyType(rec.Key)
 	if c.Partition >= 0 {
 		rec = rec.To(c.Partition)
 	}

@@ -49,3 +49,16 @@ func namedSide(t datatypes.Type, side schemajson.Side) sideSchema {
 		return t, nil
 	}}
 }
+
+// warnOfKeyType says at the first key that other clients may write it as other bytes.
+func (p *recordParser) warnOfKeyType(key []byte) {
+	if p.checkedKey || key == nil {
+		return
+	}
+	p.checkedKey = true
+	if datatypes.OrderVaries(p.key.chosen) {
+		fmt.Fprintln(p.stderr, "ottla: warning: the key's message has a oneof or a map, so Java and Python may write "+
+			"other bytes for it, which Kafka takes for another key. To match theirs, take the key from "+
+			"'ottla consume --key-type bytes -o jsonl', and write it with --key-type bytes")
+	}
+}
