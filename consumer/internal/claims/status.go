@@ -95,6 +95,9 @@ func (g *Group) Settled() bool {
 func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	n := len(g.claims)
+	if n > 0 {
+		*empty = time.Time{}
+	}
 	addedAgain := g.standalone != nil && len(g.standalone.next) > 0
 	for tp, cl := range g.claims {
 		if !cl.reading() || (cl.done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.tracker.Status().Delayed) {
@@ -114,7 +117,6 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 		*empty = time.Time{}
 		return false
 	case n > 0:
-		*empty = time.Time{}
 		return true
 	}
 
