@@ -49,6 +49,7 @@ func TestEachMethodIsDrawn(t *testing.T) {
 
 // These seeds drew programs that failed, and that the sample does not have.
 func TestSeedsOfFixedFaults(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in TestExplore, where these seeds were found
 	for fault, seeds := range map[string][]uint64{
 		"jobs that share a retry topic keep it from each other":   {209, 289, 343},
 		"an old offset displaces the start of a replaced topic":   {309},
