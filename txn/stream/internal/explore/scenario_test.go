@@ -70,12 +70,32 @@ type version struct {
 // The inputs take this long. The first part of them is a backlog.
 const backlog, live = 20 * time.Second, 20 * time.Second
 
-func draw(seed uint64, now time.Time) *scenario {
-	s := &scenario{Rand: rand.New(rand.NewPCG(seed, 44)), begin: now, end: now.Add(time.Minute),
+func newScenario(seed, attempt uint64, now time.Time) *scenario {
+	s := &scenario{Rand: rand.New(rand.NewPCG(seed, 44+attempt)), begin: now, end: now.Add(time.Minute),
 		version: version{grace: time.Second}, spell: map[string]string{}, hooks: map[int64]func() error{},
 		place: map[string]func([]byte, int32) int32{}}
 	s.partitions = 1 + s.Int32N(4)
+	return s
+}
+
+// drawFor draws graphs until a trouble fits. Chance alone gives some troubles to one seed in thousands.
+func drawFor(t trouble, seed uint64, now time.Time) *scenario {
+	for attempt := uint64(0); ; attempt++ {
+		s := newScenario(seed, attempt, now)
+		s.drawChain()
+		s.drawInputs()
+		if t.fits == nil || t.fits(s) {
+			s.troubles = []trouble{t}
+			return s
+		}
+	}
+}
+
+func draw(seed uint64, now time.Time) *scenario {
+	s := newScenario(seed, 0, now)
 	switch {
+	case seed%12 == 2:
+		s = drawFor(troubles[seed/12%uint64(len(troubles))], seed, now)
 	case seed%3 == 0:
 		s.drawFreeChain()
 		s.drawInputs()
