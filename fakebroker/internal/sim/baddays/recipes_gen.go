@@ -152,7 +152,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 	handle = c.Wrap(handle)             // so that the log has its errors
 	limit := time.Tick(6 * time.Second) // plain errors make at most ten dead letters a minute
 	work := func(ctx context.Context, d consumer.Delivery) {
-		defer d.Release() // the record comes again, unless it was accepted or rejected
+		defer d.Release() // the record is redelivered, unless it was accepted or rejected
 		for attempt := 1; ctx.Err() == nil && d.Context().Err() == nil; attempt++ {
 			call, cancel := context.WithTimeout(ctx, 10*time.Second) // far below a share group's lock
 			err := handle(call, d.Record)

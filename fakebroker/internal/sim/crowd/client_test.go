@@ -25,7 +25,8 @@ func startClient(l *life) []subject {
 }
 
 var clientCalls = table[*client.Client]{
-	plain: `AwaitTopics BrokerName Config Coordinators Diagnose Feature Health InstanceID Logger Metrics RefreshMetadata
+	plain: `AwaitTopics BrokerName Config Coordinators Diagnose Feature Health InstanceID Live Logger Metrics Ready
+		RefreshMetadata
 		Request Topology`,
 	closers: "Close Shutdown",
 	calls: map[string]func(*life, *client.Client) error{
