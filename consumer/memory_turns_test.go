@@ -119,7 +119,9 @@ func TestABacklogStaysWithinTheBudgetAndKeepsTheWorkersBusy(t *testing.T) {
 					for range 4 {
 						time.Sleep(needed / 4)
 						assert.Less(t, liveHeap()-before, int64(turnsBudget))
-						assert.Empty(t, r.Metrics().Waits)
+						for _, w := range r.Metrics().Waits { // a sample may meet a batch that is filling, which fires no alert
+							assert.True(t, way == "RunBatches" && w.Cause == "chosen", "%+v", w)
+						}
 						assert.True(t, c.Health().OK)
 					}
 					time.Sleep(needed / 50)
