@@ -149,6 +149,27 @@ var statements = []statement{
 			t.positions[key] = to
 		})
 	}},
+	{"UPDATE ottla_journal_position SET next ", func(t *tables, _ string, a row) []row {
+		at, ok := t.ownPosition(a)
+		to := position{cmp.Or(a[3].(string), at.incarnation), a[4].(int64)}
+		return change(ok && at.next >= a[5].(int64) && at.next < to.next, func() {
+			t.positions[fmt.Sprint(a[1], " ", a[2])] = to
+		})
+	}},
+	{"SELECT next FROM ottla_journal_position ", func(t *tables, _ string, a row) []row {
+		if at, ok := t.ownPosition(a); ok {
+			return []row{{at.next}}
+		}
+		return nil
+	}},
+}
+
+// ownPosition returns the position that the arguments name, unless it is of another topic with that name.
+func (t *tables) ownPosition(a row) (position, bool) {
+	at, ok := t.positions[fmt.Sprint(a[1], " ", a[2])]
+	incarnation := a[3].(string)
+	isSameTopic := incarnation == "" || at.incarnation == "" || at.incarnation == incarnation
+	return at, ok && isSameTopic
 }
 
 func (t *tables) is(number, generation any) bool {
