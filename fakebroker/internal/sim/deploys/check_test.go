@@ -20,6 +20,13 @@ func (w *world) checkDelivery(m *member, in *record, attempt int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	warned := func(text string) bool { return len(w.trace.Lines("WARN", text)) > 0 }
+	expectWarning := func(text, finding string) {
+		time.AfterFunc(time.Millisecond, func() {
+			if !warned(text) {
+				w.locked(func() { w.failLocked(finding, "%s: %v", m.name, in.TopicPartition) })
+			}
+		})
+	}
 	reads := func(o *member) bool {
 		return slices.Contains(o.topics, in.Topic) && !o.stopping.Load() && time.Since(o.began) > settleTime
 	}
@@ -30,20 +37,15 @@ func (w *world) checkDelivery(m *member, in *record, attempt int) {
 	case foreign && slices.ContainsFunc(w.members, reads) && !w.replaced:
 		w.failLocked("a retry goes to the handler of another topic", "%s: %v", m.name, in.TopicPartition)
 	case foreign && !warned("no member"):
-		w.failLocked("a retry of a dropped topic has no warning", "%s: %v", m.name, in.TopicPartition)
+		// Of several retries that are due at once, one worker writes the line, and the others do not wait for it.
+		expectWarning("no member", "a retry of a dropped topic has no warning")
 	case w.Latest && in.history && !(w.Migrated && in.Partition != 1):
 		w.failLocked("Latest reads a record from before the group", "%s: %v@%d", m.name, in.TopicPartition, in.offset)
 	case time.Now().Before(in.notBefore):
 		w.failLocked("a retry is early", "%v@%d by %v", in.TopicPartition, in.offset, time.Until(in.notBefore))
 	case w.Latest && in.history && !warned("older than"):
 		// The consumer counts such records with a request of its own, so the warning may follow the first of them.
-		time.AfterFunc(time.Millisecond, func() {
-			if !warned("older than") {
-				w.locked(func() {
-					w.failLocked("Latest reads old records without a warning", "%s: %v", m.name, in.TopicPartition)
-				})
-			}
-		})
+		expectWarning("older than", "Latest reads old records without a warning")
 	}
 }
 
