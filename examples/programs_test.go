@@ -114,7 +114,7 @@ func TestAStoppedServiceLosesNoOrder(t *testing.T) {
 			load.Go(func() { // ends when the service refuses connections, having had some
 				for i, served := 0, 0; ; i++ {
 					order := fmt.Sprintf("%d-%d-%d", round, worker, i)
-					resp, err := http.Post("http://"+p.host+":8080/orders", "text/plain", strings.NewReader(order))
+					resp, err := http.Post("http://"+p.host+":8088/orders", "text/plain", strings.NewReader(order))
 					if err != nil {
 						if served > 0 {
 							return

@@ -1,6 +1,6 @@
 // Command service takes orders over HTTP, sends them to Kafka, and ships them from there:
 //
-//	curl -d book localhost:8080/orders
+//	curl -d book localhost:8088/orders
 //
 // It needs the topics orders and orders-dead.
 // An order that gets 202 is in Kafka. One that gets 503, or no response, may be. /ready and /live are for probes.
@@ -44,7 +44,7 @@ func run() error {
 		return errors.Join(err, cl.Close())
 	}
 
-	l, err := net.Listen("tcp", "localhost:8080")
+	l, err := net.Listen("tcp", "localhost:8088")
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}

@@ -2,7 +2,10 @@
 // neither.
 //
 //	db.Exec(journal.PostgresSchema) // once; or journal.SQLiteSchema
-//	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
+//	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", journal.NumberFromClock())
+//	if err != nil {
+//		return err
+//	}
 //	defer j.Close()
 //	err = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error { // tx is an *sql.Tx, too
 //		if _, err := tx.ExecContext(ctx, `INSERT INTO orders ...`); err != nil {
@@ -24,8 +27,9 @@
 // [Journal.Pipe] does the same for records that you read from Kafka: each one changes the database once, and its output
 // is in Kafka once.
 //
-// This is a transactional outbox without a relay and without duplicates. The process that commits sends the records at
-// once, so the table is nearly always empty. Concurrent calls share one Kafka transaction.
+// This is a transactional outbox without a relay. It makes no duplicates, but for the cases under Limits. The process
+// that commits sends the records at once, so the table is nearly always empty. Concurrent calls share one Kafka
+// transaction.
 //
 // # What to know
 //

@@ -2,7 +2,10 @@
 // that other programs do not depend on pgx.
 //
 //	pool.Exec(ctx, journal.PostgresSchema) // once
-//	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders")
+//	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders", journal.NumberFromClock())
+//	if err != nil {
+//		return err
+//	}
 //	defer j.Close()
 //	err = pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error { // tx is a pgx.Tx, too
 //		if _, err := tx.Exec(ctx, `INSERT INTO orders ...`); err != nil {

@@ -22,7 +22,8 @@ var (
 )
 
 func ExampleDo() {
-	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders", journal.ConnectInBackground())
+	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders",
+		journal.ConnectInBackground(), journal.NumberFromClock())
 	if err != nil {
 		log.Fatal(err)
 	}
