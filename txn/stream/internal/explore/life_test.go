@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -68,10 +69,28 @@ func (l *life) pass(d time.Duration) {
 
 // idle lets time pass without inputs. The remaining ones happen that much later.
 func (l *life) idle(d time.Duration) {
+	l.postpone(d)
+	time.Sleep(d)
+}
+
+func (l *life) postpone(d time.Duration) {
 	for _, in := range l.inputs[l.written:] {
 		in.at, in.time = in.at.Add(d), in.time+d.Milliseconds()
 	}
-	time.Sleep(d)
+}
+
+// idleUntilCaughtUp is idle until the application has committed all inputs so far.
+func (l *life) idleUntilCaughtUp() {
+	for began := time.Now(); ; {
+		l.idle(3 * time.Second)
+		lags, err := l.admin.Lag(l.t.Context(), "app")
+		require.NoError(l.t, err)
+		behind := func(p admin.PartitionLag) bool { return p.End > max(p.Committed, 0) }
+		if !slices.ContainsFunc(lags[0].Partitions, behind) {
+			return
+		}
+		require.Less(l.t, time.Since(began), catchUp, "the application stays behind: %v", lags[0].Partitions)
+	}
 }
 
 // process is an instance of the program, with a client of its own.

@@ -195,7 +195,10 @@ var troubles = []trouble{
 	{name: "a rollback", alone: true,
 		fits: func(s *scenario) bool { return s.has("Delay", "Window", "Sliding") && !s.shuffled() },
 		strike: func(l *life) {
-			l.idle(3 * time.Second)
+			// An input that the older version reads never reaches the last operator. So leave none unread, and write
+			// none while the instances stop.
+			l.idleUntilCaughtUp()
+			l.postpone(time.Second)
 			l.stop()
 			l.version.withoutLast = true
 			l.launch()
