@@ -71,8 +71,8 @@ func startService(t *testing.T, broker string) string {
 	for old, changed := range map[string]string{
 		`import (`:         imports,
 		`"localhost:9092"`: fmt.Sprintf("%q", broker),
-		`"localhost:8080"`: fmt.Sprintf("%q", address),
-		`srv := `:          strings.ReplaceAll(block, "//\t", "") + `srv := `,
+		`"localhost:8088"`: fmt.Sprintf("%q", address),
+		`err = serve(`:     strings.ReplaceAll(block, "//\t", "") + `err = serve(`,
 	} {
 		require.Contains(t, source, old)
 		source = strings.Replace(source, old, changed, 1)
