@@ -403,3 +403,30 @@ func TestAHotKeyThatFillsTheRoomIsLogged(t *testing.T) {
 		require.NotEmpty(t, log.Lines("cause=processing", "the memory of SetAside is used up"))
 	})
 }
+
+// Each key has a success just before its first failure. Afterwards new records only line up behind the failed ones.
+func TestAnOutageIsSeenWhenEachKeyWaitsAlready(t *testing.T) {
+	for name, tc := range map[string]struct {
+		newRecords int
+		cause      string
+	}{"with traffic": {15, "cause=handler"}, "bad records in an idle topic": {0, "cause=key"}} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				c, log := fl.logged()
+				running(t, c, func(_ context.Context, r consumer.Record) error {
+					if r.Offset < 30 && r.Offset%2 == 1 {
+						return nil
+					}
+					return errWrite
+				}, asideOptions(consumer.Concurrency(1))...)
+				fl.writeKeys(30, ownKeys)
+				time.Sleep(time.Second)
+				fl.writeKeys(tc.newRecords, func(i int) string { return ownKeys(2 * i) })
+
+				time.Sleep(40 * time.Second)
+				require.Len(t, log.Lines("work waits"), 1)
+				require.Len(t, log.Lines("work waits", tc.cause), 1, log.String())
+			})
+		})
+	}
+}

@@ -152,12 +152,18 @@ func (t *runTracker) clearAside() {
 	}
 }
 
-// noteArrivals takes the former owner's attempts for new records. The group's mutex is held too.
+// noteArrivals counts new records, or takes the former owner's attempts for them. The group's mutex is held too.
 func (t *runTracker) noteArrivals(list []Record) {
-	if f := t.Inherited(); t.ledger != nil && list[0].Offset < f.End() {
-		for i := range list {
-			t.ledger.Inherit(f, list[i].Offset)
-		}
+	if t.ledger == nil {
+		return
+	}
+	f := t.Inherited()
+	if list[0].Offset >= f.End() {
+		t.e.asideRoom.NoteArrivals(len(list))
+		return
+	}
+	for i := range list {
+		t.ledger.Inherit(f, list[i].Offset)
 	}
 }
 

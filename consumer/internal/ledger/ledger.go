@@ -35,19 +35,10 @@ func (r Record) group() group {
 
 // Room is the memory that all partitions share.
 type Room struct {
-	Limit  int
-	used   int
-	failed int // records whose first attempt has failed since the last success
+	Limit int
+	used  int
+	since sinceSuccess
 }
-
-// manyKeys is how many records fail in a row before the trouble counts as that of all keys.
-const manyKeys = 10
-
-// NoteSuccess is called when a handler has succeeded.
-func (r *Room) NoteSuccess() { r.failed = 0 }
-
-// AllFail reports whether no key seems to go on, as in an outage that the handler does not recognize.
-func (r *Room) AllFail() bool { return r.failed >= manyKeys }
 
 // A Ledger counts the records that one partition has set aside.
 type Ledger struct {
@@ -152,8 +143,8 @@ func (l *Ledger) Finish(r Record, seq uint64) {
 
 // Failed notes how many attempts of an unfinished record have failed.
 func (l *Ledger) Failed(offset int64, attempts int) {
-	if attempts > 0 && l.attempts[offset] == 0 {
-		l.room.failed++
+	if attempts > 0 {
+		l.room.since.noteFailure(failure{l, offset}, l.attempts[offset] == 0)
 	}
 	l.noteAttempts(offset, attempts)
 }
