@@ -24,8 +24,8 @@ import (
 // readerEnv makes this test binary the reader of BenchmarkCatchUp.
 const readerEnv = "OTTLA_CATCH_UP"
 
-// readStoredIfAsked ends the process if it was started as that reader.
-func readStoredIfAsked() {
+// init ends the process if it was started as that reader. TestMain cannot do so, because it is also built for other systems.
+func init() {
 	job, ok := os.LookupEnv(readerEnv)
 	if !ok {
 		return
