@@ -233,8 +233,11 @@ func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows
 	}, `SELECT member, count(*), `+s.now+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
 }
 
+// clear has a lower bound that excludes no row, for the sake of PostgreSQL's planner. While a backlog drains, the
+// statistics still count the deleted rows below upTo. Without the bound, each call would then read the whole table.
 func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {
-	_, err := s.exec(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3 AND EXISTS (
+	_, err := s.exec(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3
+		AND n >= (SELECT min(n) FROM ottla_journal WHERE name = $1 AND member = $2) AND EXISTS (
 		SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $4 AND holder = $5)`,
 		m.name, m.number, upTo, m.generation, m.holder)
 	return err

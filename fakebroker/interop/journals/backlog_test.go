@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -30,6 +31,11 @@ FROM generate_series(1, %[1]d) i, LATERAL (SELECT %[3]s AS k) keys;
 SELECT setval('ottla_journal_number', (SELECT max(n) FROM ottla_journal));
 ANALYZE ottla_journal`
 
+const (
+	rowsScanned = `SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'ottla_journal'`
+	largeTable  = 100_000 // PostgreSQL may rightly prefer to scan a smaller one
+)
+
 // requireBacklogDrains prepares the rows of an outage. OTTLA_EFFORT sets their number: an hour at 200 orders a second
 // has 720000. With -v it prints the times.
 func (s *shop) requireBacklogDrains(processes int, key string) {
@@ -45,13 +51,20 @@ func (s *shop) requireBacklogDrains(processes int, key string) {
 	gone, cancel := context.WithCancel(s.t.Context())
 	cancel()
 	require.ErrorIs(s.t, j.Shutdown(gone), journal.ErrPending)
-	began := time.Now()
+	began, scannedBefore := time.Now(), s.count(rowsScanned)
 	s.open(way{pgx: true}, journal.Lease(3*time.Second))
+	analyze := sync.OnceFunc(func() { s.exec(`ANALYZE ottla_journal`) }) // as autovacuum does at some time
 	require.Eventually(s.t, func() bool {
+		if s.count(`SELECT COALESCE(min(n), 0) FROM ottla_journal WHERE name = 'orders' AND member = 100`) > rows/4 {
+			analyze()
+		}
 		return s.count(`SELECT count(*) FROM ottla_journal_member WHERE expires <> 0`) == 1 // the dead are released
 	}, time.Minute+time.Duration(rows)*time.Millisecond, 50*time.Millisecond)
 	s.t.Logf("a commit takes %s with no backlog, and %s with %d rows; they drain at %.0f records a second",
 		empty, full, rows, float64(rows)/time.Since(began).Seconds())
+	if rows >= largeTable {
+		require.Less(s.t, s.count(rowsScanned)-scannedBefore, 10*rows, "rows that were read without an index")
+	}
 
 	last := map[string]string{}
 	for _, r := range s.read("orders", rows+2*calls) {
