@@ -32,7 +32,7 @@ func TestAListInDoubtCostsRepeatsAndNoRecord(t *testing.T) {
 	withFleet(t, 1, func(_ *testing.T, fl *fleet) {
 		fl.writeKeys(allRecords, ownKeys)
 		fl.readsAllFrom(mirrored, "another cluster")
-	})
+	}, fakebroker.ClusterID("mirror")) // under a seed of ottla test, each cluster would draw the same id
 }
 
 func (fl *fleet) readsAllFrom(o sampleOffset, why string) {

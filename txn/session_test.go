@@ -237,6 +237,7 @@ func TestEveryRecordOfAnAbortedTransactionHasItsVerdict(t *testing.T) {
 			for range cap(reported) {
 				require.NoError(t, tx.Submit(t.Context(), text("orders", "x"), func(_ producer.Ack, err error) { reported <- err }))
 			}
+			synctest.Wait() // a producer that is still taking the records in may send them, for the flush of the abort
 			require.NoError(t, tx.Abort(t.Context()))
 			require.Len(t, reported, cap(reported))
 			err = <-reported
