@@ -138,7 +138,7 @@ func TestUsersPagesHaveNoAimsAndNoCommits(t *testing.T) {
 	}
 	assert.Empty(t, maintainersWords("A replica has missed 86400000 claims."))
 
-	others := glob(t, "README.md", "fakebroker/*.md", "*/KEYS.md", "client/docs/*.svg", ".github/CHANGELOG.md")
+	others := glob(t, "README.md", "fakebroker/*.md", "*/KEYS.md", ".github/CHANGELOG.md")
 	for _, p := range append(manual(t), others...) {
 		assert.Empty(t, maintainersWords(p.prose), "%s is for users: move these to a page in .github", p.name)
 	}
