@@ -59,7 +59,7 @@ func (t *tables) execute(statement string, args row) []row {
 		return changed
 	case is("UPDATE ottla_journal_member SET expires"):
 		return changed
-	case is("SELECT count(*) = 1 FROM ottla_journal_member"):
+	case is("SELECT count(*) = 1 FROM ottla_journal_member"), is("SELECT count(*) > 0 FROM ottla_journal_member"):
 		return []row{{true}}
 	case is("SELECT number, (SELECT max(n) "), is("SELECT j.n, o.member"): // the rows of other processes
 		return nil
@@ -107,6 +107,15 @@ func (t *tables) execute(statement string, args row) []row {
 		}
 		t.positions[partition] = next
 		return changed
+	case is("UPDATE ottla_journal_position SET next = $5"):
+		partition, next, expected := fmt.Sprint(args[1:3]), args[4].(int64), args[5].(int64)
+		if stored := t.positions[partition]; stored < expected || stored >= next {
+			return nil
+		}
+		t.positions[partition] = next
+		return changed
+	case is("SELECT next FROM ottla_journal_position "):
+		return []row{{t.positions[fmt.Sprint(args[1:3])]}}
 	}
 	panic("the crowd's database does not know this statement; add it: " + statement)
 }
