@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
 )
@@ -72,6 +73,9 @@ func (r *Run) Feed(n int) {
 		}))
 	}
 }
+
+// FeederMetrics returns the metrics of the client that writes the traffic.
+func (r *Run) FeederMetrics() client.Metrics { return r.feeder.Client().Metrics() }
 
 func (r *Run) newRecord() *Record {
 	r.mu.Lock()

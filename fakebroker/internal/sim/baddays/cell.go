@@ -55,6 +55,7 @@ type fate struct {
 type cost struct {
 	at                    time.Duration
 	allocations, attempts int64
+	retries               int64 // requests of the day's own producer, while it retries
 }
 
 // restartDelay is well above slack, so that a restart never goes unnoticed.
@@ -162,9 +163,17 @@ func (c *Cell) readResults(ctx context.Context, t *testing.T) {
 // measureCosts counts the allocations of the whole test process, so cells cannot run in parallel.
 func (c *Cell) measureCosts(ctx context.Context) {
 	allocations := []metrics.Sample{{Name: "/gc/heap/allocs:objects"}}
+	var retries int64
+	var before client.Metrics
 	for days.Sleep(ctx, c.untilSample()) {
+		feeder := c.Run.FeederMetrics()
+		if feeder.SendRetries > before.SendRetries {
+			retries += feeder.Requests - before.Requests
+		}
+		before = feeder
+
 		metrics.Read(allocations)
-		c.costs = append(c.costs, cost{c.Run.Now(), int64(allocations[0].Value.Uint64()), c.attempts.Load()})
+		c.costs = append(c.costs, cost{c.Run.Now(), int64(allocations[0].Value.Uint64()), c.attempts.Load(), retries})
 	}
 }
 

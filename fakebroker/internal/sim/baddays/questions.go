@@ -250,7 +250,8 @@ const (
 )
 
 // costly compares the allocations for each attempt with those for a record in the last minute of traffic. Both include
-// the broker's.
+// those of the broker, and of the producer that writes the traffic. So its retries are attempts too: otherwise their
+// cost would fall to a program that has nothing to do, since no record reaches it.
 func (c *Cell) costly() string {
 	for _, p := range c.processes {
 		for _, s := range p.samples {
@@ -263,7 +264,7 @@ func (c *Cell) costly() string {
 	usual := spent.allocations / records
 
 	spent, records = c.costBetween(c.Run.Began, c.Run.Ended)
-	attempts := max(records, spent.attempts)
+	attempts := max(records, spent.attempts) + spent.retries
 	for _, p := range c.processes {
 		attempts += p.requests(c.Run.Ended) - p.requests(c.Run.Began)
 	}
@@ -284,7 +285,11 @@ func (c *Cell) costBetween(from, to time.Duration) (spent cost, records int64) {
 			records++
 		}
 	}
-	return cost{allocations: last.allocations - first.allocations, attempts: last.attempts - first.attempts}, records
+	return cost{
+		allocations: last.allocations - first.allocations,
+		attempts:    last.attempts - first.attempts,
+		retries:     last.retries - first.retries,
+	}, records
 }
 
 // requests returns how many the process has sent up to that time. A connection costs about as much as ten.
