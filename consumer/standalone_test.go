@@ -389,3 +389,19 @@ func TestSteeredAssignmentLosesAndRepeatsNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestCloseCommitsAllPartitionsWhileOneIsBeingRemoved(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.writeTo("orders", 0, 1)
+		fl.writeTo("orders", 1, 1)
+		c := fl.alone([]int32{0, 1})
+		running(t, c, func(ctx context.Context, _ consumer.Record) error { return callOf(3 * time.Second)(ctx) })
+		time.Sleep(time.Second)
+		require.NoError(t, c.Remove(tp("orders", 0)))
+
+		began := time.Now()
+		require.NoError(t, c.Close())
+		require.Less(t, time.Since(began), 3*time.Second)
+		require.Equal(t, map[int32]int64{0: 1, 1: 1}, fl.stored())
+	})
+}

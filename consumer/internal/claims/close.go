@@ -29,7 +29,9 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 
 	defer g.limitDrains(ctx)()
 	g.awaitReplaced(ctx)
-	g.drainAll()
+	if !g.Manual() { // shutDown needs no help, and would not end a claim that drains already
+		g.drainAll()
+	}
 	switch {
 	case g.Manual():
 		lost = g.standalone.shutDown(ctx)
