@@ -136,7 +136,11 @@ func TestClusterNodeComesBack(t *testing.T) {
 			_, err := c.adm.CreateTopics(t.Context(), admin.NewTopic{Name: "moves", Assignment: map[int32][]int32{0: {other, int32(id)}}})
 			require.NoError(t, err)
 			folders := func() []string { all, _ := filepath.Glob(c.data(id) + "/moves-0*"); return all }
-			eventually(t, "the replica is there", func() bool { return len(folders()) == 1 })
+			// Both makes write this file after the directory. Without it, Apache Kafka sets the replica aside at the next start.
+			eventually(t, "the replica has its topic id", func() bool {
+				metadata, _ := os.ReadFile(c.data(id) + "/moves-0/partition.metadata")
+				return len(metadata) > 0
+			})
 
 			c.nodes[id].kill()
 			killed := time.Now()
