@@ -73,6 +73,27 @@ func TestASendEachThatSubmitsNothingQueuesNothing(t *testing.T) {
 	})
 }
 
+// Health and the metrics ask for the producer's waits, and a sample of those visits each partition. If each call queued
+// its own, callers could queue samples faster than the loop takes them, and no record would be sent any more.
+func TestCallsThatFindTheLoopBusyShareOneSampleOfTheWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startProducer(t)
+		release := HoldLoop(p)
+		old := p.sampled.Load()
+		for range 1000 {
+			p.waits()
+		}
+		p.loop.mu.Lock()
+		queued := len(p.loop.controls)
+		p.loop.mu.Unlock()
+		release()
+		synctest.Wait()
+
+		require.Less(t, queued, 10)
+		require.NotSame(t, old, p.sampled.Load())
+	})
+}
+
 // Shutdown gives up on a slow callback and stops the loop. A Send whose result waits behind that callback still ends with
 // its context.
 func TestSendEndsWithItsContextAfterTheLoopHasStopped(t *testing.T) {

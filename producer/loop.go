@@ -56,6 +56,7 @@ type inbox struct {
 	changed    []*part // partitions with a newly opened or sealed batch
 	replies    []*request
 	compressed []*batch // batches whose compression has finished
+	sample     bool     // the waits are asked for; any number of callers share one sample
 }
 
 func newLoop(p *Producer, m *machine.Machine) *loop {
@@ -144,14 +145,14 @@ func (l *loop) run(own bool) {
 
 		done := l.doing
 		l.doing = l.inbox
-		l.inbox = inbox{done.controls[:0], done.changed[:0], done.replies[:0], done.compressed[:0]}
+		l.inbox = inbox{done.controls[:0], done.changed[:0], done.replies[:0], done.compressed[:0], false}
 		l.mu.Unlock()
 		l.processInbox()
 	}
 }
 
 func (l *loop) empty() bool {
-	return len(l.controls)+len(l.changed)+len(l.replies)+len(l.compressed) == 0
+	return len(l.controls)+len(l.changed)+len(l.replies)+len(l.compressed) == 0 && !l.sample
 }
 
 // processInbox handles l.doing. Control functions run first, because they introduce new partitions to the machine.
@@ -166,6 +167,9 @@ func (l *loop) processInbox() {
 		if len(l.events) > 0 { // the next function reads the machine, which must know what this one has done
 			l.stepNow()
 		}
+	}
+	if l.doing.sample {
+		l.p.sampleWaits()
 	}
 
 	for i, pt := range l.doing.changed {
@@ -427,16 +431,21 @@ func (l *loop) signal() {
 	}
 }
 
-// control schedules f to run in the loop. Once the loop is told to stop, f is dropped: the loop ends only with an empty
-// inbox, so calls that keep coming would hold up Close.
+// control schedules f to run in the loop.
 func (l *loop) control(f func()) {
+	l.post(func() { l.controls = append(l.controls, f) })
+}
+
+// post calls add with l.mu held, to put work into the inbox. Once the loop is told to stop, the work is dropped: the loop
+// ends only with an empty inbox, so calls that keep coming would hold up Close.
+func (l *loop) post(add func()) {
 	select {
 	case <-l.stop:
 		return
 	default:
 	}
 	l.mu.Lock()
-	l.controls = append(l.controls, f)
+	add()
 	if !l.running {
 		l.signal()
 	}

@@ -181,7 +181,7 @@ func (p *Producer) sampleWaits() {
 
 // resample publishes a new sample at once, unless the loop is busy.
 func (p *Producer) resample() {
-	p.loop.control(p.sampleWaits)
+	p.loop.post(func() { p.loop.sample = true })
 	if !p.closed.Load() {
 		p.loop.runInline()
 	}
