@@ -30,8 +30,8 @@ type Metrics struct {
 	FetchedBytes   int64        // bytes of batches, compressed
 	FetchErrors    int64        // partition errors in Fetch responses, retriable or not
 	FetchLatency   LatencyStats // of fetch requests, the broker's wait for data included
-	RecordRetries  int64        // records that a handler of consumer.Run failed to process and got again
-	DeadLetters    int64        // records that consumer.Run or a stream.App wrote to a dead-letter topic
+	RecordRetries  int64        // records that the handler of consumer.Run, a pipe or a stream.App got again
+	DeadLetters    int64        // records that consumer.Run, a pipe or a stream.App wrote to a dead-letter topic
 
 	Rebalances         int64        // finished, of all group members on this client
 	RebalancesLastHour int64        // of them, within the last 60 minutes: the rate

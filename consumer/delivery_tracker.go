@@ -253,7 +253,7 @@ func (t *deliveryTracker) deliverAgain(seq uint64) {
 	r.count++
 	r.waiting = true
 	t.releases[seq] = r
-	t.d.c.countRetries(t.Topic, 1)
+	t.d.c.reporter().CountRetries(t.Topic, 1)
 
 	time.AfterFunc(retry.DefaultWait(r.count), func() {
 		defer t.lock()()

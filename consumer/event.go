@@ -48,8 +48,8 @@ const (
 
 	EventStandstill // an open transaction has blocked the partition for Config.Standstill
 
-	EventFailed     // the handler of Run returned an error, and gets the record again, perhaps from a retry topic
-	EventDeadLetter // a record was written to the dead-letter topic
+	EventFailed     // the handler of Run or a pipe failed, and gets the record again, perhaps from a retry topic
+	EventDeadLetter // a record was written to the dead-letter topic; a pipe reports it after the commit
 
 	EventOutage      // another system is down (see Unavailable); repeated once a minute
 	EventOutageEnded // the system that was down is back

@@ -32,9 +32,9 @@ func (core) Intake(of any, transactionalID string) (*claims.TxnOffsets, error) {
 	return g.BeginTransactions()
 }
 
-func (core) Retrier(of any, deadLetter string) (*retrier.Retrier, func(string) bool) {
+func (core) Retrier(of any, deadLetter string) (*retrier.Retrier, retrier.Reporter, func(string) bool) {
 	c := of.(*Consumer)
-	return c.retrier, c.ownLetters(nil, deadLetter)
+	return c.retrier, c.reporter(), c.ownLetters(nil, deadLetter)
 }
 
 func (core) Rest(of any) error {

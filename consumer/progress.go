@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
@@ -62,14 +63,8 @@ func (c *Consumer) meterOf(topic string) *seam.TopicMeter {
 	return seam.MeterOf(c.cl).Topic(topic, c.cfg.groupName())
 }
 
-func (c *Consumer) countRetries(topic string, n int) {
-	seam.MeterOf(c.cl).RecordRetries.Add(int64(n))
-	c.meterOf(topic).RecordRetries.Add(int64(n))
-}
-
-func (c *Consumer) countDeadLetter(topic string) {
-	seam.MeterOf(c.cl).DeadLetters.Add(1)
-	c.meterOf(topic).DeadLetters.Add(1)
+func (c *Consumer) reporter() retrier.Reporter {
+	return retrier.Reporter{Client: c.cl, Group: c.cfg.groupName(), Note: c.driver.Note}
 }
 
 // noteProgress tells the next sample of work that moves no position by itself, such as an acknowledged delivery.

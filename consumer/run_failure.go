@@ -9,8 +9,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -80,7 +80,8 @@ func (e *engine) holdMisfits(call []job, decisions []retry.Decision, named bool)
 
 // carryOut finishes records, writes their letters, or leaves them for another call.
 func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Decision, o *outcome) {
-	var retried, leaving []*job
+	var retried []retrier.Failed
+	var leaving []*job
 	var letters []producer.Record
 	for i, d := range decisions {
 		j := &call[i]
@@ -94,7 +95,8 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		case retry.Alone:
 			j.Alone = true
 		case retry.RetryAt:
-			j.Stage, retried = d.Stage, append(retried, j)
+			j.Stage = d.Stage
+			retried = append(retried, failureOf(j))
 		case retry.ToRetryTopic:
 			leaving = append(leaving, j)
 			letters = append(letters, letter.Retry(e.deadLetter(j, d.Topic), d.Stage, time.Now().Add(d.Wait)))
@@ -109,34 +111,24 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 			o.end = cmp.Or[error](o.end, &RecordError{j.Record, j.Attempts, j.Err})
 		}
 	}
-	if len(retried) > 0 {
-		e.noteFailed(retried[0], len(retried), fmt.Sprintf("of %d", e.run.Attempts+len(e.run.retries())))
-	}
+	reporter := e.owner.reporter()
+	reporter.Retries(e.run.Attempts+len(e.run.retries()), retried...)
 	e.writeLetters(ctx, leaving, letters, o)
 	for i, j := range leaving {
-		switch topic := letters[i].Topic; {
-		case !j.Done:
-		case topic == e.run.DeadLetter:
-			e.owner.countDeadLetter(j.Record.Topic)
-			seam.Warn(e.owner.cl, 1, "kafka consumer: a record could not be processed and is in the dead-letter topic",
-				"group", e.owner.cfg.Group.ID, "topic", j.Record.Topic, "partition", j.Record.Partition,
-				"offset", j.Record.Offset, "attempts", j.Attempts, "dead_letter_topic", topic, "error", j.Err)
-			text := fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.Record.Offset, j.Attempts, topic)
-			e.owner.driver.Note(machine.NoticeDeadLetter, j.Record.TopicPartition(), text, j.Err)
-		default:
-			e.noteFailed(j, 1, "and waits in topic "+topic)
+		if j.Done {
+			reporter.Written(e.describeLetter(j, letters[i].Topic))
 		}
 	}
 }
 
-// noteFailed reports n records that will be retried, of which j is the first.
-func (e *engine) noteFailed(j *job, n int, more string) {
-	e.owner.countRetries(j.Record.Topic, n)
-	text := fmt.Sprintf("offset %d failed in attempt %d %s", j.Record.Offset, j.Attempts, more)
-	if n > 1 {
-		text += fmt.Sprintf(", with %d more records", n-1)
-	}
-	e.owner.driver.Note(machine.NoticeFailed, j.Record.TopicPartition(), text, j.Err)
+func failureOf(j *job) retrier.Failed {
+	return retrier.Failed{TopicPartition: j.Record.TopicPartition(), Offset: j.Record.Offset, Attempts: j.Attempts,
+		Err: j.Err}
+}
+
+// describeLetter describes the dead letter or retry record of j that goes to a topic.
+func (e *engine) describeLetter(j *job, topic string) retrier.Letter {
+	return retrier.Letter{Failed: failureOf(j), To: topic, Dead: topic == e.run.DeadLetter}
 }
 
 func (e *engine) deadLetter(j *job, topic string) producer.Record {

@@ -174,7 +174,7 @@ func (e *engine) giveBack(j *job, err error, o *outcome) {
 		fate = "tried again here, because " + limit.String()
 	}
 	if d.Retries() {
-		e.c.countRetries(r.Topic, 1)
+		e.c.reporter().CountRetries(r.Topic, 1)
 	}
 
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", r.Offset, share.Count(l), fate)

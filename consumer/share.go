@@ -112,7 +112,7 @@ func (s *shared) confirm(ctx context.Context) error {
 
 // reportGivenUp reports a record that the group delivers no more. Without a dead-letter topic, this is its last trace.
 func (c *Consumer) reportGivenUp(tp TopicPartition, offset int64, deliveries int) {
-	c.countDeadLetter(tp.Topic)
+	c.reporter().CountDeadLetters(tp.Topic, 1)
 	err := cmp.Or(c.retrier.LastFailure().Err, errors.New("the record was not accepted"))
 	if !c.retrier.Attached() { // Run has counted it
 		c.retrier.GaveUp(err)

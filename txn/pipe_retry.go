@@ -214,11 +214,6 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 			n := x.change(&rs[i])
 			n.attempts, n.err = d.Attempts, d.Err
 			n.dead, n.down = d.IsDead(), false
-			if d.Retries() {
-				meter := seam.MeterOf(t.p.s.cl)
-				meter.RecordRetries.Add(1)
-				meter.Topic(rs[i].Topic, t.p.c.Config().Group.ID).RecordRetries.Add(1)
-			}
 		case each != nil && first < 0: // none has failed, but some were not tried: the same batch would end the same way
 			x.limit(&rs[i], (len(rs)+1)/2)
 		}
@@ -262,13 +257,20 @@ func (c failedCall) Place(i int) (topic string, partition int32, key []byte, off
 	return r.Topic, r.Partition, r.Key, r.Offset
 }
 
+// deadRecord is a record whose dead letter is in the open transaction.
+type deadRecord struct {
+	recordID
+	attempts int
+	cause    error
+}
+
 // writeDeadLetter writes a dead letter in the transaction.
 func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) error {
 	p := t.p
 	if err := t.tx.Submit(t.handling, intake.DeadLetter(*r, p.o.deadLetter, p.c.Config().Group.ID, attempts, cause), nil); err != nil {
 		return t.failed(r, fmt.Errorf("%w; writing it to %s: %w", cause, p.o.deadLetter, err))
 	}
-	t.deadLetters = append(t.deadLetters, HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause})
+	t.deadLetters = append(t.deadLetters, deadRecord{idOf(r), attempts, cause})
 	return nil
 }
 
@@ -279,12 +281,7 @@ func (t *round) settled() {
 		x.work.Moved()
 	}
 	for _, d := range t.deadLetters {
-		meter, group := seam.MeterOf(p.s.cl), p.c.Config().Group.ID
-		meter.DeadLetters.Add(1)
-		meter.Topic(d.Topic, group).DeadLetters.Add(1)
-		seam.Warn(p.s.cl, 1, "kafka transactions: a record could not be processed and is in the dead-letter topic",
-			"transactional.id", p.s.ID(), "group", group, "topic", d.Topic, "partition", d.Partition, "offset", d.Offset,
-			"dead_letter_topic", p.o.deadLetter, "error", d.Err)
+		x.retrier.ReportDeadLetter(p.s.ID(), d.TopicPartition, d.offset, d.attempts, d.cause)
 	}
 	if len(x.notes) > 0 {
 		p.dropNotes()

@@ -35,7 +35,7 @@ type round struct {
 	n         int // records handled
 	heldBack  int // records that were read, and come again because of a misfit
 
-	deadLetters []HandlerError // those of them that are dead letters
+	deadLetters []deadRecord // those of them that are dead letters
 }
 
 // errDue ends a round's reading when it is time to commit.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -16,9 +17,11 @@ import (
 // Retrier decides what follows the error of a handler, by the same rules as consumer.Run. Call ForPipe or ForTask
 // first. Then it is safe for concurrent use.
 type Retrier struct {
-	r         *retrier.Retrier
-	policy    retry.Policy
-	leavesOut func(topic string) bool
+	r          *retrier.Retrier
+	policy     retry.Policy
+	reporter   retrier.Reporter
+	deadLetter string
+	leavesOut  func(topic string) bool
 }
 
 // onRequest returns the policy of the forms that retry a plain error only on request.
@@ -40,7 +43,8 @@ func (r *Retrier) ForPipe(c *consumer.Consumer, deadLetter string, attempts, out
 	}
 
 	r.policy = p
-	r.r, r.leavesOut = hooks.Of.Retrier(c, deadLetter)
+	r.deadLetter = deadLetter
+	r.r, r.reporter, r.leavesOut = hooks.Of.Retrier(c, deadLetter)
 	return r.r.Attach(c.Client(), deadLetter)
 }
 
@@ -79,6 +83,7 @@ type call interface {
 // Decide decides for each record of a call that has failed, and for the call as a whole. See Classify. It is for a
 // form that makes one call at a time, so in an outage the next one is a probe: the Wait of the summary lasts until
 // then. If the handler has chosen the wait, Health takes it that no partition is read meanwhile.
+// Decide reports the retries, in the metrics and as consumer.EventFailed.
 func (r *Retrier) Decide(whole Failure, each []Failure, failed call) ([]retry.Decision, retry.Summary) {
 	records := make([]retry.Record, failed.Len())
 	for i := range records {
@@ -87,6 +92,7 @@ func (r *Retrier) Decide(whole Failure, each []Failure, failed call) ([]retry.De
 	}
 	decisions := r.r.Decide(&r.policy, whole, each, records...)
 	summary := retry.Summarize(decisions...)
+	r.reportRetries(decisions, failed)
 
 	if summary.Down != nil {
 		var tp consumer.TopicPartition
@@ -101,6 +107,34 @@ func (r *Retrier) Decide(whole Failure, each []Failure, failed call) ([]retry.De
 	return decisions, summary
 }
 
+func (r *Retrier) reportRetries(decisions []retry.Decision, failed call) {
+	var retried []retrier.Failed
+	for i, d := range decisions {
+		if d.Retries() {
+			f := retrier.Failed{Attempts: d.Attempts, Err: d.Err}
+			f.Topic, f.Partition, _, f.Offset = failed.Place(i)
+			retried = append(retried, f)
+		}
+	}
+	r.reporter.Retries(0, retried...)
+}
+
+// ReportDeadLetter reports the dead letter of the record at an offset: in the metrics, in the log, and as
+// consumer.EventDeadLetter. Call it after the transaction that wrote it has committed.
+func (r *Retrier) ReportDeadLetter(transactionalID string, tp consumer.TopicPartition, offset int64, attempts int,
+	cause error) {
+	f := retrier.Failed{TopicPartition: tp, Offset: offset, Attempts: attempts, Err: cause}
+	r.reporter.Written(retrier.Letter{Failed: f, To: r.deadLetter, Dead: true, TransactionalID: transactionalID})
+}
+
+// CountStreamFailures adds retries and committed dead letters to the metrics of a stream application. They count for
+// the application, without a topic.
+func CountStreamFailures(cl *client.Client, app string, retries, deadLetters int64) {
+	reporter := retrier.Reporter{Client: cl, Group: app}
+	reporter.CountRetries("", retries)
+	reporter.CountDeadLetters("", deadLetters)
+}
+
 // Realign corrects each if the handler has reordered its batch. given and left return comparable values that identify
 // the record at an index, before and after the call.
 func (r *Retrier) Realign(each []Failure, given, left func(i int) any) []Failure {
@@ -111,7 +145,7 @@ func (r *Retrier) Realign(each []Failure, given, left func(i int) any) []Failure
 func (r *Retrier) Handled([]consumer.Record) { r.r.Succeeded() }
 
 // Persist calls the handler of a record of tp again, for as long as the policy says so. err is the result of the first
-// attempt. The last decision asks for another attempt only if ctx has ended.
+// attempt. The last decision asks for another attempt only if ctx has ended. Persist reports each retry, as Decide does.
 func (r *Retrier) Persist(ctx context.Context, err error, call func(attempt int) error,
 	tp consumer.TopicPartition) retry.Decision {
 	d := r.DecideOne(err, 0)
@@ -121,7 +155,11 @@ func (r *Retrier) Persist(ctx context.Context, err error, call func(attempt int)
 		if retry.Summarize(d).Asked {
 			r.r.NoteChosen(d.Wait)
 		}
-		if !d.Retries() || wait.Sleep(ctx, d.Wait) != nil {
+		if !d.Retries() {
+			return d
+		}
+		r.reporter.Retries(0, retrier.Failed{TopicPartition: tp, Offset: -1, Attempts: d.Attempts, Err: d.Err})
+		if wait.Sleep(ctx, d.Wait) != nil {
 			return d
 		}
 		d = again()

@@ -18,9 +18,11 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // This file runs every form of handler against every kind of error. It is in this package because only its tests have a
@@ -33,6 +35,10 @@ type bench struct {
 	deadLetter string
 	handle     func(context.Context) error
 	wrapped    atomic.Int64 // calls of the middleware
+
+	hasEvents                bool // the form has a consumer with OnEvent
+	shares                   bool // that consumer is in a share group
+	failedEvents, deadEvents atomic.Int64
 }
 
 func (b *bench) consumer(opts ...consumer.Option) *consumer.Consumer {
@@ -43,9 +49,50 @@ func (b *bench) consumer(opts ...consumer.Option) *consumer.Consumer {
 	count := consumer.Use(func(next consumer.Handler) consumer.Handler {
 		return func(ctx context.Context, r consumer.Record) error { b.wrapped.Add(1); return next(ctx, r) }
 	})
-	c, err := consumer.New(b.cl, append(opts, consumer.Topics("input"), consumer.MaxWait(5*time.Second), count)...)
+	b.hasEvents = true
+	opts = append(opts, consumer.Topics("input"), consumer.MaxWait(5*time.Second), count, consumer.OnEvent(b.countEvent))
+	c, err := consumer.New(b.cl, opts...)
 	require.NoError(b.t, err)
+	b.shares = c.Config().ShareGroup != ""
 	return c
+}
+
+func (b *bench) countEvent(e consumer.Event) {
+	switch e.Kind {
+	case consumer.EventFailed:
+		b.failedEvents.Add(1)
+	case consumer.EventDeadLetter:
+		b.deadEvents.Add(1)
+	default:
+		return
+	}
+	assert.Equal(b.t, "input", e.Topic)
+	assert.ErrorIs(b.t, e.Err, errHandler)
+}
+
+// reports counts what a form has reported.
+type reports struct{ retries, deadLetters int64 }
+
+// checkReports compares the counters and the events with what has happened.
+func (b *bench) checkReports(want reports) {
+	m := b.cl.Metrics()
+	assert.Equal(b.t, want, reports{m.RecordRetries, m.DeadLetters}, "the client's counters")
+	var byTopic reports
+	for _, row := range m.Topics {
+		// A stream counts for its application, without a topic.
+		if row.Group == "app" || (row.Topic == "input" && row.Group != "") {
+			byTopic.retries += row.RecordRetries
+			byTopic.deadLetters += row.DeadLetters
+		}
+	}
+	assert.Equal(b.t, want, byTopic, "the counters by topic")
+
+	if b.shares { // the last delivery has EventFailed too, and only the broker writes dead letters
+		want = reports{retries: want.retries + want.deadLetters}
+	}
+	if b.hasEvents {
+		assert.Equal(b.t, want, reports{b.failedEvents.Load(), b.deadEvents.Load()}, "the events")
+	}
 }
 
 func (b *bench) typed() *consumer.Typed[string, string] {
@@ -192,6 +239,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			time.Sleep(7 * time.Second)
 		}
 		err = run(b)
+		synctest.Wait() // for the events
 		mu.Lock()
 		defer mu.Unlock()
 		require.Equal(t, middleware, b.wrapped.Load() == int64(len(calls)), "the middleware wraps each call")
@@ -200,6 +248,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			require.Less(t, len(calls), 15, "the probes back off")
 			require.NotErrorIs(t, err, errHandler)
 			require.NotErrorIs(t, err, consumer.ErrStalled)
+			b.checkReports(reports{})
 			cell = "waits"
 			return
 		}
@@ -215,6 +264,11 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 		} else if s.hasDeadLetter() {
 			fate = "DLQ"
 		}
+		want := reports{retries: int64(len(calls) - 1)}
+		if fate == "DLQ" || b.shares {
+			want.deadLetters = 1
+		}
+		b.checkReports(want)
 		cell = fmt.Sprintf("%d, %s", len(calls), fate)
 	})
 	return cell
@@ -226,6 +280,35 @@ func (s *shop) hasDeadLetter() bool {
 	require.NoError(s.t, err)
 	list, _ := c.Poll(s.t.Context(), 0)
 	return len(list) == 1
+}
+
+func TestAPipeReportsADeadLetterOnlyAfterItsCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s := newShop(t, fakebroker.Topic("dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		b := &bench{shop: s, ctx: ctx, handle: func(context.Context) error { return consumer.Permanent(errHandler) }}
+		p, err := producer.New(s.cl)
+		require.NoError(t, err)
+		_, err = p.Send(ctx, producer.Record{Topic: "input"})
+		require.NoError(t, err)
+		s.k.Inject(fault.On(wire.KeyEndTxn).Delay(10 * time.Second))
+
+		session, c := b.session(), b.consumer()
+		var running sync.WaitGroup
+		running.Go(func() {
+			err := session.Pipe(ctx, c, txHandlerOf[*txn.Tx, consumer.Record](b), txn.DeadLetter("dead"))
+			assert.NotErrorIs(t, err, errHandler)
+		})
+		time.Sleep(5 * time.Second)
+		assert.EqualValues(t, 2, s.cl.Metrics().SentRecords, "the input and its dead letter")
+		b.checkReports(reports{})
+
+		time.Sleep(10 * time.Second)
+		b.checkReports(reports{deadLetters: 1})
+		cancel()
+		running.Wait()
+	})
 }
 
 func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {

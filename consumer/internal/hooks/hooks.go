@@ -17,7 +17,7 @@ import (
 // documents the methods.
 type Core interface {
 	Intake(c any, transactionalID string) (*claims.TxnOffsets, error)
-	Retrier(c any, deadLetter string) (r *retrier.Retrier, leavesOut func(topic string) bool)
+	Retrier(c any, deadLetter string) (r *retrier.Retrier, to retrier.Reporter, leavesOut func(topic string) bool)
 	Rest(c any) error
 	ReadLater(c, r any, after time.Duration) bool
 	TopicID(r any) wire.UUID

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	consumerseam "github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -238,9 +239,7 @@ func (w *worker) count(t *task) {
 	})
 
 	if c.DeadLetters > 0 {
-		meter := seam.MeterOf(w.cl)
-		meter.DeadLetters.Add(c.DeadLetters)
-		meter.Topic("", w.app).DeadLetters.Add(c.DeadLetters)
+		consumerseam.CountStreamFailures(w.cl, w.app, 0, c.DeadLetters)
 	}
 	if c.Late > 0 {
 		w.warn(c.Late, "dropped late records; a longer Windows.Grace would keep them, or a longer duration of Versioned",

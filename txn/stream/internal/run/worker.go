@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
@@ -241,7 +240,7 @@ func (w *worker) failed(t *task, f *machine.Failure) bool {
 	case f.Diverted || f.Postponed:
 	case f.Retried:
 		t.retryAt = time.Now().Add(f.Delay)
-		clientseam.MeterOf(w.cl).RecordRetries.Add(1)
+		seam.CountStreamFailures(w.cl, w.app, 1, 0)
 		t.failure = fmt.Errorf("a task waits for a retry: %w", f)
 		w.warn(0, "a task waits for a retry", "task", t.number, "delay", f.Delay, "error", f)
 		if f.Clean {
