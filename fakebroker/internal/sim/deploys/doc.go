@@ -4,6 +4,7 @@
 //	go test -tags explore                                   a sample; run these in this directory
 //	OTTLA_EFFORT=10000 go test -tags explore -timeout 1h    all findings, grouped
 //	OTTLA_EFFORT=seed=17 go test -tags explore -v           one seed, with its program and its trace
+//	go test -tags explore -cpu 4                            on four threads, which finds races; the default is one
 //
 // A seed draws a service with up to three pods, and two or three releases of it. Each release has its own topics,
 // pattern, retry topic and way to read. It pairs that way with options, with a method that its handlers call, and with
@@ -19,6 +20,8 @@
 //   - A deploy cancels no Seek, and a job with UntilEnd returns nil only when its records are done.
 //   - Latest reads no record from before the group, unless the log warns. It skips none of a new topic or partition.
 //   - No retry comes before the time that its handler has asked for.
+//
+// On several threads, a failure of package known is no finding within its bound. The flag -v prints it.
 //
 // The brokers have no faults here. Package sdk has those.
 package deploys

@@ -3,6 +3,7 @@
 package deploys
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"reflect"
@@ -17,8 +18,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
+// One thread is cheaper, and a seed is more likely to repeat.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	runtime.GOMAXPROCS(1) // the flag -cpu overrides it
+	m.Run()
+}
+
 func TestExplore(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // it is cheaper, and a seed is more likely to repeat
 	seeds, found := wiretest.Seeds(t, 40), map[string][]uint64{}
 	for _, seed := range seeds {
 		p := draw(seed).withSetAside(seed)
@@ -49,7 +56,6 @@ func TestEachMethodIsDrawn(t *testing.T) {
 
 // These seeds drew programs that failed, and that the sample does not have.
 func TestSeedsOfFixedFaults(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in TestExplore, where these seeds were found
 	for fault, seeds := range map[string][]uint64{
 		"jobs that share a retry topic keep it from each other":   {209, 289, 343},
 		"an old offset displaces the start of a replaced topic":   {309},

@@ -48,6 +48,8 @@ type record struct {
 	retryTopic string // where it went when it failed
 	delays     int    // how often it will still ask for longDelay
 	notBefore  time.Time
+
+	readThoughOld bool // see noteOldRecord
 }
 
 // world is one run of a program.
@@ -79,6 +81,7 @@ func run(t *testing.T, p program) (finding, trace string) {
 		w.ctx, w.cancel = context.WithCancel(context.Background())
 		defer w.cancel()
 		w.startCluster()
+		defer w.checkOldRecords()
 		defer w.stopAll(true)
 
 		for i, r := range p.Releases {

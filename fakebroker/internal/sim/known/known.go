@@ -11,6 +11,7 @@ type Simulator string
 
 const (
 	SDK      Simulator = "sdk"      // fakebroker/internal/sim/sdk
+	Deploys  Simulator = "deploys"  // fakebroker/internal/sim/deploys
 	Releases Simulator = "releases" // fakebroker/interop/releases
 )
 
@@ -24,7 +25,8 @@ type Failure struct {
 	Seed      uint64
 	Program   string // the shrunk program, as the simulator prints it
 
-	// Of SDK. A finding is this failure only if it has this kind, and the trace until then has this text.
+	// Of SDK and Deploys. A finding is this failure only if it has this kind, and its trace has this text. For SDK, the
+	// text must come before the finding.
 	Kind     string
 	Evidence string
 

@@ -20,7 +20,7 @@ func TestEachFailureIsComplete(t *testing.T) {
 		require.NotEmpty(t, f.Measure, "%s has no measure", name)
 		require.Positive(t, f.AtMost, "%s has no bound", name)
 		switch f.Simulator {
-		case SDK:
+		case SDK, Deploys:
 			require.NotEmpty(t, f.Kind, "%s has no kind", name)
 			require.NotEmpty(t, f.Evidence, "%s has no evidence", name)
 		case Releases:

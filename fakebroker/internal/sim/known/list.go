@@ -7,7 +7,10 @@ const (
 	UnreportedSeconds  = "seconds for which a record has waited while Health has no problem"
 )
 
-// failures has those of SDK, and then those of Releases.
+// ReadsOldRecord is a finding of the simulator Deploys.
+const ReadsOldRecord = "Latest reads a record from before the group"
+
+// failures has those of SDK, of Deploys, and then of Releases.
 //
 // For Releases, a bound holds for the first run of the program. The comparison also runs each program with the last
 // release, and the tests of its package scenario check the bounds.
@@ -74,6 +77,19 @@ var failures = []Failure{{
 	Evidence: "waits for memory",
 	Measure:  UnhandledRecords,
 	AtMost:   25, // 21 to 23 of 156
+}, {
+	// It shows in a few of a hundred runs with -cpu 4. The first member could mark the other partitions as pending. But
+	// it does not own them, so it could overwrite the offset of another member.
+	Cause: "Each member commits only the starts of its own partitions. A member that sees another's first commit " +
+		"takes its own partition, which has no offset yet, for one that was added to the topic.",
+	Symptom:   "A group with From(Latest) reads a partition of a new topic from its beginning, and logs a warning.",
+	Simulator: Deploys,
+	Seed:      209,
+	Program:   "{Group:classic Pods:3 Static:true Latest:true}, whose third release adds the topic orders",
+	Kind:      ReadsOldRecord,
+	Evidence:  "may have been added",
+	Measure:   "records of one topic from before the group",
+	AtMost:    8, // those of two of its three partitions; the first commit is always right
 }, {
 	// A broker that works on one request at a time can give the same times, and there the producer must hold records
 	// back. So a cure must not make this scenario worse:
