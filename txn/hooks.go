@@ -8,8 +8,8 @@ import (
 )
 
 func init() {
-	hooks.SendOffsets = func(ctx context.Context, tx any, source hooks.OffsetSource) error {
-		return tx.(*Tx).sendOffsets(ctx, source)
+	hooks.SendOffsets = func(ctx context.Context, tx any, source hooks.OffsetSource, lost func() error) error {
+		return tx.(*Tx).sendFenced(ctx, source, lost)
 	}
 	hooks.CheckCoordinator = func(ctx context.Context, session any, group string) error {
 		member := consumer.Config{Pattern: ".*", Group: consumer.GroupConfig{ID: group}} // any subscription will do

@@ -52,15 +52,11 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 		}
 		return nil
 	}
-	err := tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
+	source := func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
 		return group, g, offsets, lost()
-	})
-	if err != nil {
-		return err
 	}
-	// While the request was in flight, the member may have rejoined and fetched the older offsets.
-	if err := lost(); err != nil {
-		return tx.spoil(tx.s.failed("SendOffsets", Abortable, err))
+	if err := tx.sendFenced(ctx, source, lost); err != nil {
+		return err
 	}
 	for _, f := range committed {
 		tx.afterCommit(f)
@@ -107,11 +103,30 @@ func (tx *Tx) spoil(err error) error {
 	return err
 }
 
+// sendFenced is the only way of offsets into a transaction. Exactly once depends on its order:
+//
+//  1. source reads the member's generation, and then checks that the member still owns the partitions.
+//  2. The coordinator accepts the offsets under that generation. From then on, the next owner waits for the outcome of
+//     the transaction before it starts (KIP-447).
+//  3. lost checks the ownership again. While the request was in flight, the member may have been expelled, have joined
+//     again, and have fetched the older offsets. KIP-848 can give it the same epoch, so the coordinator would not notice.
+//
+// After an error, the transaction can only be aborted.
+func (tx *Tx) sendFenced(ctx context.Context, source hooks.OffsetSource, lost func() error) error {
+	if err := tx.sendOffsets(ctx, source); err != nil {
+		return err
+	}
+	if err := lost(); err != nil {
+		return tx.spoil(tx.s.failed("SendOffsets", Class(err), err))
+	}
+	return nil
+}
+
 // staleTries is how often offsets are sent with a generation that the group rejects. The member may not have heard of
 // the newer one yet.
 const staleTries = 3
 
-// sendOffsets implements SendOffsets. It calls source again when the group rejects the generation: with KIP-848 the
+// sendOffsets is part of sendFenced. It calls source again when the group rejects the generation: with KIP-848 the
 // member epoch can change while the partitions stay. After an error of source, the transaction can only be aborted.
 func (tx *Tx) sendOffsets(ctx context.Context, source hooks.OffsetSource) error {
 	s := tx.s

@@ -11,7 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 )
@@ -172,7 +171,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 		default:
 			aborts++
 			work.Waiting(err)
-			p.pause(ctx, aborts)
+			p.s.backOff(ctx, aborts, &p.rand)
 		}
 		if ctx.Err() != nil {
 			return p.ended(ctx, err)
@@ -200,13 +199,6 @@ func (p *pipe) ended(ctx context.Context, err error) error {
 	return fmt.Errorf("%w; the last transaction: %w", cause, err)
 }
 
-// pause backs off after consecutive aborts. Jitter spreads out the pipes that one rebalance has aborted.
-func (p *pipe) pause(ctx context.Context, aborts int) {
-	cfg := p.s.cl.Config()
-	backoff := machine.Backoff{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
-	_ = wait.Sleep(ctx, backoff.After(aborts, &p.rand)) // the next round checks ctx
-}
-
 // shouldRetry reports whether the pipe should retry the transaction after err.
 func (p *pipe) shouldRetry(ctx context.Context, err error) bool {
 	var handler *HandlerError
@@ -220,7 +212,7 @@ func (p *pipe) shouldRetry(ctx context.Context, err error) bool {
 	}
 	// An idle pipe only keeps its offsets from expiring. If that is refused, it waits like a consumer.
 	if isPermanent(err) && !p.onlyOffsets {
-		p.s.cl.Logger().Error("kafka transactions: stopped, because a retry cannot help", "transactional.id", p.s.ID(), "error", err)
+		p.s.logPermanent(err)
 		return false
 	}
 	return true
@@ -235,12 +227,9 @@ func (p *pipe) committed(records int) {
 	}
 }
 
-// aborted logs an abort, unless the session has logged it already, and calls OnAbort.
+// aborted logs an abort, and calls OnAbort.
 func (p *pipe) aborted(cause error) {
-	if Class(cause) != Fenced && !errors.Is(cause, ErrTimedOut) {
-		clientseam.Warn(p.s.cl, 0, "kafka transactions: aborted",
-			"transactional.id", p.s.ID(), "group", p.c.Config().Group.ID, "cause", cause)
-	}
+	p.s.logAbort(p.c.Config().Group.ID, cause)
 	for _, f := range p.o.onAbort {
 		if f != nil {
 			f(cause)

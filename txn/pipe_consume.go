@@ -236,15 +236,12 @@ func (x *intakes) send(ctx context.Context, tx *Tx) error {
 		if err := intake.AwaitCommits(ctx, f.in); err != nil {
 			return err
 		}
-		err := tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
+		source := func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
 			sent, err := f.in.Portion()
 			f.sent.set(sent)
 			return sent.Group, sent.Generation, sent.Offsets, err
-		})
-		if err == nil {
-			err = f.in.Err()
 		}
-		if err != nil {
+		if err := tx.sendFenced(ctx, source, f.in.Err); err != nil {
 			return err
 		}
 	}

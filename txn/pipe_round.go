@@ -223,27 +223,21 @@ func (t *round) commit() error {
 	p.onlyOffsets = t.n == 0
 	changed := t.n > 0 || p.in.Pending()
 	t.unwatchTx()
-	for attempt := 1; ; attempt++ {
-		err := t.tx.Commit(p.bounded)
-		switch Class(err) {
-		case none:
-			t.settled()
-			t.fitRecords()
-			if changed {
-				p.committed(t.n)
-			}
-			return nil
-		case Fenced:
-			return err
-		case Abortable:
-			return t.abort(err)
+
+	err := t.tx.commitUntilKnown(p.bounded, &p.rand)
+	switch Class(err) {
+	case none:
+		t.settled()
+		t.fitRecords()
+		if changed {
+			p.committed(t.n)
 		}
+	case Abortable:
+		return t.abort(err)
+	case OutcomeUnknown:
 		p.unclear = true
-		if p.bounded.Err() != nil || errors.Is(err, ErrFenced) { // no time is left, or the session has ended
-			return err
-		}
-		p.pause(p.bounded, attempt)
 	}
+	return err
 }
 
 // abort aborts the transaction and rewinds the consumer. It returns cause, joined with any error of that.

@@ -12,8 +12,9 @@ import (
 type OffsetSource = func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error)
 
 var (
-	// SendOffsets is Tx.SendOffsets, but calls source again when the group rejects the generation.
-	SendOffsets func(ctx context.Context, tx any, source OffsetSource) error
+	// SendOffsets is Tx.SendOffsets, but calls source again when the group rejects the generation. It fails if
+	// lost returns an error after the coordinator has accepted the offsets.
+	SendOffsets func(ctx context.Context, tx any, source OffsetSource, lost func() error) error
 	// CheckCoordinator fails if the coordinator of a group cannot fence commits by generation (KIP-447).
 	CheckCoordinator func(ctx context.Context, session any, group string) error
 	// IsPermanent reports whether a retry of the same records and offsets would fail again.

@@ -268,20 +268,17 @@ func (w *worker) commit(tasks []*task) error {
 		}
 	}
 
-	err := hooks.SendOffsets(w.life, w.tx, func() (string, groupmember.Generation, machine.Offsets, error) {
+	source := func() (string, groupmember.Generation, machine.Offsets, error) {
 		g := w.member.Generation() // before the look at the tasks
 		if g.ID < 0 {              // the broker would take the commit as that of no member, and check nothing
 			return "", g, nil, groupmember.ErrLost
 		}
 		return w.app, g, offsets, w.abortableError()
-	})
-	if err == nil {
-		err = w.abortableError() // the member may have joined again meanwhile, and fetched the older offsets
 	}
-	if err == nil {
-		err = w.tx.Commit(w.life)
+	if err := hooks.SendOffsets(w.life, w.tx, source, w.abortableError); err != nil {
+		return err
 	}
-	if err != nil {
+	if err := w.tx.Commit(w.life); err != nil {
 		return err
 	}
 
