@@ -110,10 +110,12 @@ func (p *Producer) blocking(ctx context.Context, timeout error) (context.Context
 	}
 }
 
+var errNoTopic = errors.New("the record has no topic: set Record.Topic")
+
 // learnTopic returns a topic once the client has its metadata. Without wait, it only requests that.
 func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*topic, error) {
 	if name == "" {
-		return nil, notWritten(errors.New("the record has no topic: set Record.Topic"))
+		return nil, notWritten(errNoTopic)
 	}
 	if !p.want(name, wait) {
 		return nil, notWritten(ErrClosed)

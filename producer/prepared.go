@@ -1,0 +1,74 @@
+package producer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// txn.Session.Transform keeps a record from the call of its handler until a commit, and submits it again after an abort.
+// So it takes the steps of Submit one by one: Intercept and Check once, and Enqueue for each transaction.
+
+// Intercept lets the interceptors change r. end passes them its outcome, and is nil if there are none.
+func (t *transactional) Intercept(ctx context.Context, r *Record) (end func(Ack, error), err error) {
+	if len(t.cfg.Interceptors) == 0 {
+		return nil, nil
+	}
+	x := &interceptedRecord{record: *r}
+	// The result of a call counts also after its ctx has ended.
+	err = t.intercept(context.WithoutCancel(ctx), x)
+	*r = x.record
+	return func(ack Ack, err error) { t.notifyInterceptors(x, ack, err) }, err
+}
+
+// Check returns an error if no retry could make Enqueue take r. It waits, briefly, only for a partition that r names and
+// the metadata lacks.
+func (t *transactional) Check(ctx context.Context, r *Record) error {
+	known := t.knownTopic(r.Topic)
+	switch {
+	case known != nil:
+	case r.Topic == "":
+		return notWritten(errNoTopic)
+	case !wire.ValidTopicName(r.Topic):
+		return notWritten(fmt.Errorf("%w: %.300q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]",
+			errcode.InvalidTopicException, r.Topic))
+	}
+	if size := maxSize(r); size > t.recordSize || int64(size) > t.cfg.BufferMemory {
+		if err := t.checkSize(r); err != nil {
+			return fmt.Errorf("topic %s: %w", r.Topic, err)
+		}
+	}
+
+	at, named := r.Partition()
+	exists := known != nil && at >= 0 && at < known.view.Load().Partitions
+	if !named || exists {
+		return nil
+	}
+	return t.checkPartition(ctx, r.Topic, at)
+}
+
+// checkPartition fails only if fresh metadata lacks the partition. An outage must not make a record look wrong.
+func (p *Producer) checkPartition(ctx context.Context, name string, at int32) error {
+	ctx, cancel := context.WithTimeout(ctx, min(staleWait, p.cfg.MaxBlock/2))
+	defer cancel()
+	t, err := p.currentTopic(ctx, name)
+	if err != nil {
+		return nil
+	}
+	p.awaitPartition(ctx, t, at)
+	if ctx.Err() != nil {
+		t.lackedAt.Store(nil)
+		return nil
+	}
+	if view := t.view.Load(); at < 0 || at >= view.Partitions {
+		return p.noSuchPartition(view, at, true)
+	}
+	return nil
+}
+
+// Enqueue is Submit without the interceptors.
+func (t *transactional) Enqueue(ctx context.Context, txn uint64, r *Record, done func(Ack, error)) error {
+	return t.enqueue(ctx, r, &submission{done: done, txn: txn, wait: true})
+}
