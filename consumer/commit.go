@@ -74,6 +74,9 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err != nil {
 		return err
 	}
+	if g.InTransaction() {
+		return g.WrapError("commit", ErrInTransaction)
+	}
 	var own []claims.Confirmation
 	lowest := map[TopicPartition]int64{}
 	for i := range list {

@@ -121,7 +121,7 @@ func (s *grouped) membership() Membership {
 func (s *grouped) run(ctx context.Context, p plan) (err error) {
 	c, o := s.c, p.run
 	defer c.retrier.Attach(c.cl, o.DeadLetter)()
-	if o.DeadLetter != "" || o.retryTopics != nil {
+	if p.transform == nil && (o.DeadLetter != "" || o.retryTopics != nil) {
 		p.letters, err = letter.NewWriter(c.cl, o.Producer)
 		if err != nil {
 			return err

@@ -83,6 +83,9 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 // the handlers and commits what they have finished.
 func (e *engine) runInGroup() error {
 	defer e.end(nil)
+	if e.transform != nil {
+		defer e.joinTransform()()
+	}
 	leave, err := e.install(e.live, readMode{})
 	if err != nil {
 		return err

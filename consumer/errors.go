@@ -25,8 +25,8 @@ var (
 	// are assigned.
 	ErrNoGroup = claims.ErrNoGroup
 	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of
-	// the consumer. If the outcome of the last transaction is unknown, that lasts until the session learns it, or is
-	// closed.
+	// the consumer, and by commits during Transform. If the outcome of the last transaction is unknown, that lasts until
+	// the session learns it, or is closed.
 	ErrInTransaction = claims.ErrInTransaction
 	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
 	ErrGroupInUse = claims.ErrGroupInUse

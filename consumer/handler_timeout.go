@@ -13,8 +13,8 @@ import (
 // any other: a plain one is retried, and counts for DeadLettersPerMinute. A call that still returns nil is done. Zero,
 // the default, is no limit.
 //
-// It applies to Run, RunBatches, the pipes of packages txn and journal, and the result of Consumer.Wrap. A batch has
-// that time as a whole.
+// It applies to Run, RunBatches, txn.Session.Transform, the pipes of packages txn and journal, and the result of
+// Consumer.Wrap. A batch has that time as a whole.
 //
 // Go cannot stop a call that ignores its ctx, so its record keeps waiting. If such a call is still running a minute
 // after its deadline, the client's Live fails.

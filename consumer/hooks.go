@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -35,6 +36,10 @@ func (core) Intake(of any, transactionalID string) (*claims.TxnOffsets, error) {
 func (core) Retrier(of any, deadLetter string) (*retrier.Retrier, retrier.Reporter, func(string) bool) {
 	c := of.(*Consumer)
 	return c.retrier, c.reporter(), c.ownLetters(nil, deadLetter)
+}
+
+func (core) Transform(ctx context.Context, c any, session claims.Transactor, handle, opts any) error {
+	return runTransform(ctx, c.(*Consumer), session, handle, opts.([]RunOption))
 }
 
 func (core) Rest(of any) error {

@@ -12,8 +12,8 @@ type Handler = func(ctx context.Context, r Record) error
 // Middleware wraps a handler, for example with a span. The module client/otelkafka has one for OpenTelemetry.
 type Middleware func(next Handler) Handler
 
-// Use adds middleware. It wraps each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first
-// one is the outermost. For loops and Serve, see Consumer.Wrap. For batches, see Config.BatchMiddleware.
+// Use adds middleware. It wraps each call of the handlers of Run, txn.Session.Transform and Pipe, so each retry, too.
+// The first one is the outermost. For loops and Serve, see Consumer.Wrap. For batches, see Config.BatchMiddleware.
 func Use(list ...Middleware) Option {
 	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
 }

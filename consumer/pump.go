@@ -27,6 +27,8 @@ type pump struct {
 	live context.Context // ends with ctx, or when no more handlers may start
 	end  context.CancelCauseFunc
 
+	transactions *claims.Transactions // nil for plain commits
+
 	handlers sync.WaitGroup
 	decoded  [chunk]Record // for offer; belongs to the goroutine that has the reader
 
@@ -70,9 +72,12 @@ func (p *pump) install(ctx context.Context, mode readMode) (leave func(), err er
 	if err != nil {
 		return nil, err
 	}
-	if err := p.c.group.Install(p, mode.deliveries); err != nil {
+	if err := p.c.group.Install(p, mode.deliveries, p.transactions); err != nil {
 		leave()
 		return nil, err
+	}
+	if p.transactions != nil {
+		p.c.transactionalID.Store(p.transactions.ID)
 	}
 	if !mode.poll {
 		p.c.warnIfHalted()

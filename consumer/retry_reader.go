@@ -102,7 +102,12 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 // joinRetries is one membership in the group of the retry topics. If that has ended to let another consumer have a
 // record, it returns the record.
 func (c *Consumer) joinRetries(ctx context.Context, p plan) (blocker *stray, err, lost error) {
-	r, err := New(c.cl, func(cfg *Config) { c.configureRetries(cfg, p.run) })
+	r, err := New(c.cl, func(cfg *Config) {
+		c.configureRetries(cfg, p.run)
+		if p.transform != nil { // the record of an aborted transaction is written again
+			cfg.Isolation = ReadCommitted
+		}
+	})
 	if err != nil {
 		return nil, err, nil
 	}

@@ -61,6 +61,7 @@ type plan struct {
 	run       *RunOptions
 	each      Handler                               // the handler of Run
 	batch     func(context.Context, []Record) error // the handler of RunBatches
+	transform *transform                            // set if the handler returns records
 	owner     *Consumer                             // the application's consumer, which gets the events
 	policy    retry.Policy
 	leavesOut func(topic string) bool // see ownLetters

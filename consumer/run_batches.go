@@ -36,12 +36,21 @@ import (
 // with ShareGroup.
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
 	o := DefaultRunOptions()
+	if err := c.applyBatchOptions(ctx, &o, opts); err != nil {
+		return err
+	}
+	if handle == nil {
+		return errors.New("consumer: RunBatches: the handler is nil")
+	}
+	return c.run(ctx, plan{run: &o, batch: c.wrapBatch(handle)})
+}
+
+// applyBatchOptions is applyRunOptions with the defaults and checks of batches.
+func (c *Consumer) applyBatchOptions(ctx context.Context, o *RunOptions, opts []RunOption) error {
 	o.Concurrency = 1
-	switch err := c.applyRunOptions(ctx, &o, opts); {
+	switch err := c.applyRunOptions(ctx, o, opts); {
 	case err != nil:
 		return err
-	case handle == nil:
-		return errors.New("consumer: RunBatches: the handler is nil")
 	case o.BatchRecords < 1:
 		return fmt.Errorf("consumer: RunBatches: BatchRecords is %d, must be at least 1", o.BatchRecords)
 	case o.BatchBytes < 1:
@@ -49,11 +58,14 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 	case o.BatchWait < 0:
 		return fmt.Errorf("consumer: RunBatches: BatchWait is %s, must not be negative", o.BatchWait)
 	}
+	return nil
+}
 
+func (c *Consumer) wrapBatch(handle call[[]Record]) call[[]Record] {
 	for _, m := range slices.Backward(c.cfg.BatchMiddleware) {
 		handle = m(handle)
 	}
-	return c.run(ctx, plan{run: &o, batch: handle})
+	return handle
 }
 
 // batchConfig says when a batch starts. Fetching may use three quarters of the memory budget. One fetch reserves up to

@@ -26,7 +26,7 @@ func (e *engine) spawn(now time.Time) {
 			e.handlers.Go(e.work) // ends with stopWorkers at the latest
 		}
 	}
-	e.c.driver.SetBusy(n > e.fresh || e.c.retrier.InOutage())
+	e.c.driver.SetBusy(n > e.fresh || e.c.retrier.InOutage() || e.queue.Stopped())
 	if e.c.driver.Budget() > 0 {
 		e.c.driver.SetDemand(memory.DemandOf(e.queue.Saturated(now)))
 	}

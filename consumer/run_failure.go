@@ -28,7 +28,7 @@ type outcome struct {
 }
 
 // identity finds a record again in a batch that the handler has reordered.
-func identity(r *Record) any { return [...]any{r.TopicPartition(), r.Offset} }
+func identity(r *Record) any { return idOf(r) }
 
 // handleFailure handles a call that has returned err. left is the batch as the handler has left it, or nil with Run.
 func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, err error, o *outcome) {
@@ -111,12 +111,11 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 			o.end = cmp.Or[error](o.end, &RecordError{j.Record, j.Attempts, j.Err})
 		}
 	}
-	reporter := e.owner.reporter()
-	reporter.Retries(e.run.Attempts+len(e.run.retries()), retried...)
+	e.owner.reporter().Retries(e.run.Attempts+len(e.run.retries()), retried...)
 	e.writeLetters(ctx, leaving, letters, o)
 	for i, j := range leaving {
 		if j.Done {
-			reporter.Written(e.describeLetter(j, letters[i].Topic))
+			e.reportLetter(j, letters[i].Topic)
 		}
 	}
 }
@@ -126,9 +125,17 @@ func failureOf(j *job) retrier.Failed {
 		Err: j.Err}
 }
 
-// describeLetter describes the dead letter or retry record of j that goes to a topic.
-func (e *engine) describeLetter(j *job, topic string) retrier.Letter {
-	return retrier.Letter{Failed: failureOf(j), To: topic, Dead: topic == e.run.DeadLetter}
+// reportLetter reports the dead letter or retry record of j, which goes to a topic. If it is output, that follows its
+// commit.
+func (e *engine) reportLetter(j *job, topic string) {
+	reporter := e.owner.reporter()
+	l := retrier.Letter{Failed: failureOf(j), To: topic, Dead: topic == e.run.DeadLetter}
+	if out := outputOf(j); out != nil {
+		l.TransactionalID = e.transform.ID
+		out.Observed().Committed = func() { reporter.Written(l) }
+		return
+	}
+	reporter.Written(l)
 }
 
 func (e *engine) deadLetter(j *job, topic string) producer.Record {
@@ -141,12 +148,7 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	if len(letters) == 0 {
 		return
 	}
-	o.by.writing.Store(&letters[0].Topic)
-	defer o.by.writing.Store(nil)
-	e.owner.writingLetters.Add(1)
-	defer e.owner.writingLetters.Add(-1)
-
-	for i, lost := range e.letters.Write(ctx, letters) {
+	for i, lost := range e.deliverLetters(ctx, jobs, letters, o.by) {
 		j := jobs[i]
 		j.Done = lost == nil
 		if !j.Done && ctx.Err() == nil {
@@ -154,6 +156,18 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 			o.end = cmp.Or[error](o.end, &RecordError{j.Record, j.Attempts, err})
 		}
 	}
+}
+
+// deliverLetters returns an error for each letter, or nil.
+func (e *engine) deliverLetters(ctx context.Context, jobs []*job, letters []producer.Record, by *worker) []error {
+	if e.transform != nil {
+		return e.transform.holdLetters(ctx, jobs, letters)
+	}
+	by.writing.Store(&letters[0].Topic)
+	defer by.writing.Store(nil)
+	e.owner.writingLetters.Add(1)
+	defer e.owner.writingLetters.Add(-1)
+	return e.letters.Write(ctx, letters)
 }
 
 // skipOwnLetters finishes the records that were read from the topics of Run's own letters by accident. If it finds any,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -46,10 +47,15 @@ func (e *engine) warnHeldBack(now time.Time) {
 			t.checkAside(now)
 		}
 		_, misfit := misfits[t.TopicPartition]
-		hasOwnCause := misfit || e.c.retrier.InOutage()
+		awaitsCommit := t.held != nil && t.held.StartsBefore() == 0 && !t.part.Calling()
+		hasOwnCause := misfit || e.c.retrier.InOutage() || awaitsCommit
+		t.outputWait = progress.Obstacle{}
 		if hasOwnCause || t.waitsOnPurpose(now) || e.queue.PausedRetries(&t.part) > 0 {
 			t.rest()
 			continue
+		}
+		if t.held != nil && !e.c.isPausedAll() {
+			t.outputWait = t.waitingOutput(now)
 		}
 		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {
 			if j := failed[&t.part]; j != nil && j.Seq == first.Seq {

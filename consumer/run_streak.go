@@ -13,12 +13,7 @@ import (
 // runStreak calls the handler for the records of a streak, until one fails or no more may start. It leaves the last
 // record in j, also if the handler does not return. No lock is held.
 func (e *engine) runStreak(ctx context.Context, records *streak.Streak[Record], j *job) error {
-	defer func() {
-		if records.Item().Offset != j.Offset {
-			e.c.retrier.Succeeded()
-		}
-		j.Record, j.Offset = *records.Item(), records.Item().Offset
-	}()
+	defer e.endStreak(records, j)
 	handle, live := e.each, e.live
 	ownership := trackerOf(j).Ownership
 	for {
@@ -31,6 +26,14 @@ func (e *engine) runStreak(ctx context.Context, records *streak.Streak[Record], 
 			return nil
 		}
 	}
+}
+
+// endStreak puts the last record of a streak into j. No lock is held.
+func (e *engine) endStreak(records *streak.Streak[Record], j *job) {
+	if records.Item().Offset != j.Offset {
+		e.c.retrier.Succeeded()
+	}
+	j.Record, j.Offset = *records.Item(), records.Item().Offset
 }
 
 // watchStreaks makes sure that checkStreaks runs soon.

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
@@ -23,13 +24,19 @@ type runTracker struct {
 	part           dispatch.Partition[Record] // its place in the queue
 	confirmed      map[int64]bool             // unfinished records that the application has committed, by offset
 
+	held       *claims.Held      // the output of a transform, or nil
+	outputWait progress.Obstacle // see waitingOutput; as of the last check
+
 	closesGaps dispatch.Drain
 }
 
 func (e *engine) track(b buffer) tracker {
-	t := &runTracker{buffer: b, e: e, confirmed: map[int64]bool{}}
+	t := &runTracker{buffer: b, e: e, confirmed: map[int64]bool{}, held: b.Held}
 	t.maxRecords, t.maxBytes = e.bufferLimits()
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
+	if t.held != nil {
+		t.part.StartsBefore = t.held.StartsBefore
+	}
 	if e.setsAside() {
 		t.ledger = ledger.New(&e.asideRoom)
 	}
@@ -120,7 +127,9 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	if t.ledger != nil && t.active() && t.work.Has(j.Seq) {
 		t.noteResult(j)
 	}
-	if j.Done && t.active() {
+	if t.held != nil {
+		t.finishWithOutput(now, j)
+	} else if j.Done && t.active() {
 		t.work.Finish(j.Seq)
 	}
 	delete(t.confirmed, j.Offset)
@@ -154,6 +163,9 @@ func (t *runTracker) Status() claims.Status {
 	s.Calling = t.part.Calling()
 	if s.HeldBack.Err == nil {
 		s.HeldBack = t.fullRoom(now)
+	}
+	if s.HeldBack.Err == nil {
+		s.HeldBack = t.outputWait
 	}
 	if !t.gapsListed {
 		s.Finished = t.part.Finished() + t.work.Aside() // a record that is set aside stands for the finished ones after it
@@ -232,6 +244,9 @@ func (t *runTracker) gaps() dispatch.Gaps {
 func (t *runTracker) Reset() {
 	defer t.lock()()
 	t.reset()
+	if t.held != nil {
+		t.held.DropAhead()
+	}
 	t.clearAside()
 	clear(t.confirmed)
 	t.e.queue.Reset(&t.part)
@@ -241,6 +256,9 @@ func (t *runTracker) Close(cause error) {
 	defer t.lock()()
 	if !t.closed {
 		t.e.queue.Leave(&t.part)
+	}
+	if t.held != nil {
+		t.work.Spread() // a streak must add no more output
 	}
 	t.close()
 	t.clearAside()

@@ -35,6 +35,9 @@ type Claim struct {
 	paused          bool        // by the application
 	confirmable     bool        // its records are deliveries, which Confirm may ask about at any time
 
+	Held      *Held    // set while a sender commits for the claim
+	restarted *restart // set if it has replaced a claim of the same ownership
+
 	start         where // target of a Seek that came before fetching started
 	startErr      error // error of the last attempt to find the start offset
 	startReported bool  // the application has got such an error
@@ -189,6 +192,7 @@ func (cl *Claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 			x.lose(cl)
 		}
 		cl.closeTracker(cause)
+		cl.releaseHeld()
 	}
 	return eff
 }

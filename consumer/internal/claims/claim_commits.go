@@ -35,8 +35,12 @@ func (cl *Claim) progress() commits.Progress {
 // A decision is Automatic, Rest or Final of commits.Partition.
 type decision func(*commits.Partition, commits.Progress) commits.Commit
 
-// addCommit adds the claim's offset, if it needs that commit.
+// addCommit adds the claim's offset, if it needs that commit. It is a plain commit, so it must pass no record whose
+// output is held.
 func (cl *Claim) addCommit(offsets map[TopicPartition]Offset, decide decision) {
+	if cl.Held != nil || cl.unreadSinceRestart() {
+		return
+	}
 	now := cl.progress() // first, because it may find that the topic was replaced
 	now.List, now.ListRoom = cl.list(now.Done), cl.Group.ListRoom(len(cl.Group.claims))
 	if c := decide(cl.commits(), now); c.Reason != commits.None {

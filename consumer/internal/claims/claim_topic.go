@@ -33,6 +33,9 @@ func (cl *Claim) followTopic() {
 		cl.first = -1
 		cl.deliveredEnd = -1
 		cl.forgetRecords()
+		if cl.Held != nil {
+			cl.Held.dropAll()
+		}
 	}
 }
 

@@ -88,6 +88,9 @@ func (g *Group) noteUncommitted(lost []TopicPartition, cause error) {
 	for _, tp := range lost {
 		if cl := g.claims[tp]; cl != nil && cl.machine.State() != machine.ClaimEnded {
 			cl.addCommit(offsets, (*commits.Partition).Final)
+			if cl.Held != nil && cl.Held.awaitsCommit() {
+				offsets[tp] = Offset{}
+			}
 		}
 	}
 	if len(offsets) > 0 {

@@ -22,7 +22,7 @@ func fetchedOffset(o offsets.Offset) Offset {
 
 // Commit marks all records of loops as done, and commits what is done. The group is joined.
 func (g *Group) Commit(ctx context.Context) (err error) {
-	if g.inTxn.Load() {
+	if g.InTransaction() {
 		return g.WrapError("commit", ErrInTransaction)
 	}
 	if offsets := g.doneOffsets(true); len(offsets) > 0 {
@@ -33,7 +33,7 @@ func (g *Group) Commit(ctx context.Context) (err error) {
 
 // CommitAsync is Commit without waiting.
 func (g *Group) CommitAsync(done func(error)) {
-	if g.inTxn.Load() {
+	if g.InTransaction() {
 		done(g.WrapError("commit", ErrInTransaction))
 		return
 	}
@@ -98,13 +98,16 @@ func (g *Group) withAPITimeout(ctx context.Context) (context.Context, context.Ca
 
 // CommitOffsets commits offsets that the application has chosen. That finishes the records below them.
 func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) (err error) {
-	if g.inTxn.Load() {
+	if g.InTransaction() {
 		return g.WrapError("commit", ErrInTransaction)
 	}
 	g.mu.Lock()
 	for tp, o := range offsets {
 		if err == nil && g.claims[tp] == nil && g.standalone == nil {
 			err = fmt.Errorf("consumer: committing offset %d of %s for group %q: %w", o.At, tp, g.Config.ID, groupmember.ErrNotOwned)
+		}
+		if cl := g.claims[tp]; cl != nil && cl.restarted != nil && cl.starting() {
+			err = g.WrapError("commit", ErrInTransaction)
 		}
 	}
 	g.mu.Unlock()
@@ -230,11 +233,14 @@ func (g *Group) autoCommit() {
 
 // commitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
 func (g *Group) commitLast(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))
+	defer cancel()
+	if s, claims := g.currentSender(); s != nil {
+		return s.finish(ctx, claims)
+	}
 	if g.closing() {
 		return nil // Close commits, or has done so
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))
-	defer cancel()
 	g.awaitReplaced(ctx) // the process may end without Close
 
 	var offsets map[TopicPartition]Offset

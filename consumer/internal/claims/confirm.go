@@ -29,7 +29,7 @@ type Confirmation struct {
 // CommitRecords commits the offsets after records. Those of Run are committed as far as earlier records allow, and the
 // rest in the background. The group is joined.
 func (g *Group) CommitRecords(ctx context.Context, list []Confirmation) error {
-	if g.inTxn.Load() {
+	if g.InTransaction() {
 		return g.WrapError("commit", ErrInTransaction)
 	}
 

@@ -1,11 +1,12 @@
 // Package claims keeps the partitions of a consumer with a group.id: who owns them, where they start, when they are
-// drained, and what is committed. It drives machine.Claim, and knows no record.
+// drained, and what is committed. It drives machine.Claim, and knows no input record.
 //
 //   - A Claim is a partition from its assignment until its revocation or loss. Its Tracker knows what is done.
 //   - A record is delivered when the application gets it, in progress until it is done, and done when it may be
 //     committed.
 //   - To drain a claim is to stop delivering its records, and to wait for those in progress.
 //   - A Pump gives the claims trackers of its own. Without one, loops read straight from the reader.
+//   - Under a Transform, each claim holds the output of its records (Held), and a sender commits it with their offsets.
 //
 // Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
 // final commit. The group's mutex is never held while the application's code runs, and never leaves this package.

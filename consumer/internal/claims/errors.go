@@ -13,7 +13,7 @@ var (
 	ErrNotAssigned   = errors.New("the partition is not assigned to this consumer")
 	ErrGroupInUse    = errors.New("cannot commit: the group has active members")
 	ErrNoGroup       = errors.New("consumer has no group: set Group with Topics, or with Assign to store offsets only")
-	ErrInTransaction = errors.New("transactions commit the offsets of this consumer; end Pipe or Consume, and close " +
+	ErrInTransaction = errors.New("transactions commit the offsets of this consumer; end Transform, Pipe or Consume, and close " +
 		"the session if its last transaction has no known outcome")
 )
 

@@ -19,8 +19,8 @@ import (
 // machine.Claim and machine.Work. Records still come from the consumer's one fetch reader.
 //
 // Its goroutines are: the member's, which calls the rebalance listener; those of startTimers;
-// one for each set of partitions that is being started or revoked; and, with manual assignment, one for commits. Close
-// ends them all.
+// one for each set of partitions that is being started or revoked; and, with manual assignment or a Transform, one for
+// commits. Close ends them all.
 type Group struct {
 	Config    Config
 	ctx       context.Context // ends after the last commit of Close
@@ -64,6 +64,7 @@ type Group struct {
 	pump       Pump          // set while Run or Serve is running, and from a call of Deliveries on
 	deliveries bool          // see Install
 	txn        *TxnOffsets   // set while transactions commit the offsets
+	sender     *sender       // set while the pump is that of a Transform
 	transacted bool          // the last read was for a transaction, so automatic commits are off
 	readerID   string        // goroutine.ID of the reading loop
 	overtaken  wait.Every    // limits the warnings of WarnIfOvertaken

@@ -159,15 +159,19 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 // commitFinal makes the final commit for revoked claims, and ends them.
 func (g *Group) commitFinal(claims []*Claim, cause error) {
 	offsets := g.release(claims, cause)
-	var failure error
+	ctx, cancel := context.WithTimeout(g.ctx, max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
+	defer cancel()
+	var err, failure error
 	if len(offsets) > 0 {
-		ctx, cancel := context.WithTimeout(g.ctx, max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
-		err := g.commit(ctx, offsets)
-		cancel()
+		err = g.commit(ctx, offsets)
 		g.reportFailure(offsets, err)
-		if err != nil && !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
-			failure = fmt.Errorf("consumer: the last commit of group %q: %w", g.Config.ID, err)
-		}
+	}
+	if s, _ := g.currentSender(); s != nil {
+		err = errors.Join(err, s.flush(ctx, claims))
+	}
+
+	if err != nil && !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
+		failure = fmt.Errorf("consumer: the last commit of group %q: %w", g.Config.ID, err)
 	}
 	g.endReleased(claims, cause, failure)
 }

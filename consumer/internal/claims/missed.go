@@ -23,7 +23,8 @@ type missed struct {
 // held.
 func (cl *Claim) noteMissed(cause error) {
 	g := cl.Group
-	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit || cl.confirmable)
+	transacted := g.txn != nil || cl.Held != nil
+	commitsManually := !transacted && (!cl.pumped() || !g.Config.AutoCommit || cl.confirmable)
 	if cl.Cell == nil || cl.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}

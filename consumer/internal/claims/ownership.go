@@ -112,15 +112,18 @@ func (g *Group) startWith(claims []*Claim, find func(*Claim) (start, bool)) (res
 // errFormerCall keeps a key from running twice at once, after its partition was lost and has come back.
 var errFormerCall = errors.New("a handler call from before the partition was lost has not returned")
 
-// startable returns the claims that need not wait for a handler call of a former claim.
+// startable returns the claims that need not wait for a handler call or a transaction of a former claim.
 func (g *Group) startable(claims []*Claim) (out []*Claim) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.former, func(_ TopicPartition, t Tracker) bool { return !t.Status().Calling })
 	for _, cl := range claims {
-		if g.former[cl.TopicPartition] != nil {
+		switch {
+		case g.former[cl.TopicPartition] != nil:
 			cl.startErr = errFormerCall
-		} else {
+		case cl.restarted != nil && cl.restarted.undecided():
+			cl.startErr = errUndecided
+		default:
 			out = append(out, cl)
 		}
 	}

@@ -19,20 +19,29 @@ type Pump interface {
 }
 
 // Install lets f deliver the records. The caller has the reader. A pump of deliveries stays installed between the
-// calls that read, until another way to read or Close removes it. Any other stays until Uninstall.
-func (g *Group) Install(f Pump, deliveries bool) error {
+// calls that read, until another way to read or Close removes it. Any other stays until Uninstall. t is nil unless
+// the pump is that of a Transform.
+func (g *Group) Install(f Pump, deliveries bool, t *Transactions) error {
+	g.order.Lock()
+	defer g.order.Unlock()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
 	case g.closed:
 		return fetch.ErrClosed
 	case g.txn != nil:
-		return g.WrapError("Run, Serve or Deliveries", ErrInTransaction)
+		return g.WrapError("Run, Serve, Deliveries or Transform", ErrInTransaction)
 	case g.pump == f:
 		return nil
 	}
 
 	g.pump, g.deliveries = f, deliveries
+	if t != nil {
+		g.sender = startSender(g, *t)
+	}
+	if t != nil && g.Manual() {
+		g.restartAssigned()
+	}
 	for _, cl := range g.sorted() {
 		g.attach(cl)
 	}
@@ -43,6 +52,12 @@ func (g *Group) Install(f Pump, deliveries bool) error {
 func (g *Group) attach(cl *Claim) {
 	if g.pump == nil || !cl.reading() {
 		return
+	}
+	if g.sender != nil {
+		cl.Held = newHeld(g.sender)
+		if cl.inherited.List() != nil { // it names records that were finished without their output
+			cl.ignoreList(errOtherWay)
+		}
 	}
 	if t := g.pump.Attach(cl, cl.done()); t != nil {
 		cl.track(t, nil)
@@ -91,6 +106,9 @@ func (g *Group) Uninstall(ctx context.Context, err error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.removePump()
+	if g.sender != nil {
+		g.dropOutput()
+	}
 	clear(g.former) // the caller has learnt of a handler that is left behind, and may read on without it
 	return err
 }

@@ -51,6 +51,10 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 		}
 		lookup := commits.Lookup{Found: o, Reading: cl.reading(), Owned: cl.owned(), InTransaction: g.txn != nil}
 		c := cl.commits().AfterLookup(time.Now(), lookup)
+		if c.Reason != commits.None && cl.Held != nil {
+			cl.leaveToSender(c, o)
+			continue
+		}
 		if c.Reason != commits.None {
 			offsets[cl.TopicPartition] = commits.Shortened(c.Offset, g.ListRoom(len(g.claims)))
 		}
@@ -72,13 +76,24 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 		g.noteRefusal(offsets, err, true)
 		close(outcome)
 		if len(undone) > 0 {
-			g.Config.Client.Logger().Warn("kafka consumer: a late commit has undone the offsets of a transaction, "+
-				"so they were sent again", "group", g.Config.ID, "partitions", topics.Format(undone), "error", err)
+			g.Config.Client.Logger().Warn("kafka consumer: "+undoneWarning,
+				"group", g.Config.ID, "partitions", topics.Format(undone), "error", err)
 		}
 	}
 	if g.Manual() {
 		g.standalone.commitAsync(queuedCommit{offsets, done, true})
 	} else {
 		g.enqueue(offsets, done)
+	}
+}
+
+const undoneWarning = "a late commit has undone the offsets of a transaction, so they were sent again"
+
+// leaveToSender makes a Repeat or a Restore part of the next transaction, which a zombie cannot commit. g.mu is held.
+func (cl *Claim) leaveToSender(c commits.Commit, found Offset) {
+	cl.commits().LeaveToTransaction(c, found)
+	signal(cl.Held.sender.wake)
+	if c.Reason == commits.Restore {
+		cl.Warn(undoneWarning)
 	}
 }

@@ -111,7 +111,7 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.Config.AutoCommit || g.txn != nil {
+	if (!g.Config.AutoCommit && g.sender == nil) || g.txn != nil {
 		return nil
 	}
 

@@ -14,7 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// This file is the one way of a commit to the coordinator. Commits have their outcomes in the order of the calls.
+// This file is the one way of a plain commit to the coordinator. Commits have their outcomes in the order of the calls.
+// sender.go has the commits that are transactions.
 
 // commit commits offsets, and waits for the outcome. With none, it only waits for the commits that are queued.
 func (g *Group) commit(ctx context.Context, offsets map[TopicPartition]Offset) error {

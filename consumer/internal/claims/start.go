@@ -99,6 +99,9 @@ func (g *Group) resolve(claims []*Claim) error {
 	g.order.Lock()
 	g.startWith(claims, func(cl *Claim) (start, bool) {
 		o, known := found[cl.TopicPartition]
+		if at, differs := cl.restartAt(o); known && differs {
+			return at, true
+		}
 		if known && o.At < 0 {
 			fresh = append(fresh, cl)
 			pending[cl.TopicPartition] = topics.PendingSince(o.Metadata)

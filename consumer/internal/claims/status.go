@@ -49,6 +49,11 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 		noStart = progress.Alarm
 	}
 
+	if g.sender != nil {
+		if backlog := g.sender.backlog.Load(); backlog != nil {
+			list = append(list, *backlog)
+		}
+	}
 	for _, cl := range claims {
 		tp, s := cl.TopicPartition, cl.tracker.Status()
 		if cl.startErr != nil && cl.starting() {
@@ -106,9 +111,13 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 		}
 	}
 
+	outputWaits := g.hurryOutput()
 	g.mu.Unlock()
+
 	m := g.current()
 	switch {
+	case outputWaits: // the last commit has a time limit, which a backlog of output could exceed
+		return false
 	case n == 0 && g.closing(): // the partitions were given up, not finished
 		return false
 	case g.standalone != nil:

@@ -129,6 +129,36 @@ func (p *Partition) Final(now Progress) Commit {
 	return c
 }
 
+// Taken describes the output of a partition that a transaction of Transform has taken.
+type Taken struct {
+	Next     Position // after the input record of the last output; its offset is -1 if there is none
+	UpToDone bool     // it is all output of the records below Progress.Done, and no other
+}
+
+// InTransaction returns the offset for a transaction of Transform. Those make the commits for Automatic, Final, Repeat
+// and Restore, also without enable.auto.commit. Start, Pending and Replaced pass no record, and stay plain commits. There
+// is no Rest.
+//
+// Output always gets an offset, even the committed one: without any, the coordinator would not check the generation. If a
+// seek has moved Done below the output, the next transaction takes the offset back.
+func (p *Partition) InTransaction(now Progress, t Taken) Commit {
+	switch {
+	case t.Next.Offset >= 0 && t.UpToDone && now.Done.Offset > t.Next.Offset:
+		return Commit{Automatic, OffsetOf(now.Done)}
+	case t.Next.Offset >= 0:
+		return Commit{Automatic, OffsetOf(t.Next)}
+	case !t.UpToDone:
+		return Commit{}
+	}
+
+	now.DoneOrConfirmed = now.Done
+	c := p.Automatic(now)
+	if c.Reason == None && p.repeat != nil {
+		return Commit{Repeat, *p.repeat}
+	}
+	return c
+}
+
 // listed returns the offset to commit for a position, with its list.
 func (now Progress) listed(at Position) Offset {
 	list := now.List

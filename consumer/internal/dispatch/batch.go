@@ -77,7 +77,11 @@ func (q *Queue[T]) gather(now time.Time, u *Unit[T]) {
 		if !p.Claim.Startable() {
 			continue
 		}
+		startsBefore := p.startsBefore()
 		p.Work.TakeBatch(now, func(j machine.Job[T], size int) bool {
+			if j.Seq >= startsBefore {
+				return false
+			}
 			full = len(u.Jobs) == limit.Records || (len(u.Jobs) > 0 && size > limit.Bytes-bytes)
 			if !full {
 				q.add(u, p, j.Seq, &j.Item)

@@ -20,11 +20,14 @@ type Claim interface {
 type Partition[T any] struct {
 	Claim Claim
 	Work  *streak.Work[T]
+	// StartsBefore returns the sequence number below which records may start; see Queue.Readmit. It may be nil.
+	StartsBefore func() uint64
 
-	calls    int  // records that are inside a handler right now
-	obsolete bool // those are from before a reset; their keys are unknown, so all new records wait for them
-	queued   bool // it is in Queue.runnable
-	watched  bool // it is in Queue.watched
+	calls      int  // records that are inside a handler right now
+	obsolete   bool // those are from before a reset; their keys are unknown, so all new records wait for them
+	queued     bool // it is in Queue.runnable
+	watched    bool // it is in Queue.watched
+	unadmitted bool // it is in Queue.unadmitted
 
 	topic         *Topic[T]  // see Queue.Join; may be nil
 	arrival       uint64     // higher for those that were queued later
@@ -71,7 +74,8 @@ func (q *Queue[T]) MayFinish(p *Partition[T], limit time.Time) bool {
 		return false
 	}
 	late := func(u *Unit[T]) bool { return u.due.After(limit) && u.count(p) > 0 }
-	return p.Work.Ready() || (q.PausedRetries(p) == 0 && !slices.ContainsFunc(q.waiting, late))
+	starts := p.Work.Ready() && p.admitsNext()
+	return starts || (q.PausedRetries(p) == 0 && !slices.ContainsFunc(q.waiting, late))
 }
 
 // Delayed reports whether the partition is of a retry topic, and its records only wait until they are due, or for

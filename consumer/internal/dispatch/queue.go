@@ -16,10 +16,11 @@ type Queue[T any] struct {
 	waiting       []*Unit[T] // in backoff before their next attempt, sorted by its end
 	inOutage      []*Unit[T] // have failed in an outage
 	pausedRetries []*Unit[T] // records of retry topics that wait for Resume
-	retrying      int        // units of retries that are in a call, if Config.MaxRetries limits them
-	searched      int        // see promoteRetry
-	turns         uint64     // records taken so far
-	alarm         time.Time  // see Alarm
+	unadmitted    unadmitted[T]
+	retrying      int       // units of retries that are in a call, if Config.MaxRetries limits them
+	searched      int       // see promoteRetry
+	turns         uint64    // records taken so far
+	alarm         time.Time // see Alarm
 
 	pace    streak.Pace
 	watched []*Partition[T] // whose work may be Exposed
@@ -37,7 +38,7 @@ func (q *Queue[T]) Enqueue(now time.Time, p *Partition[T]) {
 		q.watched = append(q.watched, p)
 	}
 	joins := p.Work.Ready() && !p.queued && !p.obsolete
-	if joins && q.firstIsDue(now, p) {
+	if joins && q.firstIsDue(now, p) && q.admit(p) {
 		q.runnable.push(p)
 	}
 }
@@ -69,6 +70,8 @@ func (q *Queue[T]) Pending(now time.Time) int {
 // of a declared outage. A suspected outage needs new records for its probes.
 func (q *Queue[T]) Saturated(now time.Time) bool {
 	switch {
+	case q.Stopped():
+		return true
 	case q.cfg.Outage.InOutage():
 		suspected, _ := q.cfg.Outage.Suspicion(now)
 		return !suspected && q.Offered()+q.runnable.count > 0
@@ -115,6 +118,7 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 			q.takeProbe(now, u, givesUp)
 		case len(q.inOutage) > 0:
 			u.resume(&q.inOutage)
+			q.holdUnadmitted(u)
 		case q.retryIsNext():
 			q.takeRetry(u)
 		default:
@@ -177,7 +181,7 @@ func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
 		return
 	}
 	p := q.runnable.pop()
-	if !p.Claim.Startable() || !q.firstIsDue(now, p) {
+	if !p.Claim.Startable() || !q.firstIsDue(now, p) || !q.admit(p) {
 		return
 	}
 	if !q.Quick() {

@@ -28,6 +28,7 @@ type Job[T any] struct {
 	Record   T      // as the handler gets it
 	Attempts int    // failed attempts so far
 	Err      error  // error of the last attempt
+	Result   any    // what the driver keeps from a call until Returned
 	Limited  bool   // it has no attempt left, and only the limit on dead letters keeps it
 
 	Stage   int       // how many retry topics it has been written to

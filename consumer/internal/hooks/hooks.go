@@ -4,6 +4,7 @@
 package hooks
 
 import (
+	"context"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
@@ -18,6 +19,7 @@ import (
 type Core interface {
 	Intake(c any, transactionalID string) (*claims.TxnOffsets, error)
 	Retrier(c any, deadLetter string) (r *retrier.Retrier, to retrier.Reporter, leavesOut func(topic string) bool)
+	Transform(ctx context.Context, c any, session claims.Transactor, handle, opts any) error
 	Rest(c any) error
 	ReadLater(c, r any, after time.Duration) bool
 	TopicID(r any) wire.UUID

@@ -1,0 +1,168 @@
+package claims
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/output"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// Held drives the output.Partition of one claim. Output belongs to its claim, so it never meets the offsets of a later
+// claim of the same partition.
+//
+// Its mutex comes after those of the group and the pump. It has one of its own because a streak finishes records
+// without the pump's.
+type Held struct {
+	sender *sender
+
+	mu      sync.Mutex
+	state   output.Partition
+	ready   int64 // its part of Transform.ready
+	charged int64 // its part of the client's memory budget
+
+	// Group.mu protects these.
+	servedIn uint64 // the number of the last transaction that has taken its output
+	sent     int64  // the offset of the last transaction, whatever its outcome; -1 if none
+}
+
+func newHeld(s *sender) *Held {
+	s.partitions.Add(1)
+	return &Held{sender: s, sent: -1}
+}
+
+// Finished takes the output of a record, which may be nil. unfinished is as for output.Partition.Advance. The caller
+// holds the lock under which it has moved the frontier, so no commit sees one without the other.
+func (h *Held) Finished(now time.Time, seq uint64, o *output.Output, unfinished uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if o != nil {
+		h.state.Add(now, seq, o)
+	}
+	h.state.Advance(unfinished)
+	h.changed()
+}
+
+// FinishInStreak calls next, which finishes the current record of a streak and starts another. If that works, it takes
+// the record's output in the same step. It returns false, and does neither, if the streak has to end.
+func (h *Held) FinishInStreak(o *output.Output, next func() bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.state.StartsBefore(h.sender.limit()) != output.All || !next() {
+		return false
+	}
+	if o != nil {
+		h.state.Append(o)
+		h.changed()
+	}
+	return true
+}
+
+// StartsBefore is output.Partition.StartsBefore.
+func (h *Held) StartsBefore() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.StartsBefore(h.sender.limit())
+}
+
+// AheadSince is output.Partition.AheadSince.
+func (h *Held) AheadSince() time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.AheadSince()
+}
+
+// DropAhead is output.Partition.DropAhead.
+func (h *Held) DropAhead() {
+	h.update(func(p *output.Partition) { Discard(p.DropAhead()...) })
+}
+
+func (h *Held) dropAll() {
+	h.update(func(p *output.Partition) { Discard(p.DropAll()...) })
+}
+
+// update calls f under the lock.
+func (h *Held) update(f func(*output.Partition)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f(&h.state)
+	h.changed()
+}
+
+func (h *Held) countReady() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.Ready()
+}
+
+// awaitsCommit reports whether output is ready, or in the open transaction.
+func (h *Held) awaitsCommit() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.Use().Ready > 0
+}
+
+// changed accounts for the memory, and wakes the sender. h.mu is held.
+func (h *Held) changed() {
+	s, use := h.sender, h.state.Use()
+	grown := use.Ready > h.ready
+	s.ready.Add(use.Ready - h.ready)
+	h.ready = use.Ready
+
+	limit := s.limit()
+	if s.budget > 0 {
+		// It counts as fetched, so the producer keeps the quarter of the budget that the commit needs. What running calls
+		// have added beyond the share does not count, or one stuck record could stop the fetches of all partitions.
+		charge := min(use.Ahead+use.Ready, limit.Share())
+		s.g.Config.Driver.ChargeAside(charge - h.charged)
+		h.charged = charge
+	}
+
+	if h.state.Urgent(limit) {
+		signal(s.urgent)
+	} else if grown {
+		signal(s.wake)
+	}
+}
+
+var errDropped = fmt.Errorf("%w: the output of a handler call was dropped before a transaction has committed it",
+	producer.ErrNotWritten)
+
+// Discard notifies the observers of output that will not be committed. It does not block.
+func Discard(list ...*output.Output) {
+	if slices.ContainsFunc(list, isObserved) {
+		go notify(slices.Clone(list), errDropped) // ends with the interceptors, which must not block
+	}
+}
+
+func isObserved(o *output.Output) bool { return o != nil && o.Observers != nil }
+
+// notify passes the outcome of output to its observers. They are the application's code, so no lock is held.
+func notify(list []*output.Output, err error) {
+	if !slices.ContainsFunc(list, isObserved) {
+		return
+	}
+	goroutine.Isolate(func() {
+		for _, o := range list {
+			if isObserved(o) {
+				notifyOne(o, err)
+			}
+		}
+	})
+}
+
+func notifyOne(o *output.Output, err error) {
+	for i, end := range o.Observers.Ends {
+		ack := producer.Ack{Topic: o.Records[i].Topic, Partition: -1, Offset: -1}
+		if err == nil {
+			ack = o.Observers.Acks[i]
+		}
+		end(ack, err)
+	}
+	if report := o.Observers.Committed; report != nil && err == nil {
+		report()
+	}
+}

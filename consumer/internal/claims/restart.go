@@ -1,0 +1,127 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
+	"github.com/ottla-kafka/ottla/consumer/internal/output"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// When a Transform ends with uncommitted output, the position of its claim is past records that have had no effect, and
+// the last transaction may yet commit. So the claim ends, and a new one takes its place under the same ownership. Like any
+// new claim, that one delivers and commits nothing until it has the stable committed offset.
+
+// restart is what a claim knows of the one that it has replaced.
+type restart struct {
+	commits.Restart
+	undecided func() bool // see Transactor
+}
+
+var (
+	errRestarted = errors.New("the partition has gone back to its committed offset, because a Transform has begun or ended")
+	errUndecided = errors.New("the last transaction of Transform has no known outcome yet")
+)
+
+// restartAssigned makes manually assigned partitions look up their offsets again, unless the application has moved
+// them. Only the transactional id fences their former owner, and the session may be younger than the last lookup.
+// g.mu is held.
+func (g *Group) restartAssigned() {
+	var successors []*Claim
+	for _, cl := range g.sorted() {
+		if !cl.start.IsZero() || cl.revoked() || cl.outdated() {
+			continue
+		}
+		// An earlier loop may have finished records without a commit.
+		r := commits.Restart{From: cl.done(), Sent: -1, Chosen: cl.wasMoved() || cl.deliveredEnd >= 0}
+		next := &restart{r, g.sender.Session.Undecided}
+		if cl.starting() && cl.restarted != nil {
+			next = cl.restarted
+		}
+		successors = append(successors, cl.replace(next))
+	}
+	g.startInBackground(successors)
+}
+
+// dropOutput ends the part of the claims in a Transform, whose sender has stopped. g.mu is held, and the pump is removed.
+func (g *Group) dropOutput() {
+	var successors []*Claim
+	for _, cl := range g.sorted() {
+		if cl.Held == nil {
+			continue
+		}
+		done := cl.done()
+		r := commits.Restart{Sent: cl.Held.sent, Chosen: cl.wasMoved()}
+		cl.Held.update(func(p *output.Partition) { r.From = p.Uncommitted(done) })
+		// After a fence, another owner may have committed since.
+		uncertain := cl.Held.awaitsCommit() || cl.owesTransaction() || g.sender.Failed.Err() != nil
+		cl.releaseHeld()
+
+		switch {
+		case !cl.reading():
+			cl.limit = nil
+			cl.freeze(nowhere, context.Canceled) // its final commit would be a plain one
+		case uncertain && cl.owned(): // no plain commit succeeds for a lost partition or a replaced topic
+			next := cl.replace(&restart{r, g.sender.Session.Undecided})
+			next.commits().Queued() // no plain Repeat: without a membership, another owner may be committing by now
+			successors = append(successors, next)
+		}
+	}
+	g.startInBackground(successors)
+	g.sender = nil
+}
+
+// wasMoved reports whether the application has set the position of the claim, or of one that it has replaced. g.mu is held.
+func (cl *Claim) wasMoved() bool {
+	return !cl.start.IsZero() || (cl.restarted != nil && cl.restarted.Chosen)
+}
+
+// releaseHeld drops the claim's output, if it has any. g.mu is held, and the tracker is closed.
+func (cl *Claim) releaseHeld() {
+	if cl.Held != nil {
+		cl.Held.dropAll()
+		cl.Held.sender.partitions.Add(-1)
+		signal(cl.Held.sender.wake) // other partitions may have waited for its room
+		cl.Held = nil
+	}
+}
+
+// replace ends the claim, and returns its successor, which has yet to be started. g.mu is held.
+func (cl *Claim) replace(r *restart) *Claim {
+	g := cl.Group
+	next := newClaim(g, cl.TopicPartition, cl.Ownership)
+	next.paused = cl.paused
+	next.restarted = r
+	next.commitState = cl.commits().Successor()
+
+	cl.missed = true // no call of Commit is to report it
+	cl.step(machine.ClaimLost, errRestarted)
+	g.claims[cl.TopicPartition] = next
+	return next
+}
+
+// unreadSinceRestart reports whether the position only stems from a restart. A commit of it could undo those of an
+// owner that has fenced this one. g.mu is held.
+func (cl *Claim) unreadSinceRestart() bool {
+	moved := cl.deliveredEnd >= 0 || !cl.start.IsZero()
+	return cl.restarted != nil && !moved && !cl.pumped()
+}
+
+// restartAt returns the start of a successor, if that is not the offset which the lookup has found. g.mu is held.
+func (cl *Claim) restartAt(found Offset) (at start, differs bool) {
+	if cl.restarted == nil {
+		return at, false
+	}
+	from := cl.commits().RestartAt(time.Now(), cl.restarted.Restart, found)
+	at = start{from: machine.AtPosition(from), committed: commits.PositionOf(found)}
+	return at, from.Offset >= 0 && from.Offset != found.At
+}
+
+// InTransaction reports whether the application may not commit, because transactions do.
+func (g *Group) InTransaction() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.txn != nil || g.sender != nil
+}

@@ -1,0 +1,95 @@
+package dispatch
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// The driver may hold the later records of a partition back, with Partition.StartsBefore. They wait here, first attempts
+// and retries alike, and take no worker.
+
+// unadmitted is all that waits for Readmit.
+type unadmitted[T any] struct {
+	partitions []*Partition[T]
+	units      []*Unit[T]
+	stopped    bool // one of those partitions starts no record at all
+}
+
+func (p *Partition[T]) startsBefore() uint64 {
+	if p.StartsBefore == nil {
+		return math.MaxUint64
+	}
+	return p.StartsBefore()
+}
+
+// admitsNext reports whether the partition's next runnable record may start.
+func (p *Partition[T]) admitsNext() bool {
+	limit := p.startsBefore()
+	if limit == math.MaxUint64 {
+		return true
+	}
+	admitted := false
+	p.Work.TakeBatch(p.Work.Backlog().At, func(j machine.Job[T], _ int) bool {
+		admitted = j.Seq < limit
+		return false // takes nothing
+	})
+	return admitted
+}
+
+// admit is admitsNext, and keeps a partition that has to wait.
+func (q *Queue[T]) admit(p *Partition[T]) bool {
+	if p.StartsBefore == nil || p.admitsNext() {
+		return true
+	}
+	if !p.unadmitted {
+		p.unadmitted = true
+		q.unadmitted.partitions = append(q.unadmitted.partitions, p)
+	}
+	q.unadmitted.stopped = q.unadmitted.stopped || p.startsBefore() == 0
+	return false
+}
+
+// admitted reports whether one of the unit's records may start. A batch cannot leave the others out, or the records of
+// a key could change their order.
+func (u *Unit[T]) admitted() bool {
+	for i := range u.Jobs {
+		if j := &u.Jobs[i]; j.Seq < j.From.startsBefore() {
+			return true
+		}
+	}
+	return false
+}
+
+// holdUnadmitted empties a unit of retries that may not start.
+func (q *Queue[T]) holdUnadmitted(u *Unit[T]) {
+	if len(u.Jobs) > 0 && !u.admitted() {
+		q.unadmitted.units = append(q.unadmitted.units, &Unit[T]{Jobs: u.Jobs})
+		u.Jobs = nil
+	}
+}
+
+// Readmit lines up the records that may start now. Call it when Partition.StartsBefore may have risen.
+func (q *Queue[T]) Readmit(now time.Time) {
+	partitions := q.unadmitted.partitions
+	q.unadmitted.partitions, q.unadmitted.stopped = nil, false
+	for _, p := range partitions {
+		p.unadmitted = false
+		if p.Claim.Startable() {
+			q.Enqueue(now, p)
+		}
+	}
+
+	q.unadmitted.units = slices.DeleteFunc(q.unadmitted.units, func(u *Unit[T]) bool {
+		admitted := u.prune() && u.admitted()
+		if admitted {
+			q.retries = append(q.retries, u)
+		}
+		return admitted || len(u.Jobs) == 0
+	})
+}
+
+// Stopped reports whether a partition has records, and may start none until Readmit. More records are of no use then.
+func (q *Queue[T]) Stopped() bool { return q.unadmitted.stopped }

@@ -1,0 +1,131 @@
+package output
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// Partition holds the uncommitted output of one input partition. The zero value is empty.
+type Partition struct {
+	ahead []ahead // sorted by seq
+	ready []*Output
+	taken []*Output // by the open transaction
+	use   Use
+}
+
+// Use is the memory of held output, in bytes.
+type Use struct {
+	Ahead int64
+	Ready int64 // includes the output in the open transaction
+}
+
+// Use returns the partition's memory.
+func (p *Partition) Use() Use { return p.use }
+
+// Add takes the output of a finished record with that sequence number. Advance must follow.
+func (p *Partition) Add(now time.Time, seq uint64, o *Output) {
+	o.measure()
+	p.use.Ahead += o.memory
+	p.ahead = slices.Insert(p.ahead, p.countBefore(seq), ahead{o, seq, now})
+}
+
+func (p *Partition) countBefore(seq uint64) int {
+	n, _ := slices.BinarySearchFunc(p.ahead, seq, func(a ahead, seq uint64) int { return cmp.Compare(a.seq, seq) })
+	return n
+}
+
+// All is higher than any sequence number.
+const All = math.MaxUint64
+
+// Advance takes the sequence number of the first unfinished record, or All if there is none.
+func (p *Partition) Advance(unfinished uint64) {
+	n := p.countBefore(unfinished)
+	for _, a := range p.ahead[:n] {
+		p.use.Ahead -= a.memory
+		p.use.Ready += a.memory
+		p.ready = append(p.ready, a.Output)
+	}
+	clear(p.ahead[:n])
+	if n == len(p.ahead) {
+		p.ahead = p.ahead[:0]
+	} else {
+		p.ahead = p.ahead[n:]
+	}
+}
+
+// Append is Add and Advance for a record that no unfinished one precedes, and no finished one follows.
+func (p *Partition) Append(o *Output) {
+	o.measure()
+	p.use.Ready += o.memory
+	p.ready = append(p.ready, o)
+}
+
+// Ready returns how many input records have output for Take.
+func (p *Partition) Ready() int { return len(p.ready) }
+
+// Take returns the oldest ready output for a transaction, and how many bytes of room are left. The last Output may
+// exceed the room, because that of one input record cannot be split. Committed or Aborted must follow.
+func (p *Partition) Take(room int64) (taken []*Output, left int64) {
+	n := 0
+	for ; n < len(p.ready) && room > 0; n++ {
+		room -= p.ready[n].payload
+	}
+	p.taken = slices.Clone(p.ready[:n])
+	p.ready = slices.Delete(p.ready, 0, n)
+	return p.taken, room
+}
+
+// Committed forgets the result of Take.
+func (p *Partition) Committed() {
+	for _, o := range p.taken {
+		p.use.Ready -= o.memory
+	}
+	p.taken = nil
+}
+
+// Aborted makes the result of Take ready again. It returns false if that was empty, or DropAll has come since.
+func (p *Partition) Aborted() (kept bool) {
+	kept = len(p.taken) > 0
+	p.ready = slices.Insert(p.ready, 0, p.taken...)
+	p.taken = nil
+	return kept
+}
+
+// DropAhead is called when the unfinished records are dropped, as by a seek. It returns the output that goes with them.
+func (p *Partition) DropAhead() (dropped []*Output) {
+	for _, a := range p.ahead {
+		dropped = append(dropped, a.Output)
+	}
+	p.ahead, p.use.Ahead = nil, 0
+	return dropped
+}
+
+// DropAll empties the partition. It returns all output but that of the open transaction, which may yet commit.
+func (p *Partition) DropAll() (dropped []*Output) {
+	dropped = append(p.DropAhead(), p.ready...)
+	*p = Partition{}
+	return dropped
+}
+
+// Uncommitted returns the position from which the input has to be read again if the ready output is dropped. done is
+// the position below which all records are finished; its offset is -1 if it is unknown.
+func (p *Partition) Uncommitted(done machine.Position) machine.Position {
+	for _, o := range p.ready {
+		if offset := o.Next.Offset - 1; done.Offset < 0 || offset < done.Offset {
+			done = machine.Position{Offset: offset, Epoch: -1}
+		}
+	}
+	return done
+}
+
+// AheadSince returns since when output has waited for an earlier record, or zero if none does.
+func (p *Partition) AheadSince() time.Time {
+	if len(p.ahead) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(p.ahead, func(a, b ahead) int { return a.since.Compare(b.since) }).since
+}
