@@ -19,8 +19,12 @@ type Config struct {
 	// Unless you set a size, batches follow the link as those of a producer do. MaxBlock (max.block.ms) also limits New.
 	Producer producer.Config
 
-	problems []error // errors of options, for Validate
+	transformEvery *time.Duration // see TransformCommitEvery; nil for the default
+	problems       []error        // errors of options, for Validate
 }
+
+// defaultCommitEvery is the interval of the commits of Pipe and Transform, as in Kafka Streams.
+const defaultCommitEvery = 100 * time.Millisecond
 
 // batchSize is the default of batch.size within transactions. Package producer knows it as a size that is not set.
 const batchSize = 256 << 10

@@ -16,8 +16,9 @@ import (
 // may pass those with time to spare. While calls miss their deadlines, one with too little time left for a transaction
 // lets later ones go first.
 //
-// Do fails with ErrOpen at once if it gets the ctx of a running f, or if Begin or Pipe has a transaction open. It also does
-// after a third of TransactionTimeout behind one transaction, so that a call from f with another ctx cannot hang.
+// Do fails with ErrOpen at once if it gets the ctx of a running f, if Begin or Pipe has a transaction open, or while
+// Transform runs. It also does after a third of TransactionTimeout behind one transaction, so that a call from f with
+// another ctx cannot hang.
 func (s *Session) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) error) error {
 	tx, err := s.beginInTurn(ctx)
 	if err != nil {

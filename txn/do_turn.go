@@ -66,7 +66,7 @@ func (s *Session) useTurn(ctx context.Context, call *turns.Call) (tx *Tx, yielde
 			return nil, true, nil
 		}
 
-		tx, err := s.begin(ctx, true)
+		tx, err := s.begin(ctx, byDo)
 		if ctx.Err() != nil || !errors.Is(err, ErrOpen) { // a transaction is open again when its commit has failed
 			return tx, false, err
 		}
@@ -80,6 +80,8 @@ func (s *Session) otherDo(ctx context.Context) (*Tx, error) {
 	s.mu.Unlock()
 
 	switch {
+	case s.transforming.Load():
+		return nil, s.fail("Do", Abortable, errTransforming)
 	case !open:
 		return nil, nil
 	case !tx.ofDo:

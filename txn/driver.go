@@ -230,7 +230,8 @@ func (s *Session) endsSession(err error) bool {
 	s.mu.Lock()
 	id, _ := s.m.Producer()
 	s.mu.Unlock()
-	outlasts := id >= 0 && errors.Is(err, client.ErrTLS) && len(s.intakes.feeds()) == 0
+	hasConsumer := s.transforming.Load() || len(s.intakes.feeds()) > 0
+	outlasts := id >= 0 && errors.Is(err, client.ErrTLS) && !hasConsumer
 	return clientseam.Final(err) && !outlasts
 }
 

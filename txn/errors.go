@@ -49,7 +49,7 @@ var (
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
 
 	// ErrOpen: the transaction is still open. Begin returns it while one is, and so does Tx.Committed. Do returns it
-	// if it cannot wait for that transaction.
+	// if it cannot wait for that transaction. While Transform runs, all other uses of its session return it.
 	ErrOpen = errors.New("a transaction is open")
 	// ErrEnded: the transaction has ended and takes no more records or offsets.
 	ErrEnded = errors.New("transaction has ended")

@@ -49,6 +49,9 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 	if c == nil {
 		return nil, nil, s.fail(op, Abortable, errors.New("the consumer is nil"))
 	}
+	if s.transforming.Load() {
+		return nil, nil, s.fail(op, Abortable, errTransforming)
+	}
 	if err := s.checkAge(ctx, op, c.Config()); err != nil {
 		return nil, nil, err
 	}
@@ -63,13 +66,18 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 		s.intakes.list = append(s.intakes.list, f)
 		s.intakes.mu.Unlock()
 	}
-	s.firstGroup.Do(func() {
-		s.finds.Go(func() { s.reachGroup(c.Config().Group.ID) }) // ends with the session
-	})
-	for _, line := range lintConsumer(c.Config()) {
-		s.cl.Logger().Warn("kafka transactions: "+line, "transactional.id", s.ID(), "group", c.Config().Group.ID)
-	}
+	s.meetConsumer(c.Config())
 	return f.in, sync.OnceFunc(func() { s.releaseFeed(f) }), nil
+}
+
+// meetConsumer connects to the coordinator of a consumer's group, and warns of its doubtful settings.
+func (s *Session) meetConsumer(cfg consumer.Config) {
+	s.firstGroup.Do(func() {
+		s.finds.Go(func() { s.reachGroup(cfg.Group.ID) }) // ends with the session
+	})
+	for _, line := range lintConsumer(cfg) {
+		s.cl.Logger().Warn("kafka transactions: "+line, "transactional.id", s.ID(), "group", cfg.Group.ID)
+	}
 }
 
 // releaseFeed returns a consumer to the application. If its offsets are in a transaction whose outcome is unknown, its
@@ -130,8 +138,7 @@ func (s *Session) rewindWithoutTx(ctx context.Context) error {
 	return s.intakes.rewind(ctx)
 }
 
-// lintConsumer reports consumer settings that are valid with transactions, but probably mistakes. Consume and Pipe log
-// each line as a warning.
+// lintConsumer reports consumer settings that are valid with transactions, but probably mistakes.
 func lintConsumer(cfg consumer.Config) []string {
 	var out []string
 	if cfg.Isolation != consumer.ReadCommitted {

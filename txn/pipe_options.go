@@ -76,7 +76,7 @@ func OnAbort(f func(cause error)) PipeOption {
 
 // newPipeOptions starts from the defaults. A nil option is ignored.
 func newPipeOptions(opts []PipeOption) pipeOptions {
-	o := pipeOptions{commitEvery: 100 * time.Millisecond, grace: 10 * time.Second}
+	o := pipeOptions{commitEvery: defaultCommitEvery, grace: 10 * time.Second}
 	for _, f := range opts {
 		if f != nil {
 			f(&o)

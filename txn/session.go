@@ -45,6 +45,8 @@ type Session struct {
 	firstGroup sync.Once   // starts reachGroup
 	intakes    intakes     // consumers whose offsets the transactions commit
 
+	transforming atomic.Bool // Transform has the session for itself
+
 	closing     atomic.Bool             // Shutdown or Abandon was called
 	closed      chan struct{}           // closed when the first of those calls has finished
 	closeErr    error                   // valid once closed is closed
@@ -167,10 +169,18 @@ func transactionWait(id string) client.Wait {
 
 // Begin starts a transaction. If the last transaction is still ending, Begin waits for it. If the commit of the last
 // one had no response, Begin finds out how it ended; see Tx.Committed. Otherwise Begin does no I/O.
-func (s *Session) Begin(ctx context.Context) (*Tx, error) { return s.begin(ctx, false) }
+func (s *Session) Begin(ctx context.Context) (*Tx, error) { return s.begin(ctx, byBegin) }
 
-// begin is Begin. ofDo marks the transaction as one that other calls of Do wait for.
-func (s *Session) begin(ctx context.Context, ofDo bool) (*Tx, error) {
+// caller says which method begins a transaction.
+type caller uint8
+
+const (
+	byBegin caller = iota
+	byDo           // other calls of Do wait for the transaction
+	byTransform
+)
+
+func (s *Session) begin(ctx context.Context, by caller) (*Tx, error) {
 	if ctx.Err() != nil {
 		if st := s.state(); st != machine.InTransaction && st != machine.Doomed { // leave an open transaction alone
 			s.intakes.void(context.Cause(ctx))
@@ -178,6 +188,9 @@ func (s *Session) begin(ctx context.Context, ofDo bool) (*Tx, error) {
 		return nil, s.fail("Begin", Abortable, context.Cause(ctx))
 	}
 	for {
+		if by != byTransform && s.transforming.Load() {
+			return nil, s.fail("Begin", Abortable, errTransforming)
+		}
 		if err := s.awaitIdle(ctx); err != nil {
 			return nil, err
 		}
@@ -200,8 +213,8 @@ func (s *Session) begin(ctx context.Context, ofDo bool) (*Tx, error) {
 			continue
 		}
 		tx := newTx(s)
-		tx.ofDo = ofDo
-		if ofDo {
+		tx.ofDo = by == byDo
+		if tx.ofDo {
 			s.turns.Begun(tx.size.began)
 		}
 		s.tx = tx

@@ -4,9 +4,11 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Pipe and streams end their transactions by the clock. With a fast input, one could take more records than the brokers
+// Transform, Pipe and streams end their transactions by the clock. With a fast input, one could take more records than the brokers
 // accept within transaction.timeout.ms, and so could each retry. The cause may be a link, a quota or a broker, so the
 // limit comes from the earlier transactions.
 
@@ -73,6 +75,15 @@ type txSize struct {
 }
 
 func (z *txSize) isFull() bool { return z.bytes.Load() >= z.limit }
+
+// sizeOf returns what a record counts for the size of its transaction.
+func sizeOf(r *producer.Record) int {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	return size
+}
 
 // callLimit is how many records one call of a batch handler may get. The clock cannot end a transaction during a call, so
 // a slow handler could exceed transaction.timeout.ms with each retry, however little it writes.

@@ -24,6 +24,8 @@ type Tx struct {
 	ofDo   bool
 	size   txSize
 
+	addOffsets func(context.Context, *Tx) error // the first step of Commit
+
 	committing chan struct{} // capacity 1: held by Commit, so that one call cannot recall or hurry the commit of another
 
 	mu           sync.Mutex
@@ -41,7 +43,7 @@ type lateness struct{ ctx, bounded context.Context }
 
 // newTx returns the transaction that the machine begins next. s.mu is held.
 func newTx(s *Session) *Tx {
-	tx := &Tx{s: s, serial: s.m.Serial() + 1, committing: make(chan struct{}, 1)}
+	tx := &Tx{s: s, serial: s.m.Serial() + 1, committing: make(chan struct{}, 1), addOffsets: s.intakes.send}
 	tx.life, tx.cancel = context.WithCancelCause(context.Background())
 	tx.size.limit = s.byteLimit.next(s.m.Implicit())
 	tx.size.began = time.Now()
@@ -73,12 +75,7 @@ func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.
 	if err := tx.s.p.Submit(ctx, tx.serial, r, done); err != nil {
 		return tx.refused("Submit", err)
 	}
-
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	tx.size.bytes.Add(int64(size))
+	tx.size.bytes.Add(int64(sizeOf(&r)))
 	return nil
 }
 
@@ -161,7 +158,7 @@ func (tx *Tx) commit(ctx context.Context) error {
 			return tx.uncommitted(context.Cause(ctx))
 		}
 		tx.step(machine.CommitAsked{})
-		if err := s.intakes.send(ctx, tx); err != nil {
+		if err := tx.addOffsets(ctx, tx); err != nil {
 			tx.step(machine.Spoiled{Err: err})
 		} else {
 			tx.step(machine.CommitAllowed{})

@@ -24,6 +24,9 @@ func (c *Config) Validate() error {
 		bad("transaction.timeout.ms", c.Timeout.String(),
 			"must be between 1 ms and 24 days; the broker allows at most transaction.max.timeout.ms (15 minutes unless set)")
 	}
+	if every := c.transformEvery; every != nil && *every <= 0 {
+		bad("TransformCommitEvery", every.String(), "must be more than zero")
+	}
 	if !c.Producer.Idempotence {
 		bad("enable.idempotence", "false", "transactions need idempotence; leave it out")
 	}
