@@ -117,16 +117,20 @@ func txHandlerOf[T, R any](b *bench) func(context.Context, T, R) error {
 	return func(ctx context.Context, _ T, _ R) error { return b.handle(ctx) }
 }
 
+func transformerOf[R any](b *bench) func(context.Context, R) ([]producer.Record, error) {
+	return func(ctx context.Context, _ R) ([]producer.Record, error) { return nil, b.handle(ctx) }
+}
+
 type typedRecord = consumer.TypedRecord[string, string]
 
 // The rows of the manual's table.
 const (
-	rowRun     = "`Run`, `RunBatches`, also typed"
+	rowRun     = "`Run`, `Session.Transform`, also typed or in batches"
 	rowShare   = "`Run` in a share group"
 	rowPipe    = "`Pipe`, `PipeBatches`, `PipeTyped`"
 	rowJournal = "`Journal.Pipe`"
 	rowStream  = "a stream"
-	rowDecoder = "the decoder of a typed `Run` or pipe"
+	rowDecoder = "the decoder of a typed `Run`, transform or pipe"
 	rowTable   = "the decoder of `NewTable`"
 )
 
@@ -146,6 +150,18 @@ var forms = []struct {
 	}},
 	{rowRun, "Typed.RunBatches", false, func(b *bench) error {
 		return b.typed().RunBatches(b.ctx, handlerOf[[]typedRecord](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowRun, "Transform", true, func(b *bench) error {
+		return b.session().Transform(b.ctx, b.consumer(), transformerOf[consumer.Record](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowRun, "TransformBatches", false, func(b *bench) error {
+		handle := func(ctx context.Context, batch []consumer.Record) ([][]producer.Record, error) {
+			return make([][]producer.Record, len(batch)), b.handle(ctx)
+		}
+		return b.session().TransformBatches(b.ctx, b.consumer(), handle, consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowRun, "TransformTyped", true, func(b *bench) error {
+		return txn.TransformTyped(b.ctx, b.session(), b.typed(), transformerOf[typedRecord](b), consumer.DeadLetter(b.deadLetter))
 	}},
 	{rowShare, "share group", true, func(b *bench) error {
 		return b.consumer(consumer.ShareGroup("q")).Run(b.ctx, handlerOf[consumer.Record](b))
@@ -176,6 +192,11 @@ var forms = []struct {
 		nop := func(context.Context, *txn.Tx, typedRecord) error { return nil }
 		c := consumer.NewTyped(b.consumer(), consumer.String, b.decode)
 		return txn.PipeTyped(b.ctx, b.session(), c, nop, txn.DeadLetter(b.deadLetter))
+	}},
+	{rowDecoder, "decoder of TransformTyped", true, func(b *bench) error {
+		nop := func(context.Context, typedRecord) ([]producer.Record, error) { return nil, nil }
+		c := consumer.NewTyped(b.consumer(), consumer.String, b.decode)
+		return txn.TransformTyped(b.ctx, b.session(), c, nop, consumer.DeadLetter(b.deadLetter))
 	}},
 	{rowTable, "decoder of a table", false, func(b *bench) error {
 		_, err := consumer.NewTable(b.ctx, b.cl, "input", consumer.String, b.decode)

@@ -80,6 +80,13 @@ func (p *player) command(t *testing.T, words []string) string {
 		return show(p.Rest(p.progress))
 	case "final?":
 		return show(p.Final(p.progress))
+	case "output-before?":
+		return show(p.InTransaction(p.progress, Taken{Next: at, UpToDone: has("whole")}))
+	case "without-output?":
+		return show(p.InTransaction(p.progress, Taken{Next: nowhere, UpToDone: has("whole")}))
+	case "restart?":
+		from := p.RestartAt(p.now, Restart{From: p.progress.Done, Sent: -1, Chosen: has("chosen")}, OffsetOf(at))
+		return fmt.Sprintf("    %d\n", from.Offset)
 	case "replaced?":
 		c, _ := p.Replaced(wire.UUID{1})
 		return show(c)

@@ -1,0 +1,88 @@
+package txn_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+)
+
+const largeOutput = 150_000
+
+var padding = make([]byte, largeOutput)
+
+func enlarge(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+	out := copyOf(r)
+	out[0].Key = padding
+	return out, nil
+}
+
+func TestOutputBehindAStuckRecordIsBounded(t *testing.T) {
+	const memory, workers, each = 4 << 20, 4, 50
+	for name, c := range map[string]struct {
+		limit     any
+		failsOnce bool
+	}{
+		"buffer.memory": {limit: producer.BufferMemory(memory)},
+		"MemoryBudget":  {limit: client.MemoryBudget(4 * memory)},
+		"retries":       {limit: producer.BufferMemory(memory), failsOnce: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTransformPlant(t, 2, func(t *testing.T, p *plant) {
+				p.write(2 * each)
+				var held atomic.Int64
+				release := make(chan struct{})
+				w := p.pod("a", c.limit, txn.TransformCommitEvery(20*time.Second))
+				w.transform(stuckAt(0, release, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+					if c.failsOnce && consumer.Attempt(ctx) == 1 {
+						return nil, errCall
+					}
+					if r.Partition == 0 {
+						held.Add(largeOutput)
+					}
+					return enlarge(ctx, r)
+				}), consumer.Concurrency(workers))
+
+				time.Sleep(31 * time.Second)
+				require.Len(t, p.outcome(), each, "the other partition goes on, and does not wait for the interval")
+				require.LessOrEqual(t, held.Load(), int64(memory/2+workers*largeOutput))
+				require.Contains(t, w.log.String(), "in-0 offset 0")
+				close(release)
+				p.once()
+			})
+		})
+	}
+}
+
+func TestAllOutputOfTransformCrossesASlowLink(t *testing.T) {
+	bothKinds(t, func(t *testing.T, level int16) {
+		inPlant(t, level, 2, func(t *testing.T, p *plant) {
+			p.write(80) // two minutes
+			link := p.k.Net().Bandwidth(100_000, fakebroker.Clients)
+			w := p.pod("a").transform(enlarge)
+			time.Sleep(31 * time.Second)
+			require.NotEmpty(t, w.log.Lines("cause=slow", p.k.Addrs()[0]), w.log.String())
+
+			time.Sleep(40 * time.Second)
+			offsets, err := w.c.Committed(t.Context())
+			require.NoError(t, err)
+			require.Len(t, offsets, 2)
+			for _, o := range offsets {
+				require.Positive(t, o.At, "the partitions take turns")
+			}
+			require.NoError(t, p.k.AwaitCommitted(t.Context(), "g", "in"))
+			link.Heal()
+			p.once()
+			require.Empty(t, w.log.Lines("aborted"))
+			require.EqualValues(t, 80, w.calls.Load())
+		})
+	})
+}
