@@ -28,6 +28,8 @@ var checks = []string{
 	"TestReleasedOvertakenStreamsContinue",
 	"TestReleasedTypedStreamsContinue",
 	"TestReleasedPendingStartsContinue",
+	"TestReleasedAsideListsContinue",
+	"TestReleasedProfilesOpen",
 }
 
 // postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
@@ -44,6 +46,8 @@ var writers = []string{
 	"TestWriteReleasedOvertakenStreams",
 	"TestWriteReleasedTypedStreams",
 	"TestWriteReleasedPendingStarts",
+	"TestWriteReleasedAsideLists",
+	"TestWriteReleasedProfiles",
 }
 
 const writeEnv = "OTTLA_WRITE_RELEASED"

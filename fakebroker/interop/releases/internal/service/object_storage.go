@@ -1,4 +1,4 @@
-//go:build !side
+//go:build !before_v0.5.0
 
 package service
 

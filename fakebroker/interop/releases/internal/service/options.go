@@ -77,7 +77,7 @@ func (p *pod) clientOptions() []client.Option {
 	return o.list
 }
 
-// objectStorage is nil on the sides of a comparison, because no release has it yet.
+// objectStorage is nil in a release before v0.5.0.
 var objectStorage producer.Option
 
 func (p *pod) producerOptions() []producer.Option {
