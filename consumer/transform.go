@@ -24,7 +24,7 @@ type (
 type transform struct {
 	*claims.Transform
 	// each is the handler of single records, inside the middleware. It is nil for batches.
-	each func(context.Context, *Record) (*output.Output, error)
+	each outputCall
 }
 
 // runTransform implements seam.Transform. handle is a transformEach or a transformBatch.
@@ -99,7 +99,7 @@ func (t *transform) holdLetters(ctx context.Context, jobs []*job, letters []prod
 	errs := make([]error, len(jobs))
 	for i, j := range jobs {
 		claims.Discard(outputOf(j))
-		j.Result, errs[i] = t.prepare(ctx, letters[i:i+1])
+		j.Result, errs[i] = t.prepare(ctx, letters[i:i+1], nil)
 	}
 	return errs
 }

@@ -105,7 +105,7 @@ func (t *transform) assign(ctx context.Context, a *attempt, result batchResult) 
 				"did not have, or has twice now; sort the batch, but do not change its records", i, r.TopicPartition(), r.Offset))
 		}
 
-		out, err := t.prepare(ctx, result.lists[i])
+		out, err := t.prepare(ctx, result.lists[i], nil)
 		a.set(at, out)
 		if err != nil {
 			rejected[slices.Index(result.given, at)] = err

@@ -15,15 +15,23 @@ import (
 // lock of the engine is held.
 
 // prepare copies the records that a call has returned. It fails if the producer would reject one of them, so that no
-// transaction has to. ctx is that of the call, in which interceptors find its span.
-func (t *transform) prepare(ctx context.Context, records []producer.Record) (*output.Output, error) {
-	out := output.Copy(records)
+// transaction has to. ctx is that of the call, in which interceptors find its span. It reuses out, unless that is nil.
+func (t *transform) prepare(ctx context.Context, records []producer.Record, out *output.Output) (*output.Output, error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
+	if out == nil {
+		out = &output.Output{}
+	}
+
+	out.Reset()
 	for i := range records {
-		end, err := t.Session.Prepare(ctx, &out.Records[i])
+		r, end, err := t.Session.Prepare(ctx, &records[i])
 		if err != nil {
 			claims.Discard(out)
 			return nil, err
 		}
+		out.Add(r)
 		if end != nil {
 			observers := out.Observed()
 			observers.Ends = append(observers.Ends, end)
@@ -84,14 +92,17 @@ func (a *attempt) end() (outputs []*output.Output) {
 	return outputs
 }
 
+// An outputCall returns the output of a record. It may return spare, which may be nil.
+type outputCall func(ctx context.Context, r *Record, spare *output.Output) (*output.Output, error)
+
 // wrapEach returns transform.each for a handler.
-func (t *transform) wrapEach(c *Consumer, handle transformEach) func(context.Context, *Record) (*output.Output, error) {
-	direct := func(ctx context.Context, r *Record) (*output.Output, error) {
+func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
+	direct := func(ctx context.Context, r *Record, spare *output.Output) (*output.Output, error) {
 		records, err := handle(ctx, *r)
 		if err != nil {
 			return nil, err
 		}
-		return t.prepare(ctx, records)
+		return t.prepare(ctx, records, spare)
 	}
 	if len(c.cfg.Middleware) == 0 {
 		return direct
@@ -103,13 +114,13 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) func(context.Con
 			return err
 		}
 		a.set(0, nil)
-		out, err := direct(ctx, &r)
+		out, err := direct(ctx, &r, nil)
 		if err == nil {
 			a.set(0, out)
 		}
 		return err
 	})
-	return func(ctx context.Context, r *Record) (*output.Output, error) {
+	return func(ctx context.Context, r *Record, _ *output.Output) (*output.Output, error) {
 		ctx, a := t.begin(ctx, 1)
 		err := wrapped(ctx, *r)
 		return a.end()[0], err
@@ -122,7 +133,7 @@ func (t *transform) invoke(ctx context.Context, e *engine, u *unit, call []job) 
 	case u.Streak != nil:
 		return nil, t.runStreak(ctx, e, u.Streak, j)
 	case t.each != nil:
-		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record)
+		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
 		return nil, err
 	}
 
@@ -139,9 +150,10 @@ func (t *transform) invoke(ctx context.Context, e *engine, u *unit, call []job) 
 func (t *transform) runStreak(ctx context.Context, e *engine, records *streak.Streak[Record], j *job) error {
 	defer e.endStreak(records, j)
 	tracker, next := trackerOf(j), records.Next
+	spare := &output.Output{}
 	for {
 		r := records.Item()
-		out, err := t.each(ctx, r)
+		out, err := t.each(ctx, r, spare)
 		if out != nil {
 			_, _, out.Next = describeRecord(r)
 		}

@@ -1,8 +1,10 @@
 package producer
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -11,16 +13,28 @@ import (
 // txn.Session.Transform keeps a record from the call of its handler until a commit, and submits it again after an abort.
 // So it takes the steps of Submit one by one: Intercept and Check once, and Enqueue for each transaction.
 
-// Intercept lets the interceptors change r. end passes them its outcome, and is nil if there are none.
-func (t *transactional) Intercept(ctx context.Context, r *Record) (end func(Ack, error), err error) {
+// Intercept returns what the interceptors make of r. end passes them its outcome, and is nil if there are none.
+func (t *transactional) Intercept(ctx context.Context, r *Record) (_ *Record, end func(Ack, error), err error) {
 	if len(t.cfg.Interceptors) == 0 {
-		return nil, nil
+		return r, nil, nil
 	}
-	x := &interceptedRecord{record: *r}
-	// The result of a call counts also after its ctx has ended.
-	err = t.intercept(context.WithoutCancel(ctx), x)
-	*r = x.record
-	return func(ack Ack, err error) { t.notifyInterceptors(x, ack, err) }, err
+	x := &interceptedRecord{record: cloneRecord(*r)} // it waits for OnEnd, and must not keep a fetch response alive
+	end = func(ack Ack, err error) {
+		if err != nil {
+			ack = noAck(x.record.Topic)
+		}
+		t.notifyInterceptors(x, ack, err)
+	}
+	return &x.record, end, t.intercept(ctx, x)
+}
+
+func cloneRecord(r Record) Record {
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i].Value = bytes.Clone(h.Value)
+	}
+	return r
 }
 
 // Check returns an error if no retry could make Enqueue take r. It waits, briefly, only for a partition that r names and

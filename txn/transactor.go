@@ -36,7 +36,7 @@ type transactor struct {
 
 // stepwise is the steps of Submit, which producer/prepared.go describes.
 type stepwise interface {
-	Intercept(ctx context.Context, r *producer.Record) (end func(producer.Ack, error), err error)
+	Intercept(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error)
 	Check(ctx context.Context, r *producer.Record) error
 	Enqueue(ctx context.Context, txn uint64, r *producer.Record, done func(producer.Ack, error)) error
 }
@@ -107,16 +107,16 @@ func (t *transactor) OnEnd(f func(error)) (stop func() bool) {
 	return context.AfterFunc(t.s.life, func() { f(t.s.overErr(t.op)) })
 }
 
-func (t *transactor) Prepare(ctx context.Context, r *producer.Record) (end func(producer.Ack, error), err error) {
-	end, err = t.p.Intercept(ctx, r)
+func (t *transactor) Prepare(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error) {
+	r, end, err = t.p.Intercept(ctx, r)
 	if err == nil {
 		err = consumer.Permanent(t.p.Check(ctx, r))
 	}
 	if err != nil && end != nil {
-		end(producer.Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err)
-		return nil, err
+		end(producer.Ack{}, err)
+		return nil, nil, err
 	}
-	return end, err
+	return r, end, err
 }
 
 func (t *transactor) Room() int64 {
@@ -152,10 +152,10 @@ func (t *transactor) Idle(group string) {
 	a.work.Moved()
 }
 
-func (t *transactor) Transact(ctx context.Context, records outputRecords, group string, offsets groupOffsets,
-	owner func() (groupmember.Generation, error)) (again bool, err error) {
+func (t *transactor) Transact(ctx context.Context, topics []string, records outputRecords, group string,
+	offsets groupOffsets, owner func() (groupmember.Generation, error)) (again bool, err error) {
 	s := t.s
-	hasOutput, err := t.awaitTopics(ctx, records)
+	err = t.awaitTopics(ctx, topics)
 	if err == nil {
 		err = t.attempt(ctx, records, group, offsets, owner)
 	}
@@ -166,7 +166,7 @@ func (t *transactor) Transact(ctx context.Context, records outputRecords, group 
 		return false, nil
 	case Class(err) != Abortable || ctx.Err() != nil:
 		return false, err
-	case hasOutput && (isPermanent(err) || errors.Is(err, errRejected)): // offsets alone wait, as those of a consumer do
+	case len(topics) > 0 && (isPermanent(err) || errors.Is(err, errRejected)): // offsets alone wait, as those of a consumer do
 		s.logPermanent(err)
 		return false, err
 	}
@@ -179,18 +179,13 @@ func (t *transactor) Transact(ctx context.Context, records outputRecords, group 
 
 // awaitTopics waits for the metadata of the records' topics. Inside a transaction, a missing topic would block the
 // readers of the others, and the timeout would end the session before transaction.version 2.
-func (t *transactor) awaitTopics(ctx context.Context, records outputRecords) (some bool, err error) {
-	last := ""
-	for r := range records {
-		if r.Topic == last {
-			continue
-		}
-		last = r.Topic
-		if _, err := t.s.p.Partitions(ctx, r.Topic); err != nil {
-			return true, cmp.Or(t.s.overErr(t.op), t.s.fail(t.op, Abortable, err))
+func (t *transactor) awaitTopics(ctx context.Context, topics []string) error {
+	for _, topic := range topics {
+		if _, err := t.s.p.Partitions(ctx, topic); err != nil {
+			return cmp.Or(t.s.overErr(t.op), t.s.fail(t.op, Abortable, err))
 		}
 	}
-	return last != "", nil
+	return nil
 }
 
 // attempt makes one transaction, and aborts it after an error of class Abortable.

@@ -46,7 +46,7 @@ func (h *Held) Finished(now time.Time, seq uint64, o *output.Output, unfinished 
 	h.changed()
 }
 
-// FinishInStreak calls next, which finishes the current record of a streak and starts another. If that works, it takes
+// FinishInStreak calls next, which finishes the current record of a streak and starts another. If that works, it copies
 // the record's output in the same step. It returns false, and does neither, if the streak has to end.
 func (h *Held) FinishInStreak(o *output.Output, next func() bool) bool {
 	h.mu.Lock()
@@ -56,6 +56,8 @@ func (h *Held) FinishInStreak(o *output.Output, next func() bool) bool {
 	}
 	if o != nil {
 		h.state.Append(o)
+	}
+	if h.state.Use().Ready != h.ready { // most output is merged into memory that is counted already
 		h.changed()
 	}
 	return true
@@ -92,10 +94,10 @@ func (h *Held) update(f func(*output.Partition)) {
 	h.changed()
 }
 
-func (h *Held) countReady() int {
+func (h *Held) readied() uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.state.Ready()
+	return h.state.Readied()
 }
 
 // awaitsCommit reports whether output is ready, or in the open transaction.
@@ -156,7 +158,7 @@ func notify(list []*output.Output, err error) {
 
 func notifyOne(o *output.Output, err error) {
 	for i, end := range o.Observers.Ends {
-		ack := producer.Ack{Topic: o.Records[i].Topic, Partition: -1, Offset: -1}
+		var ack producer.Ack
 		if err == nil {
 			ack = o.Observers.Acks[i]
 		}

@@ -133,7 +133,7 @@ func (s *sender) send(x *transaction) error {
 		s.g.changed.Notify() // a claim that was left out owes nothing
 		return nil
 	}
-	again, err := s.Session.Transact(s.ctx, x.records, s.g.Config.ID, x.offsets, x.owner)
+	again, err := s.Session.Transact(s.ctx, x.topics, x.records, s.g.Config.ID, x.offsets, x.owner)
 	if err == nil {
 		x.committed()
 		return nil

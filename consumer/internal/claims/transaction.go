@@ -20,7 +20,8 @@ type transaction struct {
 	g       *Group
 	parts   []transactionPart
 	offsets map[TopicPartition]Offset
-	cut     bool // ready output has not fitted
+	topics  []string // of the output
+	cut     bool     // ready output has not fitted
 }
 
 type transactionPart struct {
@@ -42,7 +43,7 @@ func (s *sender) choose(room int64) *transaction {
 
 	for _, cl := range claims {
 		// Handlers go on meanwhile. The frontier fits the output only if none was added while it was read.
-		before := cl.Held.countReady()
+		before := cl.Held.readied()
 		now := cl.progress()
 		if cl.transactionErr() != nil {
 			continue
@@ -52,8 +53,8 @@ func (s *sender) choose(room int64) *transaction {
 		taken := commits.Taken{Next: nowhere}
 		cl.Held.update(func(p *output.Partition) {
 			part.output, room = p.Take(room)
-			taken.UpToDone = p.Ready() == 0 && len(part.output) == before
-			x.cut = x.cut || p.Ready() > 0
+			taken.UpToDone = !p.Ready() && p.Readied() == before
+			x.cut = x.cut || p.Ready()
 		})
 		if n := len(part.output); n > 0 {
 			taken.Next = part.output[n-1].Next
@@ -83,6 +84,13 @@ func (x *transaction) add(part transactionPart) {
 		part.of.commits().Queued()
 		part.held.sent = part.commit.Offset.At
 	}
+	for _, o := range part.output {
+		for _, topic := range o.Topics {
+			if at, found := slices.BinarySearch(x.topics, topic); !found {
+				x.topics = slices.Insert(x.topics, at, topic)
+			}
+		}
+	}
 	x.parts = append(x.parts, part)
 	x.offsets[part.of.TopicPartition] = part.commit.Offset
 }
@@ -110,20 +118,20 @@ func (cl *Claim) owesTransaction() bool {
 	return cl.transactionErr() == nil && (next.Reason != commits.None || cl.Held.awaitsCommit())
 }
 
-func (x *transaction) hasOutput() bool {
-	return slices.ContainsFunc(x.parts, func(p transactionPart) bool { return len(p.output) > 0 })
-}
+func (x *transaction) hasOutput() bool { return len(x.topics) > 0 }
 
 // records yields the output of each partition in the order of its input; see Transactor.Transact.
 func (x *transaction) records(yield func(*producer.Record, *producer.Ack) bool) {
+	var reader output.Reader
 	for _, part := range x.parts {
 		for _, o := range part.output {
-			for i := range o.Records {
+			reader.Open(o)
+			for i := 0; reader.Next(); i++ {
 				var ack *producer.Ack
 				if o.Observers != nil && i < len(o.Observers.Acks) {
 					ack = &o.Observers.Acks[i]
 				}
-				if !yield(&o.Records[i], ack) {
+				if !yield(&reader.Record, ack) {
 					return
 				}
 			}
@@ -188,13 +196,10 @@ func (x *transaction) failed() {
 	x.g.changed.Notify()
 }
 
-// destination returns the topic of the first record, and the names of a few of its leaders.
+// destination returns a topic of the output, and the names of a few of its leaders.
 func (x *transaction) destination() (topic, brokers string) {
 	const few = 5
-	for r := range x.records {
-		topic = r.Topic
-		break
-	}
+	topic = x.topics[0]
 	cl := x.g.Config.Client
 	var names []string
 	if known := cl.Topology().Topic(topic); known != nil {

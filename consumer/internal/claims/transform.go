@@ -19,17 +19,18 @@ type Transactor interface {
 	Settings() (id string, every time.Duration, memory int64)
 	// OnEnd calls f with the reason when the session ends, unless stop is called first.
 	OnEnd(f func(error)) (stop func() bool)
-	// Prepare passes a record through the producer's interceptors, and fails if the producer would reject it. Unless end
-	// is nil, it has to get the record's outcome, once.
-	Prepare(ctx context.Context, r *producer.Record) (end func(producer.Ack, error), err error)
+	// Prepare returns what the producer's interceptors make of a record, and fails if the producer would reject that.
+	// Unless end is nil, it has to get the record's outcome, once.
+	Prepare(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error)
 	// Room returns how many bytes the next transaction may take.
 	Room() int64
-	// Transact writes prepared records and offsets in one transaction. Each record comes with the place for its
-	// acknowledgement, or nil. owner returns the member's generation, or an error if a partition is gone.
+	// Transact writes prepared records and offsets in one transaction. topics are those of the records. Each record
+	// comes with the place for its acknowledgement, or nil. owner returns the member's generation, or an error if a
+	// partition is gone.
 	//
 	// again means that the transaction is certainly not committed, and that the backoff before the next one has passed.
 	// After any other error the outcome may be unknown, and the group must send no further transaction.
-	Transact(ctx context.Context, records iter.Seq2[*producer.Record, *producer.Ack], group string,
+	Transact(ctx context.Context, topics []string, records iter.Seq2[*producer.Record, *producer.Ack], group string,
 		offsets map[TopicPartition]Offset, owner func() (groupmember.Generation, error)) (again bool, err error)
 	// Idle says that the group has nothing to commit, so an aborted transaction is no longer a wait.
 	Idle(group string)

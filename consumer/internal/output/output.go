@@ -1,22 +1,25 @@
 package output
 
 import (
-	"time"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Output is the records that one input record has led to. An input record without any has a nil *Output.
+// Output is the records that one input record has led to. An input record without any has a nil *Output. Once it is
+// ready, the output of several quick calls may be merged into one.
 type Output struct {
-	Records []producer.Record
-	// Next is the position after the input record.
+	// Next is the position after the last input record.
 	Next machine.Position
+	// Topics has each topic of the records once.
+	Topics []string
 	// Observers is nil unless someone has to learn the outcome.
 	Observers *Observers
 
-	payload, memory int64              // see measure
-	single          [1]producer.Record // saves an allocation for the usual output
+	data    []byte // see Add
+	payload int64  // the bytes that count for the size of a transaction
+	first   int64  // the offset of the first input record
 }
 
 // Observers are notified of the outcome of an Output.
@@ -28,67 +31,6 @@ type Observers struct {
 	Committed func()
 }
 
-// What the structs take on a machine with 64 bits. That of an interceptor is an estimate for a span.
-const (
-	outputBytes      = 72
-	recordBytes      = 120
-	headerBytes      = 40
-	interceptorBytes = 1024
-)
-
-// Copy returns records with memory of their own, so that a small output keeps no fetch response alive.
-func Copy(records []producer.Record) *Output {
-	if len(records) == 0 {
-		return nil
-	}
-	o := &Output{}
-	o.Records = append(o.single[:0], records...)
-
-	size := 0
-	for i := range records {
-		size += payloadOf(&records[i])
-	}
-	space := make([]byte, 0, size)
-	own := func(b []byte) []byte {
-		if b == nil { // null and empty differ
-			return nil
-		}
-		space = append(space, b...)
-		return space[len(space)-len(b) : len(space) : len(space)]
-	}
-	for i := range o.Records {
-		r := &o.Records[i]
-		r.Key, r.Value = own(r.Key), own(r.Value)
-		r.Headers = append(producer.Headers(nil), r.Headers...)
-		for k := range r.Headers {
-			r.Headers[k].Value = own(r.Headers[k].Value)
-		}
-	}
-	return o
-}
-
-func payloadOf(r *producer.Record) int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
-// measure sets the bytes that count for the size of a transaction, and those that count for the limit on memory.
-func (o *Output) measure() {
-	structs := outputBytes
-	for i := range o.Records {
-		r := &o.Records[i]
-		o.payload += int64(payloadOf(r))
-		structs += recordBytes + len(r.Headers)*headerBytes
-	}
-	if o.Observers != nil {
-		structs += len(o.Observers.Ends) * interceptorBytes
-	}
-	o.memory = o.payload + int64(structs)
-}
-
 // Observed returns o.Observers, and creates them if necessary.
 func (o *Output) Observed() *Observers {
 	if o.Observers == nil {
@@ -97,9 +39,47 @@ func (o *Output) Observed() *Observers {
 	return o.Observers
 }
 
-// ahead is an Output that waits for an earlier record.
-type ahead struct {
-	*Output
-	seq   uint64
-	since time.Time
+// Reset empties o, and keeps its buffers.
+func (o *Output) Reset() {
+	o.Topics, o.data = o.Topics[:0], o.data[:0]
+	o.Observers, o.payload = nil, 0
+}
+
+const (
+	structBytes      = 160  // an Output with one topic, and its slot in a Partition
+	interceptorBytes = 1024 // an estimate for a span
+
+	// mergedBytes limits a merged Output, which no transaction can cut. It is the least limit that a transaction has.
+	mergedBytes = 16 << 10
+)
+
+// memory returns the bytes that count for the Limit. Interceptors keep a copy of their own.
+func (o *Output) memory() int64 {
+	bytes := int64(structBytes + cap(o.data))
+	if o.Observers != nil && len(o.Observers.Ends) > 0 {
+		bytes += o.payload + int64(len(o.Observers.Ends))*interceptorBytes
+	}
+	return bytes
+}
+
+// absorbs reports whether o has room for the output of the next input record, and nothing keeps the two apart.
+func (o *Output) absorbs(next *Output) bool {
+	observed := o.Observers != nil || next.Observers != nil
+	return !observed && len(o.data)+len(next.data) <= cap(o.data) && next.Next.Offset > o.Next.Offset
+}
+
+// merge copies the output of the next input record into o.
+func (o *Output) merge(next *Output) {
+	o.data = append(o.data, next.data...)
+	o.payload += next.payload
+	o.Next = next.Next
+	for _, topic := range next.Topics {
+		o.addTopic(topic)
+	}
+}
+
+func (o *Output) addTopic(topic string) {
+	if !slices.Contains(o.Topics, topic) {
+		o.Topics = append(o.Topics, topic)
+	}
 }

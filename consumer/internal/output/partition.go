@@ -15,6 +15,15 @@ type Partition struct {
 	ready []*Output
 	taken []*Output // by the open transaction
 	use   Use
+
+	readied uint64 // see Readied
+}
+
+// ahead is an Output that waits for an earlier record.
+type ahead struct {
+	*Output
+	seq   uint64
+	since time.Time
 }
 
 // Use is the memory of held output, in bytes.
@@ -28,8 +37,8 @@ func (p *Partition) Use() Use { return p.use }
 
 // Add takes the output of a finished record with that sequence number. Advance must follow.
 func (p *Partition) Add(now time.Time, seq uint64, o *Output) {
-	o.measure()
-	p.use.Ahead += o.memory
+	o.first = o.Next.Offset - 1
+	p.use.Ahead += o.memory()
 	p.ahead = slices.Insert(p.ahead, p.countBefore(seq), ahead{o, seq, now})
 }
 
@@ -45,10 +54,11 @@ const All = math.MaxUint64
 func (p *Partition) Advance(unfinished uint64) {
 	n := p.countBefore(unfinished)
 	for _, a := range p.ahead[:n] {
-		p.use.Ahead -= a.memory
-		p.use.Ready += a.memory
+		p.use.Ahead -= a.memory()
+		p.use.Ready += a.memory()
 		p.ready = append(p.ready, a.Output)
 	}
+	p.readied += uint64(n)
 	clear(p.ahead[:n])
 	if n == len(p.ahead) {
 		p.ahead = p.ahead[:0]
@@ -57,18 +67,34 @@ func (p *Partition) Advance(unfinished uint64) {
 	}
 }
 
-// Append is Add and Advance for a record that no unfinished one precedes, and no finished one follows.
+// Append is Add and Advance for a record that no unfinished one precedes, and no finished one follows. It is for
+// quick calls: it copies o, which the caller may use again, and allocates once for many of them.
 func (p *Partition) Append(o *Output) {
-	o.measure()
-	p.use.Ready += o.memory
-	p.ready = append(p.ready, o)
+	p.readied++
+	size := len(o.data)
+	if n := len(p.ready); n > 0 && o.Observers == nil {
+		last := p.ready[n-1]
+		if last.absorbs(o) {
+			last.merge(o)
+			return
+		}
+		size = max(size, min(2*len(last.data), mergedBytes)/size*size)
+	}
+
+	own := &Output{Observers: o.Observers, data: make([]byte, 0, size), first: o.Next.Offset - 1}
+	own.merge(o)
+	p.use.Ready += own.memory()
+	p.ready = append(p.ready, own)
 }
 
-// Ready returns how many input records have output for Take.
-func (p *Partition) Ready() int { return len(p.ready) }
+// Ready reports whether there is output for Take.
+func (p *Partition) Ready() bool { return len(p.ready) > 0 }
+
+// Readied counts the input records whose output has become ready.
+func (p *Partition) Readied() uint64 { return p.readied }
 
 // Take returns the oldest ready output for a transaction, and how many bytes of room are left. The last Output may
-// exceed the room, because that of one input record cannot be split. Committed or Aborted must follow.
+// exceed the room, because it cannot be split. Committed or Aborted must follow.
 func (p *Partition) Take(room int64) (taken []*Output, left int64) {
 	n := 0
 	for ; n < len(p.ready) && room > 0; n++ {
@@ -82,7 +108,7 @@ func (p *Partition) Take(room int64) (taken []*Output, left int64) {
 // Committed forgets the result of Take.
 func (p *Partition) Committed() {
 	for _, o := range p.taken {
-		p.use.Ready -= o.memory
+		p.use.Ready -= o.memory()
 	}
 	p.taken = nil
 }
@@ -107,7 +133,7 @@ func (p *Partition) DropAhead() (dropped []*Output) {
 // DropAll empties the partition. It returns all output but that of the open transaction, which may yet commit.
 func (p *Partition) DropAll() (dropped []*Output) {
 	dropped = append(p.DropAhead(), p.ready...)
-	*p = Partition{}
+	*p = Partition{readied: p.readied}
 	return dropped
 }
 
@@ -115,8 +141,8 @@ func (p *Partition) DropAll() (dropped []*Output) {
 // the position below which all records are finished; its offset is -1 if it is unknown.
 func (p *Partition) Uncommitted(done machine.Position) machine.Position {
 	for _, o := range p.ready {
-		if offset := o.Next.Offset - 1; done.Offset < 0 || offset < done.Offset {
-			done = machine.Position{Offset: offset, Epoch: -1}
+		if done.Offset < 0 || o.first < done.Offset {
+			done = machine.Position{Offset: o.first, Epoch: -1}
 		}
 	}
 	return done

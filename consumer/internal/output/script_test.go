@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -57,7 +55,8 @@ func (p *player) command(t *testing.T, words []string) any {
 
 	switch words[0] {
 	case "finished": // a sequence number, and the offset if that differs
-		o := Copy([]producer.Record{{Value: make([]byte, 1000)}})
+		o := &Output{}
+		o.Add(&producer.Record{Value: make([]byte, 1000)})
 		o.Next.Offset = n[len(n)-1] + 1
 		p.Add(time.Time{}, uint64(n[0]), o)
 	case "first-unfinished":
@@ -91,23 +90,4 @@ func (p *player) command(t *testing.T, words []string) any {
 		t.Fatalf("unknown command %q", words[0])
 	}
 	return nil
-}
-
-func TestACopySharesNoMemory(t *testing.T) {
-	build := func() []producer.Record {
-		return []producer.Record{
-			producer.Record{Topic: "a", Key: []byte{}, Timestamp: time.UnixMilli(1)}.To(3),
-			{Topic: "b", Key: []byte("k"), Value: []byte("v"), Headers: producer.Headers{{Key: "h", Value: []byte("x")}, {Key: "null"}}},
-		}
-	}
-	given := build()
-	o := Copy(given)
-	require.Equal(t, build(), given)
-
-	given[1].Key[0], given[1].Value[0] = 0, 0
-	given[1].Headers[0].Value[0] = 0
-	clear(given[1].Headers)
-	clear(given)
-	require.Equal(t, build(), o.Records, "null and empty stay apart")
-	require.Nil(t, Copy([]producer.Record{}))
 }
