@@ -20,11 +20,13 @@
 // One commit covers many records, so its parent is the last of them. If the ctx of Run has a span, that one is the parent of process.
 // [NewTraces] keeps the links and leaves out the parents.
 //
-// Run and txn.Session.Pipe make the spans for process. In a loop or in Serve, call your handler through Consumer.Wrap. Transactions and
-// share groups have no spans for commit. For the records of a transaction, pass txn.Producer(otelkafka.Producer(cl)) to txn.New.
+// Run, txn.Session.Transform and Pipe make the spans for process. In a loop or in Serve, call your handler through
+// Consumer.Wrap. Transactions and share groups have no spans for commit. For the records of a transaction, pass
+// txn.Producer(otelkafka.Producer(cl)) to txn.New. Under Transform, send lasts from the handler's return until the commit.
 //
-// RunBatches and PipeBatches make one span for each batch. It links to send of the first 128 records. A record that
-// the handler sends is in the batch's trace; to keep it in that of its input, send it with the ctx from [Extract].
+// RunBatches, TransformBatches and PipeBatches make one span for each batch. It links to send of the first 128 records. A
+// record that the handler sends or returns is in the batch's trace; to keep it in that of its input, send it with the ctx
+// from [Extract].
 //
 // # Metrics
 //

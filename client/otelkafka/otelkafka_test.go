@@ -175,6 +175,27 @@ func TestTheTraceGoesThroughAPipeAndALoop(t *testing.T) {
 	})
 }
 
+func TestTheOutputOfTransformIsInTheTraceOfItsCall(t *testing.T) {
+	inShop(t, func(s *shop) {
+		session, err := txn.New(s.Context(), s.cl, "billing-1", txn.Producer(otelkafka.Producer(s.cl, s.opts...)))
+		require.NoError(s, err)
+		ctx, stop := context.WithCancel(s.Context())
+		defer stop()
+		orders := s.consumer("orders")
+		require.ErrorIs(s, session.Transform(ctx, orders, func(context.Context, consumer.Record) ([]producer.Record, error) {
+			stop()
+			return []producer.Record{{Topic: "bills"}}, nil
+		}), context.Canceled)
+		require.NoError(s, orders.Close())
+		require.Equal(s, id(s.last("send orders")), s.last("process orders").Parent().SpanID())
+		require.Equal(s, id(s.last("process orders")), s.last("send bills").Parent().SpanID())
+
+		got, err := s.consumer("bills").Poll(s.Context(), 1)
+		require.NoError(s, err)
+		require.Contains(s, string(got[0].Headers.Get("traceparent")), id(s.last("send bills")).String())
+	})
+}
+
 func TestFailuresAreInSpansAndMetrics(t *testing.T) {
 	inShop(t, func(s *shop) {
 		_, err := s.p.Send(s.Context(), producer.Record{Topic: "orders", Value: make([]byte, 6000)})
