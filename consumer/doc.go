@@ -30,7 +30,7 @@
 //
 // Without Group the consumer reads all partitions of its topics. [UntilEnd] ends the loop at the end of the log.
 // [NewTyped] decodes keys and values, and a [Mux] has a typed handler for each topic. For exactly once, pass the
-// consumer to txn.Session.Pipe.
+// consumer to txn.Session.Transform.
 //
 // # What to know
 //

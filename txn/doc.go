@@ -15,8 +15,8 @@
 //			tx.Submit(ctx, producer.Record{Topic: "audit", Value: entry}, nil))
 //	})
 //
-// [Session.Pipe] reads records and writes the results. Each record that it reads takes effect exactly once, also after
-// a crash:
+// [Session.Transform] reads records and writes the results. Each record that it reads takes effect exactly once, also
+// after a crash. Its handler runs as under [consumer.Consumer.Run], for many records at the same time:
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 //		consumer.Isolation(consumer.ReadCommitted))
@@ -24,19 +24,23 @@
 //		return err
 //	}
 //	defer c.Close()
-//	err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
-//		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}, nil)
+//	err = s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+//		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}}, nil
 //	})
+//
+// [Session.Pipe] calls its handler inside the transaction, one record at a time. That needs less CPU, and suits a handler
+// that only computes.
 //
 // # What to know
 //
 //   - "billing-1" is the transactional id. Each running instance needs its own, and the same one after a restart.
 //   - Readers of the output need isolation.level=read_committed. Others also see records of aborted transactions.
-//   - A transaction covers only Kafka. After an abort the handler of Pipe gets the same records again, so its calls to
+//   - A transaction covers only Kafka. A handler can get the same record again, as after a crash, so its calls to
 //     other systems must be idempotent. Package journal includes a database in the commit.
 //   - For a pipeline with state, such as counts, windows, joins or timers, use package txn/stream.
-//   - A handler that fails ends Pipe, unless you set [DeadLetter].
-//   - [PipeTyped] decodes the records for the handler, and [Session.PipeBatches] gives it many at once.
+//   - A record that keeps failing ends Transform, unless you set [consumer.DeadLetter]. For Pipe, set [DeadLetter].
+//   - [TransformTyped] and [PipeTyped] decode the records for the handler. [Session.TransformBatches] and
+//     [Session.PipeBatches] give it many at once.
 //
 // # Errors
 //

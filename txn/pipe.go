@@ -51,8 +51,8 @@ import (
 //     broker is too old (a consumer that subscribes needs 2.5);
 //   - when the consumer is closed or fenced, or cannot read a partition any more, with its error.
 //
-// If handle panics, Pipe aborts the transaction, and the panic continues. For more speed run several workers. Each
-// needs a session with an id of its own, and a consumer.
+// If handle panics, Pipe aborts the transaction, and the panic continues. If handle waits for another system,
+// Transform is much faster. Several pipes each need a session with an id of its own, and a consumer.
 //
 // A worker that dies leaves a transaction open. Readers of its output wait until the worker is back with the same id,
 // or until transaction.timeout.ms (60 s) has passed. TransactionTimeout makes that shorter. Kafka Streams uses 10 s.
