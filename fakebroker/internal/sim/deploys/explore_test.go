@@ -26,9 +26,14 @@ func TestMain(m *testing.M) {
 }
 
 func TestExplore(t *testing.T) {
-	seeds, found := wiretest.Seeds(t, 40), map[string][]uint64{}
+	explore(t, wiretest.Seeds(t, 40), func(seed uint64) program { return draw(seed).withSetAside(seed) }, run)
+}
+
+// explore runs the program of each seed, and reports the findings by kind.
+func explore[P any](t *testing.T, seeds []uint64, draw func(uint64) P, run func(*testing.T, P) (finding, trace string)) {
+	found := map[string][]uint64{}
 	for _, seed := range seeds {
-		p := draw(seed).withSetAside(seed)
+		p := draw(seed)
 		finding, trace := run(t, p)
 		if finding != "" {
 			found[finding] = append(found[finding], seed)
@@ -40,8 +45,8 @@ func TestExplore(t *testing.T) {
 
 	for _, finding := range slices.Sorted(maps.Keys(found)) {
 		list := found[finding]
-		t.Errorf("%s: %d seeds, first %v; see one with OTTLA_EFFORT=seed=%d and -v",
-			finding, len(list), list[:min(len(list), 10)], list[0])
+		t.Errorf("%s: %d seeds, first %v; see one with OTTLA_EFFORT=seed=%d and -v -run %s",
+			finding, len(list), list[:min(len(list), 10)], list[0], t.Name())
 	}
 }
 

@@ -3,12 +3,9 @@
 package deploys
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,11 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const (
@@ -55,16 +50,10 @@ type record struct {
 // world is one run of a program.
 type world struct {
 	program
-	t      *testing.T
-	k      *fakebroker.Cluster
-	ctx    context.Context // ends with the first finding
-	cancel context.CancelFunc
-	began  time.Time
-	trace  wiretest.Log
-	pods   [][]*member
+	scene
+	pods [][]*member
 
-	mu         sync.Mutex
-	finding    string
+	// mu protects these.
 	members    []*member
 	records    []*record
 	partitions map[string]int32
@@ -77,8 +66,7 @@ type world struct {
 func run(t *testing.T, p program) (finding, trace string) {
 	w := &world{program: p, pods: make([][]*member, p.Pods), partitions: map[string]int32{}, started: map[string]bool{}}
 	synctest.Test(t, func(t *testing.T) {
-		w.t, w.began = t, time.Now()
-		w.ctx, w.cancel = context.WithCancel(context.Background())
+		w.begin(t)
 		defer w.cancel()
 		w.startCluster()
 		defer w.checkOldRecords()
@@ -101,18 +89,7 @@ func run(t *testing.T, p program) (finding, trace string) {
 }
 
 func (w *world) startCluster() {
-	properties := map[string]string{
-		"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
-		"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
-		"group.share.min.record.lock.duration.ms": "10000", "group.share.record.lock.duration.ms": "10000",
-		"group.share.delivery.count.limit": "10", "group.consumer.regex.refresh.interval.ms": "10000",
-		"metadata.max.idle.interval.ms": "0",
-	}
-	for _, kind := range []string{"group.consumer.", "group.consumer.min.", "group.share.", "group.share.min."} {
-		properties[kind+"session.timeout.ms"] = "10000"
-		properties[kind+"heartbeat.interval.ms"] = "3000"
-	}
-	opts := []fakebroker.Option{fakebroker.Properties(properties), fakebroker.Topic("retry-a", 1),
+	opts := []fakebroker.Option{brokerProperties(), fakebroker.Topic("retry-a", 1),
 		fakebroker.Topic("retry-b", 3), fakebroker.GroupConfig(group, "share.auto.offset.reset", "earliest")}
 	for _, topic := range allTopics {
 		opts = append(opts, fakebroker.Topic(topic, 3))
@@ -141,13 +118,6 @@ func (w *world) commitAsAnotherClient() {
 		}
 	}
 	w.administer(func(a *admin.Admin) error { return second(a.AlterGroupOffsets(w.t.Context(), group, offsets)) })
-}
-
-func (w *world) newClient(name string) *client.Client {
-	cl, err := client.New(client.Cluster(w.k), client.PushMetrics(false),
-		client.Logger(w.trace.Logger(slog.LevelInfo).With("pod", name)))
-	require.NoError(w.t, err)
-	return cl
 }
 
 func (w *world) administer(f func(*admin.Admin) error) {
@@ -289,12 +259,6 @@ func (w *world) replace() {
 	sleep(w.ctx, 2*settleTime)
 }
 
-func (w *world) locked(f func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	f()
-}
-
 func (w *world) partitionsOf(topic string) (n int32) {
 	w.locked(func() { n = w.partitions[topic] })
 	return n
@@ -310,23 +274,4 @@ func (w *world) recordOf(r consumer.Record) (in *record) {
 	require.NoError(w.t, err)
 	w.locked(func() { in = w.records[id] })
 	return in
-}
-
-func (w *world) log(format string, args ...any) {
-	if w.ctx.Err() == nil {
-		fmt.Fprintf(&w.trace, "time=%s %s\n", time.Now().UTC().Format("15:04:05.000"), fmt.Sprintf(format, args...))
-	}
-}
-
-// fail ends the run. Only the first finding counts, because later ones follow from it.
-func (w *world) fail(finding, format string, args ...any) {
-	w.locked(func() { w.failLocked(finding, format, args...) })
-}
-
-func (w *world) failLocked(finding, format string, args ...any) {
-	if w.ctx.Err() == nil {
-		w.finding = finding
-		w.log("FAILED: %s: %s", finding, fmt.Sprintf(format, args...))
-		w.cancel()
-	}
 }
