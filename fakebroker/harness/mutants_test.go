@@ -170,7 +170,8 @@ func TestTheBankHasEveryMistake(t *testing.T) {
 		require.NotEqual(t, mutant{name: m.name, near: m.near, rare: m.rare}, m, "%q makes no mistake", m.name)
 	}
 	for _, name := range mutants.All() {
-		if !strings.HasPrefix(name, "raft: ") && !strings.HasPrefix(name, "replica: ") { // their simulations find those
+		area, _, _ := strings.Cut(name, ": ")
+		if area != "raft" && area != "replica" && area != "transform" { // their simulations find those
 			require.Equal(t, 1, count[name], "%q in the bank", name)
 		}
 	}

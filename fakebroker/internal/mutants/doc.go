@@ -1,5 +1,5 @@
-// Package mutants plants bugs in the broker, so that tests can prove that their checkers find them. A checker that has
-// never failed proves nothing. Each mutant is a bug that some broker has had, or could have.
+// Package mutants plants bugs in the broker and the SDK, so that tests can prove that their checkers find them. A checker
+// that has never failed proves nothing. Each mutant is a bug that some broker or client has had, or could have.
 //
 // The product contains none of them, and only tests import this package. A mutant is a few edits of the source text.
 // One build overlay holds the edits of all mutants, each behind a switch. At most one mutant is enabled at a time, for
@@ -22,7 +22,7 @@
 // # Keeping the table
 //
 // An edit names no file. Its anchor is a piece of source text that must occur exactly once in the product files of one
-// directory of fakebroker/internal, subdirectories included. Any white space matches any other. So you can move code to
+// directory of the table, subdirectories included. Any white space matches any other. So you can move code to
 // another file or subpackage, or wrap its lines, and leave the table alone.
 //
 // If you change an anchor's text, TestEveryEditAppliesOnce names the mutant. If you rename something that only the

@@ -56,6 +56,12 @@ import "github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 
 func mutantEnabled(name string) bool { return mutants.Enabled(name) }
 `
+	// sdkSwitchFile takes its place in the SDK, which cannot import this package.
+	sdkSwitchFile = `
+import "os"
+
+func mutantEnabled(name string) bool { return os.Getenv("OTTLA_MUTANT") == name }
+`
 	// overlaidFile is added to this package. Variables are initialized before any init function runs.
 	overlaidFile = `package mutants
 
@@ -71,12 +77,12 @@ func Apply(module fs.FS) (map[string]string, error) {
 	out := map[string]string{internal + "/mutants/overlaid.go": overlaidFile}
 	var errs []error
 	for _, area := range table {
-		sources, err := readSources(module, internal+"/"+area.dir)
+		sources, err := readSources(module, area.dir)
 		if err != nil {
 			return nil, err
 		}
 		if err := apply(area.mutants, sources, out); err != nil {
-			errs = append(errs, fmt.Errorf("correct %s/mutants/%s.go:\n%w", internal, area.dir, err))
+			errs = append(errs, fmt.Errorf("correct %s/mutants/%s.go:\n%w", internal, path.Base(area.dir), err))
 		}
 	}
 	return out, errors.Join(errs...)
@@ -109,7 +115,7 @@ func apply(mutants []mutant, sources, out map[string]string) error {
 			s.mutant, s.code = m.name, strings.ReplaceAll(e.code, "$on", fmt.Sprintf("mutantEnabled(%q)", m.name))
 			splices[file] = append(splices[file], s)
 			dir, clause := path.Dir(file), packageClause.FindString(sources[file])
-			out[dir+"/mutant_switch.go"] = clause + switchFile
+			out[dir+"/mutant_switch.go"] = clause + switchFileOf(dir)
 			if e.helper != "" {
 				out[fmt.Sprintf("%s/mutant_%d_%d.go", dir, i, j)] = clause + e.helper
 			}
@@ -120,6 +126,13 @@ func apply(mutants []mutant, sources, out map[string]string) error {
 		out[file], errs = text, append(errs, err)
 	}
 	return errors.Join(errs...)
+}
+
+func switchFileOf(dir string) string {
+	if strings.HasPrefix(dir, internal) {
+		return switchFile
+	}
+	return sdkSwitchFile
 }
 
 // locate finds the only occurrence of the anchor.

@@ -3,6 +3,7 @@ package mutants
 import (
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"sync/atomic"
 )
@@ -15,32 +16,34 @@ type mutant struct {
 
 func define(name string, edits ...edit) mutant { return mutant{name, edits} }
 
-// table lists the mutants by the directory of fakebroker/internal that they edit.
+// table lists the mutants by the directory that they edit.
 var table = []struct {
 	dir     string
 	mutants []mutant
 }{
-	{"storage", storage},
-	{"transaction", transaction},
-	{"group", group},
-	{"server", server},
-	{"controller", controller},
-	{"raft", raft},
-	{"replica", replica},
+	{internal + "/storage", storage},
+	{internal + "/transaction", transaction},
+	{internal + "/group", group},
+	{internal + "/server", server},
+	{internal + "/controller", controller},
+	{internal + "/raft", raft},
+	{internal + "/replica", replica},
+	{"consumer", consumer},
+	{"txn", txn},
 }
 
 // All returns the names of all mutants.
 func All() (names []string) {
 	for _, area := range table {
-		names = append(names, In(area.dir)...)
+		names = append(names, In(path.Base(area.dir))...)
 	}
 	return names
 }
 
-// In returns the names of the mutants that edit a directory of fakebroker/internal, such as "storage".
+// In returns the names of the mutants that edit the directory with that last element, such as "storage".
 func In(dir string) (names []string) {
 	for _, area := range table {
-		if area.dir == dir {
+		if path.Base(area.dir) == dir {
 			for _, m := range area.mutants {
 				names = append(names, m.name)
 			}
@@ -100,7 +103,12 @@ func Enable(t T, name string) (restore func()) {
 		t.Fatal(err)
 	}
 	previous := enabled.Swap(&name)
-	return func() { enabled.Store(previous) }
+	inherited := os.Getenv("OTTLA_MUTANT")
+	_ = os.Setenv("OTTLA_MUTANT", name) // for sdkSwitchFile; it fails only for an invalid name
+	return func() {
+		enabled.Store(previous)
+		_ = os.Setenv("OTTLA_MUTANT", inherited)
+	}
 }
 
 // SkipWithoutOverlay skips the test if the binary was built without the overlay. If OTTLA_MUTANT is set, even to

@@ -50,7 +50,7 @@ func TestEditsFollowTheirAnchors(t *testing.T) {
 	require.NoError(t, apply([]mutant{define("m", after("f(x, y)", "; g($on)"), before("f(x,", "h()"))}, sources, out))
 	require.Equal(t, map[string]string{
 		"a/b/b.go":             "package b\n\nh()\nf(x,\n\ty); g(mutantEnabled(\"m\"))\nx := 1\n",
-		"a/b/mutant_switch.go": "package b\n" + switchFile,
+		"a/b/mutant_switch.go": "package b\n" + sdkSwitchFile,
 	}, out)
 
 	for want, edits := range map[string][]edit{

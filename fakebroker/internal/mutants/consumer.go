@@ -1,0 +1,29 @@
+package mutants
+
+// consumer has bugs of txn.Session.Transform. Package sim/deploys finds them, and those of txn.
+var consumer = []mutant{
+	// A Transform ends with uncommitted output, and the consumer keeps its position after those records.
+	define("transform: position outlives output", after(`case uncertain &&`, ` !$on &&`)),
+	// The output of a lost claim passes to the next claim of its partition.
+	define("transform: output outlives claim",
+		after(`type Transform struct {`, ` orphans orphans`).with(`
+		import "sync"
+		type orphans struct{ sync.Map }`),
+		after(`func (cl *Claim) releaseHeld() {`, ` if $on && cl.Held != nil && cl.Lost() {
+			cl.Held.update(func(p *output.Partition) {
+				p.Aborted()
+				p.DropAhead()
+				cl.Held.sender.orphans.Store(cl.TopicPartition, *p) }) }`),
+		after(`cl.Held = newHeld(g.sender)`, `; if $on { cl.adoptOrphan() }`).with(`
+		import "github.com/ottla-kafka/ottla/consumer/internal/output"
+		func (cl *Claim) adoptOrphan() {
+			if old, ok := cl.Held.sender.orphans.LoadAndDelete(cl.TopicPartition); ok {
+				cl.Held.update(func(p *output.Partition) { *p = old.(output.Partition) }) } }`)),
+	// The last call of an attempt fails, and the output of an earlier call stays.
+	define("transform: failed call keeps output", replace(`a.set(0, nil)`, `if !$on { a.set(0, nil) }`)),
+	// The lists of the records that BatchErrors names are output, too.
+	define("transform: failed record keeps list", after(`failed := result.each != nil &&`, ` !$on &&`)),
+	// The reader of the retry topics gets the records of aborted transactions.
+	define("transform: aborted retries are read",
+		after(`c.configureRetries(cfg, p.run)`, `; if $on { return }`)),
+}
