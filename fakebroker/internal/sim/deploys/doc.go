@@ -6,12 +6,16 @@
 //	OTTLA_EFFORT=seed=17 go test -tags explore -v           one seed, with its program and its trace
 //	go test -tags explore -cpu 4                            on four threads, which finds races; the default is one
 //
-// A seed draws a service with up to three pods, and two or three releases of it. Each release has its own topics,
+// TestExplore and TestTransform draw different programs from a seed. Choose one with -run.
+//
+// # Consumers
+//
+// TestExplore draws a service with up to three pods, and two or three releases of it. Each release has its own topics,
 // pattern, retry topic and way to read. It pairs that way with options, with a method that its handlers call, and with
 // one that another goroutine calls. Between two releases a consumer may seek, and a topic may be replaced or grow.
 // In half of the services one key is down until the end, and each release turns SetAside on or off.
 //
-// # Invariants
+// Its invariants:
 //
 //   - Each pair works, or is refused with an error that says why.
 //   - A handler gets only records of its consumer's topics. The exception is a retry whose topic no member reads.
@@ -24,4 +28,20 @@
 // On several threads, a failure of package known is no finding within its bound. The flag -v prints it.
 //
 // The brokers have no faults here. Package sdk has those.
+//
+// # Pipelines
+//
+// TestTransform draws a pipeline whose pods run Session.Transform, its batched or typed form, or Pipe. It covers each
+// group protocol and Assign, both transaction versions, and up to two retry topics. Handlers fail, and middleware skips,
+// repeats or overrules their calls. Each trouble begins at a request of a transaction: that is lost or late, or its pod
+// is killed, fenced, expelled or cancelled. A pod whose call has ended restarts, or calls again with the same consumer.
+//
+// Its invariants, for a reader with read_committed:
+//
+//   - Each output, dead letter and retry record is there exactly once.
+//   - The output of a record is that of one call, which has succeeded and was the last of its attempt.
+//   - Output has the order of its input partition, unless its record has been in a retry topic.
+//   - A call ends only for a fence, a missing right or the end of its ctx. In the end the lag is zero.
+//
+// TestMutantsAreFound shows that these checks find the bugs that package mutants plants in the SDK.
 package deploys
