@@ -67,7 +67,8 @@ func (w *world) checkLedger() {
 			records, err := w.k.Records(topic, partition, 0)
 			require.NoError(w.t, err)
 			for _, r := range records {
-				if strings.HasPrefix(string(r.Key), "sent-") {
+				// A dead letter or a retry record has the key of its input. Only those have headers.
+				if strings.HasPrefix(string(r.Key), "sent-") && r.Headers.Len() == 0 {
 					stored[string(r.Key)]++
 				}
 			}

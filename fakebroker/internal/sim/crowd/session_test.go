@@ -16,7 +16,8 @@ import (
 func startSession(l *life) []subject {
 	cl, own := l.client()
 	c := l.input(cl)
-	s, err := txn.New(context.Background(), cl, newID(), txn.Producer(l.producerOptions()...))
+	s, err := txn.New(context.Background(), cl, newID(), txn.Producer(l.producerOptions()...),
+		txn.TransformCommitEvery(2*time.Millisecond))
 	l.must(err)
 	l.closesInAnyOrder(c.Close, s.Close)
 	makes(l, func() groupmember.Generation { return oneOf(c.Generation(), groupmember.Generation{ID: -1}) })
@@ -42,8 +43,8 @@ func sessionCalls(c *consumer.Consumer, tx *latest[*txn.Tx]) table[*txn.Session]
 	// work shares its transaction with the other callers, which may even end it.
 	work := func(l *life, ctx context.Context, t *txn.Tx) error {
 		tx.set(t)
-		if oneIn(30) {
-			return oneOf(errHandler, consumer.Permanent(errHandler))
+		if err := rareFailure(); err != nil {
+			return err
 		}
 		return l.submit(func(r producer.Record, done func(producer.Ack, error)) error { return t.Submit(ctx, r, done) })
 	}
@@ -83,8 +84,34 @@ func sessionCalls(c *consumer.Consumer, tx *latest[*txn.Tx]) table[*txn.Session]
 					return work(l, ctx, t)
 				}, pipeOptions()...)
 			},
+			"Transform": func(l *life, s *txn.Session) error {
+				return s.Transform(l.ctx(), c, func(context.Context, consumer.Record) ([]producer.Record, error) {
+					return l.output(), rareFailure()
+				}, runOptions()...)
+			},
+			"TransformBatches": func(l *life, s *txn.Session) error {
+				return s.TransformBatches(l.ctx(), c, func(_ context.Context, batch []consumer.Record) ([][]producer.Record, error) {
+					lists := make([][]producer.Record, len(batch))
+					for i := range lists {
+						lists[i] = l.output()
+					}
+					return lists, rareFailure()
+				}, batchOptions()...)
+			},
 		},
 	}
+}
+
+// output returns the records of one call of a transform.
+func (l *life) output() []producer.Record {
+	return someOf(l.record(), l.record())
+}
+
+func rareFailure() error {
+	if oneIn(30) {
+		return oneOf(errHandler, consumer.Permanent(errHandler))
+	}
+	return nil
 }
 
 var txCalls = table[*txn.Tx]{
