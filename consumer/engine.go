@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
 )
@@ -56,6 +57,9 @@ func originOf(j *job) origin { return j.From.Claim.(origin) }
 func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	e := &engine{plan: p, delayed: c.cfg.retriesOf != nil, workers: map[*worker]struct{}{}}
 	e.init(ctx, c, e)
+	if p.transform != nil {
+		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit}
+	}
 
 	cfg := dispatch.Config[Record]{Describe: describeRecord, Outage: c.retrier}
 	if e.batch != nil {
@@ -83,14 +87,14 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 // the handlers and commits what they have finished.
 func (e *engine) runInGroup() error {
 	defer e.end(nil)
-	if e.transform != nil {
-		defer e.joinTransform()()
-	}
 	leave, err := e.install(e.live, readMode{})
 	if err != nil {
 		return err
 	}
 	defer leave()
+	if e.transform != nil {
+		defer e.watchTransform()()
+	}
 	if e.quit != nil {
 		defer context.AfterFunc(e.quit, func() { e.end(context.Cause(e.quit)) })()
 	}

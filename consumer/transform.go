@@ -71,10 +71,13 @@ func checkTransform(c *Consumer, o *RunOptions) error {
 	return c.needGroup()
 }
 
-// joinTransform makes the engine's commits transactions, and lets their failure end it. No lock is held.
-func (e *engine) joinTransform() (stop func() bool) {
-	e.transactions = &claims.Transactions{Transform: e.transform.Transform, Readmit: e.readmit}
-	return context.AfterFunc(e.transform.Failed, func() {
+var errPanicked = errors.New("consumer: Transform: an interceptor has panicked, or has ended its goroutine")
+
+// watchTransform lets a failure of the transform end the engine, until stop is called. If a panic has skipped the
+// engine's end, stop removes its pump: the next reader would otherwise begin after the records whose output is held.
+// No lock is held.
+func (e *engine) watchTransform() (stop func()) {
+	unwatch := context.AfterFunc(e.transform.Failed, func() {
 		failure := context.Cause(e.transform.Failed)
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -83,6 +86,13 @@ func (e *engine) joinTransform() (stop func() bool) {
 			t.cancelHandling(failure) // their output could not be committed
 		}
 	})
+	return func() {
+		unwatch()
+		if e.c.group.Installed(&e.pump) {
+			e.transform.Fail(errPanicked)
+			_ = e.c.group.Uninstall(e.ctx, e.stopWorkers(errPanicked))
+		}
+	}
 }
 
 // readmit starts the records for whose output a commit has made room. No lock is held.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -165,4 +166,25 @@ func TestTransformWaitsForAMissingTopicOutsideATransaction(t *testing.T) {
 		p.once()
 		require.EqualValues(t, 50, w.calls.Load())
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}
+
+func TestTransformLosesNoOutputAfterAPanicOfAnInterceptor(t *testing.T) {
+	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+		seen := 0
+		w := p.pod("a", txn.TransformCommitEvery(time.Minute), consumer.Intercept(func(*consumer.Record) {
+			seen++
+			if seen == 11 {
+				panic(errCall)
+			}
+		}))
+		w.start(func(ctx context.Context) error {
+			assert.Panics(t, func() { _ = w.s.Transform(ctx, w.c, copyRecord) })
+			return w.s.Transform(ctx, w.c, copyRecord)
+		})
+		for _, n := range []int{1, 9, 1} {
+			p.write(n)
+			time.Sleep(time.Second)
+		}
+		p.once()
+	})
 }

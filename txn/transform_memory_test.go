@@ -86,3 +86,34 @@ func TestAllOutputOfTransformCrossesASlowLink(t *testing.T) {
 		})
 	})
 }
+
+func TestOutputBehindAFailingRecordOfABatchIsBounded(t *testing.T) {
+	inTransformPlant(t, 2, func(t *testing.T, p *plant) {
+		const memory, batchRecords, each = 4 << 20, 4, 50
+		p.write(2 * each)
+		var held atomic.Int64
+		handle := func(ctx context.Context, batch []consumer.Record) (lists [][]producer.Record, _ error) {
+			failed := consumer.BatchErrors{}
+			for i, r := range batch {
+				if numberOf(r) == 0 && consumer.Attempt(ctx) == 1 {
+					failed[i] = consumer.RetryAfter(errCall, time.Minute)
+				} else if r.Partition == 0 {
+					held.Add(largeOutput)
+				}
+				out, _ := enlarge(ctx, r)
+				lists = append(lists, out)
+			}
+			return lists, failed
+		}
+		w := p.pod("a", producer.BufferMemory(memory))
+		w.start(func(ctx context.Context) error {
+			return w.s.TransformBatches(ctx, w.c, handle, consumer.BatchRecords(batchRecords))
+		})
+
+		time.Sleep(31 * time.Second)
+		require.Len(t, p.outcome(), each)
+		require.LessOrEqual(t, held.Load(), int64(memory/2+batchRecords*largeOutput))
+		require.Contains(t, w.log.String(), "in-0 offset 0")
+		p.once()
+	})
+}

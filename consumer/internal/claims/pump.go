@@ -48,6 +48,13 @@ func (g *Group) Install(f Pump, deliveries bool, t *Transactions) error {
 	return nil
 }
 
+// Installed reports whether f is the group's pump.
+func (g *Group) Installed(f Pump) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.pump == f
+}
+
 // attach passes a claim that is being read to the pump, if there is one. g.mu is held.
 func (g *Group) attach(cl *Claim) {
 	if g.pump == nil || !cl.reading() {
