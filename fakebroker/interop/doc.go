@@ -42,6 +42,7 @@
 //	shared_dir_*_test.go   both brokers take turns on one data directory, and each goes on with what the other wrote
 //	transactions_*_test.go TransactionsCommand and DumpLogSegments, brokers that finish each other's transactions, and pipelines of
 //	                       seven makes whose processes are killed; transactions_workers_test.go has those in Go
+//	                       transactions_transform_test.go kills and freezes processes that run Session.Transform
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
 //	journal_test.go        processes that share a journal in PostgreSQL are killed; database and topic are equal afterwards
 //	                       journal_databases_test.go has the SQL of each database and examples/orders

@@ -53,6 +53,9 @@ func TestOldBrokers(t *testing.T) {
 			if since(version, "3.9") {
 				t.Run("journal", func(t *testing.T) { journalSurvives(t, broker.addr) })
 			}
+			if version == "3.9.1" { // the newest here without transaction.version 2
+				t.Run("transform", func(t *testing.T) { transformSurvives(t, broker.addr, "classic") })
+			}
 			if version == "2.6.3" { // the oldest here with what package stream needs
 				t.Run("shop", func(t *testing.T) { shopSurvives(t, broker.addr, "classic") })
 			}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -306,6 +307,13 @@ func (c *crew) kill(i int) {
 		c.killed[i] = true
 		c.now[i].kill()
 	}
+}
+
+// processes returns the present process of each worker, or nil for one that has not started yet.
+func (c *crew) processes() []*process {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.now)
 }
 
 func (c *crew) endings() int {
