@@ -66,11 +66,36 @@
 //     peer takes part.
 //   - The rows live have 1,000 records a second, and otherwise the settings of records, handler and send. In live-submit
 //     all producers linger for 10 ms. franz-go writes the records for a consumer, which is measured once it has caught
-//     up. All other rows, but for those of latency, read or write a backlog at full speed.
+//     up. All other rows, but for latency and enrich-live, read or write a backlog at full speed.
 //   - The rows memory are the row handler behind 400,000 records of 1 KiB on 120 partitions. They end after an eighth of
 //     those. Each of a peer's goroutines has a queue of 64 records. Only Ottla gets a budget.
 //   - The rows latency have producer and consumer in one process, with records of 1 KiB. The time runs from before
 //     Submit until the consumer has the record.
+//
+// # Exactly once
+//
+// In the row exactly-once, the handler only copies the value. Ottla runs Pipe, and the client transform runs
+// Session.Transform with the same settings and records. The last table has the CPU time of both. Seconds for a million
+// records are microseconds a record.
+//
+// In the rows enrich, the handler waits as for a database. Its times are log-normal, with a median of 10 ms and a mean
+// of 16.5 ms. A record takes the same time with each client. One member reads 12 partitions, whose records have 200
+// bytes and one of 10,000 random keys. The clients have default settings, but franz-go does not compress.
+//
+//   - Ottla runs Session.Transform, with its default of 16 workers.
+//   - franz-go polls up to 512 records, and makes 16 calls at once, in the order of each key. It then writes their
+//     output in one transaction. Workers are idle at the end of each poll. So larger polls would clear a backlog faster,
+//     and commit less often.
+//   - The client batches does the same with PipeBatches.
+//   - The client pipe runs Pipe, which makes one call at a time. It gets a smaller backlog, and no live records.
+//
+// For each of them, franz-go writes the input without linger, and reads the output with read_committed. Each record must
+// come once, unchanged, and in its key's order. The writer and the reader share the pipeline's process, so CPU, memory
+// and allocations include them. The clocks start when the output of a first record is visible.
+//
+// The row enrich-backlog then writes all input at once, and ends when the last output is visible. The row enrich-live
+// writes 500 records a second. A delay runs from before the input's Submit until the reader has the output. The first
+// fifth of the records is left out.
 //
 // # Brokers
 //

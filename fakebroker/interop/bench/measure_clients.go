@@ -63,12 +63,10 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 	for _, name := range s.clients {
 		program := s.programs.self
 		switch {
-		case r.job.Pool && name != report.Ottla && name != r.Reference: // only these two have a pool here
+		case !r.admits(name):
 			continue
 		case name == "confluent":
 			program = s.programs.confluent
-		case name == "kafka-go" && r.job.Kind == work.Pipeline: // it has no transactions
-			continue
 		case slices.Contains(floorClients, name):
 			if floor.Fits(st.row.job) && (name == report.Skeleton || r.compressed()) {
 				contenders = append(contenders, st.floor(name))
@@ -88,9 +86,10 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 // client returns the contender that runs a client in a program.
 func (st *stage) client(name, client, program string) contender {
 	s, records := st.session, st.row.few
-	if client == report.Ottla || client == st.row.Reference {
+	switch client {
+	case report.Ottla, report.Transform, report.Batches, st.row.Reference:
 		records = st.row.job.Records
-	} else if client == "kafka-go" {
+	case "kafka-go":
 		records = cmp.Or(st.row.fewest, records)
 	}
 	return contender{name, func(ctx context.Context, r *report.Result) (err error) {

@@ -15,7 +15,9 @@ import (
 )
 
 var (
-	usualClients = []string{report.Ottla, "franz-go", "confluent", "sarama", "kafka-go"}
+	usualClients = []string{
+		report.Ottla, "franz-go", "confluent", "sarama", "kafka-go", report.Transform, report.Pipe, report.Batches,
+	}
 	floorClients = []string{report.Skeleton, report.Codec}
 	targets      = []string{"kafka", "ottla", "kfake"}
 )

@@ -38,6 +38,25 @@ func (r row) compressed() bool {
 
 func (r row) reads() bool { return r.job.Kind == work.Consume || r.job.Kind == work.Pipeline }
 
+func (r row) transacts() bool { return r.job.Kind == work.Pipeline || r.job.Kind == work.Enrich }
+
+// admits reports whether a client takes part in the row.
+func (r row) admits(client string) bool {
+	switch client {
+	case report.Ottla, r.Reference:
+		return true
+	case report.Transform:
+		return r.job.Kind == work.Pipeline
+	case report.Batches:
+		return r.job.Kind == work.Enrich
+	case report.Pipe: // it cannot keep up with live records
+		return r.job.Kind == work.Enrich && r.job.Rate == 0
+	case "kafka-go": // it has no transactions
+		return !r.job.Pool && !r.transacts()
+	}
+	return !r.job.Pool && r.job.Kind != work.Enrich
+}
+
 func cpu(ratio float64) report.Goal  { return report.Goal{Figure: report.CPU, Ratio: ratio} }
 func wall(ratio float64) report.Goal { return report.Goal{Figure: report.Wall, Ratio: ratio} }
 
@@ -46,12 +65,14 @@ func allRows() (rows []row) {
 	add := func(name, title string, r row, goals ...report.Goal) {
 		reference := map[subject]string{aClient: "franz-go", aBroker: "kfake", aStart: "kfake", threeNodes: "kafka"}
 		r.Row = report.Row{Name: name, Title: title, Reference: reference[r.measures], Goals: goals}
+		r.ShowsRate = r.job.Kind == work.Enrich && r.job.Rate == 0
 		rows = append(rows, r)
 	}
 	everydayRows(add)
 	liveRows(add)
 	memoryRows(add)
 	produceRows(add)
+	enrichRows(add)
 	consumeRows(add)
 	brokerRows(add)
 	return rows
@@ -168,6 +189,15 @@ func produceRows(add addRow) {
 	add("produce-tls", "produce 1 KiB, TLS", secure, cpu(0))
 	add("produce-wide", "produce to 1,000 partitions", wide(700_000, 100_000), cpu(0.4))
 	add("exactly-once", "exactly once", bulk(work.Pipeline, 1024, "none", 150_000, 40_000), cpu(0.5))
+}
+
+// enrichRows have an exactly-once pipeline whose handler waits for another system.
+func enrichRows(add addRow) {
+	add("enrich-backlog", "exactly once, calls of 10 ms, a backlog", everyday(work.Enrich, 12_000, 600), wall(1))
+	live := everyday(work.Enrich, 10_000, 2500)
+	live.job.Rate = 500
+	add("enrich-live", "exactly once, calls of 10 ms, 500 a second", live,
+		report.Goal{Figure: report.P50, Ratio: 1}, report.Goal{Figure: report.P99, Ratio: 1})
 }
 
 func consumeRows(add addRow) {

@@ -56,7 +56,7 @@ func TestEachRowRuns(t *testing.T) {
 			t.Parallel()
 			names := "ottla,franz-go,skeleton,codec"
 			if !testing.Short() || slices.Contains(sample, r.Name) {
-				names += ",sarama,kafka-go"
+				names += ",sarama,kafka-go,transform,pipe,batches"
 			}
 			s, c := tinySession(t, "-rounds", "1", "-clients", names)
 			r.job.Payload = work.Events
@@ -76,7 +76,7 @@ func TestEachRowRuns(t *testing.T) {
 				require.Empty(t, result.Error, result.Subject)
 				assert.GreaterOrEqual(t, result.Records, 99, result.Subject)
 				assert.Positive(t, result.CPU, result.Subject)
-				assert.Equal(t, r.job.Kind == work.Latency, result.P50 > 0, result.Subject)
+				assert.Equal(t, r.Goals[0].Figure == report.P50, result.P50 > 0, result.Subject)
 			}
 		})
 	}
@@ -143,6 +143,62 @@ func TestAPoolThatRepeatsARecordFails(t *testing.T) {
 	j := work.Job{Kind: work.Consume, Partitions: 1, Records: 3, Size: 100, Pool: true}
 	assert.NoError(t, work.Do(replay{offsets: []int64{2, 0, 1}}, j, &work.Meter{}))
 	assert.ErrorContains(t, work.Do(replay{offsets: []int64{2, 0, 2}}, j, &work.Meter{}), "got offset 2")
+}
+
+// echo is a producer and a consumer without a broker. It delivers the input with these numbers.
+type echo struct {
+	work.Client
+	numbers []int
+	input   chan [2][]byte
+}
+
+type echoProducer struct {
+	work.Producer
+	input chan<- [2][]byte
+	acks  *work.Acks
+}
+
+func (e echo) Producer(_ work.Job, acks *work.Acks) (work.Producer, error) {
+	return echoProducer{input: e.input, acks: acks}, nil
+}
+
+func (echoProducer) Flush() error { return nil }
+
+func (p echoProducer) Submit(key, value []byte) error {
+	p.input <- [2][]byte{key, value}
+	p.acks.Add(1, nil)
+	return nil
+}
+
+func (e echo) Consume(_ context.Context, _ work.Job, handle work.Handler) error {
+	var input [][2][]byte
+	for offset, n := range e.numbers {
+		for len(input) <= n {
+			input = append(input, <-e.input)
+		}
+		handle(0, int64(offset), input[n][0], input[n][1])
+	}
+	return errors.New("no more records")
+}
+
+func TestAPipelineThatLosesRepeatsOrReordersOutputFails(t *testing.T) {
+	j := work.Job{Kind: work.Enrich, Records: 1000, Size: 100}
+	idle := func(context.Context, work.Job) error {
+		<-t.Context().Done()
+		return nil
+	}
+	enrich := func(numbers ...int) error {
+		return work.DoEnrich(idle, echo{numbers: numbers, input: make(chan [2][]byte, j.Records)}, j, &work.Meter{})
+	}
+	all := make([]int, j.Records)
+	for n := range all {
+		all[n] = n
+	}
+	assert.NoError(t, enrich(all...))
+	assert.ErrorContains(t, enrich(all[:j.Records-1]...), "no more records")
+	assert.ErrorContains(t, enrich(0, 1, 1), "record 1 is repeated")
+	slices.Reverse(all[1:])
+	assert.ErrorContains(t, enrich(all...), "out of order")
 }
 
 func TestPayloadsAreJSONOfTheRightSize(t *testing.T) {

@@ -62,7 +62,7 @@ func (st *stage) job(ctx context.Context, client string, records int) (j work.Jo
 	j.Client = client
 	j.Records = records
 	j.Output = st.output
-	if j.Group != "" || j.Kind == work.Pipeline {
+	if j.Group != "" || st.row.transacts() {
 		j.Group = st.session.newName()
 	}
 	if st.row.reads() && (st.inputs[records] == "" || j.Rate > 0) {
@@ -77,6 +77,13 @@ func (st *stage) job(ctx context.Context, client string, records int) (j work.Jo
 		st.inputs[records] = input
 	}
 	j.Input = st.inputs[records]
+	if j.Kind == work.Enrich { // the job writes its own input
+		j.Input = st.session.newName()
+		if err := st.topics.Create(ctx, j.Input, j.Partitions); err != nil {
+			return j, err
+		}
+		st.made = append(st.made, j.Input)
+	}
 	if j.Kind != work.Consume && j.Output == "" {
 		j.Output = st.session.newName()
 		err = st.topics.Create(ctx, j.Output, j.Partitions)
@@ -111,7 +118,7 @@ func (st *stage) play(ctx context.Context, client string, records int, run func(
 		return 0, err
 	}
 	var after int
-	if j.Kind == work.Pipeline { // offsets also count markers and aborted records
+	if st.row.transacts() { // offsets also count markers and aborted records
 		after, err = st.topics.Committed(ctx, j.Output, records)
 	} else {
 		after, err = st.topics.Records(ctx, j.Output, j.Partitions)

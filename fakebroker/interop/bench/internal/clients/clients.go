@@ -8,7 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 )
 
-var all = map[string]work.Client{"ottla": ottla{}, "franz-go": franz{}, "sarama": saramaClient{}, "kafka-go": kafkaGo{}}
+var all = map[string]work.Client{
+	"ottla": ottla{}, "transform": ottlaTransform{}, "franz-go": franz{}, "sarama": saramaClient{}, "kafka-go": kafkaGo{},
+}
 
 // Run does a job with the client that it names.
 func Run(j work.Job, m *work.Meter) error {
@@ -17,6 +19,9 @@ func Run(j work.Job, m *work.Meter) error {
 		return floor.Skeleton(j, m)
 	case "codec":
 		return floor.Codec(j, m)
+	}
+	if pipeline, ok := enrichers[j.Client]; ok && j.Kind == work.Enrich {
+		return work.DoEnrich(pipeline, franz{}, j, m)
 	}
 	c, ok := all[j.Client]
 	if !ok {

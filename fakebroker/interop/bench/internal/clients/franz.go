@@ -56,6 +56,9 @@ func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 	if j.Group != "" {
 		opts = append(opts, kgo.ConsumerGroup(j.Group))
 	}
+	if j.Kind == work.Enrich {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
 	if j.Pool {
 		opts = append(opts, kgo.AutoCommitMarks())
 	}
@@ -99,9 +102,13 @@ func (franz) pool(ctx context.Context, cl *kgo.Client, handle work.Handler) erro
 	}
 }
 
-func (f franz) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
-	s, err := kgo.NewGroupTransactSession(f.options(j, kgo.TransactionalID(j.Group), kgo.ConsumerGroup(j.Group),
+func (f franz) openPipeline(j work.Job) (*kgo.GroupTransactSession, error) {
+	return kgo.NewGroupTransactSession(f.options(j, kgo.TransactionalID(j.Group), kgo.ConsumerGroup(j.Group),
 		kgo.ConsumeTopics(j.Input), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+}
+
+func (f franz) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
+	s, err := f.openPipeline(j)
 	if err != nil {
 		return err
 	}

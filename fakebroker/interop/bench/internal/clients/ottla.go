@@ -2,7 +2,9 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -125,17 +127,28 @@ func (ottla) pool(ctx context.Context, c *consumer.Consumer, handle work.Handler
 	return context.Cause(ctx)
 }
 
-func (o ottla) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
+func (o ottla) openPipeline(ctx context.Context, j work.Job,
+	more ...consumer.Option) (*consumer.Consumer, *txn.Session, error) {
 	cl, err := o.connect(j)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	c, err := consumer.New(cl, consumer.Group(j.Group), consumer.Topics(j.Input), consumer.From(consumer.Earliest),
+	more = append(more, consumer.Group(j.Group), consumer.Topics(j.Input), consumer.From(consumer.Earliest),
 		consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, more...)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	s, err := txn.New(ctx, cl, j.Group, txn.Producer(o.batching(j)...))
+	var opts []txn.Option
+	if !j.Defaults {
+		opts = append(opts, txn.Producer(o.batching(j)...), txn.TransformCommitEvery(work.CommitEvery))
+	}
+	s, err := txn.New(ctx, cl, j.Group, opts...)
+	return c, s, err
+}
+
+func (o ottla) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
+	c, s, err := o.openPipeline(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -153,4 +166,29 @@ func (o ottla) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error
 		return nil
 	}
 	return err
+}
+
+// ottlaTransform has Session.Transform in place of Pipe.
+type ottlaTransform struct{ ottla }
+
+// Pipeline stops Transform at the last call. Transform commits before it returns.
+func (o ottlaTransform) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
+	c, s, err := o.openPipeline(ctx, j)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var calls atomic.Int64
+	err = s.Transform(ctx, c, func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+		if calls.Add(1) == int64(j.Records) {
+			stop()
+		}
+		return []producer.Record{{Topic: j.Output, Key: r.Key, Value: p.Transform(r.Value)}}, nil
+	})
+	if !errors.Is(err, context.Canceled) {
+		return err
+	}
+	p.Committed(int(calls.Load()))
+	return nil
 }

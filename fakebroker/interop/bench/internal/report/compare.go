@@ -16,6 +16,10 @@ const (
 	Before   = "before"   // an older build of Ottla
 	Skeleton = "skeleton" // the least that any client must do
 	Codec    = "codec"    // compression alone
+
+	Transform = "transform" // Session.Transform, in a row where Ottla runs Pipe
+	Pipe      = "pipe"      // Pipe, in a row where Ottla runs Session.Transform
+	Batches   = "batches"   // PipeBatches with workers of its own, in such a row
 )
 
 // Row says how a row of the benchmark is reported.
@@ -24,6 +28,7 @@ type Row struct {
 	Title     string
 	Reference string // the peer of the ratios and the goals
 	Goals     []Goal // a line of the table for each
+	ShowsRate bool   // the table of all subjects also has their records a second
 }
 
 // Goal is the highest ratio to the reference that is good enough. Zero means that there is no goal.
@@ -49,6 +54,9 @@ var (
 	stored  = &Figure{"stored", "B", func(r Result) float64 { return float64(r.Stored) / float64(r.Records) }}
 	allocs  = &Figure{"allocations", "", func(r Result) float64 { return float64(r.Allocs) / float64(r.Records) }}
 )
+
+// rate has no goals or ratios, because more is better.
+var rate = &Figure{"records a second", "", func(r Result) float64 { return float64(r.Records) / r.Wall }}
 
 // comparison has the results of one case that did not fail.
 type comparison struct {
@@ -121,7 +129,7 @@ func (c *comparison) ratios(subject, other string, f *Figure) (s sample) {
 func (c *comparison) bestPeer(f *Figure) (best string) {
 	highest := 0.0
 	for _, peer := range subjects(c.results) {
-		if slices.Contains([]string{Ottla, Before, Skeleton, Codec}, peer) {
+		if slices.Contains([]string{Ottla, Before, Skeleton, Codec, Transform, Pipe, Batches}, peer) {
 			continue
 		}
 		if ratio := c.ratios(Ottla, peer, f).median(); ratio > highest {

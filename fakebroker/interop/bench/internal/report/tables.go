@@ -89,7 +89,11 @@ func costs(all []*comparison) table {
 func everyone(all []*comparison, subjects []string) table {
 	t := table{append([]string{"row", "figure"}, subjects...)}
 	for _, c := range all {
-		for _, g := range c.Goals {
+		lines := slices.Clone(c.Goals)
+		if c.ShowsRate {
+			lines = append(lines, Goal{Figure: rate})
+		}
+		for _, g := range lines {
 			line := []string{c.label(), g.Figure.name}
 			for _, s := range subjects {
 				line = append(line, c.values(s, g.Figure).amount(g.Figure))

@@ -18,6 +18,7 @@ const (
 	Consume  Kind = "consume"  // read a whole topic
 	Pipeline Kind = "pipeline" // read a whole topic, change each record and write it, in transactions
 	Latency  Kind = "latency"  // produce at a fixed rate, and read the records back
+	Enrich   Kind = "enrich"   // a pipeline whose handler waits, while its input is written and its output is read
 )
 
 // The settings that all clients share.

@@ -65,8 +65,13 @@ func latency(c Client, j Job, m *Meter) error {
 	if i := slices.Index(took, 0); i >= 0 {
 		return fmt.Errorf("record %d did not arrive, and another one arrived twice", i)
 	}
+	m.setPercentiles(took)
+	return nil
+}
+
+// setPercentiles adds the delays of the records to the figures, without the first fifth. Call it after Stop.
+func (m *Meter) setPercentiles(took []time.Duration) {
 	took = took[len(took)/5:]
 	slices.Sort(took)
 	m.figures.P50, m.figures.P99 = took[len(took)/2].Seconds(), took[len(took)*99/100].Seconds()
-	return nil
 }

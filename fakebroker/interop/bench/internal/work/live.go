@@ -5,10 +5,12 @@ import (
 	"time"
 )
 
-// paced calls f for the records from 1 to j.Records-1, at j.Rate.
+// paced calls f for the records from 1 to j.Records-1, at j.Rate. Without a rate it does not wait.
 func paced(j Job, f func(i int) error) error {
 	for i, start := 1, time.Now(); i < j.Records; i++ {
-		time.Sleep(time.Until(start.Add(j.timeOf(i))))
+		if j.Rate > 0 {
+			time.Sleep(time.Until(start.Add(j.timeOf(i))))
+		}
 		if err := f(i); err != nil {
 			return err
 		}

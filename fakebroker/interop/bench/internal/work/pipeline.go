@@ -3,21 +3,19 @@ package work
 import (
 	"context"
 	"fmt"
+	"sync"
 )
 
-// Progress follows a pipeline. One goroutine at a time may use it.
+// Progress follows a pipeline. One goroutine at a time may use it, but any number may call Transform.
 type Progress struct {
 	meter           *Meter
-	began           bool
+	began           sync.Once
 	committed, goal int
 }
 
 // Transform returns the output for a value: a copy with one byte changed.
 func (p *Progress) Transform(value []byte) []byte {
-	if !p.began {
-		p.began = true
-		p.meter.restartWall()
-	}
+	p.began.Do(p.meter.restartWall)
 	out := make([]byte, len(value))
 	copy(out, value)
 	out[0] ^= 0x20
