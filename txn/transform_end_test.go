@@ -63,6 +63,30 @@ func TestEachEndOfTransformCommitsOutputAndOffsetsOrNeither(t *testing.T) {
 	}
 }
 
+func TestTransformLeavesItsGroupAlthoughItsLastCommitIsStuck(t *testing.T) {
+	for name, stop := range map[string]func(*pod) error{
+		"GracePeriod": (*pod).stop,
+		"Close":       func(w *pod) error { return w.c.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+				p.k.Inject(fault.Produce().Client("a").Error(errcode.NotEnoughReplicas))
+				p.write(10)
+				old := p.pod("a", client.CloseTimeout(4*time.Second))
+				old.transform(copyRecord, consumer.GracePeriod(20*time.Second))
+				time.Sleep(10 * time.Second)
+				err := stop(old)
+
+				next := p.pod("b").transform(copyRecord)
+				time.Sleep(10 * time.Second)
+				require.EqualValues(t, 10, next.calls.Load(), "the partition waits for the session timeout")
+				require.ErrorContains(t, err, "the finished records of in")
+				p.once()
+			})
+		})
+	}
+}
+
 func TestTheNextReaderLearnsTheOutcomeOfTransformFirst(t *testing.T) {
 	for name, rule := range map[string]fault.Rule{
 		"committed":     fault.On(wire.KeyEndTxn).LoseResponse(),

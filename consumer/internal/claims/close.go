@@ -28,6 +28,7 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 	}
 
 	defer g.limitDrains(ctx)()
+	defer g.limitFlushes(ctx)()
 	g.awaitReplaced(ctx)
 	if !g.Manual() { // shutDown needs no help, and would not end a claim that drains already
 		g.drainAll()
@@ -125,6 +126,18 @@ func (g *Group) limitDrains(ctx context.Context) (stop func() bool) {
 	}
 	g.drainsEnd.Store(new(time.Now().Add(limit)))
 	return time.AfterFunc(limit, g.endDrains).Stop
+}
+
+// limitFlushes keeps some time of ctx for leaving the group: a fifth of what the drains leave, and at most a second.
+// Unlike a plain commit, a transaction can be stuck while the coordinator responds, as when a partition takes no writes.
+// It may still commit later. That is safe, because the next owner waits for stable offsets.
+func (g *Group) limitFlushes(ctx context.Context) (stop func() bool) {
+	end, limited := ctx.Deadline()
+	if !limited || g.Manual() {
+		return func() bool { return false }
+	}
+	toLeave := min(end.Sub(*g.drainsEnd.Load())/5, time.Second)
+	return time.AfterFunc(time.Until(end)-toLeave, func() { g.endFlushes(context.DeadlineExceeded) }).Stop
 }
 
 // DrainDeadline returns when the drain of the claim gives up its records in progress, or zero before the drain. Close

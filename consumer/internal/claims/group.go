@@ -32,6 +32,9 @@ type Group struct {
 	work      clientseam.Goroutines     // refuses once Close waits for it, even if the member has not ended by then
 	matcher   *topics.Matcher           // nil with manual assignment
 
+	flushCtx   context.Context // ends when Close can no longer wait for the transactions of a Transform
+	endFlushes context.CancelCauseFunc
+
 	currentMember currentMember
 	standalone    *standalone     // set by New, for manually assigned partitions
 	origins       *topics.Origins // which partitions are younger than the group
@@ -83,6 +86,7 @@ func New(cfg Config) *Group {
 		lastRead: map[TopicPartition]lastTopic{}, former: map[TopicPartition]Tracker{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
+	g.flushCtx, g.endFlushes = context.WithCancelCause(g.ctx)
 	g.origins = &topics.Origins{Client: cfg.Client, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
 	if cfg.Member != nil {
 		g.origins.Group = cfg.ID

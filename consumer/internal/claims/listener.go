@@ -159,7 +159,8 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 // commitFinal makes the final commit for revoked claims, and ends them.
 func (g *Group) commitFinal(claims []*Claim, cause error) {
 	offsets := g.release(claims, cause)
-	ctx, cancel := context.WithTimeout(g.ctx, max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
+	deadline := time.Now().Add(max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
+	ctx, cancel := context.WithDeadline(g.ctx, deadline)
 	defer cancel()
 	var err, failure error
 	if len(offsets) > 0 {
@@ -167,7 +168,9 @@ func (g *Group) commitFinal(claims []*Claim, cause error) {
 		g.reportFailure(offsets, err)
 	}
 	if s, _ := g.currentSender(); s != nil {
-		err = errors.Join(err, s.flush(ctx, claims))
+		flushing, stop := context.WithDeadline(g.flushCtx, deadline)
+		defer stop()
+		err = errors.Join(err, s.flush(flushing, claims))
 	}
 
 	if err != nil && !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
