@@ -136,6 +136,8 @@ func (t *transactor) Undecided() bool {
 	return out == machine.InDoubt && !over
 }
 
+func (t *transactor) Interrupted(ctx context.Context) error { return t.s.interrupted(ctx) }
+
 func (t *transactor) abortsOf(group string) *aborts {
 	t.mu.Lock()
 	defer t.mu.Unlock()

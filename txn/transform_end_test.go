@@ -81,6 +81,7 @@ func TestTransformLeavesItsGroupAlthoughItsLastCommitIsStuck(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				require.EqualValues(t, 10, next.calls.Load(), "the partition waits for the session timeout")
 				require.ErrorContains(t, err, "the finished records of in")
+				require.ErrorContains(t, err, "NOT_ENOUGH_REPLICAS")
 				p.once()
 			})
 		})

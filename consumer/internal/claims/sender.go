@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -160,7 +159,7 @@ func (s *sender) flush(ctx context.Context, claims []*Claim) error {
 
 	cause := context.Cause(s.ctx)
 	if cause == nil {
-		cause = seam.Explain(s.g.Config.Client, context.Cause(ctx), client.Wait{Role: "transaction", Group: s.ID, Partition: -1})
+		cause = s.Session.Interrupted(ctx)
 	}
 	for _, cl := range owing {
 		s.g.Config.Driver.Note(machine.NoticeCommitFailed, cl.TopicPartition, "finished records are not committed", cause)

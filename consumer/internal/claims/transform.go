@@ -36,6 +36,8 @@ type Transactor interface {
 	Idle(group string)
 	// Undecided reports whether the session is still finding out whether the last transaction has committed.
 	Undecided() bool
+	// Interrupted returns the cause of a ctx that has ended, with the last errors of the records and of the coordinator.
+	Interrupted(ctx context.Context) error
 }
 
 // Transform is what one call of txn.Session.Transform shares between its group and that of its retry topics.
