@@ -6,6 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 )
 
+const heldOutput = "output waits for the earlier records of its partition"
+
 // exemptions are failures that lie in Kafka, or in the documented order of a program.
 var exemptions = []struct{ checks, programs, days, reason string }{
 	{"healed,probed.ready,explained.end", "*", "quota+",
@@ -21,6 +23,8 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"contained", "loop+,job+,pipe+", "poison_record+,hung_call+,hot_key+", "it processes one record at a time"},
 	{"explained.log,explained.metric,explained.end", "loop+,job+,pipe+", "hot_key+",
 		"a record that queues behind slow ones is lag, and no wait"},
+	{"contained", "transform+", "poison_record+,hung_call+,hot_key+", heldOutput},
+	{"contained", "transform_retries+", "hung_call+,hot_key+", heldOutput},
 	{"contained", "sink+", "poison_record+,hung_call+", "a batch waits as a whole"},
 	{"healed", "set_aside+", "database_slow+",
 		"a key waits for a call of 30 s that began in the trouble, and then for the program's backoff of a minute"},

@@ -139,20 +139,9 @@ func (p *process) checkReadiness(ctx context.Context, s sample) {
 	})
 }
 
-// newConsumer is consumer.New for the recipes. The recipe of a pipe has no handler of ours, so a middleware calls the
-// database.
+// newConsumer is consumer.New for the recipes.
 func (p *process) newConsumer(cl *client.Client, opts ...consumer.Option) (*consumer.Consumer, error) {
 	opts = append(opts, consumer.MaxWait(2*time.Second)) // empty fetches are most of a cell's cost
-	if p.cell.program.output != "" {
-		opts = append(opts, consumer.Use(func(next consumer.Handler) consumer.Handler {
-			return func(ctx context.Context, r consumer.Record) error {
-				if err := p.handle(ctx, r); err != nil {
-					return err
-				}
-				return next(ctx, r)
-			}
-		}))
-	}
 	c, err := consumer.New(cl, opts...)
 	p.consumer.Store(c)
 	return c, err

@@ -10,7 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
@@ -41,6 +40,7 @@ type program struct {
 	transacts  bool
 	calls      bool          // its handler calls the database
 	once       bool          // the manual promises that no result is repeated
+	holds      bool          // its output waits for the earlier records of its partition
 	every      time.Duration // it is a scheduled job
 	usualDelay time.Duration // on top of every
 }
@@ -101,6 +101,11 @@ var recipes = []program{
 		}},
 	{name: "table", topics: []string{"prices"}, value: price, usualDelay: time.Second, main: (*process).lookPricesUp},
 
+	{name: "transform", member: inGroup, topics: orders, output: "invoices", dead: "orders-dead", calls: true,
+		transacts: true, once: true, holds: true, main: (*process).runTransform},
+	{name: "transform_retries", member: inGroup, topics: orders, output: "invoices", dead: "orders-dead", calls: true,
+		retries: []string{"billing-retry-1m"}, transacts: true, once: true, holds: true,
+		main: (*process).runTransform},
 	{name: "pipe", member: inGroup, topics: orders, output: "invoices", dead: "orders-dead", calls: true,
 		transacts: true, once: true, main: (*process).runPipe},
 	{name: "stream", member: inGroup, topics: orders, output: "enriched", others: []string{"customers"},
@@ -195,16 +200,6 @@ func succeeds(handler http.HandlerFunc, request *http.Request) bool {
 	response := httptest.NewRecorder()
 	handler(response, request)
 	return response.Code == http.StatusOK
-}
-
-// runPipe has a transactional id for each process, as the pods of a Deployment have.
-func (p *process) runPipe(ctx context.Context) error {
-	s, err := txn.New(ctx, p.client, fmt.Sprint(group, "-", p.number))
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	return p.pipe(ctx, p.client, s)
 }
 
 // The types of the stream.

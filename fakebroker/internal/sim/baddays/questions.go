@@ -25,6 +25,8 @@ var checks = []check{
 	{"whole.dead", (*Cell).goodDeadLetters},
 	{"whole.reported", (*Cell).unreported},
 	{"contained", (*Cell).spread},
+	{"contained.partition", (*Cell).spreadToOtherPartitions},
+	{"explained.record", (*Cell).unnamedRecord},
 	{"explained.log", (*Cell).silentLog},
 	{"explained.metric", (*Cell).silentMetrics},
 	{"explained.count", (*Cell).uncounted},
@@ -145,10 +147,28 @@ func (c *Cell) late(rec *days.Record, from time.Duration) bool {
 }
 
 func (c *Cell) spread() string {
-	return describe(c.Run.Select(func(rec *days.Record) bool {
-		touched := rec.Deleted || (c.day.Touches != nil && c.day.Touches(c.Run, rec))
-		return !touched && rec.Made < c.Run.Ended && c.late(rec, c.settled(rec.Due))
-	}), "are late, although the trouble does not touch them")
+	return describe(c.Run.Select(c.lateUntouched), "are late, although the trouble does not touch them")
+}
+
+func (c *Cell) touched(rec *days.Record) bool {
+	return rec.Deleted || (c.day.Touches != nil && c.day.Touches(c.Run, rec))
+}
+
+func (c *Cell) lateUntouched(rec *days.Record) bool {
+	return !c.touched(rec) && rec.Made < c.Run.Ended && c.late(rec, c.settled(rec.Due))
+}
+
+// spreadToOtherPartitions limits the exemption of a program that holds output back. Such a program reads one topic.
+func (c *Cell) spreadToOtherPartitions() string {
+	if !c.program.holds {
+		return ""
+	}
+	troubled := map[int32]bool{}
+	for _, rec := range c.Run.Select(c.touched) {
+		troubled[rec.Partition] = true
+	}
+	late := c.Run.Select(func(rec *days.Record) bool { return !troubled[rec.Partition] && c.lateUntouched(rec) })
+	return describe(late, "are late, although the trouble does not touch their partitions")
 }
 
 func (c *Cell) unhealed() string {

@@ -144,6 +144,28 @@ func (c *Cell) silentLog() string {
 	return fmt.Sprintf("work waits at %s, and no warning has named it with one of %q", clock(at), c.day.Errors)
 }
 
+// unnamedRecord takes the first output that another key has held back for 30 s. By then, a warning must have named a
+// record of its partition.
+func (c *Cell) unnamedRecord() string {
+	const promised = 30 * time.Second
+	if !c.program.holds || !c.day.is("poison_record", "hung_call", "hot_key") {
+		return ""
+	}
+	held := c.Run.Select(func(rec *days.Record) bool { return c.lateUntouched(rec) && rec.Done > rec.Due+promised })
+	if len(held) == 0 {
+		return ""
+	}
+	first := held[0]
+	name := fmt.Sprintf("%s-%d offset ", first.Topic, first.Partition)
+	namesRecord := func(l line) bool { return l.at <= first.Due+promised && strings.Contains(l.String(), name) }
+	for _, p := range c.processes {
+		if slices.ContainsFunc(p.warnings(), namesRecord) {
+			return ""
+		}
+	}
+	return describe(held, "are held back, and no warning has named the record before them in time")
+}
+
 func (c *Cell) silentMetrics() string {
 	at, found := c.unexplained(func(_ *process, s sample) bool {
 		return slices.ContainsFunc(namedByMetrics(s.metrics), c.namesCause)

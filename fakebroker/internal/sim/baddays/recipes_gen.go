@@ -207,13 +207,24 @@ func (proc *process) runJobs(ctx context.Context, c *consumer.Consumer, handle c
 }
 
 // From client/docs/transactions.md.
-func (proc *process) pipe(ctx context.Context, cl *client.Client, s *txn.Session) error {
+func (proc *process) transform(ctx context.Context, cl *client.Client, s transformer, price pricer) error {
 	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
 		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	return s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+		invoice, err := price(ctx, r.Value) // may take a millisecond, or minutes
+		if err != nil {
+			return nil, err
+		}
+		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: invoice}}, nil
+	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+}
+
+// From client/docs/transactions.md.
+func (proc *process) pipe(ctx context.Context, c *consumer.Consumer, s *txn.Session) error {
 	return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
 	}, txn.DeadLetter("orders-dead"), txn.DeadLettersPerMinute(10))
