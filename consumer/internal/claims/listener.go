@@ -131,7 +131,7 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 
 	parts, repeated := g.endDrain(claims, cause)
 	if len(repeated) > 0 {
-		g.Config.Client.Logger().Warn("kafka consumer: partitions are given up with records in progress, "+
+		seam.Warn(g.Config.Client, 0, "kafka consumer: partitions are given up with records in progress, "+
 			"which will be processed again", "group", g.Config.ID, "partitions", len(repeated),
 			"from", repeated[:min(len(repeated), 10)], "waited", time.Since(began).Round(time.Millisecond))
 	}

@@ -37,7 +37,7 @@ var someCells = append([]string{
 	"pool/hung_call", "pool_share/poison_record", "table/lost_right", "stream/good_day",
 	"run/new_ca", "submit/restored_cluster",
 	"in_memory/database_down", "mux/poison_record", "set_aside/hot_key",
-	"transform/hung_call", "transform/full_disk_and_deploy",
+	"transform/hung_call", "transform/full_disk_and_deploy", "transform_retries/database_slow_and_deploy",
 }, quickCells...)
 
 func TestSample(t *testing.T) {
