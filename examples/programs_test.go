@@ -223,7 +223,7 @@ func TestAStoppedWorkerHandsOver(t *testing.T) {
 // A script or an orchestrator learns of a failure only from the exit status.
 func TestProgramsThatFailExitWithAnError(t *testing.T) {
 	t.Parallel()
-	names := strings.Fields("consume enrich inorder pipeline produce retries service setup shop since sink table wordcount")
+	names := strings.Fields("consume enrich inorder pipeline produce retries service setup shop since sink table transform wordcount")
 	p := build(t, names...)
 	fakebroker.Start(t, fakebroker.Listen(p.host+":9092"), fakebroker.ACLs()) // refuses all that the programs do
 	for _, name := range names {
@@ -244,8 +244,10 @@ func TestProgramsThatFailExitWithAnError(t *testing.T) {
 // The smaller programs do what they say, one after the other, on one broker.
 func TestPrograms(t *testing.T) {
 	t.Parallel()
-	p := build(t, "produce", "since", "setup", "pipeline", "wordcount")
-	k, cl := p.broker(t, fakebroker.Topic("payments", 1), fakebroker.Topic("in", 1), fakebroker.Topic("out", 1), fakebroker.Topic("lines", 1), fakebroker.Topic("counts", 1))
+	p := build(t, "produce", "since", "setup", "pipeline", "transform", "wordcount")
+	k, cl := p.broker(t, fakebroker.Topic("payments", 1), fakebroker.Topic("in", 1), fakebroker.Topic("out", 1),
+		fakebroker.Topic("lines", 1), fakebroker.Topic("counts", 1), fakebroker.Topic("priced-orders", 1),
+		fakebroker.Topic("orders-dead", 1))
 	all := func(name string) string { // of a program that ends by itself
 		run := p.start(t, name)
 		out, err := io.ReadAll(run.out)
@@ -272,6 +274,9 @@ func TestPrograms(t *testing.T) {
 	_, err = pr.Send(t.Context(), producer.Record{Topic: "in", Value: []byte("book")})
 	require.NoError(t, err)
 	await("pipeline", "out", "BOOK")
+	_, err = pr.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte(`{"ID":"1","Item":"book","Count":2}`)})
+	require.NoError(t, err)
+	await("transform", "priced-orders", `{"ID":"1","Item":"book","Count":2,"Cents":2500}`)
 	for _, total := range []string{"2", "4"} { // the second run goes on with the counts of the first
 		_, err = pr.Send(t.Context(), producer.Record{Topic: "lines", Value: []byte("tick tick")})
 		require.NoError(t, err)

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// quotes is the client of the API.
+type quotes struct {
+	http *http.Client
+	url  string
+}
+
+type quote struct{ Cents int64 }
+
+// price gets a quote for one order. A retry, a crash or a rebalance can repeat the call, so it has an idempotency key.
+func (q quotes) price(ctx context.Context, o order) (cents int64, err error) {
+	body, err := json.Marshal(o)
+	if err != nil {
+		return 0, consumer.Permanent(err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, q.url, bytes.NewReader(body))
+	if err != nil {
+		return 0, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Idempotency-Key", fmt.Sprintf("%x", sha256.Sum256(body))) // o.ID may be invalid in a header
+	resp, err := q.http.Do(req)
+	if err != nil {
+		return 0, consumer.Unavailable(err) // no connection, or no response within HandlerTimeout
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return 0, errorOf(resp)
+	}
+	var result quote
+	err = json.NewDecoder(resp.Body).Decode(&result)
+	return result.Cents, err
+}
+
+// errorOf tells Session.Transform what to do about a failed request.
+func errorOf(resp *http.Response) error {
+	err := fmt.Errorf("the quote API responds with %s", resp.Status)
+	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // without it, the usual delay applies
+	err = consumer.RetryAfter(err, time.Duration(seconds)*time.Second)
+	switch resp.StatusCode {
+	case http.StatusUnauthorized, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable:
+		return consumer.Unavailable(err) // all orders wait
+	case http.StatusBadRequest, http.StatusUnprocessableEntity:
+		return consumer.Permanent(err) // a dead letter at once
+	}
+	return err // this order is retried, and the later output of its partition waits
+}
+
+// standIn replaces the API. Each item costs 12.50.
+func standIn(w http.ResponseWriter, r *http.Request) {
+	var o order
+	if err := json.NewDecoder(r.Body).Decode(&o); err != nil || o.Count < 1 {
+		http.Error(w, "an order needs a positive Count", http.StatusUnprocessableEntity)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(quote{1250 * o.Count})
+}
