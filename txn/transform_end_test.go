@@ -129,6 +129,19 @@ func TestTransformDropsTheOutputOfALostPartition(t *testing.T) {
 	})
 }
 
+// No generation fences these offsets, so only the second check of the ownership keeps them from being committed.
+func TestTransformAbortsIfAPartitionRestartsWhileItsOffsetsAreInFlight(t *testing.T) {
+	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+		w := p.holding(assigned{}, consumer.MaxPollInterval(time.Minute)) // the final commit has 6 s
+		p.k.Inject(fault.On(wire.KeyTxnOffsetCommit).Times(1).Delay(15 * time.Second))
+		require.NoError(t, w.c.Remove(firstInput))
+		require.NoError(t, w.c.Add(consumer.Assignment{TopicPartition: firstInput}))
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 19, w.calls.Load())
+		p.once()
+	})
+}
+
 func TestWithAssignTheTransactionalIDFencesTransform(t *testing.T) {
 	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
 		old := p.holding(assigned{})
