@@ -105,11 +105,15 @@ func (e *engine) readmit() {
 }
 
 // holdLetters is deliverLetters for a transform: a dead letter or a retry record is the output of its input record.
+// It has to keep that record's bytes, so it does not pass the producer's interceptors.
 func (t *transform) holdLetters(ctx context.Context, jobs []*job, letters []producer.Record) []error {
 	errs := make([]error, len(jobs))
 	for i, j := range jobs {
+		errs[i] = t.Session.CheckLetter(ctx, &letters[i])
 		claims.Discard(outputOf(j))
-		j.Result, errs[i] = t.prepare(ctx, letters[i:i+1], nil)
+		out := &output.Output{}
+		out.Add(&letters[i])
+		j.Result = out
 	}
 	return errs
 }

@@ -119,6 +119,15 @@ func (t *transactor) Prepare(ctx context.Context, r *producer.Record) (_ *produc
 	return r, end, err
 }
 
+func (t *transactor) CheckLetter(ctx context.Context, r *producer.Record) error {
+	err := t.p.Check(ctx, r)
+	if errors.Is(err, producer.ErrRecordTooLarge) {
+		return &Error{Class: Abortable, Op: t.op, ID: t.s.ID(), Err: err, Hint: "with txn.Producer, give the session a " +
+			"MaxRequestSize that fits the largest input, and a Compression if that fits its topic only when compressed"}
+	}
+	return err
+}
+
 func (t *transactor) Room() int64 {
 	s := t.s
 	level, _, _ := s.cl.Feature("transaction.version")

@@ -31,7 +31,7 @@ import (
 // pass on its ctx, or one that derives from it.
 //
 // Waiting output takes up to buffer.memory of the session's producer, or a quarter of client.MemoryBudget if that is
-// less. Each partition has an equal share, which the calls that are running may exceed.
+// less. The calls that are running may exceed that. No partition takes the whole room, so a stuck record stops no other.
 //
 // The consumer needs a group and should read read_committed. With Assign, only the transactional id fences, so each owner
 // of a partition must use the same id. Meanwhile the consumer's own commits fail, ManualCommit is ignored, and the session
@@ -59,6 +59,7 @@ func (s *Session) Transform(ctx context.Context, c *consumer.Consumer,
 // handle returns one list for each record of the batch, and nil for a record without output. It may sort the batch: list
 // i belongs to the record that is at index i when handle returns. With [consumer.BatchErrors], all lists are still
 // required, and those of the failed records are ignored. Any other number of lists ends TransformBatches with an error.
+// BatchErrors for a sorted batch costs further calls, as its comment says.
 func (s *Session) TransformBatches(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, batch []consumer.Record) ([][]producer.Record, error), opts ...consumer.RunOption) error {
 	if handle == nil {

@@ -180,6 +180,46 @@ func TestInterceptorsSeeEachOutputOfTransformOnce(t *testing.T) {
 	})
 }
 
+func TestInterceptorsDoNotChangeTheRetriesAndDeadLettersOfTransform(t *testing.T) {
+	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+		p.write(2)
+		var seen router
+		p.pod("a", producer.Intercept(&seen)).transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+			if r.Offset == 1 || consumer.Attempt(ctx) == 1 {
+				return nil, errCall
+			}
+			return copyOf(r), nil
+		}, consumer.RetryTopic("retry", time.Second), consumer.DeadLetter("dead"))
+		time.Sleep(10 * time.Second)
+		require.Equal(t, []string{"0"}, p.outcome())
+		require.Equal(t, []string{"1"}, committed(t, p.cl, "dead"))
+		require.EqualValues(t, 1, seen.sent.Load())
+	})
+}
+
+func TestTheRemedyForARetryThatIsTooLargeWorks(t *testing.T) {
+	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+		large := []producer.Option{producer.MaxRequestSize(2 << 20), producer.Compression(producer.Gzip)}
+		input, err := producer.New(p.cl, large...)
+		require.NoError(t, err)
+		_, err = input.Send(t.Context(), producer.Record{Topic: "in", Value: make([]byte, 1500_000)})
+		require.NoError(t, err)
+		handle := func(ctx context.Context, _ consumer.Record) ([]producer.Record, error) {
+			if consumer.Attempt(ctx) == 1 {
+				return nil, errCall
+			}
+			return []producer.Record{text("out", "done")}, nil
+		}
+
+		retry := consumer.RetryTopic("retry", time.Second)
+		w := p.pod("a").transform(handle, retry)
+		require.ErrorContains(t, w.wait(), "txn.Producer")
+		require.NoError(t, w.c.Close())
+		p.pod("a", txn.Producer(large...)).transform(handle, retry)
+		p.await(1)
+	})
+}
+
 func copiesOf(batch []consumer.Record) (lists [][]producer.Record) {
 	for _, r := range batch {
 		lists = append(lists, copyOf(r))

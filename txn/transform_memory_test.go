@@ -117,3 +117,16 @@ func TestOutputBehindAFailingRecordOfABatchIsBounded(t *testing.T) {
 		p.once()
 	})
 }
+
+func TestABusyPartitionUsesTheRoomForOutputOfIdleOnes(t *testing.T) {
+	inTransformPlant(t, 48, func(t *testing.T, p *plant) {
+		p.parts = 1 // gets all records
+		p.write(50)
+		release := make(chan struct{})
+		w := p.pod("a").transform(stuckAt(0, release, enlarge), consumer.Concurrency(4))
+		time.Sleep(5 * time.Second)
+		require.EqualValues(t, 50, w.calls.Load())
+		close(release)
+		p.once()
+	})
+}

@@ -21,8 +21,8 @@ type Held struct {
 
 	mu      sync.Mutex
 	state   output.Partition
-	ready   int64 // its part of Transform.ready
-	charged int64 // its part of the client's memory budget
+	counted output.Use // its part of the sums in Transform
+	charged int64      // its part of the client's memory budget
 
 	// Group.mu protects these.
 	servedIn uint64 // the number of the last transaction that has taken its output
@@ -57,7 +57,7 @@ func (h *Held) FinishInStreak(o *output.Output, next func() bool) bool {
 	if o != nil {
 		h.state.Append(o)
 	}
-	if h.state.Use().Ready != h.ready { // most output is merged into memory that is counted already
+	if h.state.Use() != h.counted { // most output is merged into memory that is counted already
 		h.changed()
 	}
 	return true
@@ -110,15 +110,17 @@ func (h *Held) awaitsCommit() bool {
 // changed accounts for the memory, and wakes the sender. h.mu is held.
 func (h *Held) changed() {
 	s, use := h.sender, h.state.Use()
-	grown := use.Ready > h.ready
-	s.ready.Add(use.Ready - h.ready)
-	h.ready = use.Ready
+	grown := use.Ready > h.counted.Ready
+	s.ready.Add(use.Ready - h.counted.Ready)
+	s.held.Add(use.Total() - h.counted.Total())
+	h.counted = use
 
 	limit := s.limit()
 	if s.budget > 0 {
 		// It counts as fetched, so the producer keeps the quarter of the budget that the commit needs. What running calls
-		// have added beyond the share does not count, or one stuck record could stop the fetches of all partitions.
-		charge := min(use.Ahead+use.Ready, limit.Share())
+		// have added beyond the limit does not count, or stuck records could stop the fetches of all partitions.
+		charge := min(use.Total(), h.charged+max(limit.Bytes-s.charged.Load(), 0))
+		s.charged.Add(charge - h.charged)
 		s.g.Config.Driver.ChargeAside(charge - h.charged)
 		h.charged = charge
 	}

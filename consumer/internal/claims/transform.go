@@ -22,6 +22,8 @@ type Transactor interface {
 	// Prepare returns what the producer's interceptors make of a record, and fails if the producer would reject that.
 	// Unless end is nil, it has to get the record's outcome, once.
 	Prepare(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error)
+	// CheckLetter fails if the producer would reject a dead letter or a retry record.
+	CheckLetter(ctx context.Context, r *producer.Record) error
 	// Room returns how many bytes the next transaction may take.
 	Room() int64
 	// Transact writes prepared records and offsets in one transaction. topics are those of the records. Each record
@@ -52,7 +54,8 @@ type Transform struct {
 	memory, budget int64
 	ofClient       *transformCount
 
-	partitions, ready atomic.Int64 // see output.Limit
+	partitions, held, ready atomic.Int64 // see output.Limit
+	charged                 atomic.Int64 // to the client's memory budget
 }
 
 // Transactions makes the commits of a pump those of a Transform.
@@ -79,7 +82,7 @@ func NewTransform(cl *client.Client, session Transactor) (t *Transform, end func
 }
 
 func (t *Transform) limit() output.Limit {
-	l := output.Limit{Bytes: t.memory, Partitions: t.partitions.Load(), Ready: t.ready.Load()}
+	l := output.Limit{Bytes: t.memory, Partitions: t.partitions.Load(), Held: t.held.Load(), Ready: t.ready.Load()}
 	if t.budget > 0 {
 		l.Bytes = min(l.Bytes, t.budget/4/max(t.ofClient.Load(), 1)+1)
 	}

@@ -79,7 +79,7 @@ func missing(ctx context.Context, cl *client.Client, metadata *message.MetadataR
 	case "true":
 		return Problem{}
 	case "false":
-		return Problem{"does not exist: create it, or the first bad record ends the processing", true}
+		return Problem{"does not exist: create it, or the first bad record stops the processing", true}
 	}
 	return Problem{Text: "does not exist: create it, unless the brokers create topics by themselves"}
 }

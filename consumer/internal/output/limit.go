@@ -5,11 +5,20 @@ package output
 type Limit struct {
 	Bytes      int64
 	Partitions int64
+	Held       int64 // the sum of their Use.Total
 	Ready      int64 // the sum of their Use.Ready
 }
 
-// Share returns the bytes of one partition. Equal shares keep a stuck record from taking the room of other partitions.
-func (l Limit) Share() int64 { return max(l.Bytes/max(l.Partitions, 1), 1) }
+// share returns how many bytes a partition may hold now.
+//
+// A quarter of the limit is divided equally, so that stuck records never take all room from the other partitions. Of
+// the rest, a partition may hold as much as is still free, as in the shared buffer of a network switch. So a busy
+// partition beside many idle ones gets three eighths of the limit, and leaves as much for the next.
+func (l Limit) share() int64 {
+	reserved := l.Bytes / 4
+	free := l.Bytes - reserved - l.Held
+	return max(free, reserved/max(l.Partitions, 1), 1)
+}
 
 // StartsBefore returns the sequence number below which records may start.
 //
@@ -22,7 +31,7 @@ func (p *Partition) StartsBefore(l Limit) uint64 {
 	switch {
 	case l.Ready >= l.Bytes:
 		return 0
-	case p.use.Ahead+p.use.Ready < l.Share():
+	case p.use.Total() < l.share():
 		return All
 	case p.use.Ready > 0:
 		return 0
@@ -31,7 +40,7 @@ func (p *Partition) StartsBefore(l Limit) uint64 {
 }
 
 // Urgent reports whether the next commit should not wait for its interval. That begins at half of the share, so that
-// the handler can fill the other half during the commit.
+// the handler can go on during the commit.
 func (p *Partition) Urgent(l Limit) bool {
-	return len(p.ready) > 0 && 2*(p.use.Ahead+p.use.Ready) >= l.Share()
+	return len(p.ready) > 0 && 2*p.use.Total() >= l.share()
 }

@@ -32,6 +32,9 @@ type Use struct {
 	Ready int64 // includes the output in the open transaction
 }
 
+// Total returns all bytes.
+func (u Use) Total() int64 { return u.Ahead + u.Ready }
+
 // Use returns the partition's memory.
 func (p *Partition) Use() Use { return p.use }
 

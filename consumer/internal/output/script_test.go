@@ -62,7 +62,7 @@ func (p *player) command(t *testing.T, words []string) any {
 	case "first-unfinished":
 		p.Advance(uint64(n[0]))
 	case "limit":
-		p.limit = Limit{Bytes: n[0], Partitions: n[1], Ready: n[2]}
+		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3]}
 	case "take":
 		taken, _ := p.Take(n[0])
 		return offsetsOf(taken)
