@@ -80,8 +80,8 @@ type Config struct {
 	Interceptors []Interceptor
 	// Middleware wraps handlers; see Use.
 	Middleware []Middleware
-	// BatchMiddleware wraps each call of the handlers of RunBatches and txn.Session.PipeBatches. The first one is the
-	// outermost. It must pass on the batch and the error as they are, because BatchErrors refers to that slice.
+	// BatchMiddleware wraps each call of the handlers of RunBatches, txn.Session.TransformBatches and PipeBatches. The first
+	// one is the outermost. It must pass on the batch and the error as they are, because BatchErrors refers to that slice.
 	BatchMiddleware []func(next func(context.Context, []Record) error) func(context.Context, []Record) error
 	// OnCommit are functions that get each commit. They must not block.
 	OnCommit []func(CommitEvent)

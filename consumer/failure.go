@@ -84,7 +84,7 @@ var ErrNotTried = retry.ErrNotTried
 //
 // If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there
 // now. Then both come again, each in a call of its own, and no attempt is counted. If it has filtered the slice too,
-// all do. Sort a copy to avoid that.
+// all do. Sort a copy to avoid that. The lists of txn.Session.TransformBatches then keep the order of the batch itself.
 type BatchErrors map[int]error
 
 // Error returns the number of errors, and the first one.

@@ -62,11 +62,7 @@ func (t *transform) collectBatch(handle transformBatch) func(context.Context, []
 			return err
 		}
 		given := a.batch.find(batch)
-		for _, at := range given {
-			if at >= 0 {
-				a.set(at, nil)
-			}
-		}
+		defer a.callEnded(ctx, a.callBegins(), given...)
 
 		lists, err := handle(ctx, batch)
 		each, _ := retry.Split[BatchErrors](err, len(batch)) // the engine reports a wrong index
@@ -91,9 +87,8 @@ type batchResult struct {
 	err   error
 }
 
-// assign gives each list to its record. It returns the error of the call, to which it adds the rejected output.
+// assign gives each list to its record. It returns the error of the call.
 func (t *transform) assign(ctx context.Context, a *attempt, result batchResult) error {
-	rejected := BatchErrors{}
 	for i, at := range a.batch.find(result.batch) {
 		// If the record has moved, the index of an error may mean another one. The engine decides which are done.
 		failed := result.each != nil && result.each[i].Err != nil && result.given[i] == at
@@ -106,16 +101,23 @@ func (t *transform) assign(ctx context.Context, a *attempt, result batchResult) 
 		}
 
 		out, err := t.prepare(ctx, result.lists[i], nil)
-		a.set(at, out)
-		if err != nil {
-			rejected[slices.Index(result.given, at)] = err
-		}
+		a.set(at, out, err)
 	}
+	return result.err
+}
+
+// withRejected adds the records whose output was rejected to the error for a batch of that size. It runs outside the
+// middleware, which may have given the handler other indexes.
+func withRejected(err error, rejected BatchErrors, size int) error {
 	if len(rejected) == 0 {
-		return result.err
+		return err
+	}
+	each, _ := retry.Split[BatchErrors](err, size)
+	if err != nil && each == nil { // all records have failed
+		return err
 	}
 
-	for i, f := range result.each {
+	for i, f := range each {
 		if f.Err != nil {
 			rejected[i] = marked(f)
 		}

@@ -2,8 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
-	"sync"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/output"
@@ -11,8 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// This file calls the handler of a transform, and brings its output past the middleware, which knows only errors. No
-// lock of the engine is held.
+// This file calls the handler of a transform. No lock of the engine is held.
 
 // prepare copies the records that a call has returned. It fails if the producer would reject one of them, so that no
 // transaction has to. ctx is that of the call, in which interceptors find its span. It reuses out, unless that is nil.
@@ -41,57 +38,6 @@ func (t *transform) prepare(ctx context.Context, records []producer.Record, out 
 	return out, nil
 }
 
-// An attempt collects the output while the middleware has a record or a batch. That may call the handler any number of
-// times, also from a goroutine which outlasts it. A call drops the output of its records when it begins, and sets it when
-// it succeeds.
-type attempt struct {
-	mu      sync.Mutex
-	outputs []*output.Output // one for each record; nil once the attempt has ended
-	batch   batchIndex       // does not change
-}
-
-// begin returns an attempt with so many records, and the ctx in which the handler finds it.
-func (t *transform) begin(ctx context.Context, records int) (context.Context, *attempt) {
-	a := &attempt{outputs: make([]*output.Output, records)}
-	return context.WithValue(ctx, t, a), a
-}
-
-var errForeignContext = errors.New("consumer: Transform: a middleware has called the handler with a ctx that does not " +
-	"derive from its own, so the output cannot reach its record; use context.WithoutCancel to detach a call")
-
-// attemptOf returns the attempt that a call belongs to.
-func (t *transform) attemptOf(ctx context.Context) (*attempt, error) {
-	a, found := ctx.Value(t).(*attempt)
-	if !found {
-		return nil, t.misuse(errForeignContext)
-	}
-	return a, nil
-}
-
-// misuse ends the transform for a mistake of the program, before the record can be committed. It is not enough to
-// return the error, which a middleware or the dead-letter topic could swallow.
-func (t *transform) misuse(err error) error {
-	t.Fail(err)
-	return err
-}
-
-// set replaces the output of one record.
-func (a *attempt) set(i int, out *output.Output) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.outputs != nil {
-		a.outputs[i], out = out, a.outputs[i]
-	}
-	claims.Discard(out)
-}
-
-func (a *attempt) end() (outputs []*output.Output) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	outputs, a.outputs = a.outputs, nil
-	return outputs
-}
-
 // An outputCall returns the output of a record. It may return spare, which may be nil.
 type outputCall func(ctx context.Context, r *Record, spare *output.Output) (*output.Output, error)
 
@@ -113,17 +59,17 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
 		if err != nil {
 			return err
 		}
-		a.set(0, nil)
+		defer a.callEnded(ctx, a.callBegins(), 0)
 		out, err := direct(ctx, &r, nil)
 		if err == nil {
-			a.set(0, out)
+			a.set(0, out, nil)
 		}
 		return err
 	})
 	return func(ctx context.Context, r *Record, _ *output.Output) (*output.Output, error) {
 		ctx, a := t.begin(ctx, 1)
 		err := wrapped(ctx, *r)
-		return a.end()[0], err
+		return a.end()[0].out, err
 	}
 }
 
@@ -140,10 +86,14 @@ func (t *transform) invoke(ctx context.Context, e *engine, u *unit, call []job) 
 	ctx, a := t.begin(ctx, len(call))
 	a.batch = indexBatch(call)
 	left, err = e.invokeBatch(ctx, call)
-	for i, out := range a.end() {
-		call[i].Result = out
+	rejected := BatchErrors{}
+	for i, result := range a.end() {
+		call[i].Result = result.out
+		if result.rejected != nil {
+			rejected[i] = result.rejected
+		}
 	}
-	return left, err
+	return left, withRejected(err, rejected, len(call))
 }
 
 // runStreak is engine.runStreak. The output of each record but the last goes straight to the claim.

@@ -59,7 +59,9 @@ func (s *Session) Transform(ctx context.Context, c *consumer.Consumer,
 // handle returns one list for each record of the batch, and nil for a record without output. It may sort the batch: list
 // i belongs to the record that is at index i when handle returns. With [consumer.BatchErrors], all lists are still
 // required, and those of the failed records are ignored. Any other number of lists ends TransformBatches with an error.
-// BatchErrors for a sorted batch costs further calls, as its comment says.
+//
+// BatchErrors for a sorted batch costs further calls. If handle sorts a copy instead, its lists must keep the order of
+// batch, or they count for the wrong records.
 func (s *Session) TransformBatches(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, batch []consumer.Record) ([][]producer.Record, error), opts ...consumer.RunOption) error {
 	if handle == nil {

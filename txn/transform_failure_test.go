@@ -96,6 +96,12 @@ func TestTheOutputIsThatOfTheLastCallInAMiddleware(t *testing.T) {
 			}
 			return nil
 		}, nil},
+		"hedged by a call that is still running": {func(_ int, call next) error {
+			defer time.Sleep(time.Millisecond)
+			err := call("a")
+			go call("slow")
+			return err
+		}, []string{"a"}},
 		"abandoned in the first attempt": {func(attempt int, call next) error {
 			if attempt == 1 {
 				time.AfterFunc(time.Second, func() { _ = call("late") })
@@ -120,6 +126,8 @@ func TestTheOutputIsThatOfTheLastCallInAMiddleware(t *testing.T) {
 					switch string(r.Value) {
 					case "error":
 						return copyOf(r), errCall
+					case "slow":
+						time.Sleep(10 * time.Millisecond)
 					case "panic":
 						panic(errCall)
 					}
@@ -245,7 +253,7 @@ func TestTransformBatchesGivesEachListToItsRecord(t *testing.T) {
 	}{
 		"in order":                        {dead: []string{"2", "7"}},
 		"sorted":                          {sorts: true, dead: []string{"2", "7"}},
-		"in halves, and errors swallowed": {middleware: inHalves},
+		"in halves, and errors swallowed": {middleware: inHalves, dead: []string{"7"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inTransformPlant(t, 1, func(t *testing.T, p *plant) {

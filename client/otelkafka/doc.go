@@ -25,8 +25,8 @@
 // txn.Producer(otelkafka.Producer(cl)) to txn.New. Under Transform, send lasts from the handler's return until the commit.
 //
 // RunBatches, TransformBatches and PipeBatches make one span for each batch. It links to send of the first 128 records. A
-// record that the handler sends or returns is in the batch's trace; to keep it in that of its input, send it with the ctx
-// from [Extract].
+// record that the handler sends or returns is in the batch's trace. To keep a record that it sends in the trace of its
+// input, use the ctx from [Extract].
 //
 // # Metrics
 //

@@ -192,7 +192,7 @@ func (r *Retrier) Realign(each []retry.Failure, given, left func(i int) any) []r
 	if slices.ContainsFunc(each, func(f retry.Failure) bool { return f.Unsure }) {
 		r.sorted.Do(func() {
 			r.log.Warn("kafka: the handler has reordered its batch, so an index of BatchErrors may mean several records; " +
-				"they come again alone; to avoid that, sort a copy and use the indexes of the original")
+				"they come again alone; to avoid that, sort a copy and use the indexes of the original for all results")
 		})
 	}
 	return each

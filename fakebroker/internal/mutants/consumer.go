@@ -20,7 +20,7 @@ var consumer = []mutant{
 			if old, ok := cl.Held.sender.orphans.LoadAndDelete(cl.TopicPartition); ok {
 				cl.Held.update(func(p *output.Partition) { *p = old.(output.Partition) }) } }`)),
 	// The last call of an attempt fails, and the output of an earlier call stays.
-	define("transform: failed call keeps output", replace(`a.set(0, nil)`, `if !$on { a.set(0, nil) }`)),
+	define("transform: failed call keeps output", after(`cancelled := ctx.Err() == context.Canceled`, ` || $on`)),
 	// The lists of the records that BatchErrors names are output, too.
 	define("transform: failed record keeps list", after(`failed := result.each != nil &&`, ` !$on &&`)),
 	// The reader of the retry topics gets the records of aborted transactions.
