@@ -130,10 +130,27 @@ func (t *transactor) CheckLetter(ctx context.Context, r *producer.Record) error 
 
 func (t *transactor) Room() int64 {
 	s := t.s
-	level, _, _ := s.cl.Feature("transaction.version")
+	survives := t.survivesTimeout()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.byteLimit.next(level >= implicitLevel)
+	return s.byteLimit.next(survives)
+}
+
+// commitTime lets a stop write the ready output within its grace period, and allows for brokers on object storage.
+const commitTime = 3 * time.Second
+
+// CommitTime stays far below a timeout that would end the session. Under a quota, a transaction can take ten times as
+// long as the one before.
+func (t *transactor) CommitTime() time.Duration {
+	if t.survivesTimeout() {
+		return commitTime
+	}
+	return min(commitTime, t.s.cfg.Timeout/10)
+}
+
+func (t *transactor) survivesTimeout() bool {
+	level, _, _ := t.s.cl.Feature("transaction.version")
+	return level >= implicitLevel
 }
 
 func (t *transactor) Undecided() bool {

@@ -67,7 +67,10 @@ func TestAllOutputOfTransformCrossesASlowLink(t *testing.T) {
 		inPlant(t, level, 2, func(t *testing.T, p *plant) {
 			p.write(80) // two minutes
 			link := p.k.Net().Bandwidth(100_000, fakebroker.Clients)
-			w := p.pod("a").transform(enlarge)
+			w := p.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+				time.Sleep(time.Millisecond) // so that all output comes at once
+				return enlarge(ctx, r)
+			}, consumer.Concurrency(80))
 			time.Sleep(31 * time.Second)
 			require.NotEmpty(t, w.log.Lines("cause=slow", p.k.Addrs()[0]), w.log.String())
 
@@ -128,5 +131,23 @@ func TestABusyPartitionUsesTheRoomForOutputOfIdleOnes(t *testing.T) {
 		require.EqualValues(t, 50, w.calls.Load())
 		close(release)
 		p.once()
+	})
+}
+
+func TestTransformStopsCleanlyWithABacklogOnASlowLink(t *testing.T) {
+	bothKinds(t, func(t *testing.T, level int16) {
+		inPlant(t, level, 2, func(t *testing.T, p *plant) {
+			p.write(2000)
+			link := p.k.Net().Bandwidth(100_000, fakebroker.Clients)
+			w := p.pod("a").transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+				time.Sleep(10 * time.Millisecond)
+				return []producer.Record{{Topic: "out", Value: padding[:10_000]}}, nil
+			}, consumer.GracePeriod(10*time.Second))
+			time.Sleep(40 * time.Second)
+			require.NoError(t, w.stop())
+			link.Heal()
+			require.Len(t, p.outcome(), int(w.calls.Load()))
+			require.Greater(t, w.calls.Load(), int64(360), "the link is busy")
+		})
 	})
 }

@@ -21,7 +21,7 @@ type Held struct {
 
 	mu      sync.Mutex
 	state   output.Partition
-	counted output.Use // its part of the sums in Transform
+	counted output.Use // its part of the sums of output.Limit
 	charged int64      // its part of the client's memory budget
 
 	// Group.mu protects these.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/output"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -27,6 +28,8 @@ type sender struct {
 	wake   chan struct{} // capacity 1: there is something to commit
 	urgent chan struct{} // capacity 1: it must not wait for the interval
 
+	ready   atomic.Int64                      // see output.Limit
+	window  atomic.Pointer[output.Window]     // never nil; only run changes it
 	count   uint64                            // of the transactions so far; protected by Group.mu
 	backlog atomic.Pointer[progress.Obstacle] // see noteBacklog
 }
@@ -52,6 +55,7 @@ func forget(c chan struct{}) {
 func startSender(g *Group, t Transactions) *sender {
 	s := &sender{Transactions: t, g: g, ended: make(chan struct{}),
 		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+	s.window.Store(&output.Window{})
 	s.ctx, s.cancel = context.WithCancel(t.Failed)
 	if !g.work.Go(s.run) { // ends with s.ctx
 		s.cancel()
@@ -97,7 +101,7 @@ func (s *sender) run() {
 		forget(s.wake)
 		forget(s.urgent)
 		began := time.Now()
-		x := s.choose(s.Session.Room())
+		x := s.choose(min(s.Session.Room(), s.window.Load().Room()))
 		err := s.send(x)
 		s.noteBacklog(x, began, err)
 		s.Readmit()
@@ -132,9 +136,13 @@ func (s *sender) send(x *transaction) error {
 		s.g.changed.Notify() // a claim that was left out owes nothing
 		return nil
 	}
+	began := time.Now()
 	again, err := s.Session.Transact(s.ctx, x.topics, x.records, s.g.Config.ID, x.offsets, x.owner)
 	if err == nil {
-		x.committed()
+		freed := x.committed()
+		window := *s.window.Load()
+		window.Committed(freed, time.Since(began), s.Session.CommitTime())
+		s.window.Store(&window)
 		return nil
 	}
 

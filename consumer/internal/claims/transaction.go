@@ -164,7 +164,7 @@ func (x *transaction) owner() (groupmember.Generation, error) {
 
 // committed frees the output, and records the offsets. The observers come first, so that a caller of flush finds the
 // dead letters counted.
-func (x *transaction) committed() {
+func (x *transaction) committed() (freed int64) {
 	for _, part := range x.parts {
 		notify(part.output, nil)
 	}
@@ -172,13 +172,14 @@ func (x *transaction) committed() {
 	x.g.mu.Lock()
 	defer x.g.mu.Unlock()
 	for _, part := range x.parts {
-		part.held.update((*output.Partition).Committed)
+		part.held.update(func(p *output.Partition) { freed += p.Committed() })
 		if cl := part.of.Claim; cl.topicGeneration == part.of && cl.alive() {
 			cl.commits().StoredInTransaction(part.commit, cl.progress)
 		}
 	}
 	x.g.changed.Notify()
 	x.g.Config.Driver.WakeReader() // UntilEnd waits for the commit
+	return freed
 }
 
 // failed returns the output to its claims, for the next transaction. No handler is called again.

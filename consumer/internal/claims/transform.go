@@ -26,6 +26,8 @@ type Transactor interface {
 	CheckLetter(ctx context.Context, r *producer.Record) error
 	// Room returns how many bytes the next transaction may take.
 	Room() int64
+	// CommitTime returns how long a transaction should take at most.
+	CommitTime() time.Duration
 	// Transact writes prepared records and offsets in one transaction. topics are those of the records. Each record
 	// comes with the place for its acknowledgement, or nil. owner returns the member's generation, or an error if a
 	// partition is gone.
@@ -54,8 +56,8 @@ type Transform struct {
 	memory, budget int64
 	ofClient       *transformCount
 
-	partitions, held, ready atomic.Int64 // see output.Limit
-	charged                 atomic.Int64 // to the client's memory budget
+	partitions, held atomic.Int64 // see output.Limit
+	charged          atomic.Int64 // to the client's memory budget
 }
 
 // Transactions makes the commits of a pump those of a Transform.
@@ -81,10 +83,11 @@ func NewTransform(cl *client.Client, session Transactor) (t *Transform, end func
 	}
 }
 
-func (t *Transform) limit() output.Limit {
-	l := output.Limit{Bytes: t.memory, Partitions: t.partitions.Load(), Held: t.held.Load(), Ready: t.ready.Load()}
-	if t.budget > 0 {
-		l.Bytes = min(l.Bytes, t.budget/4/max(t.ofClient.Load(), 1)+1)
+func (s *sender) limit() output.Limit {
+	l := output.Limit{Bytes: s.memory, Partitions: s.partitions.Load(), Held: s.held.Load(), Ready: s.ready.Load(),
+		Window: s.window.Load().Bytes()}
+	if s.budget > 0 {
+		l.Bytes = min(l.Bytes, s.budget/4/max(s.ofClient.Load(), 1))
 	}
 	return l
 }

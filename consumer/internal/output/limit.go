@@ -6,7 +6,8 @@ type Limit struct {
 	Bytes      int64
 	Partitions int64
 	Held       int64 // the sum of their Use.Total
-	Ready      int64 // the sum of their Use.Ready
+	Ready      int64 // the sum of Use.Ready in the partition's own group
+	Window     int64 // Window.Bytes of that group
 }
 
 // share returns how many bytes a partition may hold now.
@@ -20,16 +21,19 @@ func (l Limit) share() int64 {
 	return max(free, reserved/max(l.Partitions, 1), 1)
 }
 
+// mostReady returns the limit for Ready. A consumer and its retry topics are two groups, so each gets half of Bytes.
+func (l Limit) mostReady() int64 { return max(min(l.Window, l.Bytes/2), 1) }
+
 // StartsBefore returns the sequence number below which records may start.
 //
 // Beyond its share, a partition starts only records that come before its first held output. If that output is ahead,
 // the oldest record is among them, and releases it. If it is ready, there are none, and the next commit makes room.
 //
-// With many partitions and large outputs, one call of each could exceed the limit many times. So nothing starts while the
-// ready output alone fills it.
+// Nothing starts while the group has too much ready output. That also keeps one large output of each of many partitions
+// from exceeding the limit many times.
 func (p *Partition) StartsBefore(l Limit) uint64 {
 	switch {
-	case l.Ready >= l.Bytes:
+	case l.Ready >= l.mostReady():
 		return 0
 	case p.use.Total() < l.share():
 		return All
@@ -39,8 +43,8 @@ func (p *Partition) StartsBefore(l Limit) uint64 {
 	return p.ahead[0].seq
 }
 
-// Urgent reports whether the next commit should not wait for its interval. That begins at half of the share, so that
+// Urgent reports whether the next commit should not wait for its interval. That begins at half of a limit, so that
 // the handler can go on during the commit.
 func (p *Partition) Urgent(l Limit) bool {
-	return len(p.ready) > 0 && 2*p.use.Total() >= l.share()
+	return len(p.ready) > 0 && (2*p.use.Total() >= l.share() || 2*l.Ready >= l.mostReady())
 }

@@ -108,12 +108,14 @@ func (p *Partition) Take(room int64) (taken []*Output, left int64) {
 	return p.taken, room
 }
 
-// Committed forgets the result of Take.
-func (p *Partition) Committed() {
+// Committed forgets the result of Take, and returns its memory.
+func (p *Partition) Committed() (freed int64) {
 	for _, o := range p.taken {
-		p.use.Ready -= o.memory()
+		freed += o.memory()
 	}
+	p.use.Ready -= freed
 	p.taken = nil
+	return freed
 }
 
 // Aborted makes the result of Take ready again. It returns false if that was empty, or DropAll has come since.

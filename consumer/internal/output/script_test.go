@@ -16,7 +16,8 @@ import (
 // bytes of payload, and is shown as the offset of its input.
 type player struct {
 	Partition
-	limit Limit
+	limit  Limit
+	window Window
 }
 
 func TestScripts(t *testing.T) {
@@ -62,7 +63,10 @@ func (p *player) command(t *testing.T, words []string) any {
 	case "first-unfinished":
 		p.Advance(uint64(n[0]))
 	case "limit":
-		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3]}
+		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3], Window: p.window.Bytes()}
+	case "wrote":
+		p.window.Committed(n[0], time.Duration(n[1])*time.Millisecond, 3*time.Second)
+		return fmt.Sprint("room: ", p.window.Room())
 	case "take":
 		taken, _ := p.Take(n[0])
 		return offsetsOf(taken)
