@@ -286,6 +286,7 @@ func (c *crew) employ(i int, command func() *exec.Cmd, ends bool) {
 		done := c.stopped || ends && err == nil && !c.killed[i]
 		if !c.killed[i] && !done {
 			c.ended++
+			fmt.Fprintf(&c.log, "the process of worker %d is over: %v\n", i, err)
 		}
 		tired := c.ended >= maxEndings
 		c.mu.Unlock()
