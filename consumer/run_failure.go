@@ -161,7 +161,7 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 // deliverLetters returns an error for each letter, or nil.
 func (e *engine) deliverLetters(ctx context.Context, jobs []*job, letters []producer.Record, by *worker) []error {
 	if e.transform != nil {
-		return e.transform.holdLetters(ctx, jobs, letters)
+		return e.holdLetters(ctx, jobs, letters)
 	}
 	by.writing.Store(&letters[0].Topic)
 	defer by.writing.Store(nil)

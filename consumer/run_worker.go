@@ -54,7 +54,7 @@ func (e *engine) handle(ctx context.Context, u *unit, call []job, o *outcome) {
 func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record, err error) {
 	switch {
 	case e.transform != nil:
-		return e.transform.invoke(ctx, e, u, call)
+		return e.invokeTransform(ctx, u, call)
 	case u.Streak != nil:
 		return nil, e.runStreak(ctx, u.Streak, &call[0])
 	case e.batch == nil:

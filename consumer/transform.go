@@ -20,7 +20,8 @@ type (
 	transformBatch = func(context.Context, []Record) ([][]producer.Record, error)
 )
 
-// transform is the part of a plan that Run lacks.
+// transform is the part of a plan that Run lacks. None of its methods names the engine or a job, for the reason given
+// at newEngine.
 type transform struct {
 	*claims.Transform
 	// each is the handler of single records, inside the middleware. It is nil for batches.
@@ -106,10 +107,10 @@ func (e *engine) readmit() {
 
 // holdLetters is deliverLetters for a transform: a dead letter or a retry record is the output of its input record.
 // It has to keep that record's bytes, so it does not pass the producer's interceptors.
-func (t *transform) holdLetters(ctx context.Context, jobs []*job, letters []producer.Record) []error {
+func (e *engine) holdLetters(ctx context.Context, jobs []*job, letters []producer.Record) []error {
 	errs := make([]error, len(jobs))
 	for i, j := range jobs {
-		errs[i] = t.Session.CheckLetter(ctx, &letters[i])
+		errs[i] = e.transform.Session.CheckLetter(ctx, &letters[i])
 		claims.Discard(outputOf(j))
 		out := &output.Output{}
 		out.Add(&letters[i])

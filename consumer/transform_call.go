@@ -73,11 +73,12 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
 	}
 }
 
-// invoke is engine.invoke, and leaves the output of each record in its job.
-func (t *transform) invoke(ctx context.Context, e *engine, u *unit, call []job) (left []Record, err error) {
+// invokeTransform is invoke, and leaves the output of each record in its job.
+func (e *engine) invokeTransform(ctx context.Context, u *unit, call []job) (left []Record, err error) {
+	t := e.transform
 	switch j := &call[0]; {
 	case u.Streak != nil:
-		return nil, t.runStreak(ctx, e, u.Streak, j)
+		return nil, e.transformStreak(ctx, u.Streak, j)
 	case t.each != nil:
 		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
 		return nil, err
@@ -96,9 +97,10 @@ func (t *transform) invoke(ctx context.Context, e *engine, u *unit, call []job) 
 	return left, withRejected(err, rejected, len(call))
 }
 
-// runStreak is engine.runStreak. The output of each record but the last goes straight to the claim.
-func (t *transform) runStreak(ctx context.Context, e *engine, records *streak.Streak[Record], j *job) error {
+// transformStreak is runStreak. The output of each record but the last goes straight to the claim.
+func (e *engine) transformStreak(ctx context.Context, records *streak.Streak[Record], j *job) error {
 	defer e.endStreak(records, j)
+	t := e.transform
 	tracker, next := trackerOf(j), records.Next
 	spare := &output.Output{}
 	for {
