@@ -32,7 +32,8 @@ type ResetRow struct {
 	Clamped    bool  // the partition does not have the wanted offset, so Offset is the nearest one
 	Err        error
 
-	list committedList
+	list    committedList
+	replays string // the group, if the row has a list and the reset is to a time or to the beginning
 }
 
 // String returns the partition with the committed and the new offset, or the error.
@@ -112,6 +113,7 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 	}
 	a.findOffsets(ctx, &plan)
 	a.findLists(ctx, plan.Rows, committed)
+	plan.markReplays()
 	errs := []error{active}
 	for _, r := range plan.Rows {
 		errs = append(errs, r.Err)

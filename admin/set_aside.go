@@ -120,11 +120,32 @@ func (a *Admin) findLists(ctx context.Context, rows []ResetRow, committed []Grou
 	}
 }
 
+// markReplays marks the rows with a list, if the plan is of a kind with which operators replay records.
+func (p *ResetPlan) markReplays() {
+	toTime := p.To.kind == inLog && p.To.n >= 0
+	for i := range p.Rows {
+		if r := &p.Rows[i]; r.list.valid != nil && (toTime || p.To == Earliest) {
+			r.replays = p.Group
+		}
+	}
+}
+
+// howToReplay names the reset that replays the finished records, and skips no waiting one. That has to drop the list,
+// which a move before the committed offset does. The first offset of a log has none before it.
+func (r ResetRow) howToReplay() string {
+	command := fmt.Sprintf("ottla groups reset-offsets %s --topic %s:%d", r.replays, r.Topic, r.Partition)
+	if r.Committed > r.Start {
+		return fmt.Sprintf("to replay all records since offset %d and skip none, run '%s --shift-by -1' instead", r.Committed-1, command)
+	}
+	return fmt.Sprintf("to replay all records and skip none, run '%s --to-latest' and then the same with --to-earliest instead", command)
+}
+
 // keptList returns the list for the new offset, or nil. It is derived each time, since callers may change Offset.
 func (r ResetRow) keptList() *aside.List { return r.list.valid.From(r.Offset) }
 
 // Note says what the reset does to a group that uses consumer.SetAside: which waiting records it skips, and whether
-// finished ones are processed again. It is empty if the committed offset has no list of such records.
+// finished ones are processed again. If a reset by time would replay none of them, it names the command that does. It is
+// empty if the committed offset has no list of such records.
 func (r ResetRow) Note() string {
 	var parts []string
 	if warning := r.warning(); warning != "" {
@@ -133,6 +154,9 @@ func (r ResetRow) Note() string {
 	if kept := r.keptList(); kept != nil {
 		parts = append(parts, fmt.Sprintf("the list of SetAside is kept, so the finished records before offset %d "+
 			"are not processed again", kept.End))
+		if r.replays != "" {
+			parts = append(parts, r.howToReplay())
+		}
 	}
 	return strings.Join(parts, "; ")
 }

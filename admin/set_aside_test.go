@@ -123,6 +123,47 @@ func TestAResetKeepsTheListOfSetAsideUnlessItMovesBack(t *testing.T) {
 	}
 }
 
+func TestAResetByTimeNamesTheCommandThatReplays(t *testing.T) {
+	const command = "'ottla groups reset-offsets billing --topic orders:0 "
+	note := func(g *asideGroup, to admin.Where) string {
+		plan, err := g.adm.PlanReset(g.Context(), "billing", to)
+		require.NoError(g, err)
+		return plan.Rows[0].Note()
+	}
+	reset := func(g *asideGroup, to admin.Where) {
+		_, err := g.adm.ResetGroupOffsets(g.Context(), "billing", to)
+		require.NoError(g, err)
+	}
+	withRelease := func(name string, test func(g *asideGroup, released time.Time)) {
+		withAsideGroup(t, name, func(g *asideGroup) {
+			released := time.Now()
+			g.write("orders")
+			require.Len(g, g.run(5, 18), 44)
+			test(g, released)
+		})
+	}
+
+	withRelease("within the log", func(g *asideGroup, released time.Time) {
+		require.Contains(g, note(g, admin.At(released)), "since offset 4 and skip none, run "+command+"--shift-by -1'")
+		require.NotContains(g, note(g, admin.AtOffset(6)), "replay", "that skips a record on purpose")
+		require.NotContains(g, note(g, admin.Earliest), "replay")
+
+		reset(g, admin.ShiftBy(-1))
+		require.Len(g, g.run(), 96)
+	})
+	withRelease("at its first offset", func(g *asideGroup, released time.Time) {
+		_, err := g.adm.DeleteRecords(g.Context(), map[admin.TopicPartition]int64{{Topic: "orders"}: 5})
+		require.NoError(g, err)
+		for _, to := range []admin.Where{admin.At(released), admin.Earliest} {
+			require.Contains(g, note(g, to), command+"--to-latest' and then the same with --to-earliest")
+		}
+
+		reset(g, admin.Latest)
+		reset(g, admin.Earliest)
+		require.Len(g, g.run(), 95)
+	})
+}
+
 func TestLagCountsWaitingAndUnreadRecords(t *testing.T) {
 	withAsideGroup(t, "50 unread", func(g *asideGroup) {
 		g.write("orders")
