@@ -3,10 +3,12 @@
 package deploys
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -43,9 +45,29 @@ func (p program) withSetAside(seed uint64) program {
 
 func (w *world) hasDownKey(in *record) bool { return w.KeyIsDown && in.id%2 == 1 }
 
+// updatesRow reports whether a record has the healthy key that many share, as the updates of one row do.
+func (w *world) updatesRow(in *record) bool { return w.KeyIsDown && in.id%4 == 0 }
+
+// noteRepeat is called when a record succeeds. If it is repeated, it has overwritten what the later records of its key
+// have written, so they are due again. Deliveries keeps no order. world.mu is held.
+func (w *world) noteRepeat(m *member, in *record) {
+	in.overwritten = false
+	if !in.everDone || in.offset < 0 || strings.Contains(m.release.Way, "Deliveries") {
+		return
+	}
+	for _, later := range w.records[in.id+1:] {
+		if later.everDone && later.TopicPartition == in.TopicPartition && bytes.Equal(w.keyOf(later), w.keyOf(in)) {
+			later.overwritten = true
+		}
+	}
+}
+
 func (w *world) keyOf(in *record) []byte {
 	if w.hasDownKey(in) {
 		return []byte("down")
+	}
+	if w.updatesRow(in) {
+		return []byte("row")
 	}
 	return []byte(strconv.Itoa(in.id))
 }

@@ -102,7 +102,7 @@ func (w *world) missing() *record {
 	defer w.mu.Unlock()
 	for _, in := range w.records {
 		stranded := in.retryTopic != "" && in.retryTopic != w.last().Retry && !w.shares()
-		if in.owed && !in.done && !stranded && slices.Contains(w.last().Topics, in.Topic) {
+		if in.owed && (!in.done || in.overwritten) && !stranded && slices.Contains(w.last().Topics, in.Topic) {
 			return in
 		}
 	}
@@ -114,6 +114,8 @@ func (w *world) checkProgress() {
 	}
 	switch in := w.missing(); {
 	case in == nil:
+	case in.done:
+		w.fail("a record is repeated, and a later one of its key is not", "%v@%d", in.TopicPartition, in.offset)
 	case in.replayed:
 		w.fail("a replay is cancelled", "%v@%d", in.TopicPartition, in.offset)
 	default:

@@ -21,6 +21,7 @@
 //   - A handler gets only records of its consumer's topics. The exception is a retry whose topic no member reads.
 //   - No commit passes an unfinished record. In the end each record is done, and the lag is zero.
 //   - A list of SetAside calls no unfinished record finished, and a key that waits keeps its order.
+//   - After a record is repeated, all later records of its key are repeated too.
 //   - A deploy cancels no Seek, and a job with UntilEnd returns nil only when its records are done.
 //   - Latest reads no record from before the group, unless the log warns. It skips none of a new topic or partition.
 //   - No retry comes before the time that its handler has asked for.

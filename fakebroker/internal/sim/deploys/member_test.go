@@ -211,6 +211,7 @@ func (m *member) handle(ctx context.Context, r consumer.Record) error {
 		in.retryTopic = m.release.Retry
 		return errFirstAttempt
 	}
+	w.noteRepeat(m, in)
 	in.done, in.everDone = true, true
 	return nil
 }

@@ -35,14 +35,15 @@ type record struct {
 	written time.Time
 	history bool // it is older than the group
 
-	owed       bool // the group must process it
-	done       bool
-	replayed   bool // a Seek has asked for it again
-	failed     bool
-	everDone   bool
-	retryTopic string // where it went when it failed
-	delays     int    // how often it will still ask for longDelay
-	notBefore  time.Time
+	owed        bool // the group must process it
+	done        bool
+	replayed    bool // a Seek has asked for it again
+	failed      bool
+	everDone    bool
+	overwritten bool   // see noteRepeat
+	retryTopic  string // where it went when it failed
+	delays      int    // how often it will still ask for longDelay
+	notBefore   time.Time
 
 	readThoughOld bool // see noteOldRecord
 }
