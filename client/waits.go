@@ -37,7 +37,7 @@ type Wait struct {
 	//	rebalance                a member waits for the other members, or for its own work to end
 	//	open-transaction         another producer's transaction blocks a partition
 	//	session-ended            a call has failed within the last minute on a txn.Session that has ended and is not closed
-	//	processing               the program has not finished a record: its handler hangs, or it does not read
+	//	processing               the program has not finished a record: its handler hangs, it does not read, or a fetch waits for its memory
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry
 	//	schema                   the schema of a record does not fit the program's type

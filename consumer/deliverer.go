@@ -69,6 +69,7 @@ func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Deliver
 	var failed *fetch.Failed
 	var err error
 	d.mu.Lock() // not deferred: the lock is not held when an interceptor panics
+	d.lookAhead = d.lookAhead || (d.c.driver.TakeArrival() && d.order.anyFresh())
 	for dry := false; failed == nil && err == nil; {
 		mayDeliver := ctx.Err() == nil && (!d.lookAhead || d.reading)
 		for more := mayDeliver; more && len(list) < n; {

@@ -120,6 +120,8 @@ func (t *deliveryTracker) deliverFresh() Delivery {
 	t.setOpen(t.open + sizeOf(&d.Record))
 	if t.full {
 		t.throttle(t.undelivered)
+	} else {
+		t.updateSupply()
 	}
 	return d
 }

@@ -93,7 +93,8 @@ func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
 		return nil
 	}
 	work := streak.NewWork(done, p.serial, &p.shared)
-	t := p.sink.track(buffer{Claim: cl, p: p, work: work, footprint: p.c.driver.NewFootprint(cl.Cell)})
+	d := p.c.driver
+	t := p.sink.track(buffer{Claim: cl, p: p, work: work, supply: d.NewSupply(cl.Cell), footprint: d.NewFootprint(cl.Cell)})
 	p.trackers[cl.TopicPartition] = t
 	return t
 }

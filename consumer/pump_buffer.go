@@ -41,6 +41,7 @@ type buffer struct {
 	unread               bool       // its handler of Serve has returned
 	head                 head       // see warnHeldBack
 
+	supply    fetch.Supply
 	footprint *fetch.Footprint // nil without a memory budget
 	slots     memory.Slots
 }
@@ -90,6 +91,7 @@ func (b *buffer) Pause(paused bool) {
 	defer b.lock()()
 	b.paused = paused
 	b.syncPause()
+	b.updateSupply()
 	b.p.trackers[b.TopicPartition].wake()
 }
 
@@ -114,6 +116,7 @@ func (b *buffer) close() {
 	b.closed = true
 	b.charge(0)
 	b.pins.Clear()
+	b.updateSupply()
 	if b.footprint != nil {
 		b.footprint.Update(memory.Stock{}, 0, 0)
 	}
@@ -147,6 +150,7 @@ func (b *buffer) throttle(counted int) {
 			b.pins.Release(b.work.BufferStart().Offset)
 		}
 	}
+	b.updateSupply()
 	if b.footprint != nil {
 		b.updateFootprint(records)
 	}
@@ -157,6 +161,18 @@ func (b *buffer) throttle(counted int) {
 		b.full = now
 		b.syncPause()
 	}
+}
+
+// updateSupply tells the driver what the buffer has for the application, so that a topic that runs out gets more.
+func (b *buffer) updateSupply() {
+	var left memory.Stock
+	if !b.closed {
+		left.Unfinished = int64(b.work.Len())
+	}
+	if !b.closed && !b.paused && !b.unread {
+		left.Runnable = int64(b.work.Unblocked())
+	}
+	b.supply.Set(left)
 }
 
 func (b *buffer) updateFootprint(records int) {

@@ -273,6 +273,8 @@ func (t *runTracker) consequence() consequence {
 		return t.buffer.consequence()
 	case t.full && t.noRoom != nil:
 		return consequence{text: "no more is read, because " + t.noRoom.Error()}
+	case t.leftToReread() > 0:
+		return consequence{text: t.rereadText()}
 	case t.e.asideRoom.AllFail():
 		return consequence{text: "the records of other keys fail too"}
 	}

@@ -18,6 +18,7 @@ import (
 type runTracker struct {
 	buffer
 	asideState
+	reread         reread
 	e              *engine
 	handling       context.Context // passed to handlers; ends with the claim, or with Run
 	cancelHandling context.CancelCauseFunc
@@ -37,6 +38,7 @@ func (e *engine) track(b buffer) tracker {
 	if t.held != nil {
 		t.part.StartsBefore = t.held.StartsBefore
 	}
+	t.reread = reread{since: time.Now()}
 	if e.setsAside() {
 		t.ledger = ledger.New(&e.asideRoom)
 	}
@@ -161,6 +163,9 @@ func (t *runTracker) Status() claims.Status {
 	s := t.status()
 	q, now := t.e.queue, time.Now()
 	s.Calling = t.part.Calling()
+	if again := t.rereading(now); s.HeldBack.Err == nil {
+		s.HeldBack = again
+	}
 	if s.HeldBack.Err == nil {
 		s.HeldBack = t.fullRoom(now)
 	}

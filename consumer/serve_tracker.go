@@ -179,6 +179,7 @@ func (t *serveTracker) ended(err error) (unread bool) {
 	} else if wanted && !t.s.stopping {
 		t.unread = true
 		t.syncPause()
+		t.updateSupply()
 	}
 	t.settled()
 	return t.unread

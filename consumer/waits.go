@@ -186,10 +186,8 @@ func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 			list = append(list, o)
 		case blocked.IsZero():
 		case p.Position.Offset < p.End:
-			if now.Sub(blocked) >= progress.ReportAfter { // the table adds the error of the connection, if it has one
-				o := progress.At(tp, blocked, "", nil)
-				o.Broker = m.cl.BrokerName(p.Source)
-				list = append(list, o)
+			if now.Sub(blocked) >= progress.ReportAfter {
+				list = append(list, m.unfetched(p, blocked))
 			}
 		case now.Sub(blocked) >= m.cfg.blockedAfter():
 			err := fmt.Errorf("an open transaction blocks %s at offset %d; see 'ottla txns list'", tp, p.End)
@@ -197,6 +195,18 @@ func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 		}
 	}
 	return list
+}
+
+// unfetched returns the obstacle of a partition whose records have not come since then, although no fetch has failed.
+func (m *monitor) unfetched(p fetch.Info, since time.Time) progress.Obstacle {
+	if w := m.driver.WaitsForMemory(p.TopicPartition, p.Source); w != nil {
+		o := progress.At(p.TopicPartition, since, "processing", w.Err)
+		o.Hint = w.Hint
+		return o
+	}
+	o := progress.At(p.TopicPartition, since, "", nil) // the table adds the error of the connection, if it has one
+	o.Broker = m.cl.BrokerName(p.Source)
+	return o
 }
 
 // justAdded reports whether the group has assigned a new partition a moment before the client's metadata had it.

@@ -72,7 +72,7 @@ groups:
           summary: "A handler of {{ $labels.job }} fails or hangs"
           description: >-
             Look at the last deploy, and at the systems that the handler calls. The log has the handler's error.
-            A line "work waits" with the cause "processing" means that a call hangs, or the program does not read.
+            A line "work waits" with the cause "processing" means that a call hangs, the program does not read, or a fetch waits for memory.
             The cause "schema" means that a record does not fit the program's type.
 
       # With consumer.SetAside, the other keys go on. The second part finds a hot key, which moves but stays behind.

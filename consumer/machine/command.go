@@ -184,6 +184,7 @@ type Known struct {
 	TopicID    wire.UUID // id of the topic that is being read; zero if unknown
 	Failing    time.Time // since when all attempts have failed; zero if the last one worked
 	Err        error     // error of the last attempt, if Failing is set
+	AwaitsTurn bool      // Rationed has kept it out of the plans since its last fetch
 
 	HighWatermark   int64     // -1 unknown
 	HighWatermarkAt time.Time // all records committed before this time are below HighWatermark
@@ -196,7 +197,7 @@ func (f *Fetcher) Of(tp TopicPartition) Known {
 		return Known{Leader: -1, Source: -1, Start: -1, End: -1, HighWatermark: -1}
 	}
 	k := Known{Leader: p.leader, Source: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes,
-		TopicID: p.topicID, Failing: p.failing, Err: p.lastErr,
+		TopicID: p.topicID, Failing: p.failing, Err: p.lastErr, AwaitsTurn: !p.awaitsTurn.IsZero(),
 		HighWatermark: max(p.watermark, p.end), HighWatermarkAt: p.confirmedAt()}
 	if p.preferred >= 0 {
 		k.Source = p.preferred

@@ -14,6 +14,9 @@ type Rationed struct {
 	Room, Turn int
 	// IsSmall reports whether a partition takes no turns, with so many records left at the broker.
 	IsSmall func(tp TopicPartition, unread int64) bool
+	// Strict asks IsSmall also about the partitions that have no records left at the broker. Otherwise each of them is
+	// fetched until it has brought some.
+	Strict bool
 }
 
 func (Rationed) event() {}
@@ -55,6 +58,9 @@ func (f *Fetcher) ration(now time.Time, brokers int) {
 func (f *Fetcher) leaveOutBacklogs(b *broker, now time.Time) {
 	r := &b.round
 	r.betweenTurns = true
+	if f.rationed.Strict && !b.inFlight && b.quiet.count > 0 {
+		r.want = append(r.want, f.activateAll(b)...)
+	}
 	r.want = slices.DeleteFunc(r.want, func(p *partition) bool {
 		waits := p.bufferedChunks > 0 || !f.rationed.IsSmall(p.TopicPartition, max(p.end-p.next.Offset, 0))
 		if waits {

@@ -23,10 +23,13 @@ type Cell struct {
 	end             atomic.Pointer[End] // where the current loop stops, or nil; see Reader.Until
 	unfinished      atomic.Int64        // see memory.Stock
 	runnable        atomic.Int64
+	recordBytes     atomic.Int64 // the mean size in its last batch
+	topicStock      *topicStock
 
 	// These are protected by Driver.mu.
 	items   []*item // its part of Driver.queue, in order
 	pending int     // deliveries of this generation that are queued or being read
+	fetched int64   // bytes of the chunks that are queued or being read
 	err     error   // why it is halted
 }
 
@@ -34,7 +37,7 @@ type Cell struct {
 var nowhere = machine.Position{Offset: -1, Epoch: -1}
 
 func newCell(tp machine.TopicPartition) *Cell {
-	c := &Cell{TopicPartition: tp}
+	c := &Cell{TopicPartition: tp, topicStock: &topicStock{}}
 	c.setPosition(nowhere)
 	c.MarkDone()
 	return c
@@ -121,12 +124,17 @@ func (c *Cell) leave(generation uint32) {
 	}
 }
 
+// setPaused pauses or resumes the partition. Driver.mu is held.
 func (c *Cell) setPaused(on bool) {
-	s := c.state.Load() &^ pausedBit
-	if on {
-		s |= pausedBit
+	switch {
+	case on == c.paused():
+	case on:
+		c.state.Or(pausedBit)
+		c.topicStock.readable.Add(-c.fetched)
+	default:
+		c.state.And(^uint64(pausedBit))
+		c.topicStock.readable.Add(c.fetched)
 	}
-	c.state.Store(s)
 }
 
 func (c *Cell) paused() bool { return c.state.Load()&pausedBit != 0 }

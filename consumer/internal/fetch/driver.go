@@ -41,6 +41,7 @@ type Driver struct {
 	prefetch prefetch
 	resident resident
 	turns    turns
+	small    smallFetches
 	maxGrown int             // the most that a window may grow a fetch to
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -57,6 +58,8 @@ type Driver struct {
 	mu      sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine *machine.Fetcher
 	cells   map[machine.TopicPartition]*Cell
+	topics  map[string]*topicStock
+	brokers int                             // of the cluster
 	ends    map[machine.TopicPartition]End  // see Reader.Until; nil: read for ever
 	gone    map[machine.TopicPartition]bool // partitions in ends that were removed since
 	queue   queue
@@ -69,9 +72,11 @@ type Driver struct {
 	lastArrival time.Time              // when a slow response last made progress
 	slow        map[int32]slowResponse // by broker
 
-	starving int            // fetches that wait for memory
-	starved  atomic.Int32   // those of them that count for Starved
-	evicted  map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
+	reservations  []*reservation // fetches that wait for the budget
+	starved       atomic.Int32   // those of them that count for Starved
+	evicted       map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
+	severalTopics atomic.Bool    // len(topics) > 1
+	arrival       atomic.Bool    // see TakeArrival
 
 	reports       []*Failed   // for the reader; at most maxReports
 	reported      atomic.Bool // reports or final is not empty
@@ -89,14 +94,13 @@ func New(o Options) *Driver {
 		opts: o, cl: o.Client, budget: seam.BudgetOf(o.Client).ForFetching(), ctx: ctx, cancel: cancel,
 		wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), ready: make(chan struct{}, 1),
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{}, evicted: map[*Cell]bool{},
-		onBatch: o.Client.Config().OnBatch,
+		topics: map[string]*topicStock{}, onBatch: o.Client.Config().OnBatch,
 	}
 	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
 	if budget := o.Client.Config().MemoryBudget; budget > 0 {
 		d.maxGrown = int(min(int64(d.maxGrown), budget/grownShare))
 		d.resident.budget = budget
-		d.resident.recordBytes = map[string]int64{}
 	}
 	d.contacted = map[int32]bool{}
 	d.slow = map[int32]slowResponse{}
@@ -139,6 +143,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		if d.cells[ev.TopicPartition] == nil {
 			c := newCell(ev.TopicPartition)
 			c.Meter = seam.MeterOf(d.cl).Topic(c.Topic, d.opts.Group)
+			d.joinTopic(c)
 			d.setEnd(c)
 			c.setPaused(ev.Paused)
 			d.cells[ev.TopicPartition] = c
@@ -159,6 +164,9 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			ready = true // its buffered records may be delivered again
 		}
 	case machine.TopologyChanged:
+		if v, ok := ev.View.(view); ok {
+			d.brokers = len(v.t.Brokers)
+		}
 		ready = d.markReplacedEnds()
 	}
 	eff := d.machine.Step(time.Now(), ev)
@@ -178,7 +186,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	for _, del := range eff.Deliver {
 		ready = d.deliver(del) || ready
 	}
-	if d.starving > 0 {
+	if len(d.reservations) > 0 {
 		d.evictAfter(ev)
 	}
 	if gone, ok := ev.(machine.Removed); ok && d.cells[gone.TopicPartition] != nil {
@@ -186,8 +194,8 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			d.gone[gone.TopicPartition] = true
 			ready = true
 		}
+		d.leaveTopic(d.cells[gone.TopicPartition])
 		delete(d.cells, gone.TopicPartition)
-		delete(d.resident.recordBytes, gone.Topic)
 	}
 	return d.queueEffects(&eff) || d.mayUnpark() || d.rationIsOver(), ready
 }
@@ -223,6 +231,7 @@ func (d *Driver) drop(it *item) {
 	}
 	it.cell.leave(it.Generation)
 	if it.Chunk != nil {
+		it.cell.addFetched(-len(it.Chunk.Records))
 		it.Chunk.Owner.(*charge).leave()
 	}
 }
@@ -247,6 +256,8 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 		c.err = nil
 	}
 	if del.Chunk != nil {
+		d.noteArrival(c.topicStock)
+		c.addFetched(len(del.Chunk.Records))
 		del.Chunk.Owner.(*charge).use()
 	}
 	c.pending++
@@ -274,7 +285,7 @@ func (d *Driver) Close(ctx context.Context) error {
 		todo.Lookups = nil
 		todo.Leaders = nil
 		todo.Refresh = false
-		d.carryOut(&todo)
+		d.carryOut(&todo, false)
 		signal(d.ready)
 	} else {
 		d.mu.Unlock()

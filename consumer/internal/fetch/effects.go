@@ -37,8 +37,9 @@ func (v view) Broker(id int32) bool {
 	return ok
 }
 
-// carryOut executes the machine's effects in the order that machine.Effects defines. No lock is held.
-func (d *Driver) carryOut(e *machine.Effects) {
+// carryOut executes the machine's effects in the order that machine.Effects defines. small says that its fetches are
+// small ones. No lock is held.
+func (d *Driver) carryOut(e *machine.Effects, small bool) {
 	if d.opts.Notice != nil {
 		for _, n := range e.Notices {
 			d.opts.Notice(n)
@@ -62,41 +63,28 @@ func (d *Driver) carryOut(e *machine.Effects) {
 		d.lookUp(l)
 	}
 	for _, f := range e.Fetches {
-		d.fetch(f)
+		d.fetch(f, small)
 	}
 }
 
-// fetch reserves memory for the response and sends the fetch. The driver's goroutine must not block, so another
-// goroutine waits if the budget is exhausted. There is at most one for each broker, since each has one fetch in flight.
-func (d *Driver) fetch(f *machine.Fetch) {
+// fetch sends a fetch. Unless it is small, it first reserves memory for the response.
+func (d *Driver) fetch(f *machine.Fetch, small bool) {
 	if f.Final {
 		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
 		return
 	}
 	d.addResident(int64(f.Backlog)) // until the response takes its place
-	reserve := int64(f.MaxBytes)
-	if d.budget.TryAcquire(reserve) {
+	switch reserve := int64(f.MaxBytes); {
+	case small:
+		d.issue(f, 0)
+	case d.budget.TryAcquire(reserve):
 		d.issue(f, reserve)
-		return
+	default:
+		d.reserve(f)
 	}
-	d.mu.Lock()
-	d.starving++
-	d.evict(false)
-	d.mu.Unlock()
-	d.group.Go(func() { // ends when there is memory, or with d.ctx
-		err := d.awaitMemory(f, reserve)
-		d.mu.Lock()
-		d.starving--
-		d.mu.Unlock()
-		if err == nil {
-			d.issue(f, reserve)
-		} else {
-			d.addResident(-int64(f.Backlog))
-		}
-	})
 }
 
-// issue sends a fetch whose memory is reserved.
+// issue sends a fetch, for which so many bytes of the budget are reserved.
 func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	var block []byte // the response buffer, if it comes from the pool
 	sent := time.Now()

@@ -1,76 +1,12 @@
 package fetch
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
-
-// starvedAfter is how long a fetch waits for memory before partly read chunks are evicted too.
-const starvedAfter = 2 * time.Second
-
-// awaitMemory reserves memory for a fetch from the client's budget, and waits if necessary. While the application is
-// idle, it evicts what it can. If that does not help, the fetch is in the table of waits.
-func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
-	granted := make(chan error, 1)
-	go func() { granted <- d.budget.Acquire(d.ctx, bytes) }() // ends before this function
-	tick := time.NewTicker(starvedAfter)
-	defer tick.Stop()
-	fetches, moved := d.budget.Fetches(), time.Now()
-	var share int32 // of this fetch in d.starved
-	defer func() { d.starved.Add(-share) }()
-	work := seam.Track(d.cl, client.Wait{Role: "consumer", Group: d.opts.Group, Broker: d.cl.BrokerName(f.Broker),
-		Partition: -1, Cause: "processing", Hint: "raise client.MemoryBudget, or look for handlers that do not finish"})
-	defer work.Moved()
-	for {
-		select {
-		case err := <-granted:
-			return err
-		case <-tick.C:
-		}
-		// Other fetches may merely have reserved the memory. Then one of them makes room within fetch.max.wait.ms.
-		if n := d.budget.Fetches(); n != fetches {
-			fetches, moved = n, time.Now()
-			d.starved.Add(-share)
-			share = 0
-		} else if share == 0 && time.Since(moved) > f.MaxWait {
-			share = 1
-			d.starved.Add(share)
-		}
-		d.mu.Lock()
-		applicationIdle := d.applicationIdle()
-		if applicationIdle {
-			d.evict(true)
-		}
-		d.mu.Unlock()
-		if applicationIdle {
-			used, limit := d.budget.Used()
-			work.Waiting(fmt.Errorf("a fetch of %v waits for memory: %d of %d bytes are used",
-				d.fetchedFrom(f.Broker), used, limit))
-		} else {
-			work.Moved()
-		}
-	}
-}
-
-// Starved reports whether a fetch waits for memory, and no fetch of the client has got any for seconds. Records that
-// wait for more should then continue.
-func (d *Driver) Starved() bool { return d.starved.Load() > 0 }
-
-// fetchedFrom names the first few partitions that are fetched from a broker.
-func (d *Driver) fetchedFrom(broker int32) (names []string) {
-	for _, p := range d.Partitions() {
-		if p.Source == broker && !p.Paused && len(names) < 10 {
-			names = append(names, p.TopicPartition.String())
-		}
-	}
-	return names
-}
 
 // evict drops the buffered data of partitions that are paused or at their end offset; it is fetched again later.
 // Otherwise those partitions could hold the whole memory budget, and starve the others. Partly read chunks are dropped

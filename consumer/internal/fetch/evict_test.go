@@ -34,7 +34,8 @@ type rig struct {
 }
 
 func newRig(t *testing.T, partitions int32) *rig {
-	d := &Driver{cells: map[machine.TopicPartition]*Cell{}, budget: seam.NewBudget(1 << 20), ready: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+	d := &Driver{cells: map[machine.TopicPartition]*Cell{}, topics: map[string]*topicStock{},
+		budget: seam.NewBudget(1 << 20), ready: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	d.opts.Decompressor, d.opts.MaxDecompressed, d.opts.CheckCRC = compress.NewDecompressor(), 1<<20, true
 	d.ctx, d.cancel = t.Context(), func() {}
 	cl, err := client.New(client.Seeds("127.0.0.1:1"))

@@ -45,7 +45,10 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 	d.todo = machine.Effects{Wake: todo.Wake}
 	todo.Fetches = d.admit(todo.Fetches)
 	due, partitions = d.machine.Deadline(), len(d.cells)
-	brokers := d.toConnect
+	if d.small.watching {
+		due = earlier(due, time.Now().Add(recheckEvery))
+	}
+	brokers, small := d.toConnect, d.small.only
 	d.toConnect = nil
 	ready := !d.queue.empty()
 	d.mu.Unlock()
@@ -55,9 +58,17 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 	for _, id := range brokers {
 		d.connect(id)
 	}
-	d.carryOut(&todo)
+	d.carryOut(&todo, small)
 	d.awaitRoom()
 	return due, partitions
+}
+
+// earlier returns the earlier of a deadline, of which zero means never, and a time.
+func earlier(due, t time.Time) time.Time {
+	if due.IsZero() || t.Before(due) {
+		return t
+	}
+	return due
 }
 
 // await waits for a reason to plan. A signal on d.changed counts from rested on. It returns false after Close.

@@ -45,7 +45,12 @@ func (d *Driver) chargeBudget(bytes int64) {
 
 // SetBusy says whether records wait for a free handler. Then the application has work although the reader has none.
 func (d *Driver) SetBusy(busy bool) {
-	if a := &d.prefetch; a.busy.Load() != busy && a.busy.Swap(busy) && a.bytes.Load() >= a.limit {
+	a := &d.prefetch
+	if a.busy.Load() == busy {
+		return
+	}
+	a.busy.Store(busy)
+	if a.bytes.Load() >= a.limit && (!busy || d.severalTopics.Load()) { // a parked fetch may go now, perhaps as a small one
 		signal(d.wake)
 	}
 }
@@ -68,26 +73,36 @@ func (d *Driver) applicationIdle() bool {
 	return !d.prefetch.busy.Load() && d.queue.firstDue() == nil && !d.allAtEnd()
 }
 
+// hasRoomAhead reports whether a fetch may be sent although the application has work.
+func (d *Driver) hasRoomAhead(takesTurns bool) bool {
+	if d.prefetch.bytes.Load() < d.prefetch.limit {
+		return true
+	}
+	return takesTurns && d.budgetLimitsPrefetch() && !d.use().Full() // above the limit, the plan has no backlogs
+}
+
 // mayUnpark reports whether a parked fetch may be sent now. d.mu is held.
 func (d *Driver) mayUnpark() bool {
-	switch {
-	case len(d.prefetch.parked) == 0:
+	if len(d.prefetch.parked) == 0 {
 		return false
-	case d.prefetch.bytes.Load() < d.prefetch.limit:
-		return true
-	case d.TakesTurns() && d.budgetLimitsPrefetch(): // above the limit, the plan has only small fetches
-		return !d.use().Full()
 	}
-	return d.applicationIdle()
+	takesTurns := d.turns.rationed.Load()
+	byBudget := takesTurns && d.budgetLimitsPrefetch()
+	return d.hasRoomAhead(takesTurns) || d.fetchesWouldWait(takesTurns) || (!byBudget && d.applicationIdle())
 }
 
 // admit returns the fetches that may be sent now, and parks the others. d.mu is held.
 func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	a := &d.prefetch
 	a.parked = append(a.parked, planned...)
-	if !d.mayUnpark() {
+	if len(a.parked) == 0 || (!d.small.only && !d.mayUnpark()) {
 		return nil
 	}
+	if !d.small.only && d.fetchesWouldWait(d.turns.rationed.Load()) { // since the ration; the next plan shrinks them
+		signal(d.wake)
+		return nil
+	}
+
 	out := a.parked
 	a.parked = nil
 	if a.bytes.Load() >= a.limit && d.ends != nil {
@@ -97,6 +112,12 @@ func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 		for _, f := range out {
 			f.MaxBytes = min(f.MaxBytes, int32(d.Share()))
 			f.Backlog = min(f.Backlog, f.MaxBytes)
+		}
+	}
+	if d.small.only {
+		s := d.topicState()
+		for _, f := range out {
+			d.shrink(f, s)
 		}
 	}
 	return out

@@ -307,7 +307,7 @@ func (r *Reader) openBatch() {
 		r.d.Charge(n)
 		rd.plain, rd.decompressed = n, r.d.newBlock(n, true)
 	}
-	r.d.noteRecordBytes(rd)
+	rd.noteRecordBytes()
 }
 
 func (r *Reader) closeBatch() {
@@ -375,6 +375,7 @@ func (r *Reader) release() *Reading {
 	rd.Chunk.Owner.(*charge).leave()
 	r.d.mu.Lock()
 	rd.Cell.leave(uint32(rd.expect >> 1))
+	rd.Cell.addFetched(-len(rd.Chunk.Records))
 	r.d.mu.Unlock()
 	return rd
 }

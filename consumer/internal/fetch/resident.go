@@ -13,8 +13,6 @@ import (
 type resident struct {
 	budget       int64 // zero if there is none
 	own, decoded atomic.Int64
-
-	recordBytes map[string]int64 // the mean size in the last batch of each topic; protected by Driver.mu
 }
 
 // Budget returns client.MemoryBudget, or zero.
@@ -139,14 +137,4 @@ func (f *Footprint) Update(left memory.Stock, done, slots int64) {
 
 func (c *Cell) stock() memory.Stock {
 	return memory.Stock{Unfinished: c.unfinished.Load(), Runnable: c.runnable.Load()}
-}
-
-// noteRecordBytes learns the size of a topic's records from a batch that was just opened.
-func (d *Driver) noteRecordBytes(rd *Reading) {
-	if d.demand() == memory.Unlimited {
-		return
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.resident.recordBytes[rd.Cell.Topic] = max(rd.plain, int64(rd.cursor.size)) / int64(max(rd.It.Left(), 1))
 }

@@ -69,13 +69,17 @@ func (d *Driver) pressure() memory.Pressure {
 // isSmall is machine.Rationed.IsSmall. A topic that has brought no batch yet counts as having small records. d.mu is
 // held.
 func (d *Driver) isSmall(tp machine.TopicPartition, unread int64) bool {
-	return d.use().IsSmall(unread+d.cells[tp].unfinished.Load(), d.resident.recordBytes[tp.Topic], len(d.cells))
+	c := d.cells[tp]
+	return d.use().IsSmall(unread+c.unfinished.Load(), c.topicStock.recordBytes.Load(), len(d.cells))
 }
 
 // mayDecode reports whether the reader may go on with an item. d.mu is held.
-func (d *Driver) mayDecode(it *item, inBatch bool, under memory.Pressure) bool {
+func (d *Driver) mayDecode(it *item, inBatch bool, under memory.Pressure, topics memory.Topics) bool {
 	c, stock := it.cell, it.cell.stock()
 	if it.Chunk == nil || c.stale(it.Generation) || stock.MayDecode(under, inBatch) {
+		return true
+	}
+	if topics.Several() && topics.Serves(c.topicStock.decoded(topics)) {
 		return true
 	}
 	return stock.RunsOut() && d.isSmall(c.TopicPartition, d.machine.Of(c.TopicPartition).End-c.offset.Load())
@@ -93,9 +97,10 @@ func (d *Driver) firstReadable() *item {
 
 	d.turns.readerWaits.Store(uint32(under))
 	under = min(under, d.pressure())
+	topics := d.topicState()
 	for ; it != nil; it = it.next {
 		inBatch := it.reading != nil && it.reading.open
-		if it == it.cell.items[0] && it.due() && d.mayDecode(it, inBatch, under) {
+		if it == it.cell.items[0] && it.due() && d.mayDecode(it, inBatch, under, topics) {
 			break
 		}
 	}
@@ -109,7 +114,7 @@ func (r *Reader) mustWait(under memory.Pressure) bool {
 	}
 	r.d.mu.Lock()
 	defer r.d.mu.Unlock()
-	return !r.d.mayDecode(r.cur.item, r.cur.open, under)
+	return !r.d.mayDecode(r.cur.item, r.cur.open, under, r.d.topicState())
 }
 
 // yields puts the current chunk back if it must wait, and reports whether it did.
@@ -168,25 +173,45 @@ func (d *Driver) hasWork() bool {
 	return demand == memory.Saturated || (demand == memory.Hungry && d.queue.firstDue() != nil)
 }
 
-// TakesTurns reports whether backlogs wait at the brokers until the application has made room for them.
-func (d *Driver) TakesTurns() bool { return d.turns.rationed.Load() }
+// TakesTurns reports whether backlogs wait at the brokers until the application has made room for them, and the topic
+// has records in memory meanwhile.
+func (d *Driver) TakesTurns(topic string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	t := d.topics[topic]
+	return d.turns.rationed.Load() && t != nil && (len(d.topics) == 1 || t.held() > 0)
+}
 
 // ration tells the machine how much its next plan may fetch. d.mu is held.
 func (d *Driver) ration() {
-	if d.resident.budget == 0 {
+	var room int64
+	takesTurns := false
+	if d.resident.budget > 0 {
+		room = d.room()
+		scarce := room < 2*int64(d.opts.Machine.MaxBytes) // that much can be in flight
+		takesTurns = scarce && d.hasWork()
+	}
+	wasRationed := d.turns.rationed.Load() || d.small.only
+	d.small.only = d.fetchesWouldWait(takesTurns)
+	if !takesTurns && !d.small.only && !wasRationed {
 		return
 	}
-	room := d.room()
-	scarce := room < 2*int64(d.opts.Machine.MaxBytes) // that much can be in flight
-	switch {
-	case scarce && d.hasWork():
-		d.turns.rationed.Store(true)
-		d.step(machine.Rationed{Room: int(min(room, math.MaxInt32)), Turn: int(d.turnBytes()), IsSmall: d.isSmall})
-		d.turns.lacksRoom.Store(room < d.turnBytes())
-	case d.turns.rationed.Swap(false):
-		d.step(machine.Rationed{})
-		d.turns.lacksRoom.Store(false)
+
+	d.turns.rationed.Store(takesTurns)
+	d.turns.lacksRoom.Store(takesTurns && room < d.turnBytes())
+	var ration machine.Rationed
+	if takesTurns {
+		ration = machine.Rationed{Room: int(min(room, math.MaxInt32)), Turn: int(d.turnBytes()), IsSmall: d.isSmall}
 	}
+	switch {
+	case d.small.only:
+		ration = d.onlySmall(d.watchTopics())
+	case takesTurns && len(d.topics) > 1:
+		ration.IsSmall = d.smallOrServed(d.watchTopics())
+	default:
+		d.unwatchTopics()
+	}
+	d.step(ration)
 	if d.rationIsOver() {
 		signal(d.wake)
 	}

@@ -1,7 +1,6 @@
-// Package memory decides when a consumer under client.MemoryBudget takes no more of a backlog. It has no goroutine, lock
-// or clock.
+// Package memory decides when a consumer takes no more of a backlog. It has no goroutine, lock or clock.
 //
-// The budget itself only delays fetches, and counts only responses, keys and values. But a response can grow tenfold when
+// client.MemoryBudget itself only delays fetches, and counts only responses, keys and values. But a response can grow tenfold when
 // it is decompressed, and headers and bookkeeping come on top. So the consumers of a client also count all that is
 // resident. While the application has records that could start, they save memory in three steps:
 //
@@ -11,6 +10,8 @@
 //
 // Fetching stops last, because only a fetch shows which partitions have new records. A partition with a small lag takes
 // no turns. An application that runs out of records lifts all three steps, so stuck records never stop the others.
+//
+// Topics has the rule that stands above these steps, also without a budget: a topic that runs out of records gets more.
 package memory
 
 // Demand says whether the application needs more records.

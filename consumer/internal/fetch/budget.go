@@ -1,0 +1,228 @@
+package fetch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// This file has the fetches that wait for the client's memory budget.
+
+const (
+	// smallAfter is how long the budget may stand still before a topic that has run out gets a small fetch. Between quick
+	// consumers the budget moves sooner, and a whole fetch is worth that wait.
+	smallAfter = 100 * time.Millisecond
+	// starvedAfter is how long a fetch waits for memory before partly read chunks are evicted too.
+	starvedAfter = 2 * time.Second
+)
+
+// A reservation is the wait of one fetch for the budget.
+type reservation struct {
+	d     *Driver
+	f     *machine.Fetch
+	bytes int64
+
+	// standsIn says that f has gone as a small fetch. The wait goes on, to find out when usual fetches fit again.
+	standsIn bool
+
+	fetches int64     // Budget.Fetches at the last look
+	moved   time.Time // when that last changed
+	starved bool      // it counts in Driver.starved; protected by Driver.mu
+}
+
+// reserve sends a fetch once the budget has room for it. The driver's goroutine must not block, so another one waits.
+// There is at most one for each broker, since each has one fetch in flight, and one that stands in.
+func (d *Driver) reserve(f *machine.Fetch) {
+	r := &reservation{d: d, f: f, bytes: int64(f.MaxBytes), fetches: d.budget.Fetches(), moved: time.Now()}
+	d.mu.Lock()
+	d.reservations = append(d.reservations, r)
+	d.evict(false)
+	d.mu.Unlock()
+	d.group.Go(r.run) // ends when there is memory, or with d.ctx
+}
+
+func (r *reservation) run() {
+	d := r.d
+	granted, small := r.await()
+	d.mu.Lock()
+	r.setStarved(false)
+	d.reservations = slices.DeleteFunc(d.reservations, func(other *reservation) bool { return other == r })
+	d.mu.Unlock()
+
+	switch {
+	case r.standsIn:
+		if granted {
+			d.budget.Release(r.bytes)
+		}
+		signal(d.wake)
+	case granted:
+		d.issue(r.f, r.bytes)
+	case small:
+		r.sendSmall()
+	default:
+		d.addResident(-int64(r.f.Backlog))
+	}
+}
+
+// await waits for the memory. It returns early, with small, if the fetch should go without it.
+func (r *reservation) await() (granted, small bool) {
+	d := r.d
+	ctx, cancel := context.WithCancel(d.ctx)
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- d.budget.Acquire(ctx, r.bytes) }() // ends before this function
+
+	look, starve := time.NewTicker(smallAfter), time.NewTicker(starvedAfter)
+	defer look.Stop()
+	defer starve.Stop()
+	work := seam.Track(d.cl, client.Wait{Role: "consumer", Group: d.opts.Group, Partition: -1, Cause: "processing", Hint: budgetHint})
+	defer work.Moved()
+	for {
+		select {
+		case err := <-result:
+			return err == nil, small
+		case <-look.C:
+			if !r.budgetMoved() && !r.standsIn && !small && r.goesSmall() {
+				small = true
+				cancel()
+			}
+		case <-starve.C:
+			if err := r.starve(); err != nil {
+				work.Waiting(err)
+			} else {
+				work.Moved()
+			}
+		}
+	}
+}
+
+// budgetMoved reports whether a fetch of the client has got memory since the last call.
+func (r *reservation) budgetMoved() bool {
+	n := r.d.budget.Fetches()
+	if n == r.fetches {
+		return false
+	}
+	r.fetches, r.moved = n, time.Now()
+	return true
+}
+
+// goesSmall reports whether the wait ends, because a topic has run out. The first fetch that a topic needs so is sent
+// here, and its wait stands in for all.
+func (r *reservation) goesSmall() bool {
+	d := r.d
+	d.mu.Lock()
+	needed := d.servedTopics(d.topicState()) > 0
+	standsIn := needed && !d.hasStandIn()
+	r.standsIn = standsIn
+	d.mu.Unlock()
+
+	if standsIn {
+		r.sendSmall()
+	}
+	return needed && !standsIn
+}
+
+func (r *reservation) sendSmall() {
+	d, backlog := r.d, r.f.Backlog
+	d.mu.Lock()
+	d.shrink(r.f, d.topicState())
+	d.mu.Unlock()
+	d.addResident(int64(r.f.Backlog - backlog))
+	d.issue(r.f, 0)
+}
+
+// hasStandIn reports whether the budget has no room for usual fetches. d.mu is held.
+func (d *Driver) hasStandIn() bool {
+	return slices.ContainsFunc(d.reservations, func(r *reservation) bool { return r.standsIn })
+}
+
+// starve is called while the wait lasts. If the application is idle for lack of memory, it evicts what it can, and
+// returns an error for the table of waits.
+func (r *reservation) starve() error {
+	d := r.d
+	d.mu.Lock()
+	lacks := !d.servesAll(d.topicState())
+	idle := lacks && d.applicationIdle()
+	if idle {
+		d.evict(true)
+	}
+	// Other fetches may merely have reserved the memory. Then one of them makes room within fetch.max.wait.ms.
+	r.setStarved(lacks && time.Since(r.moved) >= max(r.f.MaxWait+smallAfter, starvedAfter))
+	d.mu.Unlock()
+
+	if !idle {
+		return nil
+	}
+	used, limit := d.budget.Used()
+	return fmt.Errorf("a fetch of %v waits for memory: %d of %d bytes are used", d.fetchedFrom(r.f.Broker), used, limit)
+}
+
+// endStarving is called for a plan of small fetches. If it serves all topics, a batch has reason to wait again. It would
+// otherwise start with each small response. d.mu is held.
+func (d *Driver) endStarving(s memory.Topics) {
+	if d.Starved() && d.servesAll(s) {
+		for _, r := range d.reservations {
+			r.setStarved(false)
+		}
+	}
+}
+
+func (r *reservation) setStarved(on bool) {
+	switch {
+	case on && !r.starved:
+		r.d.starved.Add(1)
+	case !on && r.starved:
+		r.d.starved.Add(-1)
+	}
+	r.starved = on
+}
+
+// Starved reports whether a fetch waits for memory, and no fetch of the client has got any for seconds. Records that
+// wait for more should then continue.
+func (d *Driver) Starved() bool { return d.starved.Load() > 0 }
+
+// fetchedFrom names the first few partitions that are fetched from a broker.
+func (d *Driver) fetchedFrom(broker int32) (names []string) {
+	for _, p := range d.Partitions() {
+		if p.Source == broker && !p.Paused && len(names) < 10 {
+			names = append(names, p.TopicPartition.String())
+		}
+	}
+	return names
+}
+
+const (
+	budgetHint = "raise client.MemoryBudget, or look for handlers that do not finish"
+	aheadHint  = "the handlers are slower than the traffic; add workers or members, or lower consumer.MaxPartitionBytes"
+)
+
+// A MemoryWait is the reason why a partition is not fetched.
+type MemoryWait struct {
+	Err  error
+	Hint string
+}
+
+// WaitsForMemory returns why the partition is not fetched from a broker, or nil if memory is not the reason.
+func (d *Driver) WaitsForMemory(tp machine.TopicPartition, broker int32) *MemoryWait {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	reserves := slices.ContainsFunc(d.reservations, func(r *reservation) bool { return !r.standsIn && r.f.Broker == broker })
+	parked := slices.ContainsFunc(d.prefetch.parked, func(f *machine.Fetch) bool { return f.Broker == broker })
+	leftOut := (d.small.only || d.turns.rationed.Load()) && d.machine.Of(tp).AwaitsTurn
+	if !reserves && !parked && !leftOut {
+		return nil
+	}
+
+	if budget := d.resident.budget; budget > 0 && (len(d.reservations) > 0 || d.turns.rationed.Load()) {
+		err := fmt.Errorf("a fetch of %s waits for memory: unfinished records hold the budget of %d bytes", tp, budget)
+		return &MemoryWait{err, budgetHint}
+	}
+	err := fmt.Errorf("a fetch of %s waits for memory: %d bytes of other partitions are fetched ahead", tp, d.prefetch.bytes.Load())
+	return &MemoryWait{err, aheadHint}
+}
