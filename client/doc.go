@@ -71,6 +71,8 @@ package client
 //	                                                          each second, or each tenth of a longer silence
 //	moved     late, and each call is overdue or belongs       end the connection, so that the calls are retried
 //	          to another broker; at least one does
+//	stranded  late, and the coordinator of the oldest call's  end the connection, so that the calls are retried
+//	          transaction has left the metadata
 //	overdue   no response at the deadline of the caller       later calls may overtake the call
 //	dead      silent for 100 ms and 4 × usual, a call is      later calls get a new connection; close idle connections
 //	          overdue, and none depends on the order          for lookups and groups

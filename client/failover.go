@@ -12,7 +12,7 @@ import (
 
 // A cluster replaces a silent broker after about nine seconds, long before a request to it times out. So while a link is
 // late, the client asks other brokers who leads now, and ends the link's calls once all of them belong elsewhere. A slow
-// broker that still leads keeps its time.
+// broker that still leads keeps its time. failover_transaction.go has the calls that wait for a third broker.
 
 // watchFailovers runs from the first connection until the client is closed.
 func (c *Client) watchFailovers() {
@@ -51,6 +51,10 @@ func (c *Client) followFailover(late []*link) {
 
 	top := c.Topology()
 	for _, l := range late {
+		if l.followTransaction(top, coordinators) {
+			continue
+		}
+
 		broker := liveness.Broker{ID: l.id()}
 		_, broker.Listed = top.Brokers[broker.ID]
 		moved := func(call *core.Call) bool {
@@ -71,7 +75,7 @@ func (c *Client) followFailover(late []*link) {
 // hasOtherBroker reports whether a broker is left to ask. If all are late, the fault is probably on this side.
 func (c *Client) hasOtherBroker(late []*link) bool {
 	for id := range c.Topology().Brokers {
-		if !slices.ContainsFunc(late, func(l *link) bool { return l.id() == id }) {
+		if !slices.ContainsFunc(late, func(l *link) bool { return l.id() == id && !l.mayWaitForOther() }) {
 			return true
 		}
 	}
@@ -86,14 +90,25 @@ func coordinatorOf(call *core.Call) coordKey {
 // depends on that.
 func (c *Client) askOtherBroker(late []*link) map[coordKey]int32 {
 	keys := map[CoordinatorKind][]string{}
+	lookUp := func(k coordKey) {
+		if !slices.Contains(keys[k.kind], k.key) {
+			keys[k.kind] = append(keys[k.kind], k.key)
+		}
+	}
 	needsMetadata := false
 	for _, l := range late {
 		l.mu.Lock()
 		for _, call := range l.calls() {
 			if k := coordinatorOf(call); k.key == "" {
 				needsMetadata = true
-			} else if !slices.Contains(keys[k.kind], k.key) {
-				keys[k.kind] = append(keys[k.kind], k.key)
+			} else {
+				lookUp(k)
+			}
+		}
+		if call := l.oldestInTransaction(); call != nil {
+			needsMetadata = true
+			if call.State.LookedUp < 0 {
+				lookUp(transactionOf(call))
 			}
 		}
 		l.mu.Unlock()

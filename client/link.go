@@ -108,7 +108,8 @@ func (l *link) timeoutOf(call *core.Call) time.Duration {
 
 func (l *link) issue(call *core.Call) {
 	now := time.Now()
-	call.State = core.CallState{Deadline: now.Add(l.timeoutOf(call)), Unordered: call.State.Unordered}
+	call.State = core.CallState{Deadline: now.Add(l.timeoutOf(call)), Unordered: call.State.Unordered,
+		Cached: l.c.cachedCoordinator(call), LookedUp: -1}
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -47,17 +48,31 @@ func (l *link) lateFor(now time.Time) time.Duration {
 
 // lateBrokers returns the brokers that have a late link, and have served no lookup meanwhile. A broker that has
 // served one is alive, and only slow for that link.
-func (c *Client) lateBrokers(now time.Time) (ids []int32) {
+//
+// One silent coordinator can make the links to all other brokers late. So if no broker would be left, lateBrokers leaves
+// out the links that may wait for a coordinator.
+func (c *Client) lateBrokers(now time.Time) []int32 {
+	var ids, certain []int32
 	for _, l := range c.activeLinks() {
 		silence := l.lateFor(now)
 		if silence == 0 {
 			continue
 		}
-		if other := c.existing(l.id(), core.Metadata); other == nil || !other.servedSince(now.Add(-silence)) {
-			ids = append(ids, l.id())
+		if other := c.existing(l.id(), core.Metadata); other != nil && other.servedSince(now.Add(-silence)) {
+			continue
+		}
+		ids = append(ids, l.id())
+		if !l.mayWaitForOther() {
+			certain = append(certain, l.id())
 		}
 	}
-	return ids
+
+	for id := range c.Topology().Brokers {
+		if !slices.Contains(ids, id) {
+			return ids
+		}
+	}
+	return certain
 }
 
 // calls returns those in flight and in the queue. They may be used only while the caller holds l.mu.

@@ -64,6 +64,7 @@ func (l *loop) send(mr *machine.Request) {
 	}
 	if p.txnID != nil {
 		l.boundVersions(&r.call)
+		r.call.TransactionalID = *p.txnID
 	}
 	r.broker, r.parts = mr.Broker, r.parts[:0]
 	mixed := false

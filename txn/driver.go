@@ -182,9 +182,14 @@ func (a *attempt) revoke() bool { return a.state.CompareAndSwap(issued, revoked)
 // issue sends one request. Its response or error comes back to the machine as an event.
 func (s *Session) issue(r *machine.Request) {
 	a := r.Owner.(*attempt)
+	verifiedID := ""
+	if r.Coordinator.Kind == client.GroupCoordinator { // it verifies the transaction with that one's coordinator
+		verifiedID = s.cfg.ID
+	}
+
 	clientseam.Issue(s.cl, r.Broker, clientseam.Transactions, &clientseam.Call{
 		Key: r.Body.Key(), MinVersion: r.MinVersion, MaxVersion: r.MaxVersion, Timeout: r.Timeout,
-		CoordinatorKind: int8(r.Coordinator.Kind), CoordinatorKey: r.Coordinator.Key,
+		CoordinatorKind: int8(r.Coordinator.Kind), CoordinatorKey: r.Coordinator.Key, TransactionalID: verifiedID,
 		Append: func(dst []byte, version int16) ([]byte, error) {
 			if !a.state.CompareAndSwap(issued, begun) {
 				return dst, errRevoked

@@ -83,6 +83,10 @@ type Call struct {
 	CoordinatorKind int8
 	CoordinatorKey  string
 	Moved           func() bool
+	// TransactionalID is set if the broker may ask the coordinator of that id before it responds (KIP-890). A healthy
+	// broker waits 30 s for a silent coordinator. So if the call is late, its connection is also closed once the
+	// coordinator's broker has left the metadata.
+	TransactionalID string
 	// Done receives the reply, exactly once. It runs on the connection's reader goroutine after a response, on its
 	// writer goroutine after a failure, or inside Issue if the call is rejected at once. It must not block, but may
 	// call Issue.
@@ -106,6 +110,10 @@ type CallState struct {
 	Responded   int64  // bytes of the link's requests that had their responses when it was written
 	Unordered   bool   // a later call may overtake it on another connection
 	Overdue     bool   // its caller's deadline has passed
+
+	// With Call.TransactionalID, the brokers that may coordinate that id, or -1. The first is from the cache at Issue. The
+	// cache may be old, so the second is from a lookup when the call became late.
+	Cached, LookedUp int32
 }
 
 // Reply is the outcome of a Call.
