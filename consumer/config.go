@@ -118,6 +118,9 @@ type GroupConfig struct {
 	// InstanceID makes the member static: a restart within SessionTimeout keeps its partitions (group.instance.id).
 	// With the consumer protocol, a crash does not.
 	InstanceID string
+	// RemoveFormerMembers removes the members that a crashed process with the same client id has left in the group; see
+	// [RemoveFormerMembers].
+	RemoveFormerMembers bool
 	// Protocol is classic, consumer (KIP-848), or auto. auto is consumer if the cluster supports it and Assignors is
 	// empty (group.protocol, auto).
 	Protocol string

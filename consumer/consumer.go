@@ -93,6 +93,9 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	if cfg.Rack == "" {
 		cfg.Rack = of.Rack
 	}
+	if err := cfg.Group.checkClientID(of.ClientID); err != nil {
+		return nil, fmt.Errorf("consumer: %w", err)
+	}
 	if cfg.joins() {
 		member := cfg.member()
 		if err := member.Validate(); err != nil {

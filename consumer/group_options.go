@@ -14,10 +14,27 @@ func Group(id string) Option { return func(c *Config) { c.Group.ID, c.groupSet =
 // InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its
 // partitions back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a
 // Close: after a crash, the process waits until the old session has expired, and joins as a new member.
+// [RemoveFormerMembers] avoids that.
 //
 // That wait ends with ErrFenced after twice SessionTimeout, and at least 60 s. If the brokers give members a longer
 // session, set SessionTimeout to that length.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
+
+// RemoveFormerMembers lets a process that restarts after a crash read again within seconds. Without it, the group keeps
+// the partitions for the dead process until SessionTimeout (45 s) has passed.
+//
+// Give each process a client.ClientID that stays the same after a restart, such as the name of its pod. New refuses the
+// default client id. Before its first join, the consumer removes the members that an earlier process with that id has
+// left in its group, and in the group of its retry topics.
+//
+// It removes no member of its own process, and no static member that may have closed in order. If the members with the
+// client id come from several hosts, it removes none, and logs a warning. It also warns and joins as usual if the
+// broker refuses, or takes more than 5 s. It needs Apache Kafka 2.4, and no further ACL.
+//
+// If two running processes share a client id, the newer one may remove the members of the older once, and those join
+// again. No record is lost, and transactions stay exact. But Run and the other ways to read may then repeat calls, and
+// for a moment both processes may handle the same records.
+func RemoveFormerMembers() Option { return func(c *Config) { c.Group.RemoveFormerMembers = true } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.
 func GroupProtocol(name string) Option { return func(c *Config) { c.Group.Protocol = name } }
@@ -104,6 +121,7 @@ func (c *Config) member() groupmember.Config {
 	}
 	m.Pattern = c.Pattern
 	m.InstanceID = g.InstanceID
+	m.RemoveFormerMembers = g.RemoveFormerMembers
 	m.RemoteAssignor = g.RemoteAssignor
 	m.SessionTimeout = g.SessionTimeout
 	m.HeartbeatInterval = g.HeartbeatInterval

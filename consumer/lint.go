@@ -34,6 +34,9 @@ func (c *Config) Lint() []string {
 	if !c.joins() && hasMemberSettings {
 		warn("group.instance.id, OnAssigned, OnRevoked and OnLost are for members of a group; this consumer is none, so they have no effect")
 	}
+	if g.RemoveFormerMembers && c.groupName() == "" {
+		warn("RemoveFormerMembers is for members of a group; this consumer has no group, so it has no effect")
+	}
 	if c.groupSet && c.groupName() == "" {
 		warn("the name of the group is empty, so this consumer has no group: it gets all records, and commits none")
 	}

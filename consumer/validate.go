@@ -108,6 +108,7 @@ func (c *Config) validateShare(v *validator) {
 	refuse(g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil, "OnAssigned, OnRevoked, OnLost", "its members own no partitions")
 	refuse(g.OnStall != nil || g.StallPolicy != d.Group.StallPolicy, "OnStall, StallPolicy",
 		"a record that takes longer than MaxPollInterval goes to another member; see EventStalled")
+	refuse(g.RemoveFormerMembers, "RemoveFormerMembers", "its members own no partitions, so a restart waits for none")
 	refuse(c.ReuseMemory, "ReuseMemory", "records are acknowledged in any order")
 	v.check(slices.Contains([]string{"auto", "batch_optimized", "record_limit"}, g.AcquireMode),
 		"share.acquire.mode", g.AcquireMode, "is auto, batch_optimized or record_limit")
@@ -127,6 +128,16 @@ func (g *GroupConfig) validate(v *validator) {
 	for _, name := range g.Assignors {
 		v.check(assignorNamed(name) != nil, "partition.assignment.strategy", name, "is one of range, roundrobin, sticky, cooperative-sticky")
 	}
+}
+
+// checkClientID refuses RemoveFormerMembers with a client id that names no process. Package groupmember would do so only
+// at the first call that reads.
+func (g *GroupConfig) checkClientID(id string) error {
+	if !g.RemoveFormerMembers || (id != "" && id != client.DefaultConfig().ClientID) {
+		return nil
+	}
+	return &client.FieldError{Key: "client.id", Value: id, Reason: "must name this process for RemoveFormerMembers, " +
+		"or other processes would be removed: set client.ClientID, for example to the name of the pod"}
 }
 
 // validator collects the errors of Validate.

@@ -3,6 +3,7 @@ package groupmember
 import (
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember/internal/hooks"
 )
 
@@ -14,6 +15,9 @@ type Config struct {
 	// InstanceID makes the member static (group.instance.id, brokers from 2.3 on). If it returns within SessionTimeout, it gets
 	// the same partitions back without a rebalance, except after a crash with ProtocolConsumer.
 	InstanceID string
+	// RemoveFormerMembers removes the members that a crashed process with the same client id has left in the group; see
+	// [RemoveFormerMembers].
+	RemoveFormerMembers bool
 	// Topics are the topics to subscribe to. Topics or Pattern is required.
 	Topics []string
 	// Pattern subscribes to all topics whose whole name matches this RE2 expression.
@@ -78,5 +82,6 @@ func init() {
 	hooks.CommitWatched = func(m, offsets any, done func(bool, error)) {
 		m.(*Member).commitAsync(offsets.(map[TopicPartition]Offset), done)
 	}
+	hooks.OwnProcess = func(cl any) { separate(cl.(*client.Client)) }
 	hooks.ListenerOf = func(m any) any { return m.(*Member).cfg.Listener }
 }

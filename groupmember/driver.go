@@ -122,6 +122,7 @@ func (m *Member) run() {
 			m.carryOut(&todo[i])
 		}
 		if ended {
+			m.unlist()
 			m.untrack()
 			if m.freeConnClass != nil {
 				m.freeConnClass()
@@ -163,6 +164,9 @@ func (m *Member) carryOut(eff *machine.Effects) {
 	}
 	if eff.FindCoordinator {
 		m.group.Go(m.findCoordinator) // ends with the member
+	}
+	if eff.RemoveFormer {
+		m.group.Go(m.removeFormer) // ends with the member
 	}
 	for _, req := range eff.Send {
 		m.issue(req)

@@ -30,6 +30,7 @@ type Member struct {
 	callbacks wait.Inbox     // queued calls of the Listener
 	called    chan struct{}  // closed when the Listener's goroutine has ended, which may take long
 	stop      func()         // stops the callbacks for metadata changes
+	unlist    func()         // takes the member off the roster of its process
 	wake      chan struct{}  // capacity 1: wakes the run goroutine
 
 	mu         sync.Mutex // held for steps of the machine and short updates, never while waiting
@@ -99,6 +100,9 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("groupmember: %w", err)
 	}
+	if err := cfg.checkClientID(cl); err != nil {
+		return nil, fmt.Errorf("groupmember: %w", err)
+	}
 	for _, line := range cfg.Lint() {
 		cl.Logger().Warn("kafka group member: "+line, "group", cfg.GroupID)
 	}
@@ -111,6 +115,7 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 		m.pattern = whole(cfg.Pattern)
 	}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
+	m.unlist = rosterOf(cl).add(m)
 	m.group.Go(m.run) // these three end when the machine has ended
 	m.group.Go(func() { serve(&m.commits) })
 	go func() { defer close(m.called); serve(&m.callbacks) }() // also waits for the Listener to return
@@ -139,7 +144,7 @@ func (c *Config) machine(of client.Config) machine.Config {
 		Protocol: c.Protocol.machine(), Assignors: assignors(c.Assignors), RemoteAssignor: c.RemoteAssignor,
 		Session: c.SessionTimeout, Heartbeat: c.HeartbeatInterval, Rebalance: c.RebalanceTimeout,
 		RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax,
-		Rack: cmp.Or(c.Rack, of.Rack), Seed: cmp.Or(of.Seed, rand.Uint64()),
+		Rack: cmp.Or(c.Rack, of.Rack), Seed: cmp.Or(of.Seed, rand.Uint64()), RemoveFormer: c.RemoveFormerMembers,
 	}
 	mc.DefaultHeartbeat = !c.heartbeatSet && c.HeartbeatInterval == DefaultConfig().HeartbeatInterval
 	if mc.Protocol == machine.Auto && c.ownAssignors() {

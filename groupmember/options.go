@@ -10,8 +10,21 @@ func Group(id string) Option { return func(c *Config) { c.GroupID = id } }
 
 // InstanceID makes the member static (group.instance.id). If it returns within SessionTimeout, it gets the same partitions back
 // without a rebalance. With ProtocolConsumer that needs a Close: after a crash, the member waits until its old session has
-// expired, and joins as a new one.
+// expired, and joins as a new one. [RemoveFormerMembers] ends that wait.
 func InstanceID(id string) Option { return func(c *Config) { c.InstanceID = id } }
+
+// RemoveFormerMembers lets a process that restarts after a crash get partitions at once, and not after SessionTimeout.
+// Before its first join, the member removes the members that an earlier process with the same client id has left in the
+// group. So give each process a client.ClientID that stays the same after a restart, such as the name of its pod. Join
+// and Start refuse the default client id.
+//
+// It removes no member of its own process, and no static member that may have closed in order. If the members with the
+// client id come from several hosts, it removes none, and logs a warning. It also warns and joins as usual if the
+// broker refuses, or takes more than 5 s. It needs Apache Kafka 2.4, and no further ACL.
+//
+// If two running processes share a client id, the newer one may remove the members of the older, once for each client
+// and group. Those lose their partitions and join again. Until they notice, both processes work on these partitions.
+func RemoveFormerMembers() Option { return func(c *Config) { c.RemoveFormerMembers = true } }
 
 // Topics subscribes to topics.
 func Topics(names ...string) Option {

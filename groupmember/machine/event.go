@@ -57,6 +57,8 @@ type (
 		Err   error
 		Final bool
 	}
+	// FormerRemoved says that Effects.RemoveFormer has ended, with or without success.
+	FormerRemoved struct{}
 	// Answered brings the response to a request.
 	Answered struct {
 		Request  *Request
@@ -86,6 +88,7 @@ func (Abandon) event()           {}
 func (Woke) event()              {}
 func (CoordinatorFound) event()  {}
 func (CoordinatorFailed) event() {}
+func (FormerRemoved) event()     {}
 func (Answered) event()          {}
 func (Failed) event()            {}
 func (TopologyChanged) event()   {}
@@ -102,6 +105,7 @@ type Effects struct {
 	Track           []string      // all topics whose metadata is needed from now on; nil means as before
 	FindNames       []wire.UUID   // topic ids that an assignment names and View does not know
 	FindCoordinator bool
+	RemoveFormer    bool // remove the members that an earlier process has left in the group; step FormerRemoved then
 	Send            []*Request
 	Ended           bool
 	Err             error // with Ended: the cause, or nil if the owner ended the member

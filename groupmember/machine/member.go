@@ -26,6 +26,8 @@ type Config struct {
 	Rebalance time.Duration // max.poll.interval.ms
 	// DefaultHeartbeat says that the program has not chosen Heartbeat, so a classic member may send more often.
 	DefaultHeartbeat bool
+	// RemoveFormer makes the first join wait for Effects.RemoveFormer.
+	RemoveFormer bool
 
 	RetryBackoff    time.Duration
 	RetryBackoffMax time.Duration
@@ -85,6 +87,8 @@ type Member struct {
 	retryAt     time.Time
 	inFlight    [kinds]*Request
 
+	removal removal // of the members that an earlier process has left
+
 	topics   []string
 	regex    string
 	resolved bool // topics are known, also with a regex
@@ -120,12 +124,14 @@ func (m *Member) useClassic() {
 	m.generation = Generation{ID: NoGeneration, InstanceID: m.cfg.InstanceID, Protocol: Classic}
 	m.resolved = m.regex == "" // otherwise the driver matches the pattern first
 	m.rules = newClassic(m)
+	m.planRemoval()
 }
 
 func (m *Member) useConsumer() {
 	m.generation = Generation{ID: NoGeneration, MemberID: m.cfg.MemberID, InstanceID: m.cfg.InstanceID, Protocol: Consumer}
 	m.resolved = true // the coordinator matches the regex
 	m.rules = newConsumer(m)
+	m.planRemoval()
 }
 
 // State returns the current state.
@@ -194,6 +200,8 @@ func (m *Member) take(now time.Time, ev Event, eff *Effects) {
 		m.reason = "coordinator found"
 	case CoordinatorFailed:
 		m.coordinatorFailed(now, ev, eff)
+	case FormerRemoved:
+		m.removal = noRemoval
 	case Answered:
 		if m.accept(ev.Request) {
 			m.rules.onResponse(now, ev.Request, ev.Response, eff)
@@ -272,6 +280,9 @@ func (m *Member) advance(now time.Time, eff *Effects) {
 		}
 		return
 	}
+	if m.awaitsRemoval(eff) {
+		return
+	}
 	m.rules.advance(now, eff)
 }
 
@@ -300,7 +311,7 @@ func (m *Member) Deadline() time.Time {
 		earliest(m.alive.Add(m.cfg.Session))
 	}
 	earliest(m.leaveBy)
-	if m.stalled || m.inFlight[kindLeave] != nil {
+	if m.stalled || m.inFlight[kindLeave] != nil || m.removal == removing {
 		return out
 	}
 	if m.coordinator < 0 {

@@ -5,6 +5,7 @@ package seam
 import (
 	"context"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/groupmember/internal/assignor"
 	"github.com/ottla-kafka/ottla/groupmember/internal/hooks"
@@ -13,6 +14,10 @@ import (
 
 // Owned marks a member as owned by a consumer. The client then closes only the consumer, which closes the member.
 func Owned(c *groupmember.Config) { hooks.Owned(c) }
+
+// OwnProcess makes a client count as a process of its own for RemoveFormerMembers. It is for tests that simulate
+// several processes in one. Call it before the client has a member.
+func OwnProcess(cl *client.Client) { hooks.OwnProcess(cl) }
 
 // CommitWatched is Member.CommitAsync, and reports whether a request of the commit was sent more than once.
 func CommitWatched(m *groupmember.Member, offsets map[groupmember.TopicPartition]groupmember.Offset, done func(resent bool, err error)) {

@@ -13,3 +13,6 @@ var ListenerOf func(member any) any
 
 // CommitWatched implements seam.CommitWatched.
 var CommitWatched func(member, offsets any, done func(resent bool, err error))
+
+// OwnProcess implements seam.OwnProcess. cl is a *client.Client.
+var OwnProcess func(cl any)
