@@ -24,7 +24,7 @@ func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID 
 // the partitions for the dead process until SessionTimeout (45 s) has passed.
 //
 // Give each process a client.ClientID that stays the same after a restart, such as the name of its pod. New refuses the
-// default client id. Before its first join, the consumer removes the members that an earlier process with that id has
+// default client id. When it first joins, the consumer removes the members that an earlier process with that id has
 // left in its group, and in the group of its retry topics.
 //
 // It removes no member of its own process, and no static member that may have closed in order. If the members with the
@@ -33,7 +33,8 @@ func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID 
 //
 // If two running processes share a client id, the newer one may remove the members of the older once, and those join
 // again. No record is lost, and transactions stay exact. But Run and the other ways to read may then repeat calls, and
-// for a moment both processes may handle the same records.
+// for a moment both processes may handle the same records. If they also share an InstanceID, the older one ends with
+// ErrFenced.
 func RemoveFormerMembers() Option { return func(c *Config) { c.Group.RemoveFormerMembers = true } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.

@@ -14,7 +14,7 @@ func Group(id string) Option { return func(c *Config) { c.GroupID = id } }
 func InstanceID(id string) Option { return func(c *Config) { c.InstanceID = id } }
 
 // RemoveFormerMembers lets a process that restarts after a crash get partitions at once, and not after SessionTimeout.
-// Before its first join, the member removes the members that an earlier process with the same client id has left in the
+// When it first joins, the member removes the members that an earlier process with the same client id has left in the
 // group. So give each process a client.ClientID that stays the same after a restart, such as the name of its pod. Join
 // and Start refuse the default client id.
 //

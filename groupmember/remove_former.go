@@ -16,9 +16,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// removalTimeout limits how long RemoveFormerMembers delays a join. It is below the shortest session that brokers allow
-// by default (6 s), for which a coordinator keeps the id that it has given to the member.
-const removalTimeout = 5 * time.Second
+const (
+	// removalTimeout limits how long RemoveFormerMembers delays a join.
+	removalTimeout = 5 * time.Second
+	// A classic member looks so often whether its JoinGroup has arrived, with that pause in between.
+	joinChecks, joinCheckPause = 20, 50 * time.Millisecond
+)
 
 // errFallsBack postpones a removal until the member has changed to the classic protocol.
 var errFallsBack = errors.New("the cluster does not have the consumer protocol")
@@ -107,17 +110,12 @@ func (m *Member) removeWithRetries() error {
 
 // removeAt is one attempt to find and remove the former members.
 func (m *Member) removeAt(ctx context.Context, coordinator former.Coordinator) error {
-	// A member of this process may end or get its id while the coordinator responds, so both times count.
-	own := rosterOf(m.cl).memberIDs(m.cfg.GroupID)
-	members, err := m.describe(ctx, coordinator)
+	ids, hosts, err := m.findFormer(ctx, coordinator)
 	if err != nil {
 		return fmt.Errorf("describing the group: %w", err)
 	}
-	own = append(own, rosterOf(m.cl).memberIDs(m.cfg.GroupID)...)
 
-	clientID := m.cl.Config().ClientID
-	log := m.cl.Logger().With("group", m.cfg.GroupID, "client.id", clientID)
-	ids, hosts := former.Choose(members, clientID, own)
+	log := m.cl.Logger().With("group", m.cfg.GroupID, "client.id", m.cl.Config().ClientID)
 	if len(hosts) > 1 {
 		log.Warn("kafka group member: members on several hosts have this client id, so RemoveFormerMembers removes none",
 			"hosts", hosts, "hint", "give each process its own client.ClientID, such as the name of its pod")
@@ -131,6 +129,29 @@ func (m *Member) removeAt(ctx context.Context, coordinator former.Coordinator) e
 	}
 	log.Info("kafka group member: removed the members of an earlier process", "members", ids, "host", hosts[0])
 	return nil
+}
+
+// findFormer returns the result of former.Choose. If that would empty the group, a classic member first gives its own
+// JoinGroup time to arrive; package machine says why.
+func (m *Member) findFormer(ctx context.Context, coordinator former.Coordinator) (ids, hosts []string, err error) {
+	for check := 1; ; check++ {
+		// A member of this process may end or get its id while the coordinator responds, so both times count.
+		own := rosterOf(m.cl).memberIDs(m.cfg.GroupID)
+		members, err := m.describe(ctx, coordinator)
+		if err != nil {
+			return nil, nil, err
+		}
+		own = append(own, rosterOf(m.cl).memberIDs(m.cfg.GroupID)...)
+
+		ids, hosts = former.Choose(members, m.cl.Config().ClientID, own)
+		empties := len(ids) > 0 && len(ids) == len(members)
+		if !empties || m.Generation().Protocol != ProtocolClassic || check == joinChecks {
+			return ids, hosts, nil
+		}
+		if err := wait.Sleep(ctx, joinCheckPause); err != nil {
+			return nil, nil, err
+		}
+	}
 }
 
 // describe returns the members of the group, whose protocol need not be that of this member.

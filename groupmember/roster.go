@@ -48,14 +48,14 @@ func (r *roster) add(m *Member) (remove func()) {
 	}
 }
 
-// memberIDs returns the ids of the members in a group.
+// memberIDs returns the ids of the running members in a group.
 func (r *roster) memberIDs(group string) (ids []string) {
 	r.mu.Lock()
 	members := slices.Collect(maps.Keys(r.members))
 	r.mu.Unlock()
 
 	for _, m := range members {
-		if m.cfg.GroupID == group {
+		if m.cfg.GroupID == group && m.ctx.Err() == nil { // one that has ended leaves the roster a moment later
 			ids = append(ids, m.Generation().MemberID)
 		}
 	}

@@ -26,7 +26,7 @@ type Config struct {
 	Rebalance time.Duration // max.poll.interval.ms
 	// DefaultHeartbeat says that the program has not chosen Heartbeat, so a classic member may send more often.
 	DefaultHeartbeat bool
-	// RemoveFormer makes the first join wait for Effects.RemoveFormer.
+	// RemoveFormer asks for Effects.RemoveFormer at the first join.
 	RemoveFormer bool
 
 	RetryBackoff    time.Duration

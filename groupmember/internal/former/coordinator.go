@@ -35,9 +35,10 @@ func Unsupported(err error) bool {
 
 // ConsumerMembers returns the members of a group of KIP-848. Any other group fails with GroupIdNotFound.
 func (c Coordinator) ConsumerMembers(ctx context.Context) (members []Member, err error) {
+	const withMemberTypes = 1 // Apache Kafka 4.0, as for the heartbeats that a member sends
 	req := message.NewConsumerGroupDescribeRequest()
 	req.GroupIds = []string{c.Group}
-	resp, err := c.request(ctx, req, 0)
+	resp, err := c.request(ctx, req, withMemberTypes)
 	if err != nil {
 		return nil, err
 	}
