@@ -169,6 +169,9 @@ func OnDisk(s Store) Option {
 
 // Group gives options to the membership of each worker, such as groupmember.InstanceID. The second worker's id ends with
 // "-2", and so on. The App sets the group, the topics and the listener.
+//
+// With groupmember.RemoveFormerMembers, a process that restarts after a crash works again within seconds. Without an
+// InstanceID, its transactional ids then contain the client id, so that it also ends its former transactions.
 func Group(opts ...groupmember.Option) Option {
 	return func(c *config) { c.run.Group = append(c.run.Group, opts...) }
 }

@@ -325,6 +325,7 @@ func (w *worker) writeChanges(table *machine.Table, position *atomic.Int64) (err
 
 // abort aborts the transaction after an error of Kafka, and pauses before the work is done again.
 func (w *worker) abort(cause error) {
+	w.yieldID(cause)
 	if isRefusal(cause) && w.items() > 0 && w.ctx.Err() == nil {
 		number, final := w.trace(cause)
 		w.rollBack(txn.Class(cause) != txn.Abortable)
@@ -356,7 +357,9 @@ func (w *worker) undo() { w.rollBack(false) }
 // rollBack implements undo. sessionOver means that the session has ended, so that the outcome may be unknown.
 func (w *worker) rollBack(sessionOver bool) {
 	if w.tx != nil && !sessionOver {
-		sessionOver = w.tx.Abort(w.life) != nil
+		err := w.tx.Abort(w.life)
+		w.yieldID(err)
+		sessionOver = err != nil
 	}
 	w.close()
 	if w.ctx.Err() != nil || w.err != nil {

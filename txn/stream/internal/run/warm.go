@@ -89,8 +89,8 @@ func (w *warmUp) reach(ctx context.Context, ends map[client.TopicPartition]int64
 	return false, nil
 }
 
-// isNeeded reports whether tasks wait for this instance: the group is empty, keeps them for our static members, or
-// processes nothing.
+// isNeeded reports whether tasks wait for this instance: the group is empty, keeps them for our static or former
+// members, or processes nothing.
 func (w *warmUp) isNeeded(ctx context.Context) bool {
 	if time.Since(w.asked) < membersEvery {
 		return false
@@ -133,7 +133,12 @@ func (w *warmUp) standsStill(ctx context.Context) bool {
 }
 
 func (w *warmUp) isOurs(m admin.GroupMember) bool {
-	id := w.groupConfig().InstanceID
+	cfg := w.groupConfig()
+	if cfg.RemoveFormerMembers && m.ClientID == w.cl.Config().ClientID {
+		return true
+	}
+
+	id := cfg.InstanceID
 	for n := range w.Workers {
 		if id != "" && m.InstanceID == workerID(id, n) {
 			return true

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -125,11 +124,9 @@ func (w *worker) fail(err error) {
 func (w *worker) groupOptions(n int) []groupmember.Option {
 	app, cfg := w.app, w.groupConfig()
 	options := slices.Clone(w.Group)
-	// A static member has the same id after a restart, which aborts its open transaction at once.
-	w.id = fmt.Sprintf("%s-%016x", app, rand.Uint64())
+	w.id = w.transactionalID(n)
 	if cfg.InstanceID != "" {
-		id := workerID(cfg.InstanceID, n)
-		w.id, options = app+"-"+id, append(options, groupmember.InstanceID(id))
+		options = append(options, groupmember.InstanceID(workerID(cfg.InstanceID, n)))
 	}
 	if level, _, _ := w.cl.Feature("group.version"); cfg.Protocol == groupmember.ProtocolClassic ||
 		(cfg.Protocol == groupmember.ProtocolAuto && level == 0) {
