@@ -84,9 +84,12 @@ func New(ctx context.Context, cl *client.Client, id string, opts ...Option) (*Se
 }
 
 func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error) {
-	for _, w := range cfg.Lint() {
-		cl.Logger().Warn("kafka transactions: "+w, "transactional.id", cfg.ID)
+	warn := func(line string) { cl.Logger().Warn("kafka transactions: "+line, "transactional.id", cfg.ID) }
+	everywhere := cfg.lint(false)
+	for _, line := range everywhere {
+		warn(line)
 	}
+
 	base := cl.Config()
 	seed := base.Seed
 	if seed == 0 {
@@ -113,6 +116,13 @@ func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error)
 	if err != nil {
 		_ = s.Shutdown(ctx)
 		return nil, err
+	}
+
+	level, _, _ := cl.Feature("transaction.version") // known, now that a broker has responded
+	for _, line := range cfg.lint(level < implicitLevel) {
+		if !slices.Contains(everywhere, line) {
+			warn(line)
+		}
 	}
 	s.attach()
 	return s, nil

@@ -47,8 +47,12 @@ const (
 	shortTimeout      = 5 * time.Second
 )
 
-// Lint reports settings that are valid but probably mistakes. New logs each line as a warning.
-func (c *Config) Lint() []string {
+// Lint reports settings that are valid but probably mistakes. New logs each line as a warning, unless the line is only
+// about older brokers than those of the cluster.
+func (c *Config) Lint() []string { return c.lint(true) }
+
+// lint is Lint. timeoutFences says that a transaction that times out may end its session, as before KIP-890.
+func (c *Config) lint(timeoutFences bool) []string {
 	var out []string
 	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if c.Timeout > brokersMaxTimeout {
@@ -57,9 +61,9 @@ func (c *Config) Lint() []string {
 	if c.Timeout < shortTimeout {
 		warn("transaction.timeout.ms is %s: the restart of a broker may take longer, and then the session ends", c.Timeout)
 	}
-	if c.Timeout <= c.Producer.RequestTimeout {
-		warn("transaction.timeout.ms (%s) is not above request.timeout.ms (%s): one request without a response may end the session",
-			c.Timeout, c.Producer.RequestTimeout)
+	if timeoutFences && c.Timeout <= c.Producer.RequestTimeout {
+		warn("transaction.timeout.ms (%s) is not above request.timeout.ms (%s): before Apache Kafka 4.0 "+
+			"(transaction.version 2), one request without a response may end the session", c.Timeout, c.Producer.RequestTimeout)
 	}
 	if c.Producer.Linger > c.Timeout/4 {
 		warn("linger.ms (%s) takes more than a quarter of transaction.timeout.ms (%s)", c.Producer.Linger, c.Timeout)
