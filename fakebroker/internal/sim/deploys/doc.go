@@ -6,7 +6,8 @@
 //	OTTLA_EFFORT=seed=17 go test -tags explore -v           one seed, with its program and its trace
 //	go test -tags explore -cpu 4                            on four threads, which finds races; the default is one
 //
-// TestExplore and TestTransform draw different programs from a seed. Choose one with -run.
+// TestExplore and TestTransform draw different programs from a seed. Choose one with -run. Half of the programs of
+// both use RemoveFormerMembers.
 //
 // # Consumers
 //

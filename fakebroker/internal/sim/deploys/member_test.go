@@ -40,7 +40,7 @@ type member struct {
 func patternOf(topics []string) string { return strings.Join(topics, "|") }
 
 func (w *world) start(name string, r release, topics []string) *member {
-	m := &member{w: w, name: name, release: r, topics: topics, began: time.Now(), cl: w.newClient(name)}
+	m := &member{w: w, name: name, release: r, topics: topics, began: time.Now(), cl: w.newClient(name, w.clientID(name))}
 	ctx, cancel := context.WithCancel(w.ctx)
 	m.cancel = cancel
 	m.open()
@@ -80,6 +80,7 @@ func (m *member) options() []consumer.Option {
 	with(!w.shares(), consumer.Group(group), consumer.OnCommit(w.checkCommit), consumer.SessionTimeout(sessionTimeout))
 	with(!w.shares() && !w.Latest, consumer.From(consumer.Earliest))
 	with(w.Static, consumer.InstanceID(m.name))
+	with(w.Removes, consumer.RemoveFormerMembers())
 	with(w.Group == "classic", consumer.Assignors("range"))
 	with(w.Group == "cooperative", consumer.Assignors("cooperative-sticky"))
 

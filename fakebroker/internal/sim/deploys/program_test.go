@@ -22,6 +22,7 @@ type program struct {
 	Latest    bool // From has its default, and the topics have a history
 	Migrated  bool // another client has run the group before, and has committed only partition 1 of each topic
 	KeyIsDown bool // see withSetAside
+	Removes   bool // RemoveFormerMembers
 	Releases  []release
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -25,7 +26,7 @@ type process struct {
 	w       *pipelineWorld
 	release pipelineRelease
 	pod     int
-	name    string // its client id
+	name    string
 	id      string // its transactional id
 	cl      *client.Client
 	cancel  context.CancelFunc
@@ -46,7 +47,8 @@ func (w *pipelineWorld) start(pod int, r pipelineRelease) {
 	if w.FreshIDs {
 		p.id = p.name
 	}
-	p.cl = w.newClient(p.name, client.ClientID(p.name), client.Jitter(uint64(w.started)))
+	p.cl = w.newClient(p.name, client.ClientID(p.clientID()), client.Jitter(uint64(w.started)))
+	memberseam.OwnProcess(p.cl)
 	ctx, cancel := context.WithCancel(w.ctx)
 	p.cancel = cancel
 	w.pods[pod] = p
@@ -127,6 +129,7 @@ func (p *process) options() []consumer.Option {
 	// Pipe requests no records while it waits for its coordinator, so its limit has to outlast the troubles.
 	with(p.way() == "Pipe", consumer.MaxPollInterval(5*maxPollInterval))
 	with(w.Static, consumer.InstanceID(podName(p.pod)))
+	with(w.Removes, consumer.RemoveFormerMembers())
 	with(w.Group == "classic", consumer.Assignors("range"))
 	with(w.Group == "cooperative", consumer.Assignors("cooperative-sticky"))
 	with(!w.assigns(), consumer.Topics(inputTopic))

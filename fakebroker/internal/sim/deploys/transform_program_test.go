@@ -17,6 +17,7 @@ type pipeline struct {
 	Pods       int
 	Static     bool
 	FreshIDs   bool          // each process has a new transactional id, so only the group fences it
+	Removes    bool          // RemoveFormerMembers
 	Timeout    time.Duration // of a transaction
 	Latency    time.Duration
 	Retries    []string // the retry topics

@@ -14,7 +14,7 @@ import (
 )
 
 func TestTransform(t *testing.T) {
-	explore(t, wiretest.Seeds(t, 24), drawPipeline, runPipeline)
+	explore(t, wiretest.Seeds(t, 24), drawPipelineWithRemoval, runPipeline)
 }
 
 // planted has the finding of each mutant, and a seed that leads to it.

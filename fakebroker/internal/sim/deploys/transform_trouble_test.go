@@ -42,7 +42,7 @@ var events = map[string]func(*process, time.Duration){
 	},
 	// The call ends, and cannot learn the outcome of its transaction.
 	"cancel in doubt": func(p *process, d time.Duration) {
-		unavailable := p.w.k.Inject(fault.On(wire.KeyEndTxn).Client(p.name).ApplyThenError(errcode.CoordinatorNotAvailable))
+		unavailable := p.w.k.Inject(fault.On(wire.KeyEndTxn).Client(p.clientID()).ApplyThenError(errcode.CoordinatorNotAvailable))
 		time.AfterFunc(3*d, unavailable.Remove)
 		p.cancelCall()
 	},
@@ -72,7 +72,7 @@ func (w *pipelineWorld) inject(t trouble) {
 }
 
 func (p *process) ruleOf(t trouble) fault.Rule {
-	rule := fault.On(t.At).Client(p.name).Nth(t.Nth)
+	rule := fault.On(t.At).Client(p.clientID()).Nth(t.Nth)
 	if apply := requestFaults[t.Kind]; apply != nil {
 		return apply(rule, t.Lasts)
 	}
@@ -94,7 +94,7 @@ func (p *process) cancelCall() {
 // hold makes requests of the process wait until d has passed.
 func (p *process) hold(requests fault.Rule, d time.Duration) {
 	end := time.Now().Add(d)
-	held := p.w.k.Inject(requests.Client(p.name).OnArrival(func(fault.Point) { sleep(p.w.ctx, time.Until(end)) }))
+	held := p.w.k.Inject(requests.Client(p.clientID()).OnArrival(func(fault.Point) { sleep(p.w.ctx, time.Until(end)) }))
 	time.AfterFunc(d, held.Remove)
 }
 
@@ -115,7 +115,7 @@ func (p *process) expel() {
 			continue
 		}
 		for _, m := range g.Members {
-			if m.ClientID == p.name {
+			if m.ClientID == p.clientID() {
 				_ = p.w.k.ExpireSession(p.w.ctx, id, m.ID)
 			}
 		}
