@@ -27,7 +27,8 @@ func (w *worker) randomID() string { return fmt.Sprintf("%s-%016x", w.app, rand.
 func (w *worker) yieldID(err error) {
 	cfg := w.groupConfig()
 	fence, fenced := errors.AsType[*txn.FencedError](err)
-	if !fenced || fence.By != txn.FencedByInstance || !cfg.RemoveFormerMembers || cfg.InstanceID != "" {
+	fromClientID := cfg.RemoveFormerMembers && cfg.InstanceID == ""
+	if !fromClientID || !fenced || fence.By != txn.FencedByInstance {
 		return
 	}
 
