@@ -36,8 +36,9 @@ func (c *Client) Ready(ctx context.Context) error {
 //     consumer.MaxPollInterval (5 minutes) while no handler returned. A function of a stream application has 5 minutes.
 //   - For APITimeout (60 s), the brokers' addresses have led only to another cluster; see ErrWrongCluster.
 //   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor made a new one.
+//   - A producer has stopped because of producer.StopOnFailure, and the program has not closed it.
 //
-// An outage of Kafka does not count, nor does one that handlers report with consumer.Unavailable.
+// An outage of Kafka does not count by itself, nor does one that handlers report with consumer.Unavailable.
 func (c *Client) Live() error {
 	reasons := core.Collect(core.LivenessOf(&c.meter))
 	if wrong := c.meta.strandedFor(); wrong > 0 && wrong >= c.cfg.APITimeout {

@@ -102,6 +102,8 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 	}
 	unsent := errors.Is(cause, errRevoked) // that is no failed attempt
 	switch {
+	case errors.Is(cause, ErrStopped):
+		cause = p.whyStopped()
 	case v.Expired && (cause == nil || unsent):
 		cause = fmt.Errorf("%w (%s): no request could be sent", ErrDeliveryTimeout, p.cfg.DeliveryTimeout)
 		cause = seam.Explain(p.cl, cause, b.part.wait(b.part.trouble.err))

@@ -65,7 +65,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	p.refuseRecords()
 	p.awaitAppends()
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Closing}) })
-	flushed := p.Flush(ctx)
+	flushed := p.flush(ctx)
 	if flushed != nil {
 		done := make(chan struct{})
 		p.loop.control(func() { p.loop.abort(context.Cause(ctx)); close(done) })
@@ -73,6 +73,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	}
 	p.stopTopology()
 	p.stopWaits()
+	p.stopLiveness()
 	p.sampled.Store(new(waitSample))
 	p.wantNothing()
 	p.quitNow()

@@ -99,6 +99,7 @@ type Config struct {
 	batchSizeSet           bool     // by the option or the property, perhaps to the default
 	maxInFlightSet         bool     // likewise
 	concurrentBrokers      bool     // set by ObjectStorage
+	stopOnFailure          bool     // set by StopOnFailure
 	requestSizeBefore      int      // the MaxRequestSize that ObjectStorage has replaced; 0 if the program has set it since
 	levels                 [5]int   // by the codec's number; from Properties, which has a key for each
 	problems               []error  // errors of options, for Validate to report

@@ -23,7 +23,8 @@
 // full, Send and Submit wait (backpressure).
 //
 // An error says whether the record is in Kafka. [ErrNotWritten] means no, so sending it again is safe.
-// [ErrOutcomeUnknown] means perhaps, so sending it again may duplicate it. Test for them with errors.Is.
+// [ErrOutcomeUnknown] means perhaps, so sending it again may duplicate it. Test for them with errors.Is. Later
+// records go on after a failed one, unless you set [StopOnFailure].
 //
 // [Producer.Close] sends everything that was submitted, even if all contexts of the program have ended. Its error
 // counts the records that were lost.

@@ -22,6 +22,8 @@ var (
 	ErrRecordTooLarge = errors.New("record is too large")
 	// ErrDeliveryTimeout means that the record was not acknowledged within delivery.timeout.ms.
 	ErrDeliveryTimeout = errors.New("delivery.timeout.ms ran out")
+	// ErrStopped means that another record has failed, and the producer has StopOnFailure. The text names that failure.
+	ErrStopped = errors.New("producer has stopped at a failed record")
 	// ErrClosed means that the producer was closed before the record was sent.
 	ErrClosed = errors.New("producer is closed")
 )
@@ -38,7 +40,7 @@ func failed(o machine.Outcome, cause error) error {
 }
 
 // RecordError is the cause when the broker refuses a record, for example because of its timestamp. That record
-// fails alone. Only in a transaction do the other records of its batch fail with it.
+// fails alone. Only in a transaction, or with StopOnFailure, do the other records of its batch fail with it.
 type RecordError struct {
 	Message string // from the broker; may be empty
 	Other   bool   // the broker refused another record of the batch; send this one again

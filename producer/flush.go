@@ -12,7 +12,16 @@ import (
 // Flush sends all buffered records at once, and waits until each has its result and its callback has run. Flush does
 // not report failed records; their callbacks do. If ctx ends first, Flush returns its cause, and the records are still
 // sent. If ctx has already ended, Flush does nothing.
+//
+// With StopOnFailure, Flush returns ErrStopped if any record has failed. So after nil, all earlier records are acknowledged.
 func (p *Producer) Flush(ctx context.Context) error {
+	if err := p.flush(ctx); err != nil {
+		return err
+	}
+	return p.whyStopped()
+}
+
+func (p *Producer) flush(ctx context.Context) error {
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("flush: %w", err)
 	}

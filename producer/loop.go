@@ -281,6 +281,9 @@ func (l *loop) step() {
 		if l.p.txnID != nil {
 			l.callHooks(eff) // before the callbacks, so that a flush cannot return before a failure is known
 		}
+		if l.p.cfg.stopOnFailure {
+			l.stopAtFailure(eff.Verdicts)
+		}
 		for i := range eff.Verdicts {
 			if v := &eff.Verdicts[i]; v.Partial {
 				l.extra = append(l.extra, l.failRecords(v, now))

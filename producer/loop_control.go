@@ -127,11 +127,16 @@ func (l *loop) noteBumps(bumped []*machine.Partition) {
 	}
 }
 
-// abort fails every record with cause.
-func (l *loop) abort(cause error) {
+// revokeAll cancels the requests that are not written yet.
+func (l *loop) revokeAll() {
 	for _, r := range slices.Clone(l.inFlight) {
 		l.revoke(r)
 	}
+}
+
+// abort fails every record with cause.
+func (l *loop) abort(cause error) {
+	l.revokeAll()
 	l.stepNow()
 	for pt := range l.p.partitions {
 		l.gather(pt, false, &l.events)

@@ -139,7 +139,7 @@ const otherCause = "other"
 
 // ownCauses are the causes of failures without an error code, the most specific first.
 var ownCauses = []error{
-	ErrRecordTooLarge, ErrTopicPending, ErrBufferFull, ErrDeliveryTimeout, ErrClosed, context.DeadlineExceeded,
+	ErrStopped, ErrRecordTooLarge, ErrTopicPending, ErrBufferFull, ErrDeliveryTimeout, ErrClosed, context.DeadlineExceeded,
 }
 
 // causeOf returns the kind of an error. The log has one line a minute for each.

@@ -67,6 +67,7 @@ type submission struct {
 	x    *interceptedRecord // if there are interceptors
 	txn  uint64             // number of the record's transaction
 	wait bool               // the caller may block for metadata and memory
+	try  bool               // of TrySubmit
 
 	size   int       // maxSize of the record
 	chunk  []byte    // memory that the caller has waited for; part.add uses or frees it

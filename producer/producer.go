@@ -55,6 +55,8 @@ type Producer struct {
 	txnID   *string
 	hooks   hooks.Hooks
 
+	stopped atomic.Pointer[error] // see whyStopped
+
 	clock   clock.Shared
 	sampled atomic.Pointer[waitSample]
 
@@ -74,6 +76,7 @@ type Producer struct {
 	losses       losses
 	stopTopology func()
 	stopWaits    func()
+	stopLiveness func()
 	detachMu     sync.Mutex
 	detach       func() // unregisters from the client; nil in a transactional producer
 }
@@ -172,13 +175,15 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		RetryBackoff: cfg.RetryBackoff, RetryBackoffMax: cfg.RetryBackoffMax, Retries: cfg.Retries,
 		MaxInFlight: cfg.MaxInFlight, MaxFullInFlight: maxFull, MaxRequestSize: p.requestSize,
 		Idempotent: cfg.Idempotence, Compressed: cfg.Compression != None, NoAcks: cfg.Acks == AcksNone,
-		Transactional: txnID != nil, Seed: seed, Window: window, Concurrent: cfg.concurrentBrokers, Partial: true,
+		Transactional: txnID != nil, Seed: seed, Window: window, Concurrent: cfg.concurrentBrokers,
+		Partial: !cfg.stopOnFailure, StopWith: cfg.stopError(),
 	}))
 	p.callbacks = &callbackQueue{p: p, limit: maxPendingCallbacks, wake: make(chan struct{}, 1), gone: make(chan struct{})}
 	p.goroutines.Go(p.loop.main) // until Close
 	go p.callbacks.main()        // until Close
 	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.applyTopology) })
 	p.stopWaits = seam.WaitsFrom(cl, p.waits)
+	p.stopLiveness = seam.LivenessFrom(cl, p.whyStopped)
 	return p, nil
 }
 

@@ -122,7 +122,9 @@ func (l *loop) withdraw(w *waiter) {
 		pt := w.batch.part
 		pt.trouble.note(time.Now(), nil)
 		w.waitedFor = pt.wait(pt.trouble.err)
-		w.outcome = l.dropIfUnsent(w)
+		if !l.p.cfg.stopOnFailure { // later records may be in the buffer already, and would follow a gap
+			w.outcome = l.dropIfUnsent(w)
+		}
 	}
 	w.done <- struct{}{}
 }

@@ -60,6 +60,9 @@ func (p *Producer) prepare(ctx context.Context, r *Record, s *submission) (*Reco
 
 // reject reports a record that has failed outside a batch.
 func (p *Producer) reject(r *Record, s *submission, err error) {
+	if p.cfg.stopOnFailure && (!s.try || !invitesRetry(err)) {
+		p.stopAt(fmt.Errorf("a record for topic %s: %w", r.Topic, err))
+	}
 	p.countFailed(r.Topic, 1, failedWarning, err)
 	if x := s.x; x != nil {
 		part, _ := x.record.Partition()
@@ -71,7 +74,7 @@ func (p *Producer) reject(r *Record, s *submission, err error) {
 // TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
 // the topic's metadata is not known yet; call Warm first to prevent that.
 func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
-	return p.admit(context.Background(), &r, &submission{done: done})
+	return p.admit(context.Background(), &r, &submission{done: done, try: true})
 }
 
 // Send sends a record and waits until it is acknowledged. Like Submit, it may first wait for buffer space and for the
@@ -117,7 +120,9 @@ func (p *Producer) SendAll(ctx context.Context, records iter.Seq[Record]) (acked
 
 func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn uint64) (acked int, err error) {
 	if err := context.Cause(ctx); err != nil {
-		return 0, notWritten(fmt.Errorf("send all: %w", err))
+		err = notWritten(fmt.Errorf("send all: %w", err))
+		p.stopAt(err)
+		return 0, err
 	}
 	var c tally.Results[Ack]
 	done := c.Done // bound once, not for each record
@@ -130,7 +135,7 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 		}
 		n++
 	}
-	if flushErr := p.Flush(ctx); flushErr != nil {
+	if flushErr := p.flush(ctx); flushErr != nil {
 		return c.Result(n, errors.Join(stop, flushErr))
 	}
 	return c.Result(n, stop)
@@ -205,6 +210,9 @@ func (w *waiter) resume() {
 
 // enqueue chooses the record's partition and appends the record there.
 func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error {
+	if p.stopped.Load() != nil {
+		return p.refusalAfterStop()
+	}
 	t := p.knownTopic(r.Topic)
 	if t == nil {
 		var err error

@@ -22,6 +22,9 @@ func init() {
 		if err := c.Validate(); err != nil {
 			return nil, err
 		}
+		if c.stopOnFailure {
+			return nil, errStopInTransaction
+		}
 		p, err := start(cl, c, &id, h)
 		if err != nil {
 			return nil, err

@@ -68,7 +68,7 @@ func NewTyped[K, V any](p Sender, topic string, key Encoder[K], value Encoder[V]
 func (t *Typed[K, V]) Send(ctx context.Context, key K, value V, headers ...Header) (Ack, error) {
 	r, err := t.Record(key, value, headers...)
 	if err != nil {
-		return noAck(t.topic), err
+		return noAck(t.topic), t.notEncoded(err)
 	}
 	return t.p.Send(ctx, r)
 }
@@ -77,9 +77,17 @@ func (t *Typed[K, V]) Send(ctx context.Context, key K, value V, headers ...Heade
 func (t *Typed[K, V]) Submit(ctx context.Context, key K, value V, done func(Ack, error), headers ...Header) error {
 	r, err := t.Record(key, value, headers...)
 	if err != nil {
-		return err
+		return t.notEncoded(err)
 	}
 	return t.p.Submit(ctx, r, done)
+}
+
+// notEncoded returns the error of an encoder. For StopOnFailure, that is a failed record like any other.
+func (t *Typed[K, V]) notEncoded(err error) error {
+	if p, plain := t.p.(*Producer); plain && p != nil {
+		p.stopAt(err)
+	}
+	return err
 }
 
 // Record returns the encoded record without sending it, for example to choose its partition or timestamp.

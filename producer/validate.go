@@ -46,6 +46,9 @@ func (c *Config) reconcile(bad reportFunc) {
 	default:
 		bad("acks", int(c.Acks), "must be all (-1), 1 or 0")
 	}
+	if c.stopOnFailure && c.Acks == AcksNone {
+		bad("acks", c.Acks, "hides failed records, so StopOnFailure cannot work; set acks=all")
+	}
 	conflict := func(key string, value any, need string) {
 		if c.idempotenceExplicit {
 			bad(key, value, "idempotence needs %s; set it, or enable.idempotence=false", need)

@@ -20,7 +20,7 @@
 //
 // A broker without the producer's state accepts any sequence. So batches go one at a time to a topic that was created
 // again, until one is acknowledged. If the state is lost unnoticed, a batch may overtake an earlier one. That one then
-// fails.
+// fails. Config.StopWith rules that out, because each partition then has one batch in flight.
 //
 // # Sequence gaps
 //

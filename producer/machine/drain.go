@@ -113,6 +113,9 @@ func (m *Machine) awaitsEvent(p *Partition) bool {
 	// Without idempotence, or across two leaders, nothing would keep two batches in order. See also Partition.known
 	// and goesAlone.
 	pipelines := m.cfg.Idempotent && p.known && !p.alone
+	if m.cfg.StopWith != nil { // a broker that has lost the producer's state would accept a batch behind a failed one
+		return p.inFlight > 0
+	}
 	return p.inFlight > 0 && (!pipelines || p.pipeline != p.broker)
 }
 

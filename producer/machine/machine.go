@@ -32,6 +32,10 @@ type Config struct {
 	MaxFullInFlight int
 	// Partial lets some records of a batch fail while the others are still sent; see Verdict.Partial.
 	Partial bool
+	// StopWith, if not nil, stops the machine when a batch fails: all other batches then fail with this error, as after
+	// Aborted. Each partition has only one batch in flight, so that none can overtake the failed one. Use it without
+	// Partial and Transactional.
+	StopWith error
 }
 
 // Machine is the state machine of one producer. Only one goroutine may use it at a time.
@@ -54,7 +58,8 @@ type Machine struct {
 	flushes       int // Hurried minus Relaxed: flushes in progress
 	memoryWaiters int // Pressed minus Eased: callers that wait for memory
 	closing       bool
-	abort         error // set by Aborted
+	failed        bool  // a batch has completed with an error
+	abort         error // set by Aborted, and for Config.StopWith
 	expireAt      time.Time
 	refreshAt     time.Time
 
@@ -134,6 +139,10 @@ func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 	}
 	if m.eff.hasPartial() {
 		return &m.eff // the driver changes those batches, and steps again
+	}
+
+	if m.failed && m.cfg.StopWith != nil && m.abort == nil { // before drain sends a later batch
+		m.onAborted(&Event{Err: m.cfg.StopWith})
 	}
 
 	m.retryProducerID(now)

@@ -286,6 +286,7 @@ func (m *Machine) complete(b *Batch, v Verdict) {
 	v.Batch = b
 	b.completed = true
 	b.result = Verdict{}
+	m.failed = m.failed || v.Outcome != Acked
 	m.eff.Verdicts = append(m.eff.Verdicts, v)
 	b.release(&m.eff)
 }

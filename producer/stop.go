@@ -1,0 +1,85 @@
+package producer
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/producer/machine"
+)
+
+// StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then has a prefix
+// of its records, without a gap. Use it for a change feed or a copy, where no record may overtake a failed one.
+//
+// Later records fail with [ErrStopped], and Flush returns it too. Client.Live fails until the producer is closed. Close it,
+// and resume from your checkpoint with a new one. The records since that checkpoint can then be in the log twice.
+//
+// An error of Send or Submit itself counts too, as for a record that is too large or a ctx that has ended. The records that
+// were buffered before it are still sent. Only ErrBufferFull and ErrTopicPending of TrySubmit do not count, so try that
+// record again before you submit the next one. A Send whose ctx ends leaves its record in the buffer.
+//
+// Each partition has one batch in flight in place of five, because a broker that has lost the producer's state accepts
+// batches in any order. So a distant broker takes the records of one partition more slowly. New refuses the option with
+// AcksNone, and so does a transactional session. With AcksLeader, a broker's crash can still lose acknowledged records.
+func StopOnFailure() Option { return func(c *Config) { c.stopOnFailure = true } }
+
+var errStopInTransaction = errors.New("producer.StopOnFailure does not work with transactions: leave it out, " +
+	"because a record that fails already aborts its transaction")
+
+// stopError returns the machine's Config.StopWith.
+func (c *Config) stopError() error {
+	if c.stopOnFailure {
+		return ErrStopped
+	}
+	return nil
+}
+
+// stopAt makes a producer with StopOnFailure refuse further records. The error has only the text of the first failure:
+// a program must not take another record for the one that was too large, or that may have been written.
+func (p *Producer) stopAt(failure error) {
+	if p.cfg.stopOnFailure && p.stopped.Load() == nil {
+		p.stopped.CompareAndSwap(nil, new(fmt.Errorf("%w: %v", ErrStopped, failure)))
+	}
+}
+
+// whyStopped returns ErrStopped with the first failure, or nil.
+func (p *Producer) whyStopped() error {
+	if err := p.stopped.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// refusalAfterStop returns the error for a new record of a stopped producer.
+func (p *Producer) refusalAfterStop() error {
+	if p.closed.Load() {
+		return notWritten(ErrClosed)
+	}
+	return notWritten(p.whyStopped())
+}
+
+// invitesRetry reports whether an error of TrySubmit only asks the caller to try again.
+func invitesRetry(err error) bool {
+	return errors.Is(err, ErrBufferFull) || errors.Is(err, ErrTopicPending)
+}
+
+// stopAtFailure finds the batch that has stopped the machine. It runs before the results of that step are passed on,
+// because the errors of the other batches name that one.
+func (l *loop) stopAtFailure(results []machine.Verdict) {
+	at := slices.IndexFunc(results, func(v machine.Verdict) bool {
+		return v.Outcome != machine.Acked && !errors.Is(v.Err, ErrStopped)
+	})
+	if at < 0 {
+		return
+	}
+
+	single, failure := l.p.buildErrors(batchOf(results[at].Batch), &results[at])
+	if len(single) > 0 {
+		failure = single[slices.Min(slices.Collect(maps.Keys(single)))]
+	}
+	l.p.stopAt(failure)
+
+	// The client outlives the producer. It must not write a waiting request after those of the next producer.
+	l.control(l.revokeAll)
+}
