@@ -24,6 +24,8 @@ type Tx struct {
 	ofDo   bool
 	size   txSize
 
+	rejected rejections
+
 	addOffsets func(context.Context, *Tx) error // the first step of Commit
 
 	committing chan struct{} // capacity 1: held by Commit, so that one call cannot recall or hurry the commit of another
@@ -63,17 +65,17 @@ func (tx *Tx) step(e machine.Event) {
 
 // Submit adds a record to the transaction and does not wait for the broker. done may be nil. See producer.Producer.Submit.
 //
-// If Submit returns an error, the record is not in the transaction, which can go on without it. If done gets an error, the
-// transaction can only be aborted: Commit will fail.
+// If Submit returns an error, the record is not in the transaction, which can go on without it. Its commit then logs a
+// warning. If done gets an error, the transaction can only be aborted: Commit will fail.
 func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
 	if ctx.Err() != nil {
 		if tx.late == nil || tx.late.ctx.Err() == nil {
-			return tx.notSubmitted("Submit", ctx)
+			return tx.rejected.note(tx.notSubmitted("Submit", ctx))
 		}
 		ctx = tx.late.bounded
 	}
 	if err := tx.s.p.Submit(ctx, tx.serial, r, done); err != nil {
-		return tx.refused("Submit", err)
+		return tx.rejected.note(tx.refused("Submit", err))
 	}
 	tx.size.bytes.Add(int64(sizeOf(&r)))
 	return nil
@@ -296,6 +298,7 @@ func (tx *Tx) settle(ctx context.Context) error {
 	switch {
 	case !first:
 	case out == machine.Committed:
+		tx.warnOfRejected()
 		tx.s.intakes.settle()
 	case out == machine.Aborted:
 		return tx.s.intakes.rewind(ctx)

@@ -21,4 +21,6 @@ var (
 	IsPermanent func(error) bool
 	// IsFull reports whether the transaction has as many bytes as the session can be sure to commit in time.
 	IsFull func(tx any) bool
+	// ForgetRejected keeps the commit from warning of errors of Submit, which the caller reports itself.
+	ForgetRejected func(tx any)
 )

@@ -208,7 +208,9 @@ func (w *worker) write(r producer.Record, done func(producer.Ack, error)) error 
 	if hooks.IsFull(w.tx) {
 		w.due.Store(true)
 	}
-	if err != nil && !errors.Is(err, producer.ErrRecordTooLarge) {
+	if errors.Is(err, producer.ErrRecordTooLarge) {
+		hooks.ForgetRejected(w.tx) // the application's policy for failed records decides, and reports that
+	} else if err != nil {
 		w.writeErr = err
 	}
 	return err
