@@ -78,6 +78,10 @@ type TopicMetrics struct {
 	HandlerCalls int64         // by consumer.Run and RunBatches; a batch counts for the topic of its first record
 	HandlerTime  time.Duration // of those calls
 	Assigned     int64         // partitions that are being read, to within 5 s
+
+	// SkippedRecords counts the offsets that the group has passed unread, because retention had deleted its position. A
+	// jump of one offset does not count, because that may be the marker of a transaction.
+	SkippedRecords int64
 }
 
 // StreamTask has the metrics of one task of a stream application. They are those of stream.Status.
@@ -157,7 +161,8 @@ func (c *Client) Metrics() Metrics {
 			SentRecords: t.SentRecords.Load(), SentBytes: t.SentBytes.Load(), SendErrors: t.SendErrors.Load(),
 			FetchedRecords: t.FetchedRecords.Load(), RecordRetries: t.RecordRetries.Load(),
 			DeadLetters: t.DeadLetters.Load(), HandlerCalls: t.HandlerCalls.Load(),
-			HandlerTime: time.Duration(t.HandlerNanos.Load()), Assigned: t.Assigned.Load()})
+			HandlerTime: time.Duration(t.HandlerNanos.Load()), Assigned: t.Assigned.Load(),
+			SkippedRecords: t.SkippedRecords.Load()})
 	}
 	return out
 }

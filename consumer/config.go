@@ -92,7 +92,9 @@ type Config struct {
 
 	maxBytesSet, partitionBytesSet, heartbeatSet bool // by the option or the property, perhaps to the default
 
-	fromSet, groupSet bool // by the options
+	fromSet, groupSet bool // by the options, or From by its property
+
+	keepOffsets *time.Duration // see KeepOffsets
 
 	handlerTimeout time.Duration // see HandlerTimeout
 	recoverPanics  bool          // see RecoverPanics

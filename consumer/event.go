@@ -124,6 +124,7 @@ func (c *Consumer) warnOf(e *Event, text string) {
 		c.jumps.add(c, "the log was truncated", e, text)
 	case e.Kind == EventReset && e.Old.Offset >= 0: // no old offset means a replaced topic, which is logged separately
 		c.jumps.add(c, "position reset; records are skipped or read again", e, text)
+		c.countSkipped(e)
 	case warnings[e.Kind] != "":
 		seam.Warn(c.cl, 0, "kafka consumer: "+warnings[e.Kind],
 			"group", c.cfg.groupName(), "topic", e.Topic, "partition", e.Partition, "text", text)

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
@@ -24,6 +25,9 @@ func (core) Intake(of any, transactionalID string) (*claims.TxnOffsets, error) {
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, " +
 			"and end ctx when there is enough")
+	}
+	if err := c.cfg.checkKeepOffsetsInTransactions(); err != nil {
+		return nil, fmt.Errorf("consumer: %w", err)
 	}
 	g, err := c.joined()
 	if err != nil {

@@ -53,6 +53,14 @@ func (j *jumps) add(c *Consumer, message string, e *Event, text string) {
 	}
 }
 
+// countSkipped counts the offsets that a reset has moved a group past. A single one does not count: a commit of the last
+// record of a transaction stands before its marker, and nothing can tell what retention has deleted.
+func (c *Consumer) countSkipped(e *Event) {
+	if skipped := e.New.Offset - e.Old.Offset; c.group != nil && skipped > 1 {
+		c.meterOf(e.Topic).SkippedRecords.Add(skipped)
+	}
+}
+
 // log writes the pending lines.
 func (j *jumps) log(c *Consumer) {
 	j.mu.Lock()

@@ -45,6 +45,9 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // its group are read from their first record. So is one without an offset, if others of its topic have one. But if one
 // member's subscription auto-creates a topic, the other members take it for an old one: create topics first, or use
 // Earliest.
+//
+// If you do not set From, a group without an offset warns of the records that it skips. Its offsets may have expired; see
+// KeepOffsets.
 func From(w Where) Option { return func(c *Config) { c.From, c.fromSet = w, true } }
 
 // UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns

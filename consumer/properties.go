@@ -142,7 +142,7 @@ func applyReset(c *Config, value string) error {
 	case "earliest", "smallest", "beginning": // the further names are librdkafka's
 		c.From = Earliest
 	case "latest", "largest", "end":
-		c.From = Latest
+		c.From, c.fromSet = Latest, true
 	case "none", "error":
 		c.From = Fail
 	case "nearest":

@@ -66,7 +66,9 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		c, err := load(map[string]string{key: def})
 		require.NoError(t, err, key)
 		want := consumer.DefaultConfig()
-		switch key { // a size that is set does not follow the link, and an interval that is set is kept
+		switch key { // a size that is set does not follow the link, an interval that is set is kept, and a start that is set is no warning
+		case "auto.offset.reset":
+			consumer.From(want.From)(&want)
 		case "heartbeat.interval.ms":
 			consumer.HeartbeatInterval(want.Group.HeartbeatInterval)(&want)
 		case "fetch.max.bytes":

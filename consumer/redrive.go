@@ -32,8 +32,10 @@ type RedriveOption func(*redrive)
 func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
 
 // RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the
-// topic with "-redrive" at the end. A new group starts with the oldest dead letter. So does one that was not used for
-// the brokers' offsets.retention.minutes (7 days); RedriveDryRun shows that.
+// topic with "-redrive" at the end. A new group starts with the oldest dead letter.
+//
+// Redrive asks the brokers to keep the group's offsets until you delete the group; see KeepOffsets. After a crash, they
+// expire after offsets.retention.minutes (7 days). RedriveDryRun shows how many records a call would send.
 func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
 
 // RedriveIf sends only the dead letters for which f returns true. The group moves past the others, so RedriveIf needs a
@@ -123,6 +125,9 @@ func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err
 	}
 }
 
+// redriveRetention replaces the brokers' offsets.retention.minutes, so it must exceed any time that an operator relies on.
+const redriveRetention = 200 * 365 * 24 * time.Hour
+
 // open creates the consumer. It assigns the partitions manually, so it never waits for a rebalance, not even after a
 // crash.
 func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (err error) {
@@ -130,7 +135,7 @@ func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (er
 		return fmt.Errorf("the dead-letter topic %w", err)
 	}
 	r.c, err = New(cl, Group(r.group), From(Earliest), Isolation(ReadCommitted), UntilEnd(), ManualCommit(),
-		func(c *Config) { c.Assigned, c.readOnly = []Assignment{}, r.dryRun })
+		KeepOffsets(redriveRetention), func(c *Config) { c.Assigned, c.readOnly = []Assignment{}, r.dryRun })
 	if err != nil {
 		return err
 	}

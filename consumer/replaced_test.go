@@ -230,7 +230,7 @@ func TestAResetThatSkipsRecordsIsAWarning(t *testing.T) {
 		cl, w := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
 		for _, group := range []string{"new", "g"} {
-			require.Empty(t, w.Lines(), "the first start of a group needs none")
+			require.Empty(t, w.Lines("position reset"), "the first start of a group is no reset")
 			c, err := consumer.New(cl, consumer.Group(group), consumer.Topics("orders"))
 			require.NoError(t, err)
 			nothing(t, c, 20*time.Second)

@@ -118,9 +118,13 @@ func (c *Consumer) joinRetries(ctx context.Context, p plan) (blocker *stray, err
 		return nil, ErrClosed, r.Close()
 	}
 
+	r.watchers.Go(r.watchStranded) // ends with r.life
 	left := p.strays.leaveWhenBlocked(r)
 	err = newEngine(ctx, r, p).runInGroup()
 	blocker = left()
+	if err == nil && r.cfg.UntilEnd {
+		r.checkStrandedAfterJob(ctx)
+	}
 	if c.yieldsRetries() {
 		r.leaveForOthers() // a static member would keep its partitions
 	}
@@ -145,6 +149,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	cfg.OnTopicReplaced = ReplacedAdopt
 	cfg.UntilEnd = of.UntilEnd
 	cfg.FailFast = of.FailFast
+	cfg.keepOffsets = of.keepOffsets
 	cfg.MaxBytes, cfg.MaxPartitionBytes = of.MaxBytes, min(of.MaxPartitionBytes, retryFetchBytes)
 	cfg.maxBytesSet = of.maxBytesSet
 	cfg.heartbeatSet = of.heartbeatSet

@@ -31,6 +31,9 @@ import (
 // If consumers of one group read different topics, each passes the others' retries on, which makes them late. The
 // handler gets those of a topic that no running member reads. So give each consumer its own retry topics, or use a Mux.
 //
+// If you rename or remove a topic, keep its option until it has no lag. Otherwise its records stay there. The log warns of
+// them, as long as Run has any RetryTopic.
+//
 // RetryTopic makes 1 the default of Attempts.
 func RetryTopic(topic string, delay time.Duration) RunOption {
 	return func(o *RunOptions) {

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ func checkTransform(c *Consumer, o *RunOptions) error {
 		return errors.New("RunOptions.Producer must be nil, because the session writes dead letters and retries in its " +
 			"transactions; pass the producer's options to txn.Producer")
 	}
-	return c.needGroup()
+	return cmp.Or(c.needGroup(), c.cfg.checkKeepOffsetsInTransactions())
 }
 
 var errPanicked = errors.New("consumer: Transform: an interceptor has panicked, or has ended its goroutine")

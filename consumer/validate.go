@@ -52,6 +52,7 @@ func (c *Config) Validate() error {
 	c.validateTopics(&v)
 	c.Group.validate(&v)
 	c.validateShare(&v)
+	c.validateKeepOffsets(&v)
 	return errors.Join(v.errs...)
 }
 

@@ -48,6 +48,7 @@
 //	kafka.client.handler.time         seconds of those calls
 //	kafka.client.handler.retries      records that a handler has got again
 //	kafka.client.dead_letters         records that were written to a dead-letter topic
+//	kafka.client.skipped.records      offsets that a group has passed unread, because retention had deleted its position
 //	kafka.client.assigned.partitions  partitions that are being read
 //	kafka.client.lag.age              seconds of lag, without partitions that are paused or wait for a retry's delay
 //	kafka.client.set_aside.records    unfinished records that consumer.SetAside keeps in memory, while there are any

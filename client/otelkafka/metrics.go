@@ -41,6 +41,7 @@ func Metrics(cl *client.Client, opts ...Option) (metric.Registration, error) {
 		busy:     counter("handler.time", "s", "Time of the calls by Run and RunBatches."),
 		retries:  counter("handler.retries", "{record}", "Records that a handler has got again after an error."),
 		dead:     counter("dead_letters", "{record}", "Records that were written to a dead-letter topic."),
+		skipped:  counter("skipped.records", "{record}", "Offsets that a group has passed unread, because retention had deleted its position."),
 		assigned: gauge("assigned.partitions", "{partition}", "Partitions that are being read."),
 		lag:      gauge("lag.age", "s", "Lag, without partitions that are paused or wait for a retry's delay."),
 		wait:     gauge("wait.age", "s", `Age of the oldest work that does not move. The cause "chosen" is no fault.`),
@@ -58,7 +59,7 @@ type clientMetrics struct {
 	cl                                            *client.Client
 	sent, size, failed                            metric.Float64Observable
 	fetched, calls, busy, retries, dead, assigned metric.Float64Observable
-	lag, wait, aside, asideAge                    metric.Float64Observable
+	skipped, lag, wait, aside, asideAge           metric.Float64Observable
 }
 
 func (m *clientMetrics) observe(_ context.Context, o metric.Observer) error {
@@ -107,6 +108,7 @@ func (m *clientMetrics) observeTopic(o metric.Observer, t client.TopicMetrics) {
 		o.ObserveFloat64(m.busy, t.HandlerTime.Seconds(), on)
 		o.ObserveFloat64(m.retries, float64(t.RecordRetries), on)
 		o.ObserveFloat64(m.dead, float64(t.DeadLetters), on)
+		o.ObserveFloat64(m.skipped, float64(t.SkippedRecords), on)
 		o.ObserveFloat64(m.assigned, float64(t.Assigned), on)
 	}
 }

@@ -143,6 +143,26 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.group }} has written records of {{ $labels.topic }} to its dead-letter topic"
+          summary: "{{ $labels.group }} has given up records of {{ $labels.topic }}"
           description: >-
             Read the error in the headers of the newest dead letter. After the repair, run 'ottla redrive'.
+            A share group without a dead-letter topic has dropped them: reset its offsets before retention deletes them.
+
+      # The lag falls when a group skips, so KafkaConsumerLags resolves just then. A group usually skips in the first
+      # seconds of a process, which the second part finds.
+      - alert: KafkaRecordsSkipped
+        expr: |
+          sum without (instance, pod, pod_template_hash, node, client_id) (
+            increase(kafka_client_topic_skipped_records_total[10m]) > 0
+            or (
+              kafka_client_topic_skipped_records_total > 0
+              unless last_over_time(kafka_client_topic_skipped_records_total[1h] offset 10m)
+            )
+          )
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.group }} has skipped records of {{ $labels.topic }}"
+          description: >-
+            Search the log for "position reset", which names the partitions. Kafka may still have most of the records.
+            To read them, stop the group and reset its offsets before retention deletes them.

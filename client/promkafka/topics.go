@@ -27,6 +27,8 @@ var topicMetrics = []topicMetric{
 		prometheus.CounterValue, read, func(t client.TopicMetrics) int64 { return t.RecordRetries }},
 	{"dead_letters_total", "Records of this topic that were written to a dead-letter topic.",
 		prometheus.CounterValue, read, func(t client.TopicMetrics) int64 { return t.DeadLetters }},
+	{"skipped_records_total", "Offsets that a group has passed unread, because retention had deleted its position.",
+		prometheus.CounterValue, read, func(t client.TopicMetrics) int64 { return t.SkippedRecords }},
 	{"assigned_partitions", "Partitions that are being read.",
 		prometheus.GaugeValue, read, func(t client.TopicMetrics) int64 { return t.Assigned }},
 }

@@ -44,6 +44,9 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		lost = m.Shutdown(ctx)
 	}
 
+	g.keepAfterLeaving(ctx, leave)
+	g.awaitCounts(ctx)
+
 	g.cancel(fetch.ErrClosed)
 	lost = errors.Join(lost, g.takeFailure())
 	g.endAll()

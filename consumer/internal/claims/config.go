@@ -28,6 +28,10 @@ type Config struct {
 
 	// From is the consumer's setting, and Start the same as a start position; it is unset if only a reset can apply it.
 	From, Start where
+	// FromIsDefault means that the program has not set From.
+	FromIsDefault bool
+	// KeepOffsets is the retention of the offsets after the consumer has given their partitions up, or zero.
+	KeepOffsets time.Duration
 
 	ReadCommitted                                                 bool
 	ReadOnly                                                      bool // offsets are not repeated

@@ -49,6 +49,7 @@ type Group struct {
 	ticks       atomic.Int64          // counts reads and finished records, for stall detection
 	anyMissed   atomic.Bool           // missed may have a range for forgetMissed
 	inTxn       atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
+	sentOffsets atomic.Bool           // a transaction has sent offsets of this consumer
 	committing  atomic.Bool           // an automatic commit is in flight
 	readErr     atomic.Pointer[error] // see SetReadErr
 	hadList     atomic.Bool           // a claim has inherited a list, so Filter has to look
@@ -78,12 +79,16 @@ type Group struct {
 
 	commitsRest bool // commitRest runs
 	settling    settling
+
+	startedAfresh map[TopicPartition]int64 // see warnOfReplay
+	counting      int                      // goroutines of countAndWarn
+	toKeep        []TopicPartition         // see keepAfterLeaving
 }
 
 // New makes a group. It joins with the first call that needs a member.
 func New(cfg Config) *Group {
 	g := &Group{Config: cfg, claims: map[TopicPartition]*Claim{}, missed: map[TopicPartition]missed{},
-		lastRead: map[TopicPartition]lastTopic{}, former: map[TopicPartition]Tracker{}}
+		lastRead: map[TopicPartition]lastTopic{}, former: map[TopicPartition]Tracker{}, startedAfresh: map[TopicPartition]int64{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
 	g.flushCtx, g.endFlushes = context.WithCancelCause(g.ctx)

@@ -176,5 +176,6 @@ func (g *Group) commitFinal(claims []*Claim, cause error) {
 	if err != nil && !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
 		failure = fmt.Errorf("consumer: the last commit of group %q: %w", g.Config.ID, err)
 	}
+	g.keepReleased(claims, cause)
 	g.endReleased(claims, cause, failure)
 }

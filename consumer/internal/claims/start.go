@@ -152,8 +152,15 @@ func (g *Group) lookUp(ctx context.Context, claims []*Claim) (found map[TopicPar
 // for each of them.
 func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending map[TopicPartition]int64) error {
 	timestamp, moves := g.Config.From.Moves(time.Now())
+	starts := map[TopicPartition]int64{}
+	defer g.noteStarts(starts)
 	if !moves || len(claims) == 0 {
-		g.startWith(claims, func(*Claim) (start, bool) { return start{from: g.Config.Start, committed: nowhere}, true })
+		g.startWith(claims, func(cl *Claim) (start, bool) {
+			if cl.takesFrom() && (g.Config.From == machine.Earliest || g.Config.From == machine.Nearest) {
+				starts[cl.TopicPartition] = 0
+			}
+			return start{from: g.Config.Start, committed: nowhere}, true
+		})
 		return nil
 	}
 
@@ -188,6 +195,9 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 					doubtful[cl.TopicPartition] = age
 				}
 			}
+			if known && cl.takesFrom() && !ages[cl.TopicPartition].Young {
+				starts[cl.TopicPartition] = o.At
+			}
 			return at, known
 		})
 		return nil
@@ -200,6 +210,9 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim, pending
 	}
 	return err
 }
+
+// takesFrom reports whether no Seek has chosen the start of the claim. g.mu is held.
+func (cl *Claim) takesFrom() bool { return cl.start.IsZero() }
 
 // markPending sends commits.Pending for the unmarked claims whose start was not found, and clears unmarked.
 func (g *Group) markPending(claims []*Claim, unmarked map[TopicPartition]bool, found map[TopicPartition]Offset) {

@@ -56,6 +56,7 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 		g.txn, g.transacted = x, true
 		g.inTxn.Store(true)
 		x.inheritLosses()
+		g.warnOfReplay()
 	}
 
 	g.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -122,9 +123,19 @@ const fetchBytes = 64 << 10
 
 // FetchAt returns the batches at an offset, or nil.
 func FetchAt(ctx context.Context, cl *client.Client, topology *client.Topology, tp topicPartition, offset int64) []byte {
+	data, err := fetchPartition(ctx, cl, topology, tp, offset, false)
+	if err != nil {
+		return nil
+	}
+	return data.Records
+}
+
+// fetchPartition sends one small Fetch, which does not wait for records. stable is for read_committed.
+func fetchPartition(ctx context.Context, cl *client.Client, topology *client.Topology, tp topicPartition, offset int64,
+	stable bool) (*message.FetchResponsePartitionData, error) {
 	leader, epoch, led := topology.Leader(tp.Topic, tp.Partition)
 	if !led {
-		return nil
+		return nil, errcode.LeaderNotAvailable
 	}
 	var p message.FetchRequestFetchPartition
 	p.SetDefaults()
@@ -135,14 +146,17 @@ func FetchAt(ctx context.Context, cl *client.Client, topology *client.Topology, 
 	req := message.NewFetchRequest()
 	req.Topics = []message.FetchRequestFetchTopic{{Topic: tp.Topic, TopicId: topology.Topic(tp.Topic).ID,
 		Partitions: []message.FetchRequestFetchPartition{p}}}
+	if stable {
+		req.IsolationLevel = 1
+	}
 	resp, err := cl.Request(ctx, client.Broker(leader), req)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	for _, t := range resp.(*message.FetchResponse).Responses {
 		if len(t.Partitions) > 0 {
-			return t.Partitions[0].Records
+			return &t.Partitions[0], errcode.Code(t.Partitions[0].ErrorCode).Err()
 		}
 	}
-	return nil
+	return nil, errcode.UnknownTopicOrPartition
 }

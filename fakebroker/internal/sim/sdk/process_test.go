@@ -153,6 +153,9 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	if strings.Contains(text, "security.protocol=") || strings.Contains(text, "isolation.level of") {
 		return nil // advice about the setup names the group, and says nothing of a partition
 	}
+	if strings.Contains(text, "the group has no offset") {
+		return nil // it is about records from before the start, and must not excuse the loss of a later one
+	}
 	h.p.notify(partitionAttrs.ReplaceAllString(text, "partition=$1-$2"))
 	return nil
 }

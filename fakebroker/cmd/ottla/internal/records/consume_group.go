@@ -23,7 +23,7 @@ func (j *consumeJob) readAsMember(ctx context.Context) error {
 	cfg := j.cfg
 	cfg.Group.ID = j.Group
 	cfg.Topics = j.Topics
-	cfg.From = start
+	consumer.From(start)(&cfg)
 	if err := j.beforeJoining(ctx, j.from, j.Group); err != nil {
 		return err
 	}

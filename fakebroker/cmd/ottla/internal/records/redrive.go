@@ -44,6 +44,8 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	if !c.Execute {
 		opts = append(opts, consumer.RedriveDryRun())
+	} else {
+		c.Logger = cli.WarningLogger(io.Err) // Redrive warns if the brokers cannot keep its position
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		if _, err := s.Topics(ctx, c.Topic); err != nil {

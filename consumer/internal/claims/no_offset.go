@@ -1,0 +1,141 @@
+package claims
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// Brokers delete a group together with its last offset, so one that has lost its offsets looks like a new one. The log
+// therefore warns only where a new group would want to know too. No start waits for the lookups of such a warning.
+
+// UsualRetention is the default of offsets.retention.minutes. To read the real value needs a right on the cluster.
+const UsualRetention = 7 * 24 * time.Hour
+
+const (
+	skipWarning = "kafka consumer: the group has no offset, and skips the records in the log"
+	skipHint    = "the group is new, its offsets have expired, or the topic was recreated; to read the records, stop the " +
+		"group and reset its offsets; if you mean to skip them, set From(Latest)"
+
+	replayWarning = "kafka consumer: the group has no offset, and processes records that are over seven days old"
+	replayHint    = "the group is new, or its offsets have expired; if it has run before, the output of these records is " +
+		"written again; KeepOffsets keeps offsets through a long stop"
+)
+
+const (
+	// recountEvery is the pause after a count that has failed.
+	recountEvery = 5 * time.Second
+	// countGrace is how long Close waits for a count. A job that skips all records ends at once, and must still warn.
+	countGrace = time.Second
+)
+
+// noteStarts takes the starts of partitions for which the group had no offset. Zero stands for the log's start.
+func (g *Group) noteStarts(starts map[TopicPartition]int64) {
+	if g.Config.From != machine.Latest {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		maps.Copy(g.startedAfresh, starts)
+		g.warnOfReplay()
+		return
+	}
+
+	maps.DeleteFunc(starts, func(_ TopicPartition, at int64) bool { return at == 0 })
+	if !g.Config.FromIsDefault || len(starts) == 0 {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.countAndWarn(skipWarning, skipHint, func(ctx context.Context) (topics.Spans, error) {
+		return skippedSpans(ctx, g.Config.Client, starts)
+	})
+}
+
+// warnOfReplay warns if transactions get records that are so old that the group may have processed them, and lost its
+// offsets since. Partitions can start before the transactions do, so both call it. g.mu is held.
+func (g *Group) warnOfReplay() {
+	if len(g.startedAfresh) == 0 || (g.txn == nil && g.sender == nil) {
+		return
+	}
+	starts := maps.Clone(g.startedAfresh)
+	clear(g.startedAfresh)
+	maps.DeleteFunc(starts, func(tp TopicPartition, _ int64) bool { return g.claims[tp] == nil })
+
+	g.countAndWarn(replayWarning, replayHint, func(ctx context.Context) (topics.Spans, error) {
+		return oldSpans(ctx, g.Config.Client, starts)
+	})
+}
+
+// skippedSpans returns the offsets before starts.
+func skippedSpans(ctx context.Context, cl *client.Client, starts map[TopicPartition]int64) (topics.Spans, error) {
+	first, err := topics.OffsetsAt(ctx, cl, offsets.Earliest, slices.Collect(maps.Keys(starts)))
+	return topics.Between(first, starts), err
+}
+
+// oldSpans returns the offsets from starts on that are older than UsualRetention.
+func oldSpans(ctx context.Context, cl *client.Client, starts map[TopicPartition]int64) (topics.Spans, error) {
+	parts := slices.Collect(maps.Keys(starts))
+	young, err := topics.OffsetsAt(ctx, cl, max(time.Now().Add(-UsualRetention).UnixMilli(), 0), parts)
+	if err != nil || len(topics.Between(starts, young)) == 0 {
+		return nil, err
+	}
+
+	first, err := topics.OffsetsAt(ctx, cl, offsets.Earliest, parts)
+	for tp, at := range first {
+		first[tp] = max(at, starts[tp])
+	}
+	return topics.Between(first, young), err
+}
+
+// countAndWarn logs a warning in the background, if the spans that find returns have records. g.mu is held.
+func (g *Group) countAndWarn(warning, hint string, find func(context.Context) (topics.Spans, error)) {
+	started := g.work.Go(func() { // ends with default.api.timeout.ms, or with g.ctx
+		if spans := g.findRecords(find); len(spans) > 0 {
+			seam.Warn(g.Config.Client, int(spans.Offsets()), warning,
+				"group", g.Config.ID, "partitions", topics.Format(spans.Partitions()), "hint", hint)
+		}
+
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.counting--
+		g.changed.Notify()
+	})
+	if started {
+		g.counting++
+	}
+}
+
+// findRecords returns the result of find, unless that has only markers and aborted records. If errors last, it returns
+// what it knows.
+func (g *Group) findRecords(find func(context.Context) (topics.Spans, error)) (spans topics.Spans) {
+	ctx, cancel := g.withAPITimeout(g.ctx)
+	defer cancel()
+	for {
+		found, err := find(ctx)
+		if err == nil || len(found) > len(spans) {
+			spans = found
+		}
+		if err == nil || !client.Retriable(err) || wait.Sleep(ctx, recountEvery) != nil {
+			break
+		}
+	}
+
+	if some, err := spans.HaveRecords(ctx, g.Config.Client, g.Config.ReadCommitted); !some && err == nil {
+		return nil
+	}
+	return spans
+}
+
+// awaitCounts gives the warnings that are being prepared a moment.
+func (g *Group) awaitCounts(ctx context.Context) {
+	ctx, cancel := withShareOf(ctx, countGrace)
+	defer cancel()
+	g.waitUntil(ctx, func() bool { return g.counting == 0 })
+}
