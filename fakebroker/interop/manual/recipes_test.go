@@ -466,3 +466,61 @@ func TestRecipeForAMock(t *testing.T) {
 	defer cl.Close()
 	require.True(t, cl.Health(t.Context()).OK)
 }
+
+func TestSendAChangeFeedWithoutGaps(t *testing.T) {
+	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, _ consumer.Handler) error {
+		saved, errEnd := 0, errors.New("no more changes")
+		readChanges := func(_ context.Context, from int) (changes []producer.Record, next int, err error) {
+			if from == 30 {
+				return nil, from, errEnd
+			}
+			for n := from; n < from+10; n++ {
+				changes = append(changes, producer.Record{Topic: "orders", Value: []byte{byte(n)}})
+			}
+			return changes, from + 10, nil
+		}
+		save := func(ctx context.Context, checkpoint int) error {
+			saved = checkpoint
+			if checkpoint == 10 {
+				return f.k.Stop(ctx)
+			}
+			return nil
+		}
+		feed := func(checkpoint int) error {
+			p, err := producer.New(cl, producer.StopOnFailure())
+			if err != nil {
+				return err
+			}
+			defer p.Close()
+			for {
+				changes, next, err := readChanges(ctx, checkpoint) // waits for some changes after the checkpoint
+				if err != nil {
+					return err
+				}
+				for _, r := range changes {
+					if err := p.Submit(ctx, r, nil); err != nil {
+						return err
+					}
+				}
+				if err := p.Flush(ctx); err != nil { // ErrStopped, if any record has failed
+					return err
+				}
+				checkpoint = next
+				if err := save(ctx, checkpoint); err != nil {
+					return err
+				}
+			}
+		}
+
+		require.ErrorIs(t, feed(saved), producer.ErrStopped)
+		require.NoError(t, f.k.Restart(ctx))
+		require.ErrorIs(t, feed(saved), errEnd)
+
+		stored, err := f.k.Records("orders", 0, 0)
+		require.Len(t, stored, 30)
+		for n, r := range stored {
+			require.Equal(t, []byte{byte(n)}, r.Value)
+		}
+		return err
+	})
+}
