@@ -58,7 +58,7 @@ var expectations = []struct {
 	{"database_down database_slow hung_call", "", must(handler), ""},
 	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
 	{"bad_deploy", "", must(dead), ""},
-	{"retention_passes", "", must(skips), ""},
+	{"retention_passes", "in_memory retries set_aside pipe", must(skips), ""},
 	{"hot_key_and_deploy", "in_memory retries pipe", may(lags), ""}, // the new owner counts from zero
 	{"hot_key", "in_memory retries pipe", must(lags), ""},
 }
