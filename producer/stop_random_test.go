@@ -43,6 +43,13 @@ func TestRandomFaultsLeaveNoGapWithStopOnFailure(t *testing.T) {
 	}
 }
 
+// With several batches in flight, this broker accepts one behind a batch that has failed.
+func TestABrokerThatForgetsTheProducerLeavesNoGap(t *testing.T) {
+	run := runFeed(t, 63, producer.Idempotent(true), producer.StopOnFailure())
+	require.True(t, run.forgetful)
+	require.Empty(t, run.gap())
+}
+
 func oneIf(b bool) int {
 	if b {
 		return 1
