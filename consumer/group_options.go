@@ -29,7 +29,8 @@ func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID 
 //
 // It removes no member of its own process, and no static member that may have closed in order. If the members with the
 // client id come from several hosts, it removes none, and logs a warning. It also warns and joins as usual if the
-// broker refuses, or takes more than 5 s. It needs Apache Kafka 2.4, and no further ACL.
+// broker refuses, or takes more than 5 s. In the second case it keeps trying, until SessionTimeout has passed. It needs
+// Apache Kafka 2.4, and no further ACL.
 //
 // If two running processes share a client id, the newer one may remove the members of the older once, and those join
 // again. No record is lost, and transactions stay exact. But Run and the other ways to read may then repeat calls, and

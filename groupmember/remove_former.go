@@ -72,8 +72,11 @@ func (r *removals) once(ctx context.Context, group string, remove func() (over b
 }
 
 // removeFormer carries out Effects.RemoveFormer. No failure keeps the member from joining.
+//
+// The crash may have had the same cause as a failover of the coordinator, which takes longer than removalTimeout. So the
+// attempts go on beside the join, until the former members have expired anyway.
 func (m *Member) removeFormer() {
-	defer m.step(machine.FormerRemoved{})
+	goesOn := false
 	seam.SharedOf[removals](m.cl).once(m.ctx, m.cfg.GroupID, func() bool {
 		err := m.removeWithRetries()
 		if m.ctx.Err() != nil || errors.Is(err, errFallsBack) {
@@ -83,9 +86,19 @@ func (m *Member) removeFormer() {
 			m.cl.Logger().Warn("kafka group member: cannot remove former members, so their partitions may wait for the "+
 				"session timeout", "group", m.cfg.GroupID, "error", err)
 		}
+		goesOn = mayPass(err)
 		return true
 	})
+	m.step(machine.FormerRemoved{})
+
+	end := time.Now().Add(m.cfg.SessionTimeout)
+	for goesOn && time.Now().Before(end) && wait.Sleep(m.ctx, m.cl.Config().RetryBackoff) == nil {
+		goesOn = mayPass(m.removeWithRetries())
+	}
 }
+
+// mayPass reports whether a removal has failed, and a later one may succeed.
+func mayPass(err error) bool { return err != nil && !seam.Final(err) && !errors.Is(err, errFallsBack) }
 
 // removeWithRetries tries until removalTimeout has passed. It has a connection for itself, so that a request without a
 // response delays no heartbeat.
@@ -98,7 +111,10 @@ func (m *Member) removeWithRetries() error {
 	of := m.cl.Config()
 	backoff := clientmachine.Backoff{First: of.RetryBackoff, Most: of.RetryBackoffMax}
 	coordinator := former.Coordinator{Client: m.cl, Group: m.cfg.GroupID, Broker: m.Coordinator(), Class: class}
-	err := m.removeAt(ctx, coordinator)
+	err := error(errcode.CoordinatorNotAvailable)
+	if coordinator.Broker >= 0 {
+		err = m.removeAt(ctx, coordinator)
+	}
 	for attempt := 1; err != nil && !seam.Final(err) && wait.Sleep(ctx, wait.Backoff(backoff, attempt, of.Seed)) == nil; attempt++ {
 		coordinator.Broker, err = seam.FindCoordinator(ctx, m.cl, client.GroupCoordinator, m.cfg.GroupID)
 		if err == nil {

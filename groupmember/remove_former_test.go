@@ -177,7 +177,6 @@ func TestAFailedRemovalWarnsAndJoins(t *testing.T) {
 		"describing hangs":      describe.Hang(),
 		"the group loads":       describe.Error(errcode.CoordinatorLoadInProgress),
 		"removing is refused":   fault.On(wire.KeyLeaveGroup).Times(1).Error(errcode.GroupAuthorizationFailed),
-		"removing hangs":        fault.On(wire.KeyLeaveGroup).Times(1).Hang(),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inPods(t, func(p *pods) {
@@ -188,6 +187,26 @@ func TestAFailedRemovalWarnsAndJoins(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestARemovalThatHangsWarnsAndIsTriedAgain(t *testing.T) {
+	inPods(t, func(p *pods) {
+		p.join(p.client("pod")).Abandon()
+		p.k.Inject(fault.On(wire.KeyLeaveGroup).Times(1).Hang())
+		require.LessOrEqual(p, p.takeOver("pod"), 12*time.Second)
+		require.Len(p, p.log.Lines("level=WARN", "cannot remove former members"), 1)
+	})
+}
+
+func TestARemovalOutlastsAFailoverOfTheCoordinator(t *testing.T) {
+	inPods(t, func(p *pods) {
+		cl := p.client("pod")
+		m := p.join(cl)
+		coordinator := m.Coordinator()
+		m.Abandon()
+		require.NoError(p, p.k.Kill(p.Context(), coordinator))
+		require.LessOrEqual(p, p.takeOver("pod"), 25*time.Second)
+	}, fakebroker.Brokers(3))
 }
 
 func TestASlowRemovalDelaysTheJoinByFiveSeconds(t *testing.T) {

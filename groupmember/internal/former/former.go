@@ -15,16 +15,13 @@ type Member struct {
 }
 
 // Choose returns the ids of the members that have clientID, except those in own and those that may return. hosts are
-// the hosts of all members with clientID, sorted. Several hosts mean that processes share the id, so it returns no
-// member then.
+// the hosts of these members, sorted. Several hosts mean that processes share the id, so it returns no member then. The
+// host of this process does not count, since its address may have changed with the restart.
 func Choose(members []Member, clientID string, own []string) (ids, hosts []string) {
 	for _, m := range members {
-		if m.ClientID != clientID {
-			continue
-		}
-		hosts = append(hosts, m.Host)
-		if !m.MayReturn && !slices.Contains(own, m.ID) {
+		if m.ClientID == clientID && !m.MayReturn && !slices.Contains(own, m.ID) {
 			ids = append(ids, m.ID)
+			hosts = append(hosts, m.Host)
 		}
 	}
 
