@@ -130,7 +130,8 @@ func (m *monitor) samplesOf(parts []PartitionState) (list []progress.Partition, 
 		}
 		if p.Lag() > 0 && !s.WaitsOnPurpose {
 			s.WaitsOnPurpose = m.waitsForFetch(p)
-			s.Blocked = s.WaitsOnPurpose && !arriving && !m.driver.TakesTurns(tp.Topic)
+			s.Blocked = s.WaitsOnPurpose && !arriving && !m.driver.TakesTurns()
+			s.Blocked = s.Blocked || (!arriving && m.driver.TopicWaits(tp.Topic))
 		}
 		list = append(list, s)
 	}

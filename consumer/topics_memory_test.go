@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -262,6 +263,85 @@ func TestABurstPassesBesideMoreSlowTopicsThanTheBudgetHolds(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		assert.NotEmpty(t, s.warnings.Lines("jobs-", "waits for memory"), "a whole topic waits")
 	}, topics...)
+}
+
+func TestAQuickTopicWithABacklogStartsBesideManySlowOnes(t *testing.T) {
+	const budget = 4 << 20
+	var names []string
+	var topics []fakebroker.Option
+	for i := range 10 {
+		names = append(names, fmt.Sprint("jobs-", i))
+		topics = append(topics, fakebroker.Topic(names[i], 12))
+	}
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		for _, name := range names {
+			fl.load(workload{topic: name, records: 400, size: 4 * kB, batch: 128 << 10})
+		}
+		fl.load(workload{topic: "orders", records: 600, size: kB})
+		s := fl.service(budget)
+		s.read("Run", s.consumer(append(names, "orders")))
+
+		time.Sleep(6 * time.Second)
+		s.orders.isBelow(t, 6*time.Second, 600)
+		assert.Less(t, clientseam.BudgetOf(s.cl).Resident().Load(), int64(budget))
+	}, topics...)
+}
+
+func TestStuckPartitionsStopNoOtherBesideASlowConsumer(t *testing.T) {
+	withFleet(t, 12, func(t *testing.T, fl *fleet) {
+		fl.load(workload{topic: "mails", records: 3000, size: 2 * kB})
+		s := fl.service(4 << 20)
+		s.read("Run", s.consumer([]string{"mails"}))
+		time.Sleep(5 * time.Second)
+
+		var healthy longestWait
+		running(t, s.consumer([]string{"orders"}, consumer.MaxPartitionBytes(128<<10)), func(_ context.Context, r consumer.Record) error {
+			if r.Partition >= 2 {
+				healthy.add(r)
+			} else if r.Offset == 0 {
+				return consumer.RetryAfter(errWrite, 4*time.Minute)
+			}
+			return nil
+		})
+		time.Sleep(5 * time.Second)
+
+		fl.traffic(workload{topic: "orders", records: 12, size: 4 * kB}, 0, 20*time.Second)
+		time.Sleep(time.Second)
+		ends, err := fl.admin().ListOffsets(t.Context(), admin.Latest, partitionsOf("orders", 2, 12)...)
+		require.NoError(t, err)
+		written := 0
+		for _, end := range ends {
+			written += int(end.Offset)
+		}
+		healthy.isBelow(t, time.Second, written)
+	}, fakebroker.Topic("mails", 12))
+}
+
+func TestAHotKeyDoesNotCountAsWorkForItsWholeTopic(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		fl.load(workload{topic: "mails", records: 3000, size: 2 * kB})
+		fl.load(workload{topic: "orders", records: 200, size: kB, keys: 1})
+		s := fl.service(0)
+		running(t, s.consumer(bothTopics, consumer.MaxBytes(2<<20)), func(ctx context.Context, r consumer.Record) error {
+			if r.Topic == "orders" && string(r.Key) == "0" {
+				time.Sleep(time.Second)
+				return nil
+			}
+			return s.handle(ctx, r)
+		})
+		time.Sleep(5 * time.Second)
+
+		written := fl.traffic(workload{topic: "orders", records: 1, size: kB}, 0, 4*time.Second)
+		time.Sleep(2 * time.Second)
+		s.orders.isBelow(t, 2*time.Second, written-1) // the first has the hot key
+	}, fakebroker.Topic("mails", 12))
+}
+
+func partitionsOf(topic string, from, to int32) (list []consumer.TopicPartition) {
+	for p := from; p < to; p++ {
+		list = append(list, tp(topic, p))
+	}
+	return list
 }
 
 func manyTopics(n int) (names []string, topics []fakebroker.Option) {

@@ -215,7 +215,7 @@ func (d *Driver) WaitsForMemory(tp machine.TopicPartition, broker int32) *Memory
 	reserves := slices.ContainsFunc(d.reservations, func(r *reservation) bool { return !r.standsIn && r.f.Broker == broker })
 	parked := slices.ContainsFunc(d.prefetch.parked, func(f *machine.Fetch) bool { return f.Broker == broker })
 	leftOut := (d.small.only || d.turns.rationed.Load()) && d.machine.Of(tp).AwaitsTurn
-	if !reserves && !parked && !leftOut {
+	if !reserves && !parked && !leftOut && !d.topicWaits(tp.Topic) {
 		return nil
 	}
 

@@ -7,6 +7,7 @@ import "sync/atomic"
 type charge struct {
 	d     *Driver
 	bytes int64
+	small bool // of a small fetch, which has reserved nothing
 	users atomic.Int32
 	pins  atomic.Int32 // partitions whose waiting records refer to it; see Pins
 
@@ -27,7 +28,7 @@ func (d *Driver) settle(reserved, size int64) *charge {
 		d.budget.Charge(size - reserved)
 	}
 	d.prefetch.bytes.Add(size)
-	c := &charge{d: d, bytes: size, resident: d.newBlock(size, false)}
+	c := &charge{d: d, bytes: size, small: reserved == 0, resident: d.newBlock(size, false)}
 	c.users.Store(1)
 	return c
 }

@@ -12,11 +12,12 @@ type pin struct {
 	end      int64 // offset after the last waiting record of the response
 }
 
-// MayPin reports whether records of the open batch may wait without being copied.
+// MayPin reports whether records of the open batch may wait without being copied. A small fetch has come although
+// memory is short, so a stuck record must not keep its response.
 func (rd *Reading) MayPin() bool {
 	c := rd.Chunk.Owner.(*charge)
 	pinned := c.d.prefetch.pinned.Load()
-	return rd.plain > 0 || c.pins.Load() > 0 || pinned < c.d.prefetch.limit
+	return rd.plain > 0 || c.pins.Load() > 0 || (pinned < c.d.prefetch.limit && !c.small)
 }
 
 // Add notes that records of the open batch wait, up to the offset end.

@@ -30,12 +30,52 @@ func (d *Driver) fetchesWouldWait(takesTurns bool) bool {
 	return d.hasStandIn() || (len(d.topics) > 1 && d.prefetch.busy.Load() && !d.hasRoomAhead(takesTurns))
 }
 
-// onlySmall returns the ration of a plan that has only small fetches. d.mu is held.
-func (d *Driver) onlySmall(s memory.Topics) machine.Rationed {
+// firstFetchIsDue reports whether one of several topics with a backlog has had no records yet, and could get some. That
+// goes before further turns, or the partitions of the first topic would fill the budget at each start. d.mu is held.
+func (d *Driver) firstFetchIsDue() bool {
+	if len(d.topics) == 1 {
+		return false
+	}
+	s := d.topicState()
+	for _, t := range d.topics {
+		if t.recordBytes.Load() == 0 && t.held() == 0 && s.Serves(t.all(s)) && d.hasBacklog(t) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasBacklog reports whether a fetch of the topic would bring records. d.mu is held.
+func (d *Driver) hasBacklog(t *topicStock) bool {
+	for c := range t.cells {
+		known, at := d.machine.Of(c.TopicPartition), c.offset.Load()
+		if 0 <= at && at < known.End && known.Failing.IsZero() && !c.paused() && c.err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// TopicWaits reports whether the application has no record of a topic, while others take turns under the budget.
+func (d *Driver) TopicWaits(topic string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.topicWaits(topic)
+}
+
+func (d *Driver) topicWaits(topic string) bool {
+	t := d.topics[topic]
+	return t != nil && d.small.watching && d.turns.rationed.Load() && t.unfinished.Load() == 0
+}
+
+// onlySmall returns the ration of a plan that has only small fetches. With first, short backlogs wait for the first fetch
+// of another topic. d.mu is held.
+func (d *Driver) onlySmall(s memory.Topics, first bool) machine.Rationed {
 	d.endStarving(s)
 	isSmall := func(tp machine.TopicPartition, unread int64) bool {
 		t := d.topics[tp.Topic].all(s)
-		return s.Serves(t) || (s.ServesSmallLags(t) && d.isSmall(tp, unread))
+		goesNow := !first || unread == 0
+		return s.Serves(t) || (goesNow && s.ServesSmallLags(t) && d.isSmall(tp, unread))
 	}
 	return machine.Rationed{Turn: math.MaxInt32, IsSmall: isSmall, Strict: true}
 }

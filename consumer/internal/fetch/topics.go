@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
@@ -10,8 +11,9 @@ import (
 
 // topicStock has the sums over the partitions of one topic, in bytes.
 type topicStock struct {
-	cells  map[*Cell]bool // protected by Driver.mu
-	keptUp bool           // see memory.Topic; protected by Driver.mu
+	cells   map[*Cell]bool // protected by Driver.mu
+	keptUp  bool           // see memory.Topic; protected by Driver.mu
+	arrived time.Time      // of its last chunk, until watchTopics has seen that finished; protected by Driver.mu
 
 	fetched, readable    atomic.Int64 // chunks that the reader has not finished; those of partitions that are not paused
 	unfinished, runnable atomic.Int64 // records in the buffers of a pump; see memory.Stock
@@ -57,7 +59,13 @@ func (d *Driver) leaveTopic(c *Cell) {
 // d.mu is held.
 func (d *Driver) watchTopics() memory.Topics {
 	for _, t := range d.topics {
-		t.keptUp = t.keptUp || (t.held() == 0 && !d.lags(t))
+		if t.held() > 0 {
+			continue
+		}
+		if !t.arrived.IsZero() {
+			t.keptUp, t.arrived = time.Since(t.arrived) < memory.Quickly, time.Time{}
+		}
+		t.keptUp = t.keptUp || !d.lags(t)
 	}
 	s := d.topicState()
 	for _, t := range d.topics {
@@ -153,7 +161,11 @@ func (d *Driver) wakeForTopic(t *topicStock, runnable, change int64) {
 
 // noteArrival is called before a chunk is queued. d.mu is held.
 func (d *Driver) noteArrival(t *topicStock) {
-	if len(d.topics) > 1 && t.runnable.Load()+t.readable.Load() == 0 {
+	if len(d.topics) == 1 {
+		return
+	}
+	t.arrived = time.Now()
+	if t.runnable.Load()+t.readable.Load() == 0 {
 		d.arrival.Store(true)
 	}
 }

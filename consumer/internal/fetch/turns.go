@@ -173,14 +173,8 @@ func (d *Driver) hasWork() bool {
 	return demand == memory.Saturated || (demand == memory.Hungry && d.queue.firstDue() != nil)
 }
 
-// TakesTurns reports whether backlogs wait at the brokers until the application has made room for them, and the topic
-// has records in memory meanwhile.
-func (d *Driver) TakesTurns(topic string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	t := d.topics[topic]
-	return d.turns.rationed.Load() && t != nil && (len(d.topics) == 1 || t.held() > 0)
-}
+// TakesTurns reports whether backlogs wait at the brokers until the application has made room for them.
+func (d *Driver) TakesTurns() bool { return d.turns.rationed.Load() }
 
 // ration tells the machine how much its next plan may fetch. d.mu is held.
 func (d *Driver) ration() {
@@ -192,7 +186,8 @@ func (d *Driver) ration() {
 		takesTurns = scarce && d.hasWork()
 	}
 	wasRationed := d.turns.rationed.Load() || d.small.only
-	d.small.only = d.fetchesWouldWait(takesTurns)
+	first := takesTurns && d.firstFetchIsDue()
+	d.small.only = first || d.fetchesWouldWait(takesTurns)
 	if !takesTurns && !d.small.only && !wasRationed {
 		return
 	}
@@ -205,7 +200,7 @@ func (d *Driver) ration() {
 	}
 	switch {
 	case d.small.only:
-		ration = d.onlySmall(d.watchTopics())
+		ration = d.onlySmall(d.watchTopics(), first)
 	case takesTurns && len(d.topics) > 1:
 		ration.IsSmall = d.smallOrServed(d.watchTopics())
 	default:

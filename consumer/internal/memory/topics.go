@@ -1,5 +1,7 @@
 package memory
 
+import "time"
+
 // The limits on fetching ahead are for the whole consumer, and the budget is for the whole client. The backlog of one
 // slow topic can use up both for hours. So one rule stands above them: a topic that runs out of records gets a small
 // fetch, and its records are decoded, whatever holds the memory.
@@ -10,9 +12,13 @@ type Topic struct {
 	Held  int64 // all that is fetched and not finished, also behind a stuck record or in a paused partition
 
 	Holds bool // see Topics.Holds
-	// KeptUp says that the topic has had no backlog at some time since memory became short. So it is no cause of that.
+	// KeptUp says that the topic is no cause of the shortage: it has had no backlog since that began, or has finished its
+	// last records within Quickly.
 	KeptUp bool
 }
+
+// Quickly is the time of a slow call or two, for which a quick topic may have to wait.
+const Quickly = 2 * time.Second
 
 // Cost returns what so many decoded records of that size count for in a Topic.
 func Cost(records, recordBytes int64) int64 { return records * (recordBytes + slotBytes) }
@@ -77,6 +83,12 @@ func (s Topics) Low(t Topic) int64 { return s.share(t) / 2 }
 // SmallFetch returns the size of a small fetch from one of so many brokers.
 func (s Topics) SmallFetch(brokers int) int64 { return max(s.Low(Topic{})/int64(max(brokers, 1)), 1) }
 
+// hasRoom reports whether the budget has room for small fetches. If other consumers hold most of it, this one may
+// use up the rest.
+func (s Topics) hasRoom() bool {
+	return s.Client < s.sixteenths(13) || (s.Own < s.sixteenths(8) && s.Client < s.Budget)
+}
+
 // Serves reports whether a topic gets more records although the memory is used up. A topic whose own records hold the
 // memory does not, or stuck handlers would have no limit.
 func (s Topics) Serves(t Topic) bool {
@@ -86,11 +98,13 @@ func (s Topics) Serves(t Topic) bool {
 		return false
 	case s.Budget == 0:
 		return hasShare
-	case s.Several() && s.Client < s.sixteenths(13): // the room is not used up, so a stuck partition does no harm
-		return t.Held < 2*s.room()
+	case s.hasRoom(): // so stuck partitions may hold a quarter of the budget
+		return t.Held < 4*s.room()
 	}
 	return hasShare && s.rivals(t) < fewHolders
 }
 
 // ServesSmallLags reports whether a topic that Serves has to refuse still gets the partitions for which IsSmall is true.
-func (s Topics) ServesSmallLags(t Topic) bool { return t.Held < s.share(t) && s.Client < s.Budget }
+func (s Topics) ServesSmallLags(t Topic) bool {
+	return s.Client < s.Budget && (!s.Full() || t.Held < s.share(t))
+}

@@ -29,7 +29,8 @@ func TestATopicIsNotServedBeyondItsShareOfStuckRecords(t *testing.T) {
 	stuck := Topic{Held: 3 * mib, Holds: true}
 	assert.True(t, beside(alone(12, 12), 16*mib, 2).Serves(stuck), "the room is free")
 	assert.False(t, beside(alone(12, 15), 16*mib, 2).Serves(stuck))
-	assert.False(t, beside(alone(12, 12), 16*mib, 0).Serves(stuck), "a single topic has the limits of the consumer")
+	assert.True(t, beside(Use{Budget: 32 * mib, Client: 30 * mib, Own: 6 * mib}, 16*mib, 0).Serves(stuck), "another consumer holds the rest")
+	assert.False(t, beside(alone(12, 12), 16*mib, 0).Serves(Topic{Held: 8 * mib, Holds: true}))
 }
 
 func TestTheBudgetGoesFirstWithManyBacklogs(t *testing.T) {

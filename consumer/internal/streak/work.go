@@ -164,8 +164,12 @@ func (w *Work[T]) Ready() bool { return w.Work.Ready() || w.mayBegin() }
 // Len returns the number of records that the frontier has not passed yet.
 func (w *Work[T]) Len() int { return w.Work.Len() + w.buffered - w.finished() }
 
-// Unblocked returns the number of records that wait only for a worker, or for their turn in a streak.
-func (w *Work[T]) Unblocked() int { return w.Backlog().Free + w.buffered - w.finished() }
+// Unblocked returns the number of records that wait only for a worker, or for their turn in a streak. The records
+// of one key run one by one, so a hot key counts for only a few.
+func (w *Work[T]) Unblocked() int {
+	const mostOfOneKey = 16
+	return min(w.Backlog().Free, mostOfOneKey*w.Runnable()) + w.buffered - w.finished()
+}
 
 // Bytes returns the size of the records in memory. A streak counts in full until it ends.
 func (w *Work[T]) Bytes() int { return w.Work.Bytes() + w.bytes }
