@@ -19,6 +19,9 @@ import (
 // With Assign or the consumer protocol (KIP-848), nothing does: if the request is delayed until after the next run, it moves
 // the offsets back. So transactions refuse such a consumer. Set GroupProtocol("classic") for them.
 //
+// Nothing fences the commit for partitions that a member has lost either, as after MaxPollInterval or an outage. Close sends
+// it if the group is empty. If the consumer was used with transactions, the log warns instead.
+//
 // Prefer the classic protocol for several members or an InstanceID, too. With the consumer protocol, a member can commit only
 // after it has left, and while the group is empty. Close waits up to five seconds for the other members to leave.
 func KeepOffsets(d time.Duration) Option { return func(c *Config) { c.keepOffsets = &d } }

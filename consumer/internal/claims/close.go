@@ -27,6 +27,7 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		g.MarkIdle() // called from inside the loop, which cannot request more before this returns
 	}
 
+	g.noteMemberID(g.generation().MemberID)
 	defer g.limitDrains(ctx)()
 	defer g.limitFlushes(ctx)()
 	g.awaitReplaced(ctx)

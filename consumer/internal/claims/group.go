@@ -43,18 +43,18 @@ type Group struct {
 	hadAssignment atomic.Bool               // a static member has got its first one
 	subscribedAt  atomic.Pointer[time.Time] // of the last subscription; set before the member starts
 
-	draining    atomic.Int32          // partitions being drained; while positive, readers notify changed
-	left        atomic.Bool           // the member left after a stall; the next read rejoins
-	idle        atomic.Bool           // see Idle
-	ticks       atomic.Int64          // counts reads and finished records, for stall detection
-	anyMissed   atomic.Bool           // missed may have a range for forgetMissed
-	inTxn       atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
-	sentOffsets atomic.Bool           // a transaction has sent offsets of this consumer
-	committing  atomic.Bool           // an automatic commit is in flight
-	readErr     atomic.Pointer[error] // see SetReadErr
-	hadList     atomic.Bool           // a claim has inherited a list, so Filter has to look
-	refusedList atomic.Int64          // see commits.ListRoom
-	changed     wait.Signal           // wakes waitUntil
+	draining      atomic.Int32          // partitions being drained; while positive, readers notify changed
+	left          atomic.Bool           // the member left after a stall; the next read rejoins
+	idle          atomic.Bool           // see Idle
+	ticks         atomic.Int64          // counts reads and finished records, for stall detection
+	anyMissed     atomic.Bool           // missed may have a range for forgetMissed
+	inTxn         atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
+	transactional atomic.Bool           // the consumer has been used with transactions
+	committing    atomic.Bool           // an automatic commit is in flight
+	readErr       atomic.Pointer[error] // see SetReadErr
+	hadList       atomic.Bool           // a claim has inherited a list, so Filter has to look
+	refusedList   atomic.Int64          // see commits.ListRoom
+	changed       wait.Signal           // wakes waitUntil
 
 	// order is held from choosing the offsets of an automatic or repeated commit until it is queued. It comes before
 	// mu.
@@ -82,13 +82,14 @@ type Group struct {
 
 	startedAfresh map[TopicPartition]int64 // see warnOfReplay
 	counting      int                      // goroutines of countAndWarn
-	toKeep        []TopicPartition         // see keepAfterLeaving
+	keeping       keeping
 }
 
 // New makes a group. It joins with the first call that needs a member.
 func New(cfg Config) *Group {
 	g := &Group{Config: cfg, claims: map[TopicPartition]*Claim{}, missed: map[TopicPartition]missed{},
 		lastRead: map[TopicPartition]lastTopic{}, former: map[TopicPartition]Tracker{}, startedAfresh: map[TopicPartition]int64{}}
+	g.keeping.owed = map[TopicPartition]bool{}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
 	g.flushCtx, g.endFlushes = context.WithCancelCause(g.ctx)

@@ -13,7 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
-	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/groups"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -23,45 +22,88 @@ import (
 
 // This file has the commit of KeepOffsets: the offsets that the broker holds, with a retention of their own. Only versions
 // 2 to 4 of OffsetCommit have that field. A member of KIP-848 may not use them, so it commits as no member, after it has left.
+// So does any member for the partitions that it has lost.
 
 const (
 	// keepTimeout limits that commit with its lookups, so that an outage delays a rebalance or Close by no more.
 	keepTimeout = 5 * time.Second
-	// othersLeaveWithin is how long a member of KIP-848 waits for an empty group. A member that stays longer gets the
+	// othersLeaveWithin is how long a consumer that has left waits for an empty group. A member that stays longer gets the
 	// partitions, and keeps their offsets itself.
 	othersLeaveWithin = 5 * time.Second
 )
 
 var (
-	errStaticStays = errors.New("with the consumer protocol, a member with an InstanceID must leave its group first: " +
-		`call Leave in place of Close, or set GroupProtocol("classic")`)
-	errUnfenced = errors.New("transactions have committed the offsets, and a delayed commit could undo them: " +
-		`use Topics and GroupProtocol("classic")`)
+	errStaticStays = errors.New("a member with an InstanceID that has no generation must leave its group first: " +
+		`call Leave in place of Close, or in place of the consumer protocol set GroupProtocol("classic")`)
+	errStillListed = errors.New("the group has no active member, but still lists one until its session expires: run the job again")
+	errUnfenced    = errors.New("no generation fences the commit, and a delayed one could undo transactions: " +
+		`use Topics and GroupProtocol("classic"), and call Close before the consumer loses its partitions`)
 )
 
+// keeping is what KeepOffsets has yet to do. Group.mu protects it.
+type keeping struct {
+	// owed has a partition from its assignment until an attempt to keep its offset begins. Each attempt succeeds or warns,
+	// and Close makes one for the rest. So it does not matter how a claim ends.
+	owed map[TopicPartition]bool
+	// memberIDs are the last ones of this consumer. After an outage, the group may still list them.
+	memberIDs []string
+}
+
+// owe notes that the consumer has got a partition. g.mu is held.
+func (g *Group) owe(tp TopicPartition) {
+	if g.Config.KeepOffsets != 0 {
+		g.keeping.owed[tp] = true
+	}
+}
+
+// noteMemberID lets Close tell this consumer from the other members.
+func (g *Group) noteMemberID(id string) {
+	const remembered = 16
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if ids := g.keeping.memberIDs; id != "" && !slices.Contains(ids, id) {
+		g.keeping.memberIDs = append(ids[max(len(ids)-remembered+1, 0):], id)
+	}
+}
+
 // keepReleased follows the final commit of claims. A member of the classic protocol keeps their offsets in each revocation,
-// because Close may come in the middle of a rebalance, when it has no partitions. Others leave that to keepAfterLeaving.
+// while its generation fences that. Remove keeps them at once, because another consumer may read on without joining the
+// group. All else is left to keepAfterLeaving.
 func (g *Group) keepReleased(claims []*Claim, cause error) {
-	if g.Config.KeepOffsets == 0 {
+	classic := g.generation().Protocol == groupmember.ProtocolClassic
+	if g.Config.KeepOffsets == 0 || (!classic && cause != errRemoved) {
 		return
 	}
-	classic := g.generation().Protocol == groupmember.ProtocolClassic
 
 	var parts []TopicPartition
 	g.mu.Lock()
 	for _, cl := range claims {
+		if cl.alive() {
+			delete(g.keeping.owed, cl.TopicPartition)
+		}
 		if cl.transactionErr() == nil { // the partition is not lost, and its topic still exists
 			parts = append(parts, cl.TopicPartition)
 		}
 	}
-	if !classic && cause == fetch.ErrClosed {
-		g.toKeep = append(g.toKeep, parts...)
-	}
 	g.mu.Unlock()
 
-	if classic && len(parts) > 0 {
+	switch {
+	case len(parts) == 0:
+	case classic:
 		g.warnIfNotKept(parts, g.keepAsMember(parts))
+	default:
+		g.warnIfNotKept(parts, g.keepRemoved(parts))
 	}
+}
+
+// keepRemoved keeps the offsets of partitions that were assigned manually.
+func (g *Group) keepRemoved(parts []TopicPartition) error {
+	ctx, cancel := context.WithTimeout(g.flushCtx, keepTimeout)
+	defer cancel()
+	if err := g.commit(ctx, nil); err != nil { // a queued commit would end the retention
+		return err
+	}
+	return g.keepAsNobody(ctx, parts)
 }
 
 // keepAsMember ends in time for Close to leave the group.
@@ -84,35 +126,49 @@ func (g *Group) keepAsMember(parts []TopicPartition) error {
 	}
 }
 
-// keepAfterLeaving keeps the offsets of the partitions that Close has released, if no generation could fence that.
+// keepAfterLeaving keeps the offsets that no generation could fence: those of Assign and KIP-848, and those of lost
+// partitions. It leaves them to the other members, if some stay.
 func (g *Group) keepAfterLeaving(ctx context.Context, leave bool) {
-	g.mu.Lock()
-	parts := g.toKeep
-	g.toKeep = nil
-	g.mu.Unlock()
-
-	switch {
-	case len(parts) == 0:
-	case g.sentOffsets.Load():
-		g.warnIfNotKept(parts, errUnfenced)
-	case !g.Manual() && g.Config.Member.InstanceID != "" && !leave:
-		g.warnIfNotKept(parts, errStaticStays)
-	default:
-		g.warnIfNotKept(parts, g.keepAsNobody(ctx, parts))
+	parts := g.takeOwed()
+	if len(parts) == 0 {
+		return
 	}
-}
+	if ctx.Err() != nil { // the claims may not have ended
+		g.warnIfNotKept(parts, context.Cause(ctx))
+		return
+	}
 
-// keepAsNobody succeeds if the group has members, whose offsets do not expire.
-func (g *Group) keepAsNobody(ctx context.Context, parts []TopicPartition) error {
 	ctx, cancel := withShareOf(ctx, othersLeaveWithin+keepTimeout)
 	defer cancel()
 	if !g.Manual() {
 		// The offsets are fetched only then, because another member may commit these partitions until it leaves.
-		if empty, err := g.awaitEmpty(ctx); !empty {
-			return err
+		if empty, err := g.awaitEmpty(ctx, leave); !empty {
+			g.warnIfNotKept(parts, err)
+			return
 		}
 	}
+	g.warnIfNotKept(parts, g.keepAsNobody(ctx, parts))
+}
 
+// takeOwed returns the partitions whose offsets are yet to be kept, without those of deleted topics.
+func (g *Group) takeOwed() (parts []TopicPartition) {
+	topology := g.Config.Client.Topology()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for tp := range g.keeping.owed {
+		if t := topology.Topic(tp.Topic); t == nil || t.Err != errcode.UnknownTopicOrPartition {
+			parts = append(parts, tp)
+		}
+	}
+	clear(g.keeping.owed)
+	return parts
+}
+
+// keepAsNobody succeeds if the group has members, whose offsets do not expire.
+func (g *Group) keepAsNobody(ctx context.Context, parts []TopicPartition) error {
+	if g.transactional.Load() {
+		return errUnfenced
+	}
 	for {
 		err := g.keep(ctx, parts, offsets.Nobody)
 		if errors.Is(err, errcode.UnknownMemberId) {
@@ -124,20 +180,35 @@ func (g *Group) keepAsNobody(ctx context.Context, parts []TopicPartition) error 
 	}
 }
 
-// awaitEmpty reports whether the other members have left soon.
-func (g *Group) awaitEmpty(ctx context.Context) (bool, error) {
+// awaitEmpty reports whether the group is empty soon. If not, the error is nil only if another member stays.
+func (g *Group) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
 	const askEvery = 250 * time.Millisecond
 	waiting, cancel := withShareOf(ctx, othersLeaveWithin)
 	defer cancel()
 	for {
 		d, err := groups.Describe(ctx, g.Config.Client, g.Config.ID)
-		if err == nil && len(d.Members) == 0 {
+		switch {
+		case err != nil || slices.ContainsFunc(d.Members, g.isActivePeer):
+		case len(d.Members) == 0:
 			return true, nil
+		case g.Config.Member.InstanceID != "" && !leave:
+			return false, errStaticStays
+		default:
+			return false, errStillListed
 		}
+
 		if groups.Refused(err) || wait.Sleep(waiting, askEvery) != nil {
 			return false, err
 		}
 	}
+}
+
+// isActivePeer reports whether a member is another consumer, and has not stopped as far as the coordinator knows.
+func (g *Group) isActivePeer(m groups.Member) bool {
+	const stoppedStatic = -2 // the member epoch of KIP-848 with which a static member keeps its place
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return m.Epoch != stoppedStatic && !slices.Contains(g.keeping.memberIDs, m.ID)
 }
 
 // withShareOf returns a context for optional work. It ends after limit, or after half of the time that ctx has left.

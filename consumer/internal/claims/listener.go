@@ -23,6 +23,7 @@ type listener struct{ g *Group }
 func (l listener) Assigned(a groupmember.Assignment) {
 	g, m := l.g, l.g.current()
 	g.forgetUncommitted()
+	g.noteMemberID(a.Generation.MemberID)
 	g.eager.Store(a.Generation.Protocol == groupmember.ProtocolClassic && slices.ContainsFunc(g.Config.Member.Assignors, isEager))
 	returns := a.Generation.InstanceID != "" && a.Generation.Protocol == groupmember.ProtocolClassic
 	if returns && !g.hadAssignment.Swap(true) {

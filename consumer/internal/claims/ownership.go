@@ -24,6 +24,7 @@ func (g *Group) assign(parts []TopicPartition, ownership map[TopicPartition]cont
 	for _, tp := range parts {
 		cl := newClaim(g, tp, ownership[tp])
 		g.claims[tp] = cl
+		g.owe(tp)
 		claims = append(claims, cl)
 	}
 	return claims
@@ -52,6 +53,7 @@ func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 			continue
 		}
 		g.claims[a.TopicPartition] = cl
+		g.owe(a.TopicPartition)
 		begun = append(begun, cl)
 	}
 
@@ -69,6 +71,7 @@ func (g *Group) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
 		if cl := g.standalone.next[tp]; cl != nil && g.claims[tp] == nil {
 			delete(g.standalone.next, tp)
 			g.claims[tp] = cl
+			g.owe(tp)
 			begun = append(begun, cl)
 		}
 	}
