@@ -20,6 +20,7 @@ const pollRecords = 2000
 type input struct {
 	*machine.Input
 	paused bool
+	replay replay
 }
 
 // byPartition yields the runs of records that are of one partition.
@@ -67,6 +68,7 @@ func (w *worker) poll(until int64) {
 
 	records, err := pollFor(w.ctx, w.consumer, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
 	w.fail(readError(w.consumer, err))
+	w.warnOfReplay(records)
 	now := clock()
 	for tp, run := range byPartition(records) {
 		w.inputs[tp].Add(run, now)
@@ -75,6 +77,7 @@ func (w *worker) poll(until int64) {
 	for _, p := range w.consumer.Partitions() {
 		if in := w.inputs[p.TopicPartition]; in != nil && p.Halted == nil {
 			in.Received(p.Position)
+			in.replay.reach(p.Position, p.End)
 			in.EndsAt(p.End, now)
 			in.Confirm(p.HighWatermark, p.HighWatermarkAt.UnixMilli())
 		}

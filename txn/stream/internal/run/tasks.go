@@ -23,9 +23,10 @@ type task struct {
 	stop       func()                 // ends the restore, and waits for it
 	inbox      *wait.Inbox            // of its worker
 
-	// The restore sets these two. The worker reads them after stop.
+	// The restore sets these three. The worker reads them after stop.
 	state     *machine.State
 	committed machine.Offsets
+	afresh    []client.TopicPartition // sources that had no offset
 
 	core        *machine.Task // nil during the restore
 	poison      machine.Poison
@@ -136,6 +137,7 @@ func (w *worker) restore(ctx context.Context, t *task) (err error) {
 	if err != nil {
 		return err
 	}
+	t.afresh = w.withoutOffset(t)
 	m, err := machine.ParseMetadata(t.committed[w.layout.Partitions(t.number)[0]].Metadata)
 	if err != nil {
 		return err
@@ -185,7 +187,7 @@ func (w *worker) start(t *task) {
 			old.Input = in
 			continue
 		}
-		w.inputs[in.TopicPartition] = &input{Input: in}
+		w.inputs[in.TopicPartition] = &input{Input: in, replay: replay{possible: slices.Contains(t.afresh, in.TopicPartition)}}
 		w.fail(w.consumer.Add(consumer.Assignment{TopicPartition: in.TopicPartition, Start: in.Start()}))
 	}
 }
