@@ -105,6 +105,21 @@ func (l session) witnesses(ctx context.Context, topics []string) (all []int64, e
 }
 
 func (l session) send(ctx context.Context, records []producer.Record, n int64) error {
+	topics := topicNames(records)
+	ctx, stop := l.watchTopics(ctx, topics)
+	defer stop()
+
+	err := l.awaitTopics(ctx, topics)
+	if err == nil {
+		err = l.transact(ctx, records, n)
+	}
+	if missing, ok := errors.AsType[missingTopic](context.Cause(ctx)); ok && err != nil {
+		return missing
+	}
+	return err
+}
+
+func (l session) transact(ctx context.Context, records []producer.Record, n int64) error {
 	return l.s.Do(ctx, func(ctx context.Context, tx *txn.Tx) error {
 		offsets := map[groupmember.TopicPartition]groupmember.Offset{}
 		for _, r := range records {

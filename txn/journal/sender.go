@@ -166,6 +166,11 @@ func (s *sender) sendRows(l link, rows []row) error {
 		s.mu.Unlock()
 		err = l.send(s.life, records, last)
 	}
+	if missing, ok := errors.AsType[missingTopic](err); ok { // its row is known, so it needs no search
+		at := firstWith(rows, missing.name)
+		s.most = max(at, 1)
+		return fmt.Errorf("row n = %d: %w", rows[at].n, err)
+	}
 	if err != nil {
 		s.most = 1
 		if len(rows) == 1 {
@@ -384,12 +389,7 @@ func unpack(rows []row) (records []producer.Record, err error) {
 
 func topicsOf(rows []row) ([]string, error) {
 	records, err := unpack(rows)
-	topics := make([]string, len(records))
-	for i, r := range records {
-		topics[i] = r.Topic
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics), err
+	return topicNames(records), err
 }
 
 func poke(c chan struct{}) {
