@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +47,9 @@ type way struct {
 	steady    bool         // the processes keep running, without faults
 	clock     bool         // they have NumberFromClock
 	onlyUsage bool         // they may not set the sequence
+
+	oneSender int  // of two processes, how many have OneSender
+	spread    bool // orders have pauses between them, so that some process is quiet
 }
 
 // safeguards have the first seed of those that need them.
@@ -130,6 +134,7 @@ func (w *world) live(orders int, faults bool) {
 	cfg := DefaultConfig()
 	cfg.Lease, cfg.closeTimeout = lease, 2*lease
 	cfg.background, cfg.fromClock = w.cutOff, w.clock
+	cfg.oneSender = w.oneSender == 2 || (w.oneSender == 1 && w.draw(2) == 0)
 	j, err := open(ctx, view{w.db, p}.backend(), p, "orders", cfg, slog.New(slog.DiscardHandler), w.without == "wait for open numbers")
 	if err != nil {
 		return
@@ -168,12 +173,16 @@ func (w *world) order(ctx context.Context, j *Journal) {
 	key, value := fmt.Sprint("k", w.rnd.IntN(4)), fmt.Sprint(w.count)
 	given := w.count%2 < w.given
 	var opts []DoOption
-	if w.cutOff && w.count%3 > 0 {
+	if (w.cutOff || w.spread) && w.count%3 > 0 {
 		opts = append(opts, NoWait())
 	}
 	w.mu.Unlock()
 	if w.cutOff { // so that orders arrive during a handover
 		time.Sleep(time.Duration(w.draw(int(lease / 4))))
+	}
+
+	if w.spread {
+		time.Sleep(time.Duration(w.draw(int(lease / 20))))
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -241,6 +250,7 @@ type process struct {
 	w      *world
 	faults bool
 	died   chan struct{}
+	calls  atomic.Int64
 
 	mu    sync.Mutex
 	dead  bool
@@ -266,6 +276,7 @@ func (p *process) upTo(d time.Duration) time.Duration { return time.Duration(p.w
 
 // call sends a request to a server, where f serves it. The process may die or be suspended before and after it.
 func (p *process) call(ctx context.Context, f func() error) error {
+	p.calls.Add(1)
 	if err := p.moment(ctx); err != nil {
 		return err
 	}

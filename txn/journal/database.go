@@ -106,6 +106,7 @@ type recovery interface {
 type backend struct {
 	store
 	recovery
+	offerStore
 }
 
 // entry is what a transaction adds to the journal.
@@ -125,6 +126,12 @@ type transaction interface {
 	// result lists other members' last committed rows with one of the keys, if the transaction can see them. ok is
 	// false, and nothing inserted, if the member has another generation or holder.
 	insert(ctx context.Context, e entry) (r row, ok bool, err error)
+	// enter returns the offers, unless the transaction sees no member of this holder. If there is one, awaitGuests waits
+	// for the transaction from now on, and the database may end it if it is idle for that long. The error may be
+	// errOldSnapshot.
+	enter(ctx context.Context, name, holder string, idle time.Duration) ([]offer, error)
+	// insertAsGuest is insert for an offer that enter has returned. ok is false, and nothing inserted, if that has ended.
+	insertAsGuest(ctx context.Context, e entry) (r guestRow, ok bool, err error)
 	// holds reports whether the transaction sees any member of this holder.
 	holds(ctx context.Context, name, holder string) (bool, error)
 	// advance moves a position forward. ok is false if it is there already. Others who move the same position wait
@@ -152,6 +159,7 @@ type kafka interface {
 // link is a transactional session of a member.
 type link interface {
 	// witnesses returns the last row number that Kafka has committed with records of each topic that has one.
+	// Without topics, it returns those of all topics.
 	witnesses(ctx context.Context, topics []string) ([]int64, error)
 	// send commits the records and the number in one transaction.
 	send(ctx context.Context, records []producer.Record, n int64) error

@@ -76,6 +76,10 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, opts []DoOption) error {
 	slices.Sort(tx.keys)
 	keys := slices.Compact(tx.keys)
 
+	if err := j.commitAsGuest(ctx, tx, keys, o); !errors.Is(err, errNoOffer) {
+		return err
+	}
+
 	s, t := j.newTicket()
 	unguard := j.guard(tx.abort) // all later rows wait for the ticket
 	defer unguard()

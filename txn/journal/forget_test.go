@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -65,6 +66,7 @@ func (d *memory) backUp() (restore func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	top, rows, members := d.top, slices.Clone(d.rows), map[int]*seat{}
+	offered := maps.Clone(d.offered)
 	for number, s := range d.members {
 		members[number] = new(*s)
 	}
@@ -74,7 +76,8 @@ func (d *memory) backUp() (restore func()) {
 		for t := range d.open {
 			t.end(false)
 		}
-		d.top, d.rows, d.members = top, rows, members
+		d.top, d.rows, d.members, d.offered = top, rows, members, offered
+		d.server++
 		for key, values := range d.orders {
 			d.earlier = append(d.earlier, values...)
 			d.orders[key] = nil

@@ -11,7 +11,7 @@ import (
 
 // With ConnectInBackground, a process stays in service while it cannot reach Kafka. Its rows would then block the same
 // keys in all other processes. So it continues with a new member, and leaves the old one to the others, as if it had
-// died.
+// died. With OneSender it does the same, because its rows would block the host, and so all keys.
 //
 // Only the holder of the journal's oldest row does so. A newer row blocks nothing yet that could be sent otherwise. And
 // while no process reaches Kafka, the oldest row stays where it is, so the number of members does not grow.
@@ -134,7 +134,7 @@ func (j *Journal) follow(s *sender) {
 
 // mayAdopt reports whether this process should take the members of others. It may wait for a broker.
 func (j *Journal) mayAdopt() bool {
-	if !j.cfg.background {
+	if !j.cfg.givesWay() {
 		return true
 	}
 	select {

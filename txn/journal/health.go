@@ -26,7 +26,8 @@ type Health struct {
 	Sent, Transactions int64
 }
 
-// Member is one sender of a journal. Each process that opens the name holds one.
+// Member is one sender of a journal. Each process that opens the name holds one. With [OneSender], the process
+// that sends for all holds a second one.
 type Member struct {
 	Number int
 	Holder string // host and process that have it, or had it last
@@ -142,6 +143,11 @@ func (j *Journal) failed(work string, err error) bool {
 	}
 	j.warn("kafka journal: the database fails, and the journal retries", "work", work, "error", err)
 	return true
+}
+
+// failed is the journal's failed, but does not log a statement that the end of the sender has interrupted.
+func (s *sender) failed(work string, err error) bool {
+	return err != nil && (s.life.Err() != nil || s.j.failed(work, err))
 }
 
 // warn logs each message at most once a minute.

@@ -43,6 +43,13 @@ type Journal struct {
 	numbers    numbers
 	positions  progresses
 
+	// These are for OneSender; see offer.go.
+	hostDue     chan struct{}          // wakes hostWhenNeeded
+	hosted      atomic.Pointer[sender] // of this process's latest offer
+	terms       atomic.Int64           // offers of this process whose rows it still sends
+	arrivals    arrivals
+	arrivalsDue chan struct{} // wakes watchArrivals
+
 	sentRows, sentBatches atomic.Int64
 
 	mu       sync.Mutex
@@ -135,6 +142,8 @@ func findCluster(ctx context.Context, cl *client.Client, db names, name string, 
 func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
 	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, holder: newHolder(), extra: map[*sender]bool{},
 		numbersDue: make(chan struct{}, 1), warnings: map[string]wait.Every{},
+		hostDue: make(chan struct{}, 1), arrivalsDue: make(chan struct{}, 1),
+		arrivals:   arrivals{last: map[int]int64{}, waits: map[chan struct{}]place{}},
 		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
 	j.maxRecord = int(min(int64(producerseam.ExpectedRecordSize(p)), p.BufferMemory))
@@ -147,8 +156,14 @@ func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log
 	j.work.Go(j.renewLeases)  // ends with j.life
 	j.work.Go(j.watchNumbers) // ends with j.life
 	j.work.Go(j.adopt)        // ends with j.life
-	if cfg.background {
+	if cfg.oneSender {
+		j.work.Go(j.hostWhenNeeded) // ends with j.life
+		j.work.Go(j.watchArrivals)  // ends with j.life
+	}
+	if cfg.givesWay() {
 		j.work.Go(j.handOverWhenStalled) // ends with j.life
+	}
+	if cfg.background {
 		return j, nil
 	}
 	select {
@@ -225,7 +240,11 @@ func (j *Journal) Shutdown(ctx context.Context) error {
 }
 
 func (j *Journal) shutDown(ctx context.Context) error {
-	finished := func() bool { return j.calls.Load() == 0 && j.idle() }
+	poke(j.arrivalsDue)
+	if s := j.hosted.Load(); s != nil {
+		poke(s.guestsDue)
+	}
+	finished := func() bool { return j.calls.Load() == 0 && j.terms.Load() == 0 && j.idle() }
 	_ = j.await(ctx, func() bool { return finished() || j.life.Err() != nil })
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxPause)
 	defer cancel()
@@ -239,6 +258,9 @@ func (j *Journal) shutDown(ctx context.Context) error {
 
 	last, cancel = context.WithTimeout(context.WithoutCancel(ctx), maxPause) // the abort in Kafka may have used up the first
 	defer cancel()
+	if s := j.hosted.Load(); s != nil && errors.Is(context.Cause(s.life), ErrClosed) { // it had no time to hand over
+		_ = s.giveBack(last) // otherwise its lease runs out
+	}
 	if err := own.giveBack(last); err != nil {
 		return fmt.Errorf("journal %q: others take over what is left when the lease of this process ends (%s): %w", j.name, j.cfg.Lease, err)
 	}
@@ -264,12 +286,12 @@ func (j *Journal) current() *sender {
 	return j.own
 }
 
-// idle reports whether the senders of this process's own rows are idle.
+// idle reports whether this process's own rows are sent.
 func (j *Journal) idle() bool {
 	j.mu.Lock()
 	all := slices.AppendSeq([]*sender{j.own}, maps.Keys(j.extra))
 	j.mu.Unlock()
-	return !slices.ContainsFunc(all, func(s *sender) bool { return !s.idle() })
+	return j.arrivals.idle() && !slices.ContainsFunc(all, func(s *sender) bool { return !s.idle() })
 }
 
 // idle reports whether all rows are in Kafka, or another process has taken them over.

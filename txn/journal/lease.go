@@ -26,12 +26,26 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 	return s, nil
 }
 
-// takeMember takes a released member, or creates a new one.
+// takeMember starts a sender for this process's own rows.
 func (j *Journal) takeMember(ctx context.Context) (*sender, error) {
+	m, top, err := j.takeFree(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := j.newSender(m, top, false)
+	context.AfterFunc(s.life, func() { poke(j.memberLost) })
+	if j.cfg.background {
+		s.skipIfEmpty(ctx, top)
+	}
+	return s, nil
+}
+
+// takeFree takes a released member, or creates a new one.
+func (j *Journal) takeFree(ctx context.Context) (member, int64, error) {
 	for {
 		all, err := j.db.members(ctx, j.name)
 		if err != nil {
-			return nil, err
+			return member{}, 0, err
 		}
 		m := member{name: j.name, number: 1, generation: 1, holder: j.holder}
 		for _, o := range all {
@@ -42,18 +56,9 @@ func (j *Journal) takeMember(ctx context.Context) (*sender, error) {
 			m.number = max(m.number, o.number+1)
 		}
 		top, ok, err := j.take(ctx, m)
-		if err != nil {
-			return nil, err
+		if err != nil || ok { // otherwise another process was faster
+			return m, top, err
 		}
-		if !ok { // another process was faster
-			continue
-		}
-		s := j.newSender(m, top, false)
-		context.AfterFunc(s.life, func() { poke(j.memberLost) })
-		if j.cfg.background {
-			s.skipIfEmpty(ctx, top)
-		}
-		return s, nil
 	}
 }
 
@@ -108,6 +113,7 @@ func (s *sender) renew() {
 	ok, err := j.db.renew(j.life, s.member, j.cfg.valid())
 	switch {
 	case j.failed(work, err):
+	case ok && s.hosts(): // a failover ends the offer, and the takeover deletes the rows
 	case ok:
 		poke(s.sweepDue) // a failover can bring back deleted rows, and others would wait for them
 	default:
@@ -156,6 +162,9 @@ func (j *Journal) senders() []*sender {
 			all = append(all, s)
 		}
 	}
+	if s := j.hosted.Load(); s != nil && s.life.Err() == nil {
+		all = append(all, s)
+	}
 	return all
 }
 
@@ -178,13 +187,7 @@ func (j *Journal) adopt() {
 			if !able || !before[o.member] { // wait for a second check: after a database outage all leases look expired
 				continue
 			}
-			j.mu.Lock()
-			_, known := j.adopts[o.number]
-			if !known {
-				j.adopts[o.number] = nil
-			}
-			j.mu.Unlock()
-			if !known {
+			if j.beginAdoption(o.number) {
 				j.work.Go(func() { j.finish(o) }) // concurrently, because their rows may wait for each other
 			}
 		}
@@ -195,6 +198,17 @@ func (j *Journal) adopt() {
 			return
 		}
 	}
+}
+
+// beginAdoption reports whether the caller must call finish. It is false if that runs already.
+func (j *Journal) beginAdoption(number int) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	_, known := j.adopts[number]
+	if !known {
+		j.adopts[number] = nil
+	}
+	return !known
 }
 
 // finish takes over a dead process's member, sends its rows, and releases it.
@@ -235,5 +249,5 @@ func (s *sender) giveBack(ctx context.Context) error {
 	if err := s.j.db.clear(ctx, s.member, sent); err != nil {
 		return err
 	}
-	return s.j.db.release(ctx, s.member, !idle)
+	return s.j.db.release(ctx, s.member, !idle || s.hosts()) // a guest may still commit a row
 }

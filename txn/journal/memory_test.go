@@ -28,6 +28,11 @@ type memory struct {
 	orders  map[string][]string // by key, as committed
 	owners  map[string]string   // groups, by topic
 	earlier []string            // orders that were committed before a restore
+
+	offered map[int]stamped // by member
+	server  int             // rises with each restore and failover
+	writes  int             // of offers
+	guests  []*memoryTx     // by the id of their receipt
 }
 
 type seat struct {
@@ -44,7 +49,7 @@ type saved struct {
 
 func newMemory(idle time.Duration, without string) *memory {
 	return &memory{idle: idle, without: without, members: map[int]*seat{}, open: map[*memoryTx]bool{}, locks: map[string]*memoryTx{}, orders: map[string][]string{},
-		owners: map[string]string{}}
+		owners: map[string]string{}, offered: map[int]stamped{}}
 }
 
 // await waits until ready, which it calls under the lock, is true. It returns with the lock held.
@@ -74,7 +79,7 @@ func (v view) registered(ctx context.Context, name string, idle time.Duration) (
 
 func (v view) database() Database { return Database{names: v, store: v.backend()} }
 
-func (v view) backend() backend { return backend{v, v} }
+func (v view) backend() backend { return backend{v, v, v} }
 
 func (v view) members(ctx context.Context, name string) (all []memberLease, err error) {
 	err = v.p.call(ctx, func() error {
@@ -317,7 +322,9 @@ type memoryTx struct {
 	ctx        context.Context
 	key, value string
 	row        saved
-	inserted   time.Time
+	inserted   time.Time // or entered
+	entered    bool      // as a guest
+	committed  bool
 }
 
 func (t *memoryTx) sqlTx() *sql.Tx { return nil }
@@ -373,6 +380,7 @@ func (t *memoryTx) end(commit bool) {
 	if !d.open[t] {
 		return
 	}
+	t.committed = commit
 	if commit {
 		if t.row.n > 0 {
 			d.rows = append(d.rows, t.row)

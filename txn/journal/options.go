@@ -18,6 +18,7 @@ type Config struct {
 	Producer []producer.Option
 
 	background                   bool          // ConnectInBackground
+	oneSender                    bool          // OneSender
 	fromClock                    bool          // NumberFromClock
 	closeTimeout, requestTimeout time.Duration // the client's
 	seed                         uint64        // the client's
@@ -51,6 +52,20 @@ func ConnectInBackground() Option { return func(c *Config) { c.background = true
 // "journal-NAME-*" become about 1.8e15, for good, and for all names in these tables: leave them out of sums of consumer
 // lag. In PostgreSQL, the role needs UPDATE on the sequence ottla_journal_number.
 func NumberFromClock() Option { return func(c *Config) { c.fromClock = true } }
+
+// OneSender lets one process send the records of all, so that processes with the same keys need not take turns. Use it
+// if several processes write one key more than about 20 times a second. Give it to all processes of a name; those
+// without it, and older releases, can run beside them.
+//
+// The processes choose the sender. It hands over when it closes, and when it cannot send for half of [Lease]. If it
+// dies, the records of all processes wait for up to Lease. While there is no sender, each process sends its own records.
+//
+// Each call costs one more round trip to the database. The sender polls for rows, so a record after a quiet period
+// waits for up to 0.6 s. In PostgreSQL, the option has no effect on transactions above READ COMMITTED.
+func OneSender() Option { return func(c *Config) { c.oneSender = true } }
+
+// givesWay reports whether a process that cannot send leaves its rows to the others.
+func (c Config) givesWay() bool { return c.background || c.oneSender }
 
 // session is the option for the transactional sessions. Rows are gathered already, so they need not linger.
 func (c Config) session() txn.Option {

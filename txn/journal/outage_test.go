@@ -33,7 +33,7 @@ type pod struct {
 	conns []net.Conn
 }
 
-func (s *shop) startPod(k *fakebroker.Cluster, cut bool) *pod {
+func (s *shop) startPod(k *fakebroker.Cluster, cut bool, opts ...Option) *pod {
 	p := &pod{cut: cut}
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := k.DialContext(ctx, network, addr)
@@ -54,7 +54,7 @@ func (s *shop) startPod(k *fakebroker.Cluster, cut bool) *pod {
 	s.t.Cleanup(func() { _ = p.cl.Close() })
 
 	began := time.Now()
-	p.Journal, err = Open(s.t.Context(), p.cl, s.database(), "orders", ConnectInBackground())
+	p.Journal, err = Open(s.t.Context(), p.cl, s.database(), "orders", append(opts, ConnectInBackground())...)
 	require.NoError(s.t, err)
 	require.Less(s.t, time.Since(began), 100*time.Millisecond, "Open")
 	return p
@@ -296,7 +296,7 @@ func TestAnOutageKeepsTheBoundOfMemory(t *testing.T) {
 		cfg := DefaultConfig()
 		cfg.background = true
 		db := bottomless{view: view{s.w.db, &process{w: s.w}}, n: new(atomic.Int64)}
-		j, err := open(t.Context(), backend{db, db}, sessions{cl: s.cl}, "orders", cfg, slog.New(slog.DiscardHandler), false)
+		j, err := open(t.Context(), backend{db, db, db}, sessions{cl: s.cl}, "orders", cfg, slog.New(slog.DiscardHandler), false)
 		require.NoError(t, err)
 		defer j.abandon()
 

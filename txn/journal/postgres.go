@@ -190,10 +190,15 @@ func (p *postgres) claim(ctx context.Context, db driver.Pool, statement string, 
 // under SERIALIZABLE the read would conflict with the inserts of others.
 const postgresInsert = `
 WITH RECURSIVE me AS (
-	SELECT nextval('ottla_journal_number') AS n, set_config('idle_in_transaction_session_timeout', $4::TEXT, true) AS idle
+	SELECT ` + postgresDraw + `
 	FROM ottla_journal_member WHERE name = $1::TEXT AND number = $2::INT AND generation = $3::BIGINT AND holder = $7::TEXT
 	FOR KEY SHARE),
-keys AS (
+` + postgresAddRow + ` FROM me`
+
+const postgresDraw = `nextval('ottla_journal_number') AS n, set_config('idle_in_transaction_session_timeout', $4::TEXT, true) AS idle`
+
+// postgresAddRow inserts the row with the number of me, and begins the list of results.
+const postgresAddRow = `keys AS (
 	SELECT key::BIGINT AS key, part::INT AS part
 	FROM unnest(string_to_array((SELECT $5::TEXT), ',')) WITH ORDINALITY AS k (key, part)),
 added AS (
@@ -207,15 +212,20 @@ newest AS (
 		ORDER BY j.member DESC, j.n DESC LIMIT 1) o),
 older AS (
 	SELECT member, max(n) AS n FROM newest WHERE n IS NOT NULL AND member <> $2::INT GROUP BY member)
-SELECT me.n, CASE WHEN ` + readCommitted + ` THEN COALESCE((SELECT string_agg(member || ' ' || n, ' ') FROM older), '') END FROM me`
+SELECT me.n, CASE WHEN ` + readCommitted + ` THEN COALESCE((SELECT string_agg(member || ' ' || n, ' ') FROM older), '') END`
 
 func (*postgres) insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool, err error) {
+	return insertWith(ctx, tx, postgresInsert, e)
+}
+
+// insertWith runs a statement with postgresAddRow, and scans its further results into more.
+func insertWith(ctx context.Context, tx driver.Tx, statement string, e entry, more ...any) (r row, ok bool, err error) {
 	texts := make([]string, len(e.keys))
 	for i, k := range e.keys {
 		texts[i] = strconv.FormatInt(k, 10)
 	}
 	var others sql.NullString
-	err = tx.Query(ctx, scanInto(&r.n, &others), postgresInsert, e.name, e.number, e.generation,
+	err = tx.Query(ctx, scanInto(append([]any{&r.n, &others}, more...)...), statement, e.name, e.number, e.generation,
 		strconv.FormatInt(e.idle.Milliseconds(), 10), strings.Join(texts, ","), e.records, e.holder)
 	if err != nil || r.n == 0 {
 		return row{}, false, err

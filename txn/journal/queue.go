@@ -124,6 +124,12 @@ func (q *queue) committed(t *ticket, r row) {
 	q.ready = slices.Insert(q.ready, at, r)
 }
 
+// settled notes that guests can commit no more rows up to n. The queue of an offered member has no tickets and no copies.
+func (q *queue) settled(n int64) {
+	q.top = max(q.top, n)
+	q.gap = q.top
+}
+
 // watch calls done once the committed row n is in Kafka, unless unwatch comes first.
 func (q *queue) watch(n int64, done func()) {
 	if n <= q.sent {

@@ -147,7 +147,7 @@ func TestAProcessThatCannotJoinSaysSo(t *testing.T) {
 		m := newModel(t, way{})
 		db := &withoutTake{view: view{m.w.db, &process{w: m.w}}}
 		restore := db.backUp()
-		j := m.startWith(backend{db, db}, db.p)
+		j := m.startWith(backend{db, db, db}, db.p)
 		db.refuses.Store(true)
 		restore()
 		time.Sleep(2 * lease)

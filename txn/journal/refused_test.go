@@ -99,7 +99,7 @@ func TestRowsThatCannotBeDeletedAreAWarning(t *testing.T) {
 		s := newShop(t)
 		var log wiretest.Log
 		db := view{s.w.db, &process{w: s.w}}
-		j, err := open(t.Context(), backend{withoutDelete{db}, db}, sessions{cl: s.cl}, "orders", DefaultConfig(), log.Logger(slog.LevelInfo), false)
+		j, err := open(t.Context(), backend{withoutDelete{db}, db, db}, sessions{cl: s.cl}, "orders", DefaultConfig(), log.Logger(slog.LevelInfo), false)
 		require.NoError(t, err)
 		require.NoError(t, s.order(t.Context(), j))
 		time.Sleep(30 * time.Second)

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// sender sends the rows of one member that this process has: its own, or one that it has adopted.
+// sender sends the rows of one member that this process has: its own, an adopted one, or one that it offers.
 type sender struct {
 	member
 	j       *Journal
@@ -25,6 +25,10 @@ type sender struct {
 	page    []row // read back, and not sent yet; only run uses it
 	perPage int   // rows to read back next; only run uses it
 	turns   turns // only run uses it
+
+	stamp     string        // of the announcement, if the member is offered to guests
+	confirmed bool          // that offer; only run uses it
+	guestsDue chan struct{} // wakes serveGuests
 
 	life     context.Context // ends with the journal, or when the member is lost
 	stop     context.CancelCauseFunc
@@ -47,16 +51,26 @@ var errLost = errors.New("another process has taken over")
 var errDrained = errors.New("everything is sent")
 
 func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
-	s := &sender{member: m, j: j, adopted: adopted, perPage: firstPage, q: newQueue(top), begun: make(chan struct{}),
-		wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1)}
+	s := j.makeSender(m, top)
+	s.adopted = adopted
+	s.start()
+	return s
+}
+
+func (j *Journal) makeSender(m member, top int64) *sender {
+	s := &sender{member: m, j: j, perPage: firstPage, q: newQueue(top), begun: make(chan struct{}),
+		wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1), guestsDue: make(chan struct{}, 1)}
 	s.q.hasty = j.hasty
 	s.life, s.stop = context.WithCancelCause(j.life)
+	return s
+}
+
+func (s *sender) start() {
 	s.work.Go(s.run)   // ends with s.life
 	s.work.Go(s.sweep) // ends with s.life
-	if adopted && j.cfg.background {
+	if s.adopted && s.j.cfg.givesWay() {
 		s.work.Go(s.stopWhenCutOff) // ends with s.life
 	}
-	return s
 }
 
 // run sends until the member is lost, or an adopted one has no rows left. After any error it starts a new session and
@@ -65,7 +79,7 @@ func (s *sender) run() {
 	for failures := 1; ; failures++ {
 		began := time.Now()
 		err := s.send()
-		if errors.Is(err, errLost) || errors.Is(err, errDrained) {
+		if errors.Is(err, errLost) || errors.Is(err, errDrained) || errors.Is(err, errRetired) {
 			s.stop(err)
 		}
 		if errors.Is(err, client.ErrClosed) { // nothing can be sent any more, so Do and Close must not wait for it
@@ -105,6 +119,11 @@ func (s *sender) send() error {
 	defer l.close()
 	if ok, err := s.j.db.current(s.life, s.member); err != nil || !ok {
 		return cmp.Or(err, errLost)
+	}
+	if s.hosts() {
+		if err := s.confirmOffer(l); err != nil {
+			return err
+		}
 	}
 	s.mu.Lock()
 	s.q.forget()
@@ -221,6 +240,7 @@ func (s *sender) next(l link) ([]row, error) {
 			return nil, errDrained
 		default:
 			s.endTrying()
+			poke(s.guestsDue)
 			select {
 			case <-s.wake:
 			case <-s.life.Done():
@@ -247,6 +267,10 @@ func (s *sender) readBack(l link, from, upTo int64) ([]row, error) {
 		return nil, nil
 	}
 	s.perPage = pageLike(rows)
+	if s.hosts() { // confirmOffer has read the witnesses
+		s.page = rows
+		return rows, nil
+	}
 
 	topics, err := topicsOf(rows)
 	if err != nil {
@@ -353,7 +377,7 @@ func (s *sender) sweep() {
 		n := s.q.sent
 		s.mu.Unlock()
 		err := s.j.db.clear(s.life, s.member, n)
-		if s.j.failed("delete sent rows", err) && wait.Sleep(s.life, maxPause) == nil {
+		if s.failed("delete sent rows", err) && wait.Sleep(s.life, maxPause) == nil {
 			poke(s.sweepDue)
 		}
 	}

@@ -23,7 +23,7 @@ type sqlStore struct {
 
 func (s sqlStore) database() Database {
 	_, std := s.db.(stdPool)
-	return Database{names: s, store: backend{s, s}, dialect: s.dialect, pgx: !std}
+	return Database{names: s, store: backend{s, s, s}, dialect: s.dialect, pgx: !std}
 }
 
 // dialect is the SQL that differs between databases.
@@ -46,6 +46,8 @@ type dialect interface {
 	raiseNumber(ctx context.Context, db driver.Pool, known int64, toClock bool) (drawn, last int64, err error)
 	openWriters(ctx context.Context, db driver.Pool) ([]string, error)
 	missingGrant(ctx context.Context, db driver.Pool) (string, error)
+
+	guests() offerDialect
 }
 
 type statement func(context.Context, driver.Querier) error

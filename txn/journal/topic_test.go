@@ -90,7 +90,7 @@ func (l *memoryLink) witnesses(ctx context.Context, topics []string) (all []int6
 	err = l.p.callKafka(ctx, func() error {
 		l.k.mu.Lock()
 		defer l.k.mu.Unlock()
-		if l.k.without != "witness" && slices.Contains(topics, "orders") {
+		if l.k.without != "witness" && (len(topics) == 0 || slices.Contains(topics, "orders")) {
 			all = []int64{l.k.witness[l.member]}
 		}
 		return nil

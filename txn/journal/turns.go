@@ -30,7 +30,7 @@ func (t *turns) took(now time.Time, rows []row, free int) (slow bool) {
 func (s *sender) noteTurn(rows []row, free int) {
 	if s.turns.took(time.Now(), rows, free) {
 		s.j.warn("kafka journal: records are late, because processes with the same keys take turns; "+
-			"use more keys, or none, or let one process write each key",
+			"give all processes the option journal.OneSender, or let one process write each key",
 			"member", s.number, "turns", s.turns.count, "waited", time.Since(s.turns.since).Round(time.Second))
 	}
 }
