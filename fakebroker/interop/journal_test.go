@@ -52,6 +52,9 @@ func takeOrders(ctx context.Context, w job) error {
 	if strings.HasSuffix(w.Way, "Commit") { // so that processes with and without them meet
 		opts = append(opts, journal.ConnectInBackground(), journal.NumberFromClock())
 	}
+	if w.OneSender {
+		opts = append(opts, journal.OneSender())
+	}
 	j, err := journal.Open(ctx, cl, tables, w.Name, opts...)
 	if err != nil {
 		return err
@@ -101,11 +104,11 @@ func TestJournalSurvivesItsProcesses(t *testing.T) {
 
 func journalSurvives(t *testing.T, addr string) {
 	next := allJournalWays()
-	workersSurvive(t, addr, func(_ int, w job) *exec.Cmd { return next(w) })
+	workersSurvive(t, addr, 2, func(_ int, w job) *exec.Cmd { return next(w) })
 }
 
-// workersSurvive calls worker for each start of process 0 or 1.
-func workersSurvive(t *testing.T, addr string, worker func(i int, w job) *exec.Cmd) {
+// workersSurvive calls worker for each start of one of n processes.
+func workersSurvive(t *testing.T, addr string, n int, worker func(i int, w job) *exec.Cmd) {
 	dsn := startPostgres(t)
 	db, err := sql.Open("pgx", dsn)
 	require.NoError(t, err)
@@ -118,7 +121,7 @@ func workersSurvive(t *testing.T, addr string, worker func(i int, w job) *exec.C
 
 	w := job{Kind: "journal", Addr: addr, Out: topic, Name: topic, State: dsn}
 	started := time.Now()
-	trouble := disturb(t, db, func(i int) *exec.Cmd { return worker(i, w) })
+	trouble := disturb(t, db, n, func(i int) *exec.Cmd { return worker(i, w) })
 	t.Logf("%s in %s", trouble, time.Since(started).Round(time.Second))
 
 	j, err := journal.Open(t.Context(), cl, journal.Postgres(db), w.Name, journal.Lease(journalLease)) // sends what the dead have left
@@ -128,19 +131,20 @@ func workersSurvive(t *testing.T, addr string, worker func(i int, w job) *exec.C
 	compareAccounts(t, db, cl, topic)
 }
 
-// disturb runs two processes until there are enough orders, and does to them what happens to processes.
-func disturb(t *testing.T, db *sql.DB, worker func(i int) *exec.Cmd) string {
+// disturb runs n processes until there are enough orders, and does to them what happens to processes.
+func disturb(t *testing.T, db *sql.DB, n int, worker func(i int) *exec.Cmd) string {
 	var kills, pauses, cuts int
-	two := make([]*process, 2)
+	all := make([]*process, n)
 	start := func(i int) {
 		p, err := launch(worker(i))
 		require.NoError(t, err)
-		two[i] = p
+		all[i] = p
 	}
-	start(0)
-	start(1)
+	for i := range n {
+		start(i)
+	}
 	defer func() {
-		for _, p := range two {
+		for _, p := range all {
 			p.kill()
 		}
 	}()
@@ -148,14 +152,14 @@ func disturb(t *testing.T, db *sql.DB, worker func(i int) *exec.Cmd) string {
 	random := rand.New(rand.NewPCG(1, 2))
 	for count(t, db, `SELECT COALESCE(sum(version), 0) FROM accounts`) < orders {
 		time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond)
-		i := random.IntN(2)
+		i := random.IntN(n)
 		switch random.IntN(6) {
 		case 0, 1:
-			two[i].kill()
+			all[i].kill()
 			start(i)
 			kills++
 		case 2:
-			pid := two[i].cmd.Process
+			pid := all[i].cmd.Process
 			if pid.Signal(syscall.SIGSTOP) == nil { // it has not ended by itself
 				time.Sleep(journalLease/2 + time.Duration(random.Int64N(int64(journalLease))))
 				require.NoError(t, pid.Signal(syscall.SIGCONT))
@@ -166,8 +170,8 @@ func disturb(t *testing.T, db *sql.DB, worker func(i int) *exec.Cmd) string {
 			require.NoError(t, err)
 			cuts++
 		}
-		if !two[i].alive() { // Open has failed: the database ended its connection
-			t.Log(two[i].log)
+		if !all[i].alive() { // Open has failed: the database ended its connection
+			t.Log(all[i].log)
 			start(i)
 		}
 	}

@@ -102,13 +102,13 @@ func TestJournalSurvivesInEachWay(t *testing.T) {
 	t.Parallel()
 	for way := range journalWays {
 		t.Run(way, func(t *testing.T) {
-			workersSurvive(t, kafkaAddr, func(_ int, w job) *exec.Cmd { return inTurn(way)(w) })
+			workersSurvive(t, kafkaAddr, 2, func(_ int, w job) *exec.Cmd { return inTurn(way)(w) })
 		})
 	}
 }
 
-// One of the two processes is of the last release, as in a rolling upgrade. In a rollback, that release replaces each
-// process that is killed. The test needs the git history.
+// One of the processes is of the last release, as in a rolling upgrade. In a rollback, that release replaces each process
+// that is killed. With OneSender there is a third process, so that the host has a guest. The test needs the git history.
 func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -124,17 +124,24 @@ func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
-	for name, isOld := range map[string]func(process, starts int) bool{
-		"upgrade":  func(process, _ int) bool { return process == 0 },
-		"rollback": func(_, starts int) bool { return starts > 2 },
+	upgrade := func(process, _ int) bool { return process == 0 }
+	for name, c := range map[string]struct {
+		processes int
+		isOld     func(process, starts int) bool
+	}{
+		"upgrade":                 {2, upgrade},
+		"rollback":                {2, func(_, starts int) bool { return starts > 2 }},
+		"upgrade with OneSender":  {3, upgrade},
+		"rollback with OneSender": {3, func(_, starts int) bool { return starts > 3 }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			present, starts := allJournalWays(), 0
-			workersSurvive(t, kafkaAddr, func(i int, w job) *exec.Cmd {
-				if starts++; isOld(i, starts) {
+			workersSurvive(t, kafkaAddr, c.processes, func(i int, w job) *exec.Cmd {
+				if starts++; c.isOld(i, starts) {
 					t.Logf("process %d starts with the last release", i)
 					return exec.Command(filepath.Join(tree, "worker"), w.Addr, w.State, w.Name, nextVersion)
 				}
+				w.OneSender = strings.HasSuffix(name, "OneSender")
 				return present(w)
 			})
 		})

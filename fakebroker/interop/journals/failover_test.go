@@ -48,7 +48,8 @@ func TestFailover(t *testing.T) {
 		"reset": (*failover).reset, "silence": (*failover).silence,
 	} {
 		for _, traits := range []string{"recipe,pgx", "recipe,sql", "recipe,pgx,noKafka,newPods",
-			"defaults,pgx", "defaults,sql", "defaults,sql,noKafka", "usage,pgx,noKafka"} {
+			"defaults,pgx", "defaults,sql", "defaults,sql,noKafka", "usage,pgx,noKafka",
+			"oneSender,pgx", "oneSender,usage,sql", "oneSender,recipe,sql,noKafka,newPods"} {
 			t.Run(name+"/"+traits, func(t *testing.T) {
 				f := &failover{t: t, traits: traits}
 				f.run(event)
@@ -56,6 +57,7 @@ func TestFailover(t *testing.T) {
 					assert.Equal(t, name != "silence", len(f.log.Lines("the database has gone back")) > 0, f.log.String())
 				}
 				assert.Equal(t, f.has("usage"), len(f.log.Lines(rightToSet)) > 0)
+				assert.Equal(t, f.has("oneSender"), len(f.log.Lines("now sends the rows of all")) > 0)
 			})
 		}
 	}
@@ -156,7 +158,7 @@ func (f *failover) silence() {
 
 func (f *failover) startPods(kafka string) {
 	for i := range 3 {
-		text, err := json.Marshal(pod{i, kafka, f.address.dsn("shop"), f.has("pgx"), f.has("recipe")})
+		text, err := json.Marshal(pod{i, kafka, f.address.dsn("shop"), f.has("pgx"), f.has("recipe"), f.has("oneSender")})
 		require.NoError(f.t, err)
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), podEnv+"="+string(text))

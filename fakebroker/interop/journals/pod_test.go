@@ -42,6 +42,7 @@ type pod struct {
 	Number      int
 	Kafka, DSN  string
 	Pgx, Recipe bool
+	OneSender   bool
 }
 
 const placeOrder = `WITH account AS (` + nextVersion + `)
@@ -64,6 +65,10 @@ func (p pod) serve() error {
 	if p.Recipe {
 		opts = append(opts, journal.NumberFromClock())
 	}
+	keys := 200
+	if p.OneSender {
+		opts, keys = append(opts, journal.OneSender()), 10
+	}
 	j, err := journal.Open(context.Background(), cl, tables, "orders", opts...)
 	if err != nil {
 		return err
@@ -72,7 +77,7 @@ func (p pod) serve() error {
 		handlers := make(chan struct{}, 10) // without a bound, a busy machine would never catch up
 		random := rand.New(rand.NewPCG(1, uint64(p.Number)))
 		for now := range time.Tick(30 * time.Millisecond) {
-			key, id := fmt.Sprint(random.IntN(200)), fmt.Sprintf("%d-pod%d", now.UnixNano(), p.Number)
+			key, id := fmt.Sprint(random.IntN(keys)), fmt.Sprintf("%d-pod%d", now.UnixNano(), p.Number)
 			handlers <- struct{}{}
 			go func() {
 				p.order(j, key, id)
