@@ -126,6 +126,8 @@ type transaction interface {
 	// result lists other members' last committed rows with one of the keys, if the transaction can see them. ok is
 	// false, and nothing inserted, if the member has another generation or holder.
 	insert(ctx context.Context, e entry) (r row, ok bool, err error)
+	// raiseToClock is raise with toClock. The database may end the transaction if it is then idle for that long.
+	raiseToClock(ctx context.Context, idle time.Duration) error
 	// enter returns the offers, unless the transaction sees no member of this holder. If there is one, awaitGuests waits
 	// for the transaction from now on, and the database may end it if it is idle for that long. The error may be
 	// errOldSnapshot.

@@ -84,7 +84,7 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, opts []DoOption) error {
 	unguard := j.guard(tx.abort) // all later rows wait for the ticket
 	defer unguard()
 	unused := func(n int64) int64 { return s.unused(t, n) }
-	r, ok, err := tx.t.insert(tx.life, entry{s.member, keys, tx.records, j.cfg.valid(), unused})
+	r, ok, err := s.insert(tx, entry{s.member, keys, tx.records, j.cfg.valid(), unused})
 	if err != nil {
 		s.rolledBack(t)
 		return j.insertFailed(tx, err)

@@ -100,7 +100,7 @@ func (j *Journal) host() error {
 	if err != nil || stamp == "" {
 		return err
 	}
-	s := j.makeSender(m, top)
+	s := j.newSender(m, top)
 	s.stamp = stamp
 	s.start()
 	j.hosted.Store(s)

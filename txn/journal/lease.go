@@ -28,11 +28,14 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 
 // takeMember starts a sender for this process's own rows.
 func (j *Journal) takeMember(ctx context.Context) (*sender, error) {
+	began := time.Now()
 	m, top, err := j.takeFree(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := j.newSender(m, top, false)
+	s := j.newSender(m, top)
+	s.leased = began
+	s.start()
 	context.AfterFunc(s.life, func() { poke(j.memberLost) })
 	if j.cfg.background {
 		s.skipIfEmpty(ctx, top)
@@ -110,11 +113,13 @@ func (s *sender) renew() {
 	const work = "renew the lease"
 	j := s.j
 	defer time.AfterFunc(j.cfg.valid(), func() { j.failed(work, errSilent) }).Stop()
+	began := time.Now()
 	ok, err := j.db.renew(j.life, s.member, j.cfg.valid())
 	switch {
 	case j.failed(work, err):
 	case ok && s.hosts(): // a failover ends the offer, and the takeover deletes the rows
 	case ok:
+		s.noteRenewal(began)
 		poke(s.sweepDue) // a failover can bring back deleted rows, and others would wait for them
 	default:
 		s.stop(errLost)
@@ -230,7 +235,9 @@ func (j *Journal) finish(o memberLease) {
 		return
 	}
 	j.log.Info("kafka journal: sending what another process has left", "name", j.name, "member", m.number, "holder", o.holder)
-	s := j.newSender(m, top, true)
+	s := j.newSender(m, top)
+	s.adopted = true
+	s.start()
 	j.mu.Lock()
 	j.adopts[m.number] = s
 	j.mu.Unlock()

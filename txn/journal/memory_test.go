@@ -363,6 +363,11 @@ func (t *memoryTx) insert(ctx context.Context, e entry) (r row, ok bool, err err
 	return r, ok, err
 }
 
+func (t *memoryTx) raiseToClock(ctx context.Context, _ time.Duration) error {
+	_, _, err := t.v.raise(ctx, 0, true)
+	return err
+}
+
 func (t *memoryTx) holds(context.Context, string, string) (bool, error) { return true, nil }
 
 func (t *memoryTx) advance(_ context.Context, _ string, to position, _ int64) (bool, error) {

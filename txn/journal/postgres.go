@@ -157,6 +157,13 @@ func (p *postgres) raiseNumber(ctx context.Context, db driver.Pool, known int64,
 	return drawn, last, err
 }
 
+// raiseToClock sets the timeout, because the transaction keeps the lock of postgresRaise.
+func (*postgres) raiseToClock(ctx context.Context, tx driver.Tx, idle time.Duration) error {
+	_, err := tx.Exec(ctx, `SELECT set_config('idle_in_transaction_session_timeout', $3::TEXT, true), * FROM (`+postgresRaise+`) raised`,
+		int64(0), true, strconv.FormatInt(idle.Milliseconds(), 10))
+	return err
+}
+
 const (
 	postgresMissing = `SELECT to_regclass('ottla_journal_name') IS NULL OR to_regclass('ottla_journal') IS NULL`
 	postgresNow     = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`

@@ -40,6 +40,7 @@ type sender struct {
 	q       queue
 	began   bool // a transactional session was started once
 	begun   chan struct{}
+	leased  time.Time // when the latest lease was asked for; see lapse.go
 	trouble error     // why nothing is sent at the moment
 	trying  time.Time // since when the sender has waited for Kafka without progress; zero if it does not
 }
@@ -50,14 +51,8 @@ var errLost = errors.New("another process has taken over")
 // errDrained ends the sender of an adopted member.
 var errDrained = errors.New("everything is sent")
 
-func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
-	s := j.makeSender(m, top)
-	s.adopted = adopted
-	s.start()
-	return s
-}
-
-func (j *Journal) makeSender(m member, top int64) *sender {
+// newSender returns a sender that does nothing until start.
+func (j *Journal) newSender(m member, top int64) *sender {
 	s := &sender{member: m, j: j, perPage: firstPage, q: newQueue(top), begun: make(chan struct{}),
 		wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1), guestsDue: make(chan struct{}, 1)}
 	s.q.hasty = j.hasty

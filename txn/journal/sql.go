@@ -41,6 +41,7 @@ type dialect interface {
 	// claim runs a statement that changes one member, and returns the next number if it has changed one.
 	claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error)
 	insert(ctx context.Context, tx driver.Tx, e entry) (r row, ok bool, err error)
+	raiseToClock(ctx context.Context, tx driver.Tx, idle time.Duration) error
 
 	// These are raise, writers and lacksRight of the store.
 	raiseNumber(ctx context.Context, db driver.Pool, known int64, toClock bool) (drawn, last int64, err error)
@@ -282,6 +283,10 @@ func (t sqlTransaction) sqlTx() *sql.Tx {
 
 func (t sqlTransaction) insert(ctx context.Context, e entry) (r row, ok bool, err error) {
 	return t.dialect.insert(ctx, t.Tx, e)
+}
+
+func (t sqlTransaction) raiseToClock(ctx context.Context, idle time.Duration) error {
+	return t.dialect.raiseToClock(ctx, t.Tx, idle)
 }
 
 func (t sqlTransaction) holds(ctx context.Context, name, holder string) (ok bool, err error) {

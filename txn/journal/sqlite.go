@@ -72,11 +72,18 @@ func (sqlite) raiseNumber(ctx context.Context, db driver.Pool, known int64, toCl
 	if err != nil || (drawn > known && !toClock) {
 		return drawn, drawn, err
 	}
-	err = db.Query(ctx, scanInto(&last), `UPDATE ottla_journal_number SET n = max(n, $1, `+sqliteNow+` * 1000) RETURNING n`, known)
+	err = db.Query(ctx, scanInto(&last), sqliteRaise, known)
 	return drawn, last, err
 }
 
-const sqliteNumber = `UPDATE ottla_journal_number SET n = n + 1 RETURNING n`
+func (sqlite) raiseToClock(ctx context.Context, tx driver.Tx, _ time.Duration) error {
+	return tx.Query(ctx, scanInto(new(int64)), sqliteRaise, int64(0))
+}
+
+const (
+	sqliteNumber = `UPDATE ottla_journal_number SET n = n + 1 RETURNING n`
+	sqliteRaise  = `UPDATE ottla_journal_number SET n = max(n, $1, ` + sqliteNow + ` * 1000) RETURNING n`
+)
 
 func (sqlite) claim(ctx context.Context, db driver.Pool, statement string, args ...any) (top int64, ok bool, err error) {
 	tx, err := db.Begin(ctx)
