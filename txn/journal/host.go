@@ -151,21 +151,36 @@ func (s *sender) serveGuests() {
 		}
 		began = time.Now()
 		all, err := j.db.offers(s.life, j.name)
-		if s.failed("look for rows of other processes", err) {
-			_ = wait.Sleep(s.life, maxHostPoll)
-			continue
+		if err == nil {
+			own, stays := ownOffer(all, s.member)
+			closing, stuck := j.closing(), s.isStuck()
+			p.saw(time.Now(), own.last, closing)
+			if !stays || p.leaves(time.Now(), own) {
+				return
+			}
+			if stuck && s.isCutOff() {
+				return
+			}
+			err = s.settle(own, closing || stuck)
 		}
 
-		own, stays := ownOffer(all, s.member)
-		closing := j.closing()
-		p.saw(time.Now(), own.last, closing)
-		if !stays || p.leaves(time.Now(), own) {
-			return
-		}
-		if own.confirmed() && s.failed("settle rows of other processes", s.settle(own, closing || s.isStuck())) {
+		if s.failed("look for rows of other processes", err) {
+			if j.closing() {
+				return
+			}
 			_ = wait.Sleep(s.life, maxHostPoll)
 		}
 	}
+}
+
+// isCutOff reports whether a stuck host stops waiting for a successor. The processes that reach Kafka may lack
+// OneSender, and can then only take the member over.
+func (s *sender) isCutOff() bool {
+	k, stalled := s.j.kafka, s.stalled()
+	if stalled < s.j.cfg.Lease {
+		return false
+	}
+	return stalled >= maxStall || k.cutOff() || k.trouble() != nil
 }
 
 // isStuck reports whether another process should try to send the rows. As in handover.go, only the holder of the oldest
@@ -183,7 +198,7 @@ func (s *sender) settle(own offer, leaving bool) error {
 	s.mu.Lock()
 	fresh := s.q.idle() && own.last > s.q.top
 	s.mu.Unlock()
-	if !fresh && leaving == own.leaving {
+	if !own.confirmed() || (!fresh && leaving == own.leaving) {
 		return nil
 	}
 

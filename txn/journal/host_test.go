@@ -221,6 +221,21 @@ func TestAHostThatIsCutOffOrDeadIsReplaced(t *testing.T) {
 	}
 }
 
+func TestAHostThatIsCutOffGivesWayToProcessesWithoutTheOption(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		host, plain := s.startPod(s.k, false, OneSender()), s.startPod(s.k, false)
+		s.serve(3*time.Second, host, plain)
+		host.setCut(true)
+		longest := s.serve(time.Minute, host, plain)
+		t.Logf("records wait for %s", longest)
+		require.Less(t, longest, 20*time.Second)
+		host.setCut(false)
+		time.Sleep(20 * time.Second)
+		s.requireInOrder(1, s.n)
+	})
+}
+
 // In their own members, the rows would take turns after the outage.
 func TestRowsStayInOneMemberWhileKafkaIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -228,11 +243,17 @@ func TestRowsStayInOneMemberWhileKafkaIsDown(t *testing.T) {
 		one, two := s.startPod(s.k, false, OneSender()), s.startPod(s.k, false, OneSender())
 		time.Sleep(2 * time.Second)
 		require.NoError(t, s.k.Stop(t.Context()))
-		s.serve(2*time.Minute, one, two)
-		h, err := one.Health(t.Context())
+		s.serve(time.Minute, one, two)
+		next := s.startPod(s.k, false, OneSender())
+		soon, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, one.Shutdown(soon), ErrPending)
+		s.serve(time.Minute, next, two)
+		h, err := two.Health(t.Context())
 		require.NoError(t, err)
 		require.True(t, slices.ContainsFunc(h.Members, func(m Member) bool { return m.Rows == s.n }), "%s", h)
-		require.Len(t, h.Members, 3)
+		require.Len(t, h.Members, 4)
+		require.Error(t, h.Trouble)
 
 		require.NoError(t, s.k.Restart(t.Context()))
 		time.Sleep(10 * time.Second)

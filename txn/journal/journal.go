@@ -140,6 +140,11 @@ func findCluster(ctx context.Context, cl *client.Client, db names, name string, 
 }
 
 func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
+	if cfg.oneSender {
+		if err := db.distrust(ctx, name); err != nil {
+			return nil, fmt.Errorf("journal %q: %w", name, err)
+		}
+	}
 	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, holder: newHolder(), extra: map[*sender]bool{},
 		numbersDue: make(chan struct{}, 1), warnings: map[string]wait.Every{},
 		hostDue: make(chan struct{}, 1), arrivalsDue: make(chan struct{}, 1),

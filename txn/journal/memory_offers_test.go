@@ -53,6 +53,8 @@ func (v view) offers(ctx context.Context, _ string) (all []offer, err error) {
 	return all, err
 }
 
+func (view) distrust(context.Context, string) error { return nil }
+
 func (v view) announce(ctx context.Context, m member) (stamp string, err error) {
 	_, err = v.change(ctx, m, func(*seat) { stamp = v.writeOffer(m, 0, false) })
 	return stamp, err
@@ -147,7 +149,7 @@ func (t *memoryTx) insertAsGuest(ctx context.Context, e entry) (r guestRow, ok b
 			return errEnded
 		}
 		s, found := v.offerOf(e.number)
-		if ok = found && s.member == e.member && s.confirmed() && !s.expired; !ok {
+		if ok = found && s.member == e.member && s.confirmed(); !ok {
 			return nil
 		}
 		v.top++

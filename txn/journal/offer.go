@@ -42,10 +42,22 @@ type offer struct {
 
 func (o offer) confirmed() bool { return o.floor > 0 }
 
+// lasts reports whether the host will go on sending.
+func (o offer) lasts() bool { return !o.leaving && !o.expired }
+
+func (o offer) outlasts(other offer) bool {
+	if o.expired != other.expired {
+		return other.expired
+	}
+	return other.leaving && !o.leaving
+}
+
 // offerStore is what OneSender needs of a database. It has the terms of store.
 type offerStore interface {
 	// offers returns those whose stamp fits, in the order of their members.
 	offers(ctx context.Context, name string) ([]offer, error)
+	// distrust is called at each start. It ends the offers if the stamp cannot show a restore while no process ran.
+	distrust(ctx context.Context, name string) error
 	// announce makes an offer without a floor. stamp is empty if the member has another generation or holder.
 	announce(ctx context.Context, m member) (stamp string, err error)
 	// confirm sets the first floor. ok is false unless the offer exists, and still has the stamp of announce.
@@ -85,12 +97,12 @@ const (
 var errOldSnapshot = errors.New("the isolation level is above READ COMMITTED")
 
 // chooseOffer returns the offer for a guest. Two can exist for a moment, and all processes prefer the same one.
+//
+// An offer without a host serves until it is taken over. While no process reaches Kafka, none can confirm a new one, and
+// rows in their own members would take turns after the outage.
 func chooseOffer(all []offer) (best offer, found bool) {
 	for _, o := range all {
-		if o.expired || !o.confirmed() {
-			continue
-		}
-		if !found || (best.leaving && !o.leaving) {
+		if o.confirmed() && (!found || o.outlasts(best)) {
 			best, found = o, true
 		}
 	}
@@ -100,7 +112,7 @@ func chooseOffer(all []offer) (best offer, found bool) {
 // needsHost reports whether guests have no offer that will last.
 func needsHost(all []offer) bool {
 	best, found := chooseOffer(all)
-	return !found || best.leaving
+	return !found || !best.lasts()
 }
 
 // hasCandidate reports whether a process is about to confirm an offer.
@@ -118,7 +130,7 @@ func ownOffer(all []offer, m member) (own offer, stays bool) {
 	switch {
 	case !found, best.member == m:
 		return all[at], true
-	case best.leaving:
+	case !best.lasts():
 		return all[at], !all[at].confirmed() // a successor must outlast the host that waits for it
 	}
 	return all[at], false

@@ -29,6 +29,9 @@ var postgresStamps = stamps{
 
 func (postgresOffers) stamps() stamps { return postgresStamps }
 
+// distrust has nothing to do: the server's files cannot be replaced without a restart.
+func (postgresOffers) distrust(context.Context, driver.Pool, string) error { return nil }
+
 // A guest holds one of two advisory locks, in shared mode, from before it draws its number. The host takes them one
 // after the other. While it waits for one, new guests take the other, so a suspended guest delays no commit.
 const guestLocks = `'ottla_journal'::REGCLASS::INT`
@@ -75,13 +78,13 @@ func (o postgresOffers) awaitGuests(ctx context.Context, db driver.Pool, name st
 	return nil
 }
 
-// postgresGuestInsert is postgresInsert for a confirmed offer whose lease runs.
+// postgresGuestInsert is postgresInsert for a confirmed offer.
 var postgresGuestInsert = `
 WITH RECURSIVE me AS (
 	SELECT ` + postgresDraw + `, GREATEST(p.next, ` + lastRow + `) AS floor
 	FROM ottla_journal_member m, ottla_journal_position p
 	WHERE m.name = $1::TEXT AND m.number = $2::INT AND m.generation = $3::BIGINT AND m.holder = $7::TEXT
-	AND ` + postgresStamps.joins() + ` AND p.next > 0 AND m.expires >= ` + postgresNow + `
+	AND ` + postgresStamps.joins() + ` AND p.next > 0
 	FOR KEY SHARE OF m),
 ` + postgresAddRow + `, me.floor, ` + postgresServer + `, txid_current(), ` + postgresNow + ` FROM me`
 

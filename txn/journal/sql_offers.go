@@ -18,6 +18,7 @@ type offerDialect interface {
 	// These are the methods of transaction and offerStore with the same names.
 	enter(ctx context.Context, tx driver.Tx, name, holder string, idle time.Duration) ([]offer, error)
 	insertAsGuest(ctx context.Context, tx driver.Tx, e entry) (r guestRow, ok bool, err error)
+	distrust(ctx context.Context, db driver.Pool, name string) error
 	awaitGuests(ctx context.Context, db driver.Pool, name string) error
 	fate(ctx context.Context, db driver.Pool, r receipt, cause error) (fate, error)
 }
@@ -66,6 +67,10 @@ func (s sqlStore) offers(ctx context.Context, name string) (all []offer, err err
 	query := s.guests().stamps().list(s.now, lastRow) + ` ORDER BY 1`
 	err = s.collect(ctx, func() { all = nil }, scanOffers(name, &all), query, name)
 	return all, err
+}
+
+func (s sqlStore) distrust(ctx context.Context, name string) error {
+	return s.guests().distrust(ctx, s.db, name)
 }
 
 func (s sqlStore) announce(ctx context.Context, m member) (stamp string, err error) {

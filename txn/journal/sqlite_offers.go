@@ -21,6 +21,12 @@ var sqliteStamps = stamps{fresh: sqliteStamp, kept: sqliteStamp, durable: `1`}
 
 func (sqliteOffers) stamps() stamps { return sqliteStamps }
 
+// distrust ends the offers, because a copy of the file has the same stamp. If a host runs, the processes choose again.
+func (sqliteOffers) distrust(ctx context.Context, db driver.Pool, name string) error {
+	_, err := db.Exec(ctx, `UPDATE ottla_journal_position SET incarnation = '', next = 0 WHERE name = $1 AND topic = `+offerTopic, name)
+	return err
+}
+
 // enter begins with a write. A deferred transaction that has read first fails if another one writes meanwhile.
 func (sqliteOffers) enter(ctx context.Context, tx driver.Tx, name, holder string, _ time.Duration) (all []offer, err error) {
 	if _, err := tx.Exec(ctx, `UPDATE ottla_journal_number SET n = n`); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -63,7 +64,14 @@ func (p *process) reach(ctx context.Context) error {
 	return p.callKafka(ctx, func() error { return nil })
 }
 
-func (p *process) trouble() error { return nil }
+func (p *process) trouble() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Now().Before(p.away) {
+		return errors.New("no broker responds")
+	}
+	return nil
+}
 
 type memoryLink struct {
 	p             *process

@@ -19,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn/journal"
 )
 
-// startSQLiteHost returns three journals, of which the first is the host.
+// startSQLiteHost returns three journals, and waits for their host.
 func startSQLiteHost(t *testing.T) (*shop, []*journal.Journal) {
 	s := &shop{t: t, db: openDatabase(t, "sqlite", "file:"+filepath.Join(t.TempDir(), "db")+"?_txlock=immediate"+
 		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=foreign_keys(1)&_pragma=synchronous(off)")}
@@ -57,7 +57,7 @@ func TestOneSenderWithSQLite(t *testing.T) {
 	calls.Wait()
 	require.Equal(t, 1, s.count(`SELECT count(DISTINCT member) FROM used`))
 
-	require.NoError(t, all[0].Close())
+	require.NoError(t, all[2].Close())
 	require.NoError(t, s.order(all[1], way{}, "orders", "a"))
 	s.requireAccounts(91)
 }
@@ -67,7 +67,7 @@ func TestARestoreOfSQLiteEndsTheOffer(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.exec(fmt.Sprintf(`VACUUM INTO '%s'`, backup))
 	for range 10 {
-		require.NoError(t, s.order(all[0], way{}, "orders", "b"))
+		require.NoError(t, s.order(all[2], way{}, "orders", "b"))
 	}
 
 	conn, err := s.db.Conn(t.Context())
@@ -82,6 +82,28 @@ func TestARestoreOfSQLiteEndsTheOffer(t *testing.T) {
 	}))
 	require.NoError(t, conn.Close())
 
-	s.orderAgain(all[2], way{})
+	s.orderAgain(all[0], way{})
+	require.Equal(t, "a", string(s.read("orders", 11)[10].Key))
+}
+
+// The copy has an offer whose lease still runs, and the new process has no NumberFromClock.
+func TestACopyOfSQLitesFileHasNoOffer(t *testing.T) {
+	s, all := startSQLiteHost(t)
+	backup := filepath.Join(t.TempDir(), "backup")
+	version := s.count(`PRAGMA schema_version`)
+	s.exec(fmt.Sprintf(`VACUUM INTO '%s'`, backup))
+	for range 10 {
+		require.NoError(t, s.order(all[0], way{}, "orders", "b"))
+	}
+	for _, j := range all {
+		require.NoError(t, j.Close())
+	}
+
+	s.db = openDatabase(t, "sqlite", "file:"+backup+"?_txlock=immediate&_pragma=busy_timeout(60000)")
+	s.exec(fmt.Sprint(`PRAGMA schema_version = `, version)) // as cp would keep it
+	j, err := journal.Open(t.Context(), s.cl, journal.SQLite(s.db), "orders", journal.OneSender())
+	require.NoError(t, err)
+	defer j.Close()
+	s.orderAgain(j, way{})
 	require.Equal(t, "a", string(s.read("orders", 11)[10].Key))
 }
