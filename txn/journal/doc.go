@@ -75,9 +75,9 @@
 // calls, the next one starts up to 10 ms later, so that it can include more.
 //
 // A process caches at most 16 MiB of unsent rows, and reads the others back in parts of 4 MiB. Processes whose rows have
-// the same keys take turns, with one Kafka transaction for each turn. So one key that all processes use can limit the
-// whole journal to a few records a second. Records without a key take no turns. A warning says when turns delay records
-// by more than 5 s.
+// the same keys take turns, with one Kafka transaction for each turn. So the busiest key that several processes write
+// limits the whole journal, to about 40 records a second for that key. Records without a key take no turns. A warning
+// says when turns delay records by more than 5 s. With [OneSender], no records take turns.
 package journal
 
 // For maintainers.
@@ -97,7 +97,8 @@ package journal
 //  4. It reads the witness, which no other process can change now, and sends the rows above it.
 //
 // A running member repeats steps 2 to 4 after every error of Kafka, so a lost response needs no code of its own.
-// handover.go has how a process gives its member away while it lives.
+// handover.go has how a process gives its member away while it lives. offer.go has how all processes share one member
+// with OneSender, and the safeguards of that.
 //
 // Each of these safeguards is needed. A test removes them one at a time, and finds a difference between database and
 // topic:
@@ -116,7 +117,7 @@ package journal
 //
 // A member's numbers never go back, even if the database does; numbers.go has that rule. A holder also ignores an old
 // witness for the rows that it has inserted itself. The next holder cannot tell those rows from old ones, which is the
-// case that needs NumberFromClock.
+// case that needs NumberFromClock. lapse.go has the same case for a process that was suspended.
 //
 // For the order of keys, the insert returns the newest rows of other members that have one of the keys. The member
 // sends its row when those are gone. Above READ COMMITTED it looks for them after the commit, once for each Kafka

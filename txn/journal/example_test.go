@@ -46,3 +46,21 @@ func Example() {
 		log.Print("no order: ", err)
 	}
 }
+
+// All pods of the service write the key of its largest customer, so one of them sends for all.
+func ExampleOneSender() {
+	cl, err := client.New(client.Seeds("localhost:9092"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer cl.Close()
+	db, err := sql.Open("pgx", "postgres://localhost/shop")
+	if err != nil {
+		log.Fatal(err)
+	}
+	j, err := journal.Open(context.Background(), cl, journal.Postgres(db), "orders", journal.OneSender(), journal.NumberFromClock())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer j.Close() // hands over to another pod, if this one is the sender
+}

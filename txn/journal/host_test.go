@@ -26,8 +26,10 @@ import (
 // fleet is pods with the default Lease, which take orders in turn. A round trip to the broker takes 4 ms.
 type fleet struct {
 	*shop
-	opts []Option
-	log  wiretest.Log
+	opts   []Option
+	log    wiretest.Log
+	calls  sync.WaitGroup
+	killed atomic.Bool
 
 	mu     sync.Mutex
 	pods   []*Journal
@@ -54,24 +56,43 @@ func (f *fleet) newPod() *Journal {
 
 // offer takes orders at a fixed rate, and returns how long each took to reach Kafka, in ascending order.
 func (f *fleet) offer(perSecond int, d time.Duration, key func() int) []time.Duration {
-	var calls sync.WaitGroup
+	f.begin(perSecond, d, key)
+	f.calls.Wait()
+	f.requireTopicEqualsDatabase()
+	return slices.Sorted(slices.Values(f.delays))
+}
+
+// sendsOf returns how many records a second reach Kafka while orders come, and kills the pods.
+func (f *fleet) sendsOf(perSecond int, d time.Duration, key func() int) (sent int64) {
+	f.begin(perSecond, d, key)
+	for _, j := range f.pods {
+		sent += j.sentRows.Load()
+	}
+	f.killed.Store(true)
+	for _, j := range f.pods {
+		j.abandon()
+	}
+	f.calls.Wait()
+	return sent / int64(d/time.Second)
+}
+
+func (f *fleet) begin(perSecond int, d time.Duration, key func() int) {
 	for i := range perSecond * int(d/time.Second) {
 		time.Sleep(time.Second / time.Duration(perSecond))
 		r := producer.Record{Topic: "orders", Key: fmt.Append(nil, key()), Value: fmt.Append(nil, i)}
-		calls.Go(func() {
+		f.calls.Go(func() {
 			began := time.Now()
 			f.mu.Lock()
 			j := f.pods[i%len(f.pods)]
 			f.mu.Unlock()
-			assert.NoError(f.t, commitOrder(f.t.Context(), j, r, false, nil))
+			if err := commitOrder(f.t.Context(), j, r, false, nil); !f.killed.Load() {
+				assert.NoError(f.t, err)
+			}
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.delays = append(f.delays, time.Since(began))
 		})
 	}
-	calls.Wait()
-	f.requireTopicEqualsDatabase()
-	return slices.Sorted(slices.Values(f.delays))
 }
 
 func (f *fleet) requireTopicEqualsDatabase() {
@@ -123,6 +144,11 @@ func TestOneSenderKeepsUpWithBusyKeys(t *testing.T) {
 				p99 := delays[len(delays)*99/100]
 				t.Logf("%d records: half within %s, 99 %% within %s", len(delays), delays[len(delays)/2], p99)
 				require.Less(t, p99, time.Second)
+			})
+			synctest.Test(t, func(t *testing.T) {
+				sent := newFleet(t, c.pods).sendsOf(c.rate, seconds, c.key)
+				t.Logf("the default sends %d of %d a second", sent, c.rate)
+				require.Less(t, sent, int64(c.rate*95/100), "the load is too low to need the option")
 			})
 		})
 	}

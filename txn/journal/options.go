@@ -48,9 +48,10 @@ func ConnectInBackground() Option { return func(c *Config) { c.background = true
 // NumberFromClock also protects the records of a process that starts after the database has gone back, as after a
 // restore from a backup. Without it, that needs a process that has kept running. Give it to all processes of a name.
 //
-// Each start then moves the row numbers up to the database's clock, in microseconds. So the offsets of the groups
-// "journal-NAME-*" become about 1.8e15, for good, and for all names in these tables: leave them out of sums of consumer
-// lag. In PostgreSQL, the role needs UPDATE on the sequence ottla_journal_number.
+// Each start then moves the row numbers up to the database's clock, in microseconds, and so does a lease that was not
+// renewed in time. So the offsets of the groups "journal-NAME-*" become about 1.8e15, for good, and for all names in
+// these tables: leave them out of sums of consumer lag. In PostgreSQL, the role needs UPDATE on the sequence
+// ottla_journal_number.
 func NumberFromClock() Option { return func(c *Config) { c.fromClock = true } }
 
 // OneSender lets one process send the records of all, so that processes with the same keys need not take turns. Use it
