@@ -71,14 +71,40 @@ func (w *world) failOver() {
 	d := w.db
 	restore, kept := d.backUp(), d.committedOrders()
 	time.Sleep(time.Duration(w.draw(int(lease))) >> w.draw(6))
+	d.mu.Lock()
+	before := maps.Clone(d.members)
+	d.mu.Unlock()
 	restore()
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.noteForgottenTakeovers(before)
 	for key, values := range kept {
 		d.orders[key] = append(values, d.orders[key]...)
 		d.earlier = slices.DeleteFunc(d.earlier, func(v string) bool { return slices.Contains(values, v) })
 	}
+}
+
+// noteForgottenTakeovers has the one case in which an order of the replica may arrive twice. The replica has forgotten
+// that a suspended process lost its own member, and that process sends its rows again. An offered member has no excuse.
+func (d *memory) noteForgottenTakeovers(before map[int]*seat) {
+	for _, r := range d.rows {
+		now := d.members[r.member].member
+		if before[r.member].member != now && d.offered[r.member].member != now {
+			records, _ := decode(nil, r.records)
+			d.mayRepeat = append(d.mayRepeat, string(records[0].Value))
+		}
+	}
+}
+
+// once leaves out the repeats that noteForgottenTakeovers allows.
+func (d *memory) once(orders []string) (all []string) {
+	for _, v := range orders {
+		if !slices.Contains(d.mayRepeat, v) || !slices.Contains(all, v) {
+			all = append(all, v)
+		}
+	}
+	return all
 }
 
 func (d *memory) committedOrders() map[string][]string {

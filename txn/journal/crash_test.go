@@ -224,7 +224,7 @@ func (w *world) compare() string {
 	}
 	committed := map[string]bool{}
 	for _, key := range slices.Sorted(maps.Keys(w.db.orders)) {
-		sent := w.db.later(w.topic.values(key))
+		sent := w.db.once(w.db.later(w.topic.values(key)))
 		if key != "" && !slices.Equal(w.db.orders[key], sent) {
 			return fmt.Sprintf("%s: database %v, topic %v", key, w.db.orders[key], sent)
 		}

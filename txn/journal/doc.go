@@ -65,6 +65,9 @@
 // The guarantee does not cover what a server has confirmed and then forgets. Kafka may have the records of a
 // transaction that the database has lost, and may lose records in an unclean leader election.
 //
+// A failover can make the database forget that others have sent the rows of a suspended process. If that process then
+// wakes, it sends them again.
+//
 // If a process dies between Kafka's commit and the deletion of the rows, those rows are sent again in two cases. No
 // process of the name reaches Kafka for offsets.retention.minutes (7 days). Or the next process reaches a former group
 // coordinator behind a network partition.

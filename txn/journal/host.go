@@ -122,7 +122,7 @@ func (s *sender) confirmOffer(l link) error {
 	}
 	s.arrived(sent)
 	if s.confirmed {
-		return nil
+		return s.checkOffer()
 	}
 
 	floor := j.numbers.used(0)                       // the member's top and its witnesses are among those
@@ -137,6 +137,16 @@ func (s *sender) confirmOffer(l link) error {
 		return cmp.Or(err, errRetired)
 	}
 	j.log.Info("kafka journal: this process now sends the rows of all", "name", j.name, "member", s.number)
+	return nil
+}
+
+// checkOffer ends the sender if the database has gone back. That may have undone a takeover, and only the next one
+// trusts the witness of it.
+func (s *sender) checkOffer() error {
+	all, err := s.j.db.offers(s.life, s.name)
+	if own, _ := ownOffer(all, s.member); err != nil || !own.confirmed() {
+		return cmp.Or(err, errRetired)
+	}
 	return nil
 }
 

@@ -416,3 +416,27 @@ func TestCloseOfAGuestWaitsForItsRows(t *testing.T) {
 		m.requireAllSent()
 	})
 }
+
+// The host sleeps while another process sends its rows, and wakes in a database that has forgotten that.
+func TestAHostRepeatsNothingAfterAForgottenTakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t, way{})
+		host := m.startWithOneSender()
+		p := host.kafka.(*process)
+		p.mu.Lock()
+		p.away = time.Now().Add(lease / 4)
+		p.mu.Unlock()
+		m.orders(host, 1)
+		time.Sleep(lease / 20) // the first row is on its way, and the others are not settled yet
+		m.orders(host, 3)
+		restore := m.w.db.backUp()
+		p.stand(3 * lease)
+
+		adopter := m.start(0)
+		time.Sleep(2 * lease)
+		require.Zero(t, m.rows())
+		adopter.abandon()
+		restore()
+		m.requireAllSent()
+	})
+}

@@ -62,6 +62,8 @@ type Journal struct {
 	warnings map[string]wait.Every // by message
 	joinErr  error                 // of the last attempt to join again
 
+	generations map[int]int64 // the highest that this process has had of each member; under mu
+
 	over     chan struct{} // closed when closeErr is set
 	closeErr error
 	detach   func()
@@ -147,7 +149,7 @@ func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log
 	}
 	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, holder: newHolder(), extra: map[*sender]bool{},
 		numbersDue: make(chan struct{}, 1), warnings: map[string]wait.Every{},
-		hostDue: make(chan struct{}, 1), arrivalsDue: make(chan struct{}, 1),
+		hostDue: make(chan struct{}, 1), arrivalsDue: make(chan struct{}, 1), generations: map[int]int64{},
 		arrivals:   arrivals{last: map[int]int64{}, waits: map[chan struct{}]place{}},
 		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()

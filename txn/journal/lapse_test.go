@@ -36,3 +36,22 @@ func TestAProcessThatSleptThroughARestoreLosesNoRow(t *testing.T) {
 		})
 	}
 }
+
+// A call gets its ticket, the database forgets the member, and the process takes it again before the call's insert.
+func TestAProcessNeverHasAGenerationTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t, way{})
+		restore := m.w.db.backUp()
+		j := m.start(0)
+		former := j.current().member
+		restore()
+		time.Sleep(lease)
+		require.Equal(t, former.number, j.current().number)
+
+		tx, err := j.db.begin(t.Context())
+		require.NoError(t, err)
+		_, ok, err := tx.insert(t.Context(), entry{member: former})
+		require.NoError(t, err)
+		require.False(t, ok)
+	})
+}

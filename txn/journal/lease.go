@@ -58,7 +58,7 @@ func (j *Journal) takeFree(ctx context.Context) (member, int64, error) {
 			}
 			m.number = max(m.number, o.number+1)
 		}
-		top, ok, err := j.take(ctx, m)
+		m, top, ok, err := j.take(ctx, m)
 		if err != nil || ok { // otherwise another process was faster
 			return m, top, err
 		}
@@ -226,7 +226,7 @@ func (j *Journal) finish(o memberLease) {
 	m := o.member
 	m.generation++
 	m.holder = j.holder
-	top, ok, err := j.take(j.life, m)
+	m, top, ok, err := j.take(j.life, m)
 	if j.failed("take over from a dead process", err) || !ok {
 		return
 	}

@@ -18,16 +18,17 @@ type memory struct {
 	without string // a safeguard that is switched off
 	idle    time.Duration
 
-	mu      sync.Mutex
-	name    registration
-	top     int64
-	members map[int]*seat
-	rows    []saved
-	open    map[*memoryTx]bool
-	locks   map[string]*memoryTx
-	orders  map[string][]string // by key, as committed
-	owners  map[string]string   // groups, by topic
-	earlier []string            // orders that were committed before a restore
+	mu        sync.Mutex
+	name      registration
+	top       int64
+	members   map[int]*seat
+	rows      []saved
+	open      map[*memoryTx]bool
+	locks     map[string]*memoryTx
+	orders    map[string][]string // by key, as committed
+	owners    map[string]string   // groups, by topic
+	earlier   []string            // orders that were committed before a restore
+	mayRepeat []string            // orders; see noteForgottenTakeovers
 
 	offered map[int]stamped // by member
 	server  int             // rises with each restore and failover
@@ -54,9 +55,10 @@ func newMemory(idle time.Duration, without string) *memory {
 
 // await waits until ready, which it calls under the lock, is true. It returns with the lock held.
 func (d *memory) await(ready func() bool) {
+	began := time.Now()
 	for d.mu.Lock(); !ready(); d.mu.Lock() {
 		d.mu.Unlock()
-		time.Sleep(time.Millisecond)
+		time.Sleep(max(time.Millisecond, time.Since(began)/64)) // long waits would cost most of the test's CPU
 	}
 }
 

@@ -127,8 +127,27 @@ func (j *Journal) warnWentBack(sign string) {
 		"and with them the offsets of the groups journal-*", "sign", sign)
 }
 
-// take is the store's take, with a top above all numbers that this process knows.
-func (j *Journal) take(ctx context.Context, m member) (top int64, ok bool, err error) {
+// take takes the member with m's generation, or with a later one. A database that has gone back can issue a generation
+// that this process has had. A call of its former sender could then insert a row of which the new one knows nothing.
+func (j *Journal) take(ctx context.Context, m member) (_ member, top int64, ok bool, err error) {
+	for ; ; m.generation++ {
+		top, ok, err = j.takeOnce(ctx, m)
+		if err != nil || !ok || j.isNewGeneration(m) {
+			return m, top, ok, err
+		}
+	}
+}
+
+func (j *Journal) isNewGeneration(m member) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	had := j.generations[m.number]
+	j.generations[m.number] = max(had, m.generation)
+	return m.generation > had
+}
+
+// takeOnce is the store's take, with a top above all numbers that this process knows.
+func (j *Journal) takeOnce(ctx context.Context, m member) (top int64, ok bool, err error) {
 	if err := j.catchUp(ctx, j.cfg.fromClock); err != nil {
 		return 0, false, err
 	}
