@@ -98,6 +98,11 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 		cl.Logger().Warn("kafka journal: this role cannot set the sequence, so new records can be lost after a failover "+
 			"or a restore of the database", "name", name, "remedy", grant)
 	}
+	if cfg.oneSender { // otherwise each call would fail
+		if _, err := db.store.offers(ctx, name); err != nil {
+			return nil, fmt.Errorf("journal %q: OneSender needs the table ottla_journal_position: %w", name, err)
+		}
+	}
 	j, err := open(ctx, db.store, k, name, cfg, cl.Logger(), false)
 	if err != nil {
 		return nil, err

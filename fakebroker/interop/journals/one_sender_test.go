@@ -44,6 +44,7 @@ func TestOneSenderWithPostgres(t *testing.T) {
 		"PgBouncer":        func(s *shop) { s.requireOneMemberForAll(db.pgBouncer(s.t)) },
 		"serializable":     (*shop).requireOwnMembersAboveReadCommitted,
 		"another database": (*shop).requireNoGuestOfAnotherDatabase,
+		"missing right":    (*shop).requireOpenNeedsThePositions,
 		"inbox":            (*shop).requireInboxIsAGuest,
 		"lost commit":      (*shop).requireGuestFindsItsCommit,
 		"crash":            (*shop).requireNoFateAfterACrash,
@@ -144,6 +145,12 @@ func (s *shop) requireNoGuestOfAnotherDatabase() {
 	other.k, other.cl = startCluster(s.t)
 	other.openHost()
 	require.ErrorContains(s.t, other.order(j, way{given: true}, "orders", "a"), "belongs to another database")
+}
+
+func (s *shop) requireOpenNeedsThePositions() {
+	s.exec(`CREATE ROLE shop LOGIN; GRANT USAGE ON SCHEMA public TO shop;` + rights + `REVOKE ALL ON ottla_journal_position FROM shop`)
+	_, err := journal.Open(s.t.Context(), s.cl, journal.Postgres(s.with("user=shop").db), "orders", journal.OneSender())
+	require.ErrorContains(s.t, err, "OneSender needs the table ottla_journal_position")
 }
 
 func (s *shop) requireInboxIsAGuest() {
