@@ -47,8 +47,8 @@ func TestEveryGuardOfOneSenderIsNeeded(t *testing.T) {
 	}{
 		"stamp of the offer":      {way{event: (*world).failOver, steady: true, spread: true, clock: true}, 21},
 		"floor of the offer":      {way{event: (*world).rewind, steady: true, spread: true}, 1},
-		"wait for guests":         {way{spread: true}, 6},
-		"fate of the transaction": {way{spread: true}, 112},
+		"wait for guests":         {way{}, 5},
+		"fate of the transaction": {way{spread: true}, 0},
 	} {
 		t.Run(safeguard, func(t *testing.T) {
 			c.oneSender = 2

@@ -412,7 +412,7 @@ func (t *memoryTx) Commit() error {
 	}
 	switch v.p.chance(8 * v.p.w.calm) {
 	case 0: // the connection breaks, and the server gets the commit later
-		if v.without == "second look" { // what it is for is rare otherwise
+		if v.without == "second look" || v.without == "fate of the transaction" { // what it is for is rare otherwise
 			v.p.stand(3 * lease)
 		}
 		time.AfterFunc(v.p.upTo(100*time.Millisecond), finish(true))
