@@ -125,6 +125,9 @@ func (j *Journal) waits() (list []client.Wait) {
 		list = append(list, client.Wait{Role: "journal", Group: j.name, Partition: -1, Cause: "outage", Err: err})
 	}
 	for _, s := range j.senders() {
+		if err := s.openCommit(); err != nil {
+			list = append(list, client.Wait{Role: "journal", Group: j.name, Partition: -1, Cause: "outage", Err: err})
+		}
 		s.mu.Lock()
 		if s.trouble != nil && s.life.Err() == nil {
 			err := fmt.Errorf("records of member %d wait in the database: %w", s.number, s.trouble)

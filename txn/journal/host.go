@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -216,7 +217,7 @@ func (s *sender) settle(own offer, leaving bool) error {
 	if err != nil || !ok || !fresh {
 		return err
 	}
-	if err := s.j.db.awaitGuests(s.life, s.name); err != nil {
+	if err := s.awaitGuests(); err != nil {
 		return err
 	}
 	s.j.numbers.used(own.last)
@@ -225,6 +226,24 @@ func (s *sender) settle(own offer, leaving bool) error {
 	s.mu.Unlock()
 	poke(s.wake)
 	return nil
+}
+
+// awaitGuests waits for the guests' open transactions. The database ends one that is idle, but nothing ends a COMMIT that
+// waits for a lock, so openCommit reports a long wait.
+func (s *sender) awaitGuests() error {
+	s.awaitsSince.Store(new(time.Now()))
+	defer s.awaitsSince.Store(nil)
+	return s.j.db.awaitGuests(s.life, s.name)
+}
+
+// openCommit returns an error if the host has waited for a guest's transaction for longer than a frozen guest can take.
+func (s *sender) openCommit() error {
+	since := s.awaitsSince.Load()
+	if since == nil || time.Since(*since) < s.j.cfg.Lease {
+		return nil
+	}
+	return fmt.Errorf("all records have waited for %s for the COMMIT of one call of Do; look for a lock or a replica "+
+		"that it waits for, and give such calls a deadline", time.Since(*since).Round(time.Second))
 }
 
 // retire ends the offer as if its process had died. Only a takeover waits for the last guests, so the member is never

@@ -377,6 +377,33 @@ func TestASuspendedGuestDelaysOthersForHalfALease(t *testing.T) {
 	})
 }
 
+func TestAHostReportsACommitThatDoesNotEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t, way{})
+		m.w.db.idle = time.Hour // a backend that waits for a lock is not idle
+		host, guest := m.startWithOneSender(), m.startWithOneSender()
+		var calls sync.WaitGroup
+		calls.Go(func() {
+			assert.NoError(t, m.orderWith(guest, 0, func(tx transaction) error {
+				time.Sleep(3 * lease)
+				return tx.Commit()
+			}))
+		})
+		time.Sleep(50 * time.Millisecond)
+		calls.Go(func() { assert.NoError(t, m.order(t.Context(), host)) })
+
+		time.Sleep(2 * lease)
+		health, err := host.Health(t.Context())
+		require.NoError(t, err)
+		require.ErrorContains(t, health.Trouble, "the COMMIT of one call")
+		require.Len(t, host.waits(), 1)
+
+		calls.Wait()
+		require.Equal(t, []string{"0", "1"}, m.w.topic.values("k"))
+		require.Empty(t, host.waits())
+	})
+}
+
 // All processes are new, and have no NumberFromClock. The host dies before it has sent a row.
 func TestAnOfferIsAboveTheWitnessesFromBeforeARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

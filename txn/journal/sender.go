@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -29,6 +30,8 @@ type sender struct {
 	stamp     string        // of the announcement, if the member is offered to guests
 	confirmed bool          // that offer; only run uses it
 	guestsDue chan struct{} // wakes serveGuests
+
+	awaitsSince atomic.Pointer[time.Time] // see awaitGuests
 
 	life     context.Context // ends with the journal, or when the member is lost
 	stop     context.CancelCauseFunc
@@ -391,7 +394,7 @@ func (s *sender) obstacle() error {
 	trouble := s.trouble
 	s.mu.Unlock()
 	if trouble == nil {
-		trouble = s.j.kafka.trouble()
+		trouble = cmp.Or(s.j.kafka.trouble(), s.openCommit())
 	}
 	return trouble
 }
