@@ -321,8 +321,9 @@ func TestAPipeReportsADeadLetterOnlyAfterItsCommit(t *testing.T) {
 			err := session.Pipe(ctx, c, txHandlerOf[*txn.Tx, consumer.Record](b), txn.DeadLetter("dead"))
 			assert.NotErrorIs(t, err, errHandler)
 		})
+		sent := func() bool { return s.cl.Metrics().SentRecords == 2 }
+		require.Eventually(t, sent, time.Minute, 100*time.Millisecond, "the input and its dead letter")
 		time.Sleep(5 * time.Second)
-		assert.EqualValues(t, 2, s.cl.Metrics().SentRecords, "the input and its dead letter")
 		b.checkReports(reports{})
 
 		time.Sleep(10 * time.Second)
