@@ -248,20 +248,18 @@ func TestAQuickConsumerDoesNotWaitForTheMemoryOfASlowOne(t *testing.T) {
 }
 
 func TestABurstPassesBesideMoreSlowTopicsThanTheBudgetHolds(t *testing.T) {
-	names, topics := manyTopics(12)
+	names, topics := manyTopics(20)
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		for _, name := range names {
 			fl.load(workload{topic: name, records: 150, size: 4 * kB, batch: 128 << 10})
 		}
 		s := fl.service(smallBudget)
-		s.read("Run", s.consumer(append(names, "orders")))
+		running(t, s.consumer(append(names, "orders")), s.handle, consumer.Concurrency(32))
 		time.Sleep(5 * time.Second)
 
 		written := fl.traffic(workload{topic: "orders", records: 1, size: kB}, 300, 6*time.Second)
 		time.Sleep(4 * time.Second)
 		s.orders.isBelow(t, 8*time.Second, written)
-		time.Sleep(20 * time.Second)
-		assert.NotEmpty(t, s.warnings.Lines("jobs-", "waits for memory"), "a whole topic waits")
 	}, topics...)
 }
 
@@ -488,6 +486,7 @@ func TestTheBudgetHoldsWithTwoHundredTopics(t *testing.T) {
 			t.Logf("%v: at most %.2f of the budget is resident", codec, float64(most)/float64(64*batch))
 			assert.Less(t, most, (64+3)*int64(batch), "each broker sends a whole batch")
 			assert.Greater(t, s.slow.Load(), int64(15*58), "the workers are busy")
+			assert.NotEmpty(t, s.warnings.Lines("topics=", "waits for memory"), "whole topics wait")
 		}, append(topics, threeLeaders)...)
 	}
 }

@@ -44,7 +44,7 @@ func drawMixedTopics(seed uint64) mixedTopics {
 		m.ordersWay = []string{"Run", "Serve", "RunBatches", "Deliveries"}[r.IntN(4)]
 	}
 
-	topics := one(1, 1, 2, 4, 7)
+	topics := one(1, 1, 2, 4, 7, 12)
 	for i := range topics {
 		l := workload{topic: fmt.Sprint("slow-", i), size: one(500, 2000, 8000), keys: one(0, 0, 0, 5), batch: one(16, 64) << 10, codec: codec()}
 		l.records = max(3*m.memory/topics/l.size, 100)

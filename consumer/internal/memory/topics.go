@@ -33,8 +33,9 @@ type Topics struct {
 
 // fewHolders is the number of topics up to which the rule goes before the budget. A broker sends at least one whole
 // batch, however small the fetch is, and one batch of each of hundreds of topics could be many times the budget. The
-// topics that have kept up count apart, so that slow ones cannot take their places.
-const fewHolders = 8
+// topics that have kept up count apart, so that slow ones cannot take their places. With more slow topics than this,
+// a quick one would wait for the default number of workers anyway.
+const fewHolders = 16
 
 // room returns the bytes that the topics divide. Under a budget, that is the sixteenth above the limit of backlogs.
 func (s Topics) room() int64 {
