@@ -281,7 +281,7 @@ func TestAQuickTopicWithABacklogStartsBesideManySlowOnes(t *testing.T) {
 
 		time.Sleep(6 * time.Second)
 		s.orders.isBelow(t, 6*time.Second, 600)
-		assert.Less(t, clientseam.BudgetOf(s.cl).Resident().Load(), int64(budget))
+		assert.Less(t, clientseam.BudgetOf(s.cl).Resident().Load(), int64(budget+10*128<<10), "each topic gets a whole batch")
 	}, topics...)
 }
 
