@@ -117,7 +117,7 @@ func TestOffsetsThatAProgramSendsItselfAreNotKeptWithoutAGeneration(t *testing.T
 			return tx.SendOffsets(ctx, "g", w.c.Generation(), map[consumer.TopicPartition]consumer.Offset{{Topic: "in"}: {At: 1}})
 		}))
 		require.NoError(t, w.c.Close())
-		require.Len(t, w.log.Lines("the offsets are kept only for", "a delayed commit could undo them"), 1, w.log.String())
+		require.Len(t, w.log.Lines("the offsets are kept only for", "a delayed one could undo transactions"), 1, w.log.String())
 	})
 }
 
