@@ -88,7 +88,8 @@ func (r *reservation) await() (granted, small bool) {
 		case err := <-result:
 			return err == nil, small
 		case <-look.C:
-			if !r.budgetMoved() && !r.standsIn && !small && r.goesSmall() {
+			decided := r.standsIn || small
+			if !r.budgetMoved() && !decided && r.goesSmall() {
 				small = true
 				cancel()
 			}
@@ -215,7 +216,8 @@ func (d *Driver) WaitsForMemory(tp machine.TopicPartition, broker int32) *Memory
 	reserves := slices.ContainsFunc(d.reservations, func(r *reservation) bool { return !r.standsIn && r.f.Broker == broker })
 	parked := slices.ContainsFunc(d.prefetch.parked, func(f *machine.Fetch) bool { return f.Broker == broker })
 	leftOut := (d.small.only || d.turns.rationed.Load()) && d.machine.Of(tp).AwaitsTurn
-	if !reserves && !parked && !leftOut && !d.topicWaits(tp.Topic) {
+	waits := reserves || parked || leftOut || d.topicWaits(tp.Topic)
+	if !waits {
 		return nil
 	}
 

@@ -38,7 +38,8 @@ func (d *Driver) firstFetchIsDue() bool {
 	}
 	s := d.topicState()
 	for _, t := range d.topics {
-		if t.recordBytes.Load() == 0 && t.held() == 0 && s.Serves(t.all(s)) && d.hasBacklog(t) {
+		untouched := t.recordBytes.Load() == 0 && t.held() == 0
+		if untouched && s.Serves(t.all(s)) && d.hasBacklog(t) {
 			return true
 		}
 	}
@@ -49,7 +50,8 @@ func (d *Driver) firstFetchIsDue() bool {
 func (d *Driver) hasBacklog(t *topicStock) bool {
 	for c := range t.cells {
 		known, at := d.machine.Of(c.TopicPartition), c.offset.Load()
-		if 0 <= at && at < known.End && known.Failing.IsZero() && !c.paused() && c.err == nil {
+		isFetched := known.Failing.IsZero() && !c.paused() && c.err == nil
+		if isFetched && 0 <= at && at < known.End {
 			return true
 		}
 	}
