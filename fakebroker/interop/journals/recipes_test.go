@@ -76,6 +76,19 @@ func (s *shop) requireRecipesWork() {
 	require.NoError(s.t, inboxRecipe(ctx, j, c))
 	require.Equal(s.t, 4, s.count(`SELECT count(*) FROM invoices`))
 	s.read("invoices", 4)
+
+	require.NoError(s.t, oneSenderRecipe(s.t.Context(), s.cl, s.db))
+}
+
+func oneSenderRecipe(ctx context.Context, cl *client.Client, db *sql.DB) error {
+	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders",
+		journal.OneSender(), journal.ConnectInBackground(), journal.NumberFromClock())
+	if err != nil {
+		return err
+	}
+	defer j.Close()
+	_, err = j.Health(ctx)
+	return err
 }
 
 func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
