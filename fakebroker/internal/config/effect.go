@@ -3,8 +3,6 @@ package config
 // withoutEffect has the topic configs that can be set but change nothing in this broker, with the reason. A test of
 // package server shows the effect of each of the others.
 var withoutEffect = map[string]string{
-	"errors.deadletterqueue.group.enable": "share groups write no dead letters",
-
 	"local.retention.bytes":        noRemoteStorage,
 	"local.retention.ms":           noRemoteStorage,
 	"remote.copy.lag.bytes":        noRemoteStorage,

@@ -259,13 +259,14 @@ func (s *shop) compressedTo() int {
 	return len(s.stored())
 }
 
-// ofReplicas are the configs that need several brokers. Package harness shows their effects.
-var ofReplicas = map[string]bool{"leader.replication.throttled.replicas": true, "follower.replication.throttled.replicas": true,
-	"min.insync.replicas": true, "unclean.leader.election.enable": true}
+// shownInHarness are the configs that need several brokers or a share group. Package harness shows their effects.
+var shownInHarness = map[string]bool{"leader.replication.throttled.replicas": true, "follower.replication.throttled.replicas": true,
+	"min.insync.replicas": true, "unclean.leader.election.enable": true, "errors.deadletterqueue.group.enable": true}
 
 func TestEachTopicConfigHasItsEffect(t *testing.T) {
 	for _, k := range config.TopicKeys().Keys() {
-		if ofReplicas[k.Name] {
+		if shownInHarness[k.Name] {
+			require.Empty(t, k.WithoutEffect(), k.Name)
 			continue
 		}
 		e, ok := effects[k.Name]
@@ -289,6 +290,43 @@ func TestEachTopicConfigHasItsEffect(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMaxCompactionLagRollsOnlyACompactedLog(t *testing.T) {
+	for configs, want := range map[string]struct {
+		segments int
+		offsets  []int64
+	}{
+		"cleanup.policy=compact max.compaction.lag.ms=5000":                  {2, []int64{1, 2}},
+		"cleanup.policy=compact,delete max.compaction.lag.ms=5000":           {2, []int64{1, 2}},
+		"cleanup.policy=compact max.compaction.lag.ms=60000 segment.ms=5000": {2, []int64{1, 2}},
+		"cleanup.policy=compact max.compaction.lag.ms=60000":                 {1, []int64{0, 1, 2}},
+		"cleanup.policy=delete max.compaction.lag.ms=5000":                   {1, []int64{0, 1, 2}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := openShop(t, configs, nil)
+			s.write("old", "new")
+			time.Sleep(10 * time.Second)
+			require.Len(t, s.log.Segments(), 1, "only an append rolls a segment")
+
+			require.Zero(t, s.produce(sent{key: "other", value: "a"}).ErrorCode)
+			time.Sleep(5 * time.Second)
+			require.Len(t, s.log.Segments(), want.segments, configs)
+			require.Equal(t, want.offsets, s.offsets(), configs)
+		})
+	}
+}
+
+func TestAnOverdueSegmentCountsAlsoAfterOneThatIsTooYoung(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openShop(t, "cleanup.policy=compact internal.segment.bytes=100 min.cleanable.dirty.ratio=1 "+
+			"min.compaction.lag.ms=30000 max.compaction.lag.ms=600000", nil)
+		for _, ago := range []time.Duration{time.Minute, time.Minute, 0, time.Hour, 0} { // a segment each
+			require.Zero(t, s.produce(sent{key: "k", value: "a", ago: ago}).ErrorCode)
+		}
+		time.Sleep(5 * time.Second)
+		require.Equal(t, []int64{1, 2, 3, 4}, s.offsets())
+	})
 }
 
 func TestCleanerConfigsReachStorage(t *testing.T) {

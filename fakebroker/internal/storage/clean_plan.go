@@ -59,17 +59,34 @@ func (l *Log) measureDirty(now time.Time) (dirtyRange, error) {
 			}
 		}
 		d.dirty += s.size.Load()
-		if cfg.MaxCompactionLagMs < math.MaxInt64 && !d.overdue {
-			first, err := s.firstTimestamp()
-			if err != nil {
-				return d, err
-			}
-			d.overdue = first > 0 && first < millis(now)-cfg.MaxCompactionLagMs
-		}
 	}
 	d.upTo = p.segments[stay].base
 	d.stop = d.upTo
-	return d, nil
+
+	var err error
+	d.overdue, err = p.overdue(d.from, cfg.MaxCompactionLagMs, now)
+	return d, err
+}
+
+// overdue reports whether a closed segment from firstDirty on begins with a record that is older than maxLagMs. As in
+// Kafka, that includes the segments that cannot be compacted yet.
+func (p *published) overdue(firstDirty, maxLagMs int64, now time.Time) (bool, error) {
+	if maxLagMs == math.MaxInt64 {
+		return false, nil
+	}
+	for i, s := range p.segments[:len(p.segments)-1] {
+		if p.segmentEnd(i) <= firstDirty {
+			continue
+		}
+		first, err := s.firstTimestamp()
+		if err != nil {
+			return false, err
+		}
+		if first > 0 && first < millis(now)-maxLagMs {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 func (p *published) firstDirty() int64 {

@@ -41,7 +41,16 @@ func (l *Log) rollDue(bytes, lastOffset, maxTimestamp int64, cfg *LogConfig, now
 	if base, ok := s.rollingBase(); ok && maxTimestamp >= 0 {
 		waited = maxTimestamp - base
 	}
-	return waited > cfg.SegmentMs-l.rollJitter
+	return waited > cfg.maxSegmentMs()-l.rollJitter
+}
+
+// maxSegmentMs returns the age at which an append rolls the active segment. The cleaner never compacts that segment, so
+// max.compaction.lag.ms limits its age too.
+func (c *LogConfig) maxSegmentMs() int64 {
+	if c.CleanupCompact {
+		return min(c.SegmentMs, c.MaxCompactionLagMs)
+	}
+	return c.SegmentMs
 }
 
 // roll closes the active segment and starts one at base. The next Flush or Tick flushes the old segment, so that an
