@@ -66,11 +66,29 @@
 //     peer takes part.
 //   - The rows live have 1,000 records a second, and otherwise the settings of records, handler and send. In live-submit
 //     all producers linger for 10 ms. franz-go writes the records for a consumer, which is measured once it has caught
-//     up. All other rows, but for latency and enrich-live, read or write a backlog at full speed.
+//     up. All other rows, but for latency, service-live and enrich-live, read or write a backlog at full speed.
 //   - The rows memory are the row handler behind 400,000 records of 1 KiB on 120 partitions. They end after an eighth of
 //     those. Each of a peer's goroutines has a queue of 64 records. Only Ottla gets a budget.
 //   - The rows latency have producer and consumer in one process, with records of 1 KiB. The time runs from before
 //     Submit until the consumer has the record.
+//
+// # A service
+//
+// In the rows service, the handler decodes JSON and makes an HTTP call. The API's times are log-normal, with a median of
+// 10 ms and a mean of 16.5 ms. A record takes the same time with each client. One member reads 12 partitions with 10,000
+// random keys. In the rows busy, ten keys have 30 % of the records. The handler checks the order of each key, and the
+// limit on calls at once.
+//
+//   - Ottla runs Run.
+//   - franz-go handles the keys of a poll side by side, and waits for all of them before the next poll.
+//   - franz-partition has a goroutine for each partition, as franz-go's examples have. So it makes 12 calls at once.
+//   - franz-hash gives each goroutine some of the keys. It commits past unfinished records, so a crash loses some.
+//
+// As those examples advise, all three poll up to 10,000 records and block rebalances meanwhile. The last two commit
+// marked records. Their queues are longer than in the examples and never fill, which favours them.
+//
+// The API and the writer of the input run outside the measured process. A delay runs from the sending of a record, with
+// a linger of 5 ms, to the start of its call. The first fifth of the records is left out.
 //
 // # Exactly once
 //
@@ -78,9 +96,8 @@
 // Session.Transform with the same settings and records. The last table has the CPU time of both. Seconds for a million
 // records are microseconds a record.
 //
-// In the rows enrich, the handler waits as for a database. Its times are log-normal, with a median of 10 ms and a mean
-// of 16.5 ms. A record takes the same time with each client. One member reads 12 partitions, whose records have 200
-// bytes and one of 10,000 random keys. The clients have default settings, but franz-go does not compress.
+// In the rows enrich, the handler sleeps for the times of that API. One member reads 12 partitions, whose records have
+// 200 bytes and one of 10,000 random keys. The clients have default settings, but franz-go does not compress.
 //
 //   - Ottla runs Session.Transform, with its default of 16 workers.
 //   - franz-go polls up to 512 records, and makes 16 calls at once, in the order of each key. It then writes their

@@ -17,6 +17,7 @@ import (
 var (
 	usualClients = []string{
 		report.Ottla, "franz-go", "confluent", "sarama", "kafka-go", report.Transform, report.Pipe, report.Batches,
+		franzByPartition, franzByHash,
 	}
 	floorClients = []string{report.Skeleton, report.Codec}
 	targets      = []string{"kafka", "ottla", "kfake"}

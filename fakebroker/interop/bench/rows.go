@@ -40,6 +40,9 @@ func (r row) reads() bool { return r.job.Kind == work.Consume || r.job.Kind == w
 
 func (r row) transacts() bool { return r.job.Kind == work.Pipeline || r.job.Kind == work.Enrich }
 
+// callsOut reports whether the handler waits for another system. Each job of such a row has an input of its own.
+func (r row) callsOut() bool { return r.job.Kind == work.Enrich || r.job.Kind == work.Service }
+
 // admits reports whether a client takes part in the row.
 func (r row) admits(client string) bool {
 	switch client {
@@ -51,10 +54,14 @@ func (r row) admits(client string) bool {
 		return r.job.Kind == work.Enrich
 	case report.Pipe: // it cannot keep up with live records
 		return r.job.Kind == work.Enrich && r.job.Rate == 0
+	case franzByHash:
+		return r.job.Kind == work.Service
+	case franzByPartition: // it cannot use more workers than there are partitions
+		return r.job.Kind == work.Service && r.job.Calls < 2*r.job.Partitions
 	case "kafka-go": // it has no transactions
-		return !r.job.Pool && !r.transacts()
+		return !r.job.Pool && !r.callsOut() && !r.transacts()
 	}
-	return !r.job.Pool && r.job.Kind != work.Enrich
+	return !r.job.Pool && !r.callsOut()
 }
 
 func cpu(ratio float64) report.Goal  { return report.Goal{Figure: report.CPU, Ratio: ratio} }
@@ -65,13 +72,14 @@ func allRows() (rows []row) {
 	add := func(name, title string, r row, goals ...report.Goal) {
 		reference := map[subject]string{aClient: "franz-go", aBroker: "kfake", aStart: "kfake", threeNodes: "kafka"}
 		r.Row = report.Row{Name: name, Title: title, Reference: reference[r.measures], Goals: goals}
-		r.ShowsRate = r.job.Kind == work.Enrich && r.job.Rate == 0
+		r.ShowsRate = r.callsOut() && r.job.Rate == 0
 		rows = append(rows, r)
 	}
 	everydayRows(add)
 	liveRows(add)
 	memoryRows(add)
 	produceRows(add)
+	serviceRows(add)
 	enrichRows(add)
 	consumeRows(add)
 	brokerRows(add)

@@ -50,13 +50,13 @@ func tinySession(t *testing.T, args ...string) (*session, *brokers.Cluster) {
 
 // With -short, the peers other than franz-go run one row of each kind.
 func TestEachRowRuns(t *testing.T) {
-	sample := []string{"handler", "send", "produce-tls", "exactly-once", "consume-1k-lz4"}
+	sample := []string{"handler", "send", "produce-tls", "exactly-once", "consume-1k-lz4", "service-live-busy"}
 	for _, r := range allRows() {
 		t.Run(r.Name, func(t *testing.T) {
 			t.Parallel()
 			names := "ottla,franz-go,skeleton,codec"
 			if !testing.Short() || slices.Contains(sample, r.Name) {
-				names += ",sarama,kafka-go,transform,pipe,batches"
+				names += ",sarama,kafka-go,transform,pipe,batches,franz-partition,franz-hash"
 			}
 			s, c := tinySession(t, "-rounds", "1", "-clients", names)
 			r.job.Payload = work.Events
@@ -199,6 +199,25 @@ func TestAPipelineThatLosesRepeatsOrReordersOutputFails(t *testing.T) {
 	assert.ErrorContains(t, enrich(0, 1, 1), "record 1 is repeated")
 	slices.Reverse(all[1:])
 	assert.ErrorContains(t, enrich(all...), "out of order")
+}
+
+func TestAServiceThatLosesRepeatsOrReordersARecordFails(t *testing.T) {
+	api, _ := work.StartAPI()
+	defer api.Close()
+	j := work.Job{Kind: work.Service, Records: 3, Calls: 1, API: api.URL}
+	serve := func(numbers ...int) error {
+		return work.DoService(func(_ context.Context, j work.Job, handle func(key, value []byte)) error {
+			for _, number := range numbers {
+				_, value := work.Orders(j)(number)
+				handle([]byte("customer-7"), value)
+			}
+			return errors.New("no more records")
+		}, j, &work.Meter{})
+	}
+	assert.NoError(t, serve(0, 1, 2))
+	assert.ErrorContains(t, serve(0, 2), "no more records")
+	assert.ErrorContains(t, serve(0, 1, 1), "order 1 is repeated")
+	assert.ErrorContains(t, serve(0, 2, 1), "out of order")
 }
 
 func TestPayloadsAreJSONOfTheRightSize(t *testing.T) {

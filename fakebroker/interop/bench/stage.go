@@ -77,14 +77,14 @@ func (st *stage) job(ctx context.Context, client string, records int) (j work.Jo
 		st.inputs[records] = input
 	}
 	j.Input = st.inputs[records]
-	if j.Kind == work.Enrich { // the job writes its own input
+	if st.row.callsOut() {
 		j.Input = st.session.newName()
 		if err := st.topics.Create(ctx, j.Input, j.Partitions); err != nil {
 			return j, err
 		}
 		st.made = append(st.made, j.Input)
 	}
-	if j.Kind != work.Consume && j.Output == "" {
+	if j.Kind != work.Consume && j.Kind != work.Service && j.Output == "" {
 		j.Output = st.session.newName()
 		err = st.topics.Create(ctx, j.Output, j.Partitions)
 	}
@@ -101,6 +101,9 @@ func (st *stage) play(ctx context.Context, client string, records int, run func(
 	j, err := st.job(ctx, client, records)
 	if err != nil {
 		return 0, err
+	}
+	if j.Kind == work.Service {
+		return 0, playService(ctx, j, run)
 	}
 	if j.Output == "" {
 		return 0, st.feeding(ctx, j, run)

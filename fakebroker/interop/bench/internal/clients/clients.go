@@ -23,6 +23,9 @@ func Run(j work.Job, m *work.Meter) error {
 	if pipeline, ok := enrichers[j.Client]; ok && j.Kind == work.Enrich {
 		return work.DoEnrich(pipeline, franz{}, j, m)
 	}
+	if consume, ok := services[j.Client]; ok && j.Kind == work.Service {
+		return work.DoService(consume, j, m)
+	}
 	c, ok := all[j.Client]
 	if !ok {
 		return fmt.Errorf("this build has no client %q", j.Client)

@@ -21,10 +21,11 @@ const medianCall = 10 * time.Millisecond
 type Enricher func(ctx context.Context, j Job) error
 
 // Call stands for a request to another system. A record takes the same time with each client.
-func Call(value []byte) {
-	random := rand.New(rand.NewPCG(1, binary.BigEndian.Uint64(value)))
-	factor := math.Exp(random.NormFloat64())
-	time.Sleep(time.Duration(factor * float64(medianCall)))
+func Call(value []byte) { time.Sleep(callTime(binary.BigEndian.Uint64(value))) }
+
+func callTime(record uint64) time.Duration {
+	random := rand.New(rand.NewPCG(1, record))
+	return time.Duration(math.Exp(random.NormFloat64()) * float64(medianCall))
 }
 
 // FanOut makes the calls of one poll, as many at once as Run would, and waits for all. Any free worker takes any key.

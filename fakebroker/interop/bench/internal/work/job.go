@@ -19,6 +19,7 @@ const (
 	Pipeline Kind = "pipeline" // read a whole topic, change each record and write it, in transactions
 	Latency  Kind = "latency"  // produce at a fixed rate, and read the records back
 	Enrich   Kind = "enrich"   // a pipeline whose handler waits, while its input is written and its output is read
+	Service  Kind = "service"  // a consumer whose handler calls an HTTP API
 )
 
 // The settings that all clients share.
@@ -51,6 +52,9 @@ type Job struct {
 	Rate       int    `json:",omitempty"` // records a second: a producer keeps to it, and a consumer's topic gets them live
 	Backlog    int    `json:",omitempty"` // the topic has so many times Records, and the consumer stops after Records
 	Budget     int64  `json:",omitempty"` // Ottla's MemoryBudget
+	API        string `json:",omitempty"` // the URL that a Service calls
+	Calls      int    `json:",omitempty"` // the most calls of a Service at once
+	BusyKeys   bool   `json:",omitempty"` // a few keys of a Service have a large share of its records
 	Profile    string `json:",omitempty"` // the path of the profiles, without .cpu.pprof and .heap.pprof
 }
 
