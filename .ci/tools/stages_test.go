@@ -148,6 +148,14 @@ func TestSlicesCoverTheirRange(t *testing.T) {
 	}
 }
 
+func TestTheSampleOfInteropSkipsTheOtherHalfOnTheNextDay(t *testing.T) {
+	const command = `printf '%s\n' TestA TestAB TestABC | outside_slice 2 | xargs`
+	got := []string{slice(t, 20820, "", command), slice(t, 20821, "", command), slice(t, 20820, "full", command)}
+	if want := []string{"TestA TestABC", "TestAB", ""}; !slices.Equal(got, want) {
+		t.Errorf("two days and the whole range skip %q, want %q", got, want)
+	}
+}
+
 func TestFullEffortTakesTheWholeRange(t *testing.T) {
 	const commands = "slice_range 3 10 101; seq 3 | slice_lines 3; slice_names 3; size 1 9; is_turn 0 2 && is_turn 1 2 && echo both"
 	if got, want := strings.Fields(slice(t, 1, "full", commands)), "101-110 1 2 3 . 9 both"; strings.Join(got, " ") != want {
