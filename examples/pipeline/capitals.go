@@ -6,6 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 )
 
@@ -21,9 +22,9 @@ func capitals(ctx context.Context, cl *client.Client) error {
 		return err
 	}
 	defer s.Close()
-	return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+	return s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
 		out := r.Forward("out") // the same key, value and headers
 		out.Value = bytes.ToUpper(r.Value)
-		return tx.Submit(ctx, out, nil)
+		return []producer.Record{out}, nil
 	})
 }
