@@ -136,6 +136,28 @@ func TestPipeAbortsWhatItsHandlerGaveUp(t *testing.T) {
 	})
 }
 
+// This is the advice of production.md.
+func TestPipeCommitsACallThatOutlastsItsContext(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(10)
+		ctx, stop := context.WithCancel(t.Context())
+		w := p.reader("classic")
+		s := open(t, w.cl, "a")
+		err := s.Pipe(ctx, w.c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+			defer cancel()
+			if r.Offset == 6 {
+				stop()
+				time.Sleep(4 * time.Second)
+			}
+			return errors.Join(ctx.Err(), passOn(ctx, tx, r))
+		}, txn.CommitEvery(30*time.Second))
+		require.Equal(t, context.Canceled, err)
+		require.Len(t, p.outcome(), 7)
+		require.NoError(t, w.c.Shutdown(t.Context()))
+	})
+}
+
 // A broker that is gone keeps Pipe from ending for Grace and no longer.
 func TestPipeEndsWithinGrace(t *testing.T) {
 	inPlant(t, 2, 1, func(t *testing.T, p *plant) {

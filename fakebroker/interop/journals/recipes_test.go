@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -77,7 +78,25 @@ func (s *shop) requireRecipesWork() {
 	require.Equal(s.t, 4, s.count(`SELECT count(*) FROM invoices`))
 	s.read("invoices", 4)
 
+	s.requireInboxPassesABadRecord(j, c)
 	require.NoError(s.t, oneSenderRecipe(s.t.Context(), s.cl, s.db))
+}
+
+func (s *shop) requireInboxPassesABadRecord(j *journal.Journal, c *consumer.Consumer) {
+	ctx := s.t.Context()
+	s.exec(`CREATE TABLE stock AS SELECT 0 AS sold`)
+	p, err := producer.New(s.cl)
+	require.NoError(s.t, err)
+	defer p.Close()
+	require.NoError(s.t, p.Warm(ctx, "orders-dead"))
+	for _, quantity := range []string{"2", "many", "3"} {
+		_, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("45"), Value: []byte(quantity)})
+		require.NoError(s.t, err)
+	}
+
+	require.NoError(s.t, badRecordRecipe(ctx, j, c))
+	require.Equal(s.t, 5, s.count(`SELECT sold FROM stock`))
+	s.read("orders-dead", 1)
 }
 
 func oneSenderRecipe(ctx context.Context, cl *client.Client, db *sql.DB) error {
@@ -156,6 +175,17 @@ func inboxRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer) 
 			return err
 		}
 		return tx.Submit(producer.Record{Topic: "invoices", Key: r.Key, Value: r.Value})
+	})
+}
+
+func badRecordRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer) error {
+	return j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
+		quantity, err := strconv.Atoi(string(r.Value))
+		if err != nil {
+			return tx.Submit(r.Forward("orders-dead"))
+		}
+		_, err = tx.ExecContext(ctx, `UPDATE stock SET sold = sold + $1`, quantity)
+		return err
 	})
 }
 

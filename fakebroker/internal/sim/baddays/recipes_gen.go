@@ -90,7 +90,7 @@ func (proc *process) runWithRetryTopics(ctx context.Context, c *consumer.Consume
 
 // From client/docs/set-aside.md.
 func (proc *process) runSettingAside(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-	return c.Run(ctx, handle, consumer.Buffer(20), consumer.SetAside(64<<20), consumer.Attempts(1000), consumer.RetryBackoffMax(time.Minute),
+	return c.Run(ctx, handle, consumer.Buffer(20), consumer.SetAside(8<<20), consumer.Attempts(1000), consumer.RetryBackoffMax(time.Minute),
 		consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 }
 
