@@ -67,7 +67,10 @@ func TestOneSenderWithPostgres(t *testing.T) {
 func (s *server) pgBouncer(t *testing.T) string {
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
-		t.Skip("pgbouncer is not in PATH")
+		program, err = exec.LookPath("/usr/sbin/pgbouncer") // on Debian, only root has that in PATH
+	}
+	if err != nil {
+		t.Skip("pgbouncer is not installed: run .ci/install")
 	}
 	file := filepath.Join(s.dir, "pgbouncer.ini")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "[databases]\npostgres = host=%s user=ottla\n[pgbouncer]\n"+
