@@ -29,13 +29,15 @@ func (j *Journal) hostWhenNeeded() {
 
 	var vacant time.Time // since when there is no host
 	for j.life.Err() == nil {
-		all, err := j.db.offers(j.life, j.name)
+		all, err := j.readOffers(j.life)
 		rest := farewellPoll // each call without a host asks for a check
 		switch {
 		case j.failed("look for the sender", err):
 			rest = j.cfg.step()
 		case !needsHost(all):
 			vacant = time.Time{}
+		case j.queryTime.isSlow() && hasHost(all): // this process would be no better
+			vacant, rest = time.Time{}, j.cfg.step()
 		default:
 			vacant = cmp.Or(vacant, time.Now())
 			if j.stand(time.Since(vacant) >= j.cfg.step()) {
@@ -44,6 +46,26 @@ func (j *Journal) hostWhenNeeded() {
 		}
 		sleepUntilDue(j.life, j.hostDue, rest, j.cfg.step())
 	}
+}
+
+// readOffers also measures how quickly this process gets a response from the database.
+func (j *Journal) readOffers(ctx context.Context) ([]offer, error) {
+	began := time.Now()
+	all, err := j.db.offers(ctx, j.name)
+	if err == nil {
+		j.queryTime.add(time.Since(began))
+	}
+	return all, err
+}
+
+// warnIfSlow reports whether a host should ask for a successor because its queries take long.
+func (j *Journal) warnIfSlow() bool {
+	if !j.queryTime.isSlow() {
+		return false
+	}
+	j.warn("kafka journal: this process sends the rows of all, but its queries are slow, so it asks a quicker one to "+
+		"take over; check whether its pool has free connections", "above", slowQuery)
+	return true
 }
 
 // sleepUntilDue sleeps for least, and then until a signal or for the rest of most.
@@ -161,7 +183,7 @@ func (s *sender) serveGuests() {
 			return
 		}
 		began = time.Now()
-		all, err := j.db.offers(s.life, j.name)
+		all, err := j.readOffers(s.life)
 		if err == nil {
 			own, stays := ownOffer(all, s.member)
 			closing, stuck := j.closing(), s.isStuck()
@@ -172,7 +194,7 @@ func (s *sender) serveGuests() {
 			if stuck && s.isCutOff() {
 				return
 			}
-			err = s.settle(own, closing || stuck)
+			err = s.settle(own, closing || stuck || j.warnIfSlow())
 		}
 
 		if s.failed("look for rows of other processes", err) {
@@ -228,7 +250,7 @@ func (s *sender) settle(own offer, leaving bool) error {
 	return nil
 }
 
-// awaitGuests waits for the guests' open transactions. The database ends one that is idle, but nothing ends a COMMIT that
+// awaitGuests waits for the guests' open transactions. That of a silent guest is ended, but nothing ends a COMMIT that
 // waits for a lock, so openCommit reports a long wait.
 func (s *sender) awaitGuests() error {
 	s.awaitsSince.Store(new(time.Now()))
@@ -243,7 +265,8 @@ func (s *sender) openCommit() error {
 		return nil
 	}
 	return fmt.Errorf("all records have waited for %s for the COMMIT of one call of Do; look for a lock or a replica "+
-		"that it waits for, and give such calls a deadline", time.Since(*since).Round(time.Second))
+		"that it waits for, or for a dead process with another database role, and give such calls a deadline",
+		time.Since(*since).Round(time.Second))
 }
 
 // retire ends the offer as if its process had died. Only a takeover waits for the last guests, so the member is never

@@ -45,11 +45,13 @@ func newFleet(t *testing.T, pods int, opts ...Option) *fleet {
 	return f
 }
 
-func (f *fleet) newPod() *Journal {
+func (f *fleet) newPod() *Journal { return f.newPodOn(f.database()) }
+
+func (f *fleet) newPodOn(db Database) *Journal {
 	cl, err := client.New(client.Cluster(f.k), client.Jitter(1), client.Logger(f.log.Logger(slog.LevelWarn)))
 	require.NoError(f.t, err)
 	f.t.Cleanup(func() { _ = cl.Close() })
-	j, err := Open(f.t.Context(), cl, f.database(), "orders", f.opts...)
+	j, err := Open(f.t.Context(), cl, db, "orders", f.opts...)
 	require.NoError(f.t, err)
 	return j
 }

@@ -47,6 +47,7 @@ type Journal struct {
 	hostDue     chan struct{}          // wakes hostWhenNeeded
 	hosted      atomic.Pointer[sender] // of this process's latest offer
 	terms       atomic.Int64           // offers of this process whose rows it still sends
+	queryTime   queryTime              // only hostWhenNeeded uses it
 	arrivals    arrivals
 	arrivalsDue chan struct{} // wakes watchArrivals
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -92,11 +93,14 @@ func (j *Journal) renewLeases() {
 		case <-j.life.Done():
 			return
 		}
+		var renewals sync.WaitGroup // side by side, or their waits for a busy pool would add up
 		for _, s := range j.senders() {
 			if s.life.Err() == nil {
-				s.renew()
+				renewals.Go(s.renew)
 			}
 		}
+		renewals.Wait()
+
 		lost := j.current()
 		if lost.life.Err() == nil || j.life.Err() != nil || lost != j.current() { // the last: it was handed over
 			continue

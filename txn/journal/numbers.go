@@ -23,6 +23,9 @@ type numbers struct {
 	mu      sync.Mutex
 	highest int64 // that is known to be used
 	stuck   error // why the sequence stays below highest
+
+	lapses     int // of the lease; see lapse.go
+	movedAfter int // how many of those came before the sequence last moved to the clock
 }
 
 // used notes a number that the database has committed, and returns the highest one.
@@ -67,7 +70,10 @@ func (j *Journal) watchNumbers() {
 		case <-j.life.Done():
 			return
 		}
-		j.failed("check the row numbers", j.catchUp(j.life, false))
+		lapses, open := j.numbers.openLapses()
+		if !j.failed("check the row numbers", j.catchUp(j.life, open)) {
+			j.numbers.moved(lapses)
+		}
 		_ = wait.Sleep(j.life, minPause) // each refused call asks for a check
 	}
 }

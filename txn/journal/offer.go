@@ -115,6 +115,12 @@ func needsHost(all []offer) bool {
 	return !found || !best.lasts()
 }
 
+// hasHost reports whether a process sends the rows of guests, even if it asks for a successor.
+func hasHost(all []offer) bool {
+	best, found := chooseOffer(all)
+	return found && !best.expired
+}
+
 // hasCandidate reports whether a process is about to confirm an offer.
 func hasCandidate(all []offer) bool {
 	return slices.ContainsFunc(all, func(o offer) bool { return !o.expired && !o.confirmed() })
@@ -147,6 +153,18 @@ const (
 	farewellPoll  = 50 * time.Millisecond
 	maxFarewell   = 3 * time.Second
 )
+
+// slowQuery is the time of a query above which a host asks for a successor. A row waits for about eight of the host's
+// queries, so the records of all processes are then 2 s late.
+const slowQuery = 250 * time.Millisecond
+
+// queryTime is the moving average of a process's queries, with their waits for the pool.
+type queryTime struct{ average time.Duration }
+
+// add limits the weight of a query, so that it takes three slow ones to replace a host.
+func (q *queryTime) add(took time.Duration) { q.average += (min(took, 4*slowQuery) - q.average) / 8 }
+
+func (q *queryTime) isSlow() bool { return q.average > slowQuery }
 
 // pace decides when a host looks for rows, and when a closing one leaves.
 type pace struct {
