@@ -36,10 +36,10 @@
 //
 // # Monitoring
 //
-// [Client.Metrics] has the metrics of all producers and consumers on the client. [Client.Health] is for a readiness
-// probe. Both list each [Wait]: work that does not move, with its last error. The log's warnings come from the same
-// list. An [Observer] is notified of every connection and request. [Client.Diagnose] shows each step of a connection;
-// so does the command "ottla doctor".
+// [Client.Metrics] has the metrics of all producers and consumers on the client. It and [Client.Health] list each
+// [Wait]: work that does not move, with its last error. The log's warnings come from the same list. [Client.Ready] and
+// [Client.Live] are the readiness and liveness probes. An [Observer] is notified of every connection and request.
+// [Client.Diagnose] shows each step of a connection; so does the command "ottla doctor".
 //
 // The operator of a cluster can subscribe to client metrics by name, and the client then pushes them to a broker
 // (KIP-714). [Client.RegisterMetric] adds metrics of your program, and PushMetrics(false) turns pushing off. "ottla

@@ -15,8 +15,9 @@
 //	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 //
 // [New] makes a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
-// [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ). For
-// production, add [GracePeriod], [HandlerTimeout] and [RecoverPanics].
+// [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ). With
+// [SetAside], a key can wait for hours while the other keys continue. For production, pass [GracePeriod] to Run, and
+// [HandlerTimeout] and [RecoverPanics] to New.
 //
 // # Ways to read
 //

@@ -10,8 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 )
 
-// RecoverPanics turns a panic of a handler, a decoder or a middleware into a plain error, and logs its stack. The record
-// is retried, and counts for DeadLettersPerMinute. Without the option, such a record crashes each process that reads it.
+// RecoverPanics turns a panic of a handler, a decoder or a middleware into a plain error, and logs its stack. Run
+// retries the record, which counts for DeadLettersPerMinute. A pipe without a dead-letter topic ends, as after any plain
+// error. Without the option, such a record crashes each process that reads it.
 //
 // It applies to the same calls as HandlerTimeout. It cannot recover a panic of a goroutine that the handler has started.
 func RecoverPanics() Option { return func(c *Config) { c.recoverPanics = true } }

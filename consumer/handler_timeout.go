@@ -10,8 +10,8 @@ import (
 )
 
 // HandlerTimeout gives the ctx of each handler call a deadline. The error that the handler then returns is treated as
-// any other: a plain one is retried, and counts for DeadLettersPerMinute. A call that still returns nil is done. Zero,
-// the default, is no limit.
+// any other. Run retries a plain one, which counts for DeadLettersPerMinute, and a pipe without a dead-letter topic
+// ends. A call that still returns nil is done. Zero, the default, is no limit.
 //
 // It applies to Run, RunBatches, txn.Session.Transform, the pipes of packages txn and journal, and the result of
 // Consumer.Wrap. A batch has that time as a whole.

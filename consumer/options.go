@@ -63,6 +63,9 @@ func From(w Where) Option { return func(c *Config) { c.From, c.fromSet = w, true
 //
 // In a group a loop ends when this member has read its own partitions. It also waits until the group has settled,
 // since the partitions of a member that has died come only after its session timeout.
+//
+// The option also ends txn.Session.Transform and the Pipe of package journal. The pipes of package txn and
+// txn.Session.Consume refuse it.
 func UntilEnd() Option { return func(c *Config) { c.UntilEnd = true } }
 
 // OnTopicReplaced sets what to do when a topic was deleted and created again. The default is ReplacedStop.

@@ -19,7 +19,7 @@
 // after a crash. Its handler runs as under [consumer.Consumer.Run], for many records at the same time:
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-//		consumer.Isolation(consumer.ReadCommitted))
+//		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
 //	if err != nil {
 //		return err
 //	}

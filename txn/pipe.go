@@ -39,12 +39,15 @@ import (
 //
 // The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits
 // after CommitEvery or CommitRecords, and when the group wants a partition back. With a backlog it also commits at a
-// size that its earlier transactions have shown to fit into transaction.timeout.ms.
+// size that its earlier transactions have shown to fit into transaction.timeout.ms. Pipe refuses a consumer with
+// UntilEnd; Transform accepts one.
 //
 // Pipe retries temporary failures, such as a rebalance or the restart of a broker. It warns of aborted
 // transactions. It returns
 //
-//   - when ctx ends, with its cause. Pipe first commits the records that handle has finished, within Grace;
+//   - when ctx ends, with its cause. Pipe first commits the records that handle has finished, within Grace. If the
+//     running call returns the error of its ctx, Pipe aborts the transaction instead. To prevent that, give your work
+//     context.WithoutCancel(ctx), with a timeout below Grace;
 //   - when handle fails permanently and there is no DeadLetter, with a *HandlerError. The transaction is aborted;
 //   - when the session has ended, with an error of class Fenced; see FencedError;
 //   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, a

@@ -82,7 +82,7 @@ var failures = []Failure{{
 	// it does not own them, so it could overwrite the offset of another member.
 	Cause: "Each member commits only the starts of its own partitions. A member that sees another's first commit " +
 		"takes its own partition, which has no offset yet, for one that was added to the topic.",
-	Symptom:   "A group with From(Latest) reads a partition of a new topic from its beginning, and logs a warning.",
+	Symptom:   "A group with From(Latest) reads a partition from its beginning at its first start on a topic, and logs a warning.",
 	Simulator: Deploys,
 	Seed:      209,
 	Program:   "{Group:classic Pods:3 Static:true Latest:true}, whose third release adds the topic orders",
