@@ -182,3 +182,30 @@ func ExampleApp_String() {
 	//   keeps  visits-counts-changelog (string, int64) as table
 	//   writes out (string, int64)
 }
+
+// The input has one partition now, and may get more.
+func ExampleAllowGrowth() {
+	app := stream.New("tabs", stream.AllowGrowth(), stream.Tasks(1))
+	orders := stream.From[string, string](app, "orders")
+	stream.Fold(orders, "tabs", func(tab, item string) string { return tab + "+" + item }).Changes().To("out")
+
+	d := newDemo("orders")
+	d.send("orders", "09:00", "ann", "tea")
+	d.send("orders", "09:05", "ann", "cake")
+	d.run(app, 2)
+	// Output:
+	// ann +tea
+	// ann +tea+cake
+}
+
+// Up to four workers share the calls, although the input has one partition.
+func ExampleTasks() {
+	app := stream.New("lookup", stream.Tasks(4))
+	orders := stream.From[string, string](app, "orders").Repartition("spread")
+	stream.MapValues(orders, func(_, item string) (string, bool) { return strings.ToUpper(item), true }).To("out")
+
+	d := newDemo("orders")
+	d.send("orders", "09:00", "ann", "tea")
+	d.run(app, 1)
+	// Output: ann TEA
+}

@@ -47,8 +47,8 @@ func TestRunListsAllMistakesOfTheDescription(t *testing.T) {
 }
 
 // lookUp joins "in" with the table "rows", after prepare.
-func lookUp(prepare func(*stream.Stream[string, string]) *stream.Stream[string, string]) *stream.App {
-	app := stream.New("app")
+func lookUp(prepare func(*stream.Stream[string, string]) *stream.Stream[string, string], opts ...stream.Option) *stream.App {
+	app := stream.New("app", opts...)
 	in, rows := stream.From[string, string](app, "in"), stream.From[string, string](app, "rows")
 	if prepare != nil {
 		rows = prepare(rows)

@@ -81,7 +81,7 @@ func (a *App) prepareView(ctx context.Context, cl *client.Client, s *machine.Sto
 		var exists bool
 		exists, err = run.Exists(ctx, cl, s.Topic)
 		if err == nil && !exists {
-			_, err = run.Prepare(ctx, cl, plan)
+			_, _, err = run.Prepare(ctx, cl, plan)
 		}
 	}
 	return a.queryError("view", s.Name, err)

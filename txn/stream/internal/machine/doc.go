@@ -91,6 +91,8 @@
 //	tombstone.go       with EventTime, a tombstone has no event time ("undated"), so it moves none
 //	first_load.go      the other inputs wait until a table with LoadFirst has been caught up once
 //	notes.go           lost offsets, lost rows, and stores that a version of the program lacks ("gone")
+//	lost_offsets.go    the group has expired, and the state is left
+//	wide_inputs.go     with AllowGrowth, a task has several partitions of an input that feeds state
 //	contents.go        a new version changes what passes a repartition
 //	keys.go            which topic decides where the key of a store's row goes, to check partitioners
 //	starts.go          which inputs are new, and so begin at StartAt

@@ -21,7 +21,9 @@ func (st *StageTask) findGroups() {
 		case !st.ordered || in.feed.loop: // the records of a loop may come only after those that would wait for them
 			st.groups = append(st.groups, &group{inputs: inputs{in}})
 		case in.feed.table:
-			all.inputs = slices.Insert(all.inputs, 0, in)
+			// The partitions of one topic keep their order, because a key's newer row is in the added one.
+			ofTopic := int(in.Partition / st.task.layout.Tasks)
+			all.inputs = slices.Insert(all.inputs, ofTopic, in)
 		default:
 			all.inputs = append(all.inputs, in)
 		}
@@ -29,8 +31,9 @@ func (st *StageTask) findGroups() {
 	if len(all.inputs) > 0 {
 		st.groups = append(st.groups, all)
 	}
+	keepsDisorder := func(in *Input) bool { return !in.feed.converges || st.task.layout.mergesPartitions(in.feed) }
 	for _, g := range st.groups {
-		g.merge.Prompt = !slices.ContainsFunc(g.inputs, func(in *Input) bool { return !in.feed.converges })
+		g.merge.Prompt = !slices.ContainsFunc(g.inputs, keepsDisorder)
 	}
 }
 

@@ -218,14 +218,14 @@ func (l *Layout) Recover(task int32, committed Offsets, m Metadata) (recovered [
 		switch isSame := note[0] != 0 && note[0] == shortID(l.Topics[tp.Topic].ID); {
 		case isSame && len(note) == 2:
 			committed[tp], recovered = groupmember.Offset{At: note[1]}, append(recovered, tp)
-		case !slices.Contains(l.Plan.Sources, tp.Topic):
-			return nil, fmt.Errorf("the repartition topic %q or its offset was deleted, so records that were on their "+
-				"way may be lost. Reset the application with %s. To go on without them, set the group's offsets of "+
-				"that topic to its start", tp.Topic, l.Plan.ResetCommand())
 		case isSame:
 			return nil, fmt.Errorf("the offset of %s was deleted. It was %d, and some later records were processed. "+
 				"Reset the application with %s. To process those twice, set that offset",
 				tp, note[1], l.Plan.ResetCommand())
+		case !slices.Contains(l.Plan.Sources, tp.Topic):
+			return nil, fmt.Errorf("the repartition topic %q or its offset was deleted, so records that were on their "+
+				"way may be lost. Reset the application with %s. If the topic was deleted, you can go on without them: "+
+				"set the group's offsets of that topic to its start", tp.Topic, l.Plan.ResetCommand())
 		}
 	}
 	return recovered, nil
@@ -250,8 +250,8 @@ func (t *Task) checkNewStores() error {
 		for _, table := range t.state.Tables {
 			if table.count > 0 && slices.Contains(followed, table.store) && !t.wentTogether(s, table.store) {
 				return fmt.Errorf("the store %q is new, and follows the table %q, which already has rows that it "+
-					"would miss. Reset the application with %s, or give it another name, so that both are built from "+
-					"the inputs",
+					"would miss. Reset the application with %s, or give the application another name, so that both "+
+					"are built from the inputs",
 					s.Name, table.store.Name, t.layout.Plan.ResetCommand())
 			}
 		}

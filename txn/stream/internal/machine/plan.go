@@ -81,6 +81,8 @@ type Options struct {
 	Grace         int64 // how late a record may come
 	CommitEvery   int64
 	RecoverPanics bool
+	Tasks         int32                     // at the first start; zero follows the inputs
+	AllowGrowth   bool                      // see wide_inputs.go
 	ArrivalOrder  bool                      // no repartition topic is sorted
 	HeldBudget    int                       // bytes of a partition's queues; zero is the default
 	Replicas      int                       // of internal topics; zero follows the inputs
@@ -123,6 +125,11 @@ type Feed struct {
 	onlyWindows bool  // of the state that depends on the order of its records, only windows get them
 	spread      int64 // see spreadOf
 
+	// These are about the state in the stage of an input topic. They are false for a repartition topic.
+	feedsState  bool
+	Keyed       bool // the state needs all records of a key in one task
+	ordersState bool // its results depend on the order of the records
+
 	contents []int64 // the numbers of its typeNote
 
 	keepsOrder  bool // without Grace, no record overtakes another of its partition; see findOrigins
@@ -150,6 +157,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findFeeds()
 	p.findStages()
 	p.findOrder()
+	p.findState()
 	p.findOrigins()
 	p.findWindows()
 	p.findUnusedNulls()

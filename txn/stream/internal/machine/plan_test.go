@@ -179,3 +179,13 @@ func TestLayoutChoosesPartitions(t *testing.T) {
 		})
 	}
 }
+
+// The start of the topic would be wrong: it still has processed records.
+func TestTheAdviceForALostOffsetOfARepartitionNamesThatOffset(t *testing.T) {
+	g, topic := new(graph), Topic{Partitions: 1, ID: [16]byte{1}}
+	g.state(g.keyBy("r", g.from("a")))
+	l, err := NewLayout(g.plan(t), map[string]Topic{"a": topic, "r": topic})
+	require.NoError(t, err)
+	_, err = l.Recover(0, Offsets{}, Metadata{notes: map[string][]int64{"read/r/0": {shortID(topic.ID), 70, 1}}})
+	require.ErrorContains(t, err, "the offset of r-0 was deleted. It was 70")
+}

@@ -89,9 +89,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	}
 
 	if rows, _ := state.Size(); rows > 0 && len(committed) == 0 {
-		return nil, fmt.Errorf("its changelogs have %d rows, but the group %q has no offsets, so records would count twice. "+
-			"The group was deleted, or was not used for offsets.retention.minutes. Reset the application with %s, "+
-			"or set the group's offsets to where it has stopped", rows, l.Plan.App, l.Plan.ResetCommand())
+		return nil, l.Plan.ExpiryError(fmt.Sprint(rows))
 	}
 	t.hasCommitted = committed[partitions[0]].Metadata != ""
 	if err := t.checkNewStores(); err != nil {
@@ -102,6 +100,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	for _, stage := range l.Plan.Stages {
 		st := &StageTask{task: t, ordered: stage.needsOrder, built: map[any]any{}, highest: -1, hold: never}
 		for _, f := range stage.Inputs {
+			st.ordered = st.ordered || l.mergesPartitions(f)
 			for _, tp := range partitions {
 				if tp.Topic != f.Topic {
 					continue

@@ -47,7 +47,11 @@ func (in *Input) origin() int64 {
 	r := &in.head().Record
 	switch {
 	case in.feed.Writer == nil && in.task.layout.Plan.Grace == 0:
-		return int64(hash.CRC32C([]byte(in.Topic)) ^ uint32(in.Partition))
+		partition := in.Partition
+		if in.feed.feedsState { // all partitions of a wide input change the same rows
+			partition = in.task.Number
+		}
+		return int64(hash.CRC32C([]byte(in.Topic)) ^ uint32(partition))
 	case in.hasNoPredecessor(r):
 		return r.Offset
 	}
@@ -151,10 +155,12 @@ func (l *Layout) sorts(f *Feed) bool {
 }
 
 // sortsAlone reports whether an input topic is sorted, also if it meets no other. Otherwise a record within Grace could
-// come after a timer or the end of a window that another key has caused.
+// come after a timer or the end of a window that another key has caused. With AllowGrowth, an earlier record of the
+// same key may be in a partition that the task has yet to find.
 func (l *Layout) sortsAlone(f *Feed) bool {
 	hasGrace := l.Plan.Grace > 0 && !l.Plan.ArrivalOrder
-	return hasGrace && f.timed && f.Writer == nil
+	waits := f.timed || (l.Plan.AllowGrowth && f.ordersState)
+	return hasGrace && waits && f.Writer == nil
 }
 
 // marked reports whether the writers of a feed send marks.

@@ -146,12 +146,14 @@ func firstUnprocessed(ctx context.Context, cl *client.Client, topic string,
 const peekLimit = 10 * time.Second
 
 // peek calls f for the committed records of some partitions, until it returns false or they end.
-func peek(ctx context.Context, cl *client.Client, from []consumer.Assignment, f func(*consumer.Record) bool) error {
+func peek(ctx context.Context, cl *client.Client, from []consumer.Assignment, f func(*consumer.Record) bool,
+	opts ...consumer.Option) error {
 	if len(from) == 0 {
 		return nil
 	}
-	c, err := consumer.New(cl, func(c *consumer.Config) { c.Assigned = from }, consumer.Isolation(consumer.ReadCommitted),
+	opts = append(opts, func(c *consumer.Config) { c.Assigned = from }, consumer.Isolation(consumer.ReadCommitted),
 		consumer.From(consumer.Earliest), consumer.UntilEnd(), consumer.MaxWait(10*time.Millisecond))
+	c, err := consumer.New(cl, opts...)
 	if err != nil {
 		return err
 	}

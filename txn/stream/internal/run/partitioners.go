@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/placement"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
@@ -23,10 +24,7 @@ type sample map[string]int32
 // errors. whole means that it has read each of them to its end.
 func newest(ctx context.Context, cl *client.Client, topic string, partitions int32, records int64,
 	f func(*consumer.Record)) (whole bool, err error) {
-	var list []client.TopicPartition
-	for p := range partitions {
-		list = append(list, client.TopicPartition{Topic: topic, Partition: p})
-	}
+	list := partitionsOf(topic, partitions)
 	limited, cancel := context.WithTimeout(ctx, peekLimit)
 	defer cancel()
 	starts, _ := admin.New(cl).ListOffsets(limited, admin.Earliest, list...)
@@ -71,7 +69,7 @@ func sampleOf(ctx context.Context, cl *client.Client, f *machine.Feed, partition
 func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error) {
 	sure = true
 	for _, set := range i.layout.Plan.Joined() {
-		partitions := i.layout.Topics[set[0].Topic].Partitions
+		partitions := i.layout.Width(set[0])
 		if partitions == 1 {
 			continue
 		}
@@ -137,9 +135,6 @@ func murmur2(partitions int32) func(string) (int32, bool) {
 	return func(key string) (int32, bool) { return hash.Partition([]byte(key), partitions), true }
 }
 
-// systematic tells another partitioner, which misplaces about half of the keys or more, from a few stray records.
-func systematic(wrong, of int) bool { return wrong >= 2 && 5*wrong > of }
-
 // comparison is the result of comparePartitioners.
 type comparison struct {
 	err   error
@@ -152,8 +147,7 @@ type comparison struct {
 // partitions. raw has the same keys as they are stored.
 func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, partitions int32) (v comparison) {
 	const advice = "They meet at an operator with state, which would miss records. Call Repartition on the stream of " +
-		"%q, or let all producers use the partitioner of Kafka's Java client (murmur2), and spell a key with the same " +
-		"bytes"
+		"%q. Changing the partitioner of its producers would not move the records that it has"
 	// keys that agree by a chance of 1 in a million
 	enough := int(math.Ceil(math.Log(1e6) / math.Log(float64(partitions))))
 	var follows, strays string
@@ -161,7 +155,7 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 	for _, f := range set {
 		wrong, of := samples[f.Topic].misplaced(murmur2(partitions))
 		switch {
-		case systematic(wrong, of), wrong > 0 && samples[f.Topic].respells(raw[f.Topic]):
+		case placement.Systematic(wrong, of), wrong > 0 && samples[f.Topic].respells(raw[f.Topic]):
 			strays = f.Topic
 			continue
 		case f.Writer != nil || of >= enough*(1+wrong):
@@ -188,7 +182,7 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 		if wrong > 0 {
 			v.split = f.Topic + " or " + strays
 		}
-		if systematic(wrong, of) {
+		if placement.Systematic(wrong, of) {
 			v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: %d "+
 				"of %d common keys are in different partitions. "+advice, f.Topic, strays, wrong, of, strays)
 		}

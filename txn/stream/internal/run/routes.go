@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/placement"
 )
 
 // sampledRows is how many of the last records of each partition of a changelog checkRoutes reads.
@@ -48,9 +49,10 @@ func checkRoutes(ctx context.Context, cl *client.Client, l *machine.Layout, foun
 			wrong, of = wrong+w, of+n
 		}
 		certain := added && whole && wrong > 0
-		if certain || systematic(wrong, of) {
+		if certain || placement.Systematic(wrong, of) {
 			err = fmt.Errorf("the records of the store %q now come through the topic %q, which moves %d of %d sampled "+
-				"keys away from their state. Reset the application with %s, or go back to the former way",
+				"keys away from their state. Reset the application with %s and start this version again, or go back to "+
+				"the former way",
 				route.Store.Name, feed.Topic, wrong, of, l.Plan.ResetCommand())
 		}
 		errs = append(errs, err)

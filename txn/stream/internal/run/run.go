@@ -38,6 +38,7 @@ type instance struct {
 	adm      *admin.Admin
 	log      *slog.Logger
 	layout   *machine.Layout
+	offsets  []admin.GroupOffset // of the group, before the workers have started
 	statuses *Statuses
 	restorer *restorer
 	joined   atomic.Bool                     // a worker has got an assignment, which may be empty
@@ -71,7 +72,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 		stopProblems := seam.MeterOf(cl).ProblemsFrom(i.problems)
 		stopProbe := seam.LivenessFrom(cl, i.hangs)
 		err := i.retry(ctx, "checking the topics and the group", func() (err error) {
-			i.layout, err = Prepare(ctx, cl, plan)
+			i.layout, i.offsets, err = Prepare(ctx, cl, plan)
 			return err
 		})
 		if err == nil {
@@ -88,10 +89,28 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 	}
 }
 
+// checkKeys fails if records would miss their state. sure is false while there are too few keys to tell.
+func (i *instance) checkKeys(ctx context.Context) (sure bool, err error) {
+	err = i.retry(ctx, "checking the inputs", func() (err error) {
+		sure, err = i.checkWideInputs(ctx)
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	agree, err := i.checkPartitioners(ctx)
+	return sure && agree, err
+}
+
 func (i *instance) run(ctx context.Context) error {
-	sampled, err := i.checkPartitioners(ctx)
+	sampled, err := i.checkKeys(ctx)
 	if err != nil {
 		return err
+	}
+	i.warnOfAddedPartitions()
+	if i.layout.HasIdleTasks() {
+		i.log.Warn("kafka streams: some tasks have no work, because no topic has that many partitions. Call Repartition "+
+			"before the first start, on each input of the operators that need more tasks", "tasks", i.layout.Tasks)
 	}
 	if hazards := i.layout.Hazards(); len(hazards) > 0 {
 		i.log.Warn("kafka streams: a backlog may give other results than a live run", "because", hazards)
@@ -118,6 +137,7 @@ func (i *instance) run(ctx context.Context) error {
 	others.Go(func() { stop(i.watch(running, sampled)) }) // ends with running
 	others.Go(func() { stop(i.watchPartitions(running)) })
 	others.Go(func() { i.watchSorters(running) })
+	others.Go(func() { i.warnOfMovedKeys(running) })
 	others.Go(func() { i.sweepDisk(running) })
 	if err := i.awaitWarm(running); err != nil {
 		stop(err)
@@ -153,7 +173,7 @@ func (i *instance) watch(ctx context.Context, sampled bool) error {
 		err := i.checkTopics(ctx)
 		if err == nil && !sampled && i.statuses.hasProcessedSince(sampledAt) { // only new records can have new keys
 			sampledAt = clock()
-			sampled, err = i.checkPartitioners(ctx)
+			sampled, err = i.checkKeys(ctx)
 		}
 		if err != nil && ctx.Err() == nil && seam.Final(err) {
 			return err

@@ -86,7 +86,8 @@ func layoutOf(plan *machine.Plan, found map[string]admin.Topic) (*machine.Layout
 }
 
 // Prepare checks that an application fits its topics and its last commits. Then it creates the missing internal topics.
-func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machine.Layout, error) {
+// It also returns the group's offsets.
+func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machine.Layout, []admin.GroupOffset, error) {
 	for _, t := range internalTopics(plan) { // an empty one with the brokers' defaults would hide that it was deleted
 		seam.NeverCreate(cl, t.Name)
 	}
@@ -94,38 +95,54 @@ func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machi
 	// The offsets come first. Then a store that they name has its topic, also if another instance is just starting.
 	offsets, err := adm.ListGroupOffsetsNow(ctx, plan.App)
 	if err != nil {
-		return nil, fmt.Errorf("reading the offsets of group %q: %w", plan.App, err)
+		return nil, nil, fmt.Errorf("reading the offsets of group %q: %w", plan.App, err)
 	}
 	if err := checkTakeover(ctx, cl, plan, offsets); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	found, err := describe(ctx, adm, laidOut(plan)...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	layout, err := layoutOf(plan, found)
+	layout, err := checkLayout(ctx, cl, plan, found, offsets)
 	if err = errors.Join(err, checkHistory(ctx, cl, plan, offsets), checkOutputs(ctx, cl, plan)); err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	if err := checkExpiry(ctx, cl, layout, found, offsets); err != nil {
+		return nil, nil, err
 	}
 	if err := checkRoutes(ctx, cl, layout, found, offsets); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	found, err = create(ctx, cl, layout, found)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	layout, err = layoutOf(plan, found)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	configure(ctx, cl, layout)
-	return layout, nil
+	return layout, offsets, nil
 }
 
-// repartitionSegment is small, so that deleted records soon free their disk space. Kafka Streams has the same.
-const repartitionSegment = "52428800"
+// smallSegment is the segment.bytes that Kafka Streams gives to repartition topics, so that deleted records soon free their
+// disk space. Changelogs need it too: brokers never compact the active segment, and each restore reads all of it.
+const smallSegment = 50 << 20
+
+// getsSmallSegments reports whether a new internal topic should have them.
+func getsSmallSegments(plan *machine.Plan, topic string) bool {
+	if _, chosen := plan.Configs["segment.bytes"]; chosen {
+		return false
+	}
+	if strings.HasSuffix(topic, "-changelog") { // brokers refuse a row that is larger than a segment
+		largest, _ := strconv.Atoi(plan.Configs["max.message.bytes"])
+		return largest <= smallSegment
+	}
+	return topic != plan.TasksTopic()
+}
 
 // usualReplicas returns how many replicas most partitions of a topic have. A partition that is being moved lists more.
 func usualReplicas(t admin.Topic) (usual int) {
@@ -157,7 +174,7 @@ func missingTopics(l *machine.Layout, found map[string]admin.Topic) (missing []a
 	return missing
 }
 
-// createOnce creates topics, unless they exist. Repartition topics get small segments if the cluster allows that.
+// createOnce creates topics, unless they exist. They get small segments if the cluster allows that.
 func createOnce(ctx context.Context, adm *admin.Admin, plan *machine.Plan, topics []admin.NewTopic) error {
 	try := func(topics []admin.NewTopic) error {
 		rows, err := adm.CreateTopics(ctx, topics...)
@@ -172,18 +189,17 @@ func createOnce(ctx context.Context, adm *admin.Admin, plan *machine.Plan, topic
 		return err
 	}
 
-	_, chosen := plan.Configs["segment.bytes"]
 	tuned := slices.Clone(topics)
 	for i, t := range tuned {
-		if !chosen && strings.HasSuffix(t.Name, "-repartition") {
+		if getsSmallSegments(plan, t.Name) {
 			tuned[i].Configs = maps.Clone(t.Configs)
-			tuned[i].Configs["segment.bytes"] = repartitionSegment
+			tuned[i].Configs["segment.bytes"] = strconv.Itoa(smallSegment)
 		}
 	}
 
 	err := try(tuned)
-	refused := func(code errcode.Code) bool { return errors.Is(err, code) }
-	if refused(errcode.InvalidConfig) || refused(errcode.PolicyViolation) || refused(errcode.InvalidRequest) {
+	// Services refuse a config with various codes. Too few brokers have nothing to do with it.
+	if err != nil && seam.Final(err) && !errors.Is(err, errcode.InvalidReplicationFactor) {
 		return try(topics)
 	}
 	return err

@@ -1,0 +1,193 @@
+package stream_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer/partition"
+	"github.com/ottla-kafka/ottla/txn/stream"
+)
+
+// These tests do what an error advises, and check the results.
+
+// resetApp does what 'ottla streams reset app' does.
+func (c *cluster) resetApp() {
+	topics, err := admin.New(c.cl).ListTopics(c.t.Context())
+	require.NoError(c.t, err)
+	c.deleteGroup()
+	for _, topic := range topics {
+		if strings.HasPrefix(topic.Name, "app-") {
+			c.deleteTopic(topic.Name)
+		}
+	}
+}
+
+func (c *cluster) deleteGroup() {
+	_, err := admin.New(c.cl).DeleteGroups(c.t.Context(), "app")
+	require.NoError(c.t, err)
+}
+
+func (c *cluster) deleteTopic(topic string) {
+	_, err := admin.New(c.cl).DeleteTopics(c.t.Context(), topic)
+	require.NoError(c.t, err)
+	time.Sleep(100 * ms)
+}
+
+// setOffsets moves the group in three partitions of a topic.
+func (c *cluster) setOffsets(topic string, to admin.Where) {
+	for p := range int32(3) {
+		c.reset(to, admin.TopicPartition{Topic: topic, Partition: p})
+	}
+}
+
+func TestTheAdviceForAddedPartitionsGivesRightResults(t *testing.T) {
+	for isJava, place := range map[bool]partition.Partitioner{true: partition.Default, false: partition.Librdkafka} {
+		for _, count := range []int{4, 6} {
+			inCluster(t, 3, func(t *testing.T, c *cluster) {
+				c.sendRound(place, 3, "in", "a")
+				c.runFor(appender(false), time.Second)
+				c.sendRound(place, 3, "in", "b")
+				c.grow("in", count)
+				c.sendRound(place, count, "in", "c")
+				require.ErrorContains(t, c.run(appender(false)).failure(t), "their state. Call Repartition right after From")
+				if !isJava {
+					require.ErrorContains(t, c.run(appender(true)).failure(t), "and start this version again")
+					c.resetApp()
+				}
+				c.runFor(appender(true), 3*time.Second)
+				c.requireRows("abc")
+			})
+		}
+	}
+}
+
+func TestTheAdviceForAJoinNamesTheTopicThatHasGrown(t *testing.T) {
+	for _, remedy := range []*stream.App{lookUp(repartitioned), lookUp(nil, stream.AllowGrowth())} {
+		inCluster(t, 3, func(t *testing.T, c *cluster) {
+			c.sendRound(partition.Default, 3, "rows", "row")
+			c.runFor(lookUp(nil), time.Second)
+			c.grow("rows", 6)
+			err := c.run(lookUp(nil)).failure(t)
+			require.ErrorContains(t, err, `Call Repartition right after From for the topics ["rows"]`)
+			require.ErrorContains(t, err, "stream.AllowGrowth()")
+			c.sendMany(100)
+			c.run(remedy)
+			c.requireJoined(100)
+		})
+	}
+}
+
+func TestTheAdviceForExpiredOffsetsCountsNothingTwice(t *testing.T) {
+	app := describe(func(in *stream.Stream[string, string]) {
+		in = in.Repartition("moved")
+		stream.Fold(in, "all", appendText).Changes().To("out")
+		stream.Window(in, "w", stream.Windows{Size: 10 * time.Second, Idle: time.Second}, appendText).To("rows")
+		remindAfter(in, 10*time.Second).To("dead")
+	})
+	for _, followsAdvice := range []bool{true, false} {
+		inCluster(t, 3, func(t *testing.T, c *cluster) {
+			c.sendRound(partition.Default, 3, "in", "a")
+			c.runFor(app, 2*time.Second)
+			c.deleteGroup()
+			require.ErrorContains(t, c.run(app).failure(t), `the repartition topics ["app-moved-repartition"] to their ends`)
+			c.setOffsets("in", admin.Latest)
+			if !followsAdvice {
+				c.runFor(app, time.Second)
+				require.Len(t, c.log.Lines("but not for a repartition topic"), 3)
+				return
+			}
+			c.setOffsets("app-moved-repartition", admin.Latest)
+			c.sendRound(partition.Default, 3, "in", "b")
+			c.runFor(app, 15*time.Second)
+			c.requireRows("ab")
+			require.Equal(t, 100, strings.Count(fmt.Sprint(c.lines("rows")), `"ab"`))
+			require.Len(t, c.read("dead"), 100)
+			require.Empty(t, c.warnings())
+		})
+	}
+}
+
+// A task without rows must not take the expired group for a new one, and process its input again.
+func TestExpiredOffsetsAlsoStopTasksWithoutRows(t *testing.T) {
+	app := describe(func(in *stream.Stream[string, string]) {
+		in.To("out")
+		stream.Fold(stream.KeyBy(in, "value", strings.ToLower), "large", func(_, v string) string { return strings.Repeat(v, 200_000) })
+	})
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.sendMany(100)
+		c.runFor(app, 2*time.Second)
+		c.deleteGroup()
+		slow := c.launchAs(&process{bytesPerSecond: 100_000}, app.Run) // the restore takes a while
+		require.ErrorContains(t, slow.failure(t), "records would count twice")
+		require.Equal(t, 100, len(c.read("out")))
+	})
+}
+
+func TestEachRemedyForAChangeGivesWhatItPromises(t *testing.T) {
+	const changelog, repartition = "app-all-changelog", "app-moved-repartition"
+	named := func(through, store string) *stream.App {
+		return describe(func(in *stream.Stream[string, string]) {
+			stream.Fold(in.Repartition(through), store, appendText).Changes().To("out")
+		})
+	}
+	same, renamed, rerouted := named("moved", "all"), named("moved", "new"), named("new", "all")
+	otherKind := describe(func(in *stream.Stream[string, string]) {
+		stream.Process(in.Repartition("moved"), "all", func(r text, s *stream.State[string], emit func(string)) error {
+			s.Value += r.Value
+			emit(s.Value)
+			return nil
+		}).To("out")
+	})
+	derived := func(name string) *stream.App {
+		app := stream.New(name)
+		all := stream.Fold(texts(app, "in").Repartition("moved"), "all", appendText)
+		stream.MapTable(all, "copy", func(_, v string) (string, bool) { return v, true }).Changes().To("out")
+		return app
+	}
+
+	nothing := func(*cluster) {}
+	deleting := func(topic string) func(*cluster) { return func(c *cluster) { c.deleteTopic(topic) } }
+	replacing := func(c *cluster) {
+		c.deleteTopic(changelog)
+		require.NoError(c.t, c.CreateTopic(c.t.Context(), fakebroker.TopicSpec{Name: changelog, Partitions: 3}))
+	}
+	for _, tc := range []struct {
+		advice         string
+		damage, remedy func(*cluster)
+		refused, next  *stream.App
+		want           string
+	}{
+		{"empty state, give the store another name", deleting(changelog), nothing, same, renamed, "b"},
+		{"delete the topic and give the store another name", replacing, deleting(changelog), same, renamed, "b"},
+		{"use the old name", nothing, nothing, renamed, same, "ab"},
+		{"delete those topics", nothing, deleting(changelog), renamed, renamed, "b"},
+		{"stop all instances and delete the topic", nothing, deleting(changelog), otherKind, otherKind, "b"},
+		{"give the application another name", nothing, nothing, derived("app"), derived("new"), "ab"},
+		{"offsets of that topic to its start", deleting(repartition),
+			func(c *cluster) { c.setOffsets(repartition, admin.Earliest) }, same, same, "ab"},
+		{"To drop them, delete the topic", func(c *cluster) { c.send(repartition, "k1", "x") },
+			deleting(repartition), rerouted, rerouted, "ab"},
+		{"Reset", deleting(changelog), (*cluster).resetApp, same, same, "ab"},
+		{"Reset", nothing, (*cluster).resetApp, derived("app"), derived("app"), "ab"},
+		{"internal topics must not change. Reset", func(c *cluster) { c.grow(repartition, 6) }, (*cluster).resetApp, same, same, "ab"},
+	} {
+		t.Run(tc.advice, func(t *testing.T) {
+			inCluster(t, 3, func(t *testing.T, c *cluster) {
+				c.sendRound(partition.Default, 3, "in", "a")
+				c.runFor(same, 2*time.Second)
+				tc.damage(c)
+				c.sendRound(partition.Default, 3, "in", "b")
+				require.ErrorContains(t, c.run(tc.refused).failure(t), tc.advice)
+				tc.remedy(c)
+				c.runFor(tc.next, 3*time.Second)
+				c.requireRows(tc.want)
+			})
+		})
+	}
+}
