@@ -11,7 +11,9 @@
 // Every sixth seed is about late records; see late_test.go. A wrong result passes only if a metric and a warning both
 // say that it may be wrong. Input that is in order must raise neither.
 //
-// Every twelfth seed takes the next trouble of troubles_test.go, and draws a graph that it fits.
+// Every twelfth seed takes the next trouble of troubles_test.go or inputs_test.go, and draws a graph that it fits.
+//
+// Every fifth seed also draws an application whose inputs gain partitions; see growth_test.go.
 //
 // To add an operator, give it an entry in operators_test.go: how to build it, and its plain loop. To add a trouble,
 // give it an entry in troubles_test.go, or in inputs_test.go if it is about times.

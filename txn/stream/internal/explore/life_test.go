@@ -33,7 +33,8 @@ type life struct {
 	producer *producer.Producer
 	log      wiretest.Log
 
-	written int // inputs
+	written int              // inputs
+	grown   map[string]int32 // the partitions of the inputs that have more than the others
 	running []*process
 }
 
@@ -43,7 +44,7 @@ func newLife(t *testing.T, s *scenario) *life {
 	for _, topic := range []string{"a", "b", "t", "out", "aside", "dead", "source"} {
 		options = append(options, fakebroker.Topic(topic, int(s.partitions)))
 	}
-	l := &life{scenario: s, t: t, cluster: fakebroker.Start(t, options...)}
+	l := &life{scenario: s, t: t, grown: map[string]int32{}, cluster: fakebroker.Start(t, options...)}
 	var err error
 	l.client, err = client.New(client.Cluster(l.cluster), client.Logger(nil))
 	require.NoError(t, err)
@@ -61,7 +62,7 @@ func (l *life) pass(d time.Duration) {
 	for ; l.written < len(l.inputs) && !l.inputs[l.written].at.After(until); l.written++ {
 		in := l.inputs[l.written]
 		time.Sleep(time.Until(in.at))
-		_, err := l.producer.Send(l.t.Context(), l.record(in, l.partitions))
+		_, err := l.producer.Send(l.t.Context(), l.record(in, max(l.partitions, l.grown[in.topic])))
 		require.NoError(l.t, err)
 	}
 	time.Sleep(time.Until(until))

@@ -95,7 +95,8 @@ func draw(seed uint64, now time.Time) *scenario {
 	s := newScenario(seed, 0, now)
 	switch {
 	case seed%12 == 2:
-		s = drawFor(troubles[seed/12%uint64(len(troubles))], seed, now)
+		all := slices.Concat(troubles, realInputs)
+		s = drawFor(all[seed/12%uint64(len(all))], seed, now)
 	case seed%3 == 0:
 		s.drawFreeChain()
 		s.drawInputs()
@@ -108,12 +109,16 @@ func draw(seed uint64, now time.Time) *scenario {
 		s.drawInputs()
 		s.drawTroubles()
 	}
+	s.prepareTroubles()
+	return s
+}
+
+func (s *scenario) prepareTroubles() {
 	for _, t := range s.troubles {
 		if t.prepare != nil {
 			t.prepare(s)
 		}
 	}
-	return s
 }
 
 // drawChain draws operators whose results a plain loop knows.
