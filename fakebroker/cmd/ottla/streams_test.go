@@ -108,6 +108,22 @@ func TestStreamsResetDeletesOnlyWhatIsTheApplications(t *testing.T) {
 	require.Equal(t, others, k.topicNames(t))
 }
 
+func TestStreamsResetWarnsOfAnInputThatHasGrown(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1))
+	k.send(t, "in", time.Now(), "book")
+	_, stop := k.count(t, "shop", "counts", "in", "out")
+	stop()
+	_, _, errs := typed(t, "", "streams", "reset", "shop")
+	require.NotContains(t, errs, "warning")
+
+	_, err := k.adm.EnsureTopics(t.Context(), []admin.NewTopic{{Name: "in", Partitions: 2}})
+	require.NoError(t, err)
+	code, _, errs := typed(t, "", "streams", "reset", "shop")
+	require.Zero(t, code, errs)
+	require.Contains(t, errs, `the inputs ["in"] have more partitions`)
+	require.Contains(t, errs, "stream.Tasks(1)")
+}
+
 func TestStreamsResetLeavesUsersTopicsWithSuchNames(t *testing.T) {
 	k := startBroker(t, fakebroker.Topic("billing-tasks", 1), fakebroker.Topic("shop-tasks", 1), fakebroker.Topic("shop-in-repartition", 1))
 	k.send(t, "billing-tasks", time.Now(), "invoice")

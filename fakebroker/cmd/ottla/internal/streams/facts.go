@@ -23,6 +23,8 @@ type facts struct {
 	topics             []string        // that are named like its changelogs and repartition topics
 	configured         map[string]bool // the topics that have the configs of a repartition topic
 	truncated          []string        // the inputs that no longer begin at offset 0
+	inputs             []string        // the topics with offsets that are not internal
+	partitions         map[string]int  // of each topic
 	own                history
 	rivals             []history // of the other groups that such a topic may be named after
 }
@@ -60,7 +62,7 @@ func historyOf(app string, offsets []admin.GroupOffset) (h history, err error) {
 
 // gather fails if there is no such application.
 func gather(ctx context.Context, s *cli.Session, app string) (*facts, error) {
-	f := &facts{app: app, configured: map[string]bool{}, topicIDs: true}
+	f := &facts{app: app, configured: map[string]bool{}, partitions: map[string]int{}, topicIDs: true}
 	if err := f.readGroup(ctx, s); err != nil {
 		return nil, err
 	}
@@ -70,6 +72,7 @@ func gather(ctx context.Context, s *cli.Session, app string) (*facts, error) {
 	}
 	var apps []string
 	for _, t := range topics {
+		f.partitions[t.Name] = len(t.Partitions)
 		if name, ok := strings.CutSuffix(t.Name, "-"+tasks); ok && name == app {
 			f.hasTasks = true
 			f.topicIDs = t.ID != wire.UUID{}
@@ -114,12 +117,29 @@ func (f *facts) readGroup(ctx context.Context, s *cli.Session) error {
 	return err
 }
 
-// readStarts finds the inputs that have lost records, as to retention.
+// grownInputs returns the inputs of an application with state that have more partitions than it has tasks.
+func (f *facts) grownInputs() (grown []string) {
+	isStore := func(topic string) bool { return kindOf(f.app, topic) == changelog }
+	if !f.hasTasks || !slices.ContainsFunc(f.own.topics, isStore) {
+		return nil
+	}
+	for _, topic := range f.inputs {
+		if f.partitions[topic] > f.taskCount() && !slices.Contains(grown, topic) {
+			grown = append(grown, topic)
+		}
+	}
+	return grown
+}
+
+func (f *facts) taskCount() int { return f.partitions[f.app+"-"+tasks] }
+
+// readStarts finds the inputs, and those that have lost records, as to retention.
 func (f *facts) readStarts(ctx context.Context, s *cli.Session, offsets []admin.GroupOffset) {
 	var inputs []admin.TopicPartition
 	for _, o := range offsets {
 		if o.Topic != f.app+"-"+tasks && kindOf(f.app, o.Topic) != repartition {
 			inputs = append(inputs, o.TopicPartition)
+			f.inputs = append(f.inputs, o.Topic)
 		}
 	}
 	if inputs == nil {

@@ -51,6 +51,11 @@ func (c *resetCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		s.Notef("warning: the inputs %q no longer begin at offset 0. The state that their deleted records have built "+
 			"cannot be built again", f.truncated)
 	}
+	if grown := f.grownInputs(); len(grown) > 0 {
+		s.Notef("warning: the inputs %q have more partitions than the application has tasks. If they have grown, a reset "+
+			"alone gives wrong results: the old and the new records of a key reach different tasks. The program needs a "+
+			"repartition before its state, or stream.Tasks(%d) if it runs with stream.AllowGrowth", grown, f.taskCount())
+	}
 	if err == nil && c.Yes {
 		err = execute(ctx, s, items)
 	}
