@@ -2,8 +2,11 @@ package manual
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -12,8 +15,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/streamtest"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // The tests of this file run the blocks of streams-recipes.md.
@@ -185,5 +193,100 @@ func TestRecipeKeepsTheRecordWithTheLatestTime(t *testing.T) {
 		visit(x, "checkout", "ann", 0)
 		visit(x, "cart", "ann", time.Second)
 		require.Equal(t, "checkout", lastValues[Visit](x, "latest")["ann"].Page)
+	})
+}
+
+func TestRecipeDeletesAUsersData(t *testing.T) {
+	type Event struct {
+		Cents  int64
+		Forget bool
+	}
+	app := stream.New("shop", stream.InternalTopics(0, map[string]string{"max.compaction.lag.ms": "86400000"})) // a day
+	events := stream.From[string, Event](app, "events")                                                         // the key is the user
+	stream.Fold(events, "spent", func(sum *int64, e Event) *int64 {
+		switch {
+		case e.Forget:
+			return nil // deletes the row, and sends a tombstone
+		case sum == nil:
+			return &e.Cents
+		}
+		return new(*sum + e.Cents)
+	}).Expire(90 * 24 * time.Hour).Changes().To("spent")
+
+	synctest.Test(t, func(t *testing.T) {
+		x := streamtest.Start(t, app, fakebroker.Topic("events", 1))
+		send := func(daysAgo int, user string, e Event) map[string]*int64 {
+			x.SendAt(time.Now().AddDate(0, 0, -daysAgo), "events", user, e)
+			return lastValues[*int64](x, "spent")
+		}
+		send(100, "late", Event{Cents: 1})
+		send(3, "ann", Event{Cents: 100})
+		require.Equal(t, new(int64(300)), send(3, "ann", Event{Cents: 200})["ann"])
+		send(2, "ann", Event{Forget: true})
+		require.Equal(t, map[string]*int64{"ann": nil, "late": nil, "bob": new(int64(5))}, send(0, "bob", Event{Cents: 5}))
+
+		require.NoError(t, x.Cluster.Compact(t.Context(), "shop-spent-changelog"))
+		for _, r := range streamtest.Read[string, *int64](x, "shop-spent-changelog") {
+			require.Equal(t, r.Key != "bob", r.Null, r.Key)
+		}
+	})
+}
+
+func serveQueries(ctx context.Context, cl *client.Client, mux *http.ServeMux) error {
+	app := stream.New("app")
+	counts := stream.From[string, string](app, "visits").Count("counts")
+	view, err := counts.View(ctx, cl) // returns when it has all rows
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	mux.HandleFunc("GET /visits/{user}", func(w http.ResponseWriter, r *http.Request) {
+		n, _ := view.Get(r.PathValue("user"))
+		fmt.Fprint(w, n)
+	})
+	mux.HandleFunc("GET /started", func(w http.ResponseWriter, _ *http.Request) { // the startup probe
+		if !app.Ready() {
+			http.Error(w, "not started", http.StatusServiceUnavailable)
+		}
+	})
+	mux.HandleFunc("GET /ready", func(http.ResponseWriter, *http.Request) {}) // the readiness probe
+	return app.Run(ctx, cl)
+}
+
+func TestRecipeStaysReadyWhileAnotherProcessLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("visits", 2))
+		cl, err := client.New(client.Cluster(k), client.Logger(nil))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		_, err = p.Send(t.Context(), producer.Record{Topic: "visits", Key: []byte("ann"), Value: []byte("home")})
+		require.NoError(t, err)
+
+		mux, ended := http.NewServeMux(), make(chan error, 2)
+		get := func(path string) *httptest.ResponseRecorder {
+			w := httptest.NewRecorder()
+			mux.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+			return w
+		}
+		leaving, leave := context.WithCancel(t.Context())
+		go func() { ended <- serveQueries(leaving, cl, http.NewServeMux()) }()
+		go func() { ended <- serveQueries(t.Context(), cl, mux) }() // ends with the client
+		time.Sleep(20 * time.Second)
+		require.Equal(t, http.StatusOK, get("/started").Code)
+
+		k.Inject(fault.On(wire.KeyListOffsets).Delay(3 * time.Second)) // a restore takes a while
+		leave()
+		require.ErrorIs(t, <-ended, context.Canceled)
+		var started []int
+		for range 20 {
+			time.Sleep(time.Second)
+			started = append(started, get("/started").Code)
+			require.Equal(t, http.StatusOK, get("/ready").Code)
+			require.Equal(t, "1", get("/visits/ann").Body.String())
+		}
+		require.Contains(t, started, http.StatusServiceUnavailable)
+		require.Equal(t, http.StatusOK, get("/started").Code)
 	})
 }
