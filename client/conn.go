@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/fresh"
+	"github.com/ottla-kafka/ottla/client/internal/liveness"
 	"github.com/ottla-kafka/ottla/client/internal/window"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
@@ -226,7 +227,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l.failures = 0
 	l.served = sent.At
 	call := sent.Value
-	l.latency = now.Sub(sent.At) - l.heldFor(call)
+	l.latency = liveness.LatencyAfter(call, l.broker, now.Sub(sent.At)-l.heldFor(call), l.latency)
 	replaced := l.replaces
 	l.replaces = nil
 	measured := l.measure(sent, len(frame), began, now)

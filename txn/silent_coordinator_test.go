@@ -30,11 +30,15 @@ type apart struct {
 	group       string
 }
 
-func newApart(t *testing.T, level int16) *apart {
+// newApart calls each of first before it places the partitions and the group.
+func newApart(t *testing.T, level int16, first ...func(*apart)) *apart {
 	k, _ := cluster(t, level, fakebroker.Brokers(3))
 	a := &apart{T: t, k: k, cl: connect(t, k, client.RequestTimeout(30*time.Second), client.Logger(nil))}
 	a.s = open(t, a.cl, "billing")
 	a.coordinator = a.find(client.TransactionCoordinator, "billing")
+	for _, f := range first {
+		f(a)
+	}
 	for i := 0; a.group == "" || a.find(client.GroupCoordinator, a.group) == a.coordinator; i++ {
 		a.group = fmt.Sprint("g", i)
 	}
@@ -135,21 +139,27 @@ func (a *apart) moveCoordinator(to int32) {
 	require.Equal(a, to, a.find(client.TransactionCoordinator, "billing"))
 }
 
+// The partition's leader has no connection to the new coordinator, and refuses the request when it cannot make one. If
+// that coordinator was the controller too, the retry comes just before the failover.
 func TestACoordinatorMovesAndThenGoesSilent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := newApart(t, 2)
-		a.moveCoordinator(a.other(1))
-		limit := 13 * time.Second
-		if a.k.Controller() == a.other(1) { // a known weakness: the client then ends the request 8 s after the failover
-			limit = 25 * time.Second
-		}
+	for _, step := range []int32{0, 1} { // with 0, other(1) is the controller
+		synctest.Test(t, func(t *testing.T) {
+			a := newApart(t, 2, func(a *apart) {
+				start := (a.k.Controller()+step)%3 + 1
+				a.moveCoordinator(start)
+				a.coordinator = start
+			})
+			require.Equal(t, step == 0, a.k.Controller() == a.other(1))
+			a.moveCoordinator(a.other(1))
 
-		require.NoError(t, a.k.Pause(t.Context(), a.other(1)))
-		began := time.Now()
-		require.NoError(t, a.do(apartCalls["records"]))
-		require.LessOrEqual(t, time.Since(began), limit)
-		require.NoError(t, a.k.Resume(t.Context(), a.other(1)))
-	})
+			require.NoError(t, a.k.Pause(t.Context(), a.other(1)))
+			began := time.Now()
+			require.NoError(t, a.do(apartCalls["records"]))
+			t.Logf("Do has taken %s", time.Since(began))
+			require.LessOrEqual(t, time.Since(began), 13*time.Second)
+			require.NoError(t, a.k.Resume(t.Context(), a.other(1)))
+		})
+	}
 }
 
 func TestASlowBrokerGetsATransactionsRequestOnce(t *testing.T) {

@@ -1,6 +1,10 @@
 package liveness
 
-import "github.com/ottla-kafka/ottla/client/internal/core"
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
+)
 
 // MayWaitForOther reports whether a call of a transaction may be late because of another broker than its own.
 func MayWaitForOther(call *core.Call, broker int32) bool {
@@ -9,6 +13,19 @@ func MayWaitForOther(call *core.Call, broker int32) bool {
 		coordinator = call.State.Cached
 	}
 	return coordinator != broker
+}
+
+// LatencyAfter returns the latency of a link after a response, which is the time that it took.
+//
+// The exception is a late call of a transaction whose coordinator is elsewhere. A broker that cannot connect to that
+// coordinator gives up after about ten seconds. If that counted as usual, the retry would not be late until long after
+// the failover. So the latency only doubles, and reaches that of a broker that is really slow within a few responses.
+func LatencyAfter(call *core.Call, broker int32, took, former time.Duration) time.Duration {
+	wasLate := call.TransactionalID != "" && call.State.LookedUp >= 0
+	if wasLate && MayWaitForOther(call, broker) {
+		return min(took, max(2*former, LateAfter/4))
+	}
+	return took
 }
 
 // Stranded reports whether the coordinator of a call's transaction was on another broker, which has left the metadata
