@@ -11,7 +11,8 @@ import (
 
 // GracePeriod makes the end of ctx a graceful stop of Run or RunBatches. Pass the context of your signal, or that of an
 // errgroup. The calls that are running then have up to d before their own ctx ends. Their work is committed, the
-// consumer is closed, and Run returns nil unless something has failed. A record whose call was cancelled is redelivered.
+// consumer is closed, and Run returns nil unless something has failed. A record whose call was cancelled is redelivered,
+// and without SetAside so are the later records of its partition.
 // With UntilEnd, a stop before the end is an error that wraps the cause of ctx.
 //
 // Run returns at most 5 s after the grace period, also while Kafka is down or a handler ignores its ctx. The error then

@@ -44,6 +44,8 @@ func New(name string, opts ...Option) *App {
 //
 // Run first checks that the App fits its topics and the state of earlier runs, and creates its internal topics. When
 // ctx ends, it commits what is done, leaves the group, and returns the cause. You may call it again after an error.
+//
+// If the running function returns an error because ctx has ended, Run aborts the open transaction in place of that commit.
 func (a *App) Run(ctx context.Context, cl *client.Client) error { return a.runWith(ctx, cl, a.run) }
 
 func (a *App) runWith(ctx context.Context, cl *client.Client, cfg run.Config) error {
