@@ -247,6 +247,20 @@ func TestAQuickConsumerDoesNotWaitForTheMemoryOfASlowOne(t *testing.T) {
 	}, fakebroker.Topic("mails", 12))
 }
 
+// All records of a batch run at once, and are more than the topic's share of the budget.
+func TestTheNextSmallFetchFollowsTheEndOfTheCalls(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		fl.load(workload{topic: "mails", records: 1500, size: 2 * kB, keys: 5})
+		s := fl.service(1 << 20)
+		s.read("Run", s.consumer(bothTopics))
+		time.Sleep(3 * time.Second)
+
+		written := fl.traffic(workload{topic: "orders", records: 1, size: 10 * kB, batch: 128 << 10}, 300, 3*time.Second)
+		time.Sleep(time.Second)
+		s.orders.isBelow(t, time.Second, written)
+	}, fakebroker.Topic("mails", 12))
+}
+
 func TestABurstPassesBesideMoreSlowTopicsThanTheBudgetHolds(t *testing.T) {
 	names, topics := manyTopics(20)
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {

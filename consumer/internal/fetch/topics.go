@@ -136,13 +136,26 @@ func (d *Driver) NewSupply(c *Cell) Supply { return Supply{d: d, cell: c} }
 func (s *Supply) Set(left memory.Stock) {
 	t, size := s.cell.topicStock, s.cell.recordBytes.Load()
 	unfinished, runnable := memory.Cost(left.Unfinished, size), memory.Cost(left.Runnable, size)
-	if unfinished != s.unfinished {
-		t.unfinished.Add(unfinished - s.unfinished)
+	released := s.unfinished - unfinished
+	if released != 0 {
+		t.unfinished.Add(-released)
 		s.unfinished = unfinished
 	}
 	if change := runnable - s.runnable; change != 0 {
 		s.runnable = runnable
 		s.d.wakeForTopic(t, t.runnable.Add(change), change)
+	}
+	if released > 0 {
+		s.d.wakeForShare(t, released)
+	}
+}
+
+// wakeForShare is called when records of so many bytes are finished. A topic whose running calls hold its whole share
+// has got no fetch when it ran out, and gets it now.
+func (d *Driver) wakeForShare(t *topicStock, released int64) {
+	low, held := t.low.Load(), t.held()
+	if held < low && held+released >= low {
+		signal(d.wake)
 	}
 }
 

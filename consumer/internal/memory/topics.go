@@ -78,8 +78,14 @@ func (s Topics) rivals(t Topic) int {
 func (s Topics) share(t Topic) int64 { return max(s.room()/int64(max(s.rivals(t), 1)), 2) }
 
 // Low returns the ready bytes below which a topic runs out. They have to last until the next response: a topic with
-// nothing ready loses its workers to the slow calls of others.
-func (s Topics) Low(t Topic) int64 { return s.share(t) / 2 }
+// nothing ready loses its workers to the slow calls of others. A quick topic empties its share many times in a burst,
+// and waits for a worker each time, so it keeps all of it filled.
+func (s Topics) Low(t Topic) int64 {
+	if t.KeptUp {
+		return s.share(t)
+	}
+	return s.share(t) / 2
+}
 
 // SmallFetch returns the size of a small fetch from one of so many brokers.
 func (s Topics) SmallFetch(brokers int) int64 { return max(s.Low(Topic{})/int64(max(brokers, 1)), 1) }
