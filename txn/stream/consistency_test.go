@@ -423,8 +423,8 @@ func TestNoInternalTopicIsCreatedByAccident(t *testing.T) {
 	}
 }
 
-// Records reach the wrong task until Run notices the new partition. The repartition that its error names must not
-// continue from those rows.
+// After keys that fit no partitioner, records reach the wrong task until Run notices the new partition. The repartition
+// that its error names must not continue from those rows.
 func TestRowsFromAfterAnInputHasGrownAreNotContinued(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		p := c.run(describe(func(in *stream.Stream[string, string]) { in.Count("counts") }))
@@ -435,6 +435,10 @@ func TestRowsFromAfterAnInputHasGrownAreNotContinued(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
+		stray := keyed("in", "stray", "")
+		stray.Value = nil // it makes no row
+		c.submit(stray.To(0))
+		c.submit(stray.To(1))
 		sendKeys(3)
 		_, err := admin.New(c.cl).EnsureTopics(t.Context(), []admin.NewTopic{{Name: "in", Partitions: 4}})
 		require.NoError(t, err)

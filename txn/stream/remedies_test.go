@@ -191,3 +191,69 @@ func TestEachRemedyForAChangeGivesWhatItPromises(t *testing.T) {
 		})
 	}
 }
+
+// lookUpRepartitioned joins "in" with "rows". It repartitions the first, and the second if both is true.
+func lookUpRepartitioned(both bool) *stream.App {
+	app := stream.New("app")
+	in, rows := texts(app, "in").Repartition("in"), texts(app, "rows")
+	if both {
+		rows = repartitioned(rows)
+	}
+	stream.Join(in, rows.Table("rows"), func(v string, row *string) (string, bool) { return v, row != nil }).To("out")
+	return app
+}
+
+func TestTheAdviceForAGrownJoinNamesBothSides(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.grow("rows", 3)
+		c.sendRound(partition.Librdkafka, 3, "rows", "row")
+		c.runFor(lookUp(nil), time.Second)
+		c.grow("in", 4)
+		c.sendRound(partition.Librdkafka, 4, "in", "a")
+		for _, app := range []*stream.App{lookUp(nil), lookUpRepartitioned(false)} {
+			require.ErrorContains(t, c.run(app).failure(t), "add one to each input that is joined or merged")
+		}
+		c.resetApp()
+		c.runFor(lookUpRepartitioned(true), 5*time.Second)
+		c.requireRows("a")
+	})
+}
+
+func TestANewJoinOfGrownTopicsIsToldOfGrowth(t *testing.T) {
+	inCluster(t, 6, func(t *testing.T, c *cluster) {
+		c.grow("rows", 6)
+		c.sendRound(partition.Default, 3, "rows", "row")
+		c.sendRound(partition.Default, 6, "in", "a")
+		require.ErrorContains(t, c.run(lookUp(nil)).failure(t), "Repartition right after From for each topic that has gained")
+		c.runFor(lookUpRepartitioned(true), 5*time.Second)
+		c.requireRows("a")
+	})
+}
+
+// Compaction works within a partition. The manual therefore advises a tombstone in each partition that a key has had.
+func TestATombstoneInEachPartitionKeepsARowDeleted(t *testing.T) {
+	for staysDeleted, counts := range map[bool][]int32{false: {6}, true: {3, 6}} {
+		inCluster(t, 3, func(t *testing.T, c *cluster) {
+			_, err := admin.New(c.cl).EnsureTopics(t.Context(), []admin.NewTopic{{Name: "in", Partitions: 6,
+				Configs: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "1000"}}})
+			require.NoError(t, err)
+			c.grow("in", 6)
+			c.sendRound(partition.Default, 3, "in", "a")
+			for _, count := range counts {
+				for i := range 100 {
+					r := keyed("in", fmt.Sprint("k", i), "")
+					r.Value = nil
+					c.submit(r.To(partition.Default.Partition(&partition.Topic{Partitions: count}, r.Key, nil)))
+				}
+			}
+			for range 2 { // the second compaction deletes the tombstones
+				time.Sleep(2 * time.Second)
+				require.NoError(t, c.Roll(t.Context(), "in"))
+				require.NoError(t, c.Compact(t.Context(), "in"))
+			}
+			c.runFor(describe(func(in *stream.Stream[string, string]) { in.Table("rows").Changes().To("out") },
+				stream.AllowGrowth(), stream.Tasks(3)), 2*time.Second)
+			require.Equal(t, staysDeleted, len(c.read("out")) == 0)
+		})
+	}
+}

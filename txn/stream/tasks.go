@@ -25,5 +25,8 @@ func Tasks(n int) Option {
 //   - Run finds new partitions within about five seconds. Their first records may miss their windows or their turn,
 //     unless Grace covers that time. With this option, Grace also delays a Table or a Fold that reads an input directly.
 //
+// An input that is repartitioned needs the option too, if producers share keys. Only then does Grace sort the records of
+// a key's old and new partition during Run.
+//
 // Set Tasks too, so that the number of tasks outlasts a reset.
 func AllowGrowth() Option { return func(c *config) { c.options.AllowGrowth = true } }

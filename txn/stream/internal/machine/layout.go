@@ -150,7 +150,8 @@ func (l *Layout) adviceOnInputs(f *Feed, built int32) string {
 // HowToRepartition is the advice for inputs whose keys have moved away from their state. It must never be a reset alone.
 func (p *Plan) HowToRepartition(topics ...string) string {
 	return fmt.Sprintf("Call Repartition right after From for the topics %q. That keeps the state if all rows are where Java's "+
-		"partitioner (murmur2) puts them. If Run refuses it, keep the Repartition and also reset the application with %s. "+
+		"partitioner (murmur2) puts them. If Run refuses it, keep the Repartition, add one to each input that is joined or "+
+		"merged with those topics, and also reset the application with %s. "+
 		"A reset alone would give the old and the new records of a key to different tasks", topics, p.ResetCommand())
 }
 

@@ -47,15 +47,24 @@ func (in *Input) origin() int64 {
 	r := &in.head().Record
 	switch {
 	case in.feed.Writer == nil && in.task.layout.Plan.Grace == 0:
-		partition := in.Partition
-		if in.feed.feedsState { // all partitions of a wide input change the same rows
-			partition = in.task.Number
-		}
-		return int64(hash.CRC32C([]byte(in.Topic)) ^ uint32(partition))
+		return int64(hash.CRC32C([]byte(in.Topic)) ^ uint32(in.originPartition()))
 	case in.hasNoPredecessor(r):
 		return r.Offset
+	case in.feed.Writer == nil && in.task.layout.Plan.AllowGrowth:
+		// Nothing has fixed the order between a key's old and new partition, so the reader must sort them by time. The
+		// task's first partition adds nothing, so that its records keep their order while the option is deployed.
+		return int64(hash.CRC32C(r.Key) ^ uint32(in.originPartition()-in.task.Number))
 	}
 	return int64(hash.CRC32C(r.Key))
+}
+
+// originPartition returns the partition that counts in an origin. If all partitions of a wide input change the same rows,
+// they count as one, because those changes must keep their order.
+func (in *Input) originPartition() int32 {
+	if in.feed.ordersState {
+		return in.task.Number
+	}
+	return in.Partition
 }
 
 // hasNoPredecessor reports whether only its time orders a record. Records without a key do not share one.

@@ -147,7 +147,8 @@ type comparison struct {
 // partitions. raw has the same keys as they are stored.
 func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, partitions int32) (v comparison) {
 	const advice = "They meet at an operator with state, which would miss records. Call Repartition on the stream of " +
-		"%q. Changing the partitioner of its producers would not move the records that it has"
+		"%q. Changing the partitioner of its producers would not move the records that it has. Added partitions " +
+		"move keys too: call Repartition right after From for each topic that has gained some"
 	// keys that agree by a chance of 1 in a million
 	enough := int(math.Ceil(math.Log(1e6) / math.Log(float64(partitions))))
 	var follows, strays string
@@ -169,8 +170,8 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 	}
 
 	if strays != "" && follows != "" {
-		v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: only "+
-			"the first follows murmur2. "+advice, follows, strays, strays)
+		v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently, or one "+
+			"has gained partitions: only the first follows murmur2. "+advice, follows, strays, strays)
 	}
 	if strays == "" || v.err != nil {
 		return v
@@ -183,8 +184,9 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 			v.split = f.Topic + " or " + strays
 		}
 		if placement.Systematic(wrong, of) {
-			v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: %d "+
-				"of %d common keys are in different partitions. "+advice, f.Topic, strays, wrong, of, strays)
+			v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently, or one "+
+				"has gained partitions: %d of %d common keys are in different partitions. "+advice,
+				f.Topic, strays, wrong, of, strays)
 		}
 	}
 	return v

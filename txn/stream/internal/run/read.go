@@ -68,6 +68,7 @@ func (w *worker) poll(until int64) {
 
 	records, err := pollFor(w.ctx, w.consumer, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
 	w.fail(readError(w.consumer, err))
+	w.fail(w.checkPlacement(records)) // the worker then processes none of them, and commits its earlier work
 	w.warnOfReplay(records)
 	now := clock()
 	for tp, run := range byPartition(records) {

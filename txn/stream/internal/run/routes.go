@@ -52,7 +52,8 @@ func checkRoutes(ctx context.Context, cl *client.Client, l *machine.Layout, foun
 		if certain || placement.Systematic(wrong, of) {
 			err = fmt.Errorf("the records of the store %q now come through the topic %q, which moves %d of %d sampled "+
 				"keys away from their state. Reset the application with %s and start this version again, or go back to "+
-				"the former way",
+				"the former way. If you keep a new Repartition, first add one to each input that is joined or merged with "+
+				"its stream",
 				route.Store.Name, feed.Topic, wrong, of, l.Plan.ResetCommand())
 		}
 		errs = append(errs, err)

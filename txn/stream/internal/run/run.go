@@ -184,27 +184,6 @@ func (i *instance) watch(ctx context.Context, sampled bool) error {
 	return context.Cause(ctx)
 }
 
-// Until an instance knows of a new partition, its tasks count as caught up without that partition's records. So it looks
-// for new ones each growthEvery while it processes records, and otherwise each idleGrowthEvery.
-const growthEvery, idleGrowthEvery = time.Second, 5 * time.Second
-
-// watchPartitions returns when an input has more partitions than the layout.
-func (i *instance) watchPartitions(ctx context.Context) error {
-	for checkedAt := clock(); wait.Sleep(ctx, growthEvery) == nil; {
-		if !i.statuses.hasProcessedSince(checkedAt) && clock()-checkedAt < idleGrowthEvery.Milliseconds() {
-			continue
-		}
-		checkedAt = clock()
-		found, _ := describe(ctx, i.adm, i.layout.Plan.Sources...) // watch reports what is wrong
-		for name, t := range found {
-			if err := i.checkGrowth(name, t); err != nil && t.ID == i.layout.Topics[name].ID {
-				return err
-			}
-		}
-	}
-	return context.Cause(ctx)
-}
-
 // trim deletes the committed records of repartition topics. deleted has how far that was done.
 func (i *instance) trim(ctx context.Context, deleted map[client.TopicPartition]int64) {
 	before := i.statuses.repartitionOffsets(i)

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/internal/hooks"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/placement"
 )
 
 // worker processes the tasks that the group gives its member.
@@ -33,10 +34,11 @@ type worker struct {
 	helpers  sync.WaitGroup
 	watchdog watchdog
 
-	tasks     []*task // sorted
-	inputs    map[client.TopicPartition]*input
-	compacted map[string]bool // by topic; see isCompacted
-	first     int             // the stage task that goes first in the next iteration
+	tasks      []*task // sorted
+	inputs     map[client.TopicPartition]*input
+	compacted  map[string]bool            // by topic; see isCompacted
+	placements map[string]placement.Watch // by topic; see checkPlacement
+	first      int                        // the stage task that goes first in the next iteration
 
 	transaction
 	sessionTimeout time.Duration // of its transactions
@@ -57,7 +59,7 @@ const (
 func work(ctx context.Context, i *instance, n int) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{},
-		compacted: map[string]bool{}}
+		compacted: map[string]bool{}, placements: map[string]placement.Watch{}}
 	defer w.helpers.Wait()
 	defer end()
 	defer context.AfterFunc(ctx, func() { // ends with the worker
