@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -225,7 +226,21 @@ func TestRecipeDeletesAUsersData(t *testing.T) {
 		send(2, "ann", Event{Forget: true})
 		require.Equal(t, map[string]*int64{"ann": nil, "late": nil, "bob": new(int64(5))}, send(0, "bob", Event{Cents: 5}))
 
-		require.NoError(t, x.Cluster.Compact(t.Context(), "shop-spent-changelog"))
+		// A day of a running application is slow even in virtual time, so the test shortens the lag that the recipe has set.
+		cl, err := client.New(client.Cluster(x.Cluster), client.Logger(nil))
+		require.NoError(t, err)
+		defer cl.Close()
+		configs, err := admin.New(cl).DescribeConfigs(t.Context(), admin.TopicConfigs("shop-spent-changelog"))
+		require.NoError(t, err)
+		lag, _ := configs[0].Get("max.compaction.lag.ms")
+		require.Equal(t, "86400000", lag)
+		_, err = admin.New(cl).EnsureTopics(t.Context(), []admin.NewTopic{{Name: "shop-spent-changelog",
+			Configs: map[string]string{"max.compaction.lag.ms": "10000"}}})
+		require.NoError(t, err)
+
+		time.Sleep(20 * time.Second)
+		send(0, "bob", Event{Cents: 5}) // rolls the segment that has the tombstones
+		time.Sleep(time.Minute)         // for the log cleaner
 		for _, r := range streamtest.Read[string, *int64](x, "shop-spent-changelog") {
 			require.Equal(t, r.Key != "bob", r.Null, r.Key)
 		}
