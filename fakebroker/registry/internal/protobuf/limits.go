@@ -28,10 +28,7 @@ func withinLimits(text string) error {
 
 // withinWords limits the tokens of a text, and their nesting. advice is for a text with too many.
 func withinWords(text string, most int, advice string) error {
-	var s scanner.Scanner // Go's syntax of comments and strings is the same as Protobuf's
-	s.Init(strings.NewReader(text))
-	s.Mode = scanner.ScanIdents | scanner.ScanFloats | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
-	s.Error = func(*scanner.Scanner, string) {} // the compiler reports them
+	s := newScanner(text)
 	for level, words := 0, 0; words <= most; words++ {
 		switch s.Scan() {
 		case scanner.EOF:
@@ -46,4 +43,12 @@ func withinWords(text string, most int, advice string) error {
 		}
 	}
 	return ordered.At(text, s.Offset, fmt.Sprintf("more than %d words and signs: %s", most, advice))
+}
+
+func newScanner(text string) *scanner.Scanner {
+	var s scanner.Scanner // Go's syntax of comments and strings is the same as Protobuf's
+	s.Init(strings.NewReader(text))
+	s.Mode = scanner.ScanIdents | scanner.ScanFloats | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
+	s.Error = func(*scanner.Scanner, string) {} // the compiler reports them
+	return &s
 }

@@ -2,105 +2,112 @@ package protobuf
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/bufbuild/protocompile/linker"
-	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Local has the messages of files on this machine, for records that name no schema.
+// Local has the messages of files on this machine, for records that name no schema. It is safe for concurrent use.
+//
+// Real trees have unfinished files, copies, and imports that only buf can fetch. So each file is compiled alone, and
+// only what a named message needs can be an error: the types of its fields, and the files that declare them.
 type Local struct {
-	types    linker.Resolver
-	messages []protoreflect.MessageDescriptor // of the given files and their imports
+	units    map[string]*unit                  // the given files and their imports, by name
+	declared map[protoreflect.FullName][]*unit // the files of each message
+	linked   linker.Files
+	problem  error    // the first file that is missing or cannot be read
+	checked  sync.Map // from a key of declared to its checkedMessage
 }
 
 // ReadLocal compiles .proto files, the .proto files below directories, and descriptor sets. Imports are looked up in
-// importDirs first.
+// importDirs first. It fails for a path that cannot be read, and if errors leave no message.
 func ReadLocal(paths, importDirs []string) (*Local, error) {
 	files, err := newLocalFiles(paths, importDirs)
 	if err != nil {
 		return nil, err
 	}
-	linked, err := (&resolver{local: files}).compile(files.given...)
-	if err != nil { // as in Parse
-		linked, err = (&resolver{local: files, optionsAsText: true}).compile(files.given...)
-	}
-	if err != nil {
-		return nil, files.explain(err)
+	c := localCompiler{files: files, units: map[string]*unit{}}
+	for _, name := range files.given {
+		c.unit(name)
 	}
 
-	all := withImports(linked)
-	l := &Local{types: all.AsResolver()}
-	for _, f := range all {
-		l.add(f.Messages())
+	l := &Local{units: c.units, declared: map[protoreflect.FullName][]*unit{}, problem: files.unreadable}
+	var missingImport error
+	hasMessage := false
+	for _, u := range c.finished {
+		l.problem = cmp.Or(l.problem, u.err)
+		missingImport = cmp.Or(missingImport, cmp.Or(u.failedImports...))
+		for _, name := range u.messages {
+			l.declared[name] = append(l.declared[name], u)
+		}
+		if u.err == nil {
+			l.linked = append(l.linked, u.file)
+		}
+		hasMessage = hasMessage || (len(u.messages) > 0 && !isStandard(u.name))
+	}
+	l.problem = cmp.Or(l.problem, missingImport)
+	if len(files.given) == 1 { // no other file can have the message
+		err = c.unit(files.given[0]).err
+	}
+	if !hasMessage {
+		err = l.problem
+	}
+	if err != nil {
+		return nil, err
 	}
 	return l, nil
 }
 
-func (l *Local) add(messages protoreflect.MessageDescriptors) {
-	for i := range messages.Len() {
-		if m := messages.Get(i); !m.IsMapEntry() {
-			l.messages = append(l.messages, m)
-			l.add(m.Messages())
-		}
-	}
-}
-
-// fileError is a final error of one file. The compiler would give it the position of the import that names the file.
-type fileError struct{ error }
-
-// explain rewrites a compiler error into the form "FILE: line N, column N: ...".
-func (f *localFiles) explain(err error) error {
-	if final, ok := errors.AsType[fileError](err); ok {
-		return final.error
-	}
-	at, ok := errors.AsType[reporter.ErrorWithPos](err)
-	if !ok {
-		return err
-	}
-	pos := at.GetPosition()
-	switch {
-	case edition2024().MatchString(f.text(pos.Filename)):
-		return fmt.Errorf("%s: %w", pos.Filename, errEdition2024)
-	case pos.Line == 0:
-		return fmt.Errorf("%s: %w", pos.Filename, at.Unwrap())
-	}
-	return fmt.Errorf("%s: line %d, column %d: %.500v", pos.Filename, pos.Line, pos.Col, at.Unwrap())
-}
-
 // Message returns the message with this name, which may lack its package. An error lists the candidates.
 func (l *Local) Message(name string) (*Message, error) {
-	name = strings.TrimPrefix(name, ".")
-	var found []protoreflect.MessageDescriptor
-	for _, m := range l.messages {
-		if string(m.FullName()) == name {
-			return &Message{types: l.types, descriptor: m}, nil
-		}
-		if strings.HasSuffix(string(m.FullName()), "."+name) {
-			found = append(found, m)
-		}
+	full, err := l.fullName(strings.TrimPrefix(name, "."))
+	if err != nil {
+		return nil, err
 	}
+	m, err := l.usable(full)
+	if err != nil {
+		return nil, err
+	}
+	return &Message{types: localTypes{l.linked.AsResolver(), l}, descriptor: m}, nil
+}
 
-	switch len(found) {
-	case 0:
-		return nil, fmt.Errorf("there is no message %q: the files have %s", name, l.Candidates(name))
-	case 1:
-		return &Message{types: l.types, descriptor: found[0]}, nil
+func (l *Local) fullName(name string) (protoreflect.FullName, error) {
+	if full := protoreflect.FullName(name); l.declared[full] != nil {
+		return full, nil
 	}
-	return nil, fmt.Errorf("%q fits several messages: write one of %s", name, listed(found))
+	var found []protoreflect.FullName
+	for full := range l.declared {
+		if strings.HasSuffix(string(full), "."+name) {
+			found = append(found, full)
+		}
+	}
+	slices.Sort(found)
+
+	switch {
+	case len(found) == 1:
+		return found[0], nil
+	case len(found) > 1:
+		return "", fmt.Errorf("%q fits several messages: write one of %s", name, listed(found))
+	}
+	err := fmt.Errorf("there is no message %q: the files have %s", name, l.Candidates(name))
+	if l.problem != nil {
+		err = fmt.Errorf("%w. Not all files could be read: %w", err, l.problem)
+	}
+	return "", err
 }
 
 // Candidates lists the messages for an error. Those that are like name come first, and Google's own come last.
 func (l *Local) Candidates(name string) string {
 	short := strings.ToLower(name[strings.LastIndexByte(name, '.')+1:])
-	rank := func(m protoreflect.MessageDescriptor) int {
+	rank := func(m protoreflect.FullName) int {
 		own := strings.ToLower(string(m.Name()))
 		switch {
-		case strings.HasPrefix(string(m.FullName()), "google."):
+		case strings.HasPrefix(string(m), "google."):
 			return 3
 		case own == short:
 			return 0
@@ -109,16 +116,16 @@ func (l *Local) Candidates(name string) string {
 		}
 		return 2
 	}
-	return listed(slices.SortedFunc(slices.Values(l.messages), func(a, b protoreflect.MessageDescriptor) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.FullName(), b.FullName()))
+	return listed(slices.SortedFunc(maps.Keys(l.declared), func(a, b protoreflect.FullName) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a, b))
 	}))
 }
 
-func listed(messages []protoreflect.MessageDescriptor) string {
+func listed(messages []protoreflect.FullName) string {
 	const most = 20
 	var names []string
 	for _, m := range messages[:min(most, len(messages))] {
-		names = append(names, string(m.FullName()))
+		names = append(names, string(m))
 	}
 	if len(messages) > most {
 		names = append(names, fmt.Sprintf("and %d more", len(messages)-most))

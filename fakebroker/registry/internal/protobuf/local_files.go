@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"google.golang.org/protobuf/types/descriptorpb"
 
@@ -22,20 +22,22 @@ const (
 	maxLocalWords = 300_000
 )
 
+const useDescriptorSet = "run 'buf build -o set.binpb' and use --proto set.binpb"
+
 // localFiles are the files of a Local. A text is compiled under its absolute path, so it has one name however it is
 // imported. A file of a descriptor set keeps its name.
 type localFiles struct {
 	given       []string // by these names
 	importDirs  []string
 	descriptors map[string]*descriptorpb.FileDescriptorProto
-
-	mu    sync.Mutex        // the compiler has goroutines, which can outlast its error
-	texts map[string]string // a file is read once: it may be a pipe
+	texts       map[string]string   // a file is read once: it may be a pipe
+	bySuffix    map[string][]string // the given texts, by each import that could mean them
+	unreadable  error               // of the first file below a directory that is left out
 }
 
 func newLocalFiles(paths, importDirs []string) (*localFiles, error) {
 	f := &localFiles{importDirs: slices.Clone(importDirs), texts: map[string]string{},
-		descriptors: map[string]*descriptorpb.FileDescriptorProto{}}
+		descriptors: map[string]*descriptorpb.FileDescriptorProto{}, bySuffix: map[string][]string{}}
 	for _, dir := range importDirs {
 		if !isDir(dir) {
 			return nil, fmt.Errorf("%s is no directory, so it cannot have imports", dir)
@@ -50,7 +52,7 @@ func newLocalFiles(paths, importDirs []string) (*localFiles, error) {
 			return nil, err
 		}
 	}
-	return f, f.checkSetsAreWhole()
+	return f, nil
 }
 
 func isDir(path string) bool {
@@ -76,9 +78,10 @@ func (f *localFiles) addDir(dir string) error {
 	f.importDirs = append(f.importDirs, dir)
 	root, found := nameOf(dir), false
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
+		if err != nil && path == root {
 			return err
 		}
+		f.unreadable = cmp.Or(f.unreadable, err)
 		hidden := path != root && strings.HasPrefix(entry.Name(), ".")
 		_, inGoogle, _ := strings.Cut(filepath.ToSlash(path), "/"+standardDir)
 		switch {
@@ -88,7 +91,8 @@ func (f *localFiles) addDir(dir string) error {
 			return nil
 		}
 		found = true
-		return f.addFile(path)
+		f.unreadable = cmp.Or(f.unreadable, f.addFile(path))
+		return nil
 	})
 	if err == nil && !found {
 		return fmt.Errorf("the directory %s has no .proto file", dir)
@@ -107,11 +111,18 @@ func (f *localFiles) addFile(path string) error {
 	}
 
 	name := nameOf(path)
+	if f.texts[name] != "" {
+		return nil
+	}
 	if err := f.keepText(name, data); err != nil {
 		return fmt.Errorf("%s is neither a .proto file nor a descriptor set of protoc or buf: %w", path, err)
 	}
-	if !slices.Contains(f.given, name) {
-		f.given = append(f.given, name)
+	f.given = append(f.given, name)
+	slashed := filepath.ToSlash(name)
+	for i, c := range slashed {
+		if c == '/' {
+			f.bySuffix[slashed[i+1:]] = append(f.bySuffix[slashed[i+1:]], name)
+		}
 	}
 	return nil
 }
@@ -146,18 +157,8 @@ func (f *localFiles) keepText(name string, data []byte) error {
 	if err := withinWords(content, maxLocalWords, "split the file"); err != nil {
 		return err
 	}
-
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.texts[name] = content
 	return nil
-}
-
-// text returns the content of a file that was read, or "".
-func (f *localFiles) text(name string) string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.texts[name]
 }
 
 // locate reads the file that an import means, and returns its name.
@@ -165,16 +166,22 @@ func (f *localFiles) locate(importer, imported string) (string, error) {
 	if isStandard(imported) || f.descriptors[imported] != nil {
 		return imported, nil
 	}
-	path := f.search(importer, imported)
+	path := ""
+	if f.texts[importer] != "" { // a descriptor set has no directory
+		path = f.search(importer, imported)
+	}
 	switch {
 	case path == "" && isIncluded(imported):
 		return imported, nil
+	case f.descriptors[importer] != nil:
+		return "", fmt.Errorf("%s imports %q, which the descriptor set lacks: write the set with protoc --include_imports", importer, imported)
 	case path == "":
-		return "", fmt.Errorf("%s imports %q, which is not found: name the directory that has it with --proto-path", importer, imported)
+		return "", fmt.Errorf("%s imports %q, which is not found: name the directory that has it with --proto-path, or %s",
+			importer, imported, useDescriptorSet)
 	}
 
 	name := nameOf(path)
-	if f.text(name) != "" {
+	if f.texts[name] != "" {
 		return name, nil
 	}
 	data, err := readLimited(path)
@@ -201,11 +208,15 @@ func (f *localFiles) search(importer, imported string) string {
 		}
 	}
 
-	fitting := slices.DeleteFunc(slices.Clone(f.given), func(name string) bool {
-		return name == importer || !strings.HasSuffix(filepath.ToSlash(name), "/"+imported)
-	})
-	if len(fitting) != 1 {
-		return ""
+	fitting := ""
+	for _, name := range f.bySuffix[imported] {
+		switch {
+		case name == importer:
+		case fitting == "":
+			fitting = name
+		case f.texts[name] != f.texts[fitting]:
+			return ""
+		}
 	}
-	return fitting[0]
+	return fitting
 }

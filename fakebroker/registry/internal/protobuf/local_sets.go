@@ -85,14 +85,3 @@ func sameMessages(a, b *descriptorpb.FileDescriptorProto) bool {
 	return proto.Equal(&descriptorpb.DescriptorProto{NestedType: a.MessageType, EnumType: a.EnumType},
 		&descriptorpb.DescriptorProto{NestedType: b.MessageType, EnumType: b.EnumType})
 }
-
-func (f *localFiles) checkSetsAreWhole() error {
-	for _, name := range f.given {
-		for _, imported := range f.descriptors[name].GetDependency() {
-			if f.descriptors[imported] == nil && !isStandard(imported) && !isIncluded(imported) {
-				return fmt.Errorf("%s imports %q, which the descriptor set lacks: write the set with protoc --include_imports", name, imported)
-			}
-		}
-	}
-	return nil
-}

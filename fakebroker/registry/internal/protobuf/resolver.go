@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/bufbuild/protocompile"
-	"github.com/bufbuild/protocompile/ast"
 	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -21,7 +20,6 @@ import (
 // resolver finds a schema and the files that it imports, and compiles them.
 type resolver struct {
 	texts         []schema.Import
-	local         *localFiles // in place of texts
 	optionsAsText bool
 
 	mu     sync.Mutex // the compiler has goroutines, which can outlast its error
@@ -84,18 +82,6 @@ func (r *resolver) FindFileByPath(path string) (protocompile.SearchResult, error
 	if i := slices.IndexFunc(r.texts, func(i schema.Import) bool { return i.Name == path }); i >= 0 {
 		return r.parse(r.texts[i])
 	}
-	if r.local != nil {
-		if d := r.local.descriptors[path]; d != nil {
-			return protocompile.SearchResult{Proto: d}, checkEntries(d.GetMessageType())
-		}
-		if text := r.local.text(path); text != "" {
-			found, err := r.parse(schema.Import{Name: path, Text: text})
-			if err != nil {
-				return found, fileError{r.local.explain(err)}
-			}
-			return found, nil
-		}
-	}
 	if f, err := include.Open("include/" + path); err == nil {
 		return protocompile.SearchResult{Source: f}, nil
 	}
@@ -116,9 +102,6 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 			return found, err
 		}
 		r.parsed[file.Name] = f
-		if err := r.locateImports(file.Name, f.Tree); err != nil {
-			return found, err
-		}
 		if f.Tree != nil && r.optionsAsText {
 			found.ParseResult, err = withOptionsAsText(f.Tree)
 			return found, err
@@ -131,23 +114,6 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 		nameFields(d.GetExtension(), d.GetMessageType())
 	}
 	return protocompile.SearchResult{Proto: d}, checkEntries(d.GetMessageType())
-}
-
-// locateImports gives each import of a local text the name under which that file is compiled.
-func (r *resolver) locateImports(importer string, tree *ast.FileNode) error {
-	if r.local == nil || tree == nil {
-		return nil
-	}
-	for _, declaration := range tree.Decls {
-		if node, ok := declaration.(*ast.ImportNode); ok {
-			name, err := r.local.locate(importer, node.Name.AsString())
-			if err != nil {
-				return err
-			}
-			node.Name = ast.NewStringLiteralNode(name, node.Name.Start())
-		}
-	}
-	return nil
 }
 
 // nameFields sets the default JSON names of fields. Clients leave them out, and the compiler checks them for conflicts.

@@ -1,0 +1,157 @@
+package protobuf
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/bufbuild/protocompile/linker"
+	"github.com/bufbuild/protocompile/reporter"
+	"github.com/bufbuild/protocompile/walk"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+)
+
+// unit is one local file, compiled with those of its imports that exist and compile.
+type unit struct {
+	name     string
+	messages []protoreflect.FullName // also if it has an error
+	file     linker.File             // nil while it is compiled, and with an error
+	err      error
+
+	public        linker.Files                    // the files that its importers see too
+	failedImports []error                         // why imports are left out
+	incomplete    map[protoreflect.FullName]error // the messages that have a field of an unknown type
+}
+
+// localCompiler compiles each file once. protocompile's own compiler has one table of names for all files, and no
+// result for a file with any error. So this one uses only its parser, and Go's Protobuf library validates and links.
+type localCompiler struct {
+	files    *localFiles
+	units    map[string]*unit
+	finished []*unit // each after its imports
+}
+
+func (c *localCompiler) unit(name string) *unit {
+	if u := c.units[name]; u != nil {
+		return u
+	}
+	u := &unit{name: name, incomplete: map[protoreflect.FullName]error{}}
+	c.units[name] = u
+	file, err := c.compile(u)
+	if err != nil {
+		u.err, u.messages = c.explain(name, err), scanMessages(c.files.texts[name])
+	} else {
+		u.file, u.messages = file, messagesOf(file)
+	}
+	c.finished = append(c.finished, u)
+	return u
+}
+
+func (c *localCompiler) compile(u *unit) (_ linker.File, err error) {
+	defer func() { // as protocompile does around its parser
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the Protobuf library has failed on this file: %v", p)
+		}
+	}()
+	if standard, err := findStandard(u.name); err == nil {
+		for i := range standard.Desc.Imports().Len() {
+			c.unit(standard.Desc.Imports().Get(i).Path())
+		}
+		return linker.NewFileRecursive(standard.Desc)
+	}
+
+	parsed, entries, err := c.files.parse(u.name)
+	if err != nil {
+		return nil, err
+	}
+	d := parsed.FileDescriptorProto()
+	d.Service = nil // no record needs one
+	imports := c.imports(u, d)
+	resolveTypes(u, parsed, imports)
+	root := &descriptorpb.DescriptorProto{NestedType: d.GetMessageType()}
+	if err := markEntries(root, protoreflect.FullName(d.GetPackage()), entries); err != nil {
+		return nil, err
+	}
+	if err := checkEntries(d.GetMessageType()); err != nil {
+		return nil, err
+	}
+	file, err := protodesc.NewFile(d, imports.AsResolver())
+	if err != nil {
+		return nil, err
+	}
+	return linker.NewFile(file, imports)
+}
+
+// imports returns the files whose types a file may use, and makes them its only imports.
+func (c *localCompiler) imports(u *unit, d *descriptorpb.FileDescriptorProto) (visible linker.Files) {
+	for i, path := range d.GetDependency() {
+		imported, err := c.imported(u.name, path)
+		if err != nil {
+			u.failedImports = append(u.failedImports, err)
+			continue
+		}
+		files := append(linker.Files{imported.file}, imported.public...)
+		visible = union(visible, files)
+		if slices.Contains(d.GetPublicDependency(), int32(i)) {
+			u.public = union(u.public, files)
+		}
+	}
+	d.Dependency, d.OptionDependency = nil, nil
+	d.PublicDependency, d.WeakDependency = nil, nil
+	for _, file := range visible {
+		d.Dependency = append(d.Dependency, file.Path())
+	}
+	return visible
+}
+
+func (c *localCompiler) imported(importer, path string) (*unit, error) {
+	name, err := c.files.locate(importer, path)
+	if err != nil {
+		return nil, err
+	}
+	u := c.unit(name)
+	if u.file == nil && u.err == nil {
+		return nil, fmt.Errorf("%s imports %q, which leads back to it: remove one import of that cycle", importer, path)
+	}
+	return u, u.err
+}
+
+func union(files, more linker.Files) linker.Files {
+	for _, file := range more {
+		if !slices.Contains(files, file) {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+func messagesOf(file linker.File) (names []protoreflect.FullName) {
+	_ = walk.Descriptors(file, func(d protoreflect.Descriptor) error { // it has only the function's errors
+		if m, ok := d.(protoreflect.MessageDescriptor); ok && !m.IsMapEntry() {
+			names = append(names, m.FullName())
+		}
+		return nil
+	})
+	return names
+}
+
+// explain rewrites an error into the form "FILE: line N, column N: ...".
+func (c *localCompiler) explain(name string, err error) error {
+	if edition2024().MatchString(c.files.texts[name]) {
+		return fmt.Errorf("%s: edition 2024 is not supported as text: %s", name, useDescriptorSet)
+	}
+	return inFile(name, err)
+}
+
+func inFile(name string, err error) error {
+	at, ok := errors.AsType[reporter.ErrorWithPos](err)
+	switch {
+	case !ok:
+		return fmt.Errorf("%s: %.500v", name, err)
+	case at.GetPosition().Line == 0:
+		return inFile(name, at.Unwrap())
+	}
+	return fmt.Errorf("%s: line %d, column %d: %.500v", name, at.GetPosition().Line, at.GetPosition().Col, at.Unwrap())
+}

@@ -1,0 +1,111 @@
+package protobuf
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"text/scanner"
+
+	"github.com/bufbuild/protocompile/options"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"github.com/bufbuild/protocompile/walk"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/ottla-kafka/ottla/client/serde/protoserde/seam"
+)
+
+// parse returns a file whose types are not resolved yet, and its declaredEntries.
+func (f *localFiles) parse(name string) (parser.Result, map[protoreflect.FullName]bool, error) {
+	if d := f.descriptors[name]; d != nil {
+		return parser.ResultWithoutAST(d), nil, nil
+	}
+	included, _ := include.ReadFile("include/" + name) // locate has found the file here or in texts
+	file, err := seam.Parse(name, cmp.Or(f.texts[name], string(included)))
+	if err != nil {
+		return nil, nil, err
+	}
+	if file.Tree == nil {
+		file.Descriptor.Name = new(name)
+		return parser.ResultWithoutAST(file.Descriptor), nil, nil
+	}
+	parsed, err := parser.ResultFromAST(file.Tree, true, reporter.NewHandler(nil))
+	if err != nil {
+		return nil, nil, err
+	}
+	return parsed, declaredEntries(file), interpretOptions(parsed)
+}
+
+// interpretOptions applies the standard options, such as packed and json_name. It drops custom options and defaults,
+// which need other files, and change neither the bytes nor the JSON of a record.
+func interpretOptions(parsed parser.Result) error {
+	filterOptions(parsed.FileDescriptorProto(), func(o *descriptorpb.UninterpretedOption) bool {
+		custom := slices.ContainsFunc(o.GetName(), (*descriptorpb.UninterpretedOption_NamePart).GetIsExtension)
+		return !custom && o.GetName()[0].GetNamePart() != "default"
+	})
+	_, err := options.InterpretUnlinkedOptions(parsed)
+	filterOptions(parsed.FileDescriptorProto(), func(o *descriptorpb.UninterpretedOption) bool {
+		if err == nil {
+			at := parsed.FileNode().NodeInfo(parsed.OptionNode(o))
+			err = reporter.Errorf(at, "the option %s is unknown, or its value is wrong", o.GetName()[0].GetNamePart())
+		}
+		return false
+	})
+	return err
+}
+
+// filterOptions calls keep for each option of a file that is not interpreted yet.
+func filterOptions(d *descriptorpb.FileDescriptorProto, keep func(*descriptorpb.UninterpretedOption) bool) {
+	filter := func(element protoreflect.Message) {
+		all := element.Get(element.Descriptor().Fields().ByName("options")).Message()
+		if !all.IsValid() {
+			return
+		}
+		list := all.Mutable(all.Descriptor().Fields().ByName("uninterpreted_option")).List()
+		kept := 0
+		for i := range list.Len() {
+			if keep(list.Get(i).Message().Interface().(*descriptorpb.UninterpretedOption)) {
+				list.Set(kept, list.Get(i))
+				kept++
+			}
+		}
+		list.Truncate(kept)
+	}
+	filter(d.ProtoReflect())
+	_ = walk.DescriptorProtos(d, func(_ protoreflect.FullName, element proto.Message) error { // as in messagesOf
+		filter(element.ProtoReflect())
+		return nil
+	})
+}
+
+// scanMessages returns the messages that a text with errors seems to declare. Naming one gives that file's error.
+func scanMessages(text string) (names []protoreflect.FullName) {
+	s := newScanner(text)
+	s.Mode |= scanner.SkipComments
+	scopes := []protoreflect.FullName{""}
+	var statement []string
+	for token := s.Scan(); token != scanner.EOF; token = s.Scan() {
+		n, scope := len(statement), scopes[len(scopes)-1]
+		switch token {
+		case '{':
+			if n >= 2 && statement[n-2] == "message" {
+				scope = scope.Append(protoreflect.Name(statement[n-1]))
+				names = append(names, scope)
+			}
+			scopes = append(scopes, scope)
+		case '}':
+			scopes = scopes[:max(1, len(scopes)-1)]
+		case ';':
+			if n >= 2 && statement[0] == "package" {
+				scopes[0] = protoreflect.FullName(strings.Join(statement[1:], ""))
+			}
+		default:
+			statement = append(statement, s.TokenText())
+			continue
+		}
+		statement = statement[:0]
+	}
+	return names
+}
