@@ -18,6 +18,7 @@ import (
 // Filter is a list of conditions that all have to hold. The empty filter matches every record.
 //
 //	lyon   "two words"          text in the key, the value or a header, in upper or lower case; also in binary data
+//	4bf92f3577b34da6            that text, or these bytes; see binaryID
 //	key:4711                    text in the key
 //	header:trace                text in a header, which is written as name=value
 //	total > 100                 a field of the value; also = != < <= >=
@@ -155,9 +156,11 @@ func (f Filter) OnKey() Filter {
 }
 
 func contains(place, part string) func(*Record) bool {
+	id := binaryID(part)
 	has := func(prefix string, d *Data) bool {
 		inRaw := d.raw != nil && hasText(prefix+string(d.raw), part)
-		return inRaw || hasText(prefix+d.Text, part) || d.hasInBytesField(part)
+		asText := inRaw || hasText(prefix+d.Text, part) || d.hasInBytesField(part)
+		return asText || d.hasBytes(id)
 	}
 	return func(r *Record) bool {
 		return (place != "header" && has("", &r.Key)) || (place == "" && has("", &r.Value)) ||
