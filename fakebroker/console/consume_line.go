@@ -26,7 +26,7 @@ func (v *view) ConsumeLine() string {
 	if v.HasRegistry() {
 		words = append(words, "--decode")
 	}
-	words = append(words, v.c.source.Types.Flags(q.Topic)...)
+	words = append(words, v.typeFlags(q.Topic)...)
 	if q.Isolation == consumer.ReadCommitted {
 		words = append(words, "--isolation", "read_committed")
 	}
@@ -43,6 +43,23 @@ func (v *view) ConsumeLine() string {
 		words = append(words, "--filter="+filter)
 	}
 	return "ottla consume " + v.connectionFlags() + " " + records.ShellLine(append(words, "--", q.Topic)...)
+}
+
+// typeFlags names the types of the page's records. A command has one type for a topic, so it gets that of the dead
+// letters' sources only if they agree.
+func (v *view) typeFlags(topic string) []string {
+	types := v.c.source.Types
+	page, _ := v.Data.(*records.Page)
+	if page == nil || len(page.Records) == 0 {
+		return types.Flags(topic, "")
+	}
+	flags := types.Flags(topic, page.Records[0].Source)
+	for _, r := range page.Records {
+		if !slices.Equal(flags, types.Flags(topic, r.Source)) {
+			return types.Flags(topic, "")
+		}
+	}
+	return flags
 }
 
 // offsetFlags starts each partition where the page does. The page takes the nearest offset, and the command refuses one

@@ -73,3 +73,22 @@ func TestOnlyTheListOfTopicsAsksForSizes(t *testing.T) {
 		require.Less(s, int(s.k.Requests(wire.KeyDescribeLogDirs)), 3)
 	})
 }
+
+func TestADeadLetterHasTheTypeOfItsSource(t *testing.T) {
+	types, err := datatypes.Names{Files: []string{filepath.Join(shoptest.Files(t), "protoc.pb")}, Types: map[datatypes.Place]string{
+		{Topic: "placed", Side: schemajson.Value}: "Order", {Topic: "paid", Side: schemajson.Value}: "Money",
+		{Side: schemajson.Value}: "int32"}}.Load()
+	require.NoError(t, err)
+	bubble(t, func(s *site) {
+		datatypes.UseInConsole(s.c, types)
+		for _, sent := range [][2]string{{"placed", "\x12\x04Graz"}, {"paid", "\n\x03EUR"}} {
+			r := order(sent[1])
+			r.Headers = []producer.Header{{Key: "__dlq.errors.topic", Value: []byte(sent[0])}}
+			s.write(r)
+		}
+		s.shows("/topics/orders", "ship_to", "currency")
+		s.shows("/topics/orders/records/0/1", "shop.common.Money")
+		s.shows("/topics/orders?filter=ship_to%3DGraz", "1 shown", "--value-type shop.v1.Order")
+		require.NotContains(s, words(s.get("/topics/orders?from=start")), "--value-type shop", "no one type fits both")
+	})
+}

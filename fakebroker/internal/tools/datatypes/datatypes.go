@@ -102,21 +102,26 @@ func (p Place) String() string {
 }
 
 // Of returns the type of a topic's keys or values, or nil.
-func (s *Set) Of(topic string, side schemajson.Side) Type {
+func (s *Set) Of(topic string, side schemajson.Side) Type { return s.OfDeadLetter(topic, "", side) }
+
+// OfDeadLetter is Of for a record that came from the topic source. It has that topic's type, unless its own has one.
+func (s *Set) OfDeadLetter(topic, source string, side schemajson.Side) Type {
 	if s == nil {
 		return nil
 	}
-	if t, ok := s.types[Place{topic, side}]; ok {
-		return t
+	for _, name := range []string{topic, source, ""} {
+		if t, ok := s.types[Place{name, side}]; ok {
+			return t
+		}
 	}
-	return s.types[Place{"", side}]
+	return nil
 }
 
-// Flags returns the words of a command line that give a topic its types.
-func (s *Set) Flags(topic string) (words []string) {
+// Flags returns the words of a command line that give a topic its types. source is as for OfDeadLetter, or empty.
+func (s *Set) Flags(topic, source string) (words []string) {
 	needsFiles := false
 	for _, side := range []schemajson.Side{schemajson.Key, schemajson.Value} {
-		if t := s.Of(topic, side); t != nil {
+		if t := s.OfDeadLetter(topic, source, side); t != nil {
 			_, isMessage := t.(message)
 			needsFiles = needsFiles || isMessage
 			words = append(words, "--"+string(side)+"-type", t.Type())

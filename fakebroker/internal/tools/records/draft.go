@@ -59,8 +59,8 @@ func (s Source) Draft(ctx context.Context, raw consumer.Record) Draft {
 		headers.WriteByte('\n')
 	}
 	d := Draft{fieldOf(r.Key), fieldOf(r.Value), headers.String()}
-	d.Key.Named = s.Types.Of(raw.Topic, schemajson.Key)
-	d.Value.Named = s.Types.Of(raw.Topic, schemajson.Value)
+	d.Key.Named = s.typeOf(raw, schemajson.Key)
+	d.Value.Named = s.typeOf(raw, schemajson.Value)
 	return d
 }
 

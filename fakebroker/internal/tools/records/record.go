@@ -1,8 +1,7 @@
 // Package records reads, decodes and filters a topic's records for the console and the command, and builds records
 // from the console's forms.
 //
-// Nothing in it runs in the background. Each call works on the caller's goroutine, and limits the records that it
-// keeps.
+// Nothing in it runs in the background. Each call waits for its goroutines, and limits the records that it keeps.
 package records
 
 import (
@@ -72,6 +71,7 @@ type Record struct {
 	Headers     []Header  `json:"headers"`
 	MoreHeaders int       `json:"more_headers,omitempty"` // how many headers were left out
 	Transaction string    `json:"transaction,omitempty"`  // its result, see Resolve; empty outside of a transaction
+	Source      string    `json:"-"`                      // the topic that a dead letter came from
 }
 
 // Limits for the text of a key or a value, in bytes.
@@ -83,7 +83,9 @@ const (
 
 // Decode converts a record for display, with its types or schemas if it has any.
 func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
-	return newRecord(r, s.data(ctx, r, schemajson.Key, r.Key), s.data(ctx, r, schemajson.Value, r.Value))
+	out := newRecord(r, s.data(ctx, r, schemajson.Key, r.Key), s.data(ctx, r, schemajson.Value, r.Value))
+	out.Source = sourceOf(r)
+	return out
 }
 
 // ForFilter converts a record that the caller has decoded. A reading without JSON stands for the record's own bytes.
@@ -114,7 +116,7 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 	var err error
 	var read seam.Reading
 	var frame *seam.Frame
-	switch named := s.Types.Of(r.Topic, side); {
+	switch named := s.typeOf(r, side); {
 	case b == nil:
 	case named != nil:
 		read, err = named.Read(b)
@@ -135,6 +137,20 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 		d.Problem, _ = start(err.Error(), 1000)
 	}
 	return d
+}
+
+// typeOf returns the type that the user has named for a record's key or value, or nil.
+func (s Source) typeOf(r consumer.Record, side schemajson.Side) datatypes.Type {
+	return s.Types.OfDeadLetter(r.Topic, sourceOf(r), side)
+}
+
+// sourceOf returns the topic that a dead letter came from, or "".
+func sourceOf(r consumer.Record) string {
+	if len(r.Headers) == 0 {
+		return ""
+	}
+	back, _ := Redrive(r)
+	return back.Topic
 }
 
 func decoded(b []byte, read seam.Reading, schema string) Data {
