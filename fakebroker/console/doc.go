@@ -22,7 +22,7 @@
 // "Authorization: Bearer TOKEN".
 //
 //	/api/topics   /api/topics/T/partitions   /api/topics/T/settings   /api/topics/T/records/PARTITION/OFFSET
-//	/api/topics/T?filter=&partition=&from=start|offset|time&at=&committed=1&cursor=   100 records; "next" is the next cursor
+//	/api/topics/T?filter=&partition=&from=start|offset|time&at=&committed=1&cursor=   up to 100 records; "next" is the next cursor
 //	/api/groups   /api/groups/G   /api/groups/G?to=start|end|offset|time|shift&at=    the last is a plan; it changes nothing
 //	/api/schemas   /api/schemas/SUBJECT   /api/find?q=
 //	/api/cluster   /api/cluster/brokers/ID   /api/cluster/disks   /api/cluster/acls

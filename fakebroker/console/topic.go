@@ -47,7 +47,9 @@ func (v *view) recordQuery(cursor string) (q records.Query, err error) {
 		return q, err
 	}
 	q.Topic, q.Forward = t.Name, v.Query.Get("from") != ""
+	q.Leaders = map[int32]int32{}
 	for _, p := range t.Partitions {
+		q.Leaders[p.ID] = p.Leader
 		q.Partitions, q.Ends = append(q.Partitions, p.ID), append(q.Ends, p.End)
 	}
 	if v.Query.Get("committed") != "" {

@@ -11,18 +11,14 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-const (
-	pageSize   = 100
-	maxHeld    = 4000            // the most records, over all partitions, that are kept to choose a page from
-	maxStep    = 50_000          // the most offsets of a partition in one backward step of a search
-	searchTime = 5 * time.Second // after it, a page returns what was found; the next page continues
-)
+const pageSize = 100
 
 // Query says which records are wanted.
 type Query struct {
 	Topic      string
 	Partitions []int32
-	Ends       Cursor // the last known ends of all partitions
+	Ends       Cursor          // the last known ends of all partitions
+	Leaders    map[int32]int32 // by partition; may be nil
 	Filter     Filter
 	Isolation  consumer.IsolationLevel
 
@@ -46,13 +42,6 @@ type Page struct {
 	Blind     string   `json:"blind,omitempty"`
 }
 
-// partitionScan is the progress of a page's search in one partition.
-type partitionScan struct {
-	unread span
-	found  []Record // in the order of the page
-	full   bool     // it has enough records
-}
-
 // Page reads a page.
 func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 	page := &Page{Ends: slices.Clone(q.Ends)}
@@ -70,7 +59,11 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 		lists[p] = l.found
 	}
 	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool { l := scans[int32(p)]; return l.full && l.unread.from < l.unread.to })
-	limited, cancel := context.WithTimeout(ctx, searchTime)
+	resolveTime := searchTime
+	if page.Early && len(q.Filter) == 0 { // the link is slow, and Resolve reads the records again
+		resolveTime = browseTime / 2
+	}
+	limited, cancel := context.WithTimeout(ctx, resolveTime)
 	defer cancel()
 	s.Resolve(limited, q.Topic, page.Records)
 
@@ -130,70 +123,6 @@ func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*par
 	}
 	return scans, nil
 }
-
-// search reads until each partition has enough records or no more. A log can only be read forwards, so a search for the
-// newest records goes back in growing steps.
-func (s Source) search(ctx context.Context, q Query, search *Search, scans map[int32]*partitionScan, page *Page) error {
-	limited, cancel := context.WithTimeout(ctx, searchTime)
-	defer cancel()
-	enough := min(pageSize, max(5, maxHeld/max(1, len(scans))))
-	for step := int64(enough); ; step = min(8*step, maxStep) {
-		spans, found := map[int32]*span{}, map[int32][]Record{}
-		for p, l := range scans {
-			switch {
-			case l.full || l.unread.from >= l.unread.to:
-			case q.Forward:
-				spans[p] = &l.unread
-			default:
-				spans[p] = &span{max(l.unread.from, l.unread.to-step), l.unread.to}
-			}
-		}
-		if len(spans) == 0 {
-			return nil
-		}
-		err := s.scan(limited, q.Topic, spans, func(b consumer.Batch, raw consumer.Record) bool {
-			page.Searched++
-			r := s.Decode(ctx, raw)
-			if r.Key.Problem != "" || r.Value.Problem != "" {
-				page.Undecoded++
-			}
-			if search.Matches(&r) {
-				if b.Transactional {
-					r.Transaction = Unresolved
-				}
-				found[r.Partition] = newest(append(found[r.Partition], r.Within(InList)), enough)
-			}
-			return !q.Forward || len(found[raw.Partition]) < enough
-		}, consumer.Isolation(q.Isolation))
-		for p, left := range spans {
-			l := scans[p]
-			if q.Forward {
-				l.found = found[p]
-			} else if left.from >= left.to { // an unfinished step lacks its newest records
-				l.addOlder(step, found[p], enough)
-			}
-			l.full = len(l.found) >= enough
-		}
-		page.Early = err != nil && limited.Err() != nil
-		if page.Early {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-}
-
-// addOlder adds the records of one backward step.
-func (l *partitionScan) addOlder(step int64, found []Record, enough int) {
-	l.unread.to = max(l.unread.from, l.unread.to-step)
-	if len(found) == enough { // the step had more; read those again
-		l.unread.to = found[0].Offset
-	}
-	slices.Reverse(found)
-	l.found = append(l.found, found...)
-}
-
-func newest[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 
 // merge takes up to n records from the fronts of lists, ordered by time. Each list keeps its order. It stops when it
 // has used up a list whose partition has more records (goesOn), because the next record might be there.

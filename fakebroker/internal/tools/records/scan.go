@@ -39,6 +39,9 @@ func (c Cursor) String() string {
 // MarshalText returns the text, for JSON.
 func (c Cursor) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
+// maxResponse is the most bytes of records in a fetch response.
+const maxResponse = 4 << 20
+
 // span is a range of offsets. from is included, and to is not.
 type span struct{ from, to int64 }
 
@@ -53,8 +56,9 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span,
 	for p, left := range spans {
 		open[p], opts = left, append(opts, consumer.AssignAt(topic, p, consumer.AtOffset(left.from)))
 	}
-	c, err := consumer.New(s.Client, append(opts, consumer.UntilEnd(), consumer.From(consumer.Nearest),
-		consumer.MaxBytes(4<<20), consumer.MaxWait(10*time.Millisecond))...)
+	defaults := []consumer.Option{consumer.UntilEnd(), consumer.From(consumer.Nearest),
+		consumer.MaxBytes(maxResponse), consumer.MaxWait(10 * time.Millisecond)}
+	c, err := consumer.New(s.Client, append(defaults, opts...)...)
 	if err != nil {
 		return err
 	}
