@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -23,6 +24,17 @@ type Oldest struct {
 	Time  time.Time // zero if the record has no timestamp
 	Empty bool      // the range has only transaction markers and gaps
 	Err   error
+
+	key string // for a sentence
+}
+
+// shortKey returns a key, or its beginning if it is long.
+func shortKey(key []byte) string {
+	short := fmt.Sprintf("%.64s", key)
+	if len(short) < len(key) {
+		short += "…"
+	}
+	return short
 }
 
 // Each consumer of OldestRecords logs in at each broker, and Amazon MSK allows as few as four logins a second. So one
@@ -108,7 +120,8 @@ func readOldest(ctx context.Context, c *consumer.Consumer, open round, found map
 			if _, ofPartition := open[record.TopicPartition()]; !ofPartition {
 				return err
 			}
-			finished, result = []admin.TopicPartition{record.TopicPartition()}, Oldest{Time: record.Timestamp, Err: err}
+			finished = []admin.TopicPartition{record.TopicPartition()}
+			result = Oldest{Time: record.Timestamp, Err: err, key: shortKey(record.Key)}
 			break
 		}
 

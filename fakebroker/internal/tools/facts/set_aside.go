@@ -33,6 +33,14 @@ func (a AsideList) Backlog(committed, start, end int64) (waiting, lost int64) {
 	return waiting, min(lost, a.list.Waiting+max(0, start-a.list.End))
 }
 
+// Progress grows by one for each finished record, also while the committed offset stays at a waiting one.
+func (a AsideList) Progress(committed int64) int64 {
+	if a.list == nil {
+		return committed
+	}
+	return max(committed, a.list.End-a.list.Waiting)
+}
+
 // WaitingRecord is an entry of an AsideList.
 type WaitingRecord struct {
 	Topic     string `json:"topic"`

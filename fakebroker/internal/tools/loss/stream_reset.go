@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 )
 
 // OfStreamReset describes what a plan does to an application of txn/stream, beyond OfReset. Such an application may have
@@ -42,7 +43,7 @@ func streamNotes(offsets []admin.GroupOffset, plan *admin.ResetPlan) (notes []st
 		return nil
 	}
 
-	plan.Rows = slices.DeleteFunc(plan.Rows, func(r admin.ResetRow) bool { return r.Topic == tasksTopic(plan.Group) })
+	plan.Rows = slices.DeleteFunc(plan.Rows, func(r admin.ResetRow) bool { return r.Topic == facts.TasksTopic(plan.Group) })
 	repeats := false
 	for _, r := range plan.Rows {
 		failed, skipsIt := skippedRecord(words, r)
@@ -62,19 +63,17 @@ func streamNotes(offsets []admin.GroupOffset, plan *admin.ResetPlan) (notes []st
 			"would count twice in its state. To build the state again, use 'ottla streams reset %s'", plan.Group))
 	}
 	if len(plan.Rows) == 0 {
-		notes = append(notes, fmt.Sprintf("the offsets of %s are the stream application's own, and are never reset", tasksTopic(plan.Group)))
+		notes = append(notes, fmt.Sprintf("the offsets of %s are the stream application's own, and are never reset", facts.TasksTopic(plan.Group)))
 	}
 	return notes
 }
-
-func tasksTopic(app string) string { return app + "-tasks" }
 
 // isTaskOffset reports whether a stream application has committed an offset for a task. Its metadata begins with a
 // version. An ordinary group may read a topic with the same name.
 func isTaskOffset(group string, o admin.GroupOffset) bool {
 	version, _, _ := strings.Cut(o.Metadata, " ")
 	_, err := strconv.ParseUint(version, 10, 8)
-	return o.Topic == tasksTopic(group) && o.Offset == 0 && err == nil
+	return o.Topic == facts.TasksTopic(group) && o.Offset == 0 && err == nil
 }
 
 // skippedRecord returns the record that has ended the application, if the application takes a row as the request to skip

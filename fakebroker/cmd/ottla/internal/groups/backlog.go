@@ -18,6 +18,7 @@ type groupLag struct {
 	admin.Group
 	partitions []partitionLag
 	total      facts.Count
+	causes     []facts.Cause // see addCauses
 }
 
 // partitionLag has in Lag only the records that still exist.
@@ -34,15 +35,23 @@ func (p partitionLag) waiting() facts.Range {
 
 // describeLag is describeGroups with the lag in some topics, or in all. It leaves out a group whose offsets cannot be
 // read. It keeps a partition whose lag is unknown, and reports its error.
-func describeLag(ctx context.Context, s *cli.Session, names, topics []string) (all []groupLag, _ error) {
+func describeLag(ctx context.Context, s *cli.Session, names, topics []string) ([]groupLag, error) {
 	selected, err := namedOrAllGroups(ctx, s, names)
 	rows, _ := s.Admin.Lag(ctx, selected...) // each row has its own error
-	facts.AddUncommitted(ctx, s.Admin, rows, partitionCounts(ctx, s, rows))
 	errs := []error{err}
+	for _, row := range rows {
+		errs = append(errs, s.GroupError(ctx, row.Group.ID, row.Err))
+	}
+	all, failed := measureLag(ctx, s.Admin, rows, topics)
+	return all, cli.JoinErrors(cli.UniqueErrors(append(errs, failed...)))
+}
+
+// measureLag returns the groups of the rows that have no error, and the errors of their partitions.
+func measureLag(ctx context.Context, adm *admin.Admin, rows []admin.GroupLag, topics []string) (all []groupLag, errs []error) {
+	facts.AddUncommitted(ctx, adm, rows, partitionCounts(ctx, adm, rows))
 	var behind []admin.TopicPartition
 	for _, row := range rows {
 		if row.Err != nil {
-			errs = append(errs, s.GroupError(ctx, row.Group.ID, row.Err))
 			continue
 		}
 		g := groupLag{Group: row.Group}
@@ -59,7 +68,7 @@ func describeLag(ctx context.Context, s *cli.Session, names, topics []string) (a
 		all = append(all, g)
 	}
 
-	listed, err := s.Admin.ListOffsets(ctx, admin.Earliest, behind...)
+	listed, err := adm.ListOffsets(ctx, admin.Earliest, behind...)
 	starts := map[admin.TopicPartition]int64{}
 	for _, o := range listed {
 		starts[o.TopicPartition] = o.Offset
@@ -67,18 +76,18 @@ func describeLag(ctx context.Context, s *cli.Session, names, topics []string) (a
 	for i := range all {
 		all[i].measure(starts)
 	}
-	return all, cli.JoinErrors(cli.UniqueErrors(append(errs, err)))
+	return all, append(errs, err)
 }
 
 // partitionCounts describes the topics of groups. One that cannot be described has its error in the groups' rows.
-func partitionCounts(ctx context.Context, s *cli.Session, groups []admin.GroupLag) func(topic string) int {
+func partitionCounts(ctx context.Context, adm *admin.Admin, groups []admin.GroupLag) func(topic string) int {
 	counts := map[string]int{}
 	for _, g := range groups {
 		for _, p := range g.Partitions {
 			counts[p.Topic] = 0
 		}
 	}
-	topics, _ := s.Admin.DescribeTopics(ctx, slices.Collect(maps.Keys(counts))...)
+	topics, _ := adm.DescribeTopics(ctx, slices.Collect(maps.Keys(counts))...)
 	for _, t := range topics {
 		counts[t.Name] = len(t.Partitions)
 	}

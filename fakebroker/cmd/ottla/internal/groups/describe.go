@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 )
 
 // describeCmd prints a row for each group.
@@ -14,22 +15,28 @@ type describeCmd struct {
 	groupNames
 }
 
-// RunConnected prints the state and the total lag of each group, and the records that consumer.SetAside lists.
+// RunConnected prints the state of each group, its total lag with the causes, and the records that consumer.SetAside lists.
 func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	groups, err := describeLag(ctx, s, c.Groups, nil)
 	warnOfCommits(s.Streams, groups)
-	t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator", "waiting")
+	addCauses(ctx, s, new(facts.CauseFinder), groups)
+	t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator",
+		"causes", "waiting")
 	for _, g := range groups {
 		t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor),
 			cli.NilIfNegative(g.Epoch), len(g.Members), len(g.partitions), cli.CountCell(g.total), g.Coordinator.Addr(),
-			g.waitingRecords())
+			append([]facts.Cause{}, g.causes...), g.waitingRecords())
 	}
 
 	waits, asText := slices.ContainsFunc(groups, groupLag.hasWaitingRecords), c.Output == "table"
 	if !waits || asText {
 		t.Drop("waiting")
 	}
+	if asText {
+		t.Drop("causes")
+	}
 	err = s.Show(t, err)
+	noteCauses(s.Streams, groups)
 	if waits && asText {
 		return cmp.Or(err, printWaitingRecords(s.Streams, groups))
 	}

@@ -42,6 +42,8 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 		groups, err := c.describe(ctx, s)
 		t, _, noTimes := c.table(ctx, s, groups, nil)
 		t.Drop("time", "change")
+		addCauses(ctx, s, new(facts.CauseFinder), groups)
+		defer noteCauses(io, groups)
 		defer warnOfCommits(io, groups)
 		return io.Show(t, cmp.Or(err, noTimes))
 	})
@@ -140,9 +142,12 @@ func printHeading(io cli.Streams, t *cli.Table, groups []groupLag) {
 // while brokers restart.
 func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 	var previous lags
+	var finder facts.CauseFinder
+	var kinds causeKinds
 	for {
 		groups, failed := c.describe(ctx, s)
 		t, current, noTimes := c.table(ctx, s, groups, previous)
+		addCauses(ctx, s, &finder, groups)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -150,7 +155,10 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 		if nothingToShow || errors.Is(failed, client.ErrAuth) {
 			return failed
 		}
+		var toExplain []groupLag
+		toExplain, kinds = kinds.changed(groups)
 		if c.Output == "table" && cli.IsTerminal(s.Out) {
+			toExplain = groups // the screen is cleared
 			printHeading(s.Streams, t, groups)
 		} else if c.Output == "table" && previous != nil {
 			s.Println()
@@ -159,6 +167,7 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 			return err
 		}
 		previous = current
+		noteCauses(s.Streams, toExplain)
 		if err := cmp.Or(failed, noTimes); err != nil {
 			s.Notef("%v", err)
 		}

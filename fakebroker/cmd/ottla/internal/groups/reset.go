@@ -46,6 +46,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.Usagef("groups reset-offsets: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		awaitLag := measureBeforeReset(ctx, s, c.Group)
 		streamNotes := loss.OfStreamReset(ctx, s.Admin, c.Group)
 		plan, planErr := c.plan(ctx, s, to)
 		if len(plan.Rows) > 0 {
@@ -55,11 +56,13 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 				s.Notef("%s", note)
 			}
 		}
+		lag := awaitLag()
 		executed := false
 		if c.Execute && planErr == nil {
 			_, planErr = plan.Execute(ctx, s.Admin)
 			executed = planErr == nil
 		}
+		lag.explain(ctx, s)
 		t := cli.NewTable("group", "topic", "partition", "committed", "new_offset", "lag", "executed")
 		for _, r := range plan.Rows {
 			t.Add(plan.Group, r.Topic, r.Partition, cli.NilIfNegative(r.Committed), cli.NilIfNegative(r.Offset), cli.NilIfNegative(r.Lag()), executed)

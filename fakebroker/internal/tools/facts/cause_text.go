@@ -1,0 +1,163 @@
+package facts
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
+	"github.com/ottla-kafka/ottla/wire/text"
+)
+
+// Each explain function gets the affected partitions. It names the first one, and counts the others.
+
+func explainNoLeader(_ GroupSample, in []PartitionSample) Cause {
+	return Cause{
+		Text:    fmt.Sprintf("Partition %v has no leader, so it cannot be read%s.", in[0].TopicPartition, andMore(in)),
+		Next:    "Start a broker that has one of its replicas.",
+		Command: command("topics describe", in[0].Topic),
+	}
+}
+
+func explainTransaction(_ GroupSample, in []PartitionSample) Cause {
+	p, t := in[0], in[0].transaction
+	stops := fmt.Sprintf("stops read_committed consumers at offset %d of %v%s", t.offset, p.TopicPartition, andMore(in))
+	if t.hanging {
+		owner := fmt.Sprintf("%q", t.id)
+		if t.id == "" {
+			owner = fmt.Sprint("producer ", t.producer)
+		}
+		return Cause{
+			Text:    fmt.Sprintf("An open transaction of %s, which no coordinator reports, %s.", owner, stops),
+			Next:    "A reset does not help. If the transaction hangs, abort it.",
+			Command: "ottla txns hanging --topic=" + shellWord(fmt.Sprint(p.Topic, ":", p.Partition)),
+		}
+	}
+	return Cause{
+		Text: fmt.Sprintf("The transaction of %q has been open for %s, and %s.", t.id, shown.Seconds(t.age.Seconds()), stops),
+		Next: fmt.Sprintf("A reset does not help. Check that producer, wait for its timeout of %s, or abort the transaction.",
+			shown.Seconds(t.timeout.Seconds())),
+		Command: command("txns abort", t.id),
+	}
+}
+
+func explainWaitingKey(_ GroupSample, in []PartitionSample) Cause {
+	p := in[0]
+	r, _ := p.waitingRecord()
+	key := "A key"
+	if p.key != "" {
+		key = fmt.Sprintf("The key %q", p.key)
+	}
+	why := "where the handler has failed " + shown.Count(r.Attempts, "time")
+	if r.Attempts == 0 {
+		why = "and has not moved for " + shown.Seconds(p.Stalled.Seconds())
+	}
+	return Cause{
+		Text:    fmt.Sprintf("%s waits at offset %d of %v, %s%s.", key, r.Offset, p.TopicPartition, why, andMore(in)),
+		Next:    "Look at the consumer's log and at the record. Then mend the handler, or skip the record.",
+		Command: showRecord(p.TopicPartition, r.Offset),
+	}
+}
+
+func explainNoMembers(g GroupSample, _ []PartitionSample) Cause {
+	next := "Start its consumers, or look in their logs for why they cannot join."
+	if g.Type == admin.ClassicGroup && g.ProtocolType == "" { // no member has ever joined
+		next = "Start its consumers, unless they assign their own partitions, as Flink does."
+	}
+	return Cause{Text: "The group has no members.", Next: next}
+}
+
+func explainRebalance(g GroupSample, _ []PartitionSample) Cause {
+	return Cause{
+		Text:    fmt.Sprintf("The group is in a rebalance (%s, %s).", g.State, shown.Count(len(g.Members), "member")),
+		Next:    "If that lasts or repeats, look for a member that restarts or has a slow handler.",
+		Command: command("groups members", g.ID),
+	}
+}
+
+func explainStall(g GroupSample, in []PartitionSample) Cause {
+	p, owner := in[0], "its consumer"
+	for _, m := range g.Members {
+		if slices.Contains(m.Assigned, p.TopicPartition) {
+			owner = fmt.Sprintf("the client %q on %s", m.ClientID, text.Escape(strings.TrimPrefix(m.Host, "/")))
+		}
+	}
+	where := fmt.Sprint("at offset ", p.Committed)
+	if p.Committed < 0 {
+		where = "without a committed offset"
+	}
+	return Cause{
+		Text: fmt.Sprintf("Partition %v has stood still %s for at least %s, although records wait%s.",
+			p.TopicPartition, where, shown.Seconds(p.Stalled.Seconds()), andMore(in)),
+		Next:    fmt.Sprintf("Look at the log of %s, and at the next record. A pause or a retry delay also looks like this.", owner),
+		Command: showRecord(p.TopicPartition, p.position()),
+	}
+}
+
+func explainFastInput(_ GroupSample, in []PartitionSample) Cause {
+	var sum Rates
+	for _, p := range in {
+		sum.Written += p.Outpaced.Written
+		sum.Finished += p.Outpaced.Finished
+	}
+	where, next := shown.Count(len(in), "partition"), "Run more handlers or members, or make the handler faster."
+	if len(in) == 1 {
+		where, next = in[0].TopicPartition.String(), "Make the handler faster, or spread the keys over more partitions."
+	}
+	return Cause{
+		Text: fmt.Sprintf("The input is faster than the group: %s records a second arrive in %s, and it finishes %s.",
+			shown.Rounded(sum.Written), where, shown.Rounded(sum.Finished)),
+		Next: next,
+	}
+}
+
+func explainDeletedOffset(_ GroupSample, in []PartitionSample) Cause {
+	p := in[0]
+	return Cause{
+		Text: fmt.Sprintf("Retention or a deletion has passed the committed offset %d of %v, which now starts at %d%s.",
+			p.Committed, p.TopicPartition, p.Start, andMore(in)),
+		Next: "Reset that offset, or auto.offset.reset decides where the group continues. Consider a longer retention.",
+	}
+}
+
+func explainUnreadTopic(in []PartitionSample) Cause {
+	var lag int64
+	topics := map[string]bool{}
+	for _, p := range in {
+		lag += p.Lag
+		topics[p.Topic] = true
+	}
+	names := in[0].Topic
+	if len(topics) > 1 {
+		names += " and " + shown.Count(len(topics)-1, "more topic")
+	}
+	return Cause{
+		Kind: "unread_topic",
+		Text: fmt.Sprintf("No member subscribes to %s, whose committed offsets add %s to the lag.", names, shown.Number(lag)),
+		Next: "If that is intended, ignore this lag, or use 'ottla kafka-consumer-groups --delete-offsets'. " +
+			"Otherwise correct the consumers' topics.",
+	}
+}
+
+func andMore(in []PartitionSample) string {
+	if len(in) == 1 {
+		return ""
+	}
+	return fmt.Sprintf(" (1 of %s)", shown.Count(len(in), "such partition"))
+}
+
+func showRecord(tp admin.TopicPartition, offset int64) string {
+	return command(fmt.Sprintf("consume -o %d:%d -n 1", tp.Partition, offset), tp.Topic)
+}
+
+// command returns a line of ottla with a name that any client may have chosen.
+func command(words, name string) string {
+	if strings.HasPrefix(name, "-") {
+		words += " --"
+	}
+	return "ottla " + words + " " + shellWord(name)
+}
+
+func shellWord(name string) string { return records.ShellLine(text.Escape(name)) }
