@@ -46,6 +46,20 @@ func (d groupData) Topics() (names []string) {
 func (v *view) PositionTable(g *watch.Group) part[watch.Position] { return paged(v, g.Positions) }
 func (v *view) MemberTable(g *watch.Group) part[watch.Member]     { return first(g.Members, tableRows) }
 
+// ForThisCluster adds the connection flags to the commands of causes.
+func (v *view) ForThisCluster(causes []facts.Cause) []facts.Cause {
+	causes = slices.Clone(causes)
+	for i, c := range causes {
+		flags, name, hasDashes := strings.Cut(c.Command, " -- ")
+		if hasDashes && !strings.Contains(flags, "'") { // otherwise they are part of a name
+			causes[i].Command = flags + " " + v.connectionFlags() + " -- " + name
+		} else if c.Command != "" {
+			causes[i].Command += " " + v.connectionFlags()
+		}
+	}
+	return causes
+}
+
 // WaitingTable returns the oldest records that consumer.SetAside has listed.
 func (v *view) WaitingTable(g *watch.Group) part[facts.WaitingRecord] {
 	all := g.WaitingRecords()

@@ -22,6 +22,8 @@ type plan struct {
 	loss.Reset
 	Blocked string   `json:"blocked,omitempty"` // why it cannot be executed now
 	Notes   []string `json:"notes,omitempty"`   // about a stream application, or consumer.SetAside
+
+	Causes []facts.Cause `json:"causes,omitempty"` // why the group lags
 }
 
 type move struct {
@@ -90,6 +92,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
 	notes := loss.OfStreamReset(v.ctx(), v.c.admin, planned.Group)(&planned) // first, because it may remove rows
 	p := &plan{Reset: loss.OfReset(planned), Notes: append(notes, loss.OfSetAside(planned)...)}
+	p.Causes = facts.WithoutNoMembers(g.Causes)
 	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
 		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
 	} else if err != nil {

@@ -43,12 +43,17 @@ func (s step) between(from, to time.Time) float64 {
 }
 
 // rate returns the growth per second in the last d, but not before since.
-func (f Flow) rate(now, since time.Time, d time.Duration) (n float64) {
+func (f Flow) rate(now, since time.Time, d time.Duration) float64 {
 	d = max(time.Second, min(d, now.Sub(since)))
+	return f.between(now.Add(-d), now) / d.Seconds()
+}
+
+// between returns the growth between two times.
+func (f Flow) between(from, to time.Time) (n float64) {
 	for _, s := range f.steps {
-		n += s.between(now.Add(-d), now)
+		n += s.between(from, to)
 	}
-	return n / d.Seconds()
+	return n
 }
 
 // passed returns when the record at an offset was written, if that was within the recorded history.

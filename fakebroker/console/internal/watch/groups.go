@@ -17,6 +17,8 @@ const (
 	History = 5 * time.Minute
 	// maxLookups is how many records one poll reads to learn their timestamps.
 	maxLookups = 32
+	// lookupTimeout limits each lookup that only adds details to the lag.
+	lookupTimeout = 2 * time.Second
 )
 
 func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
@@ -33,15 +35,19 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	rows := w.lags(lagCtx, adm, groups)
 	cluster, now := w.known(), time.Now()
 	next := make([]*Group, len(groups))
+	samples := make([]facts.GroupSample, len(groups))
 	for i, g := range groups {
 		next[i] = g.updated(rows[g.ID], cluster, now)
+		samples[i] = next[i].sample(rows[g.ID], cluster, now)
 	}
+	awaitCauses := w.findCauses(ctx, adm, samples)
 	if i := slices.IndexFunc(next, func(g *Group) bool { return w.focus.Load() == g.ID }); i >= 0 {
 		w.readTimestamps(ctx, next[i:i+1])
 	}
 	w.readTimestamps(ctx, next)
-	for _, g := range next {
-		g.sum(now)
+	for i, causes := range awaitCauses() {
+		next[i].Causes = causes
+		next[i].sum(now)
 	}
 	w.update(func(s *State) { s.Groups = next })
 	return pause
@@ -94,20 +100,27 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 		g.epoch = d.Epoch
 		g.Members, g.Positions = members(d), []Position{}
 		for _, entry := range row.Partitions {
-			p := *cmp.Or(old.Position(entry.Topic, entry.Partition), &Position{Topic: entry.Topic, Partition: entry.Partition})
+			before := old.Position(entry.Topic, entry.Partition)
+			p := *cmp.Or(before, &Position{Topic: entry.Topic, Partition: entry.Partition})
 			gotRecords := p.noRecords && entry.End > p.read
 			if entry.Committed < p.Committed || p.Records == 0 || gotRecords {
 				p.written = time.Time{}
 				p.exact = false
 				p.noRecords = false
+				p.read = 0
 			}
 			p.exact = p.exact && entry.Committed == p.Committed
+			p.aside = facts.AsideListOf(entry)
+			finished := p.aside.Progress(entry.Committed)
+			if entry.SetAside && entry.Committed >= p.Committed { // a list only estimates its waiting records
+				finished = max(finished, p.flow.offset)
+			}
+			p.flow = p.flow.at(now, finished)
 			p.Committed = entry.Committed
 			p.End = entry.End
-			p.aside = facts.AsideListOf(entry)
-			p.flow = p.flow.at(now, entry.Committed)
 			p.Records = entry.Lag
 			p.Member = cmp.Or(entry.Member, &admin.GroupMember{}).ID
+			p.track(before, len(g.Members) > 0, now)
 			g.Positions = append(g.Positions, p)
 		}
 		g.Events = remember(g.Events, groupEvents(old, &g, now)...)
@@ -170,22 +183,25 @@ func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 	for _, g := range groups {
 		for i := range g.Positions {
 			// A lag of 1 may be only a transaction marker, which some consumers never commit. The offset must be read
-			// to know.
+			// to know. The same holds for a larger lag that stands still.
 			p := &g.Positions[i]
 			maybeMarker := p.Records == 1 && p.read != p.End
-			if p.Records > 0 && (!p.exact || maybeMarker) {
+			maybeStalled := p.Member != "" && p.read <= p.Committed && time.Since(p.waitsSince) > stallAmongOthers/2
+			needsRead := !p.exact || maybeMarker || maybeStalled
+			if p.Records > 0 && needsRead {
 				at := facts.Waiting(p.place(), p.Committed, p.Start, p.End)
 				waiting[at] = append(waiting[at], p)
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	ranges := slices.Collect(maps.Keys(waiting))
 	found, _ := facts.OldestRecords(ctx, w.source.Client, ranges[:min(len(ranges), maxLookups)]) // the next poll reads the rest
 	for at, oldest := range found {
 		for _, p := range waiting[at] { // after an error the time stays unknown
 			p.read, p.noRecords = p.End, oldest.Empty
+			p.unreadable = oldest.Err != nil
 			if !p.exact {
 				p.written, p.exact = oldest.Time, true
 			}

@@ -90,11 +90,13 @@ type Group struct {
 	Members     []Member   `json:"members"`
 	Positions   []Position `json:"partitions"`
 	Lag                    // the sum of the records, and the longest time, of all partitions
-	Rate        float64    `json:"records_per_second"` // committed records
+	Rate        float64    `json:"records_per_second"` // finished records
 	Problem     string     `json:"problem,omitempty"`
 	History     []Point    `json:"-"`
 	Events      []Event    `json:"-"`
 	epoch       int32
+
+	Causes []facts.Cause `json:"causes,omitempty"` // why it lags
 }
 
 // Lag is the consumer lag of a group, in one partition or in several.
@@ -156,11 +158,17 @@ type Position struct {
 	Start     int64  `json:"start"`
 	Lag
 	Member    string    `json:"member,omitempty"`
-	flow      Flow      // how Committed has grown
+	flow      Flow      // how the finished records have grown
 	written   time.Time // when the record at Committed was written; zero if unknown
 	exact     bool      // false if written is still the time of an earlier record
 	read      int64     // the value of End when the record was last read
 	noRecords bool      // up to read, the log had only transaction markers or gaps
+
+	unreadable   bool      // the last read of the record has failed
+	moved        time.Time // when Committed last advanced; zero if that was not seen
+	waitsSince   time.Time // since when records have waited at Committed for this Member
+	grew         bool      // End has grown while the partition had this Member
+	commitsAlone int       // commits since the group last had members
 
 	aside facts.AsideList
 }

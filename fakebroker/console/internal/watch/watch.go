@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
@@ -29,8 +30,9 @@ type Watcher struct {
 	loops       []*loop
 	stop        context.CancelFunc
 	ended       sync.WaitGroup
-	focus       atomic.Value // the group id from Focus
-	sizesWanted atomic.Bool  // a page has shown sizes since their last poll
+	focus       atomic.Value      // the group id from Focus
+	sizesWanted atomic.Bool       // a page has shown sizes since their last poll
+	causes      facts.CauseFinder // only pollGroups uses it
 
 	mu      sync.Mutex // also guards the fields of each loop
 	state   *State

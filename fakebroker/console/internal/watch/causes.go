@@ -1,0 +1,130 @@
+package watch
+
+import (
+	"context"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+)
+
+const (
+	// commitInterval is the default of most consumers, with a second for the poll.
+	commitInterval = 6 * time.Second
+	// stallAlone is how long a partition may stand still. Kafka Connect commits only once a minute.
+	stallAlone = 70 * time.Second
+	// stallAmongOthers is that time if the same member commits other partitions meanwhile.
+	stallAmongOthers = 20 * time.Second
+	// trendTime is how long the lag must grow before the input counts as too fast.
+	trendTime = 20 * time.Second
+)
+
+// findCauses looks for the causes while the caller continues its poll. await returns them in the order of the groups.
+func (w *Watcher) findCauses(ctx context.Context, adm *admin.Admin, samples []facts.GroupSample) (await func() [][]facts.Cause) {
+	found := make(chan [][]facts.Cause, 1)
+	go func() { // ends with its timeout
+		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+		defer cancel()
+		found <- w.causes.Find(ctx, adm, samples)
+	}()
+	return func() [][]facts.Cause { return <-found }
+}
+
+// sample returns what the polls have shown of a group. It is empty if the last one has failed.
+func (g *Group) sample(row admin.GroupLag, cluster *State, now time.Time) facts.GroupSample {
+	if row.Err != nil {
+		return facts.GroupSample{}
+	}
+	lastCommit := map[string]time.Time{}
+	for _, p := range g.Positions {
+		if p.moved.After(lastCommit[p.Member]) {
+			lastCommit[p.Member] = p.moved
+		}
+	}
+
+	all := facts.GroupSample{Group: row.Group}
+	for _, p := range g.Positions {
+		one := facts.PartitionSample{TopicPartition: p.place(), Committed: p.Committed, Lag: p.Records,
+			Start: p.Start, End: p.End, Lost: p.Lost, Waiting: p.aside.Records(), Moving: now.Sub(p.moved) < commitInterval}
+		in := cluster.Topic(p.Topic).Partition(p.Partition)
+		one.Offline = in != nil && in.Leader < 0
+		if in != nil && row.Group.Type != admin.ShareGroup { // its start offset says little about its progress
+			one.Stalled = p.stalled(lastCommit[p.Member], now)
+			one.Outpaced = p.outpaced(in.Flow, now)
+		}
+		all.SelfAssigned = all.SelfAssigned || p.selfAssigned(now)
+		all.Partitions = append(all.Partitions, one)
+	}
+	return all
+}
+
+// track notes how a poll has changed the position.
+func (p *Position) track(before *Position, hasMembers bool, now time.Time) {
+	if before == nil || now.Sub(before.flow.seen) > Window { // the watcher has slept
+		p.waitsSince = now
+		return
+	}
+	if p.Committed > before.Committed {
+		p.moved = now
+		p.commitsAlone++
+	}
+	if hasMembers {
+		p.commitsAlone = 0
+	}
+	grows := before.End >= 0 && p.End > before.End
+	p.grew = p.Member == before.Member && (p.grew || grows)
+	if !before.hasWaiting() || p.Committed != before.Committed || p.Member != before.Member {
+		p.waitsSince = now
+	}
+}
+
+// hasWaiting reports whether records wait. Without a commit only new ones count: the member may have started at the end.
+func (p *Position) hasWaiting() bool {
+	if p.Committed < 0 {
+		return p.grew
+	}
+	return p.Records > 0 && !p.noRecords
+}
+
+// selfAssigned reports whether a consumer commits without being a member. One or two such commits may be resets.
+func (p *Position) selfAssigned(now time.Time) bool {
+	return p.commitsAlone > 2 && now.Sub(p.moved) < stallAlone
+}
+
+// stalled returns how long the position has stood still, or 0 if that is normal. lastCommit is that of its member.
+func (p *Position) stalled(lastCommit, now time.Time) time.Duration {
+	maybeMarker := p.Records == 1 && p.unreadable
+	if !p.hasWaiting() || maybeMarker || p.Member == "" {
+		return 0
+	}
+	still := now.Sub(p.waitsSince)
+	if still < stallAlone && lastCommit.Sub(p.waitsSince) < stallAmongOthers {
+		return 0
+	}
+	return still
+}
+
+// outpaced returns the rates if the lag keeps growing. Every group's lag grows between its commits, so it measures from
+// commit to commit. Both halves of that time must show growth, which a single burst does not.
+func (p *Position) outpaced(input Flow, now time.Time) facts.Rates {
+	commits := p.flow.steps
+	if len(commits) < 3 {
+		return facts.Rates{}
+	}
+	first, last := commits[0], commits[len(commits)-1]
+	middle := commits[len(commits)/2]
+	rates := func(from, to step) facts.Rates {
+		seconds := to.to.Sub(from.to).Seconds()
+		return facts.Rates{Written: input.between(from.to, to.to) / seconds, Finished: float64(to.end-from.end) / seconds}
+	}
+	grows := func(r facts.Rates) bool { return r.Written > 1.05*r.Finished } // polls are not exact
+
+	whole := rates(first, last)
+	lagAtCommit := float64(p.Records) - input.between(last.to, now)
+	isBacklog := lagAtCommit > max(10, whole.Written*commitInterval.Seconds())
+	isTrend := last.to.Sub(first.to) >= trendTime && grows(rates(first, middle)) && grows(rates(middle, last))
+	if !isBacklog || !isTrend {
+		return facts.Rates{}
+	}
+	return whole
+}
