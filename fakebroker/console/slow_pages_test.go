@@ -51,7 +51,9 @@ func TestATimeoutIsNoEmptyTopic(t *testing.T) {
 	bubble(t, func(s *site) {
 		s.write(orders(30)...)
 		slow := s.k.Inject(fault.Fetch().Delay(7 * time.Second))
-		require.Equal(s, "9.9.9", api[recordsJSON](s, "/topics/orders?filter=nothing").Next)
+		s.write(orders(3)...) // only these batches arrive in time
+		require.Equal(s, "10.10.10", api[recordsJSON](s, "/topics/orders?filter=nothing").Next)
+		s.shows("/topics/orders?filter=total", "has paused", "Further matches may belong between these")
 		slow.Remove()
 
 		s.k.Inject(fault.Fetch().Delay(time.Minute))

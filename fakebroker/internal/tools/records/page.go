@@ -58,10 +58,14 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 	for p, l := range scans {
 		lists[p] = l.found
 	}
-	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool { l := scans[int32(p)]; return l.full && l.unread.from < l.unread.to })
+	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool {
+		// The next match of a filter may be far away. So a search that has paused shows all its matches, and says so.
+		l := scans[int32(p)]
+		return l.goesOn() && (l.full || len(q.Filter) == 0)
+	})
 	resolveTime := searchTime
 	if page.Early && len(q.Filter) == 0 { // the link is slow, and Resolve reads the records again
-		resolveTime = browseTime / 2
+		resolveTime = browseTime / 5
 	}
 	limited, cancel := context.WithTimeout(ctx, resolveTime)
 	defer cancel()
@@ -83,7 +87,7 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 		default:
 			next[p] = l.unread.to
 		}
-		if len(lists[p]) > 0 || l.unread.from < l.unread.to {
+		if len(lists[p]) > 0 || l.goesOn() {
 			page.Next = next
 		}
 	}
@@ -119,7 +123,7 @@ func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*par
 		case q.Cursor != nil:
 			all.to = min(all.to, q.Cursor[p])
 		}
-		ends[p], scans[p] = to[i].Offset, &partitionScan{unread: all}
+		ends[p], scans[p] = to[i].Offset, &partitionScan{unread: all, partition: p, leader: q.Leaders[p]}
 	}
 	return scans, nil
 }

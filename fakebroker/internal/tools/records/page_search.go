@@ -8,74 +8,57 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
+	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
 const (
-	maxHeld = 4000 // the most records, over all partitions, that are kept to choose a page from
+	maxHeld    = 8000    // the most records, over all partitions, that are kept to choose a page from
+	largeBatch = 1 << 20 // bytes; about the default of max.message.bytes
 
 	// After these times a page returns what it has, and the next page continues.
-	browseTime = 3 * time.Second  // without a filter
-	searchTime = 5 * time.Second  // with one
-	firstTime  = 10 * time.Second // while no record has arrived
+	browseTime = 3600 * time.Millisecond // without a filter, if the page is far from full
+	searchTime = 6 * time.Second         // otherwise
+	firstTime  = 10 * time.Second        // while no record has arrived
+
+	checkTime = 200 * time.Millisecond // between checks of these limits
 )
 
-// partitionScan is the progress of a page's search in one partition.
-type partitionScan struct {
-	unread span
-	found  []Record // in the order of the page
-	full   bool     // it has enough records
-	seen   bool     // a record of it has arrived
-}
-
-func (l *partitionScan) done() bool { return l.full || l.unread.from >= l.unread.to }
-
-// pageSearch reads until each partition has enough records or no more, or until its time is over.
-//
-// A log can only be read forwards, so a search for the newest records goes back in steps. An unfinished step is lost,
-// because it lacks its newest records. So the first step reads one offset, and each step gives the size of the next.
+// pageSearch reads each partition for as long as its next record may belong on the page, or until time is over.
 type pageSearch struct {
 	Source
-	query    Query
-	enough   int // records of one partition
-	deadline time.Time
-	decode   func(consumer.Record) Record
-	advanced func() // the page has read a record that the next page will not read again
+	query  Query
+	all    map[int32]*partitionScan
+	enough int          // records of one partition
+	lane   seam.Purpose // its own connections, so that a long response delays no other request
+	decode func(consumer.Record) Record
 
-	mu     sync.Mutex
-	search *Search
-	page   *Page
+	mu       sync.Mutex
+	search   *Search
+	page     *Page
+	first    time.Time // when the first record was read
+	unranked bool      // a record was found since the last call of rank
 }
 
 func (s Source) search(ctx context.Context, q Query, search *Search, scans map[int32]*partitionScan, page *Page) error {
-	limit := searchTime
-	if len(q.Filter) == 0 {
-		limit = browseTime
-	}
-	limited, cancel := context.WithTimeout(ctx, firstTime)
-	defer cancel()
-	ps := &pageSearch{Source: s, query: q, search: search, page: page, deadline: time.Now().Add(limit),
+	lane, free := seam.Lane(s.Client, seam.Fetch)
+	defer free()
+	ps := &pageSearch{Source: s, query: q, all: scans, search: search, page: page, lane: lane,
 		enough: min(pageSize, max(5, maxHeld/max(1, len(scans)))),
 		decode: func(r consumer.Record) Record { return s.Decode(ctx, r) }} // the deadline must not fail a schema's lookup
-	var timer *time.Timer
-	ps.advanced = sync.OnceFunc(func() { timer = time.AfterFunc(time.Until(ps.deadline), cancel) })
-
-	err := ps.readLeaders(limited, scans)
-	if timer != nil {
-		timer.Stop()
-	}
-	if limited.Err() == nil {
+	if err := ps.readLeaders(ctx); err != nil {
 		return err
 	}
 	var unseen []int32
-	for p, l := range scans {
-		page.Early = page.Early || !l.done()
-		if !l.done() && !l.seen {
-			unseen = append(unseen, p)
+	for _, l := range ps.open() {
+		page.Early = true
+		if !l.seen {
+			unseen = append(unseen, l.partition)
 		}
 	}
-	return cmp.Or(err, lateError(unseen, page.Searched))
+	return lateError(unseen, page.Searched)
 }
 
 // lateError reports the partitions of which nothing has arrived in time. They may have the newest records.
@@ -92,118 +75,109 @@ func lateError(unseen []int32, searched int) error {
 }
 
 // readLeaders lets each leader take its own steps, so that a slow broker does not hold back the others.
-func (s *pageSearch) readLeaders(ctx context.Context, scans map[int32]*partitionScan) (failed error) {
-	byLeader := map[int32]map[int32]*partitionScan{}
-	for p, l := range scans {
-		leader := s.query.Leaders[p]
-		if byLeader[leader] == nil {
-			byLeader[leader] = map[int32]*partitionScan{}
-		}
-		byLeader[leader][p] = l
+func (s *pageSearch) readLeaders(ctx context.Context) (failed error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	byLeader := map[int32][]*partitionScan{}
+	for _, l := range s.all {
+		byLeader[l.leader] = append(byLeader[l.leader], l)
 	}
 	results := make(chan error, len(byLeader))
 	for _, own := range byLeader {
-		go func() { results <- s.readSteps(ctx, own) }() // ends with ctx
+		f := &fetcher{pageSearch: s, own: own, codecs: compress.NewDecompressor(), budget: firstResponse, quickest: firstTime}
+		go func() { results <- f.run(ctx) }() // ends with ctx
 	}
-	for range byLeader {
-		failed = cmp.Or(failed, <-results)
+	began, check := time.Now(), time.NewTicker(checkTime)
+	defer check.Stop()
+	for running := len(byLeader); running > 0; {
+		select {
+		case err := <-results:
+			failed, running = cmp.Or(failed, err), running-1
+		case <-check.C:
+			if time.Since(began) >= s.timeLimit() {
+				cancel()
+			}
+		}
 	}
 	return failed
 }
 
-func (s *pageSearch) readSteps(ctx context.Context, scans map[int32]*partitionScan) error {
-	for st := (step{offsets: 1}); ; {
-		spans := map[int32]*span{}
-		for p, l := range scans {
-			switch {
-			case l.done():
-			case s.query.Forward:
-				spans[p] = &l.unread
-			default:
-				spans[p] = &span{max(l.unread.from, l.unread.to-st.offsets), l.unread.to}
-			}
+// timeLimit returns how long the search may take, given what it has.
+func (s *pageSearch) timeLimit() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	open := s.open()
+	found, missingBytes := 0, 0
+	for _, l := range open {
+		if n := len(l.found); n > 0 {
+			found += n
+			missingBytes += (s.enough - n) * l.found[n-1].Value.Size
 		}
-		if len(spans) == 0 {
-			return nil
-		}
-		began := time.Now()
-		err := s.readStep(ctx, &st, spans, scans)
-		if ctx.Err() != nil {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		st = st.next(int64(s.enough), time.Since(began), time.Until(s.deadline))
 	}
+	unseen := slices.ContainsFunc(open, func(l *partitionScan) bool { return !l.seen })
+	// The end is near if almost half has arrived, or if one more batch of each partition may bring the rest.
+	near := 5*found >= 2*len(open)*s.enough || missingBytes <= len(open)*largeBatch
+	switch {
+	case len(open) == 0: // a fetch may still run for a partition that has lost its place on the page
+		return 0
+	case s.first.IsZero() || time.Since(s.first) < checkTime: // a late response gets time to be decoded
+		return firstTime
+	case len(s.query.Filter) > 0 || unseen || near:
+		return searchTime
+	}
+	return browseTime
 }
 
-// readStep adds the records of spans to scans. Forwards nothing is lost, so the second step reads all the rest.
-func (s *pageSearch) readStep(ctx context.Context, st *step, spans map[int32]*span, scans map[int32]*partitionScan) error {
-	found := map[int32][]Record{}
-	err := s.scan(ctx, s.query.Topic, spans, func(b consumer.Batch, raw consumer.Record) bool {
-		p := raw.Partition
-		scans[p].seen = true
-		st.bytes += sizeOf(raw)
-		if r, ok := s.match(b, raw); ok {
-			found[p] = newest(append(found[p], r), s.enough)
+// open returns the partitions that may have more records for the page. mu is held.
+func (s *pageSearch) open() (list []*partitionScan) {
+	for _, l := range s.all {
+		if !l.done() {
+			list = append(list, l)
 		}
-		if s.query.Forward || raw.Offset+1 == spans[p].to {
-			s.advanced()
-		}
-		hasEnough := st.before == 0 || len(scans[p].found)+len(found[p]) >= s.enough
-		return ctx.Err() == nil && (!s.query.Forward || !hasEnough)
-	}, st.options(s.query, len(spans))...)
-
-	for p, left := range spans {
-		l := scans[p]
-		if s.query.Forward {
-			l.found = append(l.found, found[p]...)
-		} else if left.from >= left.to {
-			l.addOlder(st.offsets, found[p], s.enough)
-		}
-		l.full = len(l.found) >= s.enough
 	}
-	if st.bytes > 0 {
-		s.advanced()
-	}
-	return err
+	return list
 }
 
-// match counts a record, and returns it if the filter takes it.
-func (s *pageSearch) match(b consumer.Batch, raw consumer.Record) (_ Record, ok bool) {
+// take counts a record, and keeps it if it matches the filter. It reports whether the partition's next one is wanted.
+func (s *pageSearch) take(l *partitionScan, raw consumer.Record, transactional bool) bool {
 	r := s.decode(raw)
-	if b.Transactional {
+	if transactional {
 		r.Transaction = Unresolved
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.page.Searched++
+	if s.first.IsZero() {
+		s.first = time.Now()
+	}
 	if r.Key.Problem != "" || r.Value.Problem != "" {
 		s.page.Undecoded++
 	}
-	if !s.search.Matches(&r) {
-		return Record{}, false
+	l.seen, l.gap = true, 0
+	l.pass(s.query.Forward, span{raw.Offset, raw.Offset + 1})
+	if s.search.Matches(&r) {
+		l.found, s.unranked = append(l.found, r.Within(InList)), true
+		l.full = l.full || len(l.found) >= s.enough
 	}
-	return r.Within(InList), true
+	return !l.full
 }
 
-func sizeOf(r consumer.Record) int64 {
-	const framing = 8
-	n := framing + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		n += len(h.Key) + len(h.Value)
+// rank ends the search in each partition that already has a record beyond the page. The others get the link.
+func (s *pageSearch) rank() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.unranked {
+		return
 	}
-	return int64(n)
-}
-
-// addOlder adds the records of one backward step.
-func (l *partitionScan) addOlder(offsets int64, found []Record, enough int) {
-	l.unread.to = max(l.unread.from, l.unread.to-offsets)
-	if len(found) == enough { // the step had more; read those again
-		l.unread.to = found[0].Offset
+	s.unranked = false
+	lists := make([][]Record, len(s.query.Ends))
+	for p, l := range s.all {
+		lists[p] = l.found
 	}
-	slices.Reverse(found)
-	l.found = append(l.found, found...)
+	merge(lists, pageSize, s.query.Forward, func(int) bool { return false })
+	for p, l := range s.all {
+		l.full = l.full || len(lists[p]) > 0
+	}
 }
 
 func newest[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }

@@ -1,62 +1,102 @@
 package records
 
-import (
-	"time"
+import "slices"
 
-	"github.com/ottla-kafka/ottla/consumer"
-)
+// partitionScan is the progress of a page's search in one partition.
+//
+// A log can only be read forwards, so a search for the newest records goes back in steps. A step is of no use until its
+// newest record has arrived. So the first step is one batch, and its size gives the length of the next.
+type partitionScan struct {
+	// The lock of the search guards changes of these fields.
+	unread span
+	found  []Record // in the order of the page
+	full   bool     // the page has no place for more of its records
+	seen   bool     // a record of it has been read
 
-const (
-	maxStep = 50_000 // the most offsets of a partition in one backward step
-	// A step below smallStep bytes measures round trips, and not the bandwidth. The next one tries trialStep bytes.
-	smallStep, trialStep = 64 << 10, 1 << 20
-)
-
-// step is one read of some partitions of a leader.
-type step struct {
-	before  int64         // the offsets of all earlier steps
-	offsets int64         // in each partition
-	latency time.Duration // what the last small step took
-	budget  int64         // the bytes that it has time for; 0 if time has not limited it
-	bytes   int64         // of the records that it has read
+	// The other fields belong to the goroutine that fetches the partition.
+	partition, leader int32
+	turn              int     // the last fetch that brought a batch of it, or an error
+	step              span    // the offsets of the current step that have arrived; empty between steps
+	batches           []batch // of step
+	batchBytes        int64   // the mean in the last response; 0 before the first
+	batchOffsets      int64   // likewise
+	gap               int64   // offsets to add to a step, because the last ones had no record
+	starved           bool    // the last response had no room for its batch
 }
 
-// next returns the step after one that took some time. It is planned to take half of the time that is left.
-func (st step) next(enough int64, took, left time.Duration) step {
-	next := step{before: st.before + st.offsets, latency: st.latency}
-	wanted := enough - next.before
-	if wanted <= 0 {
-		wanted = min(8*next.before, maxStep)
+func (l *partitionScan) goesOn() bool { return l.unread.from < l.unread.to }
+func (l *partitionScan) done() bool   { return l.full || !l.goesOn() }
+func (l *partitionScan) inStep() bool { return l.step.from < l.step.to }
+
+// plan prepares a fetch of about so many offsets, within share bytes. It returns the fetch's limit of bytes. The limit
+// is tight, because a broker fills it with the records that follow the wanted ones.
+func (l *partitionScan) plan(forward bool, offsets, share int64) (limit int64) {
+	const cheap = 16 << 10 // fewer bytes are not worth another round trip
+	size, stride := max(1, l.batchBytes), max(1, l.batchOffsets)
+	count := int64(1)
+	if l.batchBytes > 0 {
+		count = max(1, min(max((offsets+stride-1)/stride, cheap/size), share/size))
 	}
-	fitting := st.offsets * int64(left/2) / int64(max(took-st.latency, took/8, 1))
+	rest := (l.unread.to - l.step.to + stride - 1) / stride
 	switch {
-	case st.bytes == 0: // transaction markers and gaps say nothing about the size of records
-		fitting = 2 * next.before * min(next.before, maxStep)
-	case st.bytes < smallStep:
-		next.latency = took
-		fitting = max(fitting, st.offsets*trialStep/st.bytes)
-	case fitting < wanted:
-		next.budget = max(1, fitting) * st.bytes / st.offsets
+	case forward:
+		l.restart(l.unread.from)
+		count = max(count, min(l.gap/stride, share/size))
+	case l.inStep() && rest <= max(2, 2*share/size):
+		count = rest
+	case l.inStep(): // its records are larger than expected, so a shorter step replaces it
+		l.gap = 0
+		fallthrough
+	default:
+		l.restart(max(l.unread.from, l.unread.to-1-(count-1)*stride-l.gap))
+		count = min(count, (l.unread.to-l.step.from+stride-1)/stride)
 	}
-	next.offsets = max(1, min(wanted, fitting))
-	return next
+	return max(min(cheap, share), count*size*33/32)
 }
 
-// options keeps responses small while the link may be slow. A response is of no use until all of it has arrived, and a
-// broker fills it with the records that follow the wanted ones.
-func (st step) options(q Query, partitions int) []consumer.Option {
-	const least, first = 32 << 10, 512 << 10
-	response, partition := int64(maxResponse), int64(1<<20)
-	readsAll := q.Forward && len(q.Filter) > 0
-	switch {
-	case st.before == 0 && (q.Forward || q.Cursor != nil):
-		response, partition = first, least
-	case st.before == 0: // no records follow
-		response, partition = first, first
-	case st.budget > 0 && !readsAll:
-		response = min(response, st.budget+least)
-		partition = min(partition, st.budget/int64(partitions)+least)
+func (l *partitionScan) restart(offset int64) { l.step, l.batches = span{offset, offset}, nil }
+
+// add extends the step with the batches of a response.
+func (l *partitionScan) add(arrived []batch) {
+	l.starved = len(arrived) == 0
+	var bytes, count int64
+	from := l.step.to
+	for _, b := range arrived {
+		if b.offsets.from >= l.unread.to || l.step.to >= l.unread.to {
+			l.step.to = max(l.step.to, l.unread.to)
+			break
+		}
+		from, l.step.to = min(from, b.offsets.from), max(l.step.to, b.offsets.to)
+		bytes += int64(len(b.bytes))
+		if !b.marker {
+			count++
+		}
+		if !b.marker && !b.aborted {
+			l.batches = append(l.batches, b)
+		}
 	}
-	return []consumer.Option{consumer.Isolation(q.Isolation), consumer.MaxBytes(int(response)),
-		consumer.MaxPartitionBytes(int(partition))}
+	l.step.from = min(l.step.from, from) // a batch arrives whole, also its records before the wanted offset
+	if count > 0 {
+		l.batchBytes, l.batchOffsets = bytes/count, (l.step.to-from)/count
+	}
+}
+
+// finish ends the step. It returns a reader of its unread records.
+func (l *partitionScan) finish(forward bool) *stepReader {
+	r := &stepReader{scan: l, batches: l.batches, offsets: span{max(l.step.from, l.unread.from), min(l.step.to, l.unread.to)}}
+	if !forward {
+		slices.Reverse(r.batches)
+	}
+	l.gap = min(8*l.gap+1, l.unread.to) // reading a record resets it
+	l.restart(0)
+	return r
+}
+
+// pass takes offsets out of the unread ones.
+func (l *partitionScan) pass(forward bool, read span) {
+	if forward {
+		l.unread.from = read.to
+	} else {
+		l.unread.to = read.from
+	}
 }

@@ -56,9 +56,8 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span,
 	for p, left := range spans {
 		open[p], opts = left, append(opts, consumer.AssignAt(topic, p, consumer.AtOffset(left.from)))
 	}
-	defaults := []consumer.Option{consumer.UntilEnd(), consumer.From(consumer.Nearest),
-		consumer.MaxBytes(maxResponse), consumer.MaxWait(10 * time.Millisecond)}
-	c, err := consumer.New(s.Client, append(defaults, opts...)...)
+	c, err := consumer.New(s.Client, append(opts, consumer.UntilEnd(), consumer.From(consumer.Nearest),
+		consumer.MaxBytes(maxResponse), consumer.MaxWait(10*time.Millisecond))...)
 	if err != nil {
 		return err
 	}
