@@ -88,6 +88,7 @@ func TestStandardOptionsAndScopesDecideTheBytes(t *testing.T) {
 		{`{"file":[{"name":"set.proto","syntax":"editions","edition":"EDITION_2024","dependency":["no.proto"],"messageType":
 			[{"name":"Order","field":[{"name":"n","number":1,"label":1,"type":"TYPE_INT32"}]}]}]}`, `{"n":0}`, "0800"},
 		{`edition = "2023"; message Order { Order o = 1 [features.message_encoding = DELIMITED]; }`, `{"o":{}}`, "0b0c"},
+		{`edition = "2023"; message Order { Order o = 1 [features = { [pb.cpp] {} message_encoding: DELIMITED }]; }`, `{"o":{}}`, "0b0c"},
 		{`enum E { A = 1; B = 2; } message Order { extensions 2; } extend Order { optional E e = 2 [default = B]; }`, `{"[e]":"B"}`, "1002"},
 	} {
 		order, err := tree{"order": c[0]}.loadOrder(t)
@@ -130,4 +131,54 @@ func TestTheCostOfATreeGrowsWithItsSize(t *testing.T) {
 	}
 	files := wiretest.Effort(t, 200, 5000)
 	require.Less(t, cost(files), 5*cost(files/4))
+}
+
+func TestAFailedImportNeverLeadsToAnotherType(t *testing.T) {
+	const broken = "package acme.shop; message Status {"
+	for _, c := range []struct {
+		name, outer, imported, text string
+		loads                       bool
+	}{
+		{"Status", "acme", "inner", broken, false},
+		{"Status", "acme", "inner", "", false},
+		{"Status", "acme", "inner", `import public "forward.proto";`, false},
+		{"Status.Code", "acme", "inner", "", false},
+		{"common.Status", "acme.common", "inner", "", false},
+		{"common.Status", "common", "acme/common/status", "", false},
+		{"common.Status", "common", "inner", "package acme.common; message Status {", false},
+		{"Status", "acme", "inner", `import "no.proto";`, true},
+		{"Status", "acme", "buf/validate/validate", "", true},
+		{"Status", "acme.shop", "options", "", true},
+		{".acme.Status", "acme", "inner", broken, true},
+		{"acme.Status", "acme", "acme/options", "", true},
+		{"other.v1.Status", "other.v1", "other/v1/options", "", true},
+	} {
+		files := tree{"outer": "package " + c.outer + "; message Status { message Code {} }", "forward": `import public "no.proto";`,
+			"order": fmt.Sprintf(`package acme.shop; import "outer.proto"; import "%s.proto"; import "google/protobuf/timestamp.proto";
+				message Order { optional %s s = 1; optional google.protobuf.Timestamp t = 2; }`, c.imported, c.name)}
+		if c.text != "" {
+			files[c.imported] = c.text
+		}
+		if _, err := files.loadOrder(t); c.loads {
+			require.NoError(t, err, c)
+		} else {
+			require.ErrorContains(t, err, "unknown type "+c.name+"\n", c)
+		}
+	}
+}
+
+func TestFilesThatOnlyGoRefusesLoad(t *testing.T) {
+	for _, text := range []string{
+		`edition = "2023"; option features.json_format = LEGACY_BEST_EFFORT; enum E { E_A = 0; A = 1; } message M { int32 n = 1; }`,
+		`enum E { A = 1; } message M { optional int32 n = 1; map<string, E> m = 2; }`,
+		`{"file":[{"name":"m.proto","messageType":[{"name":"M","oneofDecl":[{"name":"o"}],"field":[
+			{"name":"n","number":1,"label":1,"type":5,"oneofIndex":0}, {"name":"b","number":2,"label":1,"type":5},
+			{"name":"c","number":3,"label":1,"type":5,"oneofIndex":0}]}]}]}`,
+	} {
+		order, err := tree{"m": text, "order": `import "m.proto"; message Order { optional M m = 1; }`}.loadOrder(t)
+		require.NoError(t, err, text)
+		data, err := order.Encode([]byte(`{"m":{"n":1}}`))
+		require.NoError(t, err, text)
+		require.Equal(t, "0a020801", hex.EncodeToString(data), text)
+	}
 }

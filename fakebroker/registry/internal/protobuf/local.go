@@ -41,7 +41,9 @@ func ReadLocal(paths, importDirs []string) (*Local, error) {
 	hasMessage := false
 	for _, u := range c.finished {
 		l.problem = cmp.Or(l.problem, u.err)
-		missingImport = cmp.Or(missingImport, cmp.Or(u.failedImports...))
+		for _, failed := range u.failedImports {
+			missingImport = cmp.Or(missingImport, failed.err)
+		}
 		for _, name := range u.messages {
 			l.declared[name] = append(l.declared[name], u)
 		}

@@ -1,10 +1,13 @@
 package protobuf
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
 	"github.com/bufbuild/protocompile/reporter"
 	"github.com/bufbuild/protocompile/walk"
@@ -21,12 +24,13 @@ type unit struct {
 	err      error
 
 	public        linker.Files                    // the files that its importers see too
-	failedImports []error                         // why imports are left out
+	failedImports []*failedImport                 // also the public imports of its imports
+	failedPublic  []*failedImport                 // those that its importers would see too
 	incomplete    map[protoreflect.FullName]error // the messages that have a field of an unknown type
 }
 
 // localCompiler compiles each file once. protocompile's own compiler has one table of names for all files, and no
-// result for a file with any error. So this one uses only its parser, and Go's Protobuf library validates and links.
+// result for a file with any error. So this one uses its parser, and links each file alone.
 type localCompiler struct {
 	files    *localFiles
 	units    map[string]*unit
@@ -77,25 +81,40 @@ func (c *localCompiler) compile(u *unit) (_ linker.File, err error) {
 	if err := checkEntries(d.GetMessageType()); err != nil {
 		return nil, err
 	}
-	file, err := protodesc.NewFile(d, imports.AsResolver())
-	if err != nil {
-		return nil, err
+	return linkAlone(d, imports)
+}
+
+// linkAlone links a file whose imports are linked. Go's library refuses some files that compilers accept, such as one
+// with similar names in an enum. protocompile then decides. It comes second because it walks all indirect imports.
+func linkAlone(d *descriptorpb.FileDescriptorProto, imports linker.Files) (linker.File, error) {
+	file, refusal := protodesc.NewFile(d, imports.AsResolver())
+	if refusal == nil {
+		return linker.NewFile(file, imports)
 	}
-	return linker.NewFile(file, imports)
+	find := func(path string) (protocompile.SearchResult, error) {
+		if path == d.GetName() {
+			return protocompile.SearchResult{Proto: d}, nil
+		}
+		if imported := imports.FindFileByPath(path); imported != nil {
+			return protocompile.SearchResult{Desc: imported}, nil
+		}
+		return findStandard(path)
+	}
+	compiler := protocompile.Compiler{Resolver: protocompile.ResolverFunc(find)}
+	linked, err := compiler.Compile(context.Background(), d.GetName())
+	if err != nil {
+		return nil, refusal
+	}
+	return linked[0], nil
 }
 
 // imports returns the files whose types a file may use, and makes them its only imports.
 func (c *localCompiler) imports(u *unit, d *descriptorpb.FileDescriptorProto) (visible linker.Files) {
 	for i, path := range d.GetDependency() {
-		imported, err := c.imported(u.name, path)
-		if err != nil {
-			u.failedImports = append(u.failedImports, err)
-			continue
-		}
-		files := append(linker.Files{imported.file}, imported.public...)
-		visible = union(visible, files)
+		files, failed := c.imported(u.name, path)
+		visible, u.failedImports = union(visible, files), union(u.failedImports, failed)
 		if slices.Contains(d.GetPublicDependency(), int32(i)) {
-			u.public = union(u.public, files)
+			u.public, u.failedPublic = union(u.public, files), union(u.failedPublic, failed)
 		}
 	}
 	d.Dependency, d.OptionDependency = nil, nil
@@ -106,19 +125,20 @@ func (c *localCompiler) imports(u *unit, d *descriptorpb.FileDescriptorProto) (v
 	return visible
 }
 
-func (c *localCompiler) imported(importer, path string) (*unit, error) {
+// imported returns the file of an import with its public imports, and those of them that have failed.
+func (c *localCompiler) imported(importer, path string) (linker.Files, []*failedImport) {
 	name, err := c.files.locate(importer, path)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		u := c.unit(name)
+		if u.file != nil {
+			return append(linker.Files{u.file}, u.public...), u.failedPublic
+		}
+		err = cmp.Or(u.err, fmt.Errorf("%s imports %q, which leads back to it: remove one import of that cycle", importer, path))
 	}
-	u := c.unit(name)
-	if u.file == nil && u.err == nil {
-		return nil, fmt.Errorf("%s imports %q, which leads back to it: remove one import of that cycle", importer, path)
-	}
-	return u, u.err
+	return nil, []*failedImport{newFailedImport(path, c.files.texts[name], err)}
 }
 
-func union(files, more linker.Files) linker.Files {
+func union[S ~[]F, F comparable](files, more S) S {
 	for _, file := range more {
 		if !slices.Contains(files, file) {
 			files = append(files, file)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"text/scanner"
 
+	"github.com/bufbuild/protocompile/ast"
 	"github.com/bufbuild/protocompile/options"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
@@ -42,6 +43,9 @@ func (f *localFiles) parse(name string) (parser.Result, map[protoreflect.FullNam
 // which need other files, and change neither the bytes nor the JSON of a record.
 func interpretOptions(parsed parser.Result) error {
 	filterOptions(parsed.FileDescriptorProto(), func(o *descriptorpb.UninterpretedOption) bool {
+		if value, ok := parsed.OptionNode(o).GetValue().(*ast.MessageLiteralNode); ok { // as in features = { [pb.cpp] {...} }
+			value.Elements = slices.DeleteFunc(value.Elements, func(f *ast.MessageFieldNode) bool { return f.Name.IsExtension() })
+		}
 		custom := slices.ContainsFunc(o.GetName(), (*descriptorpb.UninterpretedOption_NamePart).GetIsExtension)
 		return !custom && o.GetName()[0].GetNamePart() != "default"
 	})

@@ -82,7 +82,8 @@ func (s fileScope) resolveField(scope protoreflect.FullName, f *descriptorpb.Fie
 	return true
 }
 
-// find looks for a type from the innermost scope outwards. The kind is 0 if there is none.
+// find looks for a type from the innermost scope outwards. The kind is 0 if there is none, or if a failed import
+// may have a nearer one.
 func (s fileScope) find(scope protoreflect.FullName, name string) (protoreflect.FullName, protoreflect.Kind) {
 	name, absolute := strings.CutPrefix(name, ".")
 	if absolute {
@@ -90,10 +91,29 @@ func (s fileScope) find(scope protoreflect.FullName, name string) (protoreflect.
 	}
 	for ; ; scope = scope.Parent() {
 		full := scope.Append(protoreflect.Name(name))
-		if kind := s.kindOf(full); kind != 0 || scope == "" {
+		kind := s.kindOf(full)
+		if kind != 0 && !absolute && s.mayBeHidden(scope, name) {
+			return "", 0
+		}
+		if kind != 0 || scope == "" {
 			return full, kind
 		}
 	}
+}
+
+// mayBeHidden reports whether a failed import may declare a name in a package that is nearer than the scope foundIn.
+func (s fileScope) mayBeHidden(foundIn protoreflect.FullName, name string) bool {
+	first, _, _ := strings.Cut(name, ".")
+	hasWholePackage := foundIn == "" && s.kindOf(protoreflect.FullName(first)) == 0
+	own := protoreflect.FullName(s.parsed.FileDescriptorProto().GetPackage())
+	for scope := own; len(scope) > len(foundIn); scope = scope.Parent() {
+		for _, failed := range s.unit.failedImports {
+			if failed.mayDeclare(scope, name, hasWholePackage) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (s fileScope) kindOf(name protoreflect.FullName) protoreflect.Kind {
@@ -128,7 +148,7 @@ func (s fileScope) unknownType(message protoreflect.FullName, f *descriptorpb.Fi
 		return fmt.Errorf("%w: import the file that declares it", err)
 	}
 	for _, cause := range failed[:min(most, len(failed))] {
-		err = fmt.Errorf("%w\n  %w", err, cause)
+		err = fmt.Errorf("%w\n  %w", err, cause.err)
 	}
 	return err
 }

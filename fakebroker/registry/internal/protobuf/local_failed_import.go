@@ -1,0 +1,45 @@
+package protobuf
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// failedImport is an import that is missing or does not compile, so its types are unknown.
+type failedImport struct {
+	path string // as the importer has written it
+	pkg  string // the package that its text names; empty without a text
+	err  error
+}
+
+// optionLibraries are parts of the paths of common files with options. They have packages of their own.
+var optionLibraries = []string{"/buf/validate/", "/validate/validate.proto", "/gogoproto/", "/google/api/",
+	"/protoc-gen-openapiv2/", "/scalapb/", "/nanopb.proto"}
+
+var packageStatement = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bpackage\s+([\w.]+)\s*;`) })
+
+func newFailedImport(path, text string, err error) *failedImport {
+	f := &failedImport{path: path, err: err}
+	if m := packageStatement().FindStringSubmatch(text); m != nil {
+		f.pkg = m[1]
+	}
+	return f
+}
+
+// mayDeclare reports whether the file may have a type of this name below the package scope.
+//
+// In theory any file may, even acme.google.protobuf.Timestamp. Then no tree with a missing import could use another
+// package. So a name with its whole package is in doubt only if the file's package or path points to that place.
+func (f *failedImport) mayDeclare(scope protoreflect.FullName, name string, hasWholePackage bool) bool {
+	inPath := func(part string) bool { return strings.Contains("/"+f.path, part) }
+	if hasWholePackage {
+		first, _, _ := strings.Cut(name, ".")
+		return strings.HasPrefix(f.pkg+".", string(scope)+"."+first+".") || inPath("/"+string(scope.Name())+"/"+first+"/")
+	}
+	root, _, _ := strings.Cut(string(scope), ".")
+	return inPath("/"+root+"/") || !slices.ContainsFunc(optionLibraries, inPath)
+}
