@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn"
 )
 
 // consume runs a member of the group billing until the test ends.
@@ -103,5 +104,47 @@ func TestAGroupThatKeepsCommittingNeedsNoMembers(t *testing.T) {
 			time.Sleep(5 * time.Second)
 		}
 		require.Empty(s, api[groupData](s, "/groups/billing").Causes)
+	})
+}
+
+// librdkafka hands over all that it has fetched of one partition before the next.
+func TestAPartitionThatWaitsForItsTurnIsHealthy(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.write(orders(1500)...)
+		s.consume(func(ctx context.Context, r consumer.Record) error {
+			if r.Partition != 0 && r.Offset > 0 {
+				return errors.New("not its turn")
+			}
+			time.Sleep(250 * time.Millisecond)
+			return nil
+		}, consumer.Concurrency(1), consumer.Attempts(1000))
+		require.Empty(s, s.causesUnderLoad(90))
+	})
+}
+
+func TestAbortedRecordsAndMarkersDoNotWait(t *testing.T) {
+	bubble(t, func(s *site) {
+		session, err := txn.New(s.Context(), s.cl, "checkout")
+		require.NoError(s, err)
+		defer session.Shutdown(s.Context())
+		tx, err := session.Begin(s.Context())
+		require.NoError(s, err)
+		_, err = tx.Send(s.Context(), order("aborted").To(0))
+		require.NoError(s, err)
+		require.NoError(s, tx.Abort(s.Context()))
+		s.commit("billing", 0)
+		staysHealthy := func(seconds int) {
+			for range seconds {
+				time.Sleep(time.Second)
+				require.Empty(s, api[groupData](s, "/groups/billing").Causes)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		staysHealthy(3)
+
+		s.consume(func(context.Context, consumer.Record) error { return errors.New("stays") }, consumer.Attempts(1000))
+		staysHealthy(90)
+		s.write(order("new").To(0))
+		staysHealthy(10) // the new record has not waited for long
 	})
 }

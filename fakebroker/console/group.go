@@ -48,16 +48,7 @@ func (v *view) MemberTable(g *watch.Group) part[watch.Member]     { return first
 
 // ForThisCluster adds the connection flags to the commands of causes.
 func (v *view) ForThisCluster(causes []facts.Cause) []facts.Cause {
-	causes = slices.Clone(causes)
-	for i, c := range causes {
-		flags, name, hasDashes := strings.Cut(c.Command, " -- ")
-		if hasDashes && !strings.Contains(flags, "'") { // otherwise they are part of a name
-			causes[i].Command = flags + " " + v.connectionFlags() + " -- " + name
-		} else if c.Command != "" {
-			causes[i].Command += " " + v.connectionFlags()
-		}
-	}
-	return causes
+	return facts.WithFlags(causes, v.connectionFlags())
 }
 
 // WaitingTable returns the oldest records that consumer.SetAside has listed.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,12 +13,14 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // withLaggingGroup has the group billing at offset 1 of orders, which has two records.
@@ -57,7 +60,7 @@ func TestEachCommandNamesAnOpenTransaction(t *testing.T) {
 		for _, line := range []string{"groups lag billing", "groups reset-offsets billing --shift-by 2 -y", "groups describe"} {
 			o := v.must("", line)
 			require.Regexp(t, `billing lags: The transaction of "-check out\\n" has been open for \d+ s, .* offset 2 of orders-0`, o.errs, line)
-			require.Contains(t, o.errs, "ottla txns abort -- '-check out")
+			require.Contains(t, o.errs, "ottla txns abort -b "+v.bootstrap+" -- '-check out")
 			require.NotContains(t, o.out, "transaction")
 		}
 		b.join(t, "billing", "a", "orders", 0)
@@ -131,5 +134,64 @@ func TestAPartitionWithoutALeaderIsACause(t *testing.T) {
 		trouble()
 		errs := v.within(10*time.Minute, "", "groups lag billing").errs
 		require.Equal(t, len(v.k.Stopped()) > 0, strings.Contains(errs, "lags: Partition orders-1 has no leader"), errs)
+	})
+}
+
+func TestAFinishedGroupNeedsNoMembers(t *testing.T) {
+	withLaggingGroup(t, func(t *testing.T, v virtual, b broker) {
+		b.leaveOpen(t, "checkout")
+		v.must("", "txns abort checkout -y")
+		time.Sleep(time.Second)
+		require.Contains(t, v.must("", "groups lag").errs, "no members")
+		b.commit(t, "billing", "orders", 2)
+		require.Empty(t, v.must("", "groups lag").errs, "aborted records")
+		b.commit(t, "billing", "orders", 5)
+		require.Empty(t, v.must("", "groups lag").errs, "a marker")
+
+		v.k.Inject(fault.Fetch().Delay(time.Hour))
+		began := time.Now()
+		require.Empty(t, v.must("", "groups lag").errs, "it may be a marker")
+		require.Less(t, time.Since(began), time.Second)
+	})
+}
+
+func TestEachSuggestedCommandRuns(t *testing.T) {
+	withLaggingGroup(t, func(t *testing.T, v virtual, b broker) {
+		b.leaveOpen(t, "checkout")
+		_, err := v.k.HangTransaction(t.Context(), "payments", 0, time.Now().Add(-time.Hour))
+		require.NoError(t, err)
+		b.commit(t, "packing", "payments", 0)
+		time.Sleep(11 * time.Second)
+		advice := v.must("", "groups lag -X client.id=secret").errs
+		require.NotContains(t, advice, "secret")
+
+		sample := func(state admin.GroupState, topic string, p facts.PartitionSample) facts.GroupSample {
+			p.Topic, p.Lag, p.End = "orders", 2, 2
+			return facts.GroupSample{Partitions: []facts.PartitionSample{p},
+				Group: admin.Group{ID: "billing", State: state, Members: []admin.GroupMember{{Topics: []string{topic}}}}}
+		}
+		for _, causes := range new(facts.CauseFinder).Find(t.Context(), admin.New(b.cl), []facts.GroupSample{
+			sample(admin.GroupStable, "payments", facts.PartitionSample{}),
+			sample(admin.GroupStable, "orders", facts.PartitionSample{Stalled: time.Hour, Lost: 1}),
+			sample(admin.GroupStable, "orders", facts.PartitionSample{Outpaced: facts.Rates{Written: 1}}),
+			sample(admin.GroupReconciling, "orders", facts.PartitionSample{Offline: true, Waiting: []facts.WaitingRecord{{Attempts: 1}}}),
+		}) {
+			require.NotEmpty(t, causes)
+			for _, c := range causes {
+				require.NotContains(t, c.Next, "ottla ", "only Command gets the connection flags")
+				if c.Command != "" {
+					advice += "$ " + c.Command + " -b " + v.bootstrap + "\n"
+				}
+			}
+		}
+
+		lines := regexp.MustCompile(`\$ ottla (.*)`).FindAllStringSubmatch(advice, -1)
+		require.Len(t, lines, 6, advice)
+		for _, line := range lines {
+			require.Contains(t, line[1], " -b "+v.bootstrap)
+			var out wiretest.Log
+			std := cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out, Dial: v.k.DialContext}
+			require.Zero(t, run(t.Context(), strings.Fields(line[1]), std), "%s: %s", line[1], &out)
+		}
 	})
 }

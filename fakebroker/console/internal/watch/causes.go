@@ -13,8 +13,10 @@ const (
 	commitInterval = 6 * time.Second
 	// stallAlone is how long a partition may stand still. Kafka Connect commits only once a minute.
 	stallAlone = 70 * time.Second
-	// stallAmongOthers is that time if the same member commits other partitions meanwhile.
+	// stallAmongOthers is that time if the same member keeps up with other partitions meanwhile.
 	stallAmongOthers = 20 * time.Second
+	// backlogAge is the age from which the records after a fresh commit are a backlog.
+	backlogAge = 2 * commitInterval
 	// trendTime is how long the lag must grow before the input counts as too fast.
 	trendTime = 20 * time.Second
 )
@@ -75,6 +77,25 @@ func (p *Position) track(before *Position, hasMembers bool, now time.Time) {
 	p.grew = p.Member == before.Member && (p.grew || grows)
 	if !before.hasWaiting() || p.Committed != before.Committed || p.Member != before.Member {
 		p.waitsSince = now
+	}
+}
+
+// excuseBusyMembers restarts the wait in all partitions of a member that has just committed a part of a backlog. Clients
+// such as librdkafka drain one partition at a time, so the others only wait for their turn.
+func (g *Group) excuseBusyMembers(cluster *State, now time.Time) {
+	busy := map[string]bool{}
+	for _, p := range g.Positions {
+		in := cluster.Topic(p.Topic).Partition(p.Partition)
+		if in == nil || !p.moved.Equal(now) {
+			continue
+		}
+		backlog := float64(in.End-p.Committed) - in.Flow.between(now.Add(-backlogAge), now)
+		busy[p.Member] = busy[p.Member] || backlog > 1 // one offset may be a marker
+	}
+	for i, p := range g.Positions {
+		if busy[p.Member] {
+			g.Positions[i].waitsSince = now
+		}
 	}
 }
 

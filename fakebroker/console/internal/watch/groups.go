@@ -47,6 +47,11 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	w.readTimestamps(ctx, next)
 	for i, causes := range awaitCauses() {
 		next[i].Causes = causes
+		for n, p := range samples[i].Partitions {
+			if w.causes.NothingWaits(p) { // the next record must not inherit this time
+				next[i].Positions[n].waitsSince = now
+			}
+		}
 		next[i].sum(now)
 	}
 	w.update(func(s *State) { s.Groups = next })
@@ -129,6 +134,7 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 		p := &g.Positions[i]
 		p.measure(cluster.Topic(p.Topic).Partition(p.Partition), g.Type == string(admin.ShareGroup), now)
 	}
+	g.excuseBusyMembers(cluster, now)
 	return &g
 }
 

@@ -40,6 +40,7 @@ type PartitionSample struct {
 	// CauseFinder looks these up.
 	transaction *openTransaction
 	key         string // of waitingRecord
+	noRecords   bool   // the lag may be only markers and aborted records
 }
 
 // Rates are in records per second.
@@ -123,7 +124,10 @@ func (g GroupSample) splitBySubscription() (read, unread []PartitionSample) {
 func TasksTopic(app string) string { return app + "-tasks" }
 
 // lags reports whether records wait. Without a committed offset, all records may.
-func (p PartitionSample) lags() bool { return p.Lag > 0 || (p.Lag < 0 && p.End > p.position()) }
+func (p PartitionSample) lags() bool {
+	beforeEnd := p.Lag > 0 || (p.Lag < 0 && p.End > p.position())
+	return beforeEnd && !p.noRecords
+}
 
 func (p PartitionSample) position() int64 { return max(p.Committed, p.Start, 0) }
 
@@ -139,7 +143,7 @@ func (p PartitionSample) waitingRecord() (_ WaitingRecord, ok bool) {
 
 func (GroupSample) lacksLeader(p PartitionSample) bool    { return p.Offline }
 func (GroupSample) hasLostRecords(p PartitionSample) bool { return p.Lost > 0 }
-func (GroupSample) isStalled(p PartitionSample) bool      { return p.Stalled > 0 }
+func (GroupSample) isStalled(p PartitionSample) bool      { return p.Stalled > 0 && !p.noRecords }
 func (GroupSample) isOutpaced(p PartitionSample) bool     { return p.Outpaced.Written > 0 }
 
 func (GroupSample) hasWaitingKey(p PartitionSample) bool {
@@ -157,6 +161,11 @@ func (g GroupSample) waitsForRebalance(p PartitionSample) bool {
 		return len(g.Members) > 0 && p.lags()
 	}
 	return false
+}
+
+// leavesWaiting reports whether a cause applies that is true only if the lag has records.
+func (g GroupSample) leavesWaiting(p PartitionSample) bool {
+	return g.lacksMembers(p) || g.waitsForRebalance(p) || g.isStalled(p)
 }
 
 // longTransaction is the age from which a transaction is a cause. By then a consumer that it does not stop has

@@ -13,15 +13,18 @@ const maxKeyReads = 8
 
 // CauseFinder says why groups lag. The zero value is ready, for one goroutine.
 type CauseFinder struct {
-	keys map[Range]string // of the last call: reading a key again would cost a connection and a login
+	keys map[Range]string        // of the last call: reading a key again would cost a connection and a login
+	lags map[lagStart]lagContent // likewise
 }
 
-// Find returns the causes of each group. It looks up open transactions and waiting keys until ctx ends, and leaves out
-// those that it cannot get. It sends no request for groups without lag.
+// Find returns the causes of each group. It looks up transactions, keys and waiting records until ctx ends, and leaves
+// out those that it cannot get. It sends no request for groups without lag.
 func (f *CauseFinder) Find(ctx context.Context, adm *admin.Admin, groups []GroupSample) [][]Cause {
 	var reading sync.WaitGroup
 	reading.Go(func() { f.readKeys(ctx, adm, groups) }) // ends with ctx
-	open := openTransactions(ctx, adm.SkipOffline(), groups)
+	stable := stableOffsets(ctx, adm.SkipOffline(), groups)
+	reading.Go(func() { f.readLags(ctx, adm, groups, stable) }) // ends with ctx
+	open := openTransactions(ctx, adm.SkipOffline(), blockedPartitions(groups, stable))
 	reading.Wait()
 
 	causes := make([][]Cause, len(groups))
@@ -30,6 +33,7 @@ func (f *CauseFinder) Find(ctx context.Context, adm *admin.Admin, groups []Group
 		for n := range g.Partitions {
 			p := &g.Partitions[n]
 			p.transaction = open[p.TopicPartition]
+			p.noRecords = f.NothingWaits(*p) || (p.isDecided(stable) && f.mayBeMarker(*p))
 			if at, ok := p.keyRange(); ok {
 				p.key = f.keys[at]
 			}

@@ -136,8 +136,8 @@ func explainUnreadTopic(in []PartitionSample) Cause {
 	return Cause{
 		Kind: "unread_topic",
 		Text: fmt.Sprintf("No member subscribes to %s, whose committed offsets add %s to the lag.", names, shown.Number(lag)),
-		Next: "If that is intended, ignore this lag, or use 'ottla kafka-consumer-groups --delete-offsets'. " +
-			"Otherwise correct the consumers' topics.",
+		Next: "If that is a mistake, correct the consumers' topics. Otherwise ignore this lag, " +
+			"or remove it with --delete-offsets of Apache Kafka's own kafka-consumer-groups.sh.",
 	}
 }
 
@@ -158,6 +158,20 @@ func command(words, name string) string {
 		words += " --"
 	}
 	return "ottla " + words + " " + shellWord(name)
+}
+
+// WithFlags returns the causes with connection flags in their commands, so that a pasted one reaches the same cluster.
+func WithFlags(causes []Cause, flags string) []Cause {
+	causes = slices.Clone(causes)
+	for i, c := range causes {
+		words, name, hasDashes := strings.Cut(c.Command, " -- ")
+		if hasDashes && !strings.Contains(words, "'") { // otherwise they are part of a name
+			causes[i].Command = words + " " + flags + " -- " + name
+		} else if c.Command != "" {
+			causes[i].Command += " " + flags
+		}
+	}
+	return causes
 }
 
 func shellWord(name string) string { return records.ShellLine(text.Escape(name)) }

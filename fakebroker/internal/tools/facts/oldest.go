@@ -46,7 +46,7 @@ type round map[admin.TopicPartition]Range
 
 // OldestRecords reads the first record of each range. One consumer reads all partitions. A few more share the work if
 // many groups wait at different offsets of a partition. The result lacks the ranges that are not read when ctx ends.
-func OldestRecords(ctx context.Context, cl *client.Client, ranges []Range) (map[Range]Oldest, error) {
+func OldestRecords(ctx context.Context, cl *client.Client, ranges []Range, opts ...consumer.Option) (map[Range]Oldest, error) {
 	rounds := splitIntoRounds(ranges)
 	readers := min(maxReaders, (len(rounds)+roundsPerReader-1)/roundsPerReader)
 	found, errs := make([]map[Range]Oldest, readers), make([]error, readers)
@@ -54,7 +54,7 @@ func OldestRecords(ctx context.Context, cl *client.Client, ranges []Range) (map[
 	for i := range readers {
 		own := rounds[i*len(rounds)/readers : (i+1)*len(rounds)/readers]
 		found[i] = map[Range]Oldest{}
-		reading.Go(func() { errs[i] = readRounds(ctx, cl, own, found[i]) }) // ends with ctx
+		reading.Go(func() { errs[i] = readRounds(ctx, cl, own, found[i], opts) }) // ends with ctx
 	}
 	reading.Wait()
 
@@ -89,10 +89,10 @@ func (r round) starts() (all []consumer.Assignment) {
 	return all
 }
 
-func readRounds(ctx context.Context, cl *client.Client, rounds []round, found map[Range]Oldest) error {
-	c, err := consumer.New(cl, consumer.From(consumer.Nearest), consumer.MaxBytes(4<<20),
-		consumer.MaxPartitionBytes(16<<10), consumer.MaxWait(10*time.Millisecond),
-		func(cfg *consumer.Config) { cfg.Assigned = rounds[0].starts() })
+func readRounds(ctx context.Context, cl *client.Client, rounds []round, found map[Range]Oldest, opts []consumer.Option) error {
+	c, err := consumer.New(cl, append([]consumer.Option{consumer.From(consumer.Nearest), consumer.MaxBytes(4 << 20),
+		consumer.MaxPartitionBytes(16 << 10), consumer.MaxWait(10 * time.Millisecond),
+		func(cfg *consumer.Config) { cfg.Assigned = rounds[0].starts() }}, opts...)...)
 	if err != nil {
 		return err
 	}

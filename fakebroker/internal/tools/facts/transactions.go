@@ -28,8 +28,7 @@ const maxTransactionTimeout = 15 * time.Minute
 // has left, and leaves out what fails.
 //
 // The age comes from the coordinator. A partition knows only the timestamps of records, which may be old event times.
-func openTransactions(ctx context.Context, adm *admin.Admin, groups []GroupSample) map[admin.TopicPartition]*openTransaction {
-	blocked := blockedPartitions(ctx, adm, groups)
+func openTransactions(ctx context.Context, adm *admin.Admin, blocked []admin.TopicPartition) map[admin.TopicPartition]*openTransaction {
 	if len(blocked) == 0 {
 		return nil
 	}
@@ -71,13 +70,14 @@ func mayDescribeAllIDs(ctx context.Context, adm *admin.Admin) bool {
 	return errors.Is(err, errcode.TransactionalIdNotFound)
 }
 
-// blockedPartitions returns the partitions in which a group stands at the last stable offset. That request is cheap,
+// stableOffsets returns the last stable offsets of the partitions in which a group may stand. That request is cheap,
 // and needs no more rights than the lag does.
-func blockedPartitions(ctx context.Context, adm *admin.Admin, groups []GroupSample) (blocked []admin.TopicPartition) {
+func stableOffsets(ctx context.Context, adm *admin.Admin, groups []GroupSample) map[admin.TopicPartition]int64 {
 	var lagging []admin.TopicPartition
 	for _, g := range groups {
 		for _, p := range g.Partitions {
-			if p.lags() && !p.Moving && !p.Offline {
+			mayStand := !p.Moving || g.leavesWaiting(p)
+			if p.lags() && !p.Offline && mayStand {
 				lagging = append(lagging, p.TopicPartition)
 			}
 		}
@@ -89,6 +89,11 @@ func blockedPartitions(ctx context.Context, adm *admin.Admin, groups []GroupSamp
 			stable[o.TopicPartition] = o.Offset
 		}
 	}
+	return stable
+}
+
+// blockedPartitions returns the partitions in which a group stands at the last stable offset.
+func blockedPartitions(groups []GroupSample, stable map[admin.TopicPartition]int64) (blocked []admin.TopicPartition) {
 	for _, g := range groups {
 		for _, p := range g.Partitions {
 			if offset, known := stable[p.TopicPartition]; known && g.standsAt(p, offset) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
@@ -30,8 +31,13 @@ func (g groupLag) sample() facts.GroupSample {
 	return sample
 }
 
+// clusterFlags returns the flags with which a suggested command reaches the session's cluster. They have no secret.
+func clusterFlags(c *cli.Connection, s *cli.Session) string {
+	return records.ShellLine(c.PublicFlags(s)...)
+}
+
 // addCauses finds out why the groups lag.
-func addCauses(ctx context.Context, s *cli.Session, finder *facts.CauseFinder, groups []groupLag) {
+func addCauses(ctx context.Context, c *cli.Connection, s *cli.Session, finder *facts.CauseFinder, groups []groupLag) {
 	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
 	defer cancel()
 	var samples []facts.GroupSample
@@ -39,27 +45,27 @@ func addCauses(ctx context.Context, s *cli.Session, finder *facts.CauseFinder, g
 		samples = append(samples, g.sample())
 	}
 	for i, causes := range finder.Find(ctx, s.Admin, samples) {
-		groups[i].causes = causes
+		groups[i].causes = facts.WithFlags(causes, clusterFlags(c, s))
 	}
 }
 
 // noteCauses prints the causes. Groups that only lack members come last, because most clusters have abandoned ones.
-func noteCauses(io cli.Streams, groups []groupLag) {
+func noteCauses(c *cli.Connection, s *cli.Session, groups []groupLag) {
 	groups = slices.DeleteFunc(slices.Clone(groups), func(g groupLag) bool { return len(g.causes) == 0 })
 	slices.SortStableFunc(groups, func(a, b groupLag) int {
 		return len(facts.WithoutNoMembers(b.causes)) - len(facts.WithoutNoMembers(a.causes))
 	})
 	for _, g := range groups[:min(len(groups), maxExplained)] {
 		for _, cause := range g.causes {
-			noteWrapped(io, "why "+text.Escape(g.ID)+" lags: "+cause.Text)
-			noteWrapped(io, "  "+cause.Next)
+			noteWrapped(s.Streams, "why "+text.Escape(g.ID)+" lags: "+cause.Text)
+			noteWrapped(s.Streams, "  "+cause.Next)
 			if cause.Command != "" {
-				io.Notef("  $ %s", cause.Command)
+				s.Notef("  $ %s", cause.Command)
 			}
 		}
 	}
 	if more := len(groups) - maxExplained; more > 0 {
-		io.Notef("for the causes of %s: ottla groups describe -o json", cli.Count(more, "more group"))
+		s.Notef("for the causes of %s: ottla groups describe -o json %s", cli.Count(more, "more group"), clusterFlags(c, s))
 	}
 }
 
@@ -120,12 +126,12 @@ func measureBeforeReset(ctx context.Context, s *cli.Session, group string) (awai
 }
 
 // explain prints the causes. Call it after the reset's own requests: a slow lookup would block their connection.
-func (l lagBeforeReset) explain(ctx context.Context, s *cli.Session) {
+func (l lagBeforeReset) explain(ctx context.Context, c *cli.Connection, s *cli.Session) {
 	ctx, cancel := context.WithTimeout(ctx, l.left)
 	defer cancel()
-	addCauses(ctx, s, new(facts.CauseFinder), l.groups)
+	addCauses(ctx, c, s, new(facts.CauseFinder), l.groups)
 	for i, g := range l.groups {
 		l.groups[i].causes = facts.WithoutNoMembers(g.causes)
 	}
-	noteCauses(s.Streams, l.groups)
+	noteCauses(c, s, l.groups)
 }

@@ -19,7 +19,7 @@ type describeCmd struct {
 func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	groups, err := describeLag(ctx, s, c.Groups, nil)
 	warnOfCommits(s.Streams, groups)
-	addCauses(ctx, s, new(facts.CauseFinder), groups)
+	addCauses(ctx, &c.Connection, s, new(facts.CauseFinder), groups)
 	t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator",
 		"causes", "waiting")
 	for _, g := range groups {
@@ -36,7 +36,7 @@ func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 		t.Drop("causes")
 	}
 	err = s.Show(t, err)
-	noteCauses(s.Streams, groups)
+	noteCauses(&c.Connection, s, groups)
 	if waits && asText {
 		return cmp.Or(err, printWaitingRecords(s.Streams, groups))
 	}

@@ -42,8 +42,8 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 		groups, err := c.describe(ctx, s)
 		t, _, noTimes := c.table(ctx, s, groups, nil)
 		t.Drop("time", "change")
-		addCauses(ctx, s, new(facts.CauseFinder), groups)
-		defer noteCauses(io, groups)
+		addCauses(ctx, &c.Connection, s, new(facts.CauseFinder), groups)
+		defer noteCauses(&c.Connection, s, groups)
 		defer warnOfCommits(io, groups)
 		return io.Show(t, cmp.Or(err, noTimes))
 	})
@@ -147,7 +147,7 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 	for {
 		groups, failed := c.describe(ctx, s)
 		t, current, noTimes := c.table(ctx, s, groups, previous)
-		addCauses(ctx, s, &finder, groups)
+		addCauses(ctx, &c.Connection, s, &finder, groups)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -167,7 +167,7 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 			return err
 		}
 		previous = current
-		noteCauses(s.Streams, toExplain)
+		noteCauses(&c.Connection, s, toExplain)
 		if err := cmp.Or(failed, noTimes); err != nil {
 			s.Notef("%v", err)
 		}

@@ -62,7 +62,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 			_, planErr = plan.Execute(ctx, s.Admin)
 			executed = planErr == nil
 		}
-		lag.explain(ctx, s)
+		lag.explain(ctx, &c.Connection, s)
 		t := cli.NewTable("group", "topic", "partition", "committed", "new_offset", "lag", "executed")
 		for _, r := range plan.Rows {
 			t.Add(plan.Group, r.Topic, r.Partition, cli.NilIfNegative(r.Committed), cli.NilIfNegative(r.Offset), cli.NilIfNegative(r.Lag()), executed)
