@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -26,5 +27,5 @@ func capitals(ctx context.Context, cl *client.Client) error {
 		out := r.Forward("out") // the same key, value and headers
 		out.Value = bytes.ToUpper(r.Value)
 		return []producer.Record{out}, nil
-	})
+	}, consumer.GracePeriod(10*time.Second))
 }

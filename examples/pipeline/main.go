@@ -22,9 +22,6 @@ func main() {
 	}
 
 	err = capitals(ctx, cl)
-	if err == context.Cause(ctx) { // only a signal; errors.Is would also hide a last commit that has failed
-		err = nil
-	}
 	if err := errors.Join(err, cl.Close()); err != nil {
 		log.Fatal(err)
 	}

@@ -50,7 +50,7 @@ func TestPipelineGoesOnWhereItStopped(t *testing.T) {
 			}
 		}
 		stop()
-		require.ErrorIs(t, <-ended, context.Canceled)
+		require.NoError(t, <-ended)
 	}
 	require.Equal(t, want, got)
 }
