@@ -156,11 +156,12 @@ func (f Filter) OnKey() Filter {
 }
 
 func contains(place, part string) func(*Record) bool {
-	id := binaryID(part)
+	afterName := strings.LastIndexByte(part, '=') + 1 // as in header:trace=ID
+	name, id := part[:afterName], binaryID(part[afterName:])
 	has := func(prefix string, d *Data) bool {
 		inRaw := d.raw != nil && hasText(prefix+string(d.raw), part)
 		asText := inRaw || hasText(prefix+d.Text, part) || d.hasInBytesField(part)
-		return asText || d.hasBytes(id)
+		return asText || (d.hasBytes(id) && strings.HasSuffix(strings.ToLower(prefix), name))
 	}
 	return func(r *Record) bool {
 		return (place != "header" && has("", &r.Key)) || (place == "" && has("", &r.Value)) ||

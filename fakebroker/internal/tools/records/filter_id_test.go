@@ -7,7 +7,19 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/producer"
 )
+
+func TestABinaryIDIsFoundInANamedHeader(t *testing.T) {
+	raw := consumer.Record{Headers: producer.Headers{{Key: "Span", Value: []byte("\x4b\xf9\x2f\x35\x77\xb3\x4d\xa6")}}}
+	for word, want := range map[string]bool{
+		"header:span=4bf92f3577b34da6": true, "header:trace=4bf92f3577b34da6": false, "header:span=4bf92f3577b34da7": false,
+	} {
+		filter, err := ParseFilter(word)
+		require.NoError(t, err)
+		require.Equal(t, want, filter.Matches(ForFilter(raw, seam.Reading{}, seam.Reading{})), word)
+	}
+}
 
 func TestOnlyALongHexWordWithALetterMatchesBytes(t *testing.T) {
 	raw := consumer.Record{Key: []byte("\x00\x00\x00\x00\x00\x00\x00\x01"),

@@ -65,10 +65,11 @@ func (f *fetcher) run(ctx context.Context) error {
 func (f *fetcher) measure(bytes int64, took time.Duration) {
 	f.quickest = min(f.quickest, took)
 	planned := responseTime + min(2*f.quickest, responseTime/2)
-	f.budget = min(maxResponse, max(smallResponse, bytes*int64(planned)/int64(max(took, 1))))
+	fitting := min(maxResponse, max(smallResponse, bytes*int64(planned)/int64(max(took, 1))))
 	if bytes < smallResponse && took < planned {
-		f.budget = max(f.budget, firstResponse)
+		fitting = max(fitting, firstResponse, f.budget)
 	}
+	f.budget = fitting
 }
 
 // due returns the partitions for the next fetch. Only the first is sure to get a batch, so they take turns. mu is held.

@@ -18,8 +18,9 @@ type partitionScan struct {
 	turn              int     // the last fetch that brought a batch of it, or an error
 	step              span    // the offsets of the current step that have arrived; empty between steps
 	batches           []batch // of step
-	batchBytes        int64   // the mean in the last response; 0 before the first
+	batchBytes        int64   // the mean of the latest batches; 0 before the first
 	batchOffsets      int64   // likewise
+	averaged          int64   // how many batches those means stand for
 	gap               int64   // offsets to add to a step, because the last ones had no record
 	starved           bool    // the last response had no room for its batch
 }
@@ -33,7 +34,7 @@ func (l *partitionScan) inStep() bool { return l.step.from < l.step.to }
 func (l *partitionScan) plan(forward bool, offsets, share int64) (limit int64) {
 	const cheap = 16 << 10 // fewer bytes are not worth another round trip
 	size, stride := max(1, l.batchBytes), max(1, l.batchOffsets)
-	count := int64(1)
+	count, slack := int64(1), int64(0)
 	if l.batchBytes > 0 {
 		count = max(1, min(max((offsets+stride-1)/stride, cheap/size), share/size))
 	}
@@ -44,6 +45,7 @@ func (l *partitionScan) plan(forward bool, offsets, share int64) (limit int64) {
 		count = max(count, min(l.gap/stride, share/size))
 	case l.inStep() && rest <= max(2, 2*share/size):
 		count = rest
+		slack = min(l.stepBytes(), share-count*size) // the estimate was too low
 	case l.inStep(): // its records are larger than expected, so a shorter step replaces it
 		l.gap = 0
 		fallthrough
@@ -51,7 +53,14 @@ func (l *partitionScan) plan(forward bool, offsets, share int64) (limit int64) {
 		l.restart(max(l.unread.from, l.unread.to-1-(count-1)*stride-l.gap))
 		count = min(count, (l.unread.to-l.step.from+stride-1)/stride)
 	}
-	return max(min(cheap, share), count*size*33/32)
+	return max(min(cheap, share), count*size*33/32+max(slack, 0))
+}
+
+func (l *partitionScan) stepBytes() (n int64) {
+	for _, b := range l.batches {
+		n += int64(len(b.bytes))
+	}
+	return n
 }
 
 func (l *partitionScan) restart(offset int64) { l.step, l.batches = span{offset, offset}, nil }
@@ -77,8 +86,17 @@ func (l *partitionScan) add(arrived []batch) {
 	}
 	l.step.from = min(l.step.from, from) // a batch arrives whole, also its records before the wanted offset
 	if count > 0 {
-		l.batchBytes, l.batchOffsets = bytes/count, (l.step.to-from)/count
+		l.average(count, bytes, l.step.to-from)
 	}
+}
+
+// average adds some batches to the means. One response is too little: a rare large batch often arrives alone.
+func (l *partitionScan) average(batches, bytes, offsets int64) {
+	const remembered = 32
+	all := l.averaged + batches
+	l.batchBytes = (l.averaged*l.batchBytes + bytes) / all
+	l.batchOffsets = (l.averaged*l.batchOffsets + offsets + all/2) / all
+	l.averaged = min(all, remembered)
 }
 
 // finish ends the step. It returns a reader of its unread records.

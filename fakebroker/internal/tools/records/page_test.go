@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -20,6 +21,7 @@ import (
 type scene struct {
 	partitions, each int
 	size, batch      int  // the bytes of a record, and the records of a batch
+	largeOneIn       int  // if set, only one in so many records has that size, and the others are tiny
 	hot              bool // partition 0 has the newest records, and those of the others are tiny
 	leaderless       bool // the broker of the last partition is stopped
 	bandwidth        int  // bytes a second
@@ -59,9 +61,13 @@ func (c scene) write(t *testing.T, cl *client.Client, partitions []int32) (keys 
 	for i := range value {
 		value[i] = 'a' + byte(rand.N(26))
 	}
+	random := rand.New(rand.NewPCG(1, 1))
 	for i := range c.each {
 		for _, p := range partitions {
 			r := producer.Record{Topic: "t", Value: value, Timestamp: began.Add(time.Duration(len(keys)) * time.Millisecond)}
+			if c.largeOneIn > 0 && random.IntN(c.largeOneIn) > 0 {
+				r.Value = value[:20]
+			}
 			if c.hot && p > 0 {
 				r.Value, r.Timestamp = value[:1], r.Timestamp.Add(-24*time.Hour)
 			}
@@ -111,6 +117,34 @@ func TestPagesAreFullAndInOrder(t *testing.T) {
 					}
 				}
 			})
+		})
+	}
+}
+
+func TestAFewLargeRecordsCostFewRoundTrips(t *testing.T) {
+	for _, c := range []scene{
+		{partitions: 1, each: 600, size: 800_000, largeOneIn: 50},
+		{partitions: 3, each: 400, size: 800_000, largeOneIn: 50},
+		{partitions: 3, each: 400, size: 200_000, largeOneIn: 30},
+		{partitions: 6, each: 200, size: 30_000, largeOneIn: 8},
+	} {
+		c.batch, c.bandwidth, c.roundTrip = 1, 1<<30, 80*time.Millisecond
+		synctest.Test(t, func(t *testing.T) {
+			s, q, keys := c.start(t)
+			within := func(roundTrips time.Duration) *Page {
+				began := time.Now()
+				page, err := s.Page(t.Context(), q)
+				require.NoError(t, err)
+				t.Logf("%d round trips", time.Since(began)/c.roundTrip)
+				assert.Less(t, time.Since(began), roundTrips*c.roundTrip, "%+v", c)
+				return page
+			}
+			require.Len(t, within(20).Records, pageSize)
+
+			var err error
+			q.Filter, err = ParseFilter("key:" + keys[0])
+			require.NoError(t, err)
+			assert.Equal(t, keys[:1], keysOf(within(20)))
 		})
 	}
 }
