@@ -23,7 +23,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// fleet is pods with the default Lease, which take orders in turn. A round trip to the broker takes 4 ms.
+// fleet is pods with the default Lease, which take orders in turn. A round trip to the broker takes 6 ms.
 type fleet struct {
 	*shop
 	opts   []Option
@@ -38,7 +38,7 @@ type fleet struct {
 
 func newFleet(t *testing.T, pods int, opts ...Option) *fleet {
 	f := &fleet{shop: newShop(t, noAutoCreation), opts: opts}
-	f.k.Net().Delay(2 * time.Millisecond)
+	f.k.Net().Delay(3 * time.Millisecond)
 	for range pods {
 		f.pods = append(f.pods, f.newPod())
 	}
@@ -124,7 +124,7 @@ func hostOf(t *testing.T, all ...*Journal) int {
 
 // OTTLA_EFFORT sets the seconds.
 func TestOneSenderKeepsUpWithBusyKeys(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 1))
+	var random *rand.Rand
 	skewed := func() int { // the largest of 1,000 customers has a tenth
 		if random.IntN(10) == 0 {
 			return 0
@@ -140,6 +140,7 @@ func TestOneSenderKeepsUpWithBusyKeys(t *testing.T) {
 		"one key":  {3, 200, oneKey},
 	} {
 		t.Run(name, func(t *testing.T) {
+			random = rand.New(rand.NewPCG(1, 1)) // the cases run in any order
 			seconds := time.Duration(wiretest.Amount(t, 2)) * time.Second
 			synctest.Test(t, func(t *testing.T) {
 				delays := newFleet(t, c.pods, OneSender()).offer(c.rate, seconds, c.key)
