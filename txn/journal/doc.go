@@ -79,8 +79,8 @@
 //
 // A process caches at most 16 MiB of unsent rows, and reads the others back in parts of 4 MiB. Processes whose rows have
 // the same keys take turns, with one Kafka transaction for each turn. So the busiest key that several processes write
-// limits the whole journal, to about 40 records a second for that key. Records without a key take no turns. A warning
-// says when turns delay records by more than 5 s. With [OneSender], no records take turns.
+// limits the whole journal, to some tens of records a second for that key. Records without a key take no turns. A
+// warning says when turns delay records by more than 5 s. With [OneSender], no records take turns.
 package journal
 
 // For maintainers.

@@ -19,7 +19,7 @@ func Tasks(n int) Option {
 // both be multiples of the number of tasks, which stays the same. The producers must have the partitioner of Java,
 // librdkafka or sarama, which Run checks on a sample of the keys. Otherwise Run ends, as it does without this option.
 //
-// The log warns of two limits at each growth:
+// Each growth has two limits. The log warns of them, unless the input is repartitioned before its state:
 //
 //   - Times decide between a key's old and new partition. If a producer's clock is behind, an older record can win.
 //   - Run finds new partitions within about five seconds. Their first records may miss their windows or their turn,
