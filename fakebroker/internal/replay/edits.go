@@ -19,6 +19,11 @@ var edits = map[string][]edit{
 		// Maps, math/rand, maphash.
 		{"func rand() uint64 {\n", "func rand() uint64 {\n	if replay.seeded {\n		return replayRand()\n	}\n"},
 	},
+	"runtime/debug.go": {
+		// A test cannot add processors. They would steal from the queue that replayPick reorders, and so run a goroutine twice.
+		after("func GOMAXPROCS(n int) int {\n", "	if replay.seeded {\n		n = min(n, 1)\n	}\n"),
+		after("func SetDefaultGOMAXPROCS() {\n", "	if replay.seeded {\n		return\n	}\n"),
+	},
 	"runtime/select.go": {
 		{"cheaprandn(uint32(norder + 1))", "replayRandn(uint32(norder + 1))"},
 		// A select starts the timers of its channels in this order.

@@ -42,6 +42,12 @@ func TestSameSeedSameRunOnABusyMachine(t *testing.T) {
 	}
 }
 
+func TestSameSeedSameRunIfATestAsksForProcessors(t *testing.T) {
+	for _, test := range []string{"TestGOMAXPROCS", "TestSetDefaultGOMAXPROCS"} {
+		t.Run(test, func(t *testing.T) { twice(t, "./testdata/processors", test) })
+	}
+}
+
 // The groups and transactions of other Go clients pass a failover under each seed, and repeat.
 func TestOtherClients(t *testing.T) {
 	chosenSeeds(t)
