@@ -384,3 +384,6 @@ func (w *Work[T]) Backlog() Backlog {
 	}
 	return b
 }
+
+// Free returns Backlog().Free. It is cheap enough to be called for each record.
+func (w *Work[T]) Free() int { return w.backlog.Free }
