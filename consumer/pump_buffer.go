@@ -180,7 +180,7 @@ func (b *buffer) updateFootprint(records int) {
 	if shrink {
 		b.work.Shrink()
 	}
-	left := memory.Stock{Unfinished: int64(records), Runnable: int64(min(b.work.Free(), records))}
+	left := memory.Stock{Unfinished: int64(records), Runnable: int64(min(b.work.NumFree(), records))}
 	b.footprint.Update(left, b.work.BufferStart().Offset, slots)
 }
 

@@ -385,5 +385,5 @@ func (w *Work[T]) Backlog() Backlog {
 	return b
 }
 
-// Free returns Backlog().Free. It is cheap enough to be called for each record.
-func (w *Work[T]) Free() int { return w.backlog.Free }
+// NumFree returns Backlog().Free. It is cheap enough to be called for each record.
+func (w *Work[T]) NumFree() int { return w.backlog.Free }

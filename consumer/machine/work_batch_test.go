@@ -73,7 +73,7 @@ func TestBatchesKeepKeysApartAndTheBacklogIsExact(t *testing.T) {
 			if got := w.Backlog(); got != want || w.Frontier().Offset != int64(frontier) {
 				t.Fatalf("seed %d: backlog %+v at %d, want %+v at %d", seed, got, w.Frontier().Offset, want, frontier)
 			}
-			if got := w.Free(); got != want.Free {
+			if got := w.NumFree(); got != want.Free {
 				t.Fatalf("seed %d: %d records are free, want %d", seed, got, want.Free)
 			}
 		}

@@ -168,7 +168,7 @@ func (w *Work[T]) Len() int { return w.Work.Len() + w.buffered - w.finished() }
 // of one key run one by one, so a hot key counts for only a few.
 func (w *Work[T]) Unblocked() int {
 	const mostOfOneKey = 16
-	return min(w.Free(), mostOfOneKey*w.Runnable()) + w.buffered - w.finished()
+	return min(w.NumFree(), mostOfOneKey*w.Runnable()) + w.buffered - w.finished()
 }
 
 // Bytes returns the size of the records in memory. A streak counts in full until it ends.
