@@ -212,16 +212,23 @@ func (v view) owner(_ context.Context, _, topic, group string) (string, bool, er
 	return v.owners[topic], false, nil
 }
 
+// olderThan returns the last row before below that has one of the keys, for each other member.
 func (d *memory) olderThan(number int, below int64, keys []int64) (all []place) {
-	last := map[int]int64{}
-	for _, r := range d.rows {
-		if r.member != number && r.n < below && slices.ContainsFunc(r.keys, func(k int64) bool { return k != 0 && slices.Contains(keys, k) }) {
-			last[r.member] = max(last[r.member], r.n)
-		}
+	if d.without == "older rows of other members" {
+		return nil
 	}
-	for number := range last {
-		if d.without != "older rows of other members" {
-			all = append(all, place{number, last[number]})
+	shared := func(k int64) bool { return k != 0 && slices.Contains(keys, k) }
+	for i := len(d.rows) - 1; i >= 0; i-- { // from the newest, so that few rows need their keys compared
+		r := &d.rows[i]
+		if r.member == number || r.n >= below {
+			continue
+		}
+		at := slices.IndexFunc(all, func(p place) bool { return p.member == r.member })
+		switch {
+		case at < 0 && slices.ContainsFunc(r.keys, shared):
+			all = append(all, place{r.member, r.n})
+		case at >= 0 && r.n > all[at].n && slices.ContainsFunc(r.keys, shared):
+			all[at].n = r.n
 		}
 	}
 	return all
