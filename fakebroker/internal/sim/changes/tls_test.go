@@ -39,6 +39,13 @@ func withTLS(t *testing.T, f func(w *world, ca *fakebroker.Authority, distrust f
 	})
 }
 
+// trusting is the TLS of a client. These tests make thousands of handshakes, so it offers only the cheapest key exchange.
+func trusting(ca *fakebroker.Authority) client.Option {
+	config := ca.Trust()
+	config.CurvePreferences = []tls.CurveID{tls.CurveP256}
+	return client.TLS(config)
+}
+
 func all(string) bool  { return true }
 func none(string) bool { return false }
 
@@ -59,7 +66,7 @@ func (w *world) pipe(cl *client.Client) <-chan error {
 
 func TestNewAuthorityIsAWaitForTwoMinutes(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(client.TLS(ca.Trust()))
+		cl := w.client(trusting(ca))
 		p := w.producer(cl)
 		_, run := w.run(cl)
 		pipe := w.pipe(cl)
@@ -89,7 +96,7 @@ func TestNewAuthorityIsAWaitForTwoMinutes(t *testing.T) {
 
 func TestOneBadCertificateEndsNothing(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(client.TLS(ca.Trust()))
+		cl := w.client(trusting(ca))
 		_, run := w.run(cl)
 		time.Sleep(10 * time.Second)
 		require.NoError(w, w.k.MoveLeader(w.ctx, "__consumer_offsets", 0, 2))
@@ -103,7 +110,7 @@ func TestOneBadCertificateEndsNothing(t *testing.T) {
 func TestUntrustedCertificateFailsANewClientAtOnce(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
 		distrust(all)
-		p := w.producer(w.client(client.TLS(ca.Trust())))
+		p := w.producer(w.client(trusting(ca)))
 		require.Less(w, timed(func() { require.ErrorIs(w, w.send(p, 0, "", time.Minute), client.ErrTLS) }), time.Second)
 	})
 }
@@ -121,7 +128,7 @@ func TestTLSWithoutAConfigUsesTheProperties(t *testing.T) {
 
 func TestRecordsAndSessionsOutlastTwoMinutes(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(client.TLS(ca.Trust()))
+		cl := w.client(trusting(ca))
 		p := w.producer(cl, producer.DeliveryTimeout(10*time.Minute))
 		s, err := txn.New(w.ctx, cl, "web")
 		require.NoError(w, err)
@@ -144,7 +151,7 @@ func TestRecordsAndSessionsOutlastTwoMinutes(t *testing.T) {
 
 func TestAPipeThatIsInATransactionEndsToo(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(client.TLS(ca.Trust()))
+		cl := w.client(trusting(ca))
 		pipe := w.pipe(cl)
 		time.Sleep(10 * time.Second)
 		w.k.Inject(fault.Produce().Topic("out").Delay(10 * time.Second))
