@@ -156,9 +156,7 @@ func (m *Memory) putBack(chunk []byte) {
 	n := cap(chunk)
 	chunk = chunk[:n]
 	if m.Poison {
-		for i := range chunk {
-			chunk[i] = 0xDB
-		}
+		poison(chunk)
 	}
 	m.charge(-n)
 	if n <= 1<<maxBits && !m.closed && m.mayCache(n) {
@@ -167,6 +165,13 @@ func (m *Memory) putBack(chunk []byte) {
 		m.idle += n
 	}
 	m.serve()
+}
+
+// poison fills a chunk with 0xDB. Copies are many times faster than a loop over the bytes.
+func poison(chunk []byte) {
+	for filled := copy(chunk, "\xDB"); filled < len(chunk); {
+		filled += copy(chunk[filled:], chunk[:filled])
+	}
 }
 
 // Used returns the bytes in use and the limit.
