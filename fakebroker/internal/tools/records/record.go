@@ -9,6 +9,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -173,11 +174,11 @@ func (d *Data) markDecoded(b []byte, read seam.Reading) {
 
 // plain converts bytes that have no schema: to JSON, text or hex.
 func plain(b []byte) Data {
-	control := func(r rune) bool { return r < ' ' && r != '\n' && r != '\r' && r != '\t' }
+	control := func(c byte) bool { return c < ' ' && c != '\n' && c != '\r' && c != '\t' }
 	switch {
 	case b == nil:
 		return Data{Format: Null}
-	case !utf8.Valid(b) || bytes.ContainsFunc(b, control):
+	case !utf8.Valid(b) || slices.ContainsFunc(b, control):
 		return Data{Format: Hex, Text: fmt.Sprintf("% x", b[:min(len(b), inForm)]), Size: len(b), Cut: len(b) > inForm, raw: b}
 	case bytes.ContainsAny(b, "{[") && json.Valid(b):
 		return Data{Format: JSON, Text: string(b), Size: len(b)}
