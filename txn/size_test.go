@@ -35,6 +35,7 @@ type backlog struct {
 
 func (b backlog) run(t *testing.T) {
 	cluster := []fakebroker.Option{fakebroker.Brokers(3), fakebroker.Topic("orders", 6), fakebroker.Topic("out", 6),
+		fakebroker.Config("replica.fetch.wait.max.ms", "5000"), // spares empty fetches, which no client sees
 		fewInternalPartitions, fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "pipe", ProducerByteRate: b.quota})}
 	if b.profile != "" {
 		cluster = append(cluster, fakebroker.Profile(b.profile))

@@ -72,7 +72,7 @@ func walk(t *testing.T, fn func(dir, name string)) {
 
 func parseFile(t *testing.T, dir, name string, mode parser.Mode) (*ast.File, *token.FileSet) {
 	set := token.NewFileSet()
-	f, err := parser.ParseFile(set, filepath.Join(root(t), filepath.FromSlash(dir), name), nil, mode)
+	f, err := parser.ParseFile(set, filepath.Join(root(t), filepath.FromSlash(dir), name), nil, mode|parser.SkipObjectResolution)
 	require.NoError(t, err)
 	return f, set
 }
@@ -178,6 +178,9 @@ func topPackage(dir string) string {
 func textOf(e ast.Expr) string {
 	if name, ok := e.(*ast.Ident); ok {
 		return name.Name
+	}
+	if s, ok := e.(*ast.SelectorExpr); ok { // most other cases, for which the printer is slow
+		return textOf(s.X) + "." + s.Sel.Name
 	}
 	var text strings.Builder
 	_ = printer.Fprint(&text, token.NewFileSet(), e) // a Builder cannot fail

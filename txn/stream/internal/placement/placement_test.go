@@ -12,16 +12,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
+var customers = func() (keys [][]byte) {
+	for i := range 3000 {
+		keys = append(keys, fmt.Append(nil, "customer-", i))
+	}
+	return keys
+}()
+
 // write sends each key once for each count of partitions. It returns the first keys of each partition.
 func write(place partitioner, keys int, counts ...int32) (samples []Sample) {
 	for p := range slices.Max(counts) {
 		samples = append(samples, Sample{Partition: p})
 	}
+	written := make([]bool, len(samples)*keys) // by partition and key
 	for _, count := range counts {
-		for i := range keys {
-			key := fmt.Sprint("customer-", i)
-			if s := &samples[place([]byte(key), count)]; len(s.Keys) < 100 && !slices.Contains(s.Keys, key) {
-				s.Keys = append(s.Keys, key)
+		for i, key := range customers[:keys] {
+			p := int(place(key, count))
+			if s := &samples[p]; len(s.Keys) < 100 && !written[p*keys+i] {
+				s.Keys = append(s.Keys, string(key))
+				written[p*keys+i] = true
 			}
 		}
 	}
