@@ -12,11 +12,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// eachService runs a test for each way to read, group protocol and kind of member.
+// eachService runs a test for each way to read, group protocol and kind of member. The quick sample is half of
+// those cases, and has each pair of two such values.
 func eachService(t *testing.T, f func(*service)) {
-	for _, way := range []string{"Run", "Pipe", "Transform", "stream"} {
-		for _, protocol := range []string{"classic", "consumer"} {
-			for _, static := range []bool{false, true} {
+	for i, way := range []string{"Run", "Pipe", "Transform", "stream"} {
+		for j, protocol := range []string{"classic", "consumer"} {
+			for _, static := range wiretest.Effort(t, []bool{(i+j)%2 == 1}, []bool{false, true}) {
 				t.Run(fmt.Sprint(way, " ", protocol, " static=", static), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) { f(&service{T: t, way: way, protocol: protocol, static: static}) })
 				})
