@@ -335,6 +335,24 @@ func TestOneRecordThatHoldsAPartitionBackIsAWarning(t *testing.T) {
 	}
 }
 
+func TestTheWarningAboutAFailingKeyNamesSetAsideWhereItWorks(t *testing.T) {
+	for _, automatic := range []bool{true, false} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 1)
+			commits := consumer.AutoCommit(5 * time.Second)
+			if !automatic {
+				commits = consumer.ManualCommit()
+			}
+			c, _, log := fl.watched(consumer.From(consumer.Earliest), commits)
+			running(t, c, failAll, consumer.RetryBackoff(10*time.Minute))
+
+			time.Sleep(40 * time.Second)
+			require.NotEmpty(t, log.Lines("it waits for attempt 2", "RetryTopic"), log.String())
+			require.Equal(t, automatic, len(log.Lines("SetAside")) > 0, log.String())
+		})
+	}
+}
+
 func TestAHungHandlerOnAQuietPartitionIsAWarning(t *testing.T) {
 	ways := map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
 		"Run": waysToRead["Run"], "Serve": waysToRead["Serve"], "RunBatches": runInBatches,

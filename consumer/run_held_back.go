@@ -63,19 +63,29 @@ func (e *engine) warnHeldBack(now time.Time) {
 					return "it is a retry of topic " + j.Record.Topic + ", which no member reads; " +
 						"the handler gets it if none returns within SessionTimeout", nil
 				}
-				advice := "use RetryTopic for long waits, or Unavailable if another system is down"
-				if t.ledger != nil {
-					advice = "'ottla groups describe' lists the records that wait"
-				}
-				if j.Limited {
-					advice = e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, " +
-						"or return Permanent for bad records"
-				}
-				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, advice), j.Err
+				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, t.backoffAdvice(j.Limited)), j.Err
 			}
 			return t.whyHeldBack(now, first.Item.Offset), nil
 		})
 	}
+}
+
+// backoffAdvice says what helps if a record in its backoff holds the partition back. limited means that the limit on dead
+// letters keeps it there.
+func (t *runTracker) backoffAdvice(limited bool) string {
+	const usual = "RetryTopic for long waits, or Unavailable if another system is down"
+	cfg := &t.e.c.cfg
+	maySetAside := t.held == nil && cfg.Group.AutoCommit && cfg.retriesOf == nil
+	switch {
+	case limited:
+		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, " +
+			"or return Permanent for bad records"
+	case t.ledger != nil:
+		return "'ottla groups describe' lists the records that wait"
+	case maySetAside:
+		return "use SetAside to let other keys continue, " + usual
+	}
+	return "use " + usual
 }
 
 // whyHeldBack describes why a record that is in no backoff is unfinished, and what helps.

@@ -300,3 +300,17 @@ func TestAWrongNumberOfListsEndsTransformBatches(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWarningAboutAFailingRecordOfTransformDoesNotAdviseSetAside(t *testing.T) {
+	inTransformPlant(t, 2, func(t *testing.T, p *plant) {
+		p.write(1)
+		w := p.pod("a")
+		w.transform(func(context.Context, consumer.Record) ([]producer.Record, error) {
+			return nil, errCall
+		}, consumer.RetryBackoff(10*time.Minute))
+
+		time.Sleep(40 * time.Second)
+		require.Contains(t, w.log.String(), "it waits for attempt 2; use RetryTopic")
+		require.NotContains(t, w.log.String(), "SetAside")
+	})
+}
