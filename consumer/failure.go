@@ -45,7 +45,7 @@ func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
 // Run then starts no more handlers. It probes with a record that has failed, with a backoff from 100 ms to 10 s. When a
 // probe no longer reports the outage, Run continues. The log has a warning at the start and once a minute.
 //
-// Do not use it for an error that one record can cause: that record would stop all others for ever.
+// Do not use it for an error that one record or one key can cause: that would stop all others, perhaps for ever.
 func Unavailable(err error) error {
 	if err == nil {
 		return nil

@@ -73,19 +73,23 @@ func (e *engine) warnHeldBack(now time.Time) {
 // backoffAdvice says what helps if a record in its backoff holds the partition back. limited means that the limit on dead
 // letters keeps it there.
 func (t *runTracker) backoffAdvice(limited bool) string {
-	const usual = "RetryTopic for long waits, or Unavailable if another system is down"
-	cfg := &t.e.c.cfg
-	maySetAside := t.held == nil && cfg.Group.AutoCommit && cfg.retriesOf == nil
+	const inOutage = "return Unavailable only if all records fail, because it stops all keys"
 	switch {
 	case limited:
 		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, " +
 			"or return Permanent for bad records"
 	case t.ledger != nil:
 		return "'ottla groups describe' lists the records that wait"
-	case maySetAside:
-		return "use SetAside to let other keys continue, " + usual
+	case t.lacksSetAside():
+		return "for long waits use SetAside with more Attempts, or RetryTopic; " + inOutage
 	}
-	return "use " + usual
+	return "for long waits use RetryTopic; " + inOutage
+}
+
+// lacksSetAside reports whether the program could let other keys continue with SetAside, and does not.
+func (t *runTracker) lacksSetAside() bool {
+	cfg := &t.e.c.cfg
+	return t.ledger == nil && t.held == nil && cfg.Group.AutoCommit && cfg.retriesOf == nil
 }
 
 // whyHeldBack describes why a record that is in no backoff is unfinished, and what helps.
@@ -97,6 +101,7 @@ func (t *runTracker) whyHeldBack(now time.Time, offset int64) string {
 		}
 	}
 
+	stopsOthers := t.full && t.part.Finished() > 0 && !t.work.Ready()
 	switch {
 	case t.part.Obsolete():
 		return "it waits for a call from before the last Seek; give the handler a time limit"
@@ -104,7 +109,9 @@ func (t *runTracker) whyHeldBack(now time.Time, offset int64) string {
 		return fmt.Sprintf("its attempt %d runs, or waits for a worker", t.ledger.Attempts(offset)+1)
 	case t.ledger != nil && w == nil:
 		return ""
-	case t.full && t.part.Finished() > 0 && !t.work.Ready():
+	case stopsOthers && t.lacksSetAside():
+		return handlerHangs + ", or raise Buffer, or use SetAside"
+	case stopsOthers:
 		return handlerHangs + ", or raise Buffer"
 	case w != nil && now.Sub(w.since) >= t.e.hangsAfter():
 		return handlerHangs

@@ -310,7 +310,7 @@ func TestTheWarningAboutAFailingRecordOfTransformDoesNotAdviseSetAside(t *testin
 		}, consumer.RetryBackoff(10*time.Minute))
 
 		time.Sleep(40 * time.Second)
-		require.Contains(t, w.log.String(), "it waits for attempt 2; use RetryTopic")
+		require.Contains(t, w.log.String(), "it waits for attempt 2; for long waits use RetryTopic")
 		require.NotContains(t, w.log.String(), "SetAside")
 	})
 }

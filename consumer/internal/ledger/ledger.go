@@ -78,7 +78,7 @@ type Limits struct {
 // The errors of Add.
 var (
 	ErrMemory = errors.New("the memory of SetAside is used up; raise it, or use RetryTopic")
-	ErrList   = errors.New("more keys wait than the metadata of a commit can list; use RetryTopic, or Unavailable in an outage")
+	ErrList   = errors.New("more keys wait than the metadata of a commit can list; use RetryTopic, or Unavailable if all records fail")
 )
 
 // hashFrom is the number of a key's records from which one entry with its hash is shorter than their offsets.
