@@ -17,7 +17,7 @@ import (
 func eachService(t *testing.T, f func(*service)) {
 	for i, way := range []string{"Run", "Pipe", "Transform", "stream"} {
 		for j, protocol := range []string{"classic", "consumer"} {
-			for _, static := range wiretest.Effort(t, []bool{(i+j)%2 == 1}, []bool{false, true}) {
+			for _, static := range wiretest.Effort(t, []bool{(i+j)%2 == 0}, []bool{false, true}) {
 				t.Run(fmt.Sprint(way, " ", protocol, " static=", static), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) { f(&service{T: t, way: way, protocol: protocol, static: static}) })
 				})
