@@ -63,7 +63,8 @@
 //   - SendOffsets leaves a transaction that can only be aborted.
 //   - Send: the record is part of the transaction, unless the error matches producer.ErrNotWritten.
 //
-// If ctx has ended before the call, the call does nothing. Only Abort and Shutdown still do their work.
+// If ctx has ended before the call, the call does nothing. But Abort and Shutdown still do their work, and SendOffsets
+// still leaves a transaction that can only be aborted.
 //
 // # Manual
 //

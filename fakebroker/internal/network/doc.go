@@ -37,7 +37,6 @@
 //
 // A clean shutdown calls Drain, then Close. Every goroutine of this package ends before Close returns.
 //
-// The package blocks only on channels, sync.Cond and deadlines. With a MemoryListener, or a Mesh for several nodes, it
-// therefore runs in the virtual time of testing/synctest. Tests partition, delay and limit traffic with a Link, both in
-// memory and over TCP.
+// The package waits only in ways that testing/synctest recognizes. With a MemoryListener, or a Mesh for several nodes, it
+// therefore runs in virtual time. Tests partition, delay and limit traffic with a Link, both in memory and over TCP.
 package network
