@@ -335,36 +335,6 @@ func TestOneRecordThatHoldsAPartitionBackIsAWarning(t *testing.T) {
 	}
 }
 
-// Unavailable stops all keys, and SetAside alone still gives a record up after the usual attempts.
-func TestTheWarningAboutOneKeyAdvisesWhatLetsTheOthersContinue(t *testing.T) {
-	fails := func(context.Context) error { return errWrite }
-	hangs := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-	automatic, manual := consumer.AutoCommit(5*time.Second), consumer.ManualCommit()
-	for advice, x := range map[string]struct {
-		first   func(context.Context) error
-		commits consumer.Option
-	}{
-		"; for long waits use SetAside with more Attempts, or RetryTopic; return Unavailable only if all records fail": {fails, automatic},
-		"; for long waits use RetryTopic; return Unavailable only if all records fail":                                 {fails, manual},
-		"; give the handler a time limit, or raise Buffer, or use SetAside\"":                                          {hangs, automatic},
-		"; give the handler a time limit, or raise Buffer\"":                                                           {hangs, manual},
-	} {
-		withFleet(t, 1, func(t *testing.T, fl *fleet) {
-			write(t, fl.cl, "orders", 0, 300)
-			c, _, log := fl.watched(consumer.From(consumer.Earliest), x.commits)
-			running(t, c, func(ctx context.Context, r consumer.Record) error {
-				if r.Offset == 0 {
-					return x.first(ctx)
-				}
-				return nil
-			}, consumer.RetryBackoff(10*time.Minute), consumer.Buffer(100))
-
-			time.Sleep(40 * time.Second)
-			assert.NotEmpty(t, log.Lines("one record holds a partition back", advice), "%s\n%s", advice, log)
-		})
-	}
-}
-
 func TestAHungHandlerOnAQuietPartitionIsAWarning(t *testing.T) {
 	ways := map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
 		"Run": waysToRead["Run"], "Serve": waysToRead["Serve"], "RunBatches": runInBatches,

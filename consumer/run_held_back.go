@@ -63,21 +63,21 @@ func (e *engine) warnHeldBack(now time.Time) {
 					return "it is a retry of topic " + j.Record.Topic + ", which no member reads; " +
 						"the handler gets it if none returns within SessionTimeout", nil
 				}
-				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, t.backoffAdvice(j.Limited)), j.Err
+				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, t.retryAdvice(j.Limited)), j.Err
 			}
-			return t.whyHeldBack(now, first.Item.Offset), nil
+			return t.whyHeldBack(now, first)
 		})
 	}
 }
 
-// backoffAdvice says what helps if a record in its backoff holds the partition back. limited means that the limit on dead
-// letters keeps it there.
-func (t *runTracker) backoffAdvice(limited bool) string {
+// retryAdvice says what helps if a record that has failed holds the partition back. limited means that only the limit on
+// dead letters keeps it.
+func (t *runTracker) retryAdvice(limited bool) string {
 	const inOutage = "return Unavailable only if all records fail, because it stops all keys"
 	switch {
 	case limited:
-		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, " +
-			"or return Permanent for bad records"
+		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, or return " +
+			"Permanent, only if the records themselves are bad; if all records fail, return Unavailable"
 	case t.ledger != nil:
 		return "'ottla groups describe' lists the records that wait"
 	case t.lacksSetAside():
@@ -92,31 +92,66 @@ func (t *runTracker) lacksSetAside() bool {
 	return t.ledger == nil && t.held == nil && cfg.Group.AutoCommit && cfg.retriesOf == nil
 }
 
+// failedRecord is what a job knew after its last failure. The job itself belongs to its worker during the next call.
+type failedRecord struct {
+	seq      uint64
+	attempts int
+	err      error // nil if no record has failed
+	limited  bool
+}
+
+// noteFailure keeps the oldest record that has failed. One whose calls time out is hardly ever in a backoff, so the
+// queue cannot say that it holds the partition back.
+func (t *runTracker) noteFailure(j *job) {
+	hasOlder := t.failed.err != nil && t.failed.seq < j.Seq && t.work.Has(t.failed.seq)
+	if !hasOlder && t.work.Has(j.Seq) {
+		t.failed = failedRecord{j.Seq, j.Attempts, j.Err, j.Limited}
+	}
+}
+
 // whyHeldBack describes why a record that is in no backoff is unfinished, and what helps.
-func (t *runTracker) whyHeldBack(now time.Time, offset int64) string {
+func (t *runTracker) whyHeldBack(now time.Time, first machine.Job[Record]) (string, error) {
+	offset := first.Item.Offset
 	w := t.workerWith(offset)
+	var callAge time.Duration
 	if w != nil {
 		if topic := w.writing.Load(); topic != nil {
-			return "it has failed, and topic " + *topic + " has not taken it yet; check that the topic exists"
+			return "it has failed, and topic " + *topic + " has not taken it yet; check that the topic exists", nil
 		}
+		callAge = now.Sub(w.since)
 	}
 
+	hangsAfter, failed := t.e.hangsAfter(), t.failed
+	isRetry := failed.err != nil && failed.seq == first.Seq
+	keepsFailing := isRetry && now.Sub(t.head.since) >= hangsAfter && callAge < max(hangsAfter, t.e.c.cfg.handlerTimeout)
 	stopsOthers := t.full && t.part.Finished() > 0 && !t.work.Ready()
+	const attemptRuns = "its attempt %d runs, or waits for a worker"
+
 	switch {
 	case t.part.Obsolete():
-		return "it waits for a call from before the last Seek; give the handler a time limit"
+		return "it waits for a call from before the last Seek; give the handler a time limit", nil
 	case t.ledger != nil && t.ledger.Attempts(offset) > 0:
-		return fmt.Sprintf("its attempt %d runs, or waits for a worker", t.ledger.Attempts(offset)+1)
+		return fmt.Sprintf(attemptRuns, t.ledger.Attempts(offset)+1), nil
 	case t.ledger != nil && w == nil:
-		return ""
+		return "", nil
+	case keepsFailing:
+		return fmt.Sprintf(attemptRuns+"; %s", failed.attempts+1, t.retryAdvice(failed.limited)), failed.err
 	case stopsOthers && t.lacksSetAside():
-		return handlerHangs + ", or raise Buffer, or use SetAside"
+		return t.hangAdvice() + ", and use SetAside to let other keys continue", nil
 	case stopsOthers:
-		return handlerHangs + ", or raise Buffer"
-	case w != nil && now.Sub(w.since) >= t.e.hangsAfter():
-		return handlerHangs
+		return t.hangAdvice() + ", and raise Buffer to let other keys continue", nil
+	case callAge >= hangsAfter:
+		return t.hangAdvice(), nil
 	}
-	return ""
+	return "", nil
+}
+
+// hangAdvice says that a call has not returned, and what ends it.
+func (t *runTracker) hangAdvice() string {
+	if limit := t.e.c.cfg.handlerTimeout; limit > 0 {
+		return fmt.Sprintf("its handler has not returned; the handler must return when its HandlerTimeout of %s ends", limit)
+	}
+	return handlerHangs
 }
 
 // workerWith returns the worker whose call has a record of the claim, or nil.

@@ -29,6 +29,7 @@ type runTracker struct {
 	outputWait progress.Obstacle // see waitingOutput; as of the last check
 
 	closesGaps dispatch.Drain
+	failed     failedRecord // see noteFailure
 }
 
 func (e *engine) track(b buffer) tracker {
@@ -128,6 +129,9 @@ func (t *runTracker) meter() *seam.TopicMeter         { return t.Cell.Meter }
 func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	if t.ledger != nil && t.active() && t.work.Has(j.Seq) {
 		t.noteResult(j)
+	}
+	if !j.Done && j.Err != nil {
+		t.noteFailure(j)
 	}
 	if t.held != nil {
 		t.finishWithOutput(now, j)
