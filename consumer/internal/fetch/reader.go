@@ -7,9 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // ErrClosed is what a reader gets after Close.
@@ -74,101 +72,6 @@ func (r *Reader) Abandon() {
 func (r *Reader) Watch(ctx context.Context) (stop func() bool) {
 	r.halt.Store(ctx.Err() != nil || r.d.Closed())
 	return context.AfterFunc(ctx, func() { r.halt.Store(true) })
-}
-
-// Reading is a chunk that is being read, with its open batch. It is valid until the next call of Reader.Next.
-type Reading struct {
-	It     record.Iterator // the batch that is open
-	Header record.BatchHeader
-	Cell   *Cell
-	Chunk  *machine.Chunk
-	From   int64 // records below this offset are skipped: a batch may begin with older ones
-	Holds  Holds // which records of Take count as in progress
-
-	item   *item  // its entry of the queue, for giveBack
-	expect uint64 // the value of Cell.state in which this chunk is valid
-	cursor cursor
-	open   bool
-	plain  int64 // bytes charged for the decompressed batch
-
-	decompressed *block
-	waited       bool // for memory, so its turn ends with the open batch
-}
-
-// Holds says which delivered records count as in progress, so that they are not committed yet.
-type Holds uint8
-
-// The values of Holds.
-const (
-	HoldNothing Holds = iota // none: the consumer has no group
-	HoldLast                 // the last one: taking a record marks the earlier ones as done
-	HoldAll                  // all since Cell.MarkDone
-)
-
-// Take advances It to the next record to deliver. It returns false at the end of the batch, or if the partition was
-// just revoked. Call Next then.
-func (rd *Reading) Take() bool {
-	for rd.It.Advance() {
-		offset := rd.It.Offset()
-		switch {
-		case offset < rd.From:
-			continue
-		case rd.Holds != HoldNothing:
-			return rd.hold(offset, offset+1)
-		}
-		rd.Took(offset)
-		return true
-	}
-	return false
-}
-
-// TakeAll is like Take, but delivers the whole rest of the open batch.
-func (rd *Reading) TakeAll() bool {
-	rd.It = record.Iterator{}
-	if rd.Holds != HoldNothing {
-		return rd.hold(max(rd.From, rd.Header.BaseOffset), rd.Header.LastOffset()+1)
-	}
-	rd.Took(rd.Header.LastOffset())
-	return true
-}
-
-// hold marks the offsets in [from, end) as delivered and in progress. If the partition was just revoked, it undoes that
-// and returns false, so that the drain sees no record in progress.
-func (rd *Reading) hold(from, end int64) bool {
-	if rd.Holds == HoldLast || !rd.Cell.InProgress() {
-		rd.Cell.MarkInProgress(from)
-	}
-	rd.Took(end - 1)
-	if rd.Void() {
-		rd.Cell.offset.CompareAndSwap(end, from)
-		rd.Cell.MarkDoneAt(from)
-		return false
-	}
-	return true
-}
-
-// Took advances the position past offset. Call it before the application gets the record, so that it cannot undo the
-// application's Seek.
-func (rd *Reading) Took(offset int64) {
-	rd.From = offset + 1
-	rd.Cell.offset.Store(offset + 1)
-}
-
-// Keep says that the application may keep records of this response, so that its buffer is not reused.
-func (rd *Reading) Keep() { rd.Chunk.Owner.(*charge).kept.Store(true) }
-
-// Void reports whether a seek or a removal has made this chunk obsolete.
-func (rd *Reading) Void() bool { return rd.Cell.state.Load()>>1 != rd.expect>>1 }
-
-// at returns the position from which to fetch again if the rest of the chunk is unreadable.
-func (rd *Reading) at() machine.Position {
-	return machine.Position{Offset: max(rd.From, rd.cursor.finished), Epoch: rd.Cell.epoch.Load()}
-}
-
-// Expect estimates how many records are left in the chunk, from the size and count of the open batch.
-func (rd *Reading) Expect() int {
-	rest := int64(len(rd.cursor.rest)) * int64(rd.Header.Count) / int64(max(rd.Header.Size(), 1))
-	return rd.It.Left() + int(min(rest, int64(len(rd.cursor.rest)/record.MinRecordSize)))
 }
 
 // Stopped reports whether the caller must call Next before it delivers another record: the partition was sought, paused
@@ -245,89 +148,6 @@ func (d *Driver) RepeatHalt(f *Failed) {
 	d.queue.pushBack(&item{cell: c, Delivery: machine.Delivery{TopicPartition: f.TopicPartition,
 		Generation: uint32(c.state.Load() >> 1), Failure: &f.Failure}})
 	signal(d.ready)
-}
-
-// advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put
-// back.
-func (r *Reader) advance() bool {
-	rd := r.cur
-	if s := rd.Cell.state.Load(); s != rd.expect {
-		if s == rd.expect|pausedBit {
-			r.giveBack()
-		} else {
-			r.finish()
-		}
-		return false
-	}
-	for {
-		if rd.open && rd.It.Left() > 0 {
-			return !r.yields()
-		}
-		if rd.open {
-			r.closeBatch()
-			if err := rd.It.Err(); err != nil {
-				r.broken(wrap(err))
-				return false
-			}
-			if r.turnIsOver() {
-				r.endTurn()
-				return false
-			}
-		}
-		rd.cursor.options.Buffer = r.spare
-		ok, err := rd.cursor.next(&rd.It, rd.From)
-		if err != nil {
-			r.broken(err)
-			return false
-		}
-		if !ok {
-			r.end()
-			return false
-		}
-		r.openBatch()
-		if r.stopAt(rd.Header.BaseOffset) {
-			return false
-		}
-	}
-}
-
-// openBatch accounts for a batch that was just opened.
-func (r *Reader) openBatch() {
-	rd := r.cur
-	rd.open, rd.Header = true, rd.It.Header()
-	rd.Cell.epoch.Store(rd.Header.PartitionLeaderEpoch)
-	rd.Cell.setTopic(rd.Chunk.TopicID)
-	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(rd.Header.Count))
-	rd.Cell.Meter.FetchedRecords.Add(int64(rd.Header.Count))
-	ReportBatch(r.d.onBatch, rd.Cell.TopicPartition, &rd.It, rd.cursor.size)
-	// The application's goroutine must not wait for memory that only it can free. So a decompressed batch may overdraw
-	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.
-	if n := int64(cap(rd.It.Decompressed())); n > 0 {
-		r.spare = nil
-		r.d.Charge(n)
-		rd.plain, rd.decompressed = n, r.d.newBlock(n, true)
-	}
-	rd.noteRecordBytes()
-}
-
-func (r *Reader) closeBatch() {
-	rd := r.cur
-	rd.open = false
-	b := rd.It.Decompressed()
-	worthKeeping := r.d.pool != nil && b != nil && cap(b) <= maxSpare
-	if worthKeeping && !rd.Chunk.Owner.(*charge).kept.Load() {
-		r.spare = b[:0]
-	}
-	r.d.freeBatch(rd)
-}
-
-// freeBatch releases the memory of the open batch, if that was decompressed.
-func (d *Driver) freeBatch(rd *Reading) {
-	if rd.plain > 0 {
-		d.Charge(-rd.plain)
-		rd.decompressed.leave()
-		rd.plain, rd.decompressed = 0, nil
-	}
 }
 
 // end finishes a fully read chunk. The position moves past trailing markers and aborted records.

@@ -1,0 +1,88 @@
+package fetch
+
+import "github.com/ottla-kafka/ottla/client/seam"
+
+// This file moves the reader from one batch of a chunk to the next.
+
+// advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put
+// back.
+func (r *Reader) advance() bool {
+	rd := r.cur
+	if s := rd.Cell.state.Load(); s != rd.expect {
+		if s == rd.expect|pausedBit {
+			r.giveBack()
+		} else {
+			r.finish()
+		}
+		return false
+	}
+	for {
+		if rd.open && rd.It.Left() > 0 {
+			return !r.yields()
+		}
+		if rd.open {
+			r.closeBatch()
+			if err := rd.It.Err(); err != nil {
+				r.broken(wrap(err))
+				return false
+			}
+			if r.turnIsOver() {
+				r.endTurn()
+				return false
+			}
+		}
+		rd.cursor.options.Buffer = r.spare
+		ok, err := rd.cursor.next(&rd.It, rd.From)
+		if err != nil {
+			r.broken(err)
+			return false
+		}
+		if !ok {
+			r.end()
+			return false
+		}
+		r.openBatch()
+		if r.stopAt(rd.Header.BaseOffset) {
+			return false
+		}
+	}
+}
+
+// openBatch accounts for a batch that was just opened.
+func (r *Reader) openBatch() {
+	rd := r.cur
+	rd.open, rd.Header = true, rd.It.Header()
+	rd.Cell.epoch.Store(rd.Header.PartitionLeaderEpoch)
+	rd.Cell.setTopic(rd.Chunk.TopicID)
+	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(rd.Header.Count))
+	rd.Cell.Meter.FetchedRecords.Add(int64(rd.Header.Count))
+	ReportBatch(r.d.onBatch, rd.Cell.TopicPartition, &rd.It, rd.cursor.size)
+	// The application's goroutine must not wait for memory that only it can free. So a decompressed batch may overdraw
+	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.
+	if n := int64(cap(rd.It.Decompressed())); n > 0 {
+		r.spare = nil
+		r.d.Charge(n)
+		rd.plain, rd.decompressed = n, r.d.newBlock(n, true)
+	}
+	rd.noteRecordBytes()
+}
+
+func (r *Reader) closeBatch() {
+	rd := r.cur
+	rd.open = false
+	b := rd.It.Decompressed()
+	worthKeeping := r.d.pool != nil && b != nil && cap(b) <= maxSpare
+	if worthKeeping && !rd.Chunk.Owner.(*charge).kept.Load() {
+		r.spare = b[:0]
+	}
+	r.d.freeBatch(rd)
+}
+
+// freeBatch releases the memory of the open batch, if that was decompressed.
+func (d *Driver) freeBatch(rd *Reading) {
+	if rd.plain > 0 {
+		d.Charge(-rd.plain)
+		rd.decompressed.leave()
+		rd.plain, rd.decompressed = 0, nil
+	}
+}
