@@ -356,3 +356,17 @@ func TestManyGoroutinesShareOne(t *testing.T) {
 		wg.Wait()
 	}
 }
+
+// A consumer decompresses many batches at once, each within a small reservation. A block of lz4 may claim 4 MiB.
+func TestABombTakesLittleMoreMemoryThanItsLimit(t *testing.T) {
+	const limit = 256 << 10
+	for _, c := range codecs[1:] {
+		d, b := compress.NewDecompressor(), bomb(t, c)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := d.Append(nil, c, b, limit)
+		runtime.ReadMemStats(&after)
+		require.ErrorIs(t, err, compress.ErrTooLarge, c)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8*limit), c)
+	}
+}

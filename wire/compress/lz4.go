@@ -197,12 +197,9 @@ func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest
 		}
 		return append(dst, block...), rest, nil
 	}
-	out, err = appendLz4Block(dst, start, block, h)
+	out, err = appendLz4Block(dst, start, block, h, b)
 	if err != nil {
 		return dst, nil, err
-	}
-	if len(out)-start > b.maxBytes {
-		return dst, nil, b.exceeded()
 	}
 	return out, rest, nil
 }
@@ -211,13 +208,15 @@ func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest
 // ones (Kafka refuses those, the lz4 tool writes them).
 //
 // A block does not state its decompressed size, and a frame may allow 4 MiB for a block of a few KiB. So this tries the
-// room that dst has, and only then more. The library reports too little room and damage as the same error.
-func appendLz4Block(dst []byte, start int, block []byte, h lz4Header) ([]byte, error) {
+// room that dst has, and only then more. The library reports too little room and damage as the same error. So as
+// with zstd, a failure counts as too large if the block could hold more than the limit.
+func appendLz4Block(dst []byte, start int, block []byte, h lz4Header, b bound) ([]byte, error) {
 	at := len(dst)
-	most := min(h.maxBlock, lz4Ratio*len(block))
+	possible := min(h.maxBlock, lz4Ratio*len(block))
+	most := min(possible, b.maxBytes-(at-start))
 	for {
 		room := min(most, cap(dst)-at)
-		if room >= len(block) { // true at the latest for most, which nextLz4 has checked
+		if room >= len(block) || room == most {
 			var history []byte
 			if h.flags&lz4Independent == 0 {
 				history = dst[max(start, at-lz4Window):]
@@ -225,6 +224,9 @@ func appendLz4Block(dst []byte, start int, block []byte, h lz4Header) ([]byte, e
 			n, err := lz4.UncompressBlockWithDict(block, dst[at:at+room], history)
 			if err == nil {
 				return dst[:at+n], nil
+			}
+			if room == most && most < possible {
+				return dst, b.exceeded()
 			}
 			if room == most {
 				return dst, corruptf(Lz4, "block of %d bytes: %v", len(block), err)
