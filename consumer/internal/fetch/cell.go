@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -25,6 +26,7 @@ type Cell struct {
 	runnable        atomic.Int64
 	recordBytes     atomic.Int64 // the mean size in its last batch
 	topicStock      *topicStock
+	expansion       ahead.Expansion // of its compressed batches; belongs to the reader
 
 	// These are protected by Driver.mu.
 	items   []*item // its part of Driver.queue, in order

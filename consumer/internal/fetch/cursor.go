@@ -3,59 +3,75 @@ package fetch
 import (
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // cursor iterates over the batches of one chunk.
 type cursor struct {
-	rest      []byte
-	filter    machine.AbortedFilter
-	committed bool // read_committed: skip aborted transactions
-	options   record.ReadOptions
-	size      int   // of the open batch, in bytes
-	finished  int64 // offset after the last finished batch; -1 if none
-	opened    int64 // offset after the open batch; -1 if unknown
+	rest       []byte
+	filter     machine.AbortedFilter
+	committed  bool // read_committed: skip aborted transactions
+	options    record.ReadOptions
+	opener     ahead.Opener
+	size       int   // of the open batch, in bytes
+	compressed bool  // the open batch is; always false for the old formats, magic 0 and 1
+	finished   int64 // offset after the last finished batch; -1 if none
+	opened     int64 // offset after the open batch; -1 if unknown
 }
 
 func newCursor(chunk *machine.Chunk, o *Options) cursor {
-	c := cursor{rest: chunk.Records, committed: o.ReadCommitted, finished: -1, opened: -1}
-	c.options = record.ReadOptions{Decompressor: o.Decompressor, Limit: o.MaxDecompressed, SkipCRC: !o.CheckCRC}
+	c := cursor{rest: chunk.Records, committed: o.ReadCommitted, options: o.readOptions(), opener: o.opener(), finished: -1, opened: -1}
 	if c.committed {
 		c.filter = machine.NewAbortedFilter(chunk.Aborted)
 	}
 	return c
 }
 
-// next resets it to the next batch that has records for the application. ok is false at the end of the chunk. After an
-// error, finished is where the corrupt batch starts, and nextBatchOffset where the following one does.
-func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
+func (o *Options) readOptions() record.ReadOptions {
+	return record.ReadOptions{Decompressor: o.Decompressor, Limit: o.MaxDecompressed, SkipCRC: !o.CheckCRC}
+}
+
+func (o *Options) opener() ahead.Opener {
+	if o.Processor.Open != nil {
+		return o.Processor.Open
+	}
+	return (*record.Iterator).Reset
+}
+
+// nextBatch returns the next batch that has records for the application, or nil at the end of the chunk. After an error
+// here or in open, finished is where the corrupt batch starts, and nextBatchOffset where the following one does.
+func (c *cursor) nextBatch(from int64) ([]byte, error) {
 	c.finished = max(c.finished, c.opened)
 	for len(c.rest) > 0 {
 		batch, rest, err := record.Next(c.rest)
 		if err != nil {
 			c.rest, c.opened = nil, -1
-			return false, wrap(err)
+			return nil, wrap(err)
 		}
 		c.rest, c.opened = rest, -1
+		c.size, c.compressed = len(batch), false
 		if h, err := record.ParseHeader(batch); err == nil { // not with the old formats, magic 0 and 1
-			c.opened = h.NextOffset()
+			c.opened, c.compressed = h.NextOffset(), h.Codec() != compress.None
 			skip, err := c.skip(batch, h, from)
 			if err != nil {
-				return false, err
+				return nil, err
 			}
 			if skip {
 				c.finished = c.opened
 				continue
 			}
 		}
-		if err := it.Reset(batch, c.options); err != nil {
-			return false, wrap(err)
-		}
-		c.size = len(batch)
-		return true, nil
+		return batch, nil
 	}
-	return false, nil
+	return nil, nil
+}
+
+// open resets it to a batch that nextBatch has returned.
+func (c *cursor) open(it *record.Iterator, batch []byte) error {
+	return wrap(c.opener(it, batch, c.options))
 }
 
 // nextBatchOffset returns the offset at which the batch after the current one begins, or -1. It prefers that batch's

@@ -85,7 +85,7 @@ func readLog(t *testing.T, l *kafkaLog, committed bool, from int64, limit int, e
 		c := newCursor(chunk, o)
 		var it record.Iterator
 		for {
-			ok, err := c.next(&it, from)
+			ok, err := openNext(&c, &it, from)
 			require.NoError(t, err)
 			if !ok {
 				break
@@ -167,4 +167,14 @@ func TestScanCutsWholeBatches(t *testing.T) {
 		require.Len(t, whole, len(first), name)
 		require.EqualValues(t, 6, next.Offset, name)
 	}
+}
+
+// openNext opens the next batch that has records for the application, as the reader does without a cache.
+func openNext(c *cursor, it *record.Iterator, from int64) (ok bool, err error) {
+	batch, err := c.nextBatch(from)
+	if batch == nil {
+		return false, err
+	}
+	err = c.open(it, batch)
+	return err == nil, err
 }

@@ -3,7 +3,8 @@
 //
 // Three goroutines take part. The Driver's own plans and sends requests. A connection's goroutine decodes a response
 // without copying its records, and steps the machine, which queues one chunk for each partition. The application's
-// goroutine takes chunks through the Reader and decodes their records one by one.
+// goroutine takes chunks through the Reader and decodes their records one by one. Behind a compressed backlog, it lets
+// package ahead decompress the next batches on other cores.
 //
 // Only whole chunks pass between goroutines, never single records. Driver.mu is never held while waiting. A seek or a
 // removal starts a new generation of the partition, and data of an older generation is dropped.

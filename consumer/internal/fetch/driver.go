@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
@@ -25,6 +26,7 @@ type Options struct {
 	CheckCRC        bool
 	MaxDecompressed int // of one batch, in bytes
 	Decompressor    *compress.Decompressor
+	Processor       Processor
 	// Reuse recycles the buffers of fetch responses, except those for which Reading.Keep was called.
 	Reuse bool
 	// Notice is called for each event, in order, from the driver's goroutine. It must not block, and may be nil.
@@ -49,7 +51,8 @@ type Driver struct {
 	class    seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
 	free     func()         // releases class
 	pool     *pool          // recycled response buffers; nil without Options.Reuse
-	group    sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
+	cache    *ahead.Cache   // batches that are decompressed ahead of the reader
+	group    sync.WaitGroup // the planning goroutine, one for each fetch that waits for memory, and those of cache
 
 	wake    chan struct{} // capacity 1: wakes the planning goroutine
 	changed chan struct{} // capacity 1: like wake, for changes of single partitions; see GatherFor
@@ -63,6 +66,7 @@ type Driver struct {
 	ends    map[machine.TopicPartition]End  // see Reader.Until; nil: read for ever
 	gone    map[machine.TopicPartition]bool // partitions in ends that were removed since
 	queue   queue
+	current *item // the chunk that the reader has taken from the queue, or nil
 	todo    machine.Effects
 	closed  bool
 
@@ -107,6 +111,7 @@ func New(o Options) *Driver {
 	if o.Reuse {
 		d.pool = &pool{}
 	}
+	d.cache = d.newCache()
 	d.class, d.free = seam.Lane(d.cl, seam.Fetch)
 	d.group.Go(d.run) // ends with d.ctx
 	d.stop = seam.OnTopology(d.cl, func(t *client.Topology) { d.Step(machine.TopologyChanged{View: view{t}}) })
@@ -176,6 +181,9 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			d.dropItems(c, func(it *item) bool { return c.stale(it.Generation) })
 		}
 	}
+	if it := d.current; it != nil && it.cell.stale(it.Generation) { // the reader may not come back for a long time
+		d.dropAhead(it)
+	}
 	for _, n := range eff.Notices {
 		if replaced, ok := n.Err.(*machine.ReplacedError); ok && n.Kind == machine.NoticeReplaced {
 			if c := d.cells[n.TopicPartition]; c != nil && c.TopicID().IsZero() { // it started at an offset and has read nothing
@@ -231,6 +239,7 @@ func (d *Driver) drop(it *item) {
 	}
 	it.cell.leave(it.Generation)
 	if it.Chunk != nil {
+		d.dropAhead(it)
 		it.cell.addFetched(-len(it.Chunk.Records))
 		it.Chunk.Owner.(*charge).leave()
 	}
@@ -278,6 +287,9 @@ func (d *Driver) Close(ctx context.Context) error {
 			it := d.queue.head
 			d.queue.remove(it)
 			d.drop(it)
+		}
+		if d.current != nil {
+			d.dropAhead(d.current)
 		}
 		d.mu.Unlock()
 		d.cancel()

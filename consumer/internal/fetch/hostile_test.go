@@ -69,7 +69,7 @@ func readHostile(t *testing.T, p machine.FetchedPart, committed bool) {
 	var it record.Iterator
 	last := int64(-1)
 	for {
-		ok, err := c.next(&it, last+1)
+		ok, err := openNext(&c, &it, last+1)
 		if err != nil {
 			require.True(t, errors.Is(err, machine.ErrCorrupt))
 			return

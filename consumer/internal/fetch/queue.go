@@ -11,6 +11,7 @@ type item struct {
 	cell *Cell
 	machine.Delivery
 	reading *Reading
+	scout   *scout // nil until the reader has looked ahead into the chunk
 
 	prev, next *item
 }

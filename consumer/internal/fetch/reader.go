@@ -31,6 +31,7 @@ type Reader struct {
 	failed  *Failed      // taken from the queue and not returned yet
 	outcome func() error // see Until; nil: read for ever
 	spare   []byte       // buffer for the next decompressed batch, with Options.Reuse
+	look    lookahead
 }
 
 // NewReader makes the one reader of a driver. While paused is set, it delivers no records.
@@ -192,11 +193,13 @@ func (r *Reader) release() *Reading {
 		r.closeBatch()
 	}
 	r.cur = nil
-	rd.Chunk.Owner.(*charge).leave()
 	r.d.mu.Lock()
+	r.d.current = nil
+	r.d.dropAhead(rd.item)
 	rd.Cell.leave(uint32(rd.expect >> 1))
 	rd.Cell.addFetched(-len(rd.Chunk.Records))
 	r.d.mu.Unlock()
+	rd.Chunk.Owner.(*charge).leave()
 	return rd
 }
 
@@ -218,6 +221,7 @@ func (r *Reader) giveBack() {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.current = nil
 	if d.closed || rd.Void() {
 		d.drop(rd.item)
 		return
@@ -238,7 +242,7 @@ func (r *Reader) take() bool {
 		if it.reading == nil {
 			it.reading = r.begin(it)
 		}
-		r.cur = it.reading
+		r.cur, d.current = it.reading, it
 	case it.Failure != nil:
 		it.cell.leave(it.Generation)
 		r.failed = &Failed{it.TopicPartition, *it.Failure}

@@ -31,13 +31,15 @@ func (r *Reader) advance() bool {
 				return false
 			}
 		}
-		rd.cursor.options.Buffer = r.spare
-		ok, err := rd.cursor.next(&rd.It, rd.From)
+		batch, err := rd.cursor.nextBatch(rd.From)
+		if batch != nil {
+			err = r.open(&rd.It, batch)
+		}
 		if err != nil {
 			r.broken(err)
 			return false
 		}
-		if !ok {
+		if batch == nil {
 			r.end()
 			return false
 		}

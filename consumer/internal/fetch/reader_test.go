@@ -34,7 +34,7 @@ func TestACloseDuringLeaveFreesTheChunk(t *testing.T) {
 	d := &Driver{ctx: ctx, budget: new(seam.Budget).ForFetching()}
 	r := NewReader(d, new(atomic.Bool))
 	require.True(t, r.Enter())
-	r.cur = &Reading{Cell: newCell(machine.TopicPartition{}), Chunk: &machine.Chunk{Owner: d.settle(0, 100)}}
+	r.cur = &Reading{item: &item{}, Cell: newCell(machine.TopicPartition{}), Chunk: &machine.Chunk{Owner: d.settle(0, 100)}}
 	ctx.then = func() {
 		cancel()
 		r.Abandon()

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
@@ -19,6 +20,8 @@ type topicStock struct {
 	unfinished, runnable atomic.Int64 // records in the buffers of a pump; see memory.Stock
 	recordBytes          atomic.Int64 // the mean size in the last batch
 	low                  atomic.Int64 // memory.Topics.Low at the last plan; zero if that held no topic back
+
+	expansion ahead.Expansion // for the partitions that have none of their own yet; belongs to the reader
 }
 
 func (t *topicStock) held() int64 { return t.unfinished.Load() + t.fetched.Load() }

@@ -80,6 +80,12 @@ func (u Use) Room(turn int64) int64 {
 	return room
 }
 
+// DecompressAhead returns how many bytes of batches a consumer may hold that were decompressed ahead of its reader, and how
+// many it may add now. They only save time, so they leave the last eighth of the budget to small lags.
+func (u Use) DecompressAhead() (most, free int64) {
+	return u.sixteenths(1), u.sixteenths(14) - u.Client
+}
+
 // reserve returns the bytes that are left for small lags.
 func (u Use) reserve() int64 { return max(u.sixteenths(14)-u.Client, u.sixteenths(1)-u.Own) }
 

@@ -1,0 +1,308 @@
+package ahead
+
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+const (
+	// jobBytes is how many compressed bytes a goroutine takes at once, and the least that are worth waking one. The
+	// quickest codec needs some 50 µs for them, which is several times the cost of the wake-up.
+	jobBytes = 32 << 10
+
+	// staleAfter is how many windows the reader may read elsewhere before a source's batches are dropped. Run pauses a
+	// partition whenever its buffer is full, and is soon back. A long pause must not occupy the window for ever. At most
+	// one part in so many is then decompressed twice.
+	staleAfter = 16
+)
+
+// A Source is a sequence of batches that the reader takes in order. It refers to no batch once it is dropped.
+type Source struct {
+	jobs    []*job
+	running int   // its jobs that are being opened, even dropped ones
+	usedAt  int64 // window.read at its last offer or take
+	listed  bool  // it is in window.sources
+}
+
+// A Batch is a compressed batch that the reader offers.
+type Batch struct {
+	Of       *Source
+	Seq      int64 // rises within its source
+	Bytes    []byte
+	Reserved int64 // see Expansion.Reserve
+	Reuse    bool  // the reader will return its buffer; Reserved then comes from ForReuse
+}
+
+type state uint8
+
+const (
+	waiting state = iota
+	running
+	opened
+	dropped
+)
+
+// A job is consecutive batches of a source that one goroutine opens. That goroutine owns the slots while the job runs.
+type job struct {
+	of          *Source
+	state       state
+	slots       []slot
+	first, last int64 // Seq of its batches
+	compressed  int
+	reserved    int64 // for all slots, until the job is opened
+}
+
+type slot struct {
+	seq    int64
+	batch  []byte
+	size   int64 // reserved; once it is opened, what it holds
+	reuse  bool
+	buffer []byte // a spare one, or nil
+	ok     bool   // it is ready for the reader
+	it     record.Iterator
+}
+
+// window has the batches between Offer and Take, and decides about them.
+type window struct {
+	limits Limits // of the last call of room
+
+	queue        []*job // the waiting jobs in the order of their offer, among dropped ones
+	waitingJobs  int
+	waitingBytes int // compressed
+	runningJobs  int
+	helpers      int // goroutines that open batches, without the reader
+
+	bytes   int64 // reserved or decompressed
+	batches int
+	spares  spares
+
+	sources []*Source // those with jobs, among some that have none any more
+	read    int64     // decompressed bytes that the reader has opened or taken
+	sweptAt int64     // read at the last sweep
+}
+
+// held returns all memory of the window.
+func (w *window) held() int64 { return w.bytes + w.spares.bytes }
+
+// room returns what the reader may offer now. It has read so many decompressed bytes since the last call.
+func (w *window) room(l Limits, read int64) Room {
+	l = l.bounded()
+	w.limits = l
+	w.read += read
+	wantBytes, wantBatches := int64(l.Cores)*bytesPerCore, l.Cores*batchesPerCore
+	w.sweep(max(min(wantBytes, l.Bytes), w.bytes))
+
+	// If the reader is the slower side, wait until half of the window is free. A goroutine then starts once for many
+	// batches.
+	halfFull := 2*w.bytes > l.Bytes || (2*w.bytes > wantBytes && 2*w.batches > wantBatches)
+	if l.Cores < 2 || (w.helpers == 0 && halfFull) {
+		return Room{}
+	}
+	return Room{
+		largest: l.Bytes / 2, free: min(l.Bytes-w.bytes, l.Free),
+		wantBytes: wantBytes - w.bytes, wantBatches: wantBatches - w.batches,
+	}
+}
+
+// sweep drops the sources that the reader has passed by for too long. It looks once for each window of that length.
+func (w *window) sweep(length int64) {
+	if w.read-w.sweptAt < length {
+		return
+	}
+	w.sweptAt = w.read
+	w.sources = slices.DeleteFunc(w.sources, func(s *Source) bool {
+		if w.read-s.usedAt > staleAfter*length {
+			w.drop(s)
+		}
+		s.listed = len(s.jobs) > 0
+		return !s.listed
+	})
+}
+
+// offer adds batches for which Room.Reserve has returned true.
+func (w *window) offer(list []Batch) {
+	for len(list) > 0 {
+		n, compressed := 0, 0
+		for n < len(list) && list[n].Of == list[0].Of && compressed < jobBytes {
+			compressed += len(list[n].Bytes)
+			n++
+		}
+		w.addJob(list[:n], compressed)
+		list = list[n:]
+	}
+	w.spares.shrink(w.limits.Bytes - w.bytes)
+}
+
+func (w *window) addJob(list []Batch, compressed int) {
+	s := list[0].Of
+	j := &job{of: s, slots: make([]slot, len(list)), first: list[0].Seq, last: list[len(list)-1].Seq, compressed: compressed}
+	for i, b := range list {
+		j.slots[i] = slot{seq: b.Seq, batch: b.Bytes, size: b.Reserved, reuse: b.Reuse}
+		if b.Reuse {
+			j.slots[i].buffer = w.spares.get(b.Reserved)
+		}
+		j.reserved += b.Reserved
+	}
+
+	w.queue = append(w.queue, j)
+	w.waitingJobs++
+	w.waitingBytes += compressed
+	w.bytes += j.reserved
+	w.batches += len(list)
+
+	s.jobs = append(s.jobs, j)
+	s.usedAt = w.read
+	if !s.listed {
+		s.listed = true
+		w.sources = append(w.sources, s)
+	}
+}
+
+// hire returns how many more helpers to start, and counts them. The reader's core needs none.
+func (w *window) hire() int {
+	worth := min(w.waitingJobs, w.waitingBytes/jobBytes)
+	starting := max(w.helpers-w.runningJobs, 0)
+	n := max(min(worth-starting, w.limits.Cores-1-w.helpers), 0)
+	w.helpers += n
+	return n
+}
+
+// start returns the job that has waited longest, or nil. The caller opens it, and then calls finish.
+func (w *window) start() *job {
+	w.trimQueue()
+	if len(w.queue) == 0 {
+		return nil
+	}
+	j := w.queue[0]
+	j.state = running
+	j.of.running++
+	w.runningJobs++
+	w.unqueue(j)
+	return j
+}
+
+// unqueue is called when a job has stopped waiting.
+func (w *window) unqueue(j *job) {
+	w.waitingJobs--
+	w.waitingBytes -= j.compressed
+	w.trimQueue()
+}
+
+func (w *window) trimQueue() {
+	for len(w.queue) > 0 && w.queue[0].state != waiting {
+		w.queue[0] = nil
+		w.queue = w.queue[1:]
+	}
+}
+
+// finish replaces a job's reservation by what its batches hold.
+func (w *window) finish(j *job) {
+	j.of.running--
+	w.runningJobs--
+	w.bytes -= j.reserved
+	if j.state == dropped {
+		w.batches -= len(j.slots)
+		j.slots = nil
+		w.freeSpares()
+		return
+	}
+
+	j.state = opened
+	for i := range j.slots {
+		w.bytes += j.slots[i].size
+	}
+}
+
+// A result says what the reader does for a batch.
+type result uint8
+
+const (
+	miss    result = iota // open it
+	hit                   // read it
+	pending               // ask again when a job has finished
+)
+
+// take removes a batch and all earlier ones of its source. After a hit, the batch is in it.
+func (w *window) take(s *Source, seq int64, it *record.Iterator) result {
+	s.usedAt = w.read
+	for len(s.jobs) > 0 && s.jobs[0].last < seq {
+		w.dropFirst(s)
+	}
+	if len(s.jobs) == 0 {
+		return miss
+	}
+
+	j := s.jobs[0]
+	switch {
+	case j.first > seq:
+		return miss
+	case j.state == running:
+		return pending
+	case j.state == waiting: // the reader needs no reservation, and no lock for each batch
+		w.dropFirst(s)
+		return miss
+	}
+
+	found := miss
+	for len(j.slots) > 0 && j.slots[0].seq <= seq {
+		first := &j.slots[0]
+		if first.seq == seq && first.ok {
+			*it = first.it
+			found = hit
+		}
+		w.bytes -= first.size
+		w.batches--
+		*first = slot{}
+		j.slots = j.slots[1:]
+	}
+	if len(j.slots) == 0 {
+		w.dropFirst(s)
+	}
+	return found
+}
+
+// recycle keeps a buffer that the reader no longer needs, if later batches can use it.
+func (w *window) recycle(buffer []byte) {
+	size := int64(cap(buffer))
+	if size > 0 && size == ForReuse(size) && w.held()+size <= w.limits.Bytes {
+		w.spares.put(buffer)
+	}
+}
+
+// drop removes all batches of a source. Those that are being opened hold their memory until finish.
+func (w *window) drop(s *Source) {
+	for len(s.jobs) > 0 {
+		w.dropFirst(s)
+	}
+	w.freeSpares()
+}
+
+// freeSpares drops the spare buffers once the window is empty. A consumer that has caught up then holds nothing.
+func (w *window) freeSpares() {
+	if w.batches == 0 {
+		w.spares.shrink(0)
+	}
+}
+
+func (w *window) dropFirst(s *Source) {
+	j := s.jobs[0]
+	s.jobs[0] = nil
+	s.jobs = s.jobs[1:]
+
+	was := j.state
+	j.state = dropped
+	switch was {
+	case running:
+		return
+	case waiting:
+		w.bytes -= j.reserved
+		w.unqueue(j)
+	case opened:
+		for i := range j.slots {
+			w.bytes -= j.slots[i].size
+		}
+	}
+	w.batches -= len(j.slots)
+	j.slots = nil
+}
