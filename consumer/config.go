@@ -99,6 +99,8 @@ type Config struct {
 	handlerTimeout time.Duration // see HandlerTimeout
 	recoverPanics  bool          // see RecoverPanics
 
+	firstCounter counter // set if it was added as the first of Interceptors
+
 	retriesOf   *Consumer                // set in the consumer of the retry topics: the application's consumer
 	retryDelays map[string]time.Duration // of its topics, with retriesOf
 	readOnly    bool                     // for a dry run of Redrive: offsets are not even repeated

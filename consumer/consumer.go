@@ -37,6 +37,7 @@ type Consumer struct {
 	pausedAll   atomic.Bool
 
 	intercepting sync.Mutex   // interceptors need not be safe for concurrent use
+	onlyCounter  counter      // set if it is the only interceptor
 	requests     atomic.Int64 // without a group: how often the application has requested records
 	acknowledged atomic.Bool  // see noteProgress
 	rested       atomic.Bool  // see seam.Rest
@@ -107,6 +108,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	}
 	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now(), retriesLock: make(chan struct{}, 1)}
 	c.monitor.Consumer = c
+	c.onlyCounter = cfg.onlyCounter()
 	c.addOwnMiddleware()
 	c.life, c.end = context.WithCancel(context.Background())
 	c.retrier = retrier.New(cl.Logger().With("group", cfg.groupName()), c.reportOutage)

@@ -76,5 +76,7 @@ func (core) Letter(r any, topic, group string, attempts int, cause error) produc
 
 func (core) MergeRows(cfg, open any) { cfg.(*Config).mergeRows = open }
 
+func (core) AddCounter(cfg any, count func(string, int32, int)) { cfg.(*Config).addCounter(count) }
+
 func (core) Keys() any                               { return keys }
 func (core) MemberConfig(cfg any) groupmember.Config { return cfg.(*Config).member() }

@@ -42,10 +42,12 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 			out = make([]Record, 0, min(n, rd.Expect()))
 		}
 		shared := templateOf(rd, c.delivering(rd, fetch.HoldAll))
+		// An interceptor may pause or seek, which must take effect before the next record. A counter does not.
+		oneByOne, first := len(c.cfg.Interceptors) > 0 && c.onlyCounter == nil, len(out)
 		for len(out) < n && rd.Take() {
 			shared.Key, shared.Value = rd.It.KeyValue()
 			shared.Timestamp, shared.Headers = shared.rest(&rd.It)
-			if len(c.cfg.Interceptors) > 0 {
+			if oneByOne {
 				out = append(out, c.intercept(shared.Record))
 			} else {
 				out = append(out, shared.Record)
@@ -53,6 +55,9 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 			if c.reader.Stopped(rd) {
 				break
 			}
+		}
+		if !oneByOne {
+			c.interceptAll(out[first:], true)
 		}
 	}
 	return out, nil

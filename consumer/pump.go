@@ -199,14 +199,12 @@ func (p *pump) prepare(rd *fetch.Reading, list []Record) (_ []Record, pin bool) 
 		p.c.noteProgress()
 	}
 
-	for i := range list {
-		if !pin {
+	if !pin {
+		for i := range list {
 			copyBytes(&list[i])
 		}
-		if len(p.c.cfg.Interceptors) > 0 {
-			list[i] = p.c.intercept(list[i])
-		}
 	}
+	p.c.interceptAll(list, pin)
 	return list, pin
 }
 

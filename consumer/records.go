@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"iter"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -109,25 +108,4 @@ func templateOf(rd *fetch.Reading, in *claims.TopicGeneration) template {
 // noRecord returns the placeholder Record that names the partition of an error.
 func noRecord(tp TopicPartition) Record {
 	return Record{Topic: tp.Topic, Partition: tp.Partition, LeaderEpoch: -1, Offset: -1, TimestampType: NoTimestamp}
-}
-
-// intercept passes a record through the interceptors. They get a pointer to a copy, so that records of loops without
-// interceptors need not be on the heap.
-func (c *Consumer) intercept(r Record) Record {
-	if c.group != nil { // it may become a letter, which has the record as it was
-		r.raw = new(forLetter(&r))
-		r.raw.Raw, r.Headers = true, slices.Clone(r.Headers)
-	}
-
-	c.intercepting.Lock()
-	defer c.intercepting.Unlock()
-	return intercepted(c.cfg.Interceptors, r)
-}
-
-func intercepted(interceptors []Interceptor, r Record) Record {
-	p := &r
-	for _, f := range interceptors {
-		f(p)
-	}
-	return *p
 }

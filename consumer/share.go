@@ -174,6 +174,7 @@ func (a *acquiredRecords) Clear() {
 
 func (a *acquiredRecords) Append(w *share.Walk, tp TopicPartition, h *record.BatchHeader, it *record.Iterator) {
 	shared := newTemplate(tp.Topic, tp.Partition, h.PartitionLeaderEpoch, timestampType(h), nil)
+	first := len(a.list)
 	for !w.Finished() && it.Advance() {
 		if !w.Acquire(it.Offset()) {
 			continue
@@ -181,8 +182,6 @@ func (a *acquiredRecords) Append(w *share.Walk, tp TopicPartition, h *record.Bat
 		shared.Key, shared.Value = it.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(it)
 		a.list = append(a.list, shared.Record)
-		if len(a.c.cfg.Interceptors) > 0 {
-			a.list[len(a.list)-1] = a.c.intercept(shared.Record)
-		}
 	}
+	a.c.interceptAll(a.list[first:], true)
 }

@@ -1,5 +1,5 @@
 // Package seam is the internal API through which package txn commits a consumer's offsets in transactions. Applications
-// use txn.Session instead.
+// use txn.Session instead. Module client/otelkafka counts records through it.
 package seam
 
 import (

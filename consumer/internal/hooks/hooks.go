@@ -26,6 +26,8 @@ type Core interface {
 	Letter(r any, topic, group string, attempts int, cause error) producer.Record
 	MergeRows(cfg, open any) // cfg is a *consumer.Config; see NewMergedTable
 
+	AddCounter(cfg any, count func(topic string, partition int32, records int)) // see Count
+
 	// Keys returns the table of properties, a seam.Table of consumer.Config. MemberConfig returns what a
 	// *consumer.Config passes to its group member. They are for the consumer's tests, which are all external: one
 	// internal test would make Go compile the package twice.
