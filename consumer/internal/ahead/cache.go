@@ -82,7 +82,9 @@ func (c *Cache) Take(s *Source, seq int64, it *record.Iterator, spare []byte) bo
 			c.window.recycle(spare)
 			return true
 		}
-		if !c.openNext() { // the reader's core has nothing better to do
+		if c.window.readerHelps() {
+			c.openNext()
+		} else {
 			c.finished.Wait()
 		}
 	}

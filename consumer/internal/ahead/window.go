@@ -168,6 +168,10 @@ func (w *window) hire() int {
 	return n
 }
 
+// readerHelps reports whether the reader opens a later job while it waits for its own. It offers nothing meanwhile, so
+// each helper must have another job for that time.
+func (w *window) readerHelps() bool { return w.waitingJobs > w.helpers }
+
 // start returns the job that has waited longest, or nil. The caller opens it, and then calls finish.
 func (w *window) start() *job {
 	w.trimQueue()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
@@ -33,6 +34,8 @@ type Core interface {
 	// internal test would make Go compile the package twice.
 	Keys() any
 	MemberConfig(cfg any) groupmember.Config
+	// SetProcessor lets a test choose the number of cores, and what opening a batch does.
+	SetProcessor(cfg any, p fetch.Processor)
 }
 
 // Of is the internal API.
