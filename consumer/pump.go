@@ -31,6 +31,7 @@ type pump struct {
 
 	handlers sync.WaitGroup
 	decoded  [chunk]Record // for offer; belongs to the goroutine that has the reader
+	space    space         // the same
 
 	mu       sync.Mutex
 	trackers map[TopicPartition]tracker // those that are not closed
@@ -140,19 +141,48 @@ func (p *pump) endsWith(f *fetch.Failed) error {
 	return nil
 }
 
-// offer decodes up to most records of the open batch, and adds them to their buffer. No lock is held.
-func (p *pump) offer(rd *fetch.Reading, most int) {
-	rd.Keep() // handlers may keep the records, so their memory must not be reused
-	list := p.decoded[:0]
+// space is what the buffer of a partition had free after its last records were added. It has at least as much now.
+type space struct {
+	of             *fetch.Cell
+	records, bytes int
+}
+
+// decode returns up to most records of the open batch. A service with little traffic writes one record in each batch, and
+// the locks and the scheduling for each would be a third of the CPU time. So decode continues with the small batches that
+// follow in the same response, as far as the buffer has space. No lock is held.
+func (p *pump) decode(rd *fetch.Reading, most int) []Record {
+	var free space
+	// An interceptor may be slow, and a record must not wait while it works on those of later batches.
+	intercepts := len(p.c.cfg.Interceptors) > 0 && p.c.onlyCounter == nil
+	if p.space.of == rd.Cell && !intercepts {
+		free = p.space
+	}
+
+	list, size := p.decoded[:0], 0
 	shared := templateOf(rd, nil)
-	for len(list) < min(chunk, most) && rd.It.Advance() {
+	for len(list) < most {
+		if !rd.It.Advance() {
+			fits := len(list) < free.records && size < free.bytes
+			if !fits || !p.c.reader.Continue(rd) {
+				break
+			}
+			continue
+		}
 		if rd.It.Offset() < rd.From {
 			continue
 		}
 		shared.Key, shared.Value = rd.It.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&rd.It)
 		list = append(list, shared.Record)
+		size += sizeOf(&shared.Record)
 	}
+	return list
+}
+
+// offer decodes up to most records, and adds them to their buffer. No lock is held.
+func (p *pump) offer(rd *fetch.Reading, most int) {
+	rd.Keep() // handlers may keep the records, so their memory must not be reused
+	list := p.decode(rd, min(chunk, most))
 	if len(list) == 0 {
 		return
 	}
@@ -185,6 +215,7 @@ func (p *pump) offer(rd *fetch.Reading, most int) {
 			b.footprint.Add(rd, last+1, pin, ownBytes(list, pin))
 		}
 		t.add(list, size, rd.Expect())
+		p.space = space{of: rd.Cell, records: b.maxRecords - b.work.Len(), bytes: b.maxBytes - b.work.Bytes()}
 	})
 	clear(list)
 }

@@ -74,6 +74,29 @@ func (c *cursor) open(it *record.Iterator, batch []byte) error {
 	return wrap(c.opener(it, batch, c.options))
 }
 
+// smallBatch is the size up to which the steps for a batch cost a pump about as much as those for its records.
+const smallBatch = 8 << 10
+
+// smallFollows reports whether nextBatch would return the very next batch, and whether that is small, begins before the
+// offset until, and has the attributes and the leader epoch of the open one.
+func (c *cursor) smallFollows(open *record.BatchHeader, until int64) bool {
+	batch, _, err := record.Next(c.rest)
+	if err != nil || len(batch) > smallBatch {
+		return false
+	}
+	h, err := record.ParseHeader(batch)
+	alike := h.Magic == open.Magic && h.Attributes == open.Attributes && h.PartitionLeaderEpoch == open.PartitionLeaderEpoch
+	if err != nil || !alike {
+		return false
+	}
+	return h.Count > 0 && h.BaseOffset < until && !c.aborted(h)
+}
+
+// aborted reports whether read_committed skips a data batch. It may be called twice for one.
+func (c *cursor) aborted(h record.BatchHeader) bool {
+	return c.committed && c.filter.Batch(h.ProducerID, h.LastOffset(), h.Transactional())
+}
+
 // nextBatchOffset returns the offset at which the batch after the current one begins, or -1. It prefers that batch's
 // own base offset, since the current header may be corrupt.
 func (c *cursor) nextBatchOffset() int64 {
@@ -88,7 +111,7 @@ func (c *cursor) skip(batch []byte, h record.BatchHeader, from int64) (bool, err
 	switch {
 	case h.Control():
 		return true, c.marker(batch, h)
-	case c.committed && c.filter.Batch(h.ProducerID, h.LastOffset(), h.Transactional()), h.Count == 0:
+	case c.aborted(h), h.Count == 0:
 		return true, c.check(batch)
 	}
 	return h.NextOffset() <= from, nil // a response may begin below the requested offset

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // ErrClosed is what a reader gets after Close.
@@ -32,6 +33,8 @@ type Reader struct {
 	outcome func() error // see Until; nil: read for ever
 	spare   []byte       // buffer for the next decompressed batch, with Options.Reuse
 	look    lookahead
+
+	following record.Iterator // for Continue, where a variable would be allocated for each batch
 }
 
 // NewReader makes the one reader of a driver. While paused is set, it delivers no records.

@@ -1,6 +1,9 @@
 package fetch
 
-import "github.com/ottla-kafka/ottla/client/seam"
+import (
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
 
 // This file moves the reader from one batch of a chunk to the next.
 
@@ -48,6 +51,35 @@ func (r *Reader) advance() bool {
 			return false
 		}
 	}
+}
+
+// Continue opens the batch after a fully read one, if that is small and like it, and reports whether it did. A pump can
+// then pass on the records of many batches at once.
+//
+// Unlike Next, it never moves the position, puts the chunk back or reports an error, because the caller still has records
+// that its tracker lacks. It leaves all those cases to Next.
+func (r *Reader) Continue(rd *Reading) bool {
+	finished := rd.It.Left() == 0 && rd.It.Err() == nil
+	if !finished || r.Stopped(rd) || r.turnIsOver() {
+		return false
+	}
+	if rd.decompressed != nil { // under a budget, the records that are passed on together count for one block
+		return false
+	}
+	if !rd.cursor.smallFollows(&rd.Header, rd.Cell.Until()) {
+		return false
+	}
+
+	before := rd.cursor
+	batch, _ := rd.cursor.nextBatch(0) // it skips nothing, so it cannot fail
+	if r.open(&r.following, batch) != nil {
+		rd.cursor = before
+		return false
+	}
+	r.closeBatch()
+	rd.It, r.following = r.following, record.Iterator{}
+	r.openBatch()
+	return true
 }
 
 // openBatch accounts for a batch that was just opened.
