@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.opentelemetry.io/otel/attribute"
@@ -21,8 +22,10 @@ import (
 	"github.com/ottla-kafka/ottla/client/otelkafka"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 const clusterID = "MkU3OEVBNTcwNTJENDM2Qg"
@@ -30,6 +33,7 @@ const clusterID = "MkU3OEVBNTcwNTJENDM2Qg"
 // shop is a traced producer, and what it has recorded.
 type shop struct {
 	*testing.T
+	k       *fakebroker.Cluster
 	cl      *client.Client
 	p       *producer.Producer
 	opts    []otelkafka.Option
@@ -40,7 +44,7 @@ type shop struct {
 func inShop(t *testing.T, test func(*shop), opts ...otelkafka.Option) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Topic("bills", 1), fakebroker.ClusterID(clusterID), fakebroker.Config("message.max.bytes", "5000"))
-		s := &shop{T: t, spans: tracetest.NewSpanRecorder(), metrics: sdkmetric.NewManualReader()}
+		s := &shop{T: t, k: k, spans: tracetest.NewSpanRecorder(), metrics: sdkmetric.NewManualReader()}
 		s.opts = append(opts, otelkafka.TracerProvider(sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(s.spans))),
 			otelkafka.MeterProvider(sdkmetric.NewMeterProvider(sdkmetric.WithReader(s.metrics))))
 		var err error
@@ -113,6 +117,23 @@ func TestOneTraceHoldsSendProcessAndCommit(t *testing.T) {
 		has(send, trace.SpanKindProducer, name+"send", class+"send", host, port, "messaging.destination.partition.id=0", "kafka.offset=0")
 		has(process, trace.SpanKindConsumer, name+"process", class+"process", group, host, port, "messaging.destination.partition.id=0", "kafka.offset=0")
 		has(commit, trace.SpanKindClient, name+"commit", class+"settle", group)
+	})
+}
+
+func TestSpansAndDurationsCoverTheWaitForTheBroker(t *testing.T) {
+	inShop(t, func(s *shop) {
+		s.k.Inject(fault.On(wire.KeyProduce).Delay(time.Second))
+		s.k.Inject(fault.On(wire.KeyOffsetCommit).Delay(2 * time.Second))
+		_, err := s.p.Send(s.Context(), producer.Record{Topic: "bills"})
+		require.NoError(s, err)
+		s.run(s.Context(), succeed)
+
+		send, commit := s.last("send bills"), s.last("commit orders")
+		require.InDelta(s, 1, send.EndTime().Sub(send.StartTime()).Seconds(), 0.1)
+		require.InDelta(s, 2, commit.EndTime().Sub(commit.StartTime()).Seconds(), 0.1)
+		durations := collect(s.T, s.metrics)["messaging.client.operation.duration"]
+		require.InDelta(s, 1, durations["bills"], 0.1)
+		require.InDelta(s, 2, durations["billing orders"], 0.1)
 	})
 }
 
