@@ -3,7 +3,6 @@ package otelkafka
 import (
 	"context"
 	"slices"
-	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
@@ -17,12 +16,16 @@ func (c *consuming) surroundBatch(next batchHandler) batchHandler {
 	return func(ctx context.Context, batch []consumer.Record) error {
 		linked := batch[:min(len(batch), maxOpen)]
 		links := make([]trace.Link, len(linked))
-		for i, r := range linked {
-			links[i] = trace.LinkFromContext(extract(ctx, c.Propagator, r.Headers), place(r.Partition, r.Offset)...)
+		bare := withoutSpan(ctx, trace.SpanFromContext(ctx))
+		for i := range linked {
+			r := &linked[i]
+			headers := carrier(r.Headers)
+			links[i] = trace.LinkFromContext(c.Propagator.Extract(bare, &headers), place(r.Partition, r.Offset)...)
 		}
 		traced := slices.DeleteFunc(slices.Clone(links), func(l trace.Link) bool { return !l.SpanContext.IsValid() })
 
-		ctx, s := c.begin(ctx, process, topicOf(batch), c.group(), time.Now(), traced...)
+		of := c.calls.get(topicOf(batch), c.group(), server{})
+		ctx, s := c.begin(ctx, of, append(of.start, trace.WithLinks(traced...)))
 		if s.span.IsRecording() {
 			s.span.SetAttributes(batchSize(len(batch)))
 			for i, r := range linked {
@@ -31,7 +34,7 @@ func (c *consuming) surroundBatch(next batchHandler) batchHandler {
 		}
 
 		failure := errNoReturn
-		defer func() { c.end(ctx, s, c.processes, failure) }()
+		defer func() { c.end(ctx, s, of, c.processes, failure) }()
 		err := next(ctx, batch)
 		failure = err
 		if list, ok := err.(consumer.BatchErrors); ok && len(list) == 0 {

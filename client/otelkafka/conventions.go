@@ -3,9 +3,7 @@ package otelkafka
 import (
 	"context"
 	"errors"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -91,24 +89,23 @@ func newInstruments(cl *client.Client, opts []Option) *instruments {
 
 // step is an operation in progress, with its span.
 type step struct {
-	span   trace.Span
-	began  time.Time
-	shared []attribute.KeyValue
+	span  trace.Span
+	began time.Time
 }
 
-func (in *instruments) begin(ctx context.Context, o operation, topic, group string, at time.Time, links ...trace.Link) (context.Context, *step) {
-	s := &step{began: at, shared: o.on(topic, group)}
-	name := strings.TrimSpace(o.name + " " + topic)
-	ctx, s.span = in.tracer.Start(ctx, name, trace.WithSpanKind(o.kind), trace.WithTimestamp(at),
-		trace.WithAttributes(s.shared...), trace.WithAttributes(oldSystem), trace.WithLinks(links...))
+// begin starts a span. options are of.start, and perhaps more.
+func (in *instruments) begin(ctx context.Context, of *series, options []trace.SpanStartOption) (context.Context, step) {
+	s := step{began: time.Now()}
+	ctx, s.span = in.tracer.Start(ctx, of.spanName, options...)
 	return ctx, s
 }
 
-// end ends the span and records the duration. It returns the attributes for other metrics of the step.
-func (in *instruments) end(ctx context.Context, s *step, duration metric.Float64Histogram, err error) metric.MeasurementOption {
+// end ends the span and records the duration. It returns the attributes for a counter of the step.
+func (in *instruments) end(ctx context.Context, s step, of *series, duration metric.Float64Histogram, err error) []metric.AddOption {
+	with := of.measured
 	if err != nil {
 		kind := errorType(err)
-		s.shared = append(slices.Clip(s.shared), kind)
+		with = measuredWith(append(of.shared, kind))
 		s.span.SetAttributes(kind)
 		s.span.SetStatus(codes.Error, err.Error())
 	}
@@ -119,31 +116,21 @@ func (in *instruments) end(ctx context.Context, s *step, duration metric.Float64
 		}
 	}
 	s.span.End()
-	attributes := metric.WithAttributes(s.shared...)
-	duration.Record(ctx, time.Since(s.began).Seconds(), attributes)
-	return attributes
+	duration.Record(ctx, time.Since(s.began).Seconds(), with.record...)
+	return with.add
 }
 
-// leader returns the address of a partition's leader; nothing if it is not known.
-func (in *instruments) leader(topic string, partition int32) []attribute.KeyValue {
-	top := in.cl.Topology()
-	id, _, _ := top.Leader(topic, partition)
-	n, ok := top.Brokers[id]
-	if !ok {
+// attributes returns nil if the address is not known.
+func (s server) attributes() []attribute.KeyValue {
+	if !s.known {
 		return nil
 	}
-	return []attribute.KeyValue{semconv.ServerAddress(n.Host), semconv.ServerPort(int(n.Port))}
+	return []attribute.KeyValue{semconv.ServerAddress(s.host), semconv.ServerPort(int(s.port))}
 }
 
-// addServer adds a broker's address to the span and the metrics of a step.
-func (s *step) addServer(address []attribute.KeyValue) {
-	s.shared = append(slices.Clip(s.shared), address...)
-	s.span.SetAttributes(address...)
-}
-
-// content adds the key and the tombstone flag of a record to the span.
-func (in *instruments) content(s *step, key, value []byte) {
-	wantsKey := in.Keys && key != nil && s.span.IsRecording()
+// content adds the key and the tombstone flag of a record to a span that is recording.
+func (in *instruments) content(s step, key, value []byte) {
+	wantsKey := in.Keys && key != nil
 	if wantsKey && utf8.Valid(key) {
 		s.span.SetAttributes(semconv.KafkaMessageKey(string(key)))
 	}

@@ -38,6 +38,9 @@
 // They name the topic, the group, and error.type, which is Kafka's name of an error. They do not name the partition.
 // server.address and server.port are those of the partition's leader. Commits have none, nor have consumers with client.Rack.
 //
+// An interceptor counts the consumed messages. It gets the topic that earlier interceptors have left in a record. If it
+// is the only one, Run, Serve, Deliveries and Poll count many records at once, which is cheaper.
+//
 // [Metrics] adds these for a whole client, by topic and group. They cost nothing for each record.
 //
 //	kafka.client.sent.records         acknowledged records

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
@@ -17,36 +16,72 @@ import (
 // The parent is the span in the ctx of Send or Submit. Without one, a forwarded record stays in the trace that its headers name.
 func Producer(cl *client.Client, opts ...Option) producer.Option {
 	in := newInstruments(cl, opts)
-	return producer.Intercept(&sending{in, in.Propagator.Fields()})
+	return producer.Intercept(&sending{instruments: in, fields: in.Propagator.Fields(), sends: seriesCache{operation: send}})
 }
 
-// sending is the interceptor. It is also the key of its step in a context.
+// sending is the interceptor. It is also the key of its sendContext in a context.
 type sending struct {
 	*instruments
 	fields []string // the headers that the propagator writes
+	sends  seriesCache
+}
+
+// sendContext passes a step from OnSend to OnEnd. It saves the second allocation of context.WithValue.
+type sendContext struct {
+	context.Context
+	step
+	of  *series // without a broker
+	key *sending
+}
+
+func (c *sendContext) Value(key any) any {
+	if key == any(c.key) {
+		return c
+	}
+	return c.Context.Value(key)
 }
 
 func (p *sending) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
 	if !trace.SpanContextFromContext(ctx).IsValid() {
 		ctx = p.Propagator.Extract(ctx, (*carrier)(&r.Headers))
 	}
-	ctx, s := p.begin(ctx, send, r.Topic, "", time.Now())
-	p.content(s, r.Key, r.Value)
-	// The headers may come from a consumed record. Copy them, and drop the trace context that they carry.
-	r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h producer.Header) bool { return slices.Contains(p.fields, h.Key) })
+	of := p.sends.get(r.Topic, "", server{})
+	ctx, s := p.begin(ctx, of, of.start)
+	if s.span.IsRecording() {
+		p.content(s, r.Key, r.Value)
+	}
+	r.Headers = p.withoutContext(r.Headers)
 	p.Propagator.Inject(ctx, (*carrier)(&r.Headers))
-	return context.WithValue(ctx, p, s), nil
+	return &sendContext{ctx, s, of, p}, nil
+}
+
+// withoutContext copies headers, which may come from a consumed record, and drops the trace context that they carry.
+func (p *sending) withoutContext(headers producer.Headers) producer.Headers {
+	if len(headers) == 0 {
+		return headers[:0:0]
+	}
+	own := make(producer.Headers, 0, len(headers)+1) // most propagators write one header
+	for _, h := range headers {
+		if !slices.Contains(p.fields, h.Key) {
+			own = append(own, h)
+		}
+	}
+	return own
 }
 
 func (p *sending) OnEnd(ctx context.Context, _ *producer.Record, ack producer.Ack, err error) {
-	s := ctx.Value(p).(*step)
-	s.span.SetAttributes(place(ack.Partition, ack.Offset)...)
-	sent := wasSent(err)
-	if sent {
-		s.addServer(p.leader(ack.Topic, ack.Partition))
+	c := ctx.Value(p).(*sendContext)
+	of, sent := c.of, wasSent(err)
+	if sent { // a later interceptor may have changed the topic, and the series keeps the span's
+		of = p.sends.get(of.topic, "", p.leader(ack.Topic, ack.Partition))
 	}
-	if attributes := p.end(ctx, s, p.operations, err); sent {
-		p.sent.Add(ctx, 1, attributes)
+	if c.span.IsRecording() {
+		c.span.SetAttributes(place(ack.Partition, ack.Offset)...)
+		c.span.SetAttributes(of.server...)
+	}
+	attributes := p.end(ctx, c.step, of, p.operations, err)
+	if sent {
+		p.sent.Add(ctx, 1, attributes...)
 	}
 }
 
