@@ -55,9 +55,9 @@ func check(w io.Writer, root string) error {
 	fmt.Fprintf(w, "baseline %.7s\n", commit)
 	names := checks
 	if havePostgres() {
-		names = append(slices.Clip(names), postgresCheck)
+		names = slices.Concat(names, postgresChecks)
 	} else {
-		fmt.Fprintf(w, "not run: %s needs PostgreSQL; '.ci/run interop' runs it\n", postgresCheck)
+		fmt.Fprintf(w, "not run: %v need PostgreSQL; '.ci/run interop' runs them\n", postgresChecks)
 	}
 	return errors.Join(checkAPI(w, root), runTests(w, root, names, nil))
 }

@@ -23,6 +23,7 @@ var checks = []string{
 	"TestReleasedDeadLetterHeadersStay",
 	"TestReleasedDeadLettersGoBack",
 	"TestReleasedSQLiteJournalsOpen",
+	"TestReleasedSQLiteSendersOpen",
 	"TestReleasedStreamsContinue",
 	"TestReleasedSortedStreamsContinue",
 	"TestReleasedOvertakenStreamsContinue",
@@ -32,8 +33,12 @@ var checks = []string{
 	"TestReleasedProfilesOpen",
 }
 
-// postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
-const postgresCheck = "TestReleasedPostgresJournalsOpen"
+// postgresChecks need a PostgreSQL. The stage interop installs one and always runs these tests.
+var postgresChecks = []string{
+	"TestReleasedPostgresJournalsOpen",
+	"TestReleasedPostgresSendersOpen",
+	"TestReleasedPostgresOffersTakeGuests",
+}
 
 // writers are the tests that write golden files and samples to the directory in writeEnv.
 var writers = []string{
@@ -41,6 +46,7 @@ var writers = []string{
 	"TestWriteReleasedControlRoutes",
 	"TestWriteReleasedData",
 	"TestWriteReleasedJournals",
+	"TestWriteReleasedSenders",
 	"TestWriteReleasedStreams",
 	"TestWriteReleasedSortedStreams",
 	"TestWriteReleasedOvertakenStreams",

@@ -5,7 +5,7 @@
 //	go run ./releases -releases 2                            also with the release before the last
 //	go run ./releases -area producer -first 5001 -seeds 200
 //	go run ./releases -area producer -seed 17 -log           one scenario, with the log of each side
-//	go run ./releases -change v0.5.0                         the false alarms, if that is the last release
+//	go run ./releases -change v0.6.0                         the false alarms, if that is the last release
 //
 // # Scenarios
 //

@@ -77,18 +77,12 @@ func (p *pod) clientOptions() []client.Option {
 	return o.list
 }
 
-// objectStorage is nil in a release before v0.5.0.
-var objectStorage producer.Option
-
 func (p *pod) producerOptions() []producer.Option {
 	o := optionsOf[producer.Option](p.version, "producer")
 	o.flag("producer.HighThroughput", 0.12, producer.HighThroughput())
 	o.flag("producer.LowLatency", 0.08, producer.LowLatency())
 	if draw.Chance(o.choice("ObjectStorage"), 0) { // only if it is given, as a remedy
-		if objectStorage == nil {
-			outcome.Lacks("ObjectStorage")
-		}
-		o.add("ObjectStorage", "", objectStorage)
+		o.add("ObjectStorage", "", producer.ObjectStorage())
 	}
 	o.span("Linger", 0.15, producer.Linger, time.Millisecond, 500*time.Millisecond)
 	o.count("BatchSize", 0.12, producer.BatchSize, 4<<10, 900<<10)
