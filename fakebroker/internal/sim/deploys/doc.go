@@ -16,10 +16,16 @@
 // one that another goroutine calls. Between two releases a consumer may seek, and a topic may be replaced or grow.
 // In half of the services one key is down until the end, and each release turns SetAside on or off.
 //
+// In half of the services, each release also draws a codec, batches of one to three records, and a MemoryBudget. Most
+// such releases have an outage: all pods are killed, a topic gets a backlog, and the next pods are killed in the middle
+// of it. That backlog has 576 KiB in each partition, in 8 to 48 batches. A consumer decompresses ahead of its reader
+// only on several threads, so use -cpu 4 for that.
+//
 // Its invariants:
 //
 //   - Each pair works, or is refused with an error that says why.
 //   - A handler gets only records of its consumer's topics. The exception is a retry whose topic no member reads.
+//   - A record has the value that was written, until its handler returns.
 //   - No commit passes an unfinished record. In the end each record is done, and the lag is zero.
 //   - A list of SetAside calls no unfinished record finished, and a key that waits keeps its order.
 //   - After a record is repeated, all later records of its key are repeated too.

@@ -26,7 +26,11 @@ func TestMain(m *testing.M) {
 }
 
 func TestExplore(t *testing.T) {
-	explore(t, wiretest.Seeds(t, 40), func(seed uint64) program { return draw(seed).withSetAside(seed).withRemoval(seed) }, run)
+	explore(t, wiretest.Seeds(t, 40), drawAll, run)
+}
+
+func drawAll(seed uint64) program {
+	return draw(seed).withSetAside(seed).withRemoval(seed).withBatches(seed)
 }
 
 // explore runs the program of each seed, and reports the findings by kind.

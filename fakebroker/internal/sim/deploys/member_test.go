@@ -40,7 +40,8 @@ type member struct {
 func patternOf(topics []string) string { return strings.Join(topics, "|") }
 
 func (w *world) start(name string, r release, topics []string) *member {
-	m := &member{w: w, name: name, release: r, topics: topics, began: time.Now(), cl: w.newClient(name, w.clientID(name))}
+	cl := w.newClient(name, w.clientID(name), client.MemoryBudget(int64(r.Budget)))
+	m := &member{w: w, name: name, release: r, topics: topics, began: time.Now(), cl: cl}
 	ctx, cancel := context.WithCancel(w.ctx)
 	m.cancel = cancel
 	m.open()
@@ -193,9 +194,11 @@ var errFirstAttempt = errors.New("the first attempt fails")
 func (m *member) handle(ctx context.Context, r consumer.Record) error {
 	w, in := m.w, m.w.recordOf(r)
 	w.checkDelivery(m, in, consumer.Attempt(ctx))
-	if !sleep(ctx, m.release.Takes*time.Duration(1+4*(in.id%2))) {
+	least := w.noteBacklog(in)
+	if !sleep(ctx, max(least, m.release.Takes*time.Duration(1+4*(in.id%2)))) {
 		return ctx.Err()
 	}
+	w.checkValue(m, in, r)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

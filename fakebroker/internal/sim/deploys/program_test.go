@@ -41,6 +41,11 @@ type release struct {
 	Aside     int           // the bytes of SetAside
 	Fails     bool          // the first attempt of one record in three
 	Then      string        // what follows its traffic: seek, replace, or later: records ask for a long delay
+
+	// See withBatches.
+	Input   batching
+	Budget  int // MemoryBudget
+	Backlog int // the records that an outage leaves in each partition of its first topic; zero for no outage
 }
 
 func (p program) shares() bool  { return p.Group == "share" }

@@ -3,6 +3,7 @@
 package deploys
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,6 +33,7 @@ type record struct {
 	consumer.TopicPartition
 	id      int
 	offset  int64
+	padding int // the bytes of its value after its id
 	written time.Time
 	history bool // it is older than the group
 
@@ -52,7 +54,8 @@ type record struct {
 type world struct {
 	program
 	scene
-	pods [][]*member
+	pods  [][]*member
+	input batching
 
 	// mu protects these.
 	members    []*member
@@ -61,6 +64,9 @@ type world struct {
 	started    map[string]bool // the topics in which the group has its place
 	replaced   bool
 	keyIsBack  bool
+
+	halfway      chan struct{} // closed after untilHalfway more records of a backlog
+	untilHalfway int
 }
 
 // run carries out a program, and returns its first finding, or "".
@@ -75,12 +81,16 @@ func run(t *testing.T, p program) (finding, trace string) {
 
 		for i, r := range p.Releases {
 			w.log("release %d", i)
+			w.input = r.Input
 			w.rollOut(r)
 			sleep(w.ctx, settleTime)
 			for _, topic := range r.Topics {
 				w.locked(func() { w.started[topic] = true })
 			}
 			w.write(allTopics...)
+			if r.Backlog > 0 {
+				w.outage(r)
+			}
 			w.follow(r, p.Releases[i+1:])
 		}
 		w.locked(func() { w.keyIsBack = true })
@@ -128,32 +138,37 @@ func (w *world) administer(f func(*admin.Admin) error) {
 }
 
 // write adds four records to each partition of some topics.
-func (w *world) write(topics ...string) {
+func (w *world) write(topics ...string) { w.writeEach(4, 0, topics...) }
+
+// writeEach adds records with so many bytes of padding to each partition of some topics.
+func (w *world) writeEach(records, padding int, topics ...string) {
 	cl := w.newClient("writer")
 	defer cl.Close()
-	p, err := producer.New(cl)
+	p, err := producer.New(cl, w.input.options()...)
 	require.NoError(w.t, err)
 
 	for _, topic := range topics {
-		for i := range 4 * w.partitionsOf(topic) {
-			in := w.newRecord(consumer.TopicPartition{Topic: topic, Partition: i / 4})
-			id := []byte(strconv.Itoa(in.id))
-			r := producer.Record{Topic: topic, Key: w.keyOf(in), Value: id}
+		for i := range records * int(w.partitionsOf(topic)) {
+			in := w.newRecord(consumer.TopicPartition{Topic: topic, Partition: int32(i / records)}, padding)
+			r := producer.Record{Topic: topic, Key: w.keyOf(in), Value: in.value()}
 			if in.Partition >= 3 { // a backfill
 				r.Timestamp = w.began.Add(-time.Hour)
 			}
 			require.NoError(w.t, p.Submit(w.t.Context(), r.To(in.Partition), nil))
+			if w.input.endsBatch(i%records + 1) {
+				require.NoError(w.t, p.Flush(w.t.Context()))
+			}
 		}
 	}
 	require.NoError(w.t, p.Flush(w.t.Context()))
 }
 
-func (w *world) newRecord(tp consumer.TopicPartition) *record {
+func (w *world) newRecord(tp consumer.TopicPartition, padding int) *record {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	// A consumer that is no member cannot tell a partition that was added while it was stopped.
 	unknown := w.assigns() && tp.Partition >= 3
-	in := &record{TopicPartition: tp, id: len(w.records), written: time.Now()}
+	in := &record{TopicPartition: tp, id: len(w.records), padding: padding, written: time.Now()}
 	in.owed = !w.Latest || (w.started[tp.Topic] && !unknown)
 	for _, earlier := range w.records {
 		if earlier.TopicPartition == tp && earlier.offset >= 0 {
@@ -180,14 +195,18 @@ func (w *world) rollOut(r release) {
 			i = len(w.pods) - 1 - i
 		}
 		w.stop(i, false)
-		lists := [][]string{r.Topics}
-		if r.Subscribe == "split" {
-			lists = slices.Collect(slices.Chunk(r.Topics, 1))
-		}
-		for n, topics := range lists {
-			w.pods[i] = append(w.pods[i], w.start(fmt.Sprintf("pod%d-%d", i, n), r, topics))
-		}
+		w.startPod(i, r)
 		sleep(w.ctx, 2*sec)
+	}
+}
+
+func (w *world) startPod(pod int, r release) {
+	lists := [][]string{r.Topics}
+	if r.Subscribe == "split" {
+		lists = slices.Collect(slices.Chunk(r.Topics, 1))
+	}
+	for n, topics := range lists {
+		w.pods[pod] = append(w.pods[pod], w.start(fmt.Sprintf("pod%d-%d", pod, n), r, topics))
 	}
 }
 
@@ -271,7 +290,8 @@ func (w *world) wasReplaced() (yes bool) {
 }
 
 func (w *world) recordOf(r consumer.Record) (in *record) {
-	id, err := strconv.Atoi(string(r.Value))
+	digits, _, _ := bytes.Cut(r.Value, []byte(":"))
+	id, err := strconv.Atoi(string(digits))
 	require.NoError(w.t, err)
 	w.locked(func() { in = w.records[id] })
 	return in
