@@ -72,6 +72,28 @@
 //   - The rows latency have producer and consumer in one process, with records of 1 KiB. The time runs from before
 //     Submit until the consumer has the record.
 //
+// # Compressed and traced
+//
+// Only Ottla and franz-go take part in the rows traced, cores and single. Both have default settings. A table has their
+// records a second and their busy cores beside the CPU time. Both clocks of a consumer start with the creation of its
+// client, because a client may decompress many batches before it delivers the first record.
+//
+// The target ottla is on disk here, as the target kafka always is. The rows cores and single have three nodes, except
+// for cores-zstd-one-broker. The target kfake leaves those out. A topic has 12 partitions with one replica, and 10,000
+// keys. The brokers share the machine's cores with the client.
+//
+//   - In the rows cores, one member reads a backlog of records of 1 KiB, with an empty handler. franz-go has written
+//     them in batches of up to 256 KiB before compression, or 16 KiB. Beside Run, franz-go gives each partition of a poll
+//     a goroutine, and waits for all of them before the next poll. The goals are the lowest ratios of the rates. One more
+//     goal is for the geometric mean of the eight rows with three nodes and large batches.
+//   - The row single-run is the same without a codec, and with one record in each batch. A service with little traffic
+//     writes such a backlog.
+//   - The rows traced have OpenTelemetry's SDK, with otelkafka or with franz-go's kotel. Records have 200 bytes, two
+//     headers and a trace context. One trace in a hundred is sampled, and the exporter drops it. Both plugins have
+//     metrics, and spans for sending and processing. kotel also has a span for receiving, and otelkafka has histograms
+//     of durations. Beside Run, franz-go has its plain loop. A client fails without metrics, or with fewer spans than
+//     records.
+//
 // # A service
 //
 // In the rows service, the handler decodes JSON and makes an HTTP call. The API's times are log-normal, with a median of

@@ -15,16 +15,20 @@ import (
 
 // compareClients measures a row of clients against the target.
 func (s *session) compareClients(ctx context.Context, r row) error {
-	if s.target == "kafka" {
-		if err := s.startKafka(ctx); err != nil {
+	if s.target == "kfake" && r.nodes > 1 {
+		s.say("%s is left out: the target kfake has one node", r.Name)
+		return nil
+	}
+	if s.target == "kafka" || (s.target == "ottla" && r.production()) {
+		if err := s.startTarget(ctx, max(r.nodes, 1)); err != nil {
 			return err
 		}
 		if r.job.Partitions < 1000 { // compareClientsOn writes to such a topic first
-			if err := s.warm(ctx, s.kafka, r, r.few); err != nil {
+			if err := s.warm(ctx, s.onDisk, r, r.few); err != nil {
 				return err
 			}
 		}
-		return s.compareClientsOn(ctx, r, s.kafka)
+		return s.compareClientsOn(ctx, r, s.onDisk)
 	}
 	program, args := s.programs.ottla, serve
 	if s.target == "kfake" {
@@ -124,17 +128,24 @@ func (st *stage) floor(name string) contender {
 	}}
 }
 
-// startKafka starts the target kafka and warms it up, unless it runs already.
-func (s *session) startKafka(ctx context.Context) (err error) {
-	if s.kafka != nil {
+// startTarget starts the target on disk, unless it already runs with so many nodes. It warms Apache Kafka up.
+func (s *session) startTarget(ctx context.Context, nodes int) (err error) {
+	if s.onDisk != nil && len(s.onDisk.Nodes) == nodes {
 		return nil
 	}
-	s.say("starting Apache Kafka")
-	s.kafka, err = (brokers.OnDisk{Dir: s.dir, Nodes: 1, Certificate: s.certificate}).StartKafka(ctx)
+	s.stopTarget()
+	s.say("starting the target %s, nodes: %d", s.target, nodes)
+	cluster := brokers.OnDisk{Dir: s.dir, Nodes: nodes}
+	if s.target == "ottla" {
+		s.onDisk, err = cluster.StartOttla(ctx, s.programs.ottla)
+		return err
+	}
+	cluster.Certificate = s.certificate
+	s.onDisk, err = cluster.StartKafka(ctx)
 	if err != nil {
 		return err
 	}
-	return s.warmUp(ctx, s.kafka, 2)
+	return s.warmUp(ctx, s.onDisk, 2)
 }
 
 // warmUp runs the code for each request with many small batches, and that for each record with large ones.
@@ -154,9 +165,9 @@ func (s *session) warmUp(ctx context.Context, c *brokers.Cluster, millions int) 
 	return nil
 }
 
-func (s *session) stopKafka() {
-	if s.kafka != nil {
-		s.kafka.Stop()
-		s.kafka = nil
+func (s *session) stopTarget() {
+	if s.onDisk != nil {
+		s.onDisk.Stop()
+		s.onDisk = nil
 	}
 }

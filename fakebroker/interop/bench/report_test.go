@@ -73,6 +73,47 @@ func TestTablesAndChartComeFromTheFileOfResults(t *testing.T) {
 	assert.NotEqual(t, first.Fill, behind.Fill)
 }
 
+func TestARateHasALowestRatioAMeanAndItsCores(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "results.jsonl")
+	add := func(row string, wall float64) {
+		for subject, figures := range map[string]work.Figures{
+			"ottla": {Records: 1e6, CPU: 3, Wall: wall}, "franz-go": {Records: 1e6, CPU: 2.5, Wall: 2},
+		} {
+			require.NoError(t, report.Append(file, report.Result{
+				Case: report.Case{Row: row, Payload: work.Text, Target: "kafka"}, Round: 1, Subject: subject, Figures: figures,
+			}))
+		}
+	}
+	lines := func() []string {
+		var out bytes.Buffer
+		require.NoError(t, run(t.Context(), []string{"-out", file, "-rounds", "0"}, &out, io.Discard))
+		return strings.Split(out.String(), "\n")
+	}
+	const mean = "| three brokers, lz4, snappy, zstd and gzip | "
+
+	add("cores-lz4-records", 4)
+	add("cores-lz4-run", 1)
+	add("cores-zstd-16k-run", 100) // it is no part of the mean
+	assert.Subset(t, lines(), []string{
+		"| three brokers, lz4, Records | records a second | 250000 | franz-go | 0.50 | 0.90 **missed** | franz-go " +
+			"| 0.50 **behind** |",
+		"| three brokers, lz4, Run | records a second | 1000000 | franz-go | 2.00 | 0.90 met | franz-go | 2.00 |",
+		"| row | client | records a second | busy cores | CPU |",
+		"| three brokers, lz4, Run | ottla | 1000000 | 3.00 | 3.00 s |",
+		"| three brokers, lz4, Run | franz-go | 500000 | 1.25 | 2.50 s |",
+		mean + "2 of 8 | records a second | 1.00 |",
+	})
+	chart, err := os.ReadFile(strings.TrimSuffix(file, "jsonl") + "svg")
+	require.NoError(t, err)
+	assert.Contains(t, string(chart), "three brokers, lz4, Run (wall)")
+
+	for _, codec := range []string{"snappy", "zstd", "gzip"} {
+		add("cores-"+codec+"-records", 2)
+		add("cores-"+codec+"-run", 1)
+	}
+	assert.Contains(t, lines(), mean+"8 of 8 | records a second | 1.30 | 1.05 met |")
+}
+
 func TestWrongCommandLinesAreExplained(t *testing.T) {
 	dir := t.TempDir()
 	notes := filepath.Join(dir, "notes.txt")

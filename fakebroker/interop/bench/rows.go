@@ -29,7 +29,11 @@ type row struct {
 	tls        bool
 	repeat     int  // measurements in a round, if one is too short to trust
 	awaitPort  bool // aStart: the client is created when the port is open
+	nodes      int  // aClient: the target has so many nodes, on disk; zero for the usual target
 }
+
+// production reports whether the row is one of productionRows.
+func (r row) production() bool { return r.nodes > 0 }
 
 // compressed reports whether the kind of payload matters for the row.
 func (r row) compressed() bool {
@@ -45,6 +49,9 @@ func (r row) callsOut() bool { return r.job.Kind == work.Enrich || r.job.Kind ==
 
 // admits reports whether a client takes part in the row.
 func (r row) admits(client string) bool {
+	if r.production() {
+		return client == report.Ottla || client == r.Reference
+	}
 	switch client {
 	case report.Ottla, r.Reference:
 		return true
@@ -66,12 +73,14 @@ func (r row) admits(client string) bool {
 
 func cpu(ratio float64) report.Goal  { return report.Goal{Figure: report.CPU, Ratio: ratio} }
 func wall(ratio float64) report.Goal { return report.Goal{Figure: report.Wall, Ratio: ratio} }
+func rate(ratio float64) report.Goal { return report.Goal{Figure: report.Rate, Ratio: ratio} }
 
 // allRows returns the rows in the order in which they run.
 func allRows() (rows []row) {
 	add := func(name, title string, r row, goals ...report.Goal) {
 		reference := map[subject]string{aClient: "franz-go", aBroker: "kfake", aStart: "kfake", threeNodes: "kafka"}
-		r.Row = report.Row{Name: name, Title: title, Reference: reference[r.measures], Goals: goals}
+		r.Row = report.Row{Name: name, Title: title, Reference: reference[r.measures], Goals: goals, Mean: r.Mean}
+		r.ShowsCores = r.production()
 		r.ShowsRate = r.callsOut() && r.job.Rate == 0
 		rows = append(rows, r)
 	}
@@ -82,6 +91,7 @@ func allRows() (rows []row) {
 	serviceRows(add)
 	enrichRows(add)
 	consumeRows(add)
+	productionRows(add)
 	brokerRows(add)
 	return rows
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/brokers"
@@ -111,6 +112,58 @@ func TestAProducerThatLosesARecordFails(t *testing.T) {
 		return err
 	})
 	assert.EqualError(t, err, "the output has 99 new records, expected 100")
+}
+
+func TestATracedClientWithoutSpansFails(t *testing.T) {
+	s, c := tinySession(t, "-rows", "traced-submit")
+	st, err := s.newStage(t.Context(), s.rows[0], c)
+	require.NoError(t, err)
+	defer st.close(t.Context())
+	err = st.client("sarama", "sarama", s.programs.self).measure(t.Context(), &report.Result{})
+	assert.ErrorContains(t, err, "0 spans for 100 records")
+}
+
+// batchHook is a hook of franz-go that gets each batch that a consumer reads.
+type batchHook chan kgo.FetchBatchMetrics
+
+func (h batchHook) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+	h <- m
+}
+
+func TestABacklogHasTheCodecAndTheBatchesOfItsRow(t *testing.T) {
+	const records = 300
+	for name, want := range map[string]struct {
+		codec kgo.CompressionCodecType
+		most  int // records in a batch
+	}{
+		"single-run": {kgo.CodecNone, 1}, "cores-zstd-16k-run": {kgo.CodecZstd, 15}, "cores-gzip-run": {kgo.CodecGzip, 250},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, c := tinySession(t, "-rows", name)
+			r := s.rows[0]
+			r.job.Partitions = 1
+			st, err := s.newStage(t.Context(), r, c)
+			require.NoError(t, err)
+			defer st.close(t.Context())
+			j, err := st.job(t.Context(), "ottla", records)
+			require.NoError(t, err)
+
+			batches := make(batchHook, records)
+			cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addr), kgo.ConsumeTopics(j.Input), kgo.WithHooks(batches))
+			require.NoError(t, err)
+			defer cl.Close()
+			require.NoError(t, cl.PollFetches(t.Context()).Err())
+			require.NotEmpty(t, batches)
+			most := 0
+			for range len(batches) {
+				b := <-batches
+				assert.EqualValues(t, want.codec, b.CompressionType)
+				most = max(most, b.NumRecords)
+			}
+			// A slow machine lets the linger end early, so a batch need not be full.
+			assert.LessOrEqual(t, most, want.most)
+		})
+	}
 }
 
 // replay is a consumer that delivers these offsets of one partition, all with one key.

@@ -26,7 +26,7 @@ type session struct {
 	dir         string // everything temporary
 	programs    programs
 	certificate *brokers.Certificate
-	kafka       *brokers.Cluster // the target kafka, while it runs
+	onDisk      *brokers.Cluster // the target, if it is one that serves several rows
 	names       int              // counts topics and groups
 }
 
@@ -50,7 +50,7 @@ func (s *session) run(ctx context.Context) (err error) {
 			if r.measures == aClient {
 				err = s.compareClients(ctx, r)
 			} else {
-				s.stopKafka() // no later row needs it
+				s.stopTarget() // no later row needs it
 				err = s.compareBrokers(ctx, r)
 			}
 			if ctx.Err() != nil {
@@ -94,7 +94,7 @@ func (s *session) open() (err error) {
 }
 
 func (s *session) close() error {
-	s.stopKafka()
+	s.stopTarget()
 	return os.RemoveAll(s.dir)
 }
 
@@ -144,7 +144,7 @@ func (s *session) record(r report.Result, failure error) error {
 		s.failed++
 		r.Error, outcome = failure.Error(), "FAILED: "+failure.Error()
 	}
-	s.say("%-19s %-6s %d %-9s %s", r.Row, r.Payload, r.Round, r.Subject, outcome)
+	s.say("%-22s %-6s %d %-9s %s", r.Row, r.Payload, r.Round, r.Subject, outcome)
 	s.results = append(s.results, r)
 	return report.Append(s.out, r)
 }

@@ -28,7 +28,11 @@ func (s *session) newStage(ctx context.Context, r row, c *brokers.Cluster) (*sta
 		r.job.Addr, r.job.CA = c.TLSAddr, s.certificate.PEM
 	}
 	topics, err := c.Connect(ctx, r.job.TLS())
-	return &stage{session: s, row: r, cluster: c, topics: topics, inputs: map[int]string{}}, err
+	if err != nil {
+		return nil, err
+	}
+	topics.Unreplicated = r.production() // followers would take cores from the client
+	return &stage{session: s, row: r, cluster: c, topics: topics, inputs: map[int]string{}}, nil
 }
 
 func (st *stage) close(ctx context.Context) (err error) {

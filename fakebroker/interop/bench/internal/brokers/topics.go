@@ -14,6 +14,8 @@ import (
 
 // Topics manages the topics of a cluster, and counts what they hold.
 type Topics struct {
+	Unreplicated bool // new topics have one replica
+
 	cluster *Cluster
 	cl      *client.Client
 	adm     *admin.Admin
@@ -32,7 +34,7 @@ func (c *Cluster) Connect(ctx context.Context, secure *tls.Config) (*Topics, err
 	if err != nil {
 		return nil, err
 	}
-	t := &Topics{c, cl, admin.New(cl)}
+	t := &Topics{cluster: c, cl: cl, adm: admin.New(cl)}
 	err = t.retry(ctx, func(ctx context.Context) error {
 		described, err := t.adm.DescribeCluster(ctx)
 		if err == nil && len(described.Brokers) < len(c.Nodes) {
@@ -54,9 +56,13 @@ func (t *Topics) retry(ctx context.Context, try func(context.Context) error) err
 	return t.cluster.retry(ctx, func() time.Duration { return 10 * time.Millisecond }, try)
 }
 
-// Create makes a topic with a replica on each node, and waits until each partition responds.
+// Create makes a topic with a replica on each node, unless t is Unreplicated. It waits until each partition responds.
 func (t *Topics) Create(ctx context.Context, name string, partitions int) error {
 	topic := admin.NewTopic{Name: name, Partitions: partitions, Replicas: max(1, len(t.cluster.Nodes))}
+	if t.Unreplicated {
+		topic.Replicas = 1
+		topic.Configs = map[string]string{"min.insync.replicas": "1"}
+	}
 	if _, err := t.adm.CreateTopics(ctx, topic); err != nil {
 		return err
 	}

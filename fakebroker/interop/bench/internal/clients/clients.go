@@ -30,5 +30,8 @@ func Run(j work.Job, m *work.Meter) error {
 	if !ok {
 		return fmt.Errorf("this build has no client %q", j.Client)
 	}
+	if j.Traced {
+		return doTraced(c, j, m)
+	}
 	return work.Do(c, j, m)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/plugin/kotel"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 )
@@ -17,7 +18,7 @@ type franz struct{}
 func (franz) options(j work.Job, more ...kgo.Opt) []kgo.Opt {
 	codec := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(),
-		"zstd": kgo.ZstdCompression(), "snappy": kgo.SnappyCompression(),
+		"zstd": kgo.ZstdCompression(), "snappy": kgo.SnappyCompression(), "gzip": kgo.GzipCompression(),
 	}[j.Codec]
 	opts := append(more, kgo.SeedBrokers(j.Addr), kgo.ProducerBatchCompression(codec))
 	if cfg := j.TLS(); cfg != nil {
@@ -26,22 +27,40 @@ func (franz) options(j work.Job, more ...kgo.Opt) []kgo.Opt {
 	if !j.Defaults {
 		opts = append(opts, kgo.ProducerLinger(j.Linger), kgo.MaxBufferedRecords(work.InFlight))
 	}
+	if j.BatchBytes > 0 { // so long a linger that the batches get full
+		opts = append(opts, kgo.ProducerBatchMaxBytes(j.BatchBytes), kgo.ProducerLinger(time.Second),
+			kgo.MaxBufferedRecords(work.InFlight))
+	}
 	return opts
 }
 
+// tracing returns the option for kotel's spans and metrics.
+func (franz) tracing(tracer *kotel.Tracer) kgo.Opt {
+	return kgo.WithHooks(kotel.NewKotel(kotel.WithTracer(tracer), kotel.WithMeter(kotel.NewMeter())).Hooks()...)
+}
+
 type franzProducer struct {
-	cl    *kgo.Client
-	topic string
-	done  func(*kgo.Record, error)
+	cl     *kgo.Client
+	topic  string
+	done   func(*kgo.Record, error)
+	traced bool
 }
 
 func (f franz) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
-	cl, err := kgo.NewClient(f.options(j)...)
-	return &franzProducer{cl, j.Output, func(_ *kgo.Record, err error) { acks.Add(1, err) }}, err
+	opts := f.options(j)
+	if j.Traced {
+		opts = append(opts, f.tracing(kotel.NewTracer()))
+	}
+	cl, err := kgo.NewClient(opts...)
+	return &franzProducer{cl, j.Output, func(_ *kgo.Record, err error) { acks.Add(1, err) }, j.Traced}, err
 }
 
 func (p *franzProducer) Submit(key, value []byte) error {
-	p.cl.Produce(context.Background(), &kgo.Record{Topic: p.topic, Key: key, Value: value}, p.done)
+	r := &kgo.Record{Topic: p.topic, Key: key, Value: value}
+	if p.traced {
+		r.Headers = []kgo.RecordHeader{{Key: "content-type", Value: contentType}, {Key: "type", Value: eventType}}
+	}
+	p.cl.Produce(context.Background(), r, p.done)
 	return nil
 }
 
@@ -62,6 +81,16 @@ func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 	if j.Pool {
 		opts = append(opts, kgo.AutoCommitMarks())
 	}
+	process := func(r *kgo.Record) { handle(r.Partition, r.Offset, r.Key, r.Value) }
+	if j.Traced {
+		tracer := kotel.NewTracer()
+		opts = append(opts, f.tracing(tracer))
+		process = func(r *kgo.Record) {
+			_, span := tracer.WithProcessSpan(r)
+			handle(r.Partition, r.Offset, r.Key, r.Value)
+			span.End()
+		}
+	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return err
@@ -74,8 +103,21 @@ func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 		if err := fetches.Err(); err != nil {
 			return err
 		}
-		fetches.EachRecord(func(r *kgo.Record) { handle(r.Partition, r.Offset, r.Key, r.Value) })
+		if j.ByPartition {
+			f.sideBySide(fetches, process)
+		} else {
+			fetches.EachRecord(process)
+		}
 	}
+}
+
+// sideBySide gives each partition of a poll a goroutine, and waits for all of them.
+func (franz) sideBySide(fetches kgo.Fetches, process func(*kgo.Record)) {
+	var partitions sync.WaitGroup
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		partitions.Go(func() { p.EachRecord(process) })
+	})
+	partitions.Wait()
 }
 
 // pool is Ottla's pool with MarkCommitRecords. Its commits do not stop at a record that is still being handled.

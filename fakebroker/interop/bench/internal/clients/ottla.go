@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/otelkafka"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 	"github.com/ottla-kafka/ottla/producer"
@@ -35,6 +36,7 @@ type ottlaProducer struct {
 	done     func(producer.Ack, error)
 	sent     int
 	defaults bool
+	traced   bool
 }
 
 func (o ottla) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
@@ -46,9 +48,12 @@ func (o ottla) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
 	if !j.Defaults { // the buffer has room for 100,000 records of 100 bytes, and for an open batch of each partition
 		opts = append(o.batching(j), producer.BufferMemory(int64(10<<20+j.Partitions*16<<10)))
 	}
+	if j.Traced {
+		opts = append(opts, otelkafka.Producer(cl))
+	}
 	p, err := producer.New(cl, opts...)
 	done := func(_ producer.Ack, err error) { acks.Add(1, err) }
-	return &ottlaProducer{p: p, topic: j.Output, acks: acks, done: done, defaults: j.Defaults}, err
+	return &ottlaProducer{p: p, topic: j.Output, acks: acks, done: done, defaults: j.Defaults, traced: j.Traced}, err
 }
 
 func (p *ottlaProducer) Submit(key, value []byte) error {
@@ -58,7 +63,15 @@ func (p *ottlaProducer) Submit(key, value []byte) error {
 			return err
 		}
 	}
+	if p.traced {
+		return p.submitWithHeaders(key, value)
+	}
 	return p.p.Submit(context.Background(), producer.Record{Topic: p.topic, Key: key, Value: value}, p.done)
+}
+
+func (p *ottlaProducer) submitWithHeaders(key, value []byte) error {
+	headers := producer.Headers{{Key: "content-type", Value: contentType}, {Key: "type", Value: eventType}}
+	return p.p.Submit(context.Background(), producer.Record{Topic: p.topic, Key: key, Value: value, Headers: headers}, p.done)
 }
 
 func (p *ottlaProducer) Flush() error { return p.p.Flush(context.Background()) }
@@ -79,6 +92,9 @@ func (o ottla) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 	}
 	if j.Kind == work.Latency && !j.Defaults {
 		opts = append(opts, consumer.LowLatency())
+	}
+	if j.Traced {
+		opts = append(opts, otelkafka.Consumer(cl))
 	}
 	c, err := consumer.New(cl, opts...)
 	if err != nil {

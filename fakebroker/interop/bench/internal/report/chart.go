@@ -38,6 +38,9 @@ func Chart(rows []Row, results []Result) string {
 	y, reference := chartTop, ""
 	for _, c := range compare(rows, results) {
 		g := c.Goals[0]
+		if g.Figure == Rate { // a shorter bar is better
+			g.Figure = Wall
+		}
 		ratios := c.ratios(Ottla, c.Reference, g.Figure)
 		if len(ratios) == 0 {
 			continue

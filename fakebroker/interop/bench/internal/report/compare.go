@@ -24,20 +24,23 @@ const (
 
 // Row says how a row of the benchmark is reported.
 type Row struct {
-	Name      string
-	Title     string
-	Reference string // the peer of the ratios and the goals
-	Goals     []Goal // a line of the table for each
-	ShowsRate bool   // the table of all subjects also has their records a second
+	Name       string
+	Title      string
+	Reference  string // the peer of the ratios and the goals
+	Goals      []Goal // a line of the table for each
+	ShowsRate  bool   // the table of all subjects also has their records a second
+	ShowsCores bool   // a table has the rate and the busy cores beside the CPU time
+	Mean       *Mean  // the mean that the row belongs to, if any
 }
 
-// Goal is the highest ratio to the reference that is good enough. Zero means that there is no goal.
+// Goal is the worst ratio to the reference that is good enough. Zero means that there is no goal.
 type Goal struct {
 	Figure *Figure
 	Ratio  float64
 }
 
-// Figure is a number that is taken from each result. Less is better, and zero means that it was not measured.
+// Figure is a number that is taken from each result. Less is better, except for Rate. Zero means that
+// it was not measured.
 type Figure struct {
 	name, unit string
 	of         func(Result) float64
@@ -55,8 +58,19 @@ var (
 	allocs  = &Figure{"allocations", "", func(r Result) float64 { return float64(r.Allocs) / float64(r.Records) }}
 )
 
-// rate has no goals or ratios, because more is better.
-var rate = &Figure{"records a second", "", func(r Result) float64 { return float64(r.Records) / r.Wall }}
+// Rate is the one figure with goals of which more is better.
+var Rate = &Figure{"records a second", "", func(r Result) float64 { return float64(r.Records) / r.Wall }}
+
+// busyCores needs a row whose two clocks start together.
+var busyCores = &Figure{"busy cores", "", func(r Result) float64 { return r.CPU / r.Wall }}
+
+// meets reports whether the median of ratios, as it is printed, is at least as good as limit.
+func (f *Figure) meets(ratios sample, limit float64) bool {
+	if f == Rate {
+		return ratios.rounded() >= limit
+	}
+	return ratios.within(limit)
+}
 
 // comparison has the results of one case that did not fail.
 type comparison struct {
@@ -83,16 +97,17 @@ func compare(rows []Row, results []Result) (all []*comparison) {
 	return all
 }
 
-// label names the case. The usual payload and the usual target are left out.
-func (c *comparison) label() string {
-	label := c.Title
-	if c.Payload != work.Text {
-		label += ", " + c.Payload
+func (c *comparison) label() string { return label(c.Title, c.Payload, c.Target) }
+
+// label names a case. The usual payload and the usual target are left out.
+func label(title, payload, target string) string {
+	if payload != work.Text {
+		title += ", " + payload
 	}
-	if c.Target != "" && c.Target != "kafka" {
-		label += " (target " + c.Target + ")"
+	if target != "" && target != "kafka" {
+		title += " (target " + target + ")"
 	}
-	return label
+	return title
 }
 
 // rounds returns a subject's figure in each round. If a round has several measurements, their median counts.
@@ -125,8 +140,11 @@ func (c *comparison) ratios(subject, other string, f *Figure) (s sample) {
 	return s
 }
 
-// bestPeer returns the peer against which Ottla has the highest ratio, or "" if none was measured.
+// bestPeer returns the peer against which Ottla has the worst ratio, or "" if none was measured.
 func (c *comparison) bestPeer(f *Figure) (best string) {
+	if f == Rate {
+		f = Wall // its inverse, of which less is better
+	}
 	highest := 0.0
 	for _, peer := range subjects(c.results) {
 		if slices.Contains([]string{Ottla, Before, Skeleton, Codec, Transform, Pipe, Batches}, peer) {
@@ -161,7 +179,9 @@ func (s sample) median() float64 {
 }
 
 // within reports whether the median, as it is printed, is at most limit.
-func (s sample) within(limit float64) bool { return math.Round(s.median()*100)/100 <= limit }
+func (s sample) within(limit float64) bool { return s.rounded() <= limit }
+
+func (s sample) rounded() float64 { return math.Round(s.median()*100) / 100 }
 
 // ratio prints the median.
 func (s sample) ratio() string {

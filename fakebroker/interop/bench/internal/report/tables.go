@@ -7,14 +7,17 @@ import (
 )
 
 // storedGoal is the highest ratio of stored bytes to those of the reference.
-const storedGoal = 1.05
+var storedGoal = Goal{stored, 1.05}
 
 // Tables returns the results as Markdown.
 func Tables(rows []Row, results []Result) string {
 	all := compare(rows, results)
 	var b strings.Builder
 	goals(all).write(&b, "Medians of the rounds, with the lowest and highest ratio. "+
-		"Seconds are for a million records. A ratio is Ottla's figure divided by the other's, so less is better.")
+		"Seconds are for a million records. A ratio is Ottla's figure divided by the other's, so less is better. "+
+		"Only for records a second, more is better.")
+	means(all).write(&b, "Geometric means of the ratios of several rows.")
+	cores(all).write(&b, "The rate and the cores. Busy cores are the CPU time divided by the wall time.")
 	costs(all).write(&b, "Other costs, with ratios to the same peer.")
 	everyone(all, subjects(results)).write(&b, "The figure of each client and broker.")
 	for _, r := range results {
@@ -38,11 +41,11 @@ func goals(all []*comparison) table {
 			if len(ratios) > 0 {
 				reference = c.Reference
 			}
-			if !c.ratios(Ottla, best, f).within(1) {
+			if best != "" && !f.meets(c.ratios(Ottla, best, f), 1) {
 				toBest += " **behind**"
 			}
 			t = append(t, []string{
-				c.label(), f.name, c.values(Ottla, f).amount(f), reference, ratios.spread(), verdict(ratios, g.Ratio),
+				c.label(), f.name, c.values(Ottla, f).amount(f), reference, ratios.spread(), g.verdict(ratios),
 				best, toBest, c.ratios(Ottla, Before, f).spread(), floor(c, f),
 			})
 		}
@@ -50,14 +53,14 @@ func goals(all []*comparison) table {
 	return t
 }
 
-func verdict(ratios sample, goal float64) string {
+func (g Goal) verdict(ratios sample) string {
 	switch {
-	case goal == 0 || len(ratios) == 0:
+	case g.Ratio == 0 || len(ratios) == 0:
 		return ""
-	case ratios.within(goal):
-		return fmt.Sprintf("%.2f met", goal)
+	case g.Figure.meets(ratios, g.Ratio):
+		return fmt.Sprintf("%.2f met", g.Ratio)
 	}
-	return fmt.Sprintf("%.2f **missed**", goal)
+	return fmt.Sprintf("%.2f **missed**", g.Ratio)
 }
 
 // floor is the CPU time of the skeleton and the codec together, as a ratio to the reference.
@@ -80,7 +83,7 @@ func costs(all []*comparison) table {
 			c.label(), fmt.Sprint(len(c.rounds(Ottla, Wall))), c.ratios(Ottla, c.Reference, Wall).spread(),
 			c.values(Ottla, Memory).amount(Memory), c.ratios(Ottla, c.Reference, Memory).ratio(),
 			c.ratios(Ottla, Before, Memory).ratio(), c.values(Ottla, allocs).amount(allocs),
-			bytes.ratio(), verdict(bytes, storedGoal), c.ratios(Ottla, Before, stored).ratio(),
+			bytes.ratio(), storedGoal.verdict(bytes), c.ratios(Ottla, Before, stored).ratio(),
 		})
 	}
 	return t
@@ -91,7 +94,7 @@ func everyone(all []*comparison, subjects []string) table {
 	for _, c := range all {
 		lines := slices.Clone(c.Goals)
 		if c.ShowsRate {
-			lines = append(lines, Goal{Figure: rate})
+			lines = append(lines, Goal{Figure: Rate})
 		}
 		for _, g := range lines {
 			line := []string{c.label(), g.Figure.name}

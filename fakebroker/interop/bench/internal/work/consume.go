@@ -9,7 +9,7 @@ import (
 )
 
 // consume reads a topic of j.Records records. CPU time counts from the creation of the client, and wall time from the
-// first record.
+// first record, unless the job has WallFromStart.
 func consume(c Client, j Job, m *Meter) error {
 	end := make(outcome, 1)
 	handle := checking(j, m, end)
@@ -64,7 +64,7 @@ func checking(j Job, m *Meter, end outcome) Handler {
 		if j.Rate > 0 {
 			live()
 		} else {
-			count(seen.Add(1), j.Records, m, end)
+			count(seen.Add(1), &j, m, end)
 		}
 	}
 }
@@ -81,17 +81,17 @@ func checkingOnce(j Job, m *Meter, end outcome) Handler {
 			end.set(fmt.Errorf("partition %d: got offset %d with %d bytes, expected it once with %d bytes",
 				partition, offset, len(value), j.Size))
 		}
-		count(seen.Add(1), j.Records, m, end)
+		count(seen.Add(1), &j, m, end)
 	}
 }
 
 // count starts the wall time at the first record, and stops the meter at the last.
-func count(seen int64, records int, m *Meter, end outcome) {
-	switch seen {
-	case 1:
+func count(seen int64, j *Job, m *Meter, end outcome) {
+	switch {
+	case seen == 1 && !j.WallFromStart:
 		m.restartWall()
-	case int64(records):
-		m.Stop(records)
+	case seen == int64(j.Records):
+		m.Stop(j.Records)
 		end.set(nil)
 	}
 }

@@ -43,7 +43,7 @@ type Job struct {
 	Size       int    // of a value
 	Payload    string // Text or Events
 	Keys       Keys   `json:",omitempty"`
-	Codec      string // none, lz4, zstd or snappy
+	Codec      string // none, lz4, zstd or snappy; franz-go also has gzip
 	Linger     time.Duration
 	Defaults   bool   `json:",omitempty"` // the client keeps its own linger, batch size and buffer
 	Workers    bool   `json:",omitempty"` // the client runs handlers side by side, in the order of each key
@@ -56,6 +56,11 @@ type Job struct {
 	Calls      int    `json:",omitempty"` // the most calls of a Service at once
 	BusyKeys   bool   `json:",omitempty"` // a few keys of a Service have a large share of its records
 	Profile    string `json:",omitempty"` // the path of the profiles, without .cpu.pprof and .heap.pprof
+
+	BatchBytes    int32 `json:",omitempty"` // franz-go fills its batches up to this size before compression
+	ByPartition   bool  `json:",omitempty"` // franz-go handles the partitions of a poll side by side
+	Traced        bool  `json:",omitempty"` // the client has its plugin for OpenTelemetry, and records have two headers
+	WallFromStart bool  `json:",omitempty"` // a consumer's wall time counts from the creation of its client too
 }
 
 // TLS returns the configuration for the job's connections, or nil without TLS.
