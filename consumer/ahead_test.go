@@ -17,9 +17,9 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
-	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -29,7 +29,7 @@ import (
 // These tests are about decompression ahead of the reader.
 
 func withProcessor(cores int, open ahead.Opener) consumer.Option {
-	return func(c *consumer.Config) { hooks.Of.SetProcessor(c, fetch.Processor{Cores: cores, Open: open}) }
+	return func(c *consumer.Config) { hooks.Of.SetProcessor(c, ahead.Processor{Cores: cores, Open: open}) }
 }
 
 // isAhead reports whether a batch is opened for the cache. The reader itself has the consumer's whole limit.
@@ -253,37 +253,97 @@ func TestWithReuseMemoryTheBuffersOfTheWindowAreReused(t *testing.T) {
 	})
 }
 
+// runBacklog lets Run handle a backlog of batches with one record of 64 KiB. The records of a partition have one key. It
+// returns the time from the first call on.
+func (fl *fleet) runBacklog(p *processor, partitions, batches int32, call time.Duration, opts ...client.Option) time.Duration {
+	t := fl.t
+	writer, err := producer.New(fl.cl, producer.Compression(producer.Snappy), producer.BatchSize(16<<10))
+	require.NoError(t, err)
+	value := append(thirdRandom(rand.New(rand.NewPCG(1, 2)), 16<<10), make([]byte, 48<<10)...) // as JSON with zstd
+	for i := range batches {
+		_, err := writer.Send(t.Context(), producer.Record{Topic: "orders", Key: []byte("k"), Value: value}.To(i%partitions))
+		require.NoError(t, err)
+	}
+	require.NoError(t, writer.Close())
+
+	cl, err := client.New(append(opts, client.Cluster(fl.k))...)
+	require.NoError(t, err)
+	defer cl.Close()
+	c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest), p.option())
+	require.NoError(t, err)
+
+	ctx, stop := context.WithTimeout(t.Context(), time.Hour)
+	defer stop()
+	var calls atomic.Int32
+	var began, ended time.Time
+	err = c.Run(ctx, func(context.Context, consumer.Record) error {
+		switch calls.Add(1) {
+		case 1:
+			began = time.Now()
+		case batches:
+			ended = time.Now()
+			stop()
+		}
+		time.Sleep(call)
+		return nil
+	})
+	require.Equal(t, batches, calls.Load(), "%v", err)
+	return ended.Sub(began)
+}
+
 // Run pauses a partition whenever its buffer is full, and then reads another.
 func TestTheShortPausesOfRunWasteLittle(t *testing.T) {
-	for name, clientOpts := range map[string][]client.Option{"no budget": nil, "budget": {client.MemoryBudget(32 << 20)}} {
+	for name, budget := range map[string]int64{"no budget": 0, "budget": 32 << 20} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 6, func(t *testing.T, fl *fleet) {
 				const batches = 600
-				writer, err := producer.New(fl.cl, producer.Compression(producer.Snappy), producer.BatchSize(16<<10))
-				require.NoError(t, err)
-				value := thirdRandom(rand.New(rand.NewPCG(1, 2)), 64<<10)
-				for i := range int32(batches) {
-					_, err := writer.Send(t.Context(), producer.Record{Topic: "orders", Key: []byte("k"), Value: value}.To(i%6))
-					require.NoError(t, err)
-				}
-				require.NoError(t, writer.Close())
-
-				cl, err := client.New(append(clientOpts, client.Cluster(fl.k))...)
-				require.NoError(t, err)
-				defer cl.Close()
 				p := newProcessor(4, 100*time.Microsecond)
-				c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd(), p.option())
-				require.NoError(t, err)
-				require.NoError(t, c.Run(t.Context(), func(context.Context, consumer.Record) error {
-					time.Sleep(time.Millisecond)
-					return nil
-				}))
-				t.Logf("%d batches were opened, %d of them ahead", p.opened.Load(), p.ahead.Load())
+				fl.runBacklog(p, 6, batches, time.Millisecond, client.MemoryBudget(budget))
 				require.Positive(t, p.ahead.Load())
 				require.LessOrEqual(t, p.opened.Load(), int64(batches+batches/16))
 			})
 		})
 	}
+}
+
+// No partition's worker keeps up with the cores, so the reader goes back and forth between most of the partitions.
+func TestRunScalesWhileItsPartitionsTakeTurns(t *testing.T) {
+	withFleet(t, 12, func(t *testing.T, fl *fleet) {
+		const batches = 2400
+		p := newProcessor(16, time.Millisecond)
+		took := fl.runBacklog(p, 12, batches, 500*time.Microsecond)
+		speedup := float64(batches*p.takes) / float64(took)
+		t.Logf("%.1f times as fast", speedup)
+		require.GreaterOrEqual(t, speedup, 9.0)
+	})
+}
+
+func TestAShareGroupDecompressesAResponseOnAllCores(t *testing.T) {
+	share(t, 0, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		const records = 1000
+		writer, err := producer.New(cl, producer.Compression(producer.Snappy), producer.BatchSize(64<<10))
+		require.NoError(t, err)
+		r := rand.New(rand.NewPCG(1, 2))
+		var values [][]byte
+		for range records {
+			values = append(values, thirdRandom(r, 8<<10))
+			require.NoError(t, writer.Submit(t.Context(), producer.Record{Topic: "orders", Value: values[len(values)-1]}, nil))
+		}
+		require.NoError(t, writer.Close())
+
+		p := newProcessor(8, time.Millisecond)
+		c := sharer(t, cl, p.option(), func(c *consumer.Config) { c.Group.AcquireMode = "batch_optimized" })
+		defer c.Close()
+		var got [][]byte
+		for r, err := range c.Records(within(t, time.Minute)) {
+			require.NoError(t, err)
+			if got = append(got, r.Value); len(got) == records {
+				break
+			}
+		}
+		require.Equal(t, values, got)
+		require.Greater(t, p.ahead.Load(), p.opened.Load()*3/4)
+	})
 }
 
 // Among ordinary batches are some that expand a thousandfold. With OTTLA_EFFORT=full they have the 64 MiB of the limit.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -106,7 +106,7 @@ type Config struct {
 	retryDelays map[string]time.Duration // of its topics, with retriesOf
 	readOnly    bool                     // for a dry run of Redrive: offsets are not even repeated
 	mergeRows   any                      // set for a Table by seam.NewMergedTable
-	processor   fetch.Processor          // set only by tests
+	processor   ahead.Processor          // set only by tests
 
 	unassigned []string // topics that Assign named without a partition, for Validate
 	problems   []error  // errors of options, for Validate

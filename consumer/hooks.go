@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
-	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
@@ -81,4 +81,4 @@ func (core) AddCounter(cfg any, count func(string, int32, int)) { cfg.(*Config).
 
 func (core) Keys() any                               { return keys }
 func (core) MemberConfig(cfg any) groupmember.Config { return cfg.(*Config).member() }
-func (core) SetProcessor(cfg any, p fetch.Processor) { cfg.(*Config).processor = p }
+func (core) SetProcessor(cfg any, p ahead.Processor) { cfg.(*Config).processor = p }

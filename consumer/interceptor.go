@@ -32,8 +32,8 @@ func intercepted(interceptors []Interceptor, r Record) Record {
 	return *p
 }
 
-// interceptAll is intercept for records that were just decoded from one batch. pinned says that they point into that
-// batch. Otherwise each has bytes of its own, which the others must not keep in memory.
+// interceptAll is intercept for records that were just decoded from one partition. pinned says that they point into their
+// batches. Otherwise each has bytes of its own, which the others must not keep in memory.
 func (c *Consumer) interceptAll(list []Record, pinned bool) {
 	if len(c.cfg.Interceptors) == 0 || len(list) == 0 {
 		return

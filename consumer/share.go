@@ -44,8 +44,8 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 		MinBytes: cfg.MinBytes, MaxBytes: int(cfg.machine(c.cl.Config()).MaxBytes), FitMaxBytes: cfg.fitsMaxBytes(),
 		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
 		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
-		UsualCall: cfg.usualCall(),
-		Paused:    &c.pausedAll, GaveUp: c.reportGivenUp, Accepted: c.retrier.Succeeded, WaitedUntil: c.retrier.WaitedUntil,
+		UsualCall: cfg.usualCall(), Processor: cfg.processor,
+		Paused: &c.pausedAll, GaveUp: c.reportGivenUp, Accepted: c.retrier.Succeeded, WaitedUntil: c.retrier.WaitedUntil,
 		Note: c.driver.Note, Refused: answerError,
 		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
 		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {

@@ -8,9 +8,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// An Opener opens a batch, as record.Iterator.Reset does. It is safe for concurrent use.
-type Opener func(it *record.Iterator, batch []byte, o record.ReadOptions) error
-
 // Config has what a Cache needs from its owner.
 type Config struct {
 	Open    Opener

@@ -3,6 +3,9 @@ package ahead
 const (
 	// MaxBytes is the most memory that a cache holds, however many cores there are.
 	MaxBytes = 32 << 20
+	// LeastResponse is the least size of a response whose batches are worth offering. The responses of a consumer that
+	// keeps up with its traffic are smaller.
+	LeastResponse = 128 << 10
 	// maxCores is the most goroutines that open batches at once. Beyond that, the reader's own work is the limit.
 	maxCores = 32
 

@@ -93,16 +93,19 @@ func (w *window) room(l Limits, read int64) Room {
 	wantBytes, wantBatches := int64(l.Cores)*bytesPerCore, l.Cores*batchesPerCore
 	w.sweep(max(min(wantBytes, l.Bytes), w.bytes))
 
-	// If the reader is the slower side, wait until half of the window is free. A goroutine then starts once for many
-	// batches.
-	halfFull := 2*w.bytes > l.Bytes || (2*w.bytes > wantBytes && 2*w.batches > wantBatches)
-	if l.Cores < 2 || (w.helpers == 0 && halfFull) {
-		return Room{}
-	}
-	return Room{
+	r := Room{
 		largest: l.Bytes / 2, free: min(l.Bytes-w.bytes, l.Free),
 		wantBytes: wantBytes - w.bytes, wantBatches: wantBatches - w.batches,
 	}
+
+	// If the reader is the slower side, wait until there is room for one core's share. A goroutine then starts once for
+	// several batches.
+	lacksShare := r.wantBytes >= bytesPerCore || r.wantBatches >= batchesPerCore
+	worthStarting := lacksShare && r.free >= min(bytesPerCore, l.Bytes/2)
+	if l.Cores < 2 || (w.helpers == 0 && !worthStarting) {
+		return Room{}
+	}
+	return r
 }
 
 // sweep drops the sources that the reader has passed by for too long. It looks once for each window of that length.

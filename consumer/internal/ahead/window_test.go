@@ -73,7 +73,7 @@ func TestAFewSmallBatchesStartNoGoroutine(t *testing.T) {
 	require.Zero(t, w.held())
 }
 
-func TestASlowReaderRefillsHalfAWindowAtOnce(t *testing.T) {
+func TestASlowReaderRefillsSeveralBatchesAtOnce(t *testing.T) {
 	var w window
 	s := new(Source)
 	offered := fill(&w, unlimited(2), s, 0, 256<<10)

@@ -23,7 +23,8 @@ type cursor struct {
 }
 
 func newCursor(chunk *machine.Chunk, o *Options) cursor {
-	c := cursor{rest: chunk.Records, committed: o.ReadCommitted, options: o.readOptions(), opener: o.opener(), finished: -1, opened: -1}
+	c := cursor{rest: chunk.Records, committed: o.ReadCommitted, finished: -1, opened: -1}
+	c.options, c.opener = o.readOptions(), o.Processor.Opener()
 	if c.committed {
 		c.filter = machine.NewAbortedFilter(chunk.Aborted)
 	}
@@ -32,13 +33,6 @@ func newCursor(chunk *machine.Chunk, o *Options) cursor {
 
 func (o *Options) readOptions() record.ReadOptions {
 	return record.ReadOptions{Decompressor: o.Decompressor, Limit: o.MaxDecompressed, SkipCRC: !o.CheckCRC}
-}
-
-func (o *Options) opener() ahead.Opener {
-	if o.Processor.Open != nil {
-		return o.Processor.Open
-	}
-	return (*record.Iterator).Reset
 }
 
 // nextBatch returns the next batch that has records for the application, or nil at the end of the chunk. After an error

@@ -26,7 +26,7 @@ type Options struct {
 	CheckCRC        bool
 	MaxDecompressed int // of one batch, in bytes
 	Decompressor    *compress.Decompressor
-	Processor       Processor
+	Processor       ahead.Processor
 	// Reuse recycles the buffers of fetch responses, except those for which Reading.Keep was called.
 	Reuse bool
 	// Notice is called for each event, in order, from the driver's goroutine. It must not block, and may be nil.

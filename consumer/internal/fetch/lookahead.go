@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"math"
-	"runtime"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
@@ -13,20 +12,11 @@ import (
 // costs only CPU time.
 
 const (
-	// backlogBytes is the least size of a response whose batches are worth other goroutines. The responses of a consumer
-	// that keeps up with its traffic are smaller.
-	backlogBytes = 128 << 10
 	// lookEvery is how many compressed bytes the reader opens between two looks ahead, each of which takes Driver.mu.
 	lookEvery = 32 << 10
 	// maxLookSteps limits the chunks and batches that one look visits.
 	maxLookSteps = 2048
 )
-
-// Processor stands in for the machine's processor in tests. The zero value is the real one.
-type Processor struct {
-	Cores int
-	Open  ahead.Opener
-}
 
 // lookahead is the reader's state for looking ahead.
 type lookahead struct {
@@ -43,7 +33,7 @@ type scout struct {
 }
 
 func (d *Driver) newCache() *ahead.Cache {
-	cfg := ahead.Config{Open: d.opts.opener(), Options: d.opts.readOptions(), Go: d.group.Go}
+	cfg := ahead.Config{Open: d.opts.Processor.Opener(), Options: d.opts.readOptions(), Go: d.group.Go}
 	if d.resident.budget > 0 {
 		// These bytes do not count as fetched ahead. They would park the fetch that has to arrive before they run out.
 		cfg.Charge = d.ChargeAside
@@ -80,7 +70,7 @@ func (r *Reader) open(it *record.Iterator, batch []byte) error {
 func (r *Reader) lookAhead(compressed int) {
 	d, look := r.d, &r.look
 	look.compressed += compressed
-	if look.compressed < lookEvery || r.cur.Chunk.Owner.(*charge).bytes < backlogBytes {
+	if look.compressed < lookEvery || r.cur.Chunk.Owner.(*charge).bytes < ahead.LeastResponse {
 		return
 	}
 	room := d.cache.Room(d.aheadLimits(), look.decompressed)
@@ -111,10 +101,7 @@ func (r *Reader) lookAhead(compressed int) {
 // aheadLimits returns how far batches may be decompressed ahead now. A program that has lowered fetch.max.bytes has
 // little memory, so that is a limit here, too.
 func (d *Driver) aheadLimits() ahead.Limits {
-	l := ahead.Limits{Cores: d.opts.Processor.Cores, Bytes: d.prefetch.limit / 2, Free: math.MaxInt64}
-	if l.Cores == 0 {
-		l.Cores = runtime.GOMAXPROCS(0)
-	}
+	l := ahead.Limits{Cores: d.opts.Processor.NumCores(), Bytes: d.prefetch.limit / 2, Free: math.MaxInt64}
 	if d.resident.budget == 0 {
 		return l
 	}
@@ -141,7 +128,8 @@ func (r *Reader) scout(it *item, room *ahead.Room, steps int) int {
 		it.scout = &scout{source: new(ahead.Source), cursor: newCursor(it.Chunk, &r.d.opts)}
 		it.scout.cursor.options.SkipCRC = true // the reader checks the batches that it skips
 	}
-	s, from, until := it.scout, it.unopened(), it.cell.Until()
+	s := it.scout
+	from, until := it.unopened(), it.cell.Until()
 	for ; steps > 0 && room.Wants() && s.advance(from); steps-- {
 		if baseOffset(s.next) >= until {
 			break // a later loop may read on

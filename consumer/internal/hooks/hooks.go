@@ -7,8 +7,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
-	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
@@ -35,7 +35,7 @@ type Core interface {
 	Keys() any
 	MemberConfig(cfg any) groupmember.Config
 	// SetProcessor lets a test choose the number of cores, and what opening a batch does.
-	SetProcessor(cfg any, p fetch.Processor)
+	SetProcessor(cfg any, p ahead.Processor)
 }
 
 // Of is the internal API.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -25,6 +26,7 @@ type Config struct {
 	MaxResponse              int
 	MaxDecompressed          int
 	CheckCRC                 bool
+	Processor                ahead.Processor
 	MaxWait, MaxPollInterval time.Duration
 	UsualCall                time.Duration // a record that takes no longer is no wait
 	CloseDrain               time.Duration // how long Close waits for readers if its ctx has no deadline

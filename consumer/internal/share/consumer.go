@@ -20,7 +20,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
-	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
 // Consumer is a member of a share group. It has one session, with its own goroutine, for each broker that leads one of
@@ -183,7 +182,7 @@ func (c *Consumer) session(broker int32) *session {
 			return s
 		}
 	}
-	s := &session{c: c, broker: broker, wake: make(chan struct{}, 1), codecs: compress.NewDecompressor()}
+	s := &session{c: c, broker: broker, wake: make(chan struct{}, 1), batches: c.newBatchList()}
 	c.sessions = append(c.sessions, s)
 	c.work.Go(s.run) // ends with Close
 	return s

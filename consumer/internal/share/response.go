@@ -102,6 +102,8 @@ func (s *session) results(resp message.Response) (all []result, lock time.Durati
 	case *message.ShareFetchResponse:
 		lock, err = time.Duration(r.AcquisitionLockTimeoutMs)*time.Millisecond, brokerError(r.ErrorCode, r.ErrorMessage)
 		until := time.Now().Add(lock)
+		s.lookAhead(r)
+		defer s.batches.Clear()
 		for _, t := range r.Responses {
 			for _, p := range t.Partitions {
 				all = append(all, result{t.TopicId, p.PartitionIndex,

@@ -8,10 +8,10 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -20,8 +20,7 @@ import (
 type session struct {
 	c      *Consumer
 	broker int32
-	wake   chan struct{}          // capacity 1
-	codecs *compress.Decompressor // used only by the session's goroutine
+	wake   chan struct{} // capacity 1
 
 	parts []*partition // sorted by topic id and partition
 	epoch int32        // of the next request; 0 begins a session
@@ -33,7 +32,10 @@ type session struct {
 	empty          int       // fetches in a row without records
 	failures       int       // requests in a row that failed
 
-	window seam.Window // of the last response; used only by the session's goroutine
+	// Only the session's goroutine uses these.
+	window  seam.Window // of the last response
+	batches *ahead.List // of the response that is being decoded
+	limits  ahead.Limits
 }
 
 // A partition is a partition in a session.

@@ -72,19 +72,18 @@ type Walk struct {
 
 // read visits the records of one batch.
 func (w *Walk) read(batch []byte) error {
-	cfg := &w.part.s.c.cfg
+	s := w.part.s
 	h, err := record.ParseHeader(batch)
 	if err != nil {
 		return err
 	}
-	it, err := record.Open(batch, record.ReadOptions{Decompressor: w.part.s.codecs, Limit: cfg.MaxDecompressed,
-		SkipCRC: !cfg.CheckCRC})
-	if err != nil {
+	it := new(record.Iterator)
+	if err := s.batches.Open(it, batch, h, s.limits); err != nil {
 		return err
 	}
 	if !h.Control() {
-		fetch.ReportBatch(cfg.Client.Config().OnBatch, w.part.TopicPartition, &it, len(batch))
-		w.records.Append(w, w.part.TopicPartition, &h, &it)
+		fetch.ReportBatch(s.c.cfg.Client.Config().OnBatch, w.part.TopicPartition, it, len(batch))
+		w.records.Append(w, w.part.TopicPartition, &h, it)
 	}
 	if it.Err() == nil {
 		w.pass(h.NextOffset(), machine.Gap)
