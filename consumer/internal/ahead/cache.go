@@ -47,11 +47,12 @@ func (c *Cache) unlock() {
 	c.mu.Unlock()
 }
 
-// Room returns what the next call of Offer may add. The reader has read so many decompressed bytes since its last call.
-func (c *Cache) Room(l Limits, read int64) Room {
+// Room returns what the next call of Offer may add. The reader is in the source current, which may be nil, and has read so
+// many decompressed bytes since its last call.
+func (c *Cache) Room(l Limits, current *Source, read int64) Room {
 	c.mu.Lock()
 	defer c.unlock()
-	return c.window.room(l, read)
+	return c.window.room(l, current, read)
 }
 
 // Offer adds batches in the order in which the reader expects to want them. Their bytes must not change until Drop.

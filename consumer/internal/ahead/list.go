@@ -1,7 +1,6 @@
 package ahead
 
 import (
-	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -19,14 +18,12 @@ type List struct {
 // NewList returns an empty list that works with a cache of its own.
 func NewList(cfg Config) *List { return &List{cache: New(cfg)} }
 
-// Add appends a batch with that header, if it is compressed.
+// Add appends a batch with that header, if it is Worth that.
 func (l *List) Add(batch []byte, h record.BatchHeader) {
-	if isCompressed(h) {
+	if Worth(&h) {
 		l.batches = append(l.batches, batch)
 	}
 }
-
-func isCompressed(h record.BatchHeader) bool { return h.Codec() != compress.None && h.Count > 0 }
 
 // Clear empties the list, and frees what was opened ahead.
 func (l *List) Clear() {
@@ -43,7 +40,7 @@ func (l *List) Clear() {
 func (l *List) Open(it *record.Iterator, batch []byte, h record.BatchHeader, limits Limits) error {
 	cfg := &l.cache.cfg
 	i := -1
-	if isCompressed(h) {
+	if Worth(&h) {
 		i = l.find(batch)
 	}
 	if i < 0 {
@@ -77,7 +74,7 @@ func (l *List) offer(limits Limits) {
 		return
 	}
 
-	room := l.cache.Room(limits, 0)
+	room := l.cache.Room(limits, &l.source, 0)
 	for ; l.offered < len(l.batches) && room.Wants(); l.offered++ {
 		b := Batch{Of: &l.source, Seq: int64(l.offered), Bytes: l.batches[l.offered]}
 		b.Reserved = l.expansion.Reserve(len(b.Bytes))

@@ -20,6 +20,7 @@ const (
 // A Source is a sequence of batches that the reader takes in order. It refers to no batch once it is dropped.
 type Source struct {
 	jobs    []*job
+	all     length
 	running int   // its jobs that are being opened, even dropped ones
 	usedAt  int64 // window.read at its last offer or take
 	listed  bool  // it is in window.sources
@@ -53,6 +54,14 @@ type job struct {
 	reserved    int64 // for all slots, until the job is opened
 }
 
+// bytes returns the memory of a job that does not run.
+func (j *job) bytes() (n int64) {
+	for i := range j.slots {
+		n += j.slots[i].size
+	}
+	return n
+}
+
 type slot struct {
 	seq    int64
 	batch  []byte
@@ -73,9 +82,8 @@ type window struct {
 	runningJobs  int
 	helpers      int // goroutines that open batches, without the reader
 
-	bytes   int64 // reserved or decompressed
-	batches int
-	spares  spares
+	all    length
+	spares spares
 
 	sources []*Source // those with jobs, among some that have none any more
 	read    int64     // decompressed bytes that the reader has opened or taken
@@ -83,39 +91,53 @@ type window struct {
 }
 
 // held returns all memory of the window.
-func (w *window) held() int64 { return w.bytes + w.spares.bytes }
+func (w *window) held() int64 { return w.all.bytes + w.spares.bytes }
 
-// room returns what the reader may offer now. It has read so many decompressed bytes since the last call.
-func (w *window) room(l Limits, read int64) Room {
+// room returns what the reader may offer now. It reads the source current, which may be nil, and has read so many
+// decompressed bytes since the last call.
+func (w *window) room(l Limits, current *Source, read int64) Room {
 	l = l.bounded()
+	usual := perCore.times(l.Cores)
 	w.limits = l
 	w.read += read
-	wantBytes, wantBatches := int64(l.Cores)*bytesPerCore, l.Cores*batchesPerCore
-	w.sweep(max(min(wantBytes, l.Bytes), w.bytes))
+	w.sweep(max(min(usual.bytes, l.Bytes), w.all.bytes))
 
-	r := Room{
-		largest: l.Bytes / 2, free: min(l.Bytes-w.bytes, l.Free),
-		wantBytes: wantBytes - w.bytes, wantBatches: wantBatches - w.batches,
+	r := Room{largest: l.Bytes / 2, free: min(l.Bytes-w.all.bytes, l.Free), later: usual.minus(w.all)}
+	r.lacks = r.later
+
+	// Run leaves a source whenever its buffer is full. What was opened of that one is still needed, but must not keep
+	// the cores from working on the next.
+	if usual.times(maxWindows).minus(w.all).some() {
+		r.lacks = usual
+		if current != nil {
+			r.lacks = usual.minus(current.all)
+		}
 	}
 
 	// If the reader is the slower side, wait until there is room for one core's share. A goroutine then starts once for
 	// several batches.
-	lacksShare := r.wantBytes >= bytesPerCore || r.wantBatches >= batchesPerCore
-	worthStarting := lacksShare && r.free >= min(bytesPerCore, l.Bytes/2)
+	lacksShare := r.lacks.bytes >= perCore.bytes || r.lacks.batches >= perCore.batches
+	worthStarting := lacksShare && r.free >= min(perCore.bytes, l.Bytes/2)
 	if l.Cores < 2 || (w.helpers == 0 && !worthStarting) {
 		return Room{}
 	}
 	return r
 }
 
-// sweep drops the sources that the reader has passed by for too long. It looks once for each window of that length.
-func (w *window) sweep(length int64) {
-	if w.read-w.sweptAt < length {
+// count adds to the length of the window and of one of its sources.
+func (w *window) count(s *Source, bytes int64, batches int) {
+	w.all = w.all.plus(length{bytes, batches})
+	s.all = s.all.plus(length{bytes, batches})
+}
+
+// sweep drops the sources that the reader has passed by for too long. It looks once for each window of so many bytes.
+func (w *window) sweep(bytes int64) {
+	if w.read-w.sweptAt < bytes {
 		return
 	}
 	w.sweptAt = w.read
 	w.sources = slices.DeleteFunc(w.sources, func(s *Source) bool {
-		if w.read-s.usedAt > staleAfter*length {
+		if w.read-s.usedAt > staleAfter*bytes {
 			w.drop(s)
 		}
 		s.listed = len(s.jobs) > 0
@@ -134,7 +156,7 @@ func (w *window) offer(list []Batch) {
 		w.addJob(list[:n], compressed)
 		list = list[n:]
 	}
-	w.spares.shrink(w.limits.Bytes - w.bytes)
+	w.spares.shrink(w.limits.Bytes - w.all.bytes)
 }
 
 func (w *window) addJob(list []Batch, compressed int) {
@@ -151,8 +173,7 @@ func (w *window) addJob(list []Batch, compressed int) {
 	w.queue = append(w.queue, j)
 	w.waitingJobs++
 	w.waitingBytes += compressed
-	w.bytes += j.reserved
-	w.batches += len(list)
+	w.count(s, j.reserved, len(list))
 
 	s.jobs = append(s.jobs, j)
 	s.usedAt = w.read
@@ -207,18 +228,15 @@ func (w *window) trimQueue() {
 func (w *window) finish(j *job) {
 	j.of.running--
 	w.runningJobs--
-	w.bytes -= j.reserved
 	if j.state == dropped {
-		w.batches -= len(j.slots)
+		w.count(j.of, -j.reserved, -len(j.slots))
 		j.slots = nil
 		w.freeSpares()
 		return
 	}
 
 	j.state = opened
-	for i := range j.slots {
-		w.bytes += j.slots[i].size
-	}
+	w.count(j.of, j.bytes()-j.reserved, 0)
 }
 
 // A result says what the reader does for a batch.
@@ -258,8 +276,7 @@ func (w *window) take(s *Source, seq int64, it *record.Iterator) result {
 			*it = first.it
 			found = hit
 		}
-		w.bytes -= first.size
-		w.batches--
+		w.count(s, -first.size, -1)
 		*first = slot{}
 		j.slots = j.slots[1:]
 	}
@@ -287,7 +304,7 @@ func (w *window) drop(s *Source) {
 
 // freeSpares drops the spare buffers once the window is empty. A consumer that has caught up then holds nothing.
 func (w *window) freeSpares() {
-	if w.batches == 0 {
+	if w.all.batches == 0 {
 		w.spares.shrink(0)
 	}
 }
@@ -303,13 +320,8 @@ func (w *window) dropFirst(s *Source) {
 	case running:
 		return
 	case waiting:
-		w.bytes -= j.reserved
 		w.unqueue(j)
-	case opened:
-		for i := range j.slots {
-			w.bytes -= j.slots[i].size
-		}
 	}
-	w.batches -= len(j.slots)
+	w.count(s, -j.bytes(), -len(j.slots))
 	j.slots = nil
 }

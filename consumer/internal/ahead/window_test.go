@@ -19,7 +19,7 @@ func unlimited(cores int) Limits {
 // fill offers batches with that reservation while the window has room, from seq on. It returns how many.
 func fill(w *window, l Limits, s *Source, seq, reserved int64) int64 {
 	var list []Batch
-	for room := w.room(l, 0); room.Wants() && !room.TooLarge(reserved) && room.Reserve(reserved); {
+	for room := w.room(l, s, 0); room.Wants() && !room.TooLarge(reserved) && room.Reserve(reserved); {
 		list = append(list, Batch{Of: s, Seq: seq + int64(len(list)), Bytes: make([]byte, reserved/8), Reserved: reserved})
 	}
 	w.offer(list)
@@ -66,7 +66,7 @@ func TestTheWindowGrowsWithTheCoresUpToItsLimit(t *testing.T) {
 func TestAFewSmallBatchesStartNoGoroutine(t *testing.T) {
 	var w window
 	s := new(Source)
-	w.room(unlimited(16), 0)
+	w.room(unlimited(16), s, 0)
 	w.offer([]Batch{{Of: s, Seq: 1, Bytes: make([]byte, jobBytes-1), Reserved: 1 << 20}})
 	require.Zero(t, w.hire())
 	require.Equal(t, miss, w.take(s, 1, new(record.Iterator)))
@@ -93,10 +93,10 @@ func TestAShortPauseLosesNothingAndALongOneFreesTheWindow(t *testing.T) {
 	openAll(&w)
 	length := w.held()
 
-	w.room(unlimited(2), staleAfter*length)
+	w.room(unlimited(2), nil, staleAfter*length)
 	require.Equal(t, hit, w.take(paused, 0, new(record.Iterator)))
 
-	room := w.room(unlimited(2), (staleAfter+1)*length)
+	room := w.room(unlimited(2), nil, (staleAfter+1)*length)
 	require.True(t, room.Wants())
 	require.Zero(t, w.held())
 	require.Equal(t, miss, w.take(paused, 1, new(record.Iterator)))
@@ -141,7 +141,7 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 			i := r.IntN(len(sources))
 			switch r.IntN(8) {
 			case 0:
-				room := w.room(l, r.Int64N(4*l.Bytes))
+				room := w.room(l, sources[i], r.Int64N(4*l.Bytes))
 				var list []Batch
 				for size := int64(4 << 10 << r.IntN(6)); room.Wants() && r.IntN(20) > 0 && room.Reserve(size); offered[i]++ {
 					list = append(list, Batch{Of: sources[i], Seq: offered[i], Bytes: make([]byte, size/4), Reserved: size, Reuse: r.IntN(2) == 0})
@@ -166,7 +166,7 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 				w.drop(sources[i])
 			}
 			require.LessOrEqual(t, w.held(), l.Bytes, "seed %d", seed)
-			require.GreaterOrEqual(t, w.bytes, int64(0), "seed %d", seed)
+			require.GreaterOrEqual(t, w.all.bytes, int64(0), "seed %d", seed)
 		}
 
 		for _, s := range sources {
@@ -176,6 +176,25 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 			succeed(&w, j)
 		}
 		require.Zero(t, w.held(), "seed %d", seed)
-		require.Equal(t, []int{0, 0, 0, 0, 0}, []int{w.batches, w.waitingJobs, w.waitingBytes, w.runningJobs, len(w.queue)}, "seed %d", seed)
+		require.Equal(t, []int{0, 0, 0, 0, 0}, []int{w.all.batches, w.waitingJobs, w.waitingBytes, w.runningJobs, len(w.queue)}, "seed %d", seed)
 	}
+}
+
+func TestSourcesThatTheReaderHasLeftDoNotStopTheNextOnes(t *testing.T) {
+	var w window
+	var offered []int64
+	for range maxWindows + 1 {
+		offered = append(offered, fill(&w, unlimited(2), new(Source), 0, 256<<10))
+		openAll(&w)
+	}
+	require.Equal(t, []int64{8, 8, 8, 8, 0}, offered)
+}
+
+func TestLaterSourcesOnlyFillTheUsualLength(t *testing.T) {
+	var w window
+	fill(&w, unlimited(2), new(Source), 0, 256<<10)
+	room := w.room(unlimited(2), nil, 0)
+	require.True(t, room.Wants())
+	room.ForLater()
+	require.False(t, room.Wants())
 }

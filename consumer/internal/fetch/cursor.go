@@ -5,21 +5,20 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // cursor iterates over the batches of one chunk.
 type cursor struct {
-	rest       []byte
-	filter     machine.AbortedFilter
-	committed  bool // read_committed: skip aborted transactions
-	options    record.ReadOptions
-	opener     ahead.Opener
-	size       int   // of the open batch, in bytes
-	compressed bool  // the open batch is; always false for the old formats, magic 0 and 1
-	finished   int64 // offset after the last finished batch; -1 if none
-	opened     int64 // offset after the open batch; -1 if unknown
+	rest      []byte
+	filter    machine.AbortedFilter
+	committed bool // read_committed: skip aborted transactions
+	options   record.ReadOptions
+	opener    ahead.Opener
+	size      int   // of the open batch, in bytes
+	costly    bool  // the open batch is worth another core; never in the old formats, magic 0 and 1
+	finished  int64 // offset after the last finished batch; -1 if none
+	opened    int64 // offset after the open batch; -1 if unknown
 }
 
 func newCursor(chunk *machine.Chunk, o *Options) cursor {
@@ -46,9 +45,9 @@ func (c *cursor) nextBatch(from int64) ([]byte, error) {
 			return nil, wrap(err)
 		}
 		c.rest, c.opened = rest, -1
-		c.size, c.compressed = len(batch), false
+		c.size, c.costly = len(batch), false
 		if h, err := record.ParseHeader(batch); err == nil { // not with the old formats, magic 0 and 1
-			c.opened, c.compressed = h.NextOffset(), h.Codec() != compress.None
+			c.opened, c.costly = h.NextOffset(), ahead.Worth(&h)
 			skip, err := c.skip(batch, h, from)
 			if err != nil {
 				return nil, err

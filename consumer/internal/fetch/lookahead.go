@@ -44,12 +44,12 @@ func (d *Driver) newCache() *ahead.Cache {
 // open opens the batch that the current chunk's cursor has just returned.
 func (r *Reader) open(it *record.Iterator, batch []byte) error {
 	rd := r.cur
-	if rd.cursor.compressed {
+	if rd.cursor.costly {
 		r.lookAhead(len(batch))
 	}
 
 	s := rd.item.scout
-	cached := s != nil && rd.cursor.compressed && r.d.cache.Take(s.source, rd.cursor.opened, it, r.spare)
+	cached := s != nil && rd.cursor.costly && r.d.cache.Take(s.source, rd.cursor.opened, it, r.spare)
 	if !cached {
 		rd.cursor.options.Buffer = r.spare
 		if err := rd.cursor.open(it, batch); err != nil {
@@ -57,7 +57,7 @@ func (r *Reader) open(it *record.Iterator, batch []byte) error {
 		}
 	}
 
-	if rd.cursor.compressed {
+	if rd.cursor.costly {
 		size := len(it.Decompressed())
 		r.look.decompressed += int64(size)
 		rd.Cell.expansion.Note(len(batch), size)
@@ -73,7 +73,11 @@ func (r *Reader) lookAhead(compressed int) {
 	if look.compressed < lookEvery || r.cur.Chunk.Owner.(*charge).bytes < ahead.LeastResponse {
 		return
 	}
-	room := d.cache.Room(d.aheadLimits(), look.decompressed)
+	var current *ahead.Source
+	if s := r.cur.item.scout; s != nil {
+		current = s.source
+	}
+	room := d.cache.Room(d.aheadLimits(), current, look.decompressed)
 	look.compressed, look.decompressed = 0, 0
 	if !room.Wants() {
 		return
@@ -86,6 +90,7 @@ func (r *Reader) lookAhead(compressed int) {
 		return
 	}
 	steps := r.scout(r.cur.item, &room, maxLookSteps)
+	room.ForLater()
 	for it := d.queue.firstDue(); it != nil && room.Wants() && steps > 0; it = it.next {
 		steps--
 		if it.Chunk != nil && it.due() {
@@ -139,7 +144,7 @@ func (r *Reader) scout(it *item, room *ahead.Room, steps int) int {
 			b.Reserved, b.Reuse = ahead.ForReuse(b.Reserved), true
 		}
 
-		if s.cursor.compressed && !room.TooLarge(b.Reserved) {
+		if s.cursor.costly && !room.TooLarge(b.Reserved) {
 			if !room.Reserve(b.Reserved) {
 				break
 			}
