@@ -370,3 +370,23 @@ func TestABombTakesLittleMoreMemoryThanItsLimit(t *testing.T) {
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8*limit), c)
 	}
 }
+
+// The memory of a result is not zeroed first. It must still be the result's own, and have nothing of an earlier one.
+func TestResultsAreSeparateAndSurviveACollection(t *testing.T) {
+	d := compress.NewDecompressor()
+	for _, c := range codecs[1:] {
+		packer := compressor(t, c, compress.DefaultLevel)
+		var kept [][]byte
+		for i := range 20 {
+			out, err := d.Append(nil, c, packer.Append(nil, bytes.Repeat([]byte{byte(i % 10)}, 100_000)), 0)
+			require.NoError(t, err)
+			if i%2 == 0 {
+				kept = append(kept, out)
+			}
+			runtime.GC()
+		}
+		for i, out := range kept {
+			require.Equal(t, 100_000, bytes.Count(out, []byte{byte(2 * i % 10)}), c)
+		}
+	}
+}

@@ -133,7 +133,7 @@ func appendSnappy(dst, src []byte, b bound) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	for out := reserve(dst, blocks.size(b.maxBytes)); ; {
+	for out := reserveFresh(dst, blocks.size(b.maxBytes)); ; {
 		block, ok, err := blocks.next()
 		if err != nil {
 			return dst, err

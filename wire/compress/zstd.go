@@ -101,7 +101,7 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 	defer d.zstd.Put(z)
 
 	if x.content >= 0 || cap(dst)-len(dst) >= need+zstdSlack {
-		out := reserve(dst, need+zstdSlack)
+		out := reserveFresh(dst, need+zstdSlack)
 		got, err := z.DecodeAll(src, out[len(dst):len(dst):len(dst)+need+zstdSlack])
 		if err != nil || len(got) > b.maxBytes {
 			return dst, zstdError(err, x, b)
