@@ -15,6 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -356,4 +358,42 @@ func TestAnAssignedConsumerDoesNotCommitForTheTopicThatTookTheName(t *testing.T)
 		require.Empty(t, fl.stored())
 		require.ErrorIs(t, a.Shutdown(context.Background()), errcode.UnknownTopicId)
 	})
+}
+
+// Commits that wait together share a request, in which the last offset of a partition stands for the earlier ones. It
+// cannot stand for an offset of another topic.
+func TestQueuedCommitsOfADeletedTopicAndItsSuccessorHaveTheirOwnResults(t *testing.T) {
+	for name, start := range map[string]func(*fleet) *consumer.Consumer{
+		"member":   func(fl *fleet) *consumer.Consumer { return fl.member(consumer.ManualCommit()) },
+		"assigned": func(fl *fleet) *consumer.Consumer { return fl.alone([]int32{0}, consumer.ManualCommit()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 5)
+				c := start(fl)
+				fl.poll(c, 5)
+				present, deleted := c.Client().Topology().Topic("orders").ID, wire.UUID{1}
+				commit := func(at int64, topic wire.UUID) <-chan error {
+					result := make(chan error, 1)
+					offsets := map[consumer.TopicPartition]consumer.Offset{tp("orders", 0): consumer.Offset{At: at}.WithTopicID(topic)}
+					go func() { result <- c.CommitOffsets(t.Context(), offsets) }()
+					time.Sleep(time.Millisecond)
+					return result
+				}
+
+				fl.k.Inject(fault.On(wire.KeyOffsetCommit).Delay(time.Second))
+				commit(1, present) // the next ones queue behind it
+				old, successor := commit(90, deleted), commit(2, present)
+				require.ErrorIs(t, <-old, errcode.UnknownTopicId)
+				require.NoError(t, <-successor)
+
+				commit(3, present)
+				successor, old = commit(4, present), commit(90, deleted)
+				require.ErrorIs(t, <-old, errcode.UnknownTopicId)
+				require.NoError(t, <-successor)
+				require.NoError(t, c.Close())
+				require.Equal(t, map[int32]int64{0: 4}, fl.stored())
+			})
+		})
+	}
 }

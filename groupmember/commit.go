@@ -87,9 +87,30 @@ func (m *Member) commitPending() {
 	list := m.pending
 	m.pending = nil
 	m.mu.Unlock()
-	if len(list) == 0 {
-		return
+	for len(list) > 0 {
+		n := mergeable(list)
+		m.commitMerged(list[:n])
+		list = list[n:]
 	}
+}
+
+// mergeable returns how many of the first commits can share a request. There, a partition's last offset stands for its
+// earlier ones and gives them its result. That would be wrong for the offsets of a deleted topic and of its successor.
+func mergeable(list []*commit) int {
+	topics := map[TopicPartition]wire.UUID{}
+	for i, c := range list {
+		for tp, o := range c.offsets {
+			if id, seen := topics[tp]; seen && id != o.topic {
+				return i
+			}
+			topics[tp] = o.topic
+		}
+	}
+	return len(list)
+}
+
+// commitMerged sends commits as one, and calls their callbacks.
+func (m *Member) commitMerged(list []*commit) {
 	began := time.Now()
 	failed, resent := m.commitTogether(list)
 	for _, c := range list {

@@ -102,9 +102,23 @@ func (s *standalone) commitAsync(c queuedCommit) {
 	}
 }
 
+// takeQueued returns the first commits that can share a request. An offset of a deleted topic and one of its successor
+// cannot: the earlier would get the result of the later.
 func (s *standalone) takeQueued() []queuedCommit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	topics := map[TopicPartition]wire.UUID{}
+	for i, c := range s.queue {
+		for tp, o := range c.offsets {
+			if id, seen := topics[tp]; seen && id != o.TopicID() {
+				list := s.queue[:i]
+				s.queue = s.queue[i:]
+				return list
+			}
+			topics[tp] = o.TopicID()
+		}
+	}
+
 	list := s.queue
 	s.queue, s.busy = nil, len(list) > 0
 	return list
