@@ -6,10 +6,12 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,7 +42,9 @@ type processor struct {
 	cores chan struct{}
 	takes time.Duration
 
-	opened, ahead, fresh atomic.Int64 // all batches; those for the cache; those without a buffer that was used before
+	opened, ahead    atomic.Int64 // all batches, and those for the cache
+	bytes, allocated atomic.Int64 // of all results, and of their buffers that are new
+	buffers          sync.Map     // their first bytes
 }
 
 func newProcessor(cores int, takes time.Duration) *processor {
@@ -58,10 +62,14 @@ func (p *processor) open(it *record.Iterator, batch []byte, o record.ReadOptions
 	if isAhead(o) {
 		p.ahead.Add(1)
 	}
-	if cap(o.Buffer) == 0 || o.Buffer[:1][0] == 0 { // a record begins with its length
-		p.fresh.Add(1)
+	err := it.Reset(batch, o)
+	if result := it.Decompressed(); len(result) > 0 {
+		p.bytes.Add(int64(len(result)))
+		if _, known := p.buffers.Swap(weak.Make(&result[0]), true); !known {
+			p.allocated.Add(int64(cap(result)))
+		}
 	}
-	return it.Reset(batch, o)
+	return err
 }
 
 // thirdRandom returns a value that compresses to about a third.
@@ -242,14 +250,62 @@ func TestASeekALostPartitionAndCloseFreeWhatWasOpenedAhead(t *testing.T) {
 	}
 }
 
-func TestWithReuseMemoryTheBuffersOfTheWindowAreReused(t *testing.T) {
+// Real batches have any size, some compress far better than others, and the reader often runs out of responses.
+func TestWithReuseMemoryUnevenBatchesTakeLittleNewMemory(t *testing.T) {
+	codecs := map[string]compress.Codec{"zstd": compress.Zstd, "lz4": compress.Lz4, "gzip": compress.Gzip, "snappy": compress.Snappy}
+	for name, codec := range sample(t, codecs, "lz4") {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
+				k.Topic("t", 1, 1)
+				r := rand.New(rand.NewPCG(1, 2))
+				var batches [][]byte
+				for i := range 40 {
+					value := thirdRandom(r, 2<<10<<r.IntN(7)+r.IntN(20<<10))
+					if i%20 == 0 {
+						clear(value)
+					}
+					b := record.NewBuilder(nil)
+					b.Append(0, nil, value, nil)
+					batches = append(batches, seal(t, b, codec))
+				}
+
+				p := newProcessor(4, time.Millisecond)
+				c := consume(t, k, fromStart(p.option(), consumer.ReuseMemory())...)
+				for round := range 30 {
+					if round == 15 { // by now the window has its buffers
+						p.bytes.Store(0)
+						p.allocated.Store(0)
+					}
+					for range 60 {
+						k.AppendBytes("t", r.Int32N(2), slices.Clone(batches[r.IntN(len(batches))]))
+					}
+					skim(t, c, 60)
+				}
+				t.Logf("%d of %d batches ahead; %d of %d bytes are new", p.ahead.Load(), p.opened.Load(), p.allocated.Load(), p.bytes.Load())
+				require.Greater(t, p.ahead.Load(), p.opened.Load()/4)
+				require.Less(t, p.allocated.Load(), p.bytes.Load()/3)
+			})
+		})
+	}
+}
+
+func TestAProgramThatSeeksAllTheTimeWastesLittle(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
-		k.Topic("t", 1, 1, 1, 1)
-		records := appendBacklog(t, k, compress.Snappy, 4, 400, 64<<10)
-		p := newProcessor(2, time.Millisecond)
-		skim(t, consume(t, k, fromStart(p.option(), consumer.ReuseMemory())...), records)
-		require.Greater(t, p.ahead.Load(), int64(300))
-		require.Less(t, p.fresh.Load(), int64(50))
+		k.Topic("t", 1)
+		appendBacklog(t, k, compress.Snappy, 1, 40, 64<<10)
+		opened := map[int]int64{}
+		for _, cores := range []int{1, 4} {
+			p := newProcessor(cores, 0)
+			c := consume(t, k, fromStart(p.option())...)
+			for range 300 {
+				skim(t, c, 5*recordsPerBatch)
+				synctest.Wait()
+				require.NoError(t, c.SeekToBeginning())
+			}
+			opened[cores] = p.opened.Load()
+		}
+		require.Greater(t, opened[4], opened[1])
+		require.Less(t, opened[4], opened[1]*115/100)
 	})
 }
 

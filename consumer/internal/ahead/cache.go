@@ -14,8 +14,8 @@ type Config struct {
 	Options record.ReadOptions // the reader's, without a Buffer
 	// Go starts a goroutine. Only Offer calls it.
 	Go func(func())
-	// Charge gets each change of the cache's memory, in bytes and in order. It must not block or call the cache. It may
-	// be nil.
+	// Charge gets each change of the memory for batches, in bytes and in order. Spare buffers do not count, or an idle
+	// consumer could keep others from fetching. Charge must not block or call the cache. It may be nil.
 	Charge func(int64)
 }
 
@@ -40,7 +40,7 @@ func New(cfg Config) *Cache {
 
 // unlock reports the change of memory, and releases the mutex.
 func (c *Cache) unlock() {
-	if held := c.window.held(); held != c.charged && c.cfg.Charge != nil {
+	if held := c.window.all.bytes; held != c.charged && c.cfg.Charge != nil {
 		c.cfg.Charge(held - c.charged)
 		c.charged = held
 	}
@@ -97,6 +97,13 @@ func (c *Cache) Drop(s *Source) (inUse bool) {
 	return s.running > 0
 }
 
+// DropSpares frees the buffers that wait for reuse. Any goroutine may call it.
+func (c *Cache) DropSpares() {
+	c.mu.Lock()
+	defer c.unlock()
+	c.window.spares.shrink(0)
+}
+
 // help is a helper's goroutine.
 func (c *Cache) help() {
 	c.mu.Lock()
@@ -128,17 +135,15 @@ func (c *Cache) openNext() bool {
 // open decompresses a batch within its reservation. Any error is left for the reader to find again, with its own limit.
 func (c *Cache) open(s *slot) {
 	o := c.cfg.Options
-	o.Limit = min(o.Limit, limitOf(s.size))
-	o.Buffer = s.buffer
-	if s.reuse && o.Buffer == nil {
-		o.Buffer = make([]byte, 0, s.size)
-	}
+	o.Limit, o.Buffer = min(o.Limit, s.limit), s.buffer
 
 	err := c.cfg.Open(&s.it, s.batch, o)
-	size := int64(cap(s.it.Decompressed()))
-	if err != nil || size > s.size {
-		*s = slot{seq: s.seq}
-		return
+	result := s.it.Decompressed()
+	s.ok = err == nil && int64(cap(result)) <= s.size
+	if s.ok {
+		s.buffer, s.work = result, len(result)
+	} else {
+		s.it, s.work = record.Iterator{}, o.Limit
 	}
-	s.ok, s.size = true, size
+	s.size = int64(cap(s.buffer))
 }

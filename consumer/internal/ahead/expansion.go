@@ -1,7 +1,5 @@
 package ahead
 
-import "math/bits"
-
 // Expansion predicts the decompressed size of a batch from earlier ones of the same origin. A batch's header does not
 // have that size, and neither do lz4 or the zstd frames of Java's producer. The zero value knows no batch yet.
 type Expansion struct{ ratio float64 }
@@ -20,9 +18,6 @@ func (e *Expansion) Note(compressed, decompressed int) {
 func (e Expansion) Reserve(compressed int) int64 {
 	return int64(1.5*e.ratio*float64(compressed)) + 512
 }
-
-// ForReuse rounds a reservation up to a power of two, so that one batch's buffer fits the next.
-func ForReuse(size int64) int64 { return 1 << bits.Len64(uint64(size-1)) }
 
 // limitOf returns how far a batch may expand in a reservation. Go's allocator rounds up by as much as an eighth.
 func limitOf(reserved int64) int { return int(reserved - reserved/8) }

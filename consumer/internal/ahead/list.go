@@ -11,7 +11,8 @@ type List struct {
 	expansion Expansion
 
 	batches       [][]byte
-	next, offered int // the batches before these indexes are opened, and offered or passed by
+	next, offered int   // the batches before these indexes are opened, and offered or passed by
+	read          int64 // decompressed bytes since the last call of Room
 	offers        []Batch
 }
 
@@ -55,6 +56,7 @@ func (l *List) Open(it *record.Iterator, batch []byte, h record.BatchHeader, lim
 		}
 	}
 	l.expansion.Note(len(batch), len(it.Decompressed()))
+	l.read += int64(len(it.Decompressed()))
 	return nil
 }
 
@@ -74,7 +76,8 @@ func (l *List) offer(limits Limits) {
 		return
 	}
 
-	room := l.cache.Room(limits, &l.source, 0)
+	room := l.cache.Room(limits, &l.source, l.read)
+	l.read = 0
 	for ; l.offered < len(l.batches) && room.Wants(); l.offered++ {
 		b := Batch{Of: &l.source, Seq: int64(l.offered), Bytes: l.batches[l.offered]}
 		b.Reserved = l.expansion.Reserve(len(b.Bytes))

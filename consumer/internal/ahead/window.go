@@ -11,66 +11,14 @@ const (
 	// quickest codec needs some 50 µs for them, which is several times the cost of the wake-up.
 	jobBytes = 32 << 10
 
+	// wasteShare is how many bytes the reader must read for each byte that is decompressed in vain. Seeks, lost
+	// partitions and batches that outgrow their reservation all cause such waste. A program that seeks all the time
+	// would otherwise decompress a whole window for a few records.
+	wasteShare = 16
 	// staleAfter is how many windows the reader may read elsewhere before a source's batches are dropped. Run pauses a
-	// partition whenever its buffer is full, and is soon back. A long pause must not occupy the window for ever. At most
-	// one part in so many is then decompressed twice.
-	staleAfter = 16
+	// partition whenever its buffer is full, and is soon back. A long pause must not occupy the window for ever.
+	staleAfter = 2 * wasteShare
 )
-
-// A Source is a sequence of batches that the reader takes in order. It refers to no batch once it is dropped.
-type Source struct {
-	jobs    []*job
-	all     length
-	running int   // its jobs that are being opened, even dropped ones
-	usedAt  int64 // window.read at its last offer or take
-	listed  bool  // it is in window.sources
-}
-
-// A Batch is a compressed batch that the reader offers.
-type Batch struct {
-	Of       *Source
-	Seq      int64 // rises within its source
-	Bytes    []byte
-	Reserved int64 // see Expansion.Reserve
-	Reuse    bool  // the reader will return its buffer; Reserved then comes from ForReuse
-}
-
-type state uint8
-
-const (
-	waiting state = iota
-	running
-	opened
-	dropped
-)
-
-// A job is consecutive batches of a source that one goroutine opens. That goroutine owns the slots while the job runs.
-type job struct {
-	of          *Source
-	state       state
-	slots       []slot
-	first, last int64 // Seq of its batches
-	compressed  int
-	reserved    int64 // for all slots, until the job is opened
-}
-
-// bytes returns the memory of a job that does not run.
-func (j *job) bytes() (n int64) {
-	for i := range j.slots {
-		n += j.slots[i].size
-	}
-	return n
-}
-
-type slot struct {
-	seq    int64
-	batch  []byte
-	size   int64 // reserved; once it is opened, what it holds
-	reuse  bool
-	buffer []byte // a spare one, or nil
-	ok     bool   // it is ready for the reader
-	it     record.Iterator
-}
 
 // window has the batches between Offer and Take, and decides about them.
 type window struct {
@@ -88,6 +36,7 @@ type window struct {
 	sources []*Source // those with jobs, among some that have none any more
 	read    int64     // decompressed bytes that the reader has opened or taken
 	sweptAt int64     // read at the last sweep
+	waste   int64     // bytes that were decompressed in vain, and that reading has not made up for
 }
 
 // held returns all memory of the window.
@@ -100,6 +49,7 @@ func (w *window) room(l Limits, current *Source, read int64) Room {
 	usual := perCore.times(l.Cores)
 	w.limits = l
 	w.read += read
+	w.waste = max(w.waste-read/wasteShare, 0)
 	w.sweep(max(min(usual.bytes, l.Bytes), w.all.bytes))
 
 	r := Room{largest: l.Bytes / 2, free: min(l.Bytes-w.all.bytes, l.Free), later: usual.minus(w.all)}
@@ -119,6 +69,9 @@ func (w *window) room(l Limits, current *Source, read int64) Room {
 	lacksShare := r.lacks.bytes >= perCore.bytes || r.lacks.batches >= perCore.batches
 	worthStarting := lacksShare && r.free >= min(perCore.bytes, l.Bytes/2)
 	if l.Cores < 2 || (w.helpers == 0 && !worthStarting) {
+		return Room{}
+	}
+	if w.waste > min(usual.bytes, l.Bytes) { // a single seek costs no speed
 		return Room{}
 	}
 	return r
@@ -147,27 +100,36 @@ func (w *window) sweep(bytes int64) {
 
 // offer adds batches for which Room.Reserve has returned true.
 func (w *window) offer(list []Batch) {
+	unreserved := w.limits.Bytes - w.all.bytes // for spare buffers that are larger than their batches need
+	for i := range list {
+		unreserved -= list[i].Size()
+	}
+
 	for len(list) > 0 {
 		n, compressed := 0, 0
 		for n < len(list) && list[n].Of == list[0].Of && compressed < jobBytes {
 			compressed += len(list[n].Bytes)
 			n++
 		}
-		w.addJob(list[:n], compressed)
+		unreserved = w.addJob(list[:n], compressed, unreserved)
 		list = list[n:]
 	}
 	w.spares.shrink(w.limits.Bytes - w.all.bytes)
 }
 
-func (w *window) addJob(list []Batch, compressed int) {
+// addJob returns how much of unreserved is left.
+func (w *window) addJob(list []Batch, compressed int, unreserved int64) int64 {
 	s := list[0].Of
 	j := &job{of: s, slots: make([]slot, len(list)), first: list[0].Seq, last: list[len(list)-1].Seq, compressed: compressed}
 	for i, b := range list {
-		j.slots[i] = slot{seq: b.Seq, batch: b.Bytes, size: b.Reserved, reuse: b.Reuse}
+		var buffer []byte
 		if b.Reuse {
-			j.slots[i].buffer = w.spares.get(b.Reserved)
+			buffer = w.spares.get(b.Reserved, b.Size()+unreserved)
 		}
-		j.reserved += b.Reserved
+		size := max(b.Size(), int64(cap(buffer)))
+		unreserved -= size - b.Size()
+		j.slots[i] = slot{seq: b.Seq, batch: b.Bytes, limit: limitOf(b.Reserved), size: size, reuse: b.Reuse, buffer: buffer}
+		j.reserved += size
 	}
 
 	w.queue = append(w.queue, j)
@@ -181,6 +143,7 @@ func (w *window) addJob(list []Batch, compressed int) {
 		s.listed = true
 		w.sources = append(w.sources, s)
 	}
+	return unreserved
 }
 
 // hire returns how many more helpers to start, and counts them. The reader's core needs none.
@@ -228,15 +191,12 @@ func (w *window) trimQueue() {
 func (w *window) finish(j *job) {
 	j.of.running--
 	w.runningJobs--
+	w.count(j.of, j.bytes()-j.reserved, 0)
 	if j.state == dropped {
-		w.count(j.of, -j.reserved, -len(j.slots))
-		j.slots = nil
-		w.freeSpares()
+		w.discardAll(j)
 		return
 	}
-
 	j.state = opened
-	w.count(j.of, j.bytes()-j.reserved, 0)
 }
 
 // A result says what the reader does for a batch.
@@ -275,8 +235,10 @@ func (w *window) take(s *Source, seq int64, it *record.Iterator) result {
 		if first.seq == seq && first.ok {
 			*it = first.it
 			found = hit
+			w.count(s, -first.size, -1)
+		} else {
+			w.discard(s, first)
 		}
-		w.count(s, -first.size, -1)
 		*first = slot{}
 		j.slots = j.slots[1:]
 	}
@@ -289,7 +251,7 @@ func (w *window) take(s *Source, seq int64, it *record.Iterator) result {
 // recycle keeps a buffer that the reader no longer needs, if later batches can use it.
 func (w *window) recycle(buffer []byte) {
 	size := int64(cap(buffer))
-	if size > 0 && size == ForReuse(size) && w.held()+size <= w.limits.Bytes {
+	if size > 0 && w.held()+size <= w.limits.Bytes {
 		w.spares.put(buffer)
 	}
 }
@@ -298,14 +260,6 @@ func (w *window) recycle(buffer []byte) {
 func (w *window) drop(s *Source) {
 	for len(s.jobs) > 0 {
 		w.dropFirst(s)
-	}
-	w.freeSpares()
-}
-
-// freeSpares drops the spare buffers once the window is empty. A consumer that has caught up then holds nothing.
-func (w *window) freeSpares() {
-	if w.all.batches == 0 {
-		w.spares.shrink(0)
 	}
 }
 
@@ -322,6 +276,21 @@ func (w *window) dropFirst(s *Source) {
 	case waiting:
 		w.unqueue(j)
 	}
-	w.count(s, -j.bytes(), -len(j.slots))
+	w.discardAll(j)
+}
+
+func (w *window) discardAll(j *job) {
+	for i := range j.slots {
+		w.discard(j.of, &j.slots[i])
+	}
 	j.slots = nil
+}
+
+// discard removes a batch that the reader does not get.
+func (w *window) discard(of *Source, s *slot) {
+	w.count(of, -s.size, -1)
+	w.waste += int64(s.work)
+	if s.reuse {
+		w.recycle(s.buffer)
+	}
 }

@@ -143,8 +143,11 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 			case 0:
 				room := w.room(l, sources[i], r.Int64N(4*l.Bytes))
 				var list []Batch
-				for size := int64(4 << 10 << r.IntN(6)); room.Wants() && r.IntN(20) > 0 && room.Reserve(size); offered[i]++ {
-					list = append(list, Batch{Of: sources[i], Seq: offered[i], Bytes: make([]byte, size/4), Reserved: size, Reuse: r.IntN(2) == 0})
+				b := Batch{Of: sources[i], Reserved: 4 << 10 << r.IntN(6), Reuse: r.IntN(2) == 0}
+				b.Bytes = make([]byte, b.Reserved/4)
+				for ; room.Wants() && r.IntN(20) > 0 && room.Reserve(b.Size()); offered[i]++ {
+					b.Seq = offered[i]
+					list = append(list, b)
 				}
 				w.offer(list)
 			case 1, 2:
@@ -175,6 +178,7 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 		for _, j := range busy {
 			succeed(&w, j)
 		}
+		w.spares.shrink(0)
 		require.Zero(t, w.held(), "seed %d", seed)
 		require.Equal(t, []int{0, 0, 0, 0, 0}, []int{w.all.batches, w.waitingJobs, w.waitingBytes, w.runningJobs, len(w.queue)}, "seed %d", seed)
 	}

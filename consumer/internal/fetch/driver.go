@@ -291,6 +291,7 @@ func (d *Driver) Close(ctx context.Context) error {
 		if d.current != nil {
 			d.dropAhead(d.current)
 		}
+		d.cache.DropSpares()
 		d.mu.Unlock()
 		d.cancel()
 		d.stop()

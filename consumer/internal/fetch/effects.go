@@ -99,7 +99,9 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 		call.MaxVersion = 12 // the last version with topic names
 	}
 	if d.pool != nil {
-		d.pool.trim(time.Now())
+		if d.pool.trim(time.Now()) {
+			d.cache.DropSpares()
+		}
 		call.Memory = func(n int) []byte {
 			block = d.pool.get(n)
 			return block

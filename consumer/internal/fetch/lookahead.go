@@ -140,12 +140,10 @@ func (r *Reader) scout(it *item, room *ahead.Room, steps int) int {
 			break // a later loop may read on
 		}
 		b := ahead.Batch{Of: s.source, Seq: s.cursor.opened, Bytes: s.next, Reserved: expansion.Reserve(len(s.next))}
-		if r.spare != nil { // the application keeps no records
-			b.Reserved, b.Reuse = ahead.ForReuse(b.Reserved), true
-		}
+		b.Reuse = r.spare != nil // the application keeps no records
 
-		if s.cursor.costly && !room.TooLarge(b.Reserved) {
-			if !room.Reserve(b.Reserved) {
+		if s.cursor.costly && !room.TooLarge(b.Size()) {
+			if !room.Reserve(b.Size()) {
 				break
 			}
 			r.look.offers = append(r.look.offers, b)

@@ -60,10 +60,13 @@ func (p *pool) put(b []byte) {
 }
 
 // trim drops the idle buffers if get was not called for idleFor: responses have become small, or reading has stopped.
-func (p *pool) trim(now time.Time) {
+// It reports whether that is so.
+func (p *pool) trim(now time.Time) (unused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now.Sub(p.usedAt) > idleFor {
+	unused = now.Sub(p.usedAt) > idleFor
+	if unused {
 		p.idle = nil
 	}
+	return unused
 }
