@@ -223,15 +223,17 @@ func TestASeekALostPartitionAndCloseFreeWhatWasOpenedAhead(t *testing.T) {
 		"close":  (*consumer.Consumer).Close,
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
-				k.Topic("t", 1, 1)
+			bubble(t, 2, func(t *testing.T, k *logpeer.Cluster) {
+				k.Topic("t", 1, 2) // so each partition always has a response of its own
 				appendBacklog(t, k, compress.Lz4, 2, 40, 128<<10)
 				resident := map[int][2]int64{}
 				for _, cores := range []int{1, 16} {
 					c := consumeWith(t, k, []client.Option{client.MemoryBudget(budget)},
 						consumer.Assign("t", 0, 1), consumer.From(consumer.Earliest), newProcessor(cores, 0).option())
-					skim(t, c, 3*recordsPerBatch)
-					synctest.Wait()
+					for range 2 { // the second time, both responses are there
+						skim(t, c, 2*recordsPerBatch)
+						synctest.Wait()
+					}
 					before := seam.BudgetOf(c.Client()).Resident().Load()
 					require.NoError(t, drop(c))
 					synctest.Wait()
