@@ -291,6 +291,25 @@ func TestWithReuseMemoryUnevenBatchesTakeLittleNewMemory(t *testing.T) {
 	}
 }
 
+// Reservations are several times the size of their batches. When they fill the window, its buffers must still be reused.
+func TestWithReuseMemoryAWindowAtItsLimitTakesLittleNewMemory(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
+		k.Topic("t", 1, 1, 1, 1)
+		records := appendBacklog(t, k, compress.Snappy, 4, 600, 128<<10)
+		p := newProcessor(8, time.Millisecond)
+		c := consumeWith(t, k, []client.Option{client.MemoryBudget(64 << 20)}, fromStart(p.option(), consumer.ReuseMemory())...)
+		for _, err := range c.Records(within(t, time.Hour)) {
+			require.NoError(t, err)
+			time.Sleep(time.Duration(records/100%2) * 200 * time.Microsecond) // the window fills and empties in turn
+			if records--; records == 0 {
+				break
+			}
+		}
+		require.Greater(t, p.ahead.Load(), int64(300))
+		require.Less(t, p.allocated.Load(), int64(64<<20/16+1<<20), "no more than one window")
+	})
+}
+
 func TestAProgramThatSeeksAllTheTimeWastesLittle(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("t", 1)

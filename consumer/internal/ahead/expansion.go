@@ -21,3 +21,6 @@ func (e Expansion) Reserve(compressed int) int64 {
 
 // limitOf returns how far a batch may expand in a reservation. Go's allocator rounds up by as much as an eighth.
 func limitOf(reserved int64) int { return int(reserved - reserved/8) }
+
+// expectedOf returns the likely size of a batch with that reservation.
+func expectedOf(reserved int64) int64 { return reserved * 2 / 3 }

@@ -45,6 +45,7 @@ type job struct {
 	first, last int64 // Seq of its batches
 	compressed  int
 	reserved    int64 // for all slots, until the job is opened
+	promised    int64 // the part of that for which the slots have no buffer
 }
 
 // bytes returns the memory of a job that does not run.

@@ -30,8 +30,9 @@ type window struct {
 	runningJobs  int
 	helpers      int // goroutines that open batches, without the reader
 
-	all    length
-	spares spares
+	all      length
+	promised int64 // the part of all.bytes that is only reserved, and has no buffer yet
+	spares   spares
 
 	sources []*Source // those with jobs, among some that have none any more
 	read    int64     // decompressed bytes that the reader has opened or taken
@@ -39,8 +40,9 @@ type window struct {
 	waste   int64     // bytes that were decompressed in vain, and that reading has not made up for
 }
 
-// held returns all memory of the window.
-func (w *window) held() int64 { return w.all.bytes + w.spares.bytes }
+// held returns the memory of the window's buffers. Spare ones give way only to those: a reservation is mostly not used,
+// and its successor would need a new buffer.
+func (w *window) held() int64 { return w.all.bytes - w.promised + w.spares.bytes }
 
 // room returns what the reader may offer now. It reads the source current, which may be nil, and has read so many
 // decompressed bytes since the last call.
@@ -114,7 +116,6 @@ func (w *window) offer(list []Batch) {
 		unreserved = w.addJob(list[:n], compressed, unreserved)
 		list = list[n:]
 	}
-	w.spares.shrink(w.limits.Bytes - w.all.bytes)
 }
 
 // addJob returns how much of unreserved is left.
@@ -124,18 +125,20 @@ func (w *window) addJob(list []Batch, compressed int, unreserved int64) int64 {
 	for i, b := range list {
 		var buffer []byte
 		if b.Reuse {
-			buffer = w.spares.get(b.Reserved, b.Size()+unreserved)
+			buffer = w.spares.get(expectedOf(b.Reserved), b.Size()+unreserved)
 		}
 		size := max(b.Size(), int64(cap(buffer)))
 		unreserved -= size - b.Size()
 		j.slots[i] = slot{seq: b.Seq, batch: b.Bytes, limit: limitOf(b.Reserved), size: size, reuse: b.Reuse, buffer: buffer}
 		j.reserved += size
+		j.promised += size - int64(cap(buffer))
 	}
 
 	w.queue = append(w.queue, j)
 	w.waitingJobs++
 	w.waitingBytes += compressed
 	w.count(s, j.reserved, len(list))
+	w.promised += j.promised
 
 	s.jobs = append(s.jobs, j)
 	s.usedAt = w.read
@@ -192,6 +195,8 @@ func (w *window) finish(j *job) {
 	j.of.running--
 	w.runningJobs--
 	w.count(j.of, j.bytes()-j.reserved, 0)
+	w.promised -= j.promised
+	w.spares.shrink(w.limits.Bytes - (w.all.bytes - w.promised))
 	if j.state == dropped {
 		w.discardAll(j)
 		return
@@ -232,12 +237,12 @@ func (w *window) take(s *Source, seq int64, it *record.Iterator) result {
 	found := miss
 	for len(j.slots) > 0 && j.slots[0].seq <= seq {
 		first := &j.slots[0]
+		w.count(s, -first.size, -1)
 		if first.seq == seq && first.ok {
 			*it = first.it
 			found = hit
-			w.count(s, -first.size, -1)
 		} else {
-			w.discard(s, first)
+			w.discard(first)
 		}
 		*first = slot{}
 		j.slots = j.slots[1:]
@@ -275,20 +280,21 @@ func (w *window) dropFirst(s *Source) {
 		return
 	case waiting:
 		w.unqueue(j)
+		w.promised -= j.promised
 	}
 	w.discardAll(j)
 }
 
 func (w *window) discardAll(j *job) {
+	w.count(j.of, -j.bytes(), -len(j.slots))
 	for i := range j.slots {
-		w.discard(j.of, &j.slots[i])
+		w.discard(&j.slots[i])
 	}
 	j.slots = nil
 }
 
-// discard removes a batch that the reader does not get.
-func (w *window) discard(of *Source, s *slot) {
-	w.count(of, -s.size, -1)
+// discard is called for a batch that has left the window without being read.
+func (w *window) discard(s *slot) {
 	w.waste += int64(s.work)
 	if s.reuse {
 		w.recycle(s.buffer)

@@ -110,7 +110,7 @@ func TestADroppedJobHoldsItsMemoryUntilItEnds(t *testing.T) {
 	require.Equal(t, pending, w.take(s, 0, new(record.Iterator)))
 
 	w.drop(s)
-	require.EqualValues(t, 256<<10, w.held())
+	require.EqualValues(t, 256<<10, w.all.bytes)
 	require.Nil(t, w.start())
 	succeed(&w, j)
 	require.Zero(t, w.held())
@@ -169,6 +169,7 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 				w.drop(sources[i])
 			}
 			require.LessOrEqual(t, w.held(), l.Bytes, "seed %d", seed)
+			require.LessOrEqual(t, w.all.bytes, l.Bytes, "seed %d", seed)
 			require.GreaterOrEqual(t, w.all.bytes, int64(0), "seed %d", seed)
 		}
 
@@ -179,6 +180,7 @@ func TestRandomEventsKeepTheBooks(t *testing.T) {
 			succeed(&w, j)
 		}
 		w.spares.shrink(0)
+		require.Zero(t, w.promised, "seed %d", seed)
 		require.Zero(t, w.held(), "seed %d", seed)
 		require.Equal(t, []int{0, 0, 0, 0, 0}, []int{w.all.batches, w.waitingJobs, w.waitingBytes, w.runningJobs, len(w.queue)}, "seed %d", seed)
 	}
