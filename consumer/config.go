@@ -66,7 +66,7 @@ type Config struct {
 	// MaxDecompressed limits the size of a batch after decompression (max.decompressed.batch.bytes, 64 MiB). Without a
 	// limit, a batch of 1 MiB could fill 32 GiB.
 	MaxDecompressed int
-	// ReuseMemory halves the cost of reading. See the option of that name (false).
+	// ReuseMemory saves up to half the cost of reading. See the option of that name (false).
 	ReuseMemory bool
 	// APITimeout limits calls whose ctx has no deadline. A partition that fails for so long is an error in the loop
 	// (default.api.timeout.ms, 60 s). Zero takes the client's.

@@ -100,7 +100,7 @@ func Isolation(i IsolationLevel) Option { return func(c *Config) { c.Isolation =
 // turns the warning off.
 func Standstill(d time.Duration) Option { return func(c *Config) { c.Standstill = d } }
 
-// ReuseMemory halves the cost of reading. A record of Records or Batches is then valid only until the loop requests the
+// ReuseMemory saves up to half the cost of reading. A record of Records or Batches is then valid only until the loop requests the
 // next one. Copy the keys and values that you keep. Records of Poll, Run and Serve stay valid.
 func ReuseMemory() Option { return func(c *Config) { c.ReuseMemory = true } }
 
