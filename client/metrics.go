@@ -82,6 +82,8 @@ type TopicMetrics struct {
 	// SkippedRecords counts the offsets that the group has passed unread, because retention had deleted its position. A
 	// jump of one offset does not count, because that may be the marker of a transaction.
 	SkippedRecords int64
+	// RefusedCalls counts those of HandlerCalls that have returned consumer.Busy.
+	RefusedCalls int64
 }
 
 // StreamTask has the metrics of one task of a stream application. They are those of stream.Status.
@@ -162,7 +164,7 @@ func (c *Client) Metrics() Metrics {
 			FetchedRecords: t.FetchedRecords.Load(), RecordRetries: t.RecordRetries.Load(),
 			DeadLetters: t.DeadLetters.Load(), HandlerCalls: t.HandlerCalls.Load(),
 			HandlerTime: time.Duration(t.HandlerNanos.Load()), Assigned: t.Assigned.Load(),
-			SkippedRecords: t.SkippedRecords.Load()})
+			SkippedRecords: t.SkippedRecords.Load(), RefusedCalls: t.RefusedCalls.Load()})
 	}
 	return out
 }

@@ -40,6 +40,7 @@ type Wait struct {
 	//	processing               the program has not finished a record: its handler hangs, it does not read, or a fetch waits for its memory
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry
+	//	busy                     records move only as fast as the limit of another system allows; see consumer.Busy
 	//	schema                   the schema of a record does not fit the program's type
 	//	key                      a record is unfinished, and consumer.SetAside lets the other keys go on
 	//	chosen                   the program wants the wait, as with Pause or a retry topic; it is never logged

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -55,6 +56,7 @@ type Consumer struct {
 	stalledAt  atomic.Pointer[time.Time] // when the record of the last stall began
 
 	limitedCalls limitedCalls
+	refusals     atomic.Pointer[func() dispatch.Limit] // see reportLimit
 
 	transactionalID atomic.Value // a string; see waitsForCluster
 	writingLetters  atomic.Int32 // calls that write to a retry topic or the dead-letter topic

@@ -16,9 +16,9 @@ import (
 type engine struct {
 	pump
 	plan
-	delayed bool          // the engine reads retry topics: records wait until they are due
-	begun   func()        // called once the engine owns the reader; may be nil
-	room    chan struct{} // capacity 1, in a share group: a worker may have become free
+	delayed bool        // the engine reads retry topics: records wait until they are due
+	begun   func()      // called once the engine owns the reader; may be nil
+	room    workerFreed // nil outside of a share group
 
 	asideRoom ledger.Room
 
@@ -61,7 +61,7 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit}
 	}
 
-	cfg := dispatch.Config[Record]{Describe: describeRecord, Outage: c.retrier}
+	cfg := dispatch.Config[Record]{Describe: describeRecord, Outage: c.retrier, Workers: p.run.Concurrency}
 	if e.batch != nil {
 		cfg.Batch = e.batchConfig()
 	}
@@ -92,6 +92,7 @@ func (e *engine) runInGroup() error {
 		return err
 	}
 	defer leave()
+	defer reportLimit(e)()
 	if e.transform != nil {
 		defer e.watchTransform()()
 	}

@@ -59,6 +59,29 @@ func ExampleBatchErrors() {
 	// <nil>
 }
 
+func ExampleBusy() {
+	ctx := context.Background()
+	cl, end := broker(ctx)
+	defer end()
+	c := billing(cl)
+	defer c.Close()
+	calls := 0
+	err := c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		calls++
+		if calls == 2 {
+			return consumer.Busy(errors.New("429 Too Many Requests"))
+		}
+		fmt.Println("call", calls, "is attempt", consumer.Attempt(ctx))
+		return nil
+	}, consumer.Concurrency(1))
+	fmt.Println(err)
+	// Output:
+	// call 1 is attempt 1
+	// call 3 is attempt 1
+	// call 4 is attempt 1
+	// <nil>
+}
+
 func ExampleRetryTopic() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -43,9 +43,10 @@ func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
 // so the call counts as no attempt and leads to no dead letter.
 //
 // Run then starts no more handlers. It probes with a record that has failed, with a backoff from 100 ms to 10 s. When a
-// probe no longer reports the outage, Run continues. The log has a warning at the start and once a minute.
+// probe no longer reports the outage, Run continues. It logs a warning after 15 s, and then once a minute.
 //
-// Do not use it for an error that one record or one key can cause: that would stop all others, perhaps for ever.
+// Do not use it for an error that one record or one key can cause: that would stop all others, perhaps for ever. For a
+// rate limit, use [Busy].
 func Unavailable(err error) error {
 	if err == nil {
 		return nil
@@ -53,16 +54,40 @@ func Unavailable(err error) error {
 	return retry.Down{Err: err}
 }
 
+// Busy marks an error of a handler that means "the other system works, but is full", as HTTP's 429 does. The call
+// counts as no attempt and leads to no dead letter. Its worker rests, and the other workers continue. So Run makes as
+// many calls as that system takes, and [Concurrency] is only a ceiling.
+//
+// A rest lasts at least for the delay of [RetryAfter], or for 100 ms. The workers return one at a time, and up to 10 s
+// apart while calls keep being refused. The record gets its next call when a worker returns, or as soon as a later call
+// has succeeded. A stop or a rebalance waits for no rest.
+//
+// Use Busy for a limit that all records share. A record that later ones keep passing waits by itself and rests no
+// worker, but many such records slow the others down. For the limit of one tenant, use RetryAfter alone.
+//
+// Busy serves Run, RunBatches and txn.Session.Transform. Pipes and streams have no workers, and treat it as
+// [Unavailable]. [IsUnavailable] is true for it.
+func Busy(err error) error {
+	if err == nil {
+		return nil
+	}
+	return retry.Busy{Err: err}
+}
+
+// IsBusy reports whether err is marked with [Busy]. It is for middleware, and for unit tests of handlers.
+func IsBusy(err error) bool { return retry.Classify(err).Busy }
+
 // IsUnavailable reports whether err means that another system is down. That is so if any error in its chain has a
-// method "Unavailable() bool" that returns true. The errors of Unavailable have it, and your own types may. It wins
-// over Permanent.
+// method "Unavailable() bool" that returns true. The errors of Unavailable and Busy have it, and your own types may.
+// It wins over Permanent.
 func IsUnavailable(err error) bool { return retry.IsDown(err) }
 
 // RetryAfter marks an error of a handler with the delay before the next attempt, as HTTP's Retry-After does. The delay
 // replaces RetryBackoff and that of a RetryTopic, unless it is zero. If it is longer than RetryBackoffMax, the record
 // waits in a RetryTopic, if there is one.
 //
-// Together with Unavailable it sets when the next probe is, so all records wait.
+// Together with Unavailable it sets when the next probe is, so all records wait. Together with Busy it sets how long
+// the worker rests.
 func RetryAfter(err error, delay time.Duration) error {
 	if err == nil {
 		return nil
@@ -80,7 +105,7 @@ var ErrNotTried = retry.ErrNotTried
 
 // BatchErrors is the error with which a handler of RunBatches says which records have failed, by their index in the
 // batch as the handler got it. All other records are done. So an empty BatchErrors is a success. Each error may be
-// ErrNotTried, or marked with Permanent, RetryAfter or Unavailable.
+// ErrNotTried, or marked with Permanent, RetryAfter, Busy or Unavailable.
 //
 // If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there
 // now. Then both come again, each in a call of its own, and no attempt is counted. If it has filtered the slice too,

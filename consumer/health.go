@@ -25,8 +25,9 @@ type Health struct {
 	// the time of a call that has exceeded MaxPollInterval, and otherwise zero.
 	// It also grows while the client reaches only another cluster (client.ErrWrongCluster), which a restart may cure.
 	Stuck time.Duration
-	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows
-	// meanwhile, but a restart does not help. So a liveness probe should pass while Outage is positive.
+	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. So does
+	// Busy, once all calls have returned it for 10 s. Stuck may grow meanwhile, but a restart does not help. So a
+	// liveness probe should pass while Outage is positive.
 	Outage time.Duration
 	// Halted are the partitions that are not read until Seek.
 	Halted []TopicPartition

@@ -21,6 +21,7 @@ import (
 //
 //	Permanent(err)        no retry can help
 //	RetryAfter(err, d)    the next attempt is after d
+//	Busy(err)             the other system is full: one worker rests, and Run counts no attempt
 //	Unavailable(err)      the other system is down: Run pauses until it is back, and counts no attempt
 //
 // The ctx of handle ends with Run's, and when the partition is lost or must be given up. context.Cause says why:

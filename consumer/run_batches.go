@@ -29,7 +29,7 @@ import (
 //   - With another error, the same batch is retried, up to Attempts. Then, or at once if the error is Permanent,
 //     RunBatches tries the halves of the batch, and so on. Only a record that fails alone goes to a retry topic or the
 //     dead-letter topic.
-//   - Unavailable and RetryAfter apply to all records of the batch.
+//   - Unavailable, Busy and RetryAfter apply to all records of the batch.
 //
 // So handle should write all records or none, or cope with getting some twice. Its ctx ends when one of the partitions
 // is lost. Config.BatchMiddleware wraps it; the middleware of Use does not. RunBatches needs Group; it does not work

@@ -26,7 +26,8 @@ func (e *engine) spawn(now time.Time) {
 			e.handlers.Go(e.work) // ends with stopWorkers at the latest
 		}
 	}
-	e.c.driver.SetBusy(n > e.fresh || e.c.retrier.InOutage() || e.queue.Stopped())
+	awaitsOtherSystem := e.c.retrier.InOutage() || e.queue.Resting() > 0
+	e.c.driver.SetBusy(n > e.fresh || awaitsOtherSystem || e.queue.Stopped())
 	if e.c.driver.Budget() > 0 {
 		e.c.driver.SetDemand(memory.DemandOf(e.queue.Saturated(now)))
 	}
@@ -56,6 +57,7 @@ func (e *engine) onAlarm() {
 	now := time.Now()
 	e.alarmAt = time.Time{}
 	e.queue.Wake(now)
+	e.room.notify() // a rest may have ended
 	if e.delayed {
 		for _, t := range trackersOf[*runTracker](&e.pump) {
 			t.changed(now)
@@ -141,10 +143,7 @@ func (e *engine) take(now time.Time, u *unit) bool {
 // retire unregisters a worker. e.mu is held.
 func (e *engine) retire(w *worker) {
 	delete(e.workers, w)
-	select {
-	case e.room <- struct{}{}:
-	default:
-	}
+	e.room.notify()
 }
 
 // handleOrExit is handle. If the handler calls runtime.Goexit, Run ends with a RecordError. A panic is not recovered.

@@ -94,6 +94,8 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 			j.Done, j.Handled = true, true
 		case retry.Alone:
 			j.Alone = true
+		case retry.AwaitRoom:
+			j.Err = d.Err
 		case retry.RetryAt:
 			j.Stage = d.Stage
 			retried = append(retried, failureOf(j))

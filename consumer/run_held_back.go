@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -42,6 +44,9 @@ func (e *engine) findStall(watch *claims.StallWatch, _ time.Time) (found *claims
 // its handler does not return.
 func (e *engine) warnHeldBack(now time.Time) {
 	failed, misfits := e.queue.OldestInBackoff(), e.c.retrier.Misfits()
+	for j := range e.queue.Refused { // an older failure that has ended since may have hidden it
+		trackerOf(j).noteFailure(j)
+	}
 	for _, t := range trackersOf[*runTracker](&e.pump) {
 		if t.ledger != nil {
 			t.checkAside(now)
@@ -63,11 +68,34 @@ func (e *engine) warnHeldBack(now time.Time) {
 					return "it is a retry of topic " + j.Record.Topic + ", which no member reads; " +
 						"the handler gets it if none returns within SessionTimeout", nil
 				}
+				if retry.IsBusy(j.Err) {
+					return "its calls are refused, while later ones have succeeded; " + tenantAdvice, j.Err
+				}
 				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, t.retryAdvice(j.Limited)), j.Err
 			}
 			return t.whyHeldBack(now, first)
 		})
+		if t.slowKey.Check(now, t.full && e.open() && t.part.AwaitsFewKeys()) {
+			warnOfSlowKey(t)
+		}
 	}
+}
+
+// warnOfSlowKey warns of a partition that moves at the pace of one key. No single record need be unfinished for long
+// then. It is no wait, so it fails no probe and fires no alert.
+func warnOfSlowKey(t *runTracker) {
+	first, some := t.work.First()
+	explained := cmp.Or(t.head.why.Err, t.outputWait.Err, t.noRoom) != nil
+	if !some || explained {
+		return
+	}
+
+	hint := "the record at that offset has the key; make its calls quicker, or choose a finer key"
+	if t.lacksSetAside() {
+		hint += ", or use SetAside to let other keys continue"
+	}
+	seam.Warn(t.e.c.cl, 0, "kafka consumer: a slow or hot key delays the other keys of its partition",
+		"group", t.e.c.cfg.Group.ID, "topic", t.Topic, "partition", t.Partition, "offset", first.Item.Offset, "hint", hint)
 }
 
 // retryAdvice says what helps if a record that has failed holds the partition back. limited means that only the limit on
@@ -130,6 +158,8 @@ func (t *runTracker) whyHeldBack(now time.Time, first machine.Job[Record]) (stri
 	switch {
 	case t.part.Obsolete():
 		return "it waits for a call from before the last Seek; give the handler a time limit", nil
+	case isRetry && retry.IsBusy(failed.err) && callAge < hangsAfter:
+		return "", nil // it waits for its turn, and the limit has a wait of its own
 	case t.ledger != nil && t.ledger.Attempts(offset) > 0:
 		return fmt.Sprintf(attemptRuns, t.ledger.Attempts(offset)+1), nil
 	case t.ledger != nil && w == nil:

@@ -54,6 +54,7 @@ func DefaultRunOptions() RunOptions {
 }
 
 // Concurrency sets how many records Run processes at the same time (16), or how many batches RunBatches does (1).
+// For a handler that returns [Busy], it is only a ceiling.
 func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
 
 // Buffer sets how far Run may get ahead of the oldest unfinished record of a partition (1000 records). The finished
@@ -147,6 +148,6 @@ func (o *RunOptions) validate() error {
 
 // policy returns the options as package retry needs them.
 func (o *RunOptions) policy() retry.Policy {
-	return retry.Policy{Attempts: o.Attempts, Topics: o.retries(), DeadLetter: o.DeadLetter != "", Halve: true,
+	return retry.Policy{Attempts: o.Attempts, Topics: o.retries(), DeadLetter: o.DeadLetter != "", Halve: true, Rests: true,
 		Backoff: clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}, Limit: o.limit}
 }

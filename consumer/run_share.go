@@ -17,7 +17,18 @@ import (
 )
 
 // This file is the share group as the origin of an engine's records. The broker counts the attempts, so a record that
-// has failed goes back to it. Only an outage, a misfit and the limit of dead letters keep one in the engine's queue.
+// has failed goes back to it. Only an outage, a refusal, a misfit and the limit of dead letters keep one in the engine's
+// queue.
+
+// workerFreed signals that a worker may have become free. It has the capacity 1, or is nil.
+type workerFreed chan struct{}
+
+func (f workerFreed) notify() {
+	select {
+	case f <- struct{}{}:
+	default:
+	}
+}
 
 func (s *shared) run(ctx context.Context, p plan) error {
 	const prefix = "consumer: Run: "
@@ -41,13 +52,14 @@ func (s *shared) run(ctx context.Context, p plan) error {
 
 	e := newEngine(ctx, s.c, p)
 	defer e.end(nil)
-	e.room = make(chan struct{}, 1)
+	e.room = make(workerFreed, 1)
 	s.abandoned.Store(new(e.abandonedCalls))
 	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true, Wake: e.room, Calls: e.sharedCalls}
 	if err := s.member.Enter(reader); err != nil {
 		return err
 	}
 	defer s.member.Leave(reader) // releases the records that no handler has finished
+	defer reportLimit(e)()
 	defer e.handlers.Wait()
 	defer e.end(nil) // wakes the workers that sit out a backoff
 	return e.stopWorkers(s.offer(e, reader))
@@ -70,7 +82,7 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 			e.queue.Offer(&a.part, &a.record, share.Count(a.l)-1)
 		}
 		e.spawn(now)
-		free := e.run.Concurrency - len(e.workers) - e.queue.Offered()
+		free := e.queue.Wanted(len(e.workers))
 		e.mu.Unlock()
 
 		clear(list)
@@ -90,6 +102,12 @@ func (e *engine) sharedCalls() share.Calls {
 		if w.call != nil {
 			calls.Began[w.call[0].From.Claim.(*acquiredRecord).l] = w.since
 		}
+	}
+
+	calls.Limited = e.queue.Limit(time.Now()).Err != nil
+	calls.Refused = map[*share.Acquisition]error{}
+	for j := range e.queue.Refused {
+		calls.Refused[j.From.Claim.(*acquiredRecord).l] = j.Err
 	}
 	return calls
 }
@@ -154,6 +172,10 @@ func (e *engine) giveBack(j *job, err error, o *outcome) {
 	o.Summary = retry.Summarize(d)
 	if d.Misfit {
 		j.Misfit, j.MisfitWait = true, e.c.retrier.NoteMisfit(r.TopicPartition(), d.Err)
+	}
+	if d.Action == retry.AwaitRoom {
+		j.Err = d.Err
+		return
 	}
 	if d.AwaitsOutage() {
 		return

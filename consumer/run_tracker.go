@@ -30,6 +30,7 @@ type runTracker struct {
 
 	closesGaps dispatch.Drain
 	failed     failedRecord // see noteFailure
+	slowKey    dispatch.SlowKey
 }
 
 func (e *engine) track(b buffer) tracker {
@@ -146,6 +147,9 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	}
 	t.changed(now)
 	t.settled()
+	if o.Refused != nil { // the drain of another partition may have counted on this worker
+		t.Group.Wake()
+	}
 }
 
 // startsUntil returns the time from which the drain starts no call.

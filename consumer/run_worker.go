@@ -77,8 +77,8 @@ func (e *engine) invokeBatch(ctx context.Context, call []job) (left []Record, er
 
 // finished applies the outcome of a handler call, and leaves u empty. e.mu is held.
 func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
-	first := &call[0]
-	e.c.retrier.Report(first.Record.TopicPartition(), u.Probe, &o.Summary)
+	first, prober := &call[0], &call[o.DownAt].Record
+	e.c.retrier.Report(prober.TopicPartition(), prober.Offset, u.Probe, &o.Summary)
 	calls := 1
 	if u.Streak != nil {
 		first.Seq, calls = u.Streak.End()
@@ -88,6 +88,9 @@ func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
 	meter := originOf(first).meter()
 	meter.HandlerCalls.Add(int64(calls))
 	meter.HandlerNanos.Add(int64(o.took))
+	if o.Refused != nil {
+		meter.RefusedCalls.Add(1)
+	}
 	if first.Handled {
 		e.longest = max(e.longest, o.took)
 	}
@@ -99,7 +102,7 @@ func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
 		e.queue.Returned(now, &call[i])
 		originOf(&call[i]).returned(now, &call[i], o)
 	}
-	if o.Down != nil {
+	if o.Down != nil || o.Refused != nil { // the queue must decide about each further call
 		e.cutStreaks(now)
 	}
 	e.queue.Requeue(now, u, len(call), &o.Summary)

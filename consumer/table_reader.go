@@ -94,7 +94,7 @@ func (s *tableSource) apply(ctx context.Context, r Record) {
 	}
 	d := decode()
 	if d.AwaitsOutage() {
-		d = s.c.retrier.WaitOut(ctx, d, decode, r.TopicPartition())
+		d = s.c.retrier.WaitOut(ctx, d, decode, r.TopicPartition(), r.Offset)
 	}
 	if !d.AwaitsOutage() && s.rows.Apply(change) {
 		s.pass.LacksRow(change.Err)

@@ -70,7 +70,7 @@ func (c *Consumer) awaitDecoder(ctx context.Context, r Record, err error, decode
 		}
 		return d
 	}
-	d := c.retrier.WaitOut(ctx, retry.Decoded(err), again, r.TopicPartition())
+	d := c.retrier.WaitOut(ctx, retry.Decoded(err), again, r.TopicPartition(), r.Offset)
 	if d.AwaitsOutage() && c.source.rewind(&r) {
 		c.rewinds.add(d.Err.(*DecodeError)) // Typed.decode returns no other
 	}

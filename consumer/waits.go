@@ -100,7 +100,7 @@ func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	keys := slices.ContainsFunc(list, func(o progress.Obstacle) bool { return o.Cause == keyWaits })
 	for _, o := range m.processingObstacles(now, h, others) {
 		explained := specific || (keys && h.Stuck < vagueAfter) // a waiting key must not hide that all calls hang
-		if explained && o.Cause != "outage" {
+		if explained && o.Cause != "outage" && o.Cause != progress.Busy {
 			o.Role = ""
 		}
 		list = append(list, o)
@@ -245,7 +245,16 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 	if down != nil && m.cfg.retriesOf == nil {
 		h.Outage = now.Sub(downSince)
 		err := fmt.Errorf("another system is down; records wait for it: %w", down)
-		list = append(list, progress.At(progress.Whole, downSince, "outage", err))
+		o := progress.At(progress.Whole, downSince, "outage", err)
+		o.Hint = "the last call was for " + m.retrier.Prober() + "; if that system is up, this record stops all others: " +
+			"return Unavailable only for errors that no single record can cause"
+		list = append(list, o)
+	}
+	if refusals := m.currentLimit(); down == nil && refusals.IsOutage(now) {
+		h.Outage, down = now.Sub(refusals.AllSince), refusals.Err
+		list = append(list, m.allRefused(refusals))
+	} else if down == nil {
+		list = append(list, m.behindLimit(now, refusals)...)
 	}
 
 	limit := m.cfg.Group.MaxPollInterval

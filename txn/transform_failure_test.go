@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,6 +34,30 @@ func TestRejectedOutputFailsItsCall(t *testing.T) {
 		require.Equal(t, numbers(6, 8), p.outcome())
 		require.Equal(t, numbers(0, 6), committed(t, p.cl, "dead"))
 		require.EqualValues(t, 8, w.calls.Load())
+	})
+}
+
+func TestTransformFollowsALimitAndDropsTheOutputOfRefusedCalls(t *testing.T) {
+	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+		p.write(2000)
+		slots := make(chan struct{}, 8)
+		began := sync.OnceValue(time.Now)
+		w := p.pod("a").transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+			began()
+			select {
+			case slots <- struct{}{}:
+				time.Sleep(80 * time.Millisecond)
+				<-slots
+				return copyOf(r), nil
+			default:
+				return copyOf(r), consumer.Busy(errCall)
+			}
+		}, consumer.Concurrency(128), consumer.Attempts(1))
+		p.idle()
+		require.Less(t, time.Since(began()), 22*time.Second)
+		require.Equal(t, numbers(0, 2000), p.outcome())
+		require.Greater(t, w.calls.Load(), int64(2000))
+		require.Less(t, w.calls.Load(), int64(4000))
 	})
 }
 

@@ -50,6 +50,7 @@
 //	kafka.client.handler.calls        calls by Run and RunBatches
 //	kafka.client.handler.time         seconds of those calls
 //	kafka.client.handler.retries      records that a handler has got again
+//	kafka.client.handler.refusals     calls that have returned consumer.Busy, once there are any
 //	kafka.client.dead_letters         records that were written to a dead-letter topic
 //	kafka.client.skipped.records      offsets that a group has passed unread, because retention had deleted its position
 //	kafka.client.assigned.partitions  partitions that are being read

@@ -40,6 +40,7 @@ func Metrics(cl *client.Client, opts ...Option) (metric.Registration, error) {
 		calls:    counter("handler.calls", "{call}", "Calls by Run and RunBatches."),
 		busy:     counter("handler.time", "s", "Time of the calls by Run and RunBatches."),
 		retries:  counter("handler.retries", "{record}", "Records that a handler has got again after an error."),
+		refusals: counter("handler.refusals", "{call}", "Calls that have returned Busy, once there are any."),
 		dead:     counter("dead_letters", "{record}", "Records that were written to a dead-letter topic."),
 		skipped:  counter("skipped.records", "{record}", "Offsets that a group has passed unread, because retention had deleted its position."),
 		assigned: gauge("assigned.partitions", "{partition}", "Partitions that are being read."),
@@ -59,7 +60,7 @@ type clientMetrics struct {
 	cl                                            *client.Client
 	sent, size, failed                            metric.Float64Observable
 	fetched, calls, busy, retries, dead, assigned metric.Float64Observable
-	skipped, lag, wait, aside, asideAge           metric.Float64Observable
+	skipped, lag, wait, aside, asideAge, refusals metric.Float64Observable
 }
 
 func (m *clientMetrics) observe(_ context.Context, o metric.Observer) error {
@@ -110,6 +111,9 @@ func (m *clientMetrics) observeTopic(o metric.Observer, t client.TopicMetrics) {
 		o.ObserveFloat64(m.dead, float64(t.DeadLetters), on)
 		o.ObserveFloat64(m.skipped, float64(t.SkippedRecords), on)
 		o.ObserveFloat64(m.assigned, float64(t.Assigned), on)
+	}
+	if t.RefusedCalls > 0 {
+		o.ObserveFloat64(m.refusals, float64(t.RefusedCalls), on)
 	}
 }
 

@@ -12,11 +12,12 @@ groups:
       # The range bridges restarts, after which a wait counts from zero. With "for: 3m", a single wait alerts only if
       # it lasts over 90 s, which is longer than a failover. A connection alone is no alarm, since work moves to other
       # brokers, but its quota is. A rebalance is none: the member that delays it has an alert of its own. Nor is
-      # another producer's transaction, while it is within the default transaction.timeout.ms.
+      # another producer's transaction, while it is within the default transaction.timeout.ms. A consumer at the limit of
+      # its API ("busy") still moves, so KafkaConsumerLags judges it.
       - record: job:kafka_client_wait_seconds:max2m
         expr: |
           max without (instance, pod, pod_template_hash, node, client_id, role, group, topic) (
-            max_over_time(kafka_client_wait_seconds{role!="connection", cause!~"chosen|rebalance|open-transaction"}[2m])
+            max_over_time(kafka_client_wait_seconds{role!="connection", cause!~"chosen|busy|rebalance|open-transaction"}[2m])
             or max_over_time(kafka_client_wait_seconds{cause="open-transaction"}[2m]) > 75
             or max_over_time(kafka_client_wait_seconds{cause="quota"}[2m])
           )
@@ -107,7 +108,7 @@ groups:
           summary: "{{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           description: >-
             Run 'ottla groups lag {{ $labels.group }}'. If one partition lags, look for a hot key.
-            If all do, compare the handler's time with the rate of records.
+            If all do, compare the handler's time with the rate of records, and search the log for the cause "busy".
 
       # The callers of cancelled requests give up, in a deploy many at once. So failures must be frequent and go on.
       # The second part is for a topic with a record every few minutes.

@@ -25,6 +25,8 @@ var topicMetrics = []topicMetric{
 		prometheus.CounterValue, read, func(t client.TopicMetrics) int64 { return t.FetchedRecords }},
 	{"handler_retries_total", "Records that a handler has got again after an error.",
 		prometheus.CounterValue, read, func(t client.TopicMetrics) int64 { return t.RecordRetries }},
+	{"handler_refusals_total", "Calls that have returned Busy, once there are any.",
+		prometheus.CounterValue, refused, func(t client.TopicMetrics) int64 { return t.RefusedCalls }},
 	{"dead_letters_total", "Records of this topic that were written to a dead-letter topic.",
 		prometheus.CounterValue, read, func(t client.TopicMetrics) int64 { return t.DeadLetters }},
 	{"skipped_records_total", "Offsets that a group has passed unread, because retention had deleted its position.",
@@ -40,6 +42,9 @@ func written(t client.TopicMetrics) bool { return t.SentRecords+t.SendErrors > 0
 func read(t client.TopicMetrics) bool {
 	return t.Group != "" || t.FetchedRecords+t.DeadLetters+t.Assigned > 0
 }
+
+// refused gives no series to a program that never returns consumer.Busy.
+func refused(t client.TopicMetrics) bool { return t.RefusedCalls > 0 }
 
 func (c *collector) topic(m topicMetric) *prometheus.Desc {
 	return c.desc("topic_"+m.name, m.help, "group", "topic")

@@ -95,9 +95,8 @@ func (r *Retrier) Decide(whole Failure, each []Failure, failed call) ([]retry.De
 	r.reportRetries(decisions, failed)
 
 	if summary.Down != nil {
-		var tp consumer.TopicPartition
-		tp.Topic, tp.Partition, _, _ = failed.Place(0)
-		r.r.Report(tp, true, &summary)
+		topic, partition, _, offset := failed.Place(summary.DownAt)
+		r.r.Report(consumer.TopicPartition{Topic: topic, Partition: partition}, offset, true, &summary)
 		next := r.r.WaitedUntil()
 		r.r.Admit(next, true)
 		summary.Wait = max(summary.Wait, time.Until(next))
@@ -151,7 +150,7 @@ func (r *Retrier) Persist(ctx context.Context, err error, call func(attempt int)
 	d := r.DecideOne(err, 0)
 	again := func() retry.Decision { return r.DecideOne(call(d.Attempts+1), d.Attempts) }
 	for {
-		d = r.r.WaitOut(ctx, d, again, tp)
+		d = r.r.WaitOut(ctx, d, again, tp, retrier.NoOffset)
 		if retry.Summarize(d).Asked {
 			r.r.NoteChosen(d.Wait)
 		}
@@ -180,7 +179,7 @@ func (r *Retrier) ReportOutage(tp consumer.TopicPartition, _ time.Duration, err 
 	if err == nil {
 		r.r.EndOutage()
 	} else {
-		r.r.Report(tp, false, &retry.Summary{Down: err})
+		r.r.Report(tp, retrier.NoOffset, false, &retry.Summary{Down: err})
 	}
 }
 

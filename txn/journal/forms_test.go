@@ -95,6 +95,13 @@ func (b *bench) checkReports(want reports) {
 	}
 }
 
+func (b *bench) refusedCalls() (n int64) {
+	for _, row := range b.cl.Metrics().Topics {
+		n += row.RefusedCalls
+	}
+	return n
+}
+
 func (b *bench) typed() *consumer.Typed[string, string] {
 	return consumer.NewTyped(b.consumer(), consumer.String, consumer.String)
 }
@@ -125,13 +132,14 @@ type typedRecord = consumer.TypedRecord[string, string]
 
 // The rows of the manual's table.
 const (
-	rowRun     = "`Run`, `Session.Transform`, also typed or in batches"
-	rowShare   = "`Run` in a share group"
-	rowPipe    = "`Pipe`, `PipeBatches`, `PipeTyped`"
-	rowJournal = "`Journal.Pipe`"
-	rowStream  = "a stream"
-	rowDecoder = "the decoder of a typed `Run`, transform or pipe"
-	rowTable   = "the decoder of `NewTable`"
+	rowRun         = "`Run`, `Session.Transform`, also typed or in batches"
+	rowShare       = "`Run` in a share group"
+	rowPipe        = "`Pipe`, `PipeBatches`, `PipeTyped`"
+	rowJournal     = "`Journal.Pipe`"
+	rowStream      = "a stream"
+	rowDecoder     = "the decoder of a typed `Run` or transform"
+	rowPipeDecoder = "the decoder of `PipeTyped`"
+	rowTable       = "the decoder of `NewTable`"
 )
 
 var forms = []struct {
@@ -188,7 +196,7 @@ var forms = []struct {
 		nop := func(context.Context, typedRecord) error { return nil }
 		return consumer.NewTyped(b.consumer(), consumer.String, b.decode).Run(b.ctx, nop, consumer.DeadLetter(b.deadLetter))
 	}},
-	{rowDecoder, "decoder of PipeTyped", true, func(b *bench) error {
+	{rowPipeDecoder, "decoder of PipeTyped", true, func(b *bench) error {
 		nop := func(context.Context, *txn.Tx, typedRecord) error { return nil }
 		c := consumer.NewTyped(b.consumer(), consumer.String, b.decode)
 		return txn.PipeTyped(b.ctx, b.session(), c, nop, txn.DeadLetter(b.deadLetter))
@@ -225,7 +233,7 @@ var errHandler = errors.New("the handler has failed")
 
 // kinds are the columns of the manual's table.
 var kinds = []error{errHandler, consumer.RetryAfter(errHandler, retryDelay), consumer.Permanent(errHandler),
-	consumer.Unavailable(errHandler)}
+	consumer.Unavailable(errHandler), consumer.Busy(errHandler)}
 
 // try lets a form's handler fail with failure for good, or until an outage is over. It describes what has happened.
 func try(t *testing.T, run func(*bench) error, deadLetter string, middleware bool, failure error) (cell string) {
@@ -266,10 +274,16 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 		require.Equal(t, middleware, b.wrapped.Load() == int64(len(calls)), "the middleware wraps each call")
 		if done {
 			require.Equal(t, 1, slices.Max(attempts), "an outage counts no attempt")
-			require.Less(t, len(calls), 15, "the probes back off")
 			require.NotErrorIs(t, err, errHandler)
 			require.NotErrorIs(t, err, consumer.ErrStalled)
 			b.checkReports(reports{})
+			if refused := b.refusedCalls(); refused > 0 {
+				require.EqualValues(t, len(calls)-1, refused)
+				require.Less(t, len(calls), 30, "the rests get longer")
+				cell = "rests"
+				return
+			}
+			require.Less(t, len(calls), 15, "the probes back off")
 			cell = "waits"
 			return
 		}

@@ -14,11 +14,11 @@ type TopicMeter struct {
 	SentRecords, SentBytes, SendErrors         atomic.Int64
 	FetchedRecords, RecordRetries, DeadLetters atomic.Int64
 	SkippedRecords                             atomic.Int64
-	HandlerCalls, HandlerNanos                 atomic.Int64
+	HandlerCalls, HandlerNanos, RefusedCalls   atomic.Int64
 	Assigned                                   atomic.Int64 // gauge
 }
 
-// maxTopicMeters bounds the series of a metrics system. A row has up to ten, and most have three.
+// maxTopicMeters bounds the series of a metrics system. A row has up to eleven, and most have three.
 const maxTopicMeters = 500
 
 // Topic returns the counters of a topic and a group. Their address does not change.

@@ -9,11 +9,15 @@ import (
 )
 
 // Requeue schedules the records of u that are not done, after a call with the first n of them: at once, after a
-// backoff, or after the outage. It leaves u empty.
+// backoff, after the outage, or when there is room. It leaves u empty.
 func (q *Queue[T]) Requeue(now time.Time, u *Unit[T], n int, s *retry.Summary) {
 	if u.retry {
 		u.retry = false
 		q.retrying--
+	}
+	q.running--
+	if s.Refused != nil || q.limit.Err != nil || u.refusal.count > 0 {
+		q.noteResult(now, u, n, s)
 	}
 
 	last := n - 1 // index of the call's last unfinished record
@@ -33,8 +37,10 @@ func (q *Queue[T]) Requeue(now time.Time, u *Unit[T], n int, s *retry.Summary) {
 		for _, held := range splitOffMisfits(part) {
 			own := *s
 			own.Wait = max(own.Wait, held.takeMisfitWait())
+			own.Refused = nil
 			q.schedule(now, held, &own)
 		}
+		part.refusal = u.refusal
 		q.schedule(now, part, s)
 	}
 }
@@ -44,6 +50,8 @@ func (q *Queue[T]) schedule(now time.Time, u *Unit[T], s *retry.Summary) {
 	case len(u.Jobs) == 0:
 	case s.Down != nil:
 		q.inOutage = append(q.inOutage, u)
+	case s.Refused != nil:
+		q.holdRefused(now, u, s)
 	case s.Wait == 0:
 		q.retries = append(q.retries, u)
 	default:
@@ -92,7 +100,7 @@ func (q *Queue[T]) backOff(now time.Time, u *Unit[T], s *retry.Summary) {
 // OldestInBackoff returns that record for each partition that has one. It also cancels the retries of partitions that
 // are gone.
 func (q *Queue[T]) OldestInBackoff() map[*Partition[T]]*Job[T] {
-	for _, list := range []*[]*Unit[T]{&q.waiting, &q.inOutage} {
+	for _, list := range []*[]*Unit[T]{&q.waiting, &q.inOutage, &q.refused} {
 		*list = slices.DeleteFunc(*list, func(u *Unit[T]) bool { return !u.prune() })
 	}
 	oldest := map[*Partition[T]]*Job[T]{}
@@ -110,8 +118,8 @@ func (q *Queue[T]) OldestInBackoff() map[*Partition[T]]*Job[T] {
 // time may change it.
 func (q *Queue[T]) Alarm() time.Time { return q.alarm }
 
-// Wake ends the backoffs that have passed. The driver then enqueues the partitions of retry topics, and asks for
-// Pending. That sets the alarm again for whatever else still waits.
+// Wake ends the backoffs and rests that have passed. The driver then enqueues the partitions of retry topics, and asks
+// for Pending. That sets the alarm again for whatever else still waits.
 func (q *Queue[T]) Wake(now time.Time) {
 	q.alarm = time.Time{}
 	for len(q.waiting) > 0 && q.dueOrSetAlarm(now, q.waiting[0].due) {
@@ -120,6 +128,7 @@ func (q *Queue[T]) Wake(now time.Time) {
 		q.waiting[0] = nil
 		q.waiting = q.waiting[1:]
 	}
+	q.endRests(now)
 }
 
 // dueOrSetAlarm reports whether at has passed. If not, it makes sure that the alarm is no later.

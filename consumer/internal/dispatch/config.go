@@ -11,6 +11,8 @@ type Config[T any] struct {
 	// Describe returns the arguments of machine.Work.Offer for a record.
 	Describe func(*T) (key []byte, size int, next machine.Position)
 	Outage   Outage
+	// Workers is how many calls the driver runs at once.
+	Workers int
 	// Spares reports whether the records of Queue.Offer may start in spite of the outage. It may be nil.
 	Spares func() bool
 	// MaxRetries is how many calls at once may be further attempts, or zero for no limit. It leaves workers for other

@@ -4,6 +4,7 @@
 //	Partition.Work ──Take──▶ handler ──▶ finished
 //	                          ▲   ├──failed──▶ waiting ──backoff──┐
 //	                          │   ├──outage──▶ inOutage ─its end──┤
+//	                          │   ├──busy────▶ refused ───room────┤
 //	                          │   └──batch split──────────────────┤
 //	                          └──────────── retries ◀─────────────┤
 //	              paused in a retry topic: pausedRetries ─Resume──┘

@@ -68,14 +68,14 @@ func (q *Queue[T]) Reset(p *Partition[T]) {
 }
 
 // MayFinish reports whether further calls could finish more of the partition's records. They cannot in an outage, nor
-// while a record waits for Resume, or for a backoff that ends after limit.
+// while all workers rest, nor while a record waits for Resume, for room, or for a backoff that ends after limit.
 func (q *Queue[T]) MayFinish(p *Partition[T], limit time.Time) bool {
-	if p.Work.Len()+p.Work.Aside() == 0 || q.cfg.Outage.InOutage() {
+	if p.Work.Len()+p.Work.Aside() == 0 || q.cfg.Outage.InOutage() || q.allRest() {
 		return false
 	}
-	late := func(u *Unit[T]) bool { return u.due.After(limit) && u.count(p) > 0 }
+	late := func(u *Unit[T]) bool { return (u.due.After(limit) || u.refusal.count > 0) && u.count(p) > 0 }
 	starts := p.Work.Ready() && p.admitsNext()
-	return starts || (q.PausedRetries(p) == 0 && !slices.ContainsFunc(q.waiting, late))
+	return starts || (q.PausedRetries(p) == 0 && !slices.ContainsFunc(q.waiting, late) && !slices.ContainsFunc(q.refused, late))
 }
 
 // Delayed reports whether the partition is of a retry topic, and its records only wait until they are due, or for

@@ -15,12 +15,19 @@ type Queue[T any] struct {
 	retries       []*Unit[T] // ready for their next attempt
 	waiting       []*Unit[T] // in backoff before their next attempt, sorted by its end
 	inOutage      []*Unit[T] // have failed in an outage
+	refused       []*Unit[T] // wait until another system has room, in the order of their last refusals
 	pausedRetries []*Unit[T] // records of retry topics that wait for Resume
 	unadmitted    unadmitted[T]
 	retrying      int       // units of retries that are in a call, if Config.MaxRetries limits them
 	searched      int       // see promoteRetry
 	turns         uint64    // records taken so far
 	alarm         time.Time // see Alarm
+
+	calls        uint64 // that have begun so far
+	running      int    // those that have not ended
+	afterSuccess bool   // no call has begun since one was accepted
+	rests        rests[T]
+	limit        Limit // its Err is nil only while no worker rests, and q.refused is empty
 
 	pace    streak.Pace
 	watched []*Partition[T] // whose work may be Exposed
@@ -54,9 +61,15 @@ func (q *Queue[T]) Offer(p *Partition[T], record *T, attempts int) {
 // Offered returns how many records of Offer wait for a worker, or for the end of an outage.
 func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.inOutage) }
 
+// Wanted returns how many more records of Offer the workers need, if so many of them are in a call. While all rest, that
+// is still one, which can show whether only the refused records have met a limit.
+func (q *Queue[T]) Wanted(calling int) int {
+	return max(q.cfg.Workers-q.Resting(), 1) - calling - q.Offered()
+}
+
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
-	n := len(q.inOutage) + q.pendingRetries() + q.pendingNew(now)
+	n := q.allowed(len(q.inOutage) + q.pendingRetries() + q.pendingRefused() + q.pendingNew(now))
 	switch {
 	case n == 0 || !q.cfg.Outage.InOutage():
 		return n
@@ -86,7 +99,7 @@ func (q *Queue[T]) spared() int {
 	if q.cfg.Spares == nil || len(q.retries) == 0 || !q.cfg.Spares() {
 		return 0
 	}
-	return len(q.retries)
+	return q.allowed(len(q.retries))
 }
 
 // pendingNew is Pending for the records that have not been tried yet.
@@ -121,7 +134,11 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 			q.holdUnadmitted(u)
 		case q.retryIsNext():
 			q.takeRetry(u)
+		case q.pendingRefused() > 0 && q.pendingNew(now) == 0:
+			u.resume(&q.refused)
+			q.holdUnadmitted(u)
 		default:
+			u.refusal = refusal{} // a worker reuses its unit
 			q.takeNew(now, u)
 		}
 		q.holdPaused(u)
@@ -129,6 +146,11 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 	if len(u.Jobs) == 0 {
 		return false
 	}
+
+	q.calls++
+	q.running++
+	u.call = q.calls
+	u.followsSuccess, q.afterSuccess = q.afterSuccess, false
 
 	u.Probe = false
 	if down {
@@ -146,7 +168,8 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 // takeProbe takes the one record that probes a suspected outage. If a failure gives it up, that is the oldest, so that
 // its partition moves. Otherwise it is the newest that has not probed yet, since bad records come in bursts.
 func (q *Queue[T]) takeProbe(now time.Time, u *Unit[T], givesUp bool) {
-	q.inOutage, q.retries = append(q.inOutage, q.retries...), nil
+	q.inOutage = slices.Concat(q.inOutage, q.retries, q.refused)
+	q.retries, q.refused = nil, nil
 	for q.pendingNew(now) > 0 {
 		q.inOutage = append(q.inOutage, &Unit[T]{})
 		q.takeNew(now, q.inOutage[len(q.inOutage)-1])

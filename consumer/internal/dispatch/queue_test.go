@@ -60,12 +60,12 @@ func (r *rig) take(t *testing.T, want ...int64) *unit {
 	return u
 }
 
-// end ends the call of u. Only a result without a wait and an outage is a success.
+// end ends the call of u. Only a result without a wait, an outage and a refusal is a success.
 func (r *rig) end(u *unit, s retry.Summary) {
 	call := u.Call()
 	for i := range call {
 		r.Returned(r.now, &call[i])
-		call[i].Done = s.Wait == 0 && s.Down == nil
+		call[i].Done = s.Wait == 0 && s.Down == nil && s.Refused == nil
 		if call[i].Done {
 			r.part.Work.Finish(call[i].Seq)
 		}

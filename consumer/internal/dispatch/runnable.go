@@ -10,7 +10,7 @@ import "container/heap"
 type Topic[T any] struct {
 	name       string
 	partitions int             // that have joined it
-	calls      int             // records that are inside a handler right now
+	calls      int             // records that are inside a handler right now, and workers that rest
 	line       []*Partition[T] // those with records that may start, in the order of their arrival
 	index      int             // in runnable.topics, while line is not empty
 }
@@ -93,8 +93,11 @@ func (r *runnable[T]) remove(t *Topic[T], i int) *Partition[T] {
 
 // addCalls counts records that enter a handler, or with a negative number leave it.
 func (r *runnable[T]) addCalls(p *Partition[T], n int) {
-	t := r.topicOf(p)
 	p.calls += n
+	r.addToTopic(r.topicOf(p), n)
+}
+
+func (r *runnable[T]) addToTopic(t *Topic[T], n int) {
 	t.calls += n
 	r.reorder(t)
 }

@@ -10,8 +10,11 @@ import (
 // mayStreak reports whether the queue can have streaks at all. Records of retry topics are due one by one.
 func (q *Queue[T]) mayStreak() bool { return q.cfg.Batch == nil && q.cfg.Delay == nil }
 
-// Quick reports whether streaks may begin now. In an outage only single records test the other system.
-func (q *Queue[T]) Quick() bool { return q.mayStreak() && q.pace.Quick() && !q.cfg.Outage.InOutage() }
+// Quick reports whether streaks may begin now. In an outage only single records test the other system. Under a
+// limit, each result counts.
+func (q *Queue[T]) Quick() bool {
+	return q.mayStreak() && q.pace.Quick() && !q.cfg.Outage.InOutage() && q.limit.Err == nil
+}
 
 // NotePace counts handler calls that took that long together.
 func (q *Queue[T]) NotePace(calls int, took time.Duration) {

@@ -17,6 +17,10 @@ type Unit[T any] struct {
 	due   time.Time // the end of its backoff
 	asked bool      // the handler has chosen it
 	retry bool      // it counts in Queue.retrying
+
+	call           uint64 // the number of its last call
+	followsSuccess bool   // that call took the worker of an accepted one
+	refusal        refusal
 }
 
 // A Job is one record of a unit. From Take until Returned, it belongs to its worker.
@@ -27,7 +31,7 @@ type Job[T any] struct {
 	turn     uint64 // higher for records that were taken later
 	Record   T      // as the handler gets it
 	Attempts int    // failed attempts so far
-	Err      error  // error of the last attempt
+	Err      error  // error of the last attempt or refusal
 	Result   any    // what the driver keeps from a call until Returned
 	Limited  bool   // it has no attempt left, and only the limit on dead letters keeps it
 

@@ -27,6 +27,12 @@ const (
 // the log then has it within 30 s.
 const ReportAfter = 20 * time.Second
 
+// Busy is the cause of a wait for the limit of another system. Work still moves, so it fires no alert.
+const Busy = "busy"
+
+// TenantAdvice is the hint for records that are refused while others succeed.
+const TenantAdvice = "return Busy only for a limit that all records share; for that of one tenant, return RetryAfter"
+
 // At returns an obstacle of a partition. An empty cause is derived from err.
 func At(tp client.TopicPartition, since time.Time, cause string, err error) Obstacle {
 	return Obstacle{Wait: client.Wait{Role: "consumer", Topic: tp.Topic, Partition: tp.Partition, Since: since,

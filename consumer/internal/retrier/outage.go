@@ -2,6 +2,7 @@ package retrier
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -49,13 +50,26 @@ func (r *Retrier) Suspicion(now time.Time) (suspected, givesUp bool) {
 	return r.state.Suspicion(now)
 }
 
-// Report is retry.State.Report, for a call with a record of partition tp.
-func (r *Retrier) Report(tp client.TopicPartition, probe bool, result *retry.Summary) {
+// Prober names the record whose call has last reported an outage.
+func (r *Retrier) Prober() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.downOffset == NoOffset {
+		return "the next record of " + r.downAt.String()
+	}
+	return fmt.Sprintf("%s offset %d", r.downAt, r.downOffset)
+}
+
+// NoOffset stands for the offset of a record of which only the partition is known.
+const NoOffset = -1
+
+// Report is retry.State.Report, for a call with the record at an offset of partition tp.
+func (r *Retrier) Report(tp client.TopicPartition, offset int64, probe bool, result *retry.Summary) {
 	if !probe && result.Down == nil {
 		return
 	}
 	r.step(func(now time.Time) {
-		r.downAt = tp
+		r.downAt, r.downOffset = tp, offset
 		if r.state.Report(now, probe, result) {
 			since, err := r.state.Down()
 			r.report(tp, now.Sub(since), err)
@@ -78,16 +92,16 @@ func (r *Retrier) EndOutage() {
 	}
 }
 
-// WaitOut is for a goroutine that keeps its record, of partition tp, through an outage. d is the result of its call,
+// WaitOut is for a goroutine that keeps its record, at an offset of tp, through an outage. d is the result of its call,
 // and again makes that call once more. WaitOut returns the first other result. If ctx ends, it returns the last one.
 func (r *Retrier) WaitOut(ctx context.Context, d retry.Decision, again func() retry.Decision,
-	tp client.TopicPartition) retry.Decision {
-	r.Report(tp, false, new(retry.Summarize(d)))
+	tp client.TopicPartition, offset int64) retry.Decision {
+	r.Report(tp, offset, false, new(retry.Summarize(d)))
 	for d.AwaitsOutage() && ctx.Err() == nil {
 		if d.Misfit {
 			if r.sitOutMisfit(ctx, tp, d.Err) {
 				d = again()
-				r.Report(tp, false, new(retry.Summarize(d)))
+				r.Report(tp, offset, false, new(retry.Summarize(d)))
 			}
 			continue
 		}
@@ -105,7 +119,7 @@ func (r *Retrier) WaitOut(ctx context.Context, d retry.Decision, again func() re
 
 		func() {
 			var result retry.Summary
-			defer r.Report(tp, probe, &result) // also if the call does not return
+			defer r.Report(tp, offset, probe, &result) // also if the call does not return
 			d = again()
 			result = retry.Summarize(d)
 			result.Conclusive = result.Conclusive && (d.Err == nil || ctx.Err() == nil)

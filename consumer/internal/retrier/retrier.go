@@ -31,10 +31,12 @@ type Retrier struct {
 	sorted   sync.Once              // the warning of Realign
 	changed  wait.Signal            // wakes WaitOut
 
-	mu     sync.Mutex
-	state  retry.State
-	downAt client.TopicPartition // where the outage was last seen
-	last   Failure
+	mu         sync.Mutex
+	state      retry.State
+	downAt     client.TopicPartition // where the outage was last seen
+	downOffset int64
+	flaps      retry.Flaps
+	last       Failure
 
 	misfits   retry.Misfits
 	keptUntil time.Time // see sitOutMisfit
@@ -49,6 +51,8 @@ type Failure struct {
 	GaveUp time.Time
 	// ChosenUntil is the end of a wait that the handler of a pipe has chosen. No partition is read meanwhile.
 	ChosenUntil time.Time
+
+	failedUntil time.Time // as Until, for the last error that was no refusal
 }
 
 // New makes a Retrier. report gets the age of an outage at its start and once a minute, with the error. At its end the
@@ -62,9 +66,14 @@ func (r *Retrier) step(change func(now time.Time)) {
 	now := time.Now()
 	r.mu.Lock()
 	since, before := r.state.Down()
+	suspected, _ := r.state.Suspicion(now)
 	change(now)
 	_, after := r.state.Down()
+	var flapping string
 	if before != nil && after == nil {
+		if !suspected { // the alarm reports those
+			flapping = r.flaps.Ended(now, since)
+		}
 		r.report(r.downAt, now.Sub(since), nil)
 		r.changed.Notify()
 	}
@@ -73,9 +82,19 @@ func (r *Retrier) step(change func(now time.Time)) {
 	alarm := r.state.Alarm(now)
 	r.mu.Unlock()
 
+	if flapping != "" {
+		r.log.Warn("kafka: many short outages pause all records", "text", flapping, "error", before, "hint", flapHint(before))
+	}
 	if alarm != "" {
 		r.log.Error("kafka: no record succeeds; if another system is down, return consumer.Unavailable", "text", alarm)
 	}
+}
+
+func flapHint(err error) string {
+	if retry.IsBusy(err) {
+		return "Busy pauses all records where there are no workers; Run and Session.Transform follow the limit instead"
+	}
+	return "for a rate limit, return Busy instead of Unavailable; for the failure of a single call, return the error without a mark"
 }
 
 // Attach notes that records go to a handler whose errors are retried, until detach is called. Meanwhile it checks that
@@ -119,6 +138,8 @@ func (r *Retrier) Decide(p *retry.Policy, whole retry.Failure, each []retry.Fail
 		for _, d := range all {
 			if d.Limited {
 				r.last.note(now.Add(d.Wait), fmt.Errorf("%w (no dead letter yet: %s)", d.Err, p.Limit))
+			} else if d.Action == retry.AwaitRoom {
+				r.last.noteRefusal(now, d)
 			} else if d.Retries() {
 				r.last.note(now.Add(d.Wait), d.Err)
 			} else if d.Err != nil && !d.AwaitsOutage() {
@@ -134,7 +155,19 @@ func (r *Retrier) Decide(p *retry.Policy, whole retry.Failure, each []retry.Fail
 }
 
 func (f *Failure) note(until time.Time, err error) {
-	f.Err = err
+	f.Err, f.failedUntil = err, until
+	f.extend(until)
+}
+
+// noteRefusal keeps the error of a recent failure. Under a limit, the next refusal would hide it within milliseconds.
+func (f *Failure) noteRefusal(now time.Time, d retry.Decision) {
+	if now.Sub(f.failedUntil) > time.Minute {
+		f.Err = d.Err
+	}
+	f.extend(now.Add(d.Wait))
+}
+
+func (f *Failure) extend(until time.Time) {
 	if until.After(f.Until) {
 		f.Until = until
 	}

@@ -27,6 +27,7 @@ func Split[List ~map[int]error](err error, n int) ([]Failure, error) {
 					"use indexes of the slice, not offsets", i, n)
 			}
 			if f := Classify(err); err != nil {
+				f.Busy = f.Busy || (outer.Busy && !f.Down)
 				f.Down = f.Down || outer.Down
 				f.Permanent = (f.Permanent || outer.Permanent) && !f.Down
 				f.Delay = max(f.Delay, outer.Delay)

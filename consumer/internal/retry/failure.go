@@ -25,6 +25,23 @@ func (d Down) Unwrap() error { return d.Err }
 // Unavailable is the method that IsDown looks for.
 func (Down) Unavailable() bool { return true }
 
+// Busy marks an error of a system that works, but is full. A form without workers treats it as Down.
+type Busy struct{ Err error }
+
+func (b Busy) Error() string { return b.Err.Error() }
+
+// Unwrap returns the marked error.
+func (b Busy) Unwrap() error { return b.Err }
+
+// Unavailable is the method that IsDown looks for.
+func (Busy) Unavailable() bool { return true }
+
+// IsBusy reports whether any error in the tree of err is marked with Busy.
+func IsBusy(err error) bool {
+	_, busy := errors.AsType[Busy](err)
+	return busy
+}
+
 // Later marks an error with the delay before the next attempt.
 type Later struct {
 	Err   error
@@ -50,19 +67,21 @@ func IsDown(err error) bool {
 	return false
 }
 
-// Failure is a handler's error, classified by Permanent, Down and Later. The zero value is a success.
+// Failure is a handler's error, classified by its marks. The zero value is a success.
 type Failure struct {
 	Err       error
 	Down      bool          // wins over Permanent: a handler may mark all errors of a decoder as permanent
 	Misfit    bool          // only with Down; see IsMisfit
+	Busy      bool          // only with Down, and never with Misfit
 	Permanent bool          // wins over Delay
 	Delay     time.Duration // zero if the error has none
 	Unsure    bool          // the error may be that of another record; see Realign
 }
 
-// Classify looks for Permanent, Down and Later in the chain of err.
+// Classify looks for Permanent, Down, Busy and Later in the chain of err.
 func Classify(err error) Failure {
 	f := Failure{Err: err, Down: IsDown(err), Misfit: IsMisfit(err)}
+	f.Busy = f.Down && !f.Misfit && IsBusy(err)
 	if p, ok := errors.AsType[Permanent](err); ok && !f.Down {
 		return Failure{Err: p.Err, Permanent: true}
 	}

@@ -26,7 +26,9 @@ type Policy struct {
 	Halve bool
 	// Released means that a retry goes through the broker, which counts it and gives the record up in the end.
 	Released bool
-	Limit    Limit
+	// Rests means that the form has workers, of which one rests after Busy. Otherwise that is an outage.
+	Rests bool
+	Limit Limit
 }
 
 // The defaults of all forms.
@@ -55,6 +57,7 @@ const (
 	ToRetryTopic               // it is written to Topic, and is due after Wait
 	ToDeadLetter               // it is written to the dead-letter topic
 	Stop                       // the form ends, and the record is not committed
+	AwaitRoom                  // it comes again when the other system has room; no attempt is counted
 )
 
 // Decision says what happens to one record.

@@ -119,6 +119,9 @@ func (s *State) suspects(now time.Time, f Failure) bool {
 func (s *State) decideOne(now time.Time, p *Policy, f Failure, r Record, own bool) Decision {
 	awaits := Decision{Action: AwaitOutage, Err: f.Err, Attempts: r.Attempts, Stage: r.Stage, Wait: f.Delay}
 	switch {
+	case f.Busy && p.Rests:
+		awaits.Action = AwaitRoom
+		return awaits
 	case f.Down:
 		awaits.Misfit = f.Misfit
 		return awaits
@@ -234,8 +237,11 @@ type Summary struct {
 	Asked bool
 	// Down is set if they wait for another system instead. Delay and Suspected are as in Decision.
 	Down      error
+	DownAt    int // the index of the record with that error
 	Delay     time.Duration
 	Suspected bool
+	// Refused is set if another system was too busy for one of them. Its worker rests for Delay, or longer.
+	Refused error
 	// Conclusive means that the call shows whether the other system is up. It does not if no record was tried.
 	Conclusive bool
 }
@@ -243,20 +249,26 @@ type Summary struct {
 // Summarize folds the decisions about one call.
 func Summarize(decisions ...Decision) (s Summary) {
 	skipped := false
-	for _, d := range decisions {
+	for i, d := range decisions {
 		if d.Misfit {
 			skipped = true
 			continue
 		}
 		if d.Suspected || d.AwaitsOutage() { // also if the record is given up: that does not end the outage
 			s.Suspected = s.Suspected || (s.Down == nil && d.Suspected)
-			s.Down = cmp.Or(s.Down, d.Err)
+			if s.Down == nil {
+				s.Down, s.DownAt = d.Err, i
+			}
 		}
 		switch d.Action {
 		case Again, Alone:
 			skipped = true
 		case AwaitOutage:
 			s.Delay = max(s.Delay, d.Wait)
+		case AwaitRoom:
+			s.Refused = cmp.Or(s.Refused, d.Err)
+			s.Delay = max(s.Delay, d.Wait)
+			s.Conclusive = true
 		case RetryAt:
 			if d.Wait >= s.Wait {
 				s.Wait, s.Asked = d.Wait, Classify(d.Err).Delay > 0

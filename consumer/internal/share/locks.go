@@ -52,6 +52,9 @@ func (c *Consumer) keepLocks() {
 	hung := map[*Reader]bool{}
 	for r, of := range calls {
 		hung[r] = of.allExceed(c.cfg.MaxPollInterval, now)
+		if of.Limited {
+			waitedUntil = now
+		}
 	}
 
 	for l := range c.acquisitions {

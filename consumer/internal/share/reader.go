@@ -76,6 +76,9 @@ type Calls struct {
 	Began      map[*Acquisition]time.Time // of the calls that run
 	Workers    int                        // how many may run at once
 	HangsAfter time.Duration              // a shorter call is no wait
+
+	Limited bool                   // another system refuses calls, so workers rest
+	Refused map[*Acquisition]error // the records that wait after such a refusal
 }
 
 // allExceed reports whether each worker has been in its call for that long.

@@ -72,8 +72,17 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 	reported := map[*partition]bool{}
 	for l := range c.acquisitions {
 		p, age := l.Item.part, now.Sub(l.Item.since)
+		of := calls[l.Item.reader]
+		if refusal := of.Refused[l]; refusal != nil && age >= progress.ReportAfter && !reported[p] {
+			reported[p] = true
+			list = append(list, refusedObstacle(l, age, refusal, of.Limited))
+		}
+		if _, called := of.Began[l]; of.Limited && !called && !l.Item.releasing {
+			continue // it waits for a worker, and the limit has a wait of its own
+		}
+
 		// While the handler fails, a record may have waited at the broker for long, or in earlier deliveries.
-		long := c.takesLong(l, calls, now) || (handlerFails && !l.Item.releasing)
+		long := c.takesLong(l, calls, now) || (handlerFails && !l.Item.releasing && of.Refused[l] == nil)
 		if !long || inOutage || reported[p] {
 			continue
 		}
@@ -92,6 +101,19 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 		list = append(list, progress.At(p.TopicPartition, l.Item.since, cause, err))
 	}
 	return list
+}
+
+// refusedObstacle names a record that another system has refused for long. limited says that it refuses others too.
+func refusedObstacle(l *Acquisition, age time.Duration, refusal error, limited bool) progress.Obstacle {
+	p := l.Item.part
+	err := fmt.Errorf("%s offset %d has been refused for %s, and the broker delivers only "+
+		"share.partition.max.record.locks records from there on: %w", p.TopicPartition, l.Offset, age.Round(time.Second), refusal)
+	o := progress.At(p.TopicPartition, l.Item.since, "handler", err)
+	if limited && p.newest-l.Offset < windowWarning {
+		o.Cause = progress.Busy
+	}
+	o.Hint = progress.TenantAdvice
+	return o
 }
 
 // takesLong reports whether a record has been with the application for longer than is usual. c.mu is held.

@@ -1,0 +1,355 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+)
+
+var errTooMany = errors.New("429 Too Many Requests")
+
+func busyFor(d time.Duration) error { return consumer.Busy(consumer.RetryAfter(errTooMany, d)) }
+
+const apiLatency = 80 * time.Millisecond
+
+// limitedAPI takes 100 calls a second: in bursts of ten, or eight at once.
+type limitedAPI struct {
+	hasSlots   bool
+	retryAfter time.Duration
+	done       tally
+
+	mu                sync.Mutex
+	tokens            float64
+	filled            time.Time
+	running, refusals int
+	refusedAt         map[string]time.Time
+	longest           time.Duration // for which a record was refused
+}
+
+func (a *limitedAPI) admit(r consumer.Record) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := time.Now()
+	a.tokens, a.filled = min(a.tokens+100*now.Sub(a.filled).Seconds(), 10), now
+	if a.refusedAt == nil {
+		a.refusedAt = map[string]time.Time{}
+	}
+	if _, known := a.refusedAt[string(r.Value)]; !known {
+		a.refusedAt[string(r.Value)] = now
+	}
+	a.longest = max(a.longest, now.Sub(a.refusedAt[string(r.Value)]))
+
+	if (a.hasSlots && a.running == 8) || (!a.hasSlots && a.tokens < 1) {
+		a.refusals++
+		return busyFor(a.retryAfter)
+	}
+	a.tokens--
+	a.running++
+	return nil
+}
+
+func (a *limitedAPI) handle(_ context.Context, r consumer.Record) error {
+	if err := a.admit(r); err != nil {
+		return err
+	}
+	time.Sleep(apiLatency)
+	a.done.add(r)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.running--
+	return nil
+}
+
+// keepsUp checks the next 40 s, and that so many records are then finished once.
+func (a *limitedAPI) keepsUp(t *testing.T, records int) {
+	t.Helper()
+	before := a.done.len()
+	time.Sleep(40 * time.Second)
+	percent := (a.done.len() - before) / 40
+	assert.GreaterOrEqual(t, percent, 90)
+
+	time.Sleep(time.Minute)
+	a.done.once(t, records)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	assert.Less(t, a.refusals, 2*records)
+	assert.Less(t, a.longest, 20*time.Second)
+	t.Logf("%d %% of the limit, %.2f refusals for a success, refused for up to %s", percent, float64(a.refusals)/float64(records), a.longest)
+}
+
+func refusedCalls(cl *client.Client) (n int64) {
+	for _, row := range cl.Metrics().Topics {
+		n += row.RefusedCalls
+	}
+	return n
+}
+
+func TestBusyIsUnavailableAndNeverPermanent(t *testing.T) {
+	require.NoError(t, consumer.Busy(nil))
+	require.False(t, consumer.IsBusy(consumer.Unavailable(errTooMany)))
+	for _, err := range []error{consumer.Permanent(busyFor(time.Second)), consumer.RetryAfter(consumer.Busy(errTooMany), time.Second),
+		errors.Join(errWrite, fmt.Errorf("charging: %w", busyFor(time.Second)))} {
+		assert.True(t, consumer.IsBusy(err) && consumer.IsUnavailable(err) && !consumer.IsPermanent(err), err)
+		assert.Equal(t, time.Second, consumer.RetryDelay(err))
+		assert.ErrorIs(t, err, errTooMany)
+	}
+}
+
+func TestBusyFollowsALimit(t *testing.T) {
+	for _, workers := range []int{16, 128} {
+		for name, api := range map[string]*limitedAPI{"rate": {}, "Retry-After": {retryAfter: time.Second}, "slots": {hasSlots: true}} {
+			t.Run(fmt.Sprint(name, "/", workers), func(t *testing.T) {
+				withFleet(t, 3, func(t *testing.T, fl *fleet) {
+					write(t, fl.cl, "orders", 0, 4500)
+					c, cl, log := fl.watched(consumer.From(consumer.Earliest))
+					running(t, c, api.handle, consumer.Concurrency(workers), consumer.Attempts(1))
+					time.AfterFunc(30*time.Second, func() {
+						assert.Len(t, log.Lines("work waits", "cause=busy", errTooMany.Error()), 1, log.String())
+					})
+
+					api.keepsUp(t, 4500)
+					assert.EqualValues(t, api.refusals, refusedCalls(cl))
+					assert.Zero(t, cl.Metrics().RecordRetries)
+					assert.Len(t, log.Lines("the wait is over"), 1)
+					assert.Len(t, log.Lines("WARN"), 2, log.String())
+				})
+			})
+		}
+	}
+}
+
+func TestBusyInBatchErrorsRepeatsOnlyTheRefusedRecords(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 4500)
+		var api limitedAPI
+		batching(t, fl.member(), func(_ context.Context, batch []consumer.Record) error {
+			failed := consumer.BatchErrors{}
+			for i, r := range batch {
+				if len(failed) > 0 {
+					failed[i] = consumer.ErrNotTried
+				} else if err := api.admit(r); err != nil {
+					failed[i] = err
+				} else {
+					api.done.add(r)
+				}
+			}
+			return failed
+		}, consumer.BatchRecords(50), consumer.Attempts(1), consumer.Concurrency(2))
+		api.keepsUp(t, 4500)
+	})
+}
+
+func TestBusyUsesUpNoRetryTopic(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 4500)
+		api := limitedAPI{retryAfter: time.Second}
+		running(t, fl.member(), func(ctx context.Context, r consumer.Record) error {
+			if r.Offset%3 == 0 && consumer.Attempt(ctx) == 1 {
+				return errWrite
+			}
+			return api.handle(ctx, r)
+		}, consumer.RetryTopic("retry", time.Second))
+		api.keepsUp(t, 4500)
+	}, fakebroker.Topic("retry", 1))
+}
+
+func TestALimitedTopicLeavesWorkersToTheOthers(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "limited", 0, 4500)
+		api := limitedAPI{retryAfter: time.Second}
+		running(t, fl.member(consumer.Topics("orders", "limited")), func(ctx context.Context, r consumer.Record) error {
+			if r.Topic == "limited" {
+				return api.handle(ctx, r)
+			}
+			time.Sleep(10 * time.Millisecond)
+			assert.Less(t, time.Since(r.Timestamp), 3*time.Second)
+			return nil
+		}, consumer.Concurrency(32))
+		go writeSteadily(within(t, 40*time.Second), t, fl.cl, 20, 100*time.Millisecond)
+		api.keepsUp(t, 4500)
+	}, fakebroker.Topic("limited", 3))
+}
+
+func TestOneRefusedKeyDelaysNoOther(t *testing.T) {
+	for _, retryAfter := range []time.Duration{0, time.Minute} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			c, cl, log := fl.watched(consumer.From(consumer.Earliest), consumer.MaxPollInterval(time.Minute))
+			var others tally
+			running(t, c, func(_ context.Context, r consumer.Record) error {
+				if string(r.Key) == "key-0" {
+					return busyFor(retryAfter)
+				}
+				assert.Less(t, time.Since(r.Timestamp), 500*time.Millisecond)
+				time.Sleep(apiLatency)
+				others.add(r)
+				return nil
+			}, consumer.SetAside(1<<20), consumer.Buffer(100))
+			time.Sleep(5 * time.Second)
+			writeSteadily(within(t, 59500*time.Millisecond), t, fl.cl, 30, time.Second)
+
+			time.Sleep(3 * time.Minute)
+			assert.Equal(t, 60*29, others.len())
+			assert.NotEmpty(t, log.Lines("cause=key", "orders-0 offset 0", "its calls are refused", errTooMany.Error()), log.String())
+			assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=key")), log.String())
+			assert.NoError(t, cl.Live())
+		})
+	}
+}
+
+func TestARefusedTenantIsAWarningWithTheRemedy(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 3000)
+		c, _, log := fl.watched(consumer.From(consumer.Earliest))
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if r.Offset%97 < 40 {
+				return busyFor(time.Second)
+			}
+			time.Sleep(apiLatency)
+			return nil
+		}, consumer.SetAside(8<<20))
+		time.Sleep(32 * time.Second)
+		assert.NotEmpty(t, log.Lines(errTooMany.Error(), "for that of one tenant, return RetryAfter"), log.String())
+	})
+}
+
+func TestRefusalsThatDelayNothingAreQuiet(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, cl, log := fl.watched(consumer.From(consumer.Earliest))
+		running(t, c, new(limitedAPI).handle)
+		writeSteadily(within(t, time.Minute), t, fl.cl, 20, time.Second)
+		assert.Greater(t, refusedCalls(cl), int64(60))
+		assert.Empty(t, log.String())
+	})
+}
+
+// outlastsRefusals refuses all calls for ten minutes. The consumer has so many records to read.
+func outlastsRefusals(t *testing.T, c *consumer.Consumer, records int, retryAfter time.Duration) {
+	var l tally
+	up := time.Now().Add(10 * time.Minute)
+	running(t, c, func(ctx context.Context, r consumer.Record) error {
+		assert.Equal(t, 1, consumer.Attempt(ctx))
+		if l.len() >= records/2 && time.Now().Before(up) {
+			return busyFor(retryAfter)
+		}
+		l.add(r)
+		return nil
+	})
+	for range 9 {
+		time.Sleep(time.Minute)
+		require.NoError(t, c.Client().Live())
+		require.True(t, c.Health().OK)
+		require.Positive(t, c.Health().Outage)
+	}
+	time.Sleep(90 * time.Second)
+	l.once(t, records)
+	require.Zero(t, c.Health().Outage)
+}
+
+func TestRefusalsOfAllCallsAreAnOutage(t *testing.T) {
+	for _, retryAfter := range []time.Duration{0, 10 * time.Minute} {
+		withFleet(t, 2, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 400)
+			c, _, log := fl.watched(consumer.From(consumer.Earliest))
+			outlastsRefusals(t, c, 400, retryAfter)
+			assert.NotEmpty(t, log.Lines("cause=outage", "refuses all calls", errTooMany.Error()))
+			assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=outage")), log.String())
+		})
+		share(t, 400, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+			outlastsRefusals(t, sharer(t, cl), 400, retryAfter)
+		})
+	}
+}
+
+func TestAStopWaitsForNoRest(t *testing.T) {
+	for _, refused := range []int64{1, 100} { // with one, workers are left
+		stops := func(t *testing.T, c *consumer.Consumer) {
+			began := time.Now()
+			require.NoError(t, c.Run(within(t, 10*time.Second), func(_ context.Context, r consumer.Record) error {
+				if r.Offset%2 == 0 && r.Offset < refused {
+					return busyFor(3 * time.Second)
+				}
+				return nil
+			}, consumer.GracePeriod(20*time.Second)))
+			assert.Positive(t, refusedCalls(c.Client()))
+			assert.Less(t, time.Since(began), 11*time.Second)
+		}
+		withFleet(t, 2, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 200)
+			stops(t, fl.member())
+		})
+		share(t, 200, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) { stops(t, sharer(t, cl)) })
+	}
+}
+
+func TestARebalanceWaitsForNoRest(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 200)
+		running(t, fl.member(), func(_ context.Context, r consumer.Record) error {
+			if r.Offset%2 == 0 {
+				return busyFor(4 * time.Second)
+			}
+			return nil
+		})
+		time.Sleep(5 * time.Second)
+
+		var began atomic.Bool
+		running(t, fl.member(), func(context.Context, consumer.Record) error {
+			began.Store(true)
+			return nil
+		})
+		time.Sleep(2 * time.Second)
+		assert.True(t, began.Load())
+	})
+}
+
+func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
+	for _, workers := range []int{16, 128} {
+		for _, api := range []*limitedAPI{{retryAfter: time.Second}, {hasSlots: true}} {
+			share(t, 5000, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {
+				own, log := logging(t, k, slog.LevelWarn)
+				defer own.Close()
+				running(t, sharer(t, own), func(ctx context.Context, r consumer.Record) error {
+					assert.Equal(t, 1, consumer.Attempt(ctx))
+					return api.handle(ctx, r)
+				}, consumer.Concurrency(workers))
+				time.Sleep(6 * time.Second)
+				api.keepsUp(t, 5000)
+				assert.NotEmpty(t, log.Lines("cause=busy", errTooMany.Error()))
+				assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=busy")), log.String())
+			})
+		}
+	}
+}
+
+func TestTheWarningNamesARefusedJob(t *testing.T) {
+	for _, workers := range []int{1, 16} {
+		share(t, 200, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {
+			own, log := logging(t, k, slog.LevelWarn)
+			defer own.Close()
+			var l tally
+			running(t, sharer(t, own), func(_ context.Context, r consumer.Record) error {
+				if r.Offset == 3 && r.Partition == 0 {
+					return busyFor(0)
+				}
+				time.Sleep(10 * time.Millisecond)
+				l.add(r)
+				return nil
+			}, consumer.Concurrency(workers))
+			time.Sleep(36 * time.Second)
+			assert.Equal(t, 199, l.len())
+			assert.NotEmpty(t, log.Lines("cause=handler", "-0 offset 3 has been refused", errTooMany.Error()), log.String())
+		})
+	}
+}

@@ -1,0 +1,126 @@
+package dispatch_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+const ms = time.Millisecond
+
+var apis = map[string]api{
+	"quick calls":     {rate: 100, burst: 10, latency: ms},
+	"a rate":          {rate: 100, burst: 10, latency: 20 * ms},
+	"slow calls":      {rate: 100, burst: 100, latency: time.Second},
+	"a low rate":      {rate: 12, burst: 10, latency: 20 * ms},
+	"a fixed window":  {rate: 100, latency: 20 * ms},
+	"ignored records": {rate: 100, burst: 10, latency: 20 * ms, ignores: func(offset int64) bool { return offset%3 > 0 }},
+	"slots":           {slots: 8, latency: 100 * ms},
+}
+
+func eachAPI(t *testing.T, f func(t *testing.T, s *simulation, workers int)) {
+	for name, a := range apis {
+		for _, a.retryAfter = range []time.Duration{0, time.Second} {
+			for _, workers := range []int{16, 128} {
+				t.Run(fmt.Sprint(name, "/", a.retryAfter, "/", workers), func(t *testing.T) { f(t, simulate(a, 1), workers) })
+			}
+		}
+	}
+}
+
+// keepsUp runs for a time, and checks the rate and its price.
+func (s *simulation) keepsUp(t *testing.T, workers int, d time.Duration) {
+	t.Helper()
+	s.run(d)
+	accepted, refusals := 0, 0
+	for _, m := range s.members {
+		accepted += m.accepted
+		refusals += m.refusals
+	}
+	assert.GreaterOrEqual(t, float64(accepted), 0.9*s.api.allows(workers*len(s.members))*d.Seconds())
+	assert.LessOrEqual(t, refusals, 2*accepted)
+}
+
+func TestTheRateFollowsALimitThatRisesAndFalls(t *testing.T) {
+	eachAPI(t, func(t *testing.T, s *simulation, workers int) {
+		m, low := s.join(workers), s.api
+		s.keepsUp(t, workers, time.Minute)
+		for _, factor := range []int{8, 1} {
+			s.api.rate, s.api.burst = low.rate*float64(factor), low.burst*float64(factor)
+			s.api.slots = low.slots * factor
+			s.run(10 * time.Second)
+			s.keepsUp(t, workers, 20*time.Second)
+		}
+		assert.Less(t, m.longest, 20*time.Second)
+	})
+}
+
+func TestMembersThatComeLaterGetAPartOfTheLimit(t *testing.T) {
+	eachAPI(t, func(t *testing.T, s *simulation, workers int) {
+		for range 3 {
+			s.join(workers)
+			s.run(20 * time.Second)
+		}
+		s.keepsUp(t, workers, 2*time.Minute)
+		for _, m := range s.members {
+			assert.Greater(t, float64(m.accepted), 0.05*s.api.allows(3*workers)*120)
+		}
+	})
+}
+
+func TestRecordsThatAreAlwaysRefusedLeaveAllWorkersToTheOthers(t *testing.T) {
+	for _, workers := range []int{1, 2, 16} {
+		s := simulate(api{slots: 99, latency: 100 * ms, refuses: func(offset int64) bool { return offset < 3 }}, 1)
+		m := s.join(workers)
+		s.run(20 * time.Second)
+		s.keepsUp(t, workers, time.Minute)
+		assert.Zero(t, m.Resting())
+		assert.NoError(t, m.Limit(s.now).Err)
+	}
+}
+
+func TestTheLongDelayOfOneRecordRestsNoWorkerForLong(t *testing.T) {
+	s := simulate(api{slots: 99, latency: time.Second, retryAfter: time.Hour, refuses: func(offset int64) bool { return offset == 20 }}, 1)
+	m := s.join(16)
+	s.keepsUp(t, 16, 30*time.Second)
+	assert.Equal(t, 4, m.refusals)
+	assert.Zero(t, m.Resting())
+	assert.NoError(t, m.Limit(s.now).Err)
+}
+
+func TestASystemThatRefusesAllCallsGetsFewOfThem(t *testing.T) {
+	s := simulate(api{slots: 200, latency: time.Second, refuses: func(int64) bool { return true }}, 1)
+	m := s.join(128)
+	s.run(5 * time.Minute)
+	s.run(5 * time.Minute)
+	assert.InDelta(t, 30, m.refusals, 1)
+	assert.True(t, m.Limit(s.now).IsOutage(s.now))
+
+	s.api.refuses = nil
+	s.run(20 * time.Second)
+	assert.False(t, m.Limit(s.now).IsOutage(s.now))
+	s.keepsUp(t, 128, 10*time.Second)
+}
+
+func TestARefusedRecordWaitsForASignOfRoom(t *testing.T) {
+	refused, accepted := retry.Summary{Refused: errBusy, Delay: time.Minute}, retry.Summary{Conclusive: true}
+	r := newRig(dispatch.Config[int64]{Workers: 3}, 3)
+	first, earlier := r.take(t, 0), r.take(t, 1)
+	r.end(first, refused)
+	later := r.take(t, 2)
+	r.end(earlier, accepted)
+	r.take(t)
+
+	r.end(later, accepted)
+	r.end(r.take(t, 0), refused)
+	r.take(t)
+	require.False(t, r.MayFinish(&r.part, r.now.Add(time.Hour)), "a drain waits for no rest")
+	require.Equal(t, time.Minute, r.sleep())
+	r.take(t, 0)
+}
