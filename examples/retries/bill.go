@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"time"
@@ -33,16 +34,22 @@ func (p payments) charge(ctx context.Context, r consumer.Record) error {
 	}
 	req.Header.Set("Idempotency-Key", fmt.Sprint(r.TopicPartition(), "@", r.Offset)) // the same in each attempt
 	resp, err := p.http.Do(req)
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return consumer.Unavailable(err) // no order can reach the API
+	}
 	if err != nil {
-		return consumer.Unavailable(err)
+		return err // a timeout may be due to this order alone
 	}
 	defer resp.Body.Close()
+
 	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // without it, the usual delay applies
 	err = consumer.RetryAfter(errors.New(resp.Status), time.Duration(seconds)*time.Second)
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusCreated:
 		return nil
-	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusTooManyRequests:
+	case http.StatusTooManyRequests:
+		return consumer.Busy(err) // one worker rests, and the others continue
+	case http.StatusUnauthorized, http.StatusServiceUnavailable:
 		return consumer.Unavailable(err) // all orders wait
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		return consumer.Permanent(err) // a dead letter at once

@@ -1,5 +1,6 @@
-// Command retries posts each order to a payment API. It waits while the API is down, and retries a failed order after a minute and
-// after an hour. When the cause of dead letters is fixed, "ottla redrive billing-dead --execute" sends them back.
+// Command retries posts each order to a payment API. It follows the API's rate limit, waits while the API is down, and
+// retries a failed order after a minute and after an hour. When the cause of dead letters is fixed,
+// "ottla redrive billing-dead --execute" sends them back.
 //
 //	ottla dev --topic orders:3 --topic billing-retry-1m:3 --topic billing-retry-1h:3 --topic billing-dead:1
 //	go run ./examples/retries http://localhost:8000/charges

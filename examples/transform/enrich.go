@@ -20,7 +20,7 @@ type pricedOrder struct {
 	Cents int64
 }
 
-// concurrency is how many calls the API gets at a time.
+// concurrency is how many calls the API gets at a time, at most.
 const concurrency = 32
 
 // enrich is one instance of the service. Each running instance needs its own name, or the newer one fences the older.

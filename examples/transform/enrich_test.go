@@ -4,9 +4,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,7 +30,11 @@ type fakeAPI struct {
 
 func (f fakeAPI) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer req.Body.Close()
-	if err := harness.CallDatabase(req.Context(), f.k); err != nil { // on some bad days it fails or hangs
+	err := harness.CallDatabase(req.Context(), f.k) // on some bad days it fails or hangs
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	if err != nil {
 		return nil, err
 	}
 	w := httptest.NewRecorder()
@@ -73,10 +80,37 @@ func TestEveryCrash(t *testing.T) {
 		harness.Expect(func(r consumer.Record) []string { return orders[r.Offset].want }))
 }
 
+// failing has an error for each method that fails.
+type failing map[string]error
+
+func (f failing) RoundTrip(req *http.Request) (*http.Response, error) {
+	if err := f[req.Method]; err != nil {
+		return nil, err
+	}
+	return httptest.NewRecorder().Result(), nil
+}
+
+func TestNoFailureOfOneOrderPausesTheOthers(t *testing.T) {
+	for _, x := range []struct {
+		api    failing
+		pauses bool
+	}{
+		{failing{"POST": &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}}, true},
+		{failing{"POST": &net.OpError{Op: "read", Err: syscall.ECONNRESET}}, false},
+		{failing{"POST": context.DeadlineExceeded}, false},
+		{failing{"POST": context.DeadlineExceeded, "HEAD": context.DeadlineExceeded}, true},
+	} {
+		api := quotes{&http.Client{Transport: x.api}, "http://quotes.invalid"}
+		_, err := api.price(t.Context(), order{"1", "book", 2})
+		require.ErrorIs(t, err, x.api["POST"])
+		require.Equal(t, x.pauses, consumer.IsUnavailable(err), x.api)
+	}
+}
+
 func TestTheStatusDecidesAboutARetry(t *testing.T) {
 	keys := map[string]bool{}
-	for status, want := range map[int]struct{ unavailable, permanent bool }{
-		http.StatusTooManyRequests:     {unavailable: true},
+	for status, want := range map[int]struct{ unavailable, busy, permanent bool }{
+		http.StatusTooManyRequests:     {unavailable: true, busy: true},
 		http.StatusServiceUnavailable:  {unavailable: true},
 		http.StatusUnprocessableEntity: {permanent: true},
 		http.StatusInternalServerError: {},
@@ -89,6 +123,7 @@ func TestTheStatusDecidesAboutARetry(t *testing.T) {
 		_, err := api.price(t.Context(), order{"1", "book", 2})
 		require.ErrorContains(t, err, fmt.Sprint(status))
 		require.Equal(t, want.unavailable, consumer.IsUnavailable(err), status)
+		require.Equal(t, want.busy, consumer.IsBusy(err), status)
 		require.Equal(t, want.permanent, consumer.IsPermanent(err), status)
 		if !want.permanent {
 			require.Equal(t, 7*time.Second, consumer.RetryDelay(err), status)

@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"time"
@@ -35,7 +37,7 @@ func (q quotes) price(ctx context.Context, o order) (cents int64, err error) {
 	req.Header.Set("Idempotency-Key", fmt.Sprintf("%x", sha256.Sum256(body))) // o.ID may be invalid in a header
 	resp, err := q.http.Do(req)
 	if err != nil {
-		return 0, consumer.Unavailable(err) // no connection, or no response within HandlerTimeout
+		return 0, q.errorOfCall(ctx, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
@@ -46,13 +48,41 @@ func (q quotes) price(ctx context.Context, o order) (cents int64, err error) {
 	return result.Cents, err
 }
 
+// errorOfCall tells Session.Transform what to do about a request without a response. One order can cause a timeout, and
+// must not stop the others. But if the whole API hangs, good orders must not use up their attempts.
+func (q quotes) errorOfCall(ctx context.Context, err error) error {
+	op, ok := errors.AsType[*net.OpError](err)
+	noConnection := ok && op.Op == "dial"
+	if noConnection || (errors.Is(err, context.DeadlineExceeded) && !q.responds(ctx)) {
+		return consumer.Unavailable(err) // all orders wait
+	}
+	return err
+}
+
+// responds is a health check. Any status will do.
+func (q quotes) responds(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the handler's time is up
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, q.url, http.NoBody)
+	if err != nil {
+		return false
+	}
+	resp, err := q.http.Do(req)
+	if err == nil {
+		_ = resp.Body.Close()
+	}
+	return err == nil
+}
+
 // errorOf tells Session.Transform what to do about a failed request.
 func errorOf(resp *http.Response) error {
 	err := fmt.Errorf("the quote API responds with %s", resp.Status)
 	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // without it, the usual delay applies
 	err = consumer.RetryAfter(err, time.Duration(seconds)*time.Second)
 	switch resp.StatusCode {
-	case http.StatusUnauthorized, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable:
+	case http.StatusTooManyRequests:
+		return consumer.Busy(err) // one worker rests, and the others continue
+	case http.StatusUnauthorized, http.StatusServiceUnavailable:
 		return consumer.Unavailable(err) // all orders wait
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		return consumer.Permanent(err) // a dead letter at once
