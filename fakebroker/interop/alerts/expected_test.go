@@ -55,7 +55,9 @@ var expectations = []struct {
 	{"poison_record hung_call hot_key", "set_aside", must(key, lags), ""}, // a record is lag until it is set aside
 
 	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
-	{"database_down database_slow hung_call", "", must(handler), ""},
+	{"database_down database_slow hung_call exhausted_api", "", must(handler), ""},
+	{"limited_api", "", must(lags), ""},
+	{"limited_api_and_deploy", "", may(lags), ""},
 	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
 	{"bad_deploy", "", must(dead), ""},
 	{"retention_passes", "in_memory retries set_aside pipe", must(skips), ""},

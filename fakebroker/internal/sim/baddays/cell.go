@@ -40,13 +40,15 @@ type Cell struct {
 	processes []*process
 	fates     map[*days.Record]fate
 	costs     []cost
-	waits     []wait // once the day is over
+	apiFreeAt time.Duration // see limitedAPI
+	waits     []wait        // once the day is over
 }
 
 // fate is what has happened to a record, apart from being done.
 type fate struct {
 	refused      bool // the handler has failed for it
 	bad          bool // that was because of the record itself
+	admitted     bool // limitedAPI has taken it
 	dead, parked time.Duration
 	failure      failure // what the caller of a producer was told
 }

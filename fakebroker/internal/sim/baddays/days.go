@@ -30,6 +30,7 @@ const (
 var (
 	errDown = errors.New("the database is down")
 	errBad  = errors.New("the database rejects the record")
+	errFull = errors.New("429 Too Many Requests")
 )
 
 var ofApplication = []day{
@@ -39,6 +40,8 @@ var ofApplication = []day{
 	{Day: handlerDay("bad_deploy", days.All, "database"), call: badDeploy},
 	{Day: handlerDay("hung_call", withKey(poisonKey)), call: hang},
 	{Day: days.Day{Name: "hot_key", Trouble: days.Wait, Shape: heat, Touches: withKey(hotKey)}, call: lockHotRow},
+	{Day: handlerDay("limited_api", days.All, "429"), call: limitedAPI},
+	{Day: handlerDay("exhausted_api", days.All, "429"), call: exhaustedAPI},
 	{Day: handlerDay("registry_down", days.All, "registry"), registryDown: true},
 	{Day: days.Day{Name: "backlog", Trouble: backlog, Timeout: time.Minute}},
 	{Day: days.Day{Name: "large_records", Trouble: days.Wait, Shape: func(rec *days.Record) { rec.Size = 100_000 }}},
@@ -103,6 +106,29 @@ func databaseSlow(ctx context.Context, _ *Cell, rec *days.Record) error {
 	}
 	days.Sleep(ctx, 30*time.Second)
 	return fmt.Errorf("%w: timeout", errDown)
+}
+
+// limitedAPI takes half of the traffic, in bursts of up to five records. All processes share that limit.
+func limitedAPI(ctx context.Context, c *Cell, rec *days.Record) (err error) {
+	const burst = 5
+	each := 2 * time.Hour / time.Duration(days.PerHour)
+	c.locked(func() {
+		now := c.Run.Now()
+		if c.fates[rec].admitted { // with a batch that was refused at a later record
+			return
+		}
+		if c.apiFreeAt-now > (burst-1)*each {
+			err = exhaustedAPI(ctx, c, rec)
+			return
+		}
+		c.apiFreeAt = max(c.apiFreeAt, now) + each
+	})
+	c.note(rec, func(f *fate) { f.admitted = err == nil })
+	return err
+}
+
+func exhaustedAPI(context.Context, *Cell, *days.Record) error {
+	return consumer.Busy(consumer.RetryAfter(errFull, time.Second))
 }
 
 func poison(_ context.Context, c *Cell, rec *days.Record) error {
