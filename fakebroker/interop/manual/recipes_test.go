@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -379,12 +380,40 @@ func TestRecipeForARate(t *testing.T) {
 		f.runFor(10*time.Second, func(ctx context.Context) error {
 			tick := time.Tick(time.Second / 50) // 50 records a second, in each process
 			return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
-				<-tick
-				return handle(ctx, r)
+				select {
+				case <-tick:
+					return handle(ctx, r)
+				case <-time.After(time.Second): // a longer wait would use up the HandlerTimeout
+					return consumer.Busy(errors.New("the rate limit is reached"))
+				}
 			})
 		})
 		f.expect(0, 200)
 		require.InDelta(f.t, 4, f.times[199].Sub(f.times[0]).Seconds(), 0.1)
+		return nil
+	})
+}
+
+// At this rate, each of 16 workers would wait for longer than the HandlerTimeout.
+func TestRecipeForALowRate(t *testing.T) {
+	inVirtualTime(t, func(_ context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+			consumer.HandlerTimeout(10*time.Second))
+		require.NoError(f.t, err)
+		f.send("orders", 200, producer.Record{})
+		f.runFor(210*time.Second, func(ctx context.Context) error {
+			tick := time.Tick(time.Second)
+			return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+				defer func() { assert.NoError(f.t, ctx.Err()) }()
+				select {
+				case <-tick:
+					return handle(ctx, r)
+				case <-time.After(time.Second): // a longer wait would use up the HandlerTimeout
+					return consumer.Busy(errors.New("the rate limit is reached"))
+				}
+			})
+		})
+		f.expect(0, 200)
 		return nil
 	})
 }
