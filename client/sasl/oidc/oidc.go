@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/sasl"
@@ -59,6 +60,7 @@ type provider struct {
 	exchange bool // the assertion is the grant itself
 	omitID   bool // an assertion gets no jti, which is the default with Java's properties
 	pause    pause
+	worked   atomic.Bool // the endpoint has given a token
 }
 
 // validate reports a configuration that cannot work.

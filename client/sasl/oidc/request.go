@@ -44,6 +44,7 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 			var t sasl.Token
 			t, err = p.requestToken(ctx, client)
 			if err == nil {
+				p.worked.Store(true)
 				t.Extensions = p.Extensions
 				return t, nil
 			}
@@ -52,15 +53,11 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 		if left, paused := p.pause.left(time.Now()); paused != nil {
 			next, err = max(next, left), paused
 		}
-		var final *refusal
-		if errors.As(err, &final) || next > most-time.Since(began) || wait.Sleep(ctx, next) != nil {
+		if p.isFinal(err) || next > most-time.Since(began) || wait.Sleep(ctx, next) != nil {
 			return sasl.Token{}, p.failure(err, attempts, time.Since(began))
 		}
 	}
 }
-
-// refusal is an error that a retry cannot fix.
-type refusal struct{ error }
 
 // failure adds the endpoint, the attempts and the time to the last error.
 func (p *provider) failure(err error, attempts int, took time.Duration) error {
@@ -76,7 +73,7 @@ func (p *provider) failure(err error, attempts int, took time.Duration) error {
 		text = fmt.Sprintf("%d attempts", attempts)
 	}
 	failed := fmt.Errorf("the token endpoint %s gave no token (%s in %s): %w", address, text, took.Round(time.Millisecond), err)
-	if final := new(refusal); errors.As(err, &final) {
+	if p.isFinal(err) {
 		return &sasl.FinalError{Err: failed}
 	}
 	return failed
@@ -128,7 +125,7 @@ func (p *provider) requestToken(ctx context.Context, client *http.Client) (sasl.
 	}
 	t, err := parseResponse(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent,
 		string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
-	if final := new(refusal); err != nil && !errors.As(err, &final) {
+	if err != nil && !p.isFinal(err) {
 		p.pause.note(time.Now(), resp.Header.Get("Retry-After"), err)
 	}
 	return t, err
@@ -187,10 +184,13 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 		}
 		clientError := status >= 400 && status < 500
 		temporary := status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
-		if clientError && !temporary {
-			return sasl.Token{}, &refusal{errors.New(text)}
+		switch {
+		case !clientError || temporary:
+			return sasl.Token{}, errors.New(text)
+		case deniesClient(cmp.Or(response.Error, response.Code)):
+			return sasl.Token{}, &denial{errors.New(text)}
 		}
-		return sasl.Token{}, errors.New(text)
+		return sasl.Token{}, &refusal{errors.New(text)}
 	}
 	if notJSON != nil {
 		media, _, _ := mime.ParseMediaType(kind)
