@@ -50,7 +50,7 @@ func (a *Admin) ListOffsets(ctx context.Context, place Where, partitions ...Topi
 			setAll(errs, some, err)
 			return
 		}
-		results := offsets.Listed(resp)
+		results := offsets.ListedFor(resp, places)
 		for _, i := range some {
 			p, ok := results[partitions[i]]
 			errs[i] = resultError("list offsets of", partitions[i].String(), ok, p.ErrorCode, nil)

@@ -2,6 +2,7 @@ package offsets
 
 import (
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -47,6 +48,21 @@ func Listed(resp *message.ListOffsetsResponse) map[client.TopicPartition]message
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			out[client.TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}] = p
+		}
+	}
+	return out
+}
+
+// ListedFor is Listed, checked against the places of the request. Each log has a start and an end, so a negative offset
+// for Earliest or Latest gets the retriable code OFFSET_NOT_AVAILABLE. For other timestamps it means "no such record".
+func ListedFor(resp *message.ListOffsetsResponse, places []Place) map[client.TopicPartition]message.ListOffsetsPartitionResponse {
+	out := Listed(resp)
+	for _, place := range places {
+		p := out[place.TopicPartition]
+		mustExist := place.Timestamp == Earliest || place.Timestamp == Latest
+		if mustExist && p.ErrorCode == 0 && p.Offset < 0 {
+			p.ErrorCode = int16(errcode.OffsetNotAvailable)
+			out[place.TopicPartition] = p
 		}
 	}
 	return out

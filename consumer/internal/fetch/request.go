@@ -80,11 +80,15 @@ func forget(req *message.FetchRequest, g machine.Forgotten) {
 
 // appendOffsets writes a ListOffsets request.
 func (d *Driver) appendOffsets(l *machine.Lookup) func([]byte, int16) ([]byte, error) {
+	return offsets.ListRequest(d.opts.ReadCommitted, placesOf(l)...).AppendTo
+}
+
+func placesOf(l *machine.Lookup) []offsets.Place {
 	places := make([]offsets.Place, len(l.Parts))
 	for i, p := range l.Parts {
 		places[i] = offsets.Place{TopicPartition: p.TopicPartition, LeaderEpoch: p.LeaderEpoch, Timestamp: p.Timestamp}
 	}
-	return offsets.ListRequest(d.opts.ReadCommitted, places...).AppendTo
+	return places
 }
 
 // appendEpochs writes an OffsetForLeaderEpoch request.

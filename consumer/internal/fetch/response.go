@@ -114,7 +114,7 @@ func decodeOffsets(l *machine.Lookup, r seam.Reply) machine.OffsetsReceived {
 	if ev.Err != nil {
 		return ev
 	}
-	found := offsets.Listed(&resp)
+	found := offsets.ListedFor(&resp, placesOf(l))
 	for _, p := range l.Parts {
 		f, ok := found[p.TopicPartition]
 		if !ok {

@@ -121,7 +121,7 @@ func ListOnce(ctx context.Context, cl *client.Client, stable bool,
 					failed[list[0].TopicPartition] = err
 					return
 				}
-				for tp, p := range offsets.Listed(resp.(*message.ListOffsetsResponse)) {
+				for tp, p := range offsets.ListedFor(resp.(*message.ListOffsetsResponse), list) {
 					if code := errcode.Code(p.ErrorCode); code != errcode.None {
 						failed[tp] = listError(tp, code)
 					} else {

@@ -194,7 +194,7 @@ func (w *Watcher) listLeaderOffsets(ctx context.Context, s *State, broker int32,
 		if resp == nil {
 			return err
 		}
-		for tp, entry := range offsets.Listed(resp) {
+		for tp, entry := range offsets.ListedFor(resp, places) {
 			switch p := s.Topic(tp.Topic).Partition(tp.Partition); {
 			case p == nil || p.Leader != broker || entry.ErrorCode != 0: // the leader has changed; the next poll finds the new one
 			case where == offsets.Latest:
