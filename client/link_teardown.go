@@ -52,7 +52,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	l.inflight = newInflight(0)
 	measured := l.measureEnd(calls, tooSlow)
 	normal := len(calls) == 0 && (isOrderly(cause) || (hangUp(cause) && (c.responses > 0 || len(l.queue) == 0)))
-	normal = normal || isAny(cause, errAbandoned, errReplaced)
+	normal = normal || isAny(cause, errAbandoned, errReplaced, errRebootstrap)
 	var queued []*core.Call
 	if !normal || l.closed {
 		queued, l.queue = l.queue, nil

@@ -22,6 +22,8 @@ type metadata struct {
 	firstLink atomic.Pointer[link]     // has the Metadata request of a client without metadata; nil between rounds
 	stranded  atomic.Pointer[stranded] // nil unless the client reaches only another cluster
 
+	rebootstrapping bool // the latest Metadata response was REBOOTSTRAP_REQUIRED; only the goroutine uses it
+
 	mu      sync.Mutex
 	refresh machine.Refresh
 	topics  map[string]*interest

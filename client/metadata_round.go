@@ -227,6 +227,7 @@ func (m *metadata) applyResponse(r *round, a metadataResult) error {
 	if err := m.c.decode(a.broker, a.reply, &resp); err != nil {
 		return err
 	}
+	m.closeStaleConnections(a.broker, errcode.Code(resp.ErrorCode))
 	now := time.Now()
 	before := m.top.Load()
 	next, err := m.merge(now, a.broker, &resp, r.selection)
