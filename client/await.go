@@ -146,7 +146,7 @@ func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duratio
 		e.Err = fmt.Errorf("topic %q has partitions without a leader: %w", name, code)
 		e.Hint = "brokers that hold its replicas are down, or the topic has just been created"
 	case code == errcode.TopicAuthorizationFailed:
-		e.Hint = "the principal of this client needs Describe on the topic, which Read and Write include"
+		e.Hint = topicACLHint
 	}
 	if cause != nil {
 		e.Err = errors.Join(e.Err, cause)

@@ -171,7 +171,7 @@ func lookupError(kind CoordinatorKind, r message.Coordinator) error {
 	failed := &OpError{Op: "FindCoordinator", Partition: -1, Attempts: 1,
 		Err: fmt.Errorf("%s coordinator of %q: %w", kind, r.Key, err)}
 	if code == errcode.GroupAuthorizationFailed {
-		failed.Hint = "the principal needs Read on the group to consume, or Describe to look at it"
+		failed.Hint = groupACLHint
 	}
 	return failed
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,8 +85,8 @@ func (e *OpError) Error() string {
 	}
 
 	cause := fmt.Sprint(e.Err)
-	if e.Hint != "" { // an inner OpError may have the same hint; print it once, at the end
-		hint := "; hint: " + e.Hint
+	if advice := cmp.Or(e.Hint, e.aclHint()); advice != "" { // an inner OpError may have the same hint; print it once, at the end
+		hint := "; hint: " + advice
 		cause = strings.ReplaceAll(cause, hint, "") + hint
 	}
 	return text + ": " + cause

@@ -150,7 +150,8 @@ var causeHints = map[string]string{
 	"KAFKA_STORAGE_ERROR":  "the leader's disk is full or has failed; WarpStream also says this for other passing faults",
 	"COORDINATOR_NOT_AVAILABLE": "the coordinator's broker is down, or fewer brokers run than " +
 		"offsets.topic.replication.factor or transaction.state.log.replication.factor asks for",
-	"TOPIC_AUTHORIZATION_FAILED": "the principal lacks an ACL for the topic; see 'ottla acls list'",
+	"TOPIC_AUTHORIZATION_FAILED": "the principal lacks an ACL for the topic: it needs Read on the topic to consume, " +
+		"or Write on the topic to produce; see 'ottla acls list'",
 	"UNRELEASED_INSTANCE_ID": "the session of another member with this group.instance.id has to expire; " +
 		"that is normal after a crash, otherwise give each process its own id",
 	waits.MissingTopic: "create the topic, or check its name",

@@ -183,6 +183,9 @@ func (h *heartbeater) responseError(req message.Request, code int16, text *strin
 		return nil
 	}
 	e := &GroupError{Group: h.cfg.GroupID, Op: req.Key().String(), Err: errcode.Code(code), Hint: machine.Hint(errcode.Code(code))}
+	if e.Err == errcode.TopicAuthorizationFailed {
+		e.Hint += ": " + h.topicsOf(req)
+	}
 	if text != nil {
 		e.Text = *text
 	}

@@ -67,6 +67,14 @@ func (h *heartbeater) explain(ctx context.Context, err error) error {
 	return e
 }
 
+// topicsOf lists the topics for which a request may have been denied. The response names none.
+func (h *heartbeater) topicsOf(req message.Request) string {
+	if share, ok := req.(*message.ShareGroupHeartbeatRequest); ok {
+		return strings.Join(share.SubscribedTopicNames, ", ")
+	}
+	return strings.Join(h.cfg.Topics, ", ") + ", and the internal topics of its topology"
+}
+
 // otherKind looks up the type of the existing group with this group id, for an error message.
 func (h *heartbeater) otherKind(ctx context.Context) string {
 	if resp, err := h.send(ctx, message.NewListGroupsRequest()); err == nil {

@@ -3,6 +3,7 @@ package txn
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -76,11 +77,21 @@ type Error struct {
 
 // Error returns one line: transactional id, call, class, cause and hint.
 func (e *Error) Error() string {
-	text := fmt.Sprintf("transaction %q: %s: %s: %v", e.ID, e.Op, e.Class, e.Err)
-	if e.Hint != "" {
+	class := e.Class.String()
+	if e.Class == Fenced && e.misconfigured() {
+		class = "fatal" // "fenced" would suggest a second instance
+	}
+	text := fmt.Sprintf("transaction %q: %s: %s: %v", e.ID, e.Op, class, e.Err)
+	if e.Hint != "" && !strings.Contains(text, e.Hint) { // the cause may have the same hint
 		text += "; hint: " + e.Hint
 	}
 	return text
+}
+
+// misconfigured reports whether the session could not start, or lacks an ACL.
+func (e *Error) misconfigured() bool {
+	code, _ := errors.AsType[errcode.Code](e.Err)
+	return e.Op == "New" || code == errcode.TransactionalIdAuthorizationFailed || code == errcode.ClusterAuthorizationFailed
 }
 
 // Unwrap returns the cause, and ErrFenced or ErrOutcomeUnknown if the class is that.

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -77,7 +78,11 @@ func (m *Member) fallBack() bool {
 // refused builds the error that ends the member, with a hint.
 func (m *Member) refused(op string, err error, text string) *GroupError {
 	code, _ := err.(errcode.Code)
-	return &GroupError{Group: m.cfg.GroupID, Op: op, Text: text, Hint: hints[code], Err: err}
+	hint := hints[code]
+	if code == errcode.TopicAuthorizationFailed && len(m.topics) > 0 { // the response names no topic
+		hint += ": " + strings.Join(m.topics, ", ")
+	}
+	return &GroupError{Group: m.cfg.GroupID, Op: op, Text: text, Hint: hint, Err: err}
 }
 
 // handleCommonError handles the error codes that mean the same in all responses.

@@ -1,6 +1,11 @@
 package machine
 
-import "github.com/ottla-kafka/ottla/wire/errcode"
+import (
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
 
 // api is a kind of request this machine sends. Those up to endTxn change the state of a coordinator.
 type api uint8
@@ -138,14 +143,30 @@ func classify(a api, c errcode.Code) action {
 
 // errorFor returns the Error for a response with an error code. cause is the code, or wraps it.
 func (e *Answered) errorFor(code errcode.Code, cause error) *Error {
-	return &Error{Request: apiNames[e.Request.api], Broker: e.Broker, Hint: hints[code], Err: cause}
+	return &Error{Request: apiNames[e.Request.api], Broker: e.Broker, Hint: e.Request.hint(code), Err: cause}
+}
+
+// hint says what to do about a code in the response to r.
+func (r *Request) hint(code errcode.Code) string {
+	switch {
+	case r.job != nil && code == errcode.GroupAuthorizationFailed:
+		return hints[code] + " " + r.job.Group
+	case r.api == commitOffsets && code == errcode.TopicAuthorizationFailed:
+		var topics []string
+		for _, o := range r.job.Offsets { // the accepted ones have been removed
+			topics = append(topics, o.Topic)
+		}
+		slices.Sort(topics)
+		return "the principal needs Read on the topics whose offsets it commits: " + strings.Join(slices.Compact(topics), ", ")
+	}
+	return hints[code]
 }
 
 // hints say what to do about a code, where it is not obvious.
 var hints = map[errcode.Code]string{
 	errcode.InvalidTransactionTimeout: "transaction.timeout.ms is above the broker's " +
 		"transaction.max.timeout.ms (15 minutes unless set); lower the one or raise the other",
-	errcode.TransactionalIdAuthorizationFailed: "the principal needs Write and Describe on the transactional id",
+	errcode.TransactionalIdAuthorizationFailed: "the principal needs Write on the transactional id",
 	errcode.ClusterAuthorizationFailed: "the principal needs Write on the transactional id, and on brokers before 2.8 IdempotentWrite on the cluster; " +
 		"Amazon MSK with IAM needs kafka-cluster:WriteDataIdempotently",
 	errcode.TopicAuthorizationFailed: "the principal needs Write on the topic",

@@ -183,6 +183,8 @@ func (s *standalone) commit(rest map[TopicPartition]Offset) (failed map[TopicPar
 			case errors.Is(err, errcode.UnknownMemberId): // the same for all partitions
 				whole = cmp.Or(whole, s.inUse(tp, err))
 				continue
+			case errors.Is(err, errcode.GroupAuthorizationFailed):
+				failed[tp] = commitError(tp, fmt.Errorf("group %q: %w", s.g.Config.ID, err))
 			case err != nil:
 				failed[tp] = commitError(tp, err)
 			}

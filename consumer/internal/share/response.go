@@ -201,9 +201,9 @@ func (s *session) backOff(tp client.TopicPartition, err error) {
 			c.cfg.Group, err))
 	case errors.Is(err, errcode.TopicAuthorizationFailed) && len(c.cfg.Subscribed.Load().Topics) == 1:
 		// With other topics this is a wait. Each restart would cost their buffered records a delivery.
-		c.fail(fmt.Errorf("share group %s: this principal needs READ on topic %s: %w", c.cfg.Group, tp.Topic, err))
+		c.fail(fmt.Errorf("share group %s: the principal needs Read on the topic %s: %w", c.cfg.Group, tp.Topic, err))
 	case errors.Is(err, errcode.GroupAuthorizationFailed):
-		c.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", c.cfg.Group, err))
+		c.fail(fmt.Errorf("share group %s: the principal needs Read on the group: %w", c.cfg.Group, err))
 	}
 
 	s.failures++
