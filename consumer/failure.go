@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,9 +21,16 @@ type RecordError struct {
 
 // Error names the record, never its content.
 func (e *RecordError) Error() string {
-	return fmt.Sprintf("consumer: %s offset %d failed in %d attempts and no dead-letter topic took it; it is not committed: %v",
+	text := fmt.Sprintf("consumer: %s offset %d failed in %d attempts and is not committed: %v",
 		e.Record.TopicPartition(), e.Record.Offset, e.Attempts, e.Err)
+	if errors.Is(e.Err, errWritingLetter) || errors.Is(e.Err, errNoReturn) {
+		return text
+	}
+	return text + "; hint: set consumer.DeadLetter to move such records to a topic and continue"
 }
+
+// errWritingLetter is in the Err of a RecordError whose dead letter or retry record could not be written.
+var errWritingLetter = errors.New("writing it")
 
 // Unwrap returns Err.
 func (e *RecordError) Unwrap() error { return e.Err }
@@ -125,8 +133,8 @@ func (b BatchErrors) Error() string {
 type attemptKey struct{}
 
 // Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch it is the
-// highest of its records. The count goes on through retry topics, and begins again when a partition changes its owner.
-// In a share group it is the delivery count.
+// highest of its records. The count continues through retry topics. It begins again when a partition changes its owner,
+// except for records that [SetAside] has committed in its list. In a share group it is the delivery count.
 func Attempt(ctx context.Context) int {
 	n, _ := ctx.Value(attemptKey{}).(int)
 	return max(n, 1)

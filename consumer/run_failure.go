@@ -154,7 +154,7 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 		j := jobs[i]
 		j.Done = lost == nil
 		if !j.Done && ctx.Err() == nil {
-			err := fmt.Errorf("%w; writing it to %s: %w", j.Err, letters[i].Topic, lost)
+			err := fmt.Errorf("%w; %w to %s: %w", j.Err, errWritingLetter, letters[i].Topic, lost)
 			o.end = cmp.Or[error](o.end, &RecordError{j.Record, j.Attempts, err})
 		}
 	}
