@@ -83,8 +83,10 @@ func (c *crashTest) explore(t *testing.T, from moment, budget int) {
 	switch {
 	case len(points) == 0:
 		t.Fatalf("EveryCrash: no request has arrived: connect with client.Cluster(k) or k.DialContext, where k is the argument of run: %v", first.err)
+	case first.err != nil && from.trace == "":
+		t.Fatalf("EveryCrash: the pipeline fails without any fault: %v", first.err)
 	case first.err != nil:
-		t.Fatalf("%snothing else went wrong: %v", from.trace, first.err)
+		t.Fatalf("%swithout another fault: %v", from.trace, first.err)
 	}
 	chosen := points
 	if budget > 0 && selectedDepth(t) == 0 {

@@ -101,6 +101,18 @@ func TestACarelessPipeline(t *testing.T) {
 	harness.EveryCrash(t, k, copying, "in", "out", harness.Group("copy"), harness.Points(300))
 }
 
+func TestEveryCrashSaysThatNoFaultWasNeeded(t *testing.T) {
+	if os.Getenv(carelessEnv) == "" {
+		require.Regexp(t, `(?s)fails without any fault: not exactly once.*pass harness.ByKey`, runCareless(t, t.Name()))
+		return
+	}
+	k, cl, stop := start("a", "b", "c")
+	defer stop()
+	require.NoError(t, cl.Close())
+	changed := harness.OutIdentity(func(r consumer.Record) string { return "invoice " + string(r.Value) })
+	harness.EveryCrash(t, k, copying, "in", "out", harness.Group("copy"), changed)
+}
+
 func TestEveryCrashNamesTheFirstOneThatRepeatsARecord(t *testing.T) {
 	failure := regexp.MustCompile(`(?s)the worker was killed before the broker applied Produce request 2 \(topic out\): not exactly once: in 3 · out 4 · duplicates 1 .*` +
 		`duplicate: "a" .*repeat it: [^\n]*-run '(\^TestACarelessPipeline\$/[^']+)'`)

@@ -166,7 +166,12 @@ func (r *Result) Err() error {
 	if r.Lost+r.Unexpected+r.Reordered+r.Open == 0 && duplicatesOK && r.Left == 0 {
 		return nil
 	}
-	return fmt.Errorf("not exactly once: %s\n  %s", r, strings.Join(r.findings, "\n  "))
+	details := strings.Join(r.findings, "\n  ")
+	if r.Lost > 0 && r.Out > 0 && r.Unexpected == r.Out {
+		details += "\n  hint: no output matches an input; by default values are compared, so if the pipeline changes them, " +
+			"pass harness.ByKey, ByHeader or OutIdentity"
+	}
+	return fmt.Errorf("not exactly once: %s\n  %s", r, details)
 }
 
 // String returns the result in one line.

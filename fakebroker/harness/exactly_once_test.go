@@ -111,6 +111,7 @@ func TestExactlyOnceKnowsRecordsByKeyHeaderOrWhatItIsTold(t *testing.T) {
 	c.write("in", "0:k=a", "1:l=b")
 	c.write("out", "0:k=A", "1:l=B")
 	require.Equal(t, 2, c.check().Lost)
+	require.ErrorContains(t, c.check().Err(), "pass harness.ByKey")
 	require.NoError(t, c.check(harness.ByKey()).Err())
 	require.NoError(t, c.check(harness.ByHeader("id")).Err())
 	require.NoError(t, c.check(harness.OutIdentity(func(r consumer.Record) string { return strings.ToLower(string(r.Value)) })).Err())
