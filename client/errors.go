@@ -36,9 +36,10 @@ var (
 	ErrWrongCluster = errors.New("broker belongs to another cluster")
 	// ErrUnknownBroker means that the cluster has no broker with this id.
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
-	// ErrTLS means that the TLS handshake failed: a certificate, a name, a version, or a port without TLS. If this
+	// ErrTLS means that the TLS handshake failed: a certificate, a name or a version was rejected. If this
 	// client has never been connected to a broker, calls fail with it at once. Otherwise they retry, until no broker's
 	// handshake has succeeded for two minutes. Records, and sessions without a consumer, keep retrying.
+	// A Kafka port without TLS looks like a restarting broker, so calls to it time out with another error.
 	ErrTLS = errors.New("TLS handshake failed")
 	// ErrAuth means that SASL authentication failed: the credentials are wrong, or the broker does not offer the
 	// mechanism. If this client has never authenticated successfully, calls fail with it at once. Otherwise they retry
