@@ -140,7 +140,8 @@ func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duratio
 			e.Hint = "the broker has not created it: auto.create.topics.enable may be off, " +
 				"or creating it is not authorized; create the topic, or check its name"
 		} else {
-			e.Hint = "it does not exist and this client does not request its creation (allow.auto.create.topics=false); create the topic, or check its name"
+			e.Hint = "it does not exist and this client does not request its creation " +
+				"(client.AutoCreateTopics, allow.auto.create.topics=false); create the topic, or check its name"
 		}
 	case code == errcode.LeaderNotAvailable:
 		e.Err = fmt.Errorf("topic %q has partitions without a leader: %w", name, code)

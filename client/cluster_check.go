@@ -12,7 +12,7 @@ import (
 // An address may be given to a broker of another cluster. Records must not go there, and none must come from there. So
 // the client pins the first cluster id that it sees, and checks each Metadata response and each new connection.
 
-const wrongClusterHint = "an address of the old cluster is used by another one now; correct bootstrap.servers and " +
+const wrongClusterHint = "an address of the old cluster is used by another one now; correct bootstrap.servers (client.Seeds) and " +
 	"restart the program, or set metadata.cluster.check.enable=false if that is intended"
 
 // wrongClusterError matches ErrWrongCluster.

@@ -106,5 +106,5 @@ func ExampleClient_Diagnose() {
 	}
 	// Output:
 	// true [PLAIN SCRAM-SHA-256 SCRAM-SHA-512]
-	// check the password of alice (sasl.jaas.config), and that this user exists for SCRAM-SHA-512
+	// check the password of alice (client.SASL or sasl.jaas.config), and that this user exists for SCRAM-SHA-512
 }

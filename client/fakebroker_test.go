@@ -136,7 +136,7 @@ func TestWrongPasswordsAndUnknownUsersGetTheSameWords(t *testing.T) {
 	said := func(name string) string {
 		err := failure(t, k.Addrs()[0], client.SASL(sasl.Plain(sasl.User(name, "canary"))), client.Logger(nil))
 		require.ErrorContains(t, err, "login to "+k.Addrs()[0]+" failed: SASL PLAIN: ")
-		require.ErrorContains(t, err, "check the password of "+name+" (sasl.jaas.config), and that this user exists for PLAIN")
+		require.ErrorContains(t, err, "check the password of "+name+" (client.SASL or sasl.jaas.config), and that this user exists for PLAIN")
 		text := err.Error()
 		return strings.ReplaceAll(text[strings.Index(text, "login to"):], name, "NAME")
 	}

@@ -142,7 +142,7 @@ func (r *reachedAddresses) hint(addr string, broker int32, hint string) string {
 		return "this address has worked before, so its broker is down or cut off"
 	}
 	if broker < 0 {
-		return hint + "; check bootstrap.servers"
+		return hint + "; check bootstrap.servers (client.Seeds)"
 	}
 	return fmt.Sprintf("%s; broker %d tells clients to use this address: set advertised.listeners in its configuration "+
 		"to one that can be reached from here", hint, broker)
@@ -154,7 +154,7 @@ func timeoutHint(stage string) string {
 		return "the host does not respond: a firewall, a wrong address, or a machine that is down"
 	case "TLS handshake":
 		return "the port took the connection but does not speak TLS: a plaintext Kafka port does that; " +
-			"use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or the broker's TLS port"
+			"leave out client.TLS (security.protocol=PLAINTEXT or SASL_PLAINTEXT), or use the broker's TLS port"
 	}
 	return "the port took the connection but does not respond as Kafka does: a stopped broker, a proxy without a broker, or another protocol"
 }

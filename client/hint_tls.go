@@ -25,7 +25,7 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 			"or the broker wants a client certificate (ssl.keystore.*)"
 	case errors.As(err, &host):
 		return fmt.Sprintf("the broker's certificate is for other names: %s is for %s; "+
-			"connect by one of them (bootstrap.servers), or set tls.Config.ServerName",
+			"connect by one of them (client.Seeds or bootstrap.servers), or set tls.Config.ServerName",
 			subject(host.Certificate), namesOf(host.Certificate))
 	case errors.As(err, &authority):
 		return fmt.Sprintf("the broker's certificate %s is not signed by an authority trusted here (%s): "+

@@ -70,7 +70,8 @@ func (l *login) refused(e *machine.LoginError, encrypted, workedBefore bool) err
 	if strings.Contains(e.Text, tooManyConnects) {
 		e.Text = oneLine(e.Text, 300)
 		return &loginError{err: e, temporary: true,
-			hint: "the broker limits new connections per second, as Amazon MSK does with IAM; share one client, or raise reconnect.backoff.ms"}
+			hint: "the broker limits new connections per second, as Amazon MSK does with IAM; share one client, " +
+				"or raise reconnect.backoff.ms (client.ReconnectBackoff)"}
 	}
 	user := "the user"
 	if name := l.user(); name != "" {
@@ -158,7 +159,7 @@ func loginHint(e *machine.LoginError, user string) string {
 		}
 		return fmt.Sprintf("set sasl.mechanism to %s (in Go: %s)", strings.Join(names, " or "), strings.Join(functions, " or "))
 	case errcode.SaslAuthenticationFailed:
-		return fmt.Sprintf("check the password of %s (sasl.jaas.config), and that this user exists for %s", user, e.Mechanism)
+		return fmt.Sprintf("check the password of %s (client.SASL or sasl.jaas.config), and that this user exists for %s", user, e.Mechanism)
 	}
 	return ""
 }

@@ -167,7 +167,7 @@ func TestFailedLoginsAreOneLineEach(t *testing.T) {
 		mechanism sasl.Mechanism
 		text      string
 	}{
-		{sasl.SCRAM256(sasl.User("alice", "canary")), "login to broker-1:9092 failed: SASL SCRAM-SHA-256: Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256 (SASL_AUTHENTICATION_FAILED); hint: check the password of alice (sasl.jaas.config), and that this user exists for SCRAM-SHA-256"},
+		{sasl.SCRAM256(sasl.User("alice", "canary")), "login to broker-1:9092 failed: SASL SCRAM-SHA-256: Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256 (SASL_AUTHENTICATION_FAILED); hint: check the password of alice (client.SASL or sasl.jaas.config), and that this user exists for SCRAM-SHA-256"},
 		{sasl.Plain(sasl.User("alice", "canary")), "login to broker-1:9092 failed: the broker does not offer SASL PLAIN here; it offers SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER; hint: set sasl.mechanism to SCRAM-SHA-256 or SCRAM-SHA-512 or OAUTHBEARER (in Go: sasl.SCRAM256 or sasl.SCRAM512 or sasl.Bearer)"},
 		{sasl.Bearer(expired), "login to broker-1:9092 failed: SASL OAUTHBEARER: the token source returned a token that expired 1m0s ago; if it is new, check this machine's clock"},
 		{sasl.Bearer(refused), "login to broker-1:9092 failed: SASL OAUTHBEARER: the broker refused the token: invalid_token (SASL_AUTHENTICATION_FAILED); hint: check the audience, issuer and scope of the token; the broker's log says more"},

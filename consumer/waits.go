@@ -182,7 +182,7 @@ func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 			err := fmt.Errorf("the link is slow: a response of broker %d has been arriving for %s",
 				p.Source, now.Sub(arriving).Round(time.Second))
 			o := progress.At(tp, arriving, "slow", err).As(progress.Alarm)
-			o.Hint = "write smaller batches, and leave fetch.max.bytes and max.partition.fetch.bytes unset"
+			o.Hint = "write smaller batches, and leave MaxBytes (fetch.max.bytes) and MaxPartitionBytes (max.partition.fetch.bytes) unset"
 			list = append(list, o)
 		case blocked.IsZero():
 		case p.Position.Offset < p.End:

@@ -118,16 +118,17 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise max.message.bytes of the topic (message.max.bytes of the broker)",
 			v.Batch.Count, v.Batch.Size)
 	case v.Code == errcode.UnsupportedForMessageFormat && p.cfg.Compression != None:
-		hint = fmt.Sprintf("the broker may not accept compression.type=%s; "+
+		hint = fmt.Sprintf("the broker may not accept compression.type=%s (producer.Compression); "+
 			"Azure Event Hubs accepts only gzip, and its Standard tier only none", p.cfg.Compression)
 	case v.Code == errcode.PolicyViolation:
 		hint = "Azure Event Hubs says this when a producer was throttled for too long: " +
-			"set request.timeout.ms=60000, send less, or raise the throughput of the namespace"
+			"set request.timeout.ms=60000 (producer.Config.RequestTimeout), send less, or raise the throughput of the namespace"
 	case v.Code == errcode.TopicAuthorizationFailed:
 		hint = "the principal needs Write on the topic"
 	case errors.Is(cause, errcode.ClusterAuthorizationFailed): // from InitProducerId
 		hint = "the principal needs Write on the topic, and with brokers before 2.8 IdempotentWrite on the cluster; " +
-			"Amazon MSK with IAM needs kafka-cluster:WriteDataIdempotently on the cluster; or set enable.idempotence=false"
+			"Amazon MSK with IAM needs kafka-cluster:WriteDataIdempotently on the cluster; " +
+			"or set enable.idempotence=false (producer.Idempotent)"
 	}
 	wrap := func(err error) error {
 		op := &client.OpError{

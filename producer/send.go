@@ -280,7 +280,7 @@ func (p *Producer) waitForMemory(ctx context.Context, need int, topic string) ([
 
 func (p *Producer) bufferFullError(need int) error {
 	used, limit := p.mem.Used()
-	return fmt.Errorf("%w: %w: records that wait for their acknowledgement take %d of %d bytes (buffer.memory), "+
+	return fmt.Errorf("%w: %w: records that wait for their acknowledgement take %d of %d bytes (producer.BufferMemory, buffer.memory), "+
 		"and this one needs %d more (max.block.ms %s)", ErrNotWritten, ErrBufferFull, used, limit, need, p.cfg.MaxBlock)
 }
 
@@ -293,11 +293,13 @@ func (p *Producer) checkSize(r *Record) error {
 			"set MaxRequestSize, and max.message.bytes of the topic", ErrRecordTooLarge, size, p.recordSize))
 	}
 	if size > p.cfg.MaxRequestSize {
-		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds max.request.size %d; raise it, and max.message.bytes of the topic",
+		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds max.request.size %d; "+
+			"raise it with producer.MaxRequestSize, and raise max.message.bytes of the topic",
 			ErrRecordTooLarge, size, p.cfg.MaxRequestSize))
 	}
 	if int64(size) > p.cfg.BufferMemory {
-		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds buffer.memory %d", ErrRecordTooLarge, size, p.cfg.BufferMemory))
+		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds buffer.memory %d; raise it with producer.BufferMemory",
+			ErrRecordTooLarge, size, p.cfg.BufferMemory))
 	}
 	return nil
 }

@@ -49,10 +49,12 @@ func TestExportsEqualThoseOfTheRelease(t *testing.T) {
 
 	text, err := os.ReadFile(releasedExports)
 	require.NoError(t, err)
+	// The status of a span quotes an error, and this one has been reworded since the release.
+	reworded := strings.NewReplacer("raise it, and max", "raise it with producer.MaxRequestSize, and raise max")
 	want := map[string]string{}
 	for _, section := range strings.Split(string(text), "== ")[1:] {
 		name, lines, _ := strings.Cut(section, "\n")
-		want[name] = lines
+		want[name] = reworded.Replace(lines)
 	}
 	require.Equal(t, names, slices.Sorted(maps.Keys(want)))
 	for _, name := range names {

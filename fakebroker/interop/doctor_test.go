@@ -54,7 +54,7 @@ func TestDoctorAtApacheKafka(t *testing.T) {
 	plaintext := "security.protocol=SASL_PLAINTEXT"
 	for user, password := range map[string]string{saslUser: "wrong", "eve": "wrong"} {
 		_, advice := doctor(t, 3, kafkaListeners["SASL_PLAINTEXT"], append(plainLogin(user, password), plaintext))
-		require.Contains(t, advice, "check the password of "+user+" (sasl.jaas.config)")
+		require.Contains(t, advice, "check the password of "+user+" (client.SASL or sasl.jaas.config)")
 	}
 	_, advice := doctor(t, 3, kafkaListeners["LOGINS"], append(login[:2:2], "security.protocol=SASL_SSL", trust))
 	require.Contains(t, advice, "set sasl.mechanism to SCRAM-SHA-256 or SCRAM-SHA-512 or OAUTHBEARER")

@@ -51,13 +51,14 @@ const otherKind = "; if it is a share group or a streams group and no consumer g
 
 // hints say what to do about codes that end a member.
 var hints = map[errcode.Code]string{
-	errcode.InconsistentGroupProtocol: "all members of a group need an assignor in common: see partition.assignment.strategy" + otherKind,
-	errcode.InvalidSessionTimeout:     "session.timeout.ms has to be between the broker's group.min.session.timeout.ms and group.max.session.timeout.ms",
-	errcode.GroupMaxSizeReached:       "the broker's group.max.size members are in the group already",
-	errcode.GroupAuthorizationFailed:  "the principal needs Read on the group",
-	errcode.TopicAuthorizationFailed:  "the principal needs Read on the topics that it subscribes to",
-	errcode.UnsupportedAssignor:       "the coordinator does not know this group.remote.assignor",
-	errcode.UnreleasedInstanceId:      "a member with the same group.instance.id is in the group; stop it, or start again when its session has ended",
-	errcode.UnsupportedVersion:        "the cluster does not speak this group.protocol",
-	errcode.GroupIdNotFound:           "the group uses the other group.protocol and cannot be converted" + otherKind,
+	errcode.InconsistentGroupProtocol: "all members of a group need an assignor in common: see Assignors (partition.assignment.strategy)" + otherKind,
+	errcode.InvalidSessionTimeout: "SessionTimeout (session.timeout.ms) has to be between the broker's " +
+		"group.min.session.timeout.ms and group.max.session.timeout.ms",
+	errcode.GroupMaxSizeReached:      "the broker's group.max.size members are in the group already",
+	errcode.GroupAuthorizationFailed: "the principal needs Read on the group",
+	errcode.TopicAuthorizationFailed: "the principal needs Read on the topics that it subscribes to",
+	errcode.UnsupportedAssignor:      "the coordinator does not know this group.remote.assignor (RemoteAssignor)",
+	errcode.UnreleasedInstanceId:     "a member with the same group.instance.id is in the group; stop it, or start again when its session has ended",
+	errcode.UnsupportedVersion:       "the cluster does not speak this group.protocol (consumer.GroupProtocol, groupmember.Protocol)",
+	errcode.GroupIdNotFound:          "the group uses the other group.protocol and cannot be converted" + otherKind,
 }

@@ -60,7 +60,7 @@ func checkRecord(r *producer.Record, maxBytes int) error {
 	b := record.NewBuilder(nil)
 	if size := b.Size() + b.SizeOf(0, r.Key, r.Value, headers); size > maxBytes {
 		return fmt.Errorf("journal: %w: it has %d bytes, and the limit is %d; "+
-			"raise max.request.size with the option Producer, and max.message.bytes of topic %s",
+			"raise max.request.size with Producer(producer.MaxRequestSize(n)), and max.message.bytes of topic %s",
 			producer.ErrRecordTooLarge, size, maxBytes, r.Topic)
 	}
 	return nil

@@ -164,7 +164,7 @@ func (r *Request) hint(code errcode.Code) string {
 
 // hints say what to do about a code, where it is not obvious.
 var hints = map[errcode.Code]string{
-	errcode.InvalidTransactionTimeout: "transaction.timeout.ms is above the broker's " +
+	errcode.InvalidTransactionTimeout: "transaction.timeout.ms (txn.TransactionTimeout) is above the broker's " +
 		"transaction.max.timeout.ms (15 minutes unless set); lower the one or raise the other",
 	errcode.TransactionalIdAuthorizationFailed: "the principal needs Write on the transactional id",
 	errcode.ClusterAuthorizationFailed: "the principal needs Write on the transactional id, and on brokers before 2.8 IdempotentWrite on the cluster; " +

@@ -104,7 +104,7 @@ func (m *Machine) blame(s *message.DescribeTransactionsResponseTransactionState,
 
 var fenceHints = [...]string{
 	Unknown:     "the coordinator has another epoch for this transactional.id; the session is over",
-	Timeout:     "make transactions shorter or raise transaction.timeout.ms; a new session may go on",
+	Timeout:     "make transactions shorter or raise transaction.timeout.ms (txn.TransactionTimeout); a new session may go on",
 	NewInstance: "another instance uses this transactional.id; give each instance its own, or stop this one",
 	Admin:       "an administrator fenced this transactional.id (or another instance with another transaction.timeout.ms uses it)",
 }

@@ -85,8 +85,8 @@ func TestDoctorExplainsRefusedLogins(t *testing.T) {
 		mechanism, user string
 		found, advice   string
 	}{
-		{"PLAIN", "ann", "login to ADDR failed: SASL PLAIN: Authentication failed", "check the password of ann (sasl.jaas.config), and that this user exists for PLAIN"},
-		{"SCRAM-SHA-512", "eve", "login to ADDR failed: SASL SCRAM-SHA-512: Authentication failed", "check the password of eve (sasl.jaas.config), and that this user exists for SCRAM-SHA-512"},
+		{"PLAIN", "ann", "login to ADDR failed: SASL PLAIN: Authentication failed", "check the password of ann (client.SASL or sasl.jaas.config), and that this user exists for PLAIN"},
+		{"SCRAM-SHA-512", "eve", "login to ADDR failed: SASL SCRAM-SHA-512: Authentication failed", "check the password of eve (client.SASL or sasl.jaas.config), and that this user exists for SCRAM-SHA-512"},
 		{"SCRAM-SHA-256", "ann", "does not offer SASL SCRAM-SHA-256 here; it offers PLAIN, SCRAM-SHA-512", "set sasl.mechanism to PLAIN or SCRAM-SHA-512"},
 	} {
 		found, advice := sick(t, cli.ExitConnect, k.Addrs()[0], append(jaas(c.mechanism, c.user, "canary"), "security.protocol=SASL_PLAINTEXT"))
