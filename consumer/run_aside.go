@@ -108,7 +108,7 @@ func (t *runTracker) isBlocked() bool {
 		b := w.Backlog()
 		return b.Free < e.run.BatchRecords && b.FreeBytes < e.run.BatchBytes
 	}
-	return w.Runnable() < e.run.Concurrency
+	return w.Runnable() < e.queue.Working()
 }
 
 // keep reports whether there is room to set a record aside, and takes that room.

@@ -82,7 +82,7 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 			e.queue.Offer(&a.part, &a.record, share.Count(a.l)-1)
 		}
 		e.spawn(now)
-		free := e.queue.Wanted(len(e.workers))
+		free := e.queue.Working() - len(e.workers) - e.queue.Offered()
 		e.mu.Unlock()
 
 		clear(list)

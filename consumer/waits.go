@@ -246,8 +246,7 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 		h.Outage = now.Sub(downSince)
 		err := fmt.Errorf("another system is down; records wait for it: %w", down)
 		o := progress.At(progress.Whole, downSince, "outage", err)
-		o.Hint = "the last call was for " + m.retrier.Prober() + "; if that system is up, this record stops all others: " +
-			"return Unavailable only for errors that no single record can cause"
+		o.Hint = m.retrier.OutageHint()
 		list = append(list, o)
 	}
 	if refusals := m.currentLimit(); down == nil && refusals.IsOutage(now) {

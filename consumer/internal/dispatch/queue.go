@@ -61,12 +61,6 @@ func (q *Queue[T]) Offer(p *Partition[T], record *T, attempts int) {
 // Offered returns how many records of Offer wait for a worker, or for the end of an outage.
 func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.inOutage) }
 
-// Wanted returns how many more records of Offer the workers need, if so many of them are in a call. While all rest, that
-// is still one, which can show whether only the refused records have met a limit.
-func (q *Queue[T]) Wanted(calling int) int {
-	return max(q.cfg.Workers-q.Resting(), 1) - calling - q.Offered()
-}
-
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
 	n := q.allowed(len(q.inOutage) + q.pendingRetries() + q.pendingRefused() + q.pendingNew(now))

@@ -16,9 +16,9 @@ import (
 // A record that later calls keep passing has met a limit of its own, such as its tenant's. It then waits by itself with
 // a backoff, and rests no worker.
 const (
-	// firstRefusals is how often a record may be refused before other records get the returning workers first. If all
-	// workers rest, nothing could pass it otherwise.
-	firstRefusals = 4
+	// After so many refusals of a record, other records get the returning workers first. If all workers rest, nothing
+	// could pass it otherwise. The number rises with the pressure: under a low rate, most calls of any record are refused.
+	fewestRefusals, mostRefusals = 3, 12
 	// aloneAfter is how often a record is passed before it waits by itself.
 	aloneAfter = 3
 	// otherTopicAfter is how seldom a record of another topic counts as passing. Its handler may call another system.
@@ -32,6 +32,7 @@ type refusal struct {
 	first    uint64 // the number of its first refused call
 	last     uint64 // Queue.calls at its last refusal
 	count    int
+	usual    int // the count from which other records go first
 	passed   int // how often a later call has succeeded; from aloneAfter on, each refusal counts
 	passedAt time.Time
 }
@@ -117,6 +118,7 @@ func (q *Queue[T]) noteRefusal(now time.Time, u *Unit[T], s *retry.Summary) {
 	r := &u.refusal
 	if r.count == 0 {
 		r.first, r.passedAt = u.call, now
+		r.usual = min(fewestRefusals+int(q.rests.pressure), mostRefusals)
 	}
 	r.count++
 	r.last = q.calls

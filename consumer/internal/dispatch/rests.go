@@ -50,6 +50,10 @@ type rests[T any] struct {
 // Resting returns how many workers rest.
 func (q *Queue[T]) Resting() int { return len(q.rests.list) }
 
+// Working returns for how many workers the queue needs records. While all rest, that is still one, whose record can show
+// whether only the refused ones have met a limit.
+func (q *Queue[T]) Working() int { return max(q.cfg.Workers-q.Resting(), 1) }
+
 // allRest reports whether no call can start before a rest ends.
 func (q *Queue[T]) allRest() bool { return q.Resting() >= max(q.cfg.Workers, 1) }
 
@@ -143,7 +147,7 @@ func (q *Queue[T]) endRests(now time.Time) {
 		r.testing = true
 		q.runnable.addToTopic(r.list[0].topic, -1)
 		r.list = r.list[1:]
-		q.retryRefused(func(u *Unit[T]) bool { return u.refusal.count < firstRefusals })
+		q.retryRefused(func(u *Unit[T]) bool { return u.refusal.count < u.refusal.usual })
 	}
 }
 

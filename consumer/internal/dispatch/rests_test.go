@@ -85,6 +85,17 @@ func TestRecordsThatAreAlwaysRefusedLeaveAllWorkersToTheOthers(t *testing.T) {
 	}
 }
 
+// The call after a success is always refused here, so a record must not be left with only those.
+func TestAVeryLowRateStarvesNoRecord(t *testing.T) {
+	s := simulate(api{rate: 0.5, burst: 5, latency: 20 * ms, retryAfter: time.Second}, 1)
+	m := s.join(16)
+	s.run(2 * time.Minute)
+	m.longest = 0
+	s.run(time.Hour)
+	assert.InDelta(t, 1800, m.accepted, 5)
+	assert.Less(t, m.longest, 10*time.Second)
+}
+
 func TestTheLongDelayOfOneRecordRestsNoWorkerForLong(t *testing.T) {
 	s := simulate(api{slots: 99, latency: time.Second, retryAfter: time.Hour, refuses: func(offset int64) bool { return offset == 20 }}, 1)
 	m := s.join(16)

@@ -50,14 +50,30 @@ func (r *Retrier) Suspicion(now time.Time) (suspected, givesUp bool) {
 	return r.state.Suspicion(now)
 }
 
-// Prober names the record whose call has last reported an outage.
-func (r *Retrier) Prober() string {
+const withoutWorkers = "Busy pauses all records where there are no workers; Run and Session.Transform follow the limit instead"
+
+// OutageHint names the record that probes the outage, since that may be all that keeps it alive.
+func (r *Retrier) OutageHint() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	record := fmt.Sprintf("%s offset %d", r.downAt, r.downOffset)
 	if r.downOffset == NoOffset {
-		return "the next record of " + r.downAt.String()
+		record = "the next record of " + r.downAt.String()
 	}
-	return fmt.Sprintf("%s offset %d", r.downAt, r.downOffset)
+
+	advice := "if that system is up, this record stops all others: return Unavailable only for errors that no single record can cause"
+	if _, err := r.state.Down(); retry.IsBusy(err) {
+		advice = withoutWorkers
+	}
+	return "the last call was for " + record + "; " + advice
+}
+
+// flapHint is the advice for many short outages.
+func flapHint(err error) string {
+	if retry.IsBusy(err) {
+		return withoutWorkers
+	}
+	return "for a rate limit, return Busy instead of Unavailable; for the failure of a single call, return the error without a mark"
 }
 
 // NoOffset stands for the offset of a record of which only the partition is known.

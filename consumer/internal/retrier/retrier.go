@@ -90,13 +90,6 @@ func (r *Retrier) step(change func(now time.Time)) {
 	}
 }
 
-func flapHint(err error) string {
-	if retry.IsBusy(err) {
-		return "Busy pauses all records where there are no workers; Run and Session.Transform follow the limit instead"
-	}
-	return "for a rate limit, return Busy instead of Unavailable; for the failure of a single call, return the error without a mark"
-}
-
 // Attach notes that records go to a handler whose errors are retried, until detach is called. Meanwhile it checks that
 // the dead-letter topic exists, unless that is "".
 func (r *Retrier) Attach(cl *client.Client, deadLetter string) (detach func()) {

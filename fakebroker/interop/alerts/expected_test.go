@@ -56,8 +56,8 @@ var expectations = []struct {
 
 	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
 	{"database_down database_slow hung_call exhausted_api", "", must(handler), ""},
+	{"limited_api", "pipe", must(handler), ""}, // without workers, Busy is an outage
 	{"limited_api", "", must(lags), ""},
-	{"limited_api_and_deploy", "", may(lags), ""},
 	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
 	{"bad_deploy", "", must(dead), ""},
 	{"retention_passes", "in_memory retries set_aside pipe", must(skips), ""},
