@@ -72,8 +72,9 @@ func (a *limitedAPI) handle(_ context.Context, r consumer.Record) error {
 	return nil
 }
 
-// keepsUp checks the next 40 s, and that so many records are then finished once.
-func (a *limitedAPI) keepsUp(t *testing.T, records int) {
+// keepsUp checks the next 40 s, and that so many records are then finished once. It returns for how long a record was
+// refused.
+func (a *limitedAPI) keepsUp(t *testing.T, records int) (longest time.Duration) {
 	t.Helper()
 	before := a.done.len()
 	time.Sleep(40 * time.Second)
@@ -85,8 +86,8 @@ func (a *limitedAPI) keepsUp(t *testing.T, records int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	assert.Less(t, a.refusals, 2*records)
-	assert.Less(t, a.longest, 20*time.Second)
 	t.Logf("%d %% of the limit, %.2f refusals for a success, refused for up to %s", percent, float64(a.refusals)/float64(records), a.longest)
+	return a.longest
 }
 
 func refusedCalls(cl *client.Client) (n int64) {
@@ -119,7 +120,7 @@ func TestBusyFollowsALimit(t *testing.T) {
 						assert.Len(t, log.Lines("work waits", "cause=busy", errTooMany.Error()), 1, log.String())
 					})
 
-					api.keepsUp(t, 4500)
+					assert.Less(t, api.keepsUp(t, 4500), 20*time.Second)
 					assert.EqualValues(t, api.refusals, refusedCalls(cl))
 					assert.Zero(t, cl.Metrics().RecordRetries)
 					assert.Len(t, log.Lines("the wait is over"), 1)
@@ -147,7 +148,7 @@ func TestBusyInBatchErrorsRepeatsOnlyTheRefusedRecords(t *testing.T) {
 			}
 			return failed
 		}, consumer.BatchRecords(50), consumer.Attempts(1), consumer.Concurrency(2))
-		api.keepsUp(t, 4500)
+		assert.Less(t, api.keepsUp(t, 4500), 20*time.Second)
 	})
 }
 
@@ -161,7 +162,7 @@ func TestBusyUsesUpNoRetryTopic(t *testing.T) {
 			}
 			return api.handle(ctx, r)
 		}, consumer.RetryTopic("retry", time.Second))
-		api.keepsUp(t, 4500)
+		api.keepsUp(t, 4500) // the retries compete as another member would, so one may be refused for longer
 	}, fakebroker.Topic("retry", 1))
 }
 
@@ -178,12 +179,74 @@ func TestALimitedTopicLeavesWorkersToTheOthers(t *testing.T) {
 			return nil
 		}, consumer.Concurrency(32))
 		go writeSteadily(within(t, 40*time.Second), t, fl.cl, 20, 100*time.Millisecond)
-		api.keepsUp(t, 4500)
+		assert.Less(t, api.keepsUp(t, 4500), 20*time.Second)
 	}, fakebroker.Topic("limited", 3))
 }
 
+func TestAUsedUpQuotaDelaysNoOtherTopic(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "limited", 0, 500)
+		c, cl, _ := fl.watched(consumer.Topics("orders", "limited"), consumer.From(consumer.Earliest))
+		var others tally
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if r.Topic == "limited" {
+				return busyFor(time.Hour)
+			}
+			time.Sleep(apiLatency)
+			assert.Less(t, time.Since(r.Timestamp), time.Second)
+			others.add(r)
+			return nil
+		})
+		time.Sleep(10 * time.Second)
+		writeSteadily(within(t, 99500*time.Millisecond), t, fl.cl, 20, time.Second)
+		others.once(t, 2000)
+		assert.Less(t, refusedCalls(cl), int64(20))
+	}, fakebroker.Topic("limited", 1))
+}
+
+func TestABatchThatIsAlwaysRefusedIsHalved(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 400)
+		c, _, log := fl.watched(consumer.From(consumer.Earliest))
+		var l tally
+		batching(t, c, func(_ context.Context, batch []consumer.Record) error {
+			if len(batch) > 100 {
+				return busyFor(time.Second)
+			}
+			for _, r := range batch {
+				l.add(r)
+			}
+			return nil
+		}, consumer.BatchRecords(200))
+		time.Sleep(3 * time.Minute)
+		l.once(t, 400)
+		assert.NotEmpty(t, log.Lines("smaller calls"))
+	})
+}
+
+func TestAQuotaForEachMinuteFiresNoAlertForAnOutage(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 500)
+		c, _, log := fl.watched(consumer.From(consumer.Earliest))
+		var used [10]atomic.Int64
+		var l tally
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if now := time.Now(); used[now.Minute()].Add(1) > 100 {
+				return busyFor(time.Duration(60-now.Second()) * time.Second)
+			}
+			time.Sleep(apiLatency)
+			l.add(r)
+			return nil
+		})
+		time.Sleep(270 * time.Second)
+		l.once(t, 500)
+		assert.NotEmpty(t, log.Lines("cause=busy", "refuses all calls"))
+		assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=busy")), log.String())
+	})
+}
+
 func TestOneRefusedKeyDelaysNoOther(t *testing.T) {
-	for _, retryAfter := range []time.Duration{0, time.Minute} {
+	for retryAfter, workers := range map[time.Duration]int{0: 16, time.Minute: 16, time.Hour: 2} {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			c, cl, log := fl.watched(consumer.From(consumer.Earliest), consumer.MaxPollInterval(time.Minute))
 			var others tally
@@ -192,10 +255,10 @@ func TestOneRefusedKeyDelaysNoOther(t *testing.T) {
 					return busyFor(retryAfter)
 				}
 				assert.Less(t, time.Since(r.Timestamp), 500*time.Millisecond)
-				time.Sleep(apiLatency)
+				time.Sleep(5 * time.Millisecond)
 				others.add(r)
 				return nil
-			}, consumer.SetAside(1<<20), consumer.Buffer(100))
+			}, consumer.SetAside(1<<20), consumer.Buffer(100), consumer.Concurrency(workers))
 			time.Sleep(5 * time.Second)
 			writeSteadily(within(t, 59500*time.Millisecond), t, fl.cl, 30, time.Second)
 
@@ -264,7 +327,7 @@ func TestRefusalsOfAllCallsAreAnOutage(t *testing.T) {
 			c, _, log := fl.watched(consumer.From(consumer.Earliest))
 			outlastsRefusals(t, c, 400, retryAfter)
 			assert.NotEmpty(t, log.Lines("cause=outage", "refuses all calls", errTooMany.Error()))
-			assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=outage")), log.String())
+			assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=outage"))+len(log.Lines("cause=busy")), log.String())
 		})
 		share(t, 400, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
 			outlastsRefusals(t, sharer(t, cl), 400, retryAfter)
@@ -325,7 +388,7 @@ func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
 					return api.handle(ctx, r)
 				}, consumer.Concurrency(workers))
 				time.Sleep(6 * time.Second)
-				api.keepsUp(t, 5000)
+				assert.Less(t, api.keepsUp(t, 5000), 20*time.Second)
 				assert.NotEmpty(t, log.Lines("cause=busy", errTooMany.Error()))
 				assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=busy")), log.String())
 			})

@@ -66,9 +66,10 @@ func Unavailable(err error) error {
 // counts as no attempt and leads to no dead letter. Its worker rests, and the other workers continue. So Run makes as
 // many calls as that system takes, and [Concurrency] is only a ceiling.
 //
-// A rest lasts at least for the delay of [RetryAfter], or for 100 ms. The workers return one at a time, and up to 10 s
-// apart while calls keep being refused. The record gets its next call when a worker returns, or as soon as a later call
-// has succeeded. A stop or a rebalance waits for no rest.
+// A rest lasts at least for the delay of [RetryAfter], or for 100 ms. The workers return one at a time, and up to a
+// second apart while calls keep being refused. If all rest, one tries another record after a minute. The refused record
+// gets its next call when a worker returns, or as soon as a later call has succeeded. A stop or a rebalance waits for no
+// rest.
 //
 // Use Busy for a limit that all records share. A record that later ones keep passing waits by itself and rests no
 // worker, but many such records slow the others down. For the limit of one tenant, use RetryAfter alone.

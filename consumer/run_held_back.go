@@ -59,7 +59,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 			t.rest()
 			continue
 		}
-		if t.held != nil && !e.c.isPausedAll() {
+		if t.held != nil && !e.c.isPausedAll() && e.queue.Limit(now).Err == nil { // a limit has a wait of its own
 			t.outputWait = t.waitingOutput(now)
 		}
 		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {

@@ -140,7 +140,7 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 		t.work.Finish(j.Seq)
 	}
 	delete(t.confirmed, j.Offset)
-	if t.closesGaps.Began() && j.Handled {
+	if t.closesGaps.Began() && j.Handled && t.e.queue.Resting() == 0 { // under a limit, closing the gaps could take minutes
 		before := t.startsUntil()
 		t.closesGaps.Note(now, t.DrainDeadline(), dispatch.Success{Took: o.took, Longest: t.e.longest, SideBySide: t.part.Calling()})
 		t.wakeDrain(before)

@@ -251,7 +251,7 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 	}
 	if refusals := m.currentLimit(); down == nil && refusals.IsOutage(now) {
 		h.Outage, down = now.Sub(refusals.AllSince), refusals.Err
-		list = append(list, m.allRefused(refusals))
+		list = append(list, m.allRefused(now, refusals))
 	} else if down == nil {
 		list = append(list, m.behindLimit(now, refusals)...)
 	}

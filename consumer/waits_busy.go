@@ -37,17 +37,24 @@ func (m *monitor) currentLimit() dispatch.Limit {
 }
 
 func (m *monitor) limitHint() string {
-	const raise = "raise the limit of that system, or make fewer calls; "
+	const raise = "raise the limit of that system, or make fewer or smaller calls; "
 	if m.shares() {
 		return raise + progress.TenantAdvice
 	}
 	return raise + tenantAdvice
 }
 
+// quotaPeriod is a little longer than a used-up quota for one minute lasts. That is routine while a consumer catches up,
+// and must not fire the alert for an outage.
+const quotaPeriod = 70 * time.Second
+
 // allRefused returns the outage of a system that accepts no call.
-func (m *monitor) allRefused(l dispatch.Limit) progress.Obstacle {
+func (m *monitor) allRefused(now time.Time, l dispatch.Limit) progress.Obstacle {
 	err := fmt.Errorf("another system refuses all calls; records wait for it: %w", l.Err)
 	o := progress.At(progress.Whole, l.AllSince, "outage", err)
+	if now.Sub(l.AllSince) < quotaPeriod {
+		o.Cause = progress.Busy
+	}
 	o.Hint = m.limitHint()
 	return o
 }

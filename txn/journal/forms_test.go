@@ -279,7 +279,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			b.checkReports(reports{})
 			if refused := b.refusedCalls(); refused > 0 {
 				require.EqualValues(t, len(calls)-1, refused)
-				require.Less(t, len(calls), 30, "the rests get longer")
+				require.Less(t, len(calls), 50, "the rests get longer")
 				cell = "rests"
 				return
 			}

@@ -63,7 +63,10 @@ func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.inOutage) }
 
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
-	n := q.allowed(len(q.inOutage) + q.pendingRetries() + q.pendingRefused() + q.pendingNew(now))
+	n := q.allowed(len(q.inOutage) + q.pendingRetries() + q.pendingRefused(now) + q.pendingNew(now))
+	if n == 0 && q.nextIsExempt() {
+		n = 1
+	}
 	switch {
 	case n == 0 || !q.cfg.Outage.InOutage():
 		return n
@@ -123,16 +126,16 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 		switch {
 		case suspected:
 			q.takeProbe(now, u, givesUp)
+		case q.nextIsExempt():
+			q.takeNew(now, u)
 		case len(q.inOutage) > 0:
 			u.resume(&q.inOutage)
 			q.holdUnadmitted(u)
 		case q.retryIsNext():
 			q.takeRetry(u)
-		case q.pendingRefused() > 0 && q.pendingNew(now) == 0:
-			u.resume(&q.refused)
-			q.holdUnadmitted(u)
+		case q.pendingRefused(now) > 0 && q.pendingNew(now) == 0:
+			q.takeRefused(now, u)
 		default:
-			u.refusal = refusal{} // a worker reuses its unit
 			q.takeNew(now, u)
 		}
 		q.holdPaused(u)
@@ -145,6 +148,9 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 	q.running++
 	u.call = q.calls
 	u.followsSuccess, q.afterSuccess = q.afterSuccess, false
+	if u.followsSuccess { // it may take long, and is probably accepted
+		q.limit.AllSince = time.Time{}
+	}
 
 	u.Probe = false
 	if down {
@@ -192,6 +198,7 @@ func (q *Queue[T]) takeProbe(now time.Time, u *Unit[T], givesUp bool) {
 
 // takeNew takes a batch, one record or a streak from the runnable partitions.
 func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
+	u.refusal = refusal{} // a worker reuses its unit
 	if q.cfg.Batch != nil {
 		q.gather(now, u)
 		q.lineUpInherited(u)

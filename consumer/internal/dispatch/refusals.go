@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
@@ -21,20 +20,21 @@ const (
 	fewestRefusals, mostRefusals = 3, 12
 	// aloneAfter is how often a record is passed before it waits by itself.
 	aloneAfter = 3
-	// otherTopicAfter is how seldom a record of another topic counts as passing. Its handler may call another system.
-	otherTopicAfter = time.Second
+	// aloneStep is by how much its backoff grows. It does not double, because the record may only have had bad luck.
+	aloneStep = 200 * time.Millisecond
+	// splitEvery is how often a refused batch is halved if no call passes it. It may be larger than the other system
+	// ever takes. But under a limit on requests smaller batches do harm, and most such limits are for a minute or less.
+	splitEvery = 70 * time.Second
 )
-
-var aloneBackoff = machine.Backoff{First: shortestRest, Most: longestInterval}
 
 // refusal is the history of a unit whose last call was refused.
 type refusal struct {
-	first    uint64 // the number of its first refused call
-	last     uint64 // Queue.calls at its last refusal
-	count    int
-	usual    int // the count from which other records go first
-	passed   int // how often a later call has succeeded; from aloneAfter on, each refusal counts
-	passedAt time.Time
+	first   uint64 // the number of its first refused call
+	last    uint64 // Queue.calls at its last refusal
+	count   int
+	usual   int       // the count from which other records go first
+	passed  int       // how often a later call has succeeded; from aloneAfter on, each refusal counts
+	splitAt time.Time // or when it was first refused
 }
 
 func (r *refusal) alone() bool { return r.passed >= aloneAfter }
@@ -74,14 +74,25 @@ func (q *Queue[T]) noteResult(now time.Time, u *Unit[T], n int, s *retry.Summary
 	q.afterSuccess = accepted > 0 && s.Refused == nil
 	if accepted > 0 {
 		u.refusal = refusal{}
-		q.rests.pressure *= math.Pow(relief, float64(accepted))
 		q.limit.AllSince = time.Time{}
-		q.pass(now, u)
+	}
+	if accepted > 0 && q.limits(q.TopicOf(u)) {
+		q.rests.pressure *= math.Pow(relief, float64(accepted))
+		q.pass(u)
+		q.giveWay(now, u)
 	}
 	if s.Refused != nil {
+		u.followsSuccess = u.followsSuccess || accepted > 0
 		q.noteRefusal(now, u, s)
 	}
+	if s.AsBatch {
+		u.splitIfTooLarge(now, n)
+	}
 
+	waits := len(q.refused) > 0 || (s.Refused != nil && !u.refusal.alone())
+	if waits && q.running == 0 && q.limit.AllSince.IsZero() { // a call that still runs has probably been accepted
+		q.limit.AllSince = now
+	}
 	q.endRests(now)
 	if q.Resting()+len(q.refused) == 0 && !q.limit.lasts(now) {
 		q.limit, q.rests = Limit{}, rests[T]{}
@@ -103,26 +114,29 @@ func acceptedIn[T any](call []Job[T], s *retry.Summary) (n int) {
 }
 
 // pass gives the worker of an accepted call to a record that was refused before that call began.
-func (q *Queue[T]) pass(now time.Time, by *Unit[T]) {
-	passed := q.retryRefused(func(u *Unit[T]) bool {
-		counts := q.TopicOf(u) == q.TopicOf(by) || now.Sub(u.refusal.passedAt) >= otherTopicAfter
-		return u.refusal.last < by.call && counts
-	})
-	if passed != nil {
-		passed.refusal.passed++
-		passed.refusal.passedAt = now
+func (q *Queue[T]) pass(by *Unit[T]) {
+	if u := q.retryRefused(func(u *Unit[T]) bool { return u.refusal.last < by.call }); u != nil {
+		u.refusal.passed++
+	}
+}
+
+// splitIfTooLarge halves the next call of a batch that keeps being refused. The last call had n records.
+func (u *Unit[T]) splitIfTooLarge(now time.Time, n int) {
+	if r := &u.refusal; r.alone() || now.Sub(r.splitAt) >= splitEvery {
+		r.splitAt = now
+		u.Jobs[(n-1)/2].SplitAfter = true
 	}
 }
 
 func (q *Queue[T]) noteRefusal(now time.Time, u *Unit[T], s *retry.Summary) {
 	r := &u.refusal
 	if r.count == 0 {
-		r.first, r.passedAt = u.call, now
+		r.first, r.splitAt = u.call, now
 		r.usual = min(fewestRefusals+int(q.rests.pressure), mostRefusals)
 	}
 	r.count++
 	r.last = q.calls
-	if r.passed == aloneAfter && q.Resting() > 0 {
+	if r.passed > 0 && r.passed <= aloneAfter && q.Resting() > 0 { // so that it keeps at most one worker from the others
 		q.rests.shorten(now, r.first)
 		q.limit.until = q.calmAt(now)
 	}
@@ -136,9 +150,7 @@ func (q *Queue[T]) noteRefusal(now time.Time, u *Unit[T], s *retry.Summary) {
 	if !l.lasts(now) {
 		*l = Limit{Since: now}
 	}
-	if q.running == 0 && l.AllSince.IsZero() { // a call that still runs has probably been accepted
-		l.AllSince = now
-	}
+	q.TopicOf(u).refusedAt = now
 	if q.allowed(1) == 0 {
 		l.FullAt = now
 	}
@@ -156,11 +168,12 @@ func (q *Queue[T]) calmAt(now time.Time) time.Time {
 func (q *Queue[T]) holdRefused(now time.Time, u *Unit[T], s *retry.Summary) {
 	switch {
 	case u.refusal.alone():
-		backoff := aloneBackoff.Exact(u.refusal.passed - aloneAfter)
+		backoff := min(time.Duration(u.refusal.passed-aloneAfter)*aloneStep, retry.DefaultBackoffMax)
 		q.backOff(now, u, &retry.Summary{Wait: max(s.Wait, s.Delay, backoff)})
 	case s.Wait > 0: // another record of its batch has failed
 		q.backOff(now, u, s)
 	default:
+		u.due = now.Add(s.Delay)
 		q.refused = append(q.refused, u)
 	}
 }
@@ -184,8 +197,27 @@ func (q *Queue[T]) retryRefused(fits func(*Unit[T]) bool) *Unit[T] {
 	return u
 }
 
-// pendingRefused returns how many refused units have outlasted their rest. They get the workers that have no other work.
-func (q *Queue[T]) pendingRefused() int { return max(len(q.refused)-q.Resting(), 0) }
+// pendingRefused returns 1 if a refused unit has outlasted its rest and its delay. It gets a worker that has no other
+// work.
+func (q *Queue[T]) pendingRefused(now time.Time) int {
+	if len(q.refused) > q.Resting() && q.firstDueRefused(now) >= 0 {
+		return 1
+	}
+	return 0
+}
+
+// firstDueRefused returns an index of q.refused, or -1. It may set the alarm.
+func (q *Queue[T]) firstDueRefused(now time.Time) int {
+	return slices.IndexFunc(q.refused, func(u *Unit[T]) bool { return q.dueOrSetAlarm(now, u.due) })
+}
+
+func (q *Queue[T]) takeRefused(now time.Time, u *Unit[T]) {
+	i := q.firstDueRefused(now)
+	*u = *q.refused[i]
+	q.refused = slices.Delete(q.refused, i, i+1)
+	u.prune()
+	q.holdUnadmitted(u)
+}
 
 // Refused yields the records that wait for their next call after a refusal.
 func (q *Queue[T]) Refused(yield func(*Job[T]) bool) {

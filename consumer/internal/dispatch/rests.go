@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -23,8 +24,12 @@ const (
 	// multiplies it by relief. So a member with few successes gains more from one than a member with many, and members
 	// that share a rate get similar parts of it.
 	intervalUnit    = 10 * time.Millisecond
-	longestInterval = 10 * time.Second
+	longestInterval = time.Second
 	relief          = 0.8
+
+	// longestSilence is how long all workers may rest. A longer delay may have been meant for one tenant, which only the
+	// call for another record can show.
+	longestSilence = time.Minute
 
 	// calmAfter is how long no call must be refused, after a worker has returned, for the limit to count as gone.
 	calmAfter = 10 * time.Second
@@ -34,7 +39,7 @@ const (
 type rest[T any] struct {
 	until time.Time // at least
 	topic *Topic[T] // for which it counts as a running call, so that other topics get the free workers first
-	cause uint64    // refusal.first of the unit that was refused, or zero
+	cause uint64    // refusal.first of the unit that was refused; zero if its end is no sign of room for such a unit
 }
 
 // rests has the resting workers of a queue.
@@ -43,8 +48,11 @@ type rests[T any] struct {
 	delay      time.Duration // of the last refusal
 	pressure   float64
 	returnedAt time.Time // from when the interval counts
-	testing    bool      // a worker has returned since the last refusal
-	keptSince  time.Time // see giveWay
+	returns    int
+	testing    bool // a worker has returned since the last refusal
+
+	holding     holding
+	pausedUntil time.Time // no worker returns before; see give_way.go
 }
 
 // Resting returns how many workers rest.
@@ -65,66 +73,65 @@ func (q *Queue[T]) allowed(n int) int {
 	return min(n, max(q.cfg.Workers-q.Resting()-q.running, 0))
 }
 
+// limits reports whether a topic has had a refusal in the current series. The handler of another topic may call another
+// system, so its results say nothing about the limit.
+func (q *Queue[T]) limits(t *Topic[T]) bool { return !t.refusedAt.Before(q.limit.Since) }
+
+// nextIsExempt reports whether the next new record starts although the rests allow no call, because its topic is not
+// limited.
+func (q *Queue[T]) nextIsExempt() bool {
+	return q.allowed(1) == 0 && q.runnable.count > 0 && !q.limits(q.runnable.topics[0])
+}
+
 // interval returns the time between the returns of two workers.
 func (q *Queue[T]) interval() time.Duration {
 	spread := min(max(q.rests.delay, shortestSpread), longestSpread)
 	least := min(spread/time.Duration(q.cfg.Workers), shortestRest)
-	wanted := time.Duration(q.rests.pressure * q.rests.pressure * float64(intervalUnit))
-	return min(max(wanted, least), longestInterval)
+	wanted := q.rests.wanted()
+	if wanted >= longestInterval {
+		// With an even second, a member would always come at the same moment of the API's window, and might never get a
+		// call. Multiples of the golden ratio are a jitter that needs no seed.
+		_, jitter := math.Modf(float64(q.rests.returns) * math.Phi)
+		return longestInterval - time.Duration(jitter*float64(longestInterval/2))
+	}
+	return max(wanted, least)
+}
+
+func (r *rests[T]) wanted() time.Duration {
+	return time.Duration(r.pressure * r.pressure * float64(intervalUnit))
 }
 
 // restWorker rests the worker of a refused call, for delay or longer.
 func (q *Queue[T]) restWorker(now time.Time, u *Unit[T], delay time.Duration) {
 	r := &q.rests
 	// When a limit is reached, all running calls are refused. That says no more than one of them does.
-	if r.testing && q.interval() < longestInterval {
+	if r.testing && r.wanted() < longestInterval {
 		r.pressure++
 	}
 	r.testing, r.delay = false, delay
 
 	q.addRest(rest[T]{until: now.Add(max(delay, shortestRest)), topic: q.TopicOf(u), cause: u.refusal.first})
-	q.giveWay(now, u)
+	if first := &r.list[0]; q.allRest() && first.until.Sub(now) > longestSilence {
+		first.until, first.cause = now.Add(longestSilence), 0
+	}
+	q.noteHolding(now, u)
 }
 
 func (q *Queue[T]) addRest(r rest[T]) {
+	if q.allRest() { // the call was exempt
+		return
+	}
 	list := q.rests.list
 	at := sort.Search(len(list), func(i int) bool { return list[i].until.After(r.until) })
 	q.rests.list = slices.Insert(list, at, r)
 	q.runnable.addToTopic(r.topic, 1)
 }
 
-// Under a limit on calls at once, a worker that has finished a call takes the free slot again within microseconds.
-// Other members would never get one. So a member that loses none of its slots leaves some of them free now and then.
-const (
-	giveWayFor   = time.Second
-	giveWayShare = 4  // one in so many slots
-	giveWayCost  = 25 // a member that is alone loses one in so many calls
-)
-
-// giveWay rests further workers if only returning ones have been refused for long. u has just been refused.
-func (q *Queue[T]) giveWay(now time.Time, u *Unit[T]) {
-	r := &q.rests
-	atLimit := q.limit.lasts(now) && q.allowed(1) == 0
-	if u.followsSuccess || !atLimit || q.running < 2 {
-		r.keptSince = now
-		return
-	}
-	slots := (q.running + giveWayShare - 1) / giveWayShare
-	if now.Sub(r.keptSince) < giveWayFor*time.Duration(giveWayCost*slots)/time.Duration(q.running) {
-		return
-	}
-
-	r.keptSince, r.returnedAt = now, now.Add(giveWayFor)
-	for range slots {
-		q.addRest(rest[T]{until: now, topic: q.TopicOf(u)})
-	}
-}
-
 // shorten lets the workers return first that one record has rested. Its delay was not meant for other records.
 func (r *rests[T]) shorten(now time.Time, cause uint64) {
 	for i := range r.list {
 		if x := &r.list[i]; x.cause == cause && x.until.After(now) {
-			x.until = now
+			x.until, x.cause = now, 0
 		}
 	}
 	slices.SortStableFunc(r.list, func(a, b rest[T]) int { return a.until.Compare(b.until) })
@@ -137,7 +144,7 @@ func (q *Queue[T]) endRests(now time.Time) {
 		if !q.limit.lasts(now) {
 			r.pressure = 0
 		}
-		at := later(r.list[0].until, r.returnedAt.Add(q.interval()))
+		at := later(r.list[0].until, later(r.returnedAt.Add(q.interval()), r.pausedUntil))
 		if !q.dueOrSetAlarm(now, at) {
 			return
 		}
@@ -145,9 +152,12 @@ func (q *Queue[T]) endRests(now time.Time) {
 		// A late timer must not slow thousands of workers down, but an interval that has shrunk earns no burst.
 		r.returnedAt = later(at, now.Add(-intervalUnit))
 		r.testing = true
+		r.returns++
 		q.runnable.addToTopic(r.list[0].topic, -1)
+		if r.list[0].cause != 0 {
+			q.retryRefused(func(u *Unit[T]) bool { return u.refusal.count < u.refusal.usual })
+		}
 		r.list = r.list[1:]
-		q.retryRefused(func(u *Unit[T]) bool { return u.refusal.count < u.refusal.usual })
 	}
 }
 

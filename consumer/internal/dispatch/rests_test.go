@@ -74,6 +74,32 @@ func TestMembersThatComeLaterGetAPartOfTheLimit(t *testing.T) {
 	})
 }
 
+func TestNoMemberKeepsAllSlots(t *testing.T) {
+	for _, a := range []api{{slots: 2, latency: 200 * ms}, {slots: 5, latency: 200 * ms}, {slots: 10, latency: 2 * time.Second}} {
+		for seed := range uint64(4) {
+			s := simulate(a, seed)
+			for range 3 {
+				s.join(128)
+			}
+			for range 3 {
+				s.keepsUp(t, 128, 3*time.Minute)
+				for _, m := range s.members {
+					assert.Greater(t, float64(m.accepted), 0.03*a.allows(128)*180, "%d slots, seed %d", a.slots, seed)
+				}
+			}
+		}
+	}
+}
+
+func TestTheLongDelayOfOneTenantStopsTheOthersForAMinuteAtMost(t *testing.T) {
+	s := simulate(api{slots: 99, latency: 100 * ms, retryAfter: time.Hour, refuses: func(offset int64) bool { return offset < 16 }}, 1)
+	m := s.join(16)
+	s.run(time.Minute)
+	assert.Equal(t, 16, m.refusals)
+	s.run(10 * time.Second)
+	s.keepsUp(t, 16, time.Minute)
+}
+
 func TestRecordsThatAreAlwaysRefusedLeaveAllWorkersToTheOthers(t *testing.T) {
 	for _, workers := range []int{1, 2, 16} {
 		s := simulate(api{slots: 99, latency: 100 * ms, refuses: func(offset int64) bool { return offset < 3 }}, 1)
@@ -110,7 +136,7 @@ func TestASystemThatRefusesAllCallsGetsFewOfThem(t *testing.T) {
 	m := s.join(128)
 	s.run(5 * time.Minute)
 	s.run(5 * time.Minute)
-	assert.InDelta(t, 30, m.refusals, 1)
+	assert.InDelta(t, 400, m.refusals, 2)
 	assert.True(t, m.Limit(s.now).IsOutage(s.now))
 
 	s.api.refuses = nil
@@ -132,6 +158,7 @@ func TestARefusedRecordWaitsForASignOfRoom(t *testing.T) {
 	r.end(r.take(t, 0), refused)
 	r.take(t)
 	require.False(t, r.MayFinish(&r.part, r.now.Add(time.Hour)), "a drain waits for no rest")
+	require.Equal(t, 1, r.Resting(), "a record that was passed rests only one worker")
 	require.Equal(t, time.Minute, r.sleep())
 	r.take(t, 0)
 }

@@ -1,6 +1,9 @@
 package dispatch
 
-import "container/heap"
+import (
+	"container/heap"
+	"time"
+)
 
 // A free worker goes to the topic with the fewest running calls. Taking turns would not do: a topic with slow calls
 // keeps each worker that it gets for longer, and soon has them all. Between equal topics, and within a topic, the
@@ -13,6 +16,7 @@ type Topic[T any] struct {
 	calls      int             // records that are inside a handler right now, and workers that rest
 	line       []*Partition[T] // those with records that may start, in the order of their arrival
 	index      int             // in runnable.topics, while line is not empty
+	refusedAt  time.Time       // when one of its calls last rested a worker
 }
 
 // runnable holds the partitions with records that may start.
