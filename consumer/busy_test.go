@@ -204,23 +204,23 @@ func TestAUsedUpQuotaDelaysNoOtherTopic(t *testing.T) {
 	}, fakebroker.Topic("limited", 1))
 }
 
-func TestABatchThatIsAlwaysRefusedIsHalved(t *testing.T) {
+// Under a limit on requests, smaller batches would lower the rate.
+func TestARefusedBatchStaysWholeAndTheWarningNamesItsOption(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 400)
+		write(t, fl.cl, "orders", 0, 200)
 		c, _, log := fl.watched(consumer.From(consumer.Earliest))
-		var l tally
+		up := time.Now().Add(5 * time.Minute)
 		batching(t, c, func(_ context.Context, batch []consumer.Record) error {
-			if len(batch) > 100 {
-				return busyFor(time.Second)
-			}
-			for _, r := range batch {
-				l.add(r)
+			assert.Len(t, batch, 200)
+			if time.Now().Before(up) {
+				return busyFor(0)
 			}
 			return nil
-		}, consumer.BatchRecords(200))
-		time.Sleep(3 * time.Minute)
-		l.once(t, 400)
-		assert.NotEmpty(t, log.Lines("smaller calls"))
+		})
+		time.Sleep(30 * time.Second)
+		assert.NotEmpty(t, log.Lines("lower BatchRecords"))
+		time.Sleep(5 * time.Minute)
+		assert.EqualValues(t, 200, fl.offset())
 	})
 }
 

@@ -44,7 +44,8 @@ func (e *engine) findStall(watch *claims.StallWatch, _ time.Time) (found *claims
 // its handler does not return.
 func (e *engine) warnHeldBack(now time.Time) {
 	failed, misfits := e.queue.OldestInBackoff(), e.c.retrier.Misfits()
-	for j := range e.queue.Refused { // an older failure that has ended since may have hidden it
+	limited := e.queue.Limit(now).Err != nil // that has a wait of its own
+	for j := range e.queue.Refused {         // an older failure that has ended since may have hidden it
 		trackerOf(j).noteFailure(j)
 	}
 	for _, t := range trackersOf[*runTracker](&e.pump) {
@@ -59,7 +60,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 			t.rest()
 			continue
 		}
-		if t.held != nil && !e.c.isPausedAll() && e.queue.Limit(now).Err == nil { // a limit has a wait of its own
+		if t.held != nil && !e.c.isPausedAll() && !limited {
 			t.outputWait = t.waitingOutput(now)
 		}
 		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {
@@ -69,13 +70,13 @@ func (e *engine) warnHeldBack(now time.Time) {
 						"the handler gets it if none returns within SessionTimeout", nil
 				}
 				if retry.IsBusy(j.Err) {
-					return "its calls are refused, while later ones have succeeded; " + tenantAdvice, j.Err
+					return "its calls are refused, while later ones have succeeded; " + refusedAdvice, j.Err
 				}
 				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, t.retryAdvice(j.Limited)), j.Err
 			}
 			return t.whyHeldBack(now, first)
 		})
-		if t.slowKey.Check(now, t.full && e.open() && t.part.AwaitsFewKeys()) {
+		if !limited && t.slowKey.Check(now, t.full && e.open() && t.part.AwaitsFewKeys()) {
 			warnOfSlowKey(t)
 		}
 	}

@@ -11,7 +11,8 @@ import (
 
 // This file derives the waits of a handler that returns Busy. Package dispatch has the facts.
 
-const tenantAdvice = progress.TenantAdvice + ", and use SetAside with more Attempts, or RetryTopic"
+const refusedAdvice = progress.TenantAdvice + ", and use SetAside with more Attempts, or RetryTopic; " +
+	"if a single batch exceeds the limit, lower BatchRecords"
 
 // reportLimit lets the monitor see the refusals of an engine, until stop is called.
 func reportLimit(e *engine) (stop func()) {
@@ -37,11 +38,11 @@ func (m *monitor) currentLimit() dispatch.Limit {
 }
 
 func (m *monitor) limitHint() string {
-	const raise = "raise the limit of that system, or make fewer or smaller calls; "
+	const raise = "raise the limit of that system, or make fewer calls; "
 	if m.shares() {
 		return raise + progress.TenantAdvice
 	}
-	return raise + tenantAdvice
+	return raise + refusedAdvice
 }
 
 // quotaPeriod is a little longer than a used-up quota for one minute lasts. That is routine while a consumer catches up,

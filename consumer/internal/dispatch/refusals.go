@@ -14,6 +14,9 @@ import (
 //
 // A record that later calls keep passing has met a limit of its own, such as its tenant's. It then waits by itself with
 // a backoff, and rests no worker.
+//
+// A refused batch is never split, although it may be too large. Under a limit on requests, smaller batches would need
+// more of them, and be refused for even longer.
 const (
 	// After so many refusals of a record, other records get the returning workers first. If all workers rest, nothing
 	// could pass it otherwise. The number rises with the pressure: under a low rate, most calls of any record are refused.
@@ -22,19 +25,17 @@ const (
 	aloneAfter = 3
 	// aloneStep is by how much its backoff grows. It does not double, because the record may only have had bad luck.
 	aloneStep = 200 * time.Millisecond
-	// splitEvery is how often a refused batch is halved if no call passes it. It may be larger than the other system
-	// ever takes. But under a limit on requests smaller batches do harm, and most such limits are for a minute or less.
-	splitEvery = 70 * time.Second
+	// A call that takes less than longestSkip, and less than a quarter of a refusal, has not reached the other system.
+	longestSkip = time.Millisecond
 )
 
 // refusal is the history of a unit whose last call was refused.
 type refusal struct {
-	first   uint64 // the number of its first refused call
-	last    uint64 // Queue.calls at its last refusal
-	count   int
-	usual   int       // the count from which other records go first
-	passed  int       // how often a later call has succeeded; from aloneAfter on, each refusal counts
-	splitAt time.Time // or when it was first refused
+	first  uint64 // the number of its first refused call
+	last   uint64 // Queue.calls at its last refusal
+	count  int
+	usual  int // the count from which other records go first
+	passed int // how often a later call has succeeded; from aloneAfter on, each refusal counts
 }
 
 func (r *refusal) alone() bool { return r.passed >= aloneAfter }
@@ -46,7 +47,8 @@ type Limit struct {
 	AllSince time.Time // since when each call has been refused, or zero
 	FullAt   time.Time // when a refusal last left no worker free, or zero
 
-	until time.Time // the series is over unless a call is refused by then
+	took  time.Duration // of the last refused call
+	until time.Time     // the series is over unless a call is refused by then
 }
 
 func (l Limit) lasts(now time.Time) bool { return now.Before(l.until) }
@@ -72,6 +74,9 @@ func (q *Queue[T]) Limit(now time.Time) Limit {
 func (q *Queue[T]) noteResult(now time.Time, u *Unit[T], n int, s *retry.Summary) {
 	accepted := acceptedIn(u.Jobs[:n], s)
 	q.afterSuccess = accepted > 0 && s.Refused == nil
+	if q.afterSuccess && q.skipped(now, u) {
+		accepted, q.afterSuccess = 0, u.followsSuccess
+	}
 	if accepted > 0 {
 		u.refusal = refusal{}
 		q.limit.AllSince = time.Time{}
@@ -84,9 +89,6 @@ func (q *Queue[T]) noteResult(now time.Time, u *Unit[T], n int, s *retry.Summary
 	if s.Refused != nil {
 		u.followsSuccess = u.followsSuccess || accepted > 0
 		q.noteRefusal(now, u, s)
-	}
-	if s.AsBatch {
-		u.splitIfTooLarge(now, n)
 	}
 
 	waits := len(q.refused) > 0 || (s.Refused != nil && !u.refusal.alone())
@@ -120,18 +122,16 @@ func (q *Queue[T]) pass(by *Unit[T]) {
 	}
 }
 
-// splitIfTooLarge halves the next call of a batch that keeps being refused. The last call had n records.
-func (u *Unit[T]) splitIfTooLarge(now time.Time, n int) {
-	if r := &u.refusal; r.alone() || now.Sub(r.splitAt) >= splitEvery {
-		r.splitAt = now
-		u.Jobs[(n-1)/2].SplitAfter = true
-	}
+// skipped reports whether the handler has finished u without a request, as for an event that it ignores. Such a success
+// is no sign of room.
+func (q *Queue[T]) skipped(now time.Time, u *Unit[T]) bool {
+	return q.limits(q.TopicOf(u)) && now.Sub(u.began) < min(q.limit.took/4, longestSkip)
 }
 
 func (q *Queue[T]) noteRefusal(now time.Time, u *Unit[T], s *retry.Summary) {
 	r := &u.refusal
 	if r.count == 0 {
-		r.first, r.splitAt = u.call, now
+		r.first = u.call
 		r.usual = min(fewestRefusals+int(q.rests.pressure), mostRefusals)
 	}
 	r.count++
@@ -154,7 +154,7 @@ func (q *Queue[T]) noteRefusal(now time.Time, u *Unit[T], s *retry.Summary) {
 	if q.allowed(1) == 0 {
 		l.FullAt = now
 	}
-	l.Err = s.Refused
+	l.Err, l.took = s.Refused, now.Sub(u.began)
 	l.until = q.calmAt(now)
 }
 

@@ -145,6 +145,18 @@ func TestASystemThatRefusesAllCallsGetsFewOfThem(t *testing.T) {
 	s.keepsUp(t, 128, 10*time.Second)
 }
 
+func TestIgnoredRecordsAreNoSignOfRoom(t *testing.T) {
+	s := simulate(api{rate: 2, burst: 5, latency: 20 * ms, ignores: func(offset int64) bool { return offset%10 > 0 }}, 1)
+	m := s.join(16)
+	s.keepsUp(t, 16, 5*time.Minute)
+	assert.Less(t, m.longest, 20*time.Second)
+
+	s.api.rate = 0
+	s.run(5 * time.Minute)
+	assert.Less(t, m.refusals, 450)
+	assert.True(t, m.Limit(s.now).IsOutage(s.now))
+}
+
 func TestARefusedRecordWaitsForASignOfRoom(t *testing.T) {
 	refused, accepted := retry.Summary{Refused: errBusy, Delay: time.Minute}, retry.Summary{Conclusive: true}
 	r := newRig(dispatch.Config[int64]{Workers: 3}, 3)

@@ -18,8 +18,9 @@ type Unit[T any] struct {
 	asked bool      // the handler has chosen it
 	retry bool      // it counts in Queue.retrying
 
-	call           uint64 // the number of its last call
-	followsSuccess bool   // that call took the worker of an accepted one
+	call           uint64    // the number of its last call
+	began          time.Time // that call
+	followsSuccess bool      // that call took the worker of an accepted one
 	refusal        refusal
 }
 

@@ -78,8 +78,6 @@ type Decision struct {
 	Suspected bool
 	// Misfit means that AwaitOutage concerns only the record's partition. Misfits says when it comes again.
 	Misfit bool
-	// AsBatch means that AwaitRoom is for a batch as a whole, which may be too large.
-	AsBatch bool
 }
 
 // The methods are for package txn, which cannot name the actions.

@@ -120,7 +120,7 @@ func (s *State) decideOne(now time.Time, p *Policy, f Failure, r Record, own boo
 	awaits := Decision{Action: AwaitOutage, Err: f.Err, Attempts: r.Attempts, Stage: r.Stage, Wait: f.Delay}
 	switch {
 	case f.Busy && p.Rests:
-		awaits.Action, awaits.AsBatch = AwaitRoom, !own
+		awaits.Action = AwaitRoom
 		return awaits
 	case f.Down:
 		awaits.Misfit = f.Misfit
@@ -242,7 +242,6 @@ type Summary struct {
 	Suspected bool
 	// Refused is set if another system was too busy for one of them. Its worker rests for Delay, or longer.
 	Refused error
-	AsBatch bool // as in Decision
 	// Conclusive means that the call shows whether the other system is up. It does not if no record was tried.
 	Conclusive bool
 }
@@ -267,7 +266,7 @@ func Summarize(decisions ...Decision) (s Summary) {
 		case AwaitOutage:
 			s.Delay = max(s.Delay, d.Wait)
 		case AwaitRoom:
-			s.Refused, s.AsBatch = cmp.Or(s.Refused, d.Err), d.AsBatch
+			s.Refused = cmp.Or(s.Refused, d.Err)
 			s.Delay = max(s.Delay, d.Wait)
 			s.Conclusive = true
 		case RetryAt:
