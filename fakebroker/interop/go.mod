@@ -5,6 +5,7 @@ go 1.26.0
 replace github.com/ottla-kafka/ottla => ../..
 
 require (
+	entgo.io/ent v0.14.6
 	github.com/IBM/sarama v1.62.0
 	github.com/chromedp/cdproto v0.160.12
 	github.com/chromedp/chromedp v0.24.2

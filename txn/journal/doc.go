@@ -43,7 +43,7 @@
 //   - With [NoWait], Do returns when the database has committed. It then works while Kafka is down; the rows wait in
 //     the database. With [ConnectInBackground], Open works then too.
 //   - A record that Kafka always rejects, for example because its topic does not exist, blocks those after it. A
-//     warning and Health name its row. Remove the cause, or delete the row: DELETE FROM ottla_journal WHERE n = 17.
+//     warning and Health name its row. Remove the cause, or park the row with the SQL in client/docs/outbox.md.
 //   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-".
 //     It needs Read and Write on its topics.
 //   - In PostgreSQL, a role needs SELECT and INSERT on the four tables, UPDATE on ottla_journal_member and
@@ -74,8 +74,8 @@
 //
 // # Cost
 //
-// Do adds one round trip to the database transaction, and then waits for Kafka. After a Kafka transaction with several
-// calls, the next one starts up to 10 ms later, so that it can include more.
+// Do adds one round trip to the database transaction, or three with OneSender, and then waits for Kafka. After a Kafka
+// transaction with several calls, the next one starts up to 10 ms later, so that it can include more.
 //
 // A process caches at most 16 MiB of unsent rows, and reads the others back in parts of 4 MiB. Processes whose rows have
 // the same keys take turns, with one Kafka transaction for each turn. So the busiest key that several processes write
@@ -114,6 +114,7 @@ package journal
 //	its second check             Do then reads the generation again. A new holder of the member may have sent the
 //	                             row and deleted it, so a missing row proves nothing.
 //	older rows of other members  A record overtakes an older one with its key that another process has not sent yet.
+//	their numbers                The same, if the sequence has gone back below that row. Do refuses such a number.
 //
 // Row numbers come from a sequence, so they are not in the order of commits. A ticket stands for a transaction that may
 // still commit a row, and has a lower bound for its number. Nothing above the lowest bound is sent.

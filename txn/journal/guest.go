@@ -20,6 +20,9 @@ func (j *Journal) commitAsGuest(ctx context.Context, tx *Tx, keys []int64, o doO
 	}
 	unguard := j.guard(tx.abort) // the host waits for this transaction
 	defer unguard()
+	if err := tx.t.checkDeferred(tx.life, j.cfg.valid()); err != nil {
+		return j.insertFailed(tx, err)
+	}
 	known := j.numbers.floor()
 	host, r, err := j.insertAsGuest(tx, keys)
 	if err != nil {
@@ -46,7 +49,11 @@ func (j *Journal) commitAsGuest(ctx context.Context, tx *Tx, keys []int64, o doO
 	if o.noWait {
 		return nil
 	}
-	return j.awaitArrival(ctx, at)
+	if err := j.awaitArrival(ctx, at); err != nil {
+		return fmt.Errorf("%w; row n = %d went to member %d of the sender %s, whose log may have the cause",
+			err, r.n, host.number, host.process())
+	}
+	return nil
 }
 
 // insertAsGuest tries a second offer, because the first one may end between the two statements.

@@ -251,11 +251,20 @@ func (s *sender) settle(own offer, leaving bool) error {
 }
 
 // awaitGuests waits for the guests' open transactions. That of a silent guest is ended, but nothing ends a COMMIT that
-// waits for a lock, so openCommit reports a long wait.
+// waits for a replica, so openCommit reports a long wait.
 func (s *sender) awaitGuests() error {
 	s.awaitsSince.Store(new(time.Now()))
 	defer s.awaitsSince.Store(nil)
-	return s.j.db.awaitGuests(s.life, s.name)
+	return s.j.db.awaitGuests(s.life, s.name, s.reportSilent)
+}
+
+// reportSilent logs a session that the host has ended, or why it could not.
+func (s *sender) reportSilent(ended endedSession, err error) {
+	if s.failed("end the session of a silent process", err) {
+		return
+	}
+	s.j.log.Warn("kafka journal: the sender has ended the database session of a process that stopped during its insert",
+		"name", s.name, "pid", ended.pid, "login", ended.login, "client", ended.client)
 }
 
 // openCommit returns an error if the host has waited for a guest's transaction for longer than a frozen guest can take.
@@ -265,7 +274,7 @@ func (s *sender) openCommit() error {
 		return nil
 	}
 	return fmt.Errorf("all records have waited for %s for the COMMIT of one call of Do; look for a lock or a replica "+
-		"that it waits for, or for a dead process with another database role, and give such calls a deadline",
+		"that it waits for, or for a dead process whose session this login may not end, and give such calls a deadline",
 		time.Since(*since).Round(time.Second))
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,6 +82,12 @@ func newHolder() string {
 }
 
 const holderSeparator = " #"
+
+// process returns the holder's host and pid.
+func (m member) process() string {
+	process, _, _ := strings.Cut(m.holder, holderSeparator)
+	return process
+}
 
 // renewLeases renews the leases of all members that this process holds, and joins again when it has lost its own.
 func (j *Journal) renewLeases() {

@@ -80,7 +80,7 @@ func (v view) amend(ctx context.Context, m member, floor int64, leaving bool) (o
 	return ok && err == nil, err
 }
 
-func (v view) awaitGuests(ctx context.Context, _ string) error {
+func (v view) awaitGuests(ctx context.Context, _ string, _ func(endedSession, error)) error {
 	return v.p.call(ctx, func() error {
 		v.mu.Lock()
 		inside := slices.DeleteFunc(slices.Collect(maps.Keys(v.open)), func(t *memoryTx) bool { return !t.entered })
@@ -118,6 +118,11 @@ func (v view) fate(ctx context.Context, r receipt, _ error) (found fate, err err
 
 var errEnded = errors.New("the transaction has ended")
 
+// checkDeferred is only a round trip, at which the process may fail.
+func (t *memoryTx) checkDeferred(ctx context.Context, _ time.Duration) error {
+	return t.v.p.call(ctx, func() error { return nil })
+}
+
 func (t *memoryTx) enter(ctx context.Context, _, holder string, _ time.Duration) (all []offer, err error) {
 	v := t.v
 	if v.p.chance(16) == 0 {
@@ -153,7 +158,7 @@ func (t *memoryTx) insertAsGuest(ctx context.Context, e entry) (r guestRow, ok b
 			return nil
 		}
 		v.top++
-		r.row = row{n: v.top, records: e.records, older: v.olderThan(e.number, 1<<62, e.keys)}
+		r.row = row{n: v.top, records: e.records, older: v.newestOfOthers(e.number, v.top, e.keys)}
 		if v.without != "floor of the offer" {
 			r.floor = max(s.floor, s.last)
 		}

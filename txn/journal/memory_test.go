@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -212,6 +213,14 @@ func (v view) owner(_ context.Context, _, topic, group string) (string, bool, er
 	return v.owners[topic], false, nil
 }
 
+// newestOfOthers is the search of the insert that has drawn n. Unlike the sender's search, it also finds rows above n.
+func (d *memory) newestOfOthers(number int, n int64, keys []int64) []place {
+	if d.without == "numbers of other members" {
+		return d.olderThan(number, n, keys)
+	}
+	return d.olderThan(number, math.MaxInt64, keys)
+}
+
 // olderThan returns the last row before below that has one of the keys, for each other member.
 func (d *memory) olderThan(number int, below int64, keys []int64) (all []place) {
 	if d.without == "older rows of other members" {
@@ -363,7 +372,7 @@ func (t *memoryTx) insert(ctx context.Context, e entry) (r row, ok bool, err err
 			v.top++
 			r = row{n: v.top, records: records, olderUnknown: v.top%2 == 0} // every other one is above READ COMMITTED
 			if !r.olderUnknown {
-				r.older = v.olderThan(m.number, r.n, keys)
+				r.older = v.newestOfOthers(m.number, r.n, keys)
 			}
 			t.row, t.inserted = saved{row: row{n: r.n, records: records}, member: m.number, keys: keys, at: time.Now()}, time.Now()
 		}

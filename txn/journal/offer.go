@@ -65,9 +65,16 @@ type offerStore interface {
 	// amend sets leaving of a confirmed offer, and raises its floor, durably. ok is false if there is no such offer.
 	amend(ctx context.Context, m member, floor int64, leaving bool) (ok bool, err error)
 	// awaitGuests waits for the end of all transactions that have got an offer from enter. It does not delay new ones.
-	awaitGuests(ctx context.Context, name string) error
+	// It reports each silent session that it ends, and each failure to do so.
+	awaitGuests(ctx context.Context, name string, report func(endedSession, error)) error
 	// fate returns what the database knows of a guest's transaction, which has ended after its COMMIT failed with cause.
 	fate(ctx context.Context, r receipt, cause error) (fate, error)
+}
+
+// endedSession is a session of PostgreSQL that the host has ended.
+type endedSession struct {
+	pid           int
+	login, client string
 }
 
 // guestRow is a row that a guest has inserted.

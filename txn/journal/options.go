@@ -61,7 +61,7 @@ func NumberFromClock() Option { return func(c *Config) { c.fromClock = true } }
 // The processes choose the sender. It hands over when it closes, and when it cannot send for half of [Lease]. If it
 // dies, the records of all processes wait for up to Lease. While there is no sender, each process sends its own records.
 //
-// Each call costs one more round trip to the database. The sender polls for rows, so a record after a quiet period
+// Each call costs two more round trips to PostgreSQL. The sender polls for rows, so a record after a quiet period
 // waits for up to 0.6 s. In PostgreSQL, the option has no effect on transactions above READ COMMITTED.
 func OneSender() Option { return func(c *Config) { c.oneSender = true } }
 

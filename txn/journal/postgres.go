@@ -44,8 +44,9 @@ func postgresWith(db driver.Pool) Database {
 }
 
 type postgres struct {
-	idle   atomic.Int64 // the time.Duration that prepare was given
-	strict atomic.Bool  // the default level is above READ COMMITTED
+	idle    atomic.Int64 // the time.Duration that prepare was given
+	strict  atomic.Bool  // the default level is above READ COMMITTED
+	version atomic.Int64 // server_version_num
 }
 
 // limit is the time for the first attempt of a statement.
@@ -57,10 +58,13 @@ const readCommitted = `current_setting('transaction_isolation') IN ('read commit
 func (p *postgres) prepare(ctx context.Context, db driver.Pool, idle time.Duration) error {
 	p.idle.Store(int64(idle))
 	var strict bool
-	err := p.run(ctx, db, queryOf(scanInto(&strict),
-		`SELECT current_setting('default_transaction_isolation') IN ('repeatable read', 'serializable')`))
+	var version int64
+	err := p.run(ctx, db, queryOf(scanInto(&strict, &version),
+		`SELECT current_setting('default_transaction_isolation') IN ('repeatable read', 'serializable'),
+		current_setting('server_version_num')::INT`))
 	if err == nil {
 		p.strict.Store(strict)
+		p.version.Store(version)
 	}
 	return err
 }
@@ -190,12 +194,15 @@ func (p *postgres) claim(ctx context.Context, db driver.Pool, statement string, 
 // a process that is suspended before its commit, because others wait for its lock.
 //
 // newest steps through the index, from one member's newest row of a key to the next member's. So a long backlog of one
-// key does not slow it down. The subquery around $5 hides the number of keys from the planner. Otherwise it would plan
-// each call again, which costs more than the call.
+// key does not slow it down. It also finds rows above the new number, which show that the sequence has gone back. The
+// sender's search cannot do that, because it comes after the commit.
+//
+// The subquery around $5 hides the number of keys from the planner. Otherwise it would plan each call again, which
+// costs more than the call.
 //
 // Above READ COMMITTED it does not look for older rows, and returns NULL for them. The snapshot could miss some, and
 // under SERIALIZABLE the read would conflict with the inserts of others.
-const postgresInsert = `
+var postgresInsert = `
 WITH RECURSIVE me AS (
 	SELECT ` + postgresDraw + `
 	FROM ottla_journal_member WHERE name = $1::TEXT AND number = $2::INT AND generation = $3::BIGINT AND holder = $7::TEXT
@@ -205,7 +212,7 @@ WITH RECURSIVE me AS (
 const postgresDraw = `nextval('ottla_journal_number') AS n, set_config('idle_in_transaction_session_timeout', $4::TEXT, true) AS idle`
 
 // postgresAddRow inserts the row with the number of me, and begins the list of results.
-const postgresAddRow = `keys AS (
+var postgresAddRow = `keys AS (
 	SELECT key::BIGINT AS key, part::INT AS part
 	FROM unnest(string_to_array((SELECT $5::TEXT), ',')) WITH ORDINALITY AS k (key, part)),
 added AS (
@@ -214,9 +221,8 @@ added AS (
 newest AS (
 	SELECT key, 2147483647 AS member, NULL::BIGINT AS n FROM keys WHERE key <> 0
 	UNION ALL
-	SELECT newest.key, o.member, o.n FROM newest, LATERAL (
-		SELECT j.member, j.n FROM ottla_journal j WHERE j.key = newest.key AND j.member < newest.member
-		ORDER BY j.member DESC, j.n DESC LIMIT 1) o),
+	SELECT newest.key, step.member, step.n
+	FROM newest, LATERAL ` + postgresStep(`key = newest.key AND member < newest.member`, `member DESC, n DESC`) + `),
 older AS (
 	SELECT member, max(n) AS n FROM newest WHERE n IS NOT NULL AND member <> $2::INT GROUP BY member)
 SELECT me.n, CASE WHEN ` + readCommitted + ` THEN COALESCE((SELECT string_agg(member || ' ' || n, ' ') FROM older), '') END`

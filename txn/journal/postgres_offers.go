@@ -64,44 +64,18 @@ func (postgresOffers) enter(ctx context.Context, tx driver.Tx, name, holder stri
 	return all, err
 }
 
-func (o postgresOffers) awaitGuests(ctx context.Context, db driver.Pool, name string) error {
+func (o postgresOffers) awaitGuests(ctx context.Context, db driver.Pool, name string, report func(endedSession, error)) error {
 	first, second := guestLocksOf(name)
-	if err := o.awaitLock(ctx, db, first); err != nil {
+	if err := o.awaitLock(ctx, db, first, report); err != nil {
 		return err
 	}
-	return o.awaitLock(ctx, db, second)
-}
-
-// postgresEndSilent ends the sessions that hold a guest's lock, and whose client has stopped in the middle of a
-// statement. PostgreSQL counts those as active, so the timeout of postgresEnter spares them, and it ignores
-// statement_timeout while it reads from a client. A role may end only its own sessions.
-const postgresEndSilent = `SELECT pg_terminate_backend(a.pid) FROM pg_locks l JOIN pg_stat_activity a USING (pid)
-	WHERE l.locktype = 'advisory' AND l.mode = 'ShareLock' AND l.granted
-	AND l.classid = ` + guestLocks + `::OID AND l.objid = $1::INT::OID AND l.objsubid = 2
-	AND a.datname = current_database() AND pg_has_role(a.usesysid, 'USAGE')
-	AND a.state = 'active' AND a.wait_event = 'ClientRead'
-	AND a.state_change < clock_timestamp() - $2::BIGINT * INTERVAL '1 millisecond'`
-
-// awaitLock waits for the guests that hold a lock. run repeats an attempt that has taken too long, and each repetition
-// first ends the silent guests.
-func (o postgresOffers) awaitLock(ctx context.Context, db driver.Pool, lock int32) error {
-	attempts := 0
-	return o.p.run(ctx, db, func(ctx context.Context, q driver.Querier) error {
-		attempts++
-		if attempts > 1 {
-			if _, err := q.Exec(ctx, postgresEndSilent, lock, o.p.limit().Milliseconds()/2); err != nil {
-				return err
-			}
-		}
-		_, err := q.Exec(ctx, `SELECT pg_advisory_xact_lock(`+guestLocks+`, $1::INT)`, lock)
-		return err
-	})
+	return o.awaitLock(ctx, db, second, report)
 }
 
 // postgresGuestInsert is postgresInsert for a confirmed offer.
 var postgresGuestInsert = `
 WITH RECURSIVE me AS (
-	SELECT ` + postgresDraw + `, GREATEST(p.next, ` + lastRow + `) AS floor
+	SELECT ` + postgresDraw + `, GREATEST(p.next, ` + lastRow(new(postgres)) + `) AS floor
 	FROM ottla_journal_member m, ottla_journal_position p
 	WHERE m.name = $1::TEXT AND m.number = $2::INT AND m.generation = $3::BIGINT AND m.holder = $7::TEXT
 	AND ` + postgresStamps.joins() + ` AND p.next > 0

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -99,6 +100,37 @@ func TestSentRowsThatComeBackAreDeletedAndNotRepeated(t *testing.T) {
 			m.start(0)
 			m.requireAllSent()
 			require.NotEmpty(t, m.log.Lines("has gone back"))
+		})
+	}
+}
+
+// The second process knows only lower numbers, so nothing but the first one's row shows that the sequence has gone back.
+func TestANumberBelowAnotherMembersRowOfTheKeyIsRefused(t *testing.T) {
+	for without, want := range map[string][]string{"": {"1", "2"}, "numbers of other members": {"2", "1"}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t, way{})
+			d := m.w.db
+			d.without = without
+			late, quick := m.start(lease/4), m.start(0)
+			setSequence := func(n int64) {
+				d.mu.Lock()
+				defer d.mu.Unlock()
+				d.top = n
+			}
+			setSequence(100)
+			m.orders(late, 1)
+			setSequence(50) // the next number is odd, so that insert is at READ COMMITTED
+
+			r := producer.Record{Topic: "orders", Key: []byte("k"), Value: []byte("2")}
+			err := commitOrder(t.Context(), quick, r, false, nil)
+			if without == "" {
+				require.ErrorIs(t, err, ErrLeaseLost)
+				time.Sleep(lease / 20)
+				err = commitOrder(t.Context(), quick, r, false, nil)
+			}
+			require.NoError(t, err)
+			time.Sleep(lease)
+			require.Equal(t, want, m.w.topic.values("k"))
 		})
 	}
 }

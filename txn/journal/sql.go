@@ -36,6 +36,8 @@ type dialect interface {
 	run(ctx context.Context, db driver.Pool, f statement) error
 	// try is run in a transaction that is rolled back.
 	try(ctx context.Context, db driver.Pool, f statement) error
+	// scan is run for a query that reads all rows.
+	scan(ctx context.Context, db driver.Pool, f statement) error
 	// start begins a transaction of Do. ctx must end after it.
 	start(ctx context.Context, db driver.Pool) (driver.Tx, error)
 	// claim runs a statement that changes one member, and returns the next number if it has changed one.
@@ -47,6 +49,12 @@ type dialect interface {
 	raiseNumber(ctx context.Context, db driver.Pool, known int64, toClock bool) (drawn, last int64, err error)
 	openWriters(ctx context.Context, db driver.Pool) ([]string, error)
 	missingGrant(ctx context.Context, db driver.Pool) (string, error)
+
+	// lowest and highest follow the FROM of a query for min(n) or max(n) of the rows that match.
+	lowest(where string) string
+	highest(where string) string
+	// olderRows is the query of the store's older.
+	olderRows() string
 
 	guests() offerDialect
 }
@@ -197,15 +205,6 @@ func (s sqlStore) rows(ctx context.Context, m member, from, upTo int64, limit in
 	return all, err
 }
 
-// olderRows finds each older row with one step in the index, however many rows have its key. It skips the members that
-// have no rows before the last one of the range.
-const olderRows = `SELECT j.n, o.member, max((
-		SELECT k.n FROM ottla_journal k WHERE k.key = j.key AND k.member = o.member AND k.n < j.n ORDER BY k.n DESC LIMIT 1))
-	FROM ottla_journal j, (
-		SELECT m.number AS member FROM ottla_journal_member m WHERE m.name = $1 AND m.number <> $2
-		AND (SELECT min(f.n) FROM ottla_journal f WHERE f.name = $1 AND f.member = m.number) < $4) o
-	WHERE j.name = $1 AND j.member = $2 AND j.n > $3 AND j.n <= $4 AND j.key <> 0 GROUP BY j.n, o.member`
-
 func (s sqlStore) older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error) {
 	all := map[int64][]place{}
 	return all, s.collect(ctx, func() { clear(all) }, func(rows driver.Row) error {
@@ -217,30 +216,38 @@ func (s sqlStore) older(ctx context.Context, m member, from, upTo int64) (map[in
 			all[n] = append(all[n], place{other, last.Int64})
 		}
 		return err
-	}, olderRows, m.name, m.number, from, upTo)
+	}, s.olderRows(), m.name, m.number, from, upTo)
 }
 
+// ofMember selects the rows of the member $2.
+const ofMember = `name = $1 AND member = $2`
+
 func (s sqlStore) first(ctx context.Context, name string, number int) (n int64, err error) {
-	err = s.query(ctx, scanInto(&n), `SELECT COALESCE(min(n), 0) FROM ottla_journal WHERE name = $1 AND member = $2`, name, number)
+	err = s.query(ctx, scanInto(&n), `SELECT COALESCE(min(n), 0) FROM `+s.lowest(ofMember), name, number)
 	return n, err
 }
 
 func (s sqlStore) backlog(ctx context.Context, name string) (map[int]waitingRows, error) {
 	all := map[int]waitingRows{}
-	return all, s.collect(ctx, func() { clear(all) }, func(found driver.Row) error {
+	add := func(found driver.Row) error {
 		var number, rows int
 		var millis int64
 		err := found.Scan(&number, &rows, &millis)
 		all[number] = waitingRows{rows, time.Duration(max(millis, 0)) * time.Millisecond}
 		return err
-	}, `SELECT member, count(*), `+s.now+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
+	}
+	return all, s.scan(ctx, s.db, func(ctx context.Context, q driver.Querier) error {
+		clear(all)
+		return q.Query(ctx, add,
+			`SELECT member, count(*), `+s.now+` - min(created) FROM ottla_journal WHERE name = $1 AND part = 1 GROUP BY member`, name)
+	})
 }
 
 // clear has a lower bound that excludes no row, for the sake of PostgreSQL's planner. While a backlog drains, the
 // statistics still count the deleted rows below upTo. Without the bound, each call would then read the whole table.
 func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {
 	_, err := s.exec(ctx, `DELETE FROM ottla_journal WHERE name = $1 AND member = $2 AND n <= $3
-		AND n >= (SELECT min(n) FROM ottla_journal WHERE name = $1 AND member = $2) AND EXISTS (
+		AND n >= (SELECT min(n) FROM `+s.lowest(ofMember)+`) AND EXISTS (
 		SELECT 1 FROM ottla_journal_member WHERE name = $1 AND number = $2 AND generation = $4 AND holder = $5)`,
 		m.name, m.number, upTo, m.generation, m.holder)
 	return err
@@ -248,7 +255,7 @@ func (s sqlStore) clear(ctx context.Context, m member, upTo int64) error {
 
 func (s sqlStore) lastNumbers(ctx context.Context, name string) (last, stored int64, err error) {
 	err = s.query(ctx, scanInto(&stored, &last), `SELECT COALESCE(max((
-		SELECT max(n) FROM ottla_journal WHERE name = $1 AND member = m.number)), 0), `+s.last+`
+		SELECT max(n) FROM `+s.highest(`name = $1 AND member = m.number`)+`)), 0), `+s.last+`
 		FROM ottla_journal_member m WHERE name = $1`, name)
 	return last, stored, err
 }

@@ -16,10 +16,11 @@ import (
 type offerDialect interface {
 	stamps() stamps
 	// These are the methods of transaction and offerStore with the same names.
+	checkDeferred(ctx context.Context, tx driver.Tx, idle time.Duration) error
 	enter(ctx context.Context, tx driver.Tx, name, holder string, idle time.Duration) ([]offer, error)
 	insertAsGuest(ctx context.Context, tx driver.Tx, e entry) (r guestRow, ok bool, err error)
 	distrust(ctx context.Context, db driver.Pool, name string) error
-	awaitGuests(ctx context.Context, db driver.Pool, name string) error
+	awaitGuests(ctx context.Context, db driver.Pool, name string, report func(endedSession, error)) error
 	fate(ctx context.Context, db driver.Pool, r receipt, cause error) (fate, error)
 }
 
@@ -49,7 +50,9 @@ func (s stamps) list(now, last string) string {
 }
 
 // lastRow is the highest committed row of m.
-const lastRow = `COALESCE((SELECT max(n) FROM ottla_journal WHERE name = m.name AND member = m.number), 0)`
+func lastRow(d dialect) string {
+	return `COALESCE((SELECT max(n) FROM ` + d.highest(`name = m.name AND member = m.number`) + `), 0)`
+}
 
 // knowsHolder is false in another database, whose host would send the row to its own cluster. The holder is $2.
 const knowsHolder = `EXISTS (SELECT 1 FROM ottla_journal_member WHERE name = $1 AND holder = $2)`
@@ -64,7 +67,7 @@ func scanOffers(name string, all *[]offer) func(driver.Row) error {
 }
 
 func (s sqlStore) offers(ctx context.Context, name string) (all []offer, err error) {
-	query := s.guests().stamps().list(s.now, lastRow) + ` ORDER BY 1`
+	query := s.guests().stamps().list(s.now, lastRow(s.dialect)) + ` ORDER BY 1`
 	err = s.collect(ctx, func() { all = nil }, scanOffers(name, &all), query, name)
 	return all, err
 }
@@ -105,12 +108,16 @@ func (s sqlStore) updateOffer() string {
 		AND ` + stamps.joins() + ` AND ` + stamps.durable
 }
 
-func (s sqlStore) awaitGuests(ctx context.Context, name string) error {
-	return s.guests().awaitGuests(ctx, s.db, name)
+func (s sqlStore) awaitGuests(ctx context.Context, name string, report func(endedSession, error)) error {
+	return s.guests().awaitGuests(ctx, s.db, name, report)
 }
 
 func (s sqlStore) fate(ctx context.Context, r receipt, cause error) (fate, error) {
 	return s.guests().fate(ctx, s.db, r, cause)
+}
+
+func (t sqlTransaction) checkDeferred(ctx context.Context, idle time.Duration) error {
+	return t.guests().checkDeferred(ctx, t.Tx, idle)
 }
 
 func (t sqlTransaction) enter(ctx context.Context, name, holder string, idle time.Duration) ([]offer, error) {

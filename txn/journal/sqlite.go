@@ -59,6 +59,22 @@ func (sqlite) try(ctx context.Context, db driver.Pool, f statement) error {
 	return f(ctx, tx)
 }
 
+func (sqlite) scan(ctx context.Context, db driver.Pool, f statement) error { return f(ctx, db) }
+
+func (sqlite) lowest(where string) string  { return `ottla_journal WHERE ` + where }
+func (sqlite) highest(where string) string { return `ottla_journal WHERE ` + where }
+
+// sqliteOlder finds each older row with one step in the index, however many rows have its key. It skips the members that
+// have no rows before the last one of the range.
+const sqliteOlder = `SELECT j.n, o.member, max((
+		SELECT k.n FROM ottla_journal k WHERE k.key = j.key AND k.member = o.member AND k.n < j.n ORDER BY k.n DESC LIMIT 1))
+	FROM ottla_journal j, (
+		SELECT m.number AS member FROM ottla_journal_member m WHERE m.name = $1 AND m.number <> $2
+		AND (SELECT min(f.n) FROM ottla_journal f WHERE f.name = $1 AND f.member = m.number) < $4) o
+	WHERE j.name = $1 AND j.member = $2 AND j.n > $3 AND j.n <= $4 AND j.key <> 0 GROUP BY j.n, o.member`
+
+func (sqlite) olderRows() string { return sqliteOlder }
+
 func (sqlite) start(ctx context.Context, db driver.Pool) (driver.Tx, error) { return db.Begin(ctx) }
 
 func (sqlite) openWriters(context.Context, driver.Pool) ([]string, error) {

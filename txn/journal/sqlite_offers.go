@@ -27,6 +27,9 @@ func (sqliteOffers) distrust(ctx context.Context, db driver.Pool, name string) e
 	return err
 }
 
+// checkDeferred has nothing to do: the only writer waits for no lock.
+func (sqliteOffers) checkDeferred(context.Context, driver.Tx, time.Duration) error { return nil }
+
 // enter begins with a write. A deferred transaction that has read first fails if another one writes meanwhile.
 func (sqliteOffers) enter(ctx context.Context, tx driver.Tx, name, holder string, _ time.Duration) (all []offer, err error) {
 	if _, err := tx.Exec(ctx, `UPDATE ottla_journal_number SET n = n`); err != nil {
@@ -38,7 +41,7 @@ func (sqliteOffers) enter(ctx context.Context, tx driver.Tx, name, holder string
 
 // insertAsGuest need not check the offer: nothing has changed it since enter.
 func (sqliteOffers) insertAsGuest(ctx context.Context, tx driver.Tx, e entry) (r guestRow, ok bool, err error) {
-	err = tx.Query(ctx, scanInto(&r.floor), `SELECT max(p.next, `+lastRow+`) FROM ottla_journal_member m, ottla_journal_position p
+	err = tx.Query(ctx, scanInto(&r.floor), `SELECT max(p.next, `+lastRow(sqlite{})+`) FROM ottla_journal_member m, ottla_journal_position p
 		WHERE m.name = $1 AND m.number = $2 AND `+sqliteStamps.joins(), e.name, e.number)
 	if err != nil || r.floor == 0 {
 		return guestRow{}, false, err
@@ -48,7 +51,9 @@ func (sqliteOffers) insertAsGuest(ctx context.Context, tx driver.Tx, e entry) (r
 }
 
 // awaitGuests has nothing to wait for: the host has just written, and SQLite has one writer at a time.
-func (sqliteOffers) awaitGuests(context.Context, driver.Pool, string) error { return nil }
+func (sqliteOffers) awaitGuests(context.Context, driver.Pool, string, func(endedSession, error)) error {
+	return nil
+}
 
 // fate goes by the error, since SQLite loses no response. Only after a failure of the disk is the result open.
 func (sqliteOffers) fate(_ context.Context, _ driver.Pool, _ receipt, cause error) (fate, error) {

@@ -19,7 +19,8 @@ import (
 type missingTopic struct{ name string }
 
 func (m missingTopic) Error() string {
-	return fmt.Sprintf("%v %q: %v; create the topic, or delete the row", client.ErrUnknownTopic, m.name, errcode.UnknownTopicOrPartition)
+	return fmt.Sprintf("%v %q: %v; create the topic, or park the row as in client/docs/outbox.md",
+		client.ErrUnknownTopic, m.name, errcode.UnknownTopicOrPartition)
 }
 
 func (missingTopic) Unwrap() []error {

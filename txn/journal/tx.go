@@ -29,6 +29,8 @@ type Tx struct {
 // Submit makes a record part of the transaction. It is sent to Kafka when the database has committed. Once Submit has returned, you may
 // reuse the byte slices of the record.
 //
+// A rollback to a savepoint does not take a record back.
+//
 // Submit refuses a record that is too large, has a negative partition, or names a topic that cannot exist. Do then rolls back.
 func (tx *Tx) Submit(r producer.Record) error {
 	if err := checkRecord(&r, tx.j.maxRecord); err != nil {

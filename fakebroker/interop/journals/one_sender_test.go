@@ -17,12 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
@@ -41,24 +39,25 @@ func TestOneSenderWithPostgres(t *testing.T) {
 		"all ways": func(s *shop) {
 			s.requireOneMemberForAll("", "default_query_exec_mode=exec", "default_query_exec_mode=simple_protocol")
 		},
-		"PgBouncer":        func(s *shop) { s.requireOneMemberForAll(db.pgBouncer(s.t)) },
-		"serializable":     (*shop).requireOwnMembersAboveReadCommitted,
-		"another database": (*shop).requireNoGuestOfAnotherDatabase,
-		"missing right":    (*shop).requireOpenNeedsThePositions,
-		"inbox":            (*shop).requireInboxIsAGuest,
-		"lost commit":      (*shop).requireGuestFindsItsCommit,
-		"crash":            (*shop).requireNoFateAfterACrash,
-		"suspended guest":  (*shop).requireSuspendedGuestDelaysNoCommit,
-		"vanished guest":   (*shop).requireVanishedGuestBlocksNoRecord,
-		"restore in place": (*shop).requireRestoreEndsTheOffer,
-		"sequence is set":  (*shop).requireGuestRefusesASentNumber,
+		"PgBouncer":           func(s *shop) { s.requireOneMemberForAll(db.pgBouncer(s.t)) },
+		"serializable":        (*shop).requireOwnMembersAboveReadCommitted,
+		"another database":    (*shop).requireNoGuestOfAnotherDatabase,
+		"missing right":       (*shop).requireOpenNeedsThePositions,
+		"inbox":               (*shop).requireInboxIsAGuest,
+		"lost commit":         (*shop).requireGuestFindsItsCommit,
+		"crash":               (*shop).requireNoFateAfterACrash,
+		"suspended guest":     (*shop).requireSuspendedGuestDelaysNoCommit,
+		"deferred wait":       (*shop).requireOnlyTheWaitingOrderWaits,
+		"deferred error":      (*shop).requireDeferredErrorsAreThoseOfCommit,
+		"deferred trigger":    (*shop).requireDeferredTriggerMayViolateAConstraint,
+		"statement_timeout":   (*shop).requireInsertKeepsTheStatementTimeout,
+		"guest's round trips": (*shop).requireGuestTakesSixRoundTrips,
+		"restore in place":    (*shop).requireRestoreEndsTheOffer,
+		"sequence is set":     (*shop).requireGuestRefusesASentNumber,
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &shop{t: t}
-			s.connect(db.dsn())
-			s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables + noteMembers)
-			s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1),
-				fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			s := newShop(t, db, nil)
+			s.exec(noteMembers)
 			test(s)
 		})
 	}
@@ -192,26 +191,10 @@ func (c commitHook) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// openThrough opens a guest whose connections to the database pass through wrap.
-func (s *shop) openThrough(wrap func(net.Conn) net.Conn, opts ...journal.Option) *journal.Journal {
-	cfg, err := pgxpool.ParseConfig(s.dsn)
-	require.NoError(s.t, err)
-	cfg.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-		return wrap(conn), err
-	}
-	pool, err := pgxpool.NewWithConfig(s.t.Context(), cfg)
-	require.NoError(s.t, err)
-	s.t.Cleanup(pool.Close)
-	hooked := *s
-	hooked.pool = pool
-	return hooked.open(way{pgx: true}, append(opts, journal.OneSender())...)
-}
-
 // openGuest returns a call that commits an order with a hook.
 func (s *shop) openGuest(opts ...journal.Option) (order func(hook func(send func()) error) error) {
 	var next atomic.Pointer[func(func()) error]
-	j := s.openThrough(func(c net.Conn) net.Conn { return commitHook{c, &next} }, opts...)
+	j := s.through(func(c net.Conn) net.Conn { return commitHook{c, &next} }).open(way{pgx: true}, append(opts, journal.OneSender())...)
 
 	return func(hook func(func()) error) error {
 		return pgxjournal.Do(s.t.Context(), j, func(ctx context.Context, tx pgxjournal.Tx) error {
@@ -274,45 +257,6 @@ func (s *shop) requireSuspendedGuestDelaysNoCommit() {
 	require.Error(s.t, err)
 	require.NotErrorIs(s.t, err, journal.ErrOutcomeUnknown)
 	s.requireAccounts(2)
-}
-
-// halfWriter is a connection that sends only half of a large message, and stays open until meanwhile returns.
-type halfWriter struct {
-	net.Conn
-	meanwhile func()
-}
-
-const largeMessage = 50_000
-
-func (c halfWriter) Write(b []byte) (int, error) {
-	if len(b) < largeMessage {
-		return c.Conn.Write(b)
-	}
-	defer c.Close()
-	n, _ := c.Conn.Write(b[:len(b)/2])
-	c.meanwhile()
-	return n, syscall.ECONNRESET
-}
-
-// PostgreSQL has parsed the guest's insert, and waits for its parameters. No timeout of the server applies to that.
-func (s *shop) requireVanishedGuestBlocksNoRecord() {
-	s.exec(`CREATE ROLE pod LOGIN; GRANT USAGE ON SCHEMA public TO pod;
-		GRANT ALL ON ALL TABLES IN SCHEMA public TO pod; GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO pod`)
-	pods := s.with("user=pod default_query_exec_mode=exec")
-	host := pods.openHost()
-	guest := pods.openThrough(func(c net.Conn) net.Conn {
-		return halfWriter{c, func() {
-			s.await(`SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND wait_event = 'ClientRead'`, 1)
-			require.NoError(s.t, pods.order(host, way{}, "orders", "a", journal.NoWait()))
-			s.awaitDeletion()
-		}}
-	}, patientLease)
-
-	err := pgxjournal.Do(s.t.Context(), guest, func(_ context.Context, tx pgxjournal.Tx) error {
-		return tx.Submit(producer.Record{Topic: "orders", Value: make([]byte, largeMessage)})
-	})
-	require.ErrorIs(s.t, err, syscall.ECONNRESET)
-	s.requireAccounts(1)
 }
 
 // outrun lets the host send rows that a quiet guest knows nothing of, and then calls goBack with the earlier number.

@@ -5,6 +5,7 @@ package journals
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"math"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +15,10 @@ import (
 	"testing"
 	"time"
 
+	entdialect "entgo.io/ent/dialect"
+	entsql "entgo.io/ent/dialect/sql"
+	"entgo.io/ent/dialect/sql/sqlgraph"
+	"entgo.io/ent/schema/field"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
@@ -34,7 +39,8 @@ func TestRecipesAreThoseOfTheManual(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	require.NotEmpty(t, blocks)
 	for _, b := range blocks {
-		found := strings.Contains(code, strings.Join(strings.Fields(b[1]), " "))
+		withoutImports := regexp.MustCompile(`(?s)^import \(.*?\)`).ReplaceAllString(b[1], "")
+		found := strings.Contains(code, strings.Join(strings.Fields(withoutImports), " "))
 		require.True(t, found, "copy this block of outbox.md to recipes_test.go:\n%s", b[1])
 	}
 }
@@ -167,6 +173,32 @@ func gormRecipe(ctx context.Context, j *journal.Journal, orm *gorm.DB) error {
 	}
 	records := []producer.Record{{Topic: "orders", Key: []byte("44"), Value: []byte("ink")}}
 	return j.Commit(ctx, begun.(*sql.Tx), records, journal.NoWait())
+}
+
+type entDriver struct{ *entsql.Driver }
+
+func (d entDriver) Tx(context.Context) (entdialect.Tx, error) { return entdialect.NopTx(d), nil }
+
+func entIn(tx *journal.Tx) entDriver {
+	return entDriver{entsql.NewDriver(entdialect.Postgres, entsql.Conn{ExecQuerier: tx})}
+}
+
+// ent's generated code calls UpdateNode for UpdateOne, which begins and commits a transaction of the driver.
+func (s *shop) requireEntWritesInTheTransaction() {
+	s.exec(`INSERT INTO orders VALUES ('46', 'book')`)
+	j := s.open(way{})
+	for item, result := range map[string]error{"pen": nil, "ink": errors.New("sold out")} {
+		err := j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
+			update := sqlgraph.NewUpdateSpec("orders", nil, &sqlgraph.FieldSpec{Column: "id", Type: field.TypeString, Value: "46"})
+			update.SetField("item", field.TypeString, item)
+			require.NoError(s.t, sqlgraph.UpdateNode(ctx, entIn(tx), update))
+			require.NoError(s.t, tx.Submit(producer.Record{Topic: "orders", Value: []byte(item)}))
+			return result
+		})
+		require.Equal(s.t, result, err)
+	}
+	require.Equal(s.t, 1, s.count(`SELECT count(*) FROM orders WHERE item = 'pen'`))
+	require.Equal(s.t, "pen", string(s.read("orders", 1)[0].Value))
 }
 
 func inboxRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer) error {

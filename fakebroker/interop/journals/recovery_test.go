@@ -68,6 +68,43 @@ func (s *shop) requireSequenceCatchesUp() {
 	s.requireAccounts(3)
 }
 
+// The second process knows only lower numbers, so nothing but the first one's row shows that the sequence has gone back.
+func (s *shop) requireNumberBelowAnUnsentRowIsRefused() {
+	require.NoError(s.t, s.open(way{}).Close())
+	quiet := journal.Lease(time.Hour) // the process does not check the sequence by itself
+	gone, cancel := context.WithCancel(s.t.Context())
+	cancel()
+	orders := 0
+	for _, w := range ways {
+		for _, asGuest := range []bool{false, true} {
+			first := s.cutOff().open(way{}, journal.ConnectInBackground(), quiet)
+			opts := []journal.Option{quiet}
+			if asGuest {
+				opts = append(opts, journal.OneSender())
+			}
+			second := s.open(w, opts...)
+			if asGuest {
+				s.await(confirmedOffers+` AND part IN (SELECT number FROM ottla_journal_member WHERE expires > 1)`, 1)
+			}
+
+			s.exec(`SELECT setval('ottla_journal_number', nextval('ottla_journal_number') + 1000)`)
+			require.NoError(s.t, s.order(first, way{}, "orders", "a", journal.NoWait()))
+			s.exec(`SELECT setval('ottla_journal_number', (SELECT max(n) - 500 FROM ottla_journal))`)
+			require.NoError(s.t, s.order(second, w, "orders", "b"), "another key has nothing to overtake")
+			require.ErrorIs(s.t, s.order(second, w, "orders", "a"), journal.ErrLeaseLost, "%+v, as a guest: %v", w, asGuest)
+
+			require.ErrorIs(s.t, first.Shutdown(gone), journal.ErrPending)
+			require.NoError(s.t, second.Close())
+			s.exec(`UPDATE ottla_journal_member SET expires = 1 WHERE expires > 1`)
+			last := s.open(w, shortLease)
+			s.orderAgain(last, w)
+			require.NoError(s.t, last.Close())
+			orders += 3
+		}
+	}
+	s.requireAccounts(orders)
+}
+
 // inbox makes an invoice of each order. Its handler first runs the statement that before returns.
 func (s *shop) inbox(j *journal.Journal, w way, before func() string) error {
 	c := s.consumer()
@@ -186,25 +223,27 @@ func (s *shop) requirePipeGoesOnIfLostRecordsAreDeleted() {
 func TestDeadlines(t *testing.T) {
 	onlyWithFullEffort(t)
 	for name, test := range map[string]func(*shop, way, *endpoint){
-		"slow statements":  (*shop).requireSlowStatementsFinish,
-		"long transaction": (*shop).requireLocksAreAwaited,
-		"silent inbox":     (*shop).requireInboxOutlivesSilence,
-		"silent pool":      (*shop).requireSilentConnectionsLeaveThePool,
-		"silent commit":    (*shop).requireSilentCommitIsResolved,
+		"slow statements":   (*shop).requireSlowStatementsFinish,
+		"long transaction":  (*shop).requireLocksAreAwaited,
+		"silent inbox":      (*shop).requireInboxOutlivesSilence,
+		"silent pool":       (*shop).requireSilentConnectionsLeaveThePool,
+		"silent constraint": (*shop).requireSilentConstraintEndsTheCall,
+		"silent commit":     (*shop).requireSilentCommitIsResolved,
 	} {
 		for _, w := range []way{{}, {pgx: true}} {
 			t.Run(fmt.Sprint(name, "/pgx=", w.pgx), func(t *testing.T) {
 				t.Parallel()
 				s, address := &shop{t: t}, newEndpoint(t, emptyServer(t))
 				s.connect(address.dsn("ottla"))
-				s.exec(journal.PostgresSchema + shopTables +
-					`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NULL; END'`)
+				s.exec(journal.PostgresSchema + shopTables + slowFunction)
 				s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
 				test(s, w, address)
 			})
 		}
 	}
 }
+
+const slowFunction = `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NULL; END';`
 
 const slowCommits = `CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON accounts INITIALLY DEFERRED
 	FOR EACH ROW EXECUTE FUNCTION slow();`
@@ -306,6 +345,19 @@ func (s *shop) requireSilentCommitIsResolved(w way, address *endpoint) {
 	address.lead(address.to)
 	require.NoError(s.t, <-result)
 	s.with("").requireAccounts(1)
+}
+
+// A guest runs the deferred trigger before its COMMIT, so the call fails, and can be repeated.
+func (s *shop) requireSilentConstraintEndsTheCall(w way, address *endpoint) {
+	s.exec(slowCommits)
+	j := s.open(w, shortLease, journal.OneSender())
+	result := make(chan error, 1)
+	go func() { result <- s.order(j, w, "orders", "a") }()
+	s.await(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'`, 1)
+	address.silence()
+	address.lead(address.to)
+	require.ErrorContains(s.t, <-result, "the connection to the database is lost")
+	s.with("").requireAccounts(0)
 }
 
 // A rollback gives SQLite's row number to the next call, while the first one may still look for its row. OTTLA_EFFORT

@@ -3,6 +3,7 @@
 package journals
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -53,9 +54,9 @@ func (s *server) start() {
 
 func (s *server) exec(statement string) { s.run("psql", "-d", s.dsn(), "-c", statement) }
 
-// run runs a program of PostgreSQL.
+// run runs a program of PostgreSQL. OTTLA_POSTGRES_BIN names the directory of another version than Debian's.
 func (s *server) run(args ...string) {
-	found, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	found, err := filepath.Glob(cmp.Or(os.Getenv("OTTLA_POSTGRES_BIN"), "/usr/lib/postgresql/*/bin"))
 	require.NoError(s.t, err)
 	require.NotEmpty(s.t, found, "no PostgreSQL; .ci/install installs it")
 	args[0] = filepath.Join(slices.Max(found), args[0])

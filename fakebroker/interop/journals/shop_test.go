@@ -7,12 +7,15 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -21,6 +24,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // shop is a database with both kinds of pool, and a cluster.
@@ -31,6 +35,9 @@ type shop struct {
 	pool *pgxpool.Pool
 	k    *fakebroker.Cluster
 	cl   *client.Client
+
+	tracer pgx.QueryTracer         // of the pools that connect makes; may be nil
+	wrap   func(net.Conn) net.Conn // their connections pass through it; may be nil
 }
 
 const shopTables = `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL);
@@ -38,8 +45,7 @@ const shopTables = `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT
 
 // The tests of this list share a PostgreSQL, whose start costs more than most of them.
 func TestPostgres(t *testing.T) {
-	dsn := startPostgres(t)
-	owner := openDatabase(t, "pgx", dsn)
+	db := emptyServer(t)
 	for name, test := range map[string]func(*shop){
 		"both or neither":        (*shop).requireBothOrNeither,
 		"one journal for all":    (*shop).requireAllWaysShareAJournal,
@@ -54,29 +60,64 @@ func TestPostgres(t *testing.T) {
 		"inbox, next Pipe":       (*shop).requireTheNextPipeHandlesLostRecordsAgain,
 		"inbox, deleted records": (*shop).requirePipeGoesOnIfLostRecordsAreDeleted,
 		"sequence goes back":     (*shop).requireSequenceCatchesUp,
+		"sequence below a row":   (*shop).requireNumberBelowAnUnsentRowIsRefused,
+		"savepoint":              (*shop).requireSavepointKeepsItsRecord,
+		"ent":                    (*shop).requireEntWritesInTheTransaction,
 		"recipes":                (*shop).requireRecipesWork,
 		"backlog of own keys":    func(s *shop) { s.requireBacklogDrains(2, `i`) },
 		"backlog of customers":   func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 10000`) },
 		"backlog of few keys":    func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 100`) },
 		"backlog of a hot key":   func(s *shop) { s.requireBacklogDrains(1, `i % 2 * i`) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			_, err := owner.Exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables)
-			require.NoError(t, err)
-			s := &shop{t: t}
-			s.connect(dsn)
-			s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1),
-				fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
-			test(s)
-		})
+		t.Run(name, func(t *testing.T) { test(newShop(t, db, nil)) })
 	}
 }
 
+// newShop gives a test empty tables in the server, and a cluster.
+func newShop(t *testing.T, db *server, tracer pgx.QueryTracer, opts ...fakebroker.Option) *shop {
+	s := &shop{t: t, tracer: tracer}
+	s.connect(db.dsn())
+	s.exec(emptyTables)
+	s.k, s.cl = startCluster(t, append(opts, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1),
+		fakebroker.Config("group.initial.rebalance.delay.ms", "0"))...)
+	return s
+}
+
+const emptyTables = `DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables
+
 func (s *shop) connect(dsn string) {
-	pool, err := pgxpool.New(s.t.Context(), dsn)
+	cfg, err := pgxpool.ParseConfig(dsn)
+	require.NoError(s.t, err)
+	cfg.ConnConfig.Tracer = s.tracer
+	if wrap := s.wrap; wrap != nil {
+		cfg.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+			return wrap(conn), err
+		}
+	}
+
+	pool, err := pgxpool.NewWithConfig(s.t.Context(), cfg)
 	require.NoError(s.t, err)
 	s.t.Cleanup(pool.Close)
-	s.dsn, s.pool, s.db = dsn, pool, openDatabase(s.t, "pgx", dsn)
+	db := stdlib.OpenDB(*cfg.ConnConfig)
+	s.t.Cleanup(func() { db.Close() })
+	s.dsn, s.pool, s.db = dsn, pool, db
+}
+
+// through returns the shop with pools whose connections pass through wrap.
+func (s shop) through(wrap func(net.Conn) net.Conn) *shop {
+	s.wrap = wrap
+	s.connect(s.dsn)
+	return &s
+}
+
+// logging returns the shop with a client that writes its warnings to log.
+func (s shop) logging(log *wiretest.Log) *shop {
+	cl, err := client.New(client.Cluster(s.k), client.Logger(log.Logger(slog.LevelWarn)))
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { _ = cl.Close() })
+	s.cl = cl
+	return &s
 }
 
 // with returns the shop with other pools. More settings replace those of the same name.
@@ -99,6 +140,9 @@ func (s shop) cutOff() *shop {
 type way struct{ pgx, given bool }
 
 var ways = []way{{false, false}, {false, true}, {true, false}, {true, true}}
+
+// pools are the ways of Do.
+var pools = map[string]way{"sql": {}, "pgx": {pgx: true}}
 
 func (s *shop) open(w way, opts ...journal.Option) *journal.Journal {
 	db := journal.Postgres(s.db)
@@ -155,6 +199,20 @@ func (s *shop) order(j *journal.Journal, w way, topic, key string, opts ...journ
 		return errors.Join(err, tx.Rollback(ctx))
 	}
 	return pgxjournal.Commit(ctx, j, tx, []producer.Record{r}, opts...)
+}
+
+// commit runs a statement, and sends a record, with the Do of one kind of pool.
+func commit(ctx context.Context, j *journal.Journal, w way, statement string, r producer.Record, opts ...journal.DoOption) error {
+	if w.pgx {
+		return pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
+			_, err := tx.Exec(ctx, statement)
+			return errors.Join(err, tx.Submit(r))
+		}, opts...)
+	}
+	return j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+		_, err := tx.ExecContext(ctx, statement)
+		return errors.Join(err, tx.Submit(r))
+	}, opts...)
 }
 
 func (s *shop) exec(statement string) {

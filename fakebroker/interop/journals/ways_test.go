@@ -73,6 +73,16 @@ func (s *shop) requireBothOrNeither() {
 	s.requireAccounts(len(ways))
 }
 
+func (s *shop) requireSavepointKeepsItsRecord() {
+	require.NoError(s.t, s.open(way{}).Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
+		_, errBegin := tx.ExecContext(ctx, `SAVEPOINT s`)
+		errSubmit := tx.Submit(oneRecord[0])
+		_, errRollback := tx.ExecContext(ctx, `ROLLBACK TO s`)
+		return errors.Join(errBegin, errSubmit, errRollback)
+	}))
+	s.read("orders", 1)
+}
+
 // repeatConflicts is what a program does above READ COMMITTED.
 func repeatConflicts(call func() error) error {
 	for {

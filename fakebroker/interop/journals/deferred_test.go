@@ -1,0 +1,156 @@
+//go:build unix
+
+package journals
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// deferredKeys makes each account refer to a product of its name, which is checked at COMMIT.
+const deferredKeys = `CREATE TABLE products (key TEXT PRIMARY KEY);
+	ALTER TABLE accounts ADD FOREIGN KEY (key) REFERENCES products DEFERRABLE INITIALLY DEFERRED;
+	INSERT INTO products VALUES ('free');`
+
+// A job locks the products of some orders for longer than Lease and statement_timeout: for 20 s with OTTLA_EFFORT=full.
+func (s *shop) requireOnlyTheWaitingOrderWaits() {
+	hold := wiretest.Effort(s.t, 3*time.Second, 20*time.Second)
+	lease := journal.Lease(wiretest.Effort(s.t, 4*time.Second, 10*time.Second))
+	s.exec(deferredKeys + `INSERT INTO products SELECT i::TEXT FROM generate_series(0, 99) i`)
+	s.openHost(patientLease)
+	job, err := s.db.Begin()
+	require.NoError(s.t, err)
+	defer job.Rollback()
+	_, err = job.Exec(`SELECT FROM products WHERE key <> 'free' FOR UPDATE`)
+	require.NoError(s.t, err)
+
+	var calls sync.WaitGroup
+	var others []func() error
+	for _, setting := range []string{"", "statement_timeout=2s"} {
+		for _, w := range ways {
+			s := s.with(setting)
+			j, key := s.open(w, journal.OneSender(), lease), fmt.Sprint(len(others))
+			calls.Go(func() { assert.NoError(s.t, s.order(j, w, "orders", key), "%+v %s", w, setting) })
+			others = append(others, func() error {
+				ctx, cancel := context.WithTimeout(s.t.Context(), 15*time.Second)
+				defer cancel()
+				return commit(ctx, j, w, `SELECT 1`, producer.Record{Topic: "invoices"})
+			})
+		}
+	}
+	const waiting = `SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'transactionid'`
+	s.await(waiting, len(others))
+	over := time.After(hold)
+
+	const unrelated = 32
+	var late atomic.Int64
+	var orders sync.WaitGroup
+	for i := range unrelated {
+		orders.Go(func() {
+			if others[i%len(others)]() != nil {
+				late.Add(1)
+			}
+		})
+	}
+	orders.Wait()
+	assert.Zero(s.t, late.Load())
+	<-over
+	require.Equal(s.t, len(others), s.count(waiting))
+	require.NoError(s.t, job.Commit())
+	calls.Wait()
+	s.requireAccounts(len(others))
+	s.t.Logf("%d of %d other orders waited with the %d that waited for %s", late.Load(), unrelated, len(others), hold)
+}
+
+// Without OneSender, COMMIT runs the constraints.
+func (s *shop) requireDeferredErrorsAreThoseOfCommit() {
+	s.exec(deferredKeys + `INSERT INTO products VALUES ('blocked'), ('locked');
+		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''blocked account''; END';
+		CREATE CONSTRAINT TRIGGER refuse AFTER INSERT ON accounts INITIALLY DEFERRED
+		FOR EACH ROW WHEN (NEW.key = 'blocked') EXECUTE FUNCTION refuse()`)
+	s.openHost(patientLease)
+	job, err := s.db.Begin()
+	require.NoError(s.t, err)
+	defer job.Rollback()
+	_, err = job.Exec(`SELECT FROM products WHERE key = 'locked' FOR UPDATE`)
+	require.NoError(s.t, err)
+
+	impatient := s.with("lock_timeout=200ms")
+	for _, w := range ways {
+		plain, guest := s.open(w), impatient.open(w, journal.OneSender(), patientLease)
+		for key, state := range map[string]string{"missing": "23503", "blocked": "P0001"} {
+			want, got := s.order(plain, w, "orders", key), impatient.order(guest, w, "orders", key)
+			require.Equal(s.t, want, got, "%+v", w)
+			s.requireState(got, state)
+		}
+		s.requireState(impatient.order(guest, w, "orders", "locked"), "55P03")
+		require.NoError(s.t, impatient.order(guest, w, "orders", "free"))
+	}
+	s.requireAccounts(len(ways))
+}
+
+func (s *shop) requireState(err error, state string) {
+	var failure *pgconn.PgError
+	require.ErrorAs(s.t, err, &failure)
+	require.Equal(s.t, state, failure.Code)
+	require.NotErrorIs(s.t, err, journal.ErrOutcomeUnknown)
+}
+
+// The trigger inserts a line before its product. SET CONSTRAINTS ALL IMMEDIATE alone would refuse that.
+func (s *shop) requireDeferredTriggerMayViolateAConstraint() {
+	s.exec(`CREATE TABLE products (key TEXT PRIMARY KEY);
+		CREATE TABLE lines (key TEXT REFERENCES products DEFERRABLE INITIALLY DEFERRED);
+		CREATE FUNCTION book() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN INSERT INTO lines VALUES (NEW.key); INSERT INTO products VALUES (NEW.key); RETURN NULL; END';
+		CREATE CONSTRAINT TRIGGER book AFTER INSERT ON accounts INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION book()`)
+	s.openHost(patientLease)
+	for _, w := range ways {
+		require.NoError(s.t, s.order(s.open(w, journal.OneSender(), patientLease), w, "orders", fmt.Sprint(w)))
+	}
+	s.requireAccounts(len(ways))
+	require.Equal(s.t, len(ways), s.count(`SELECT count(*) FROM lines`))
+}
+
+func (s *shop) requireInsertKeepsTheStatementTimeout() {
+	s.exec(`ALTER TABLE used ADD timeout TEXT DEFAULT current_setting('statement_timeout')`)
+	s.openHost(patientLease)
+	for _, w := range pools {
+		j := s.with("statement_timeout=30s").open(w, journal.OneSender(), patientLease)
+		require.NoError(s.t, commit(s.t.Context(), j, w, `SET LOCAL statement_timeout = '40s'`, oneRecord[0]))
+		require.NoError(s.t, commit(s.t.Context(), j, w, `SELECT 1`, oneRecord[0]))
+	}
+	require.Equal(s.t, len(pools), s.count(`SELECT count(*) FROM used WHERE timeout = '40s'`))
+	require.Equal(s.t, len(pools), s.count(`SELECT count(*) FROM used WHERE timeout = '30s'`))
+}
+
+func (s *shop) requireGuestTakesSixRoundTrips() {
+	want := int64(6)
+	if s.count(`SHOW server_version_num`) < 130000 {
+		want++
+	}
+	s.openHost(patientLease)
+	for _, w := range ways {
+		var writes atomic.Int64
+		counted := s.through(func(c net.Conn) net.Conn { return countingConn{c, &writes} })
+		j := counted.open(w, journal.OneSender(), journal.Lease(time.Hour))
+		least := int64(100) // a new connection also prepares the statements
+		for range 10 {
+			before := writes.Load()
+			require.NoError(s.t, counted.order(j, w, "orders", "a", journal.NoWait()))
+			least = min(least, writes.Load()-before)
+		}
+		require.Equal(s.t, want, least, "BEGIN, the order, the constraints, the lock, the row and COMMIT: %+v", w)
+	}
+}
