@@ -52,6 +52,7 @@ func ReadLocal(paths, importDirs []string) (*Local, error) {
 		}
 		hasMessage = hasMessage || (len(u.messages) > 0 && !isStandard(u.name))
 	}
+	c.compileRivals() // only now: their messages are not among the given ones
 	l.problem = cmp.Or(l.problem, missingImport)
 	if len(files.given) == 1 { // no other file can have the message
 		err = c.unit(files.given[0]).err

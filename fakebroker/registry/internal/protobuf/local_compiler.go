@@ -27,6 +27,10 @@ type unit struct {
 	failedImports []*failedImport                 // also the public imports of its imports
 	failedPublic  []*failedImport                 // those that its importers would see too
 	incomplete    map[protoreflect.FullName]error // the messages that have a field of an unknown type
+
+	rivals       []*rival                          // also those of the public imports of its imports
+	publicRivals []*rival                          // those that matter to its importers too
+	doubts       map[protoreflect.FullName][]doubt // by message
 }
 
 // localCompiler compiles each file once. protocompile's own compiler has one table of names for all files, and no
@@ -41,7 +45,7 @@ func (c *localCompiler) unit(name string) *unit {
 	if u := c.units[name]; u != nil {
 		return u
 	}
-	u := &unit{name: name, incomplete: map[protoreflect.FullName]error{}}
+	u := &unit{name: name, incomplete: map[protoreflect.FullName]error{}, doubts: map[protoreflect.FullName][]doubt{}}
 	c.units[name] = u
 	file, err := c.compile(u)
 	if err != nil {
@@ -73,7 +77,7 @@ func (c *localCompiler) compile(u *unit) (_ linker.File, err error) {
 	d := parsed.FileDescriptorProto()
 	d.Service = nil // no record needs one
 	imports := c.imports(u, d)
-	resolveTypes(u, parsed, imports)
+	resolveTypes(c.files, u, parsed, imports)
 	root := &descriptorpb.DescriptorProto{NestedType: d.GetMessageType()}
 	if err := markEntries(root, protoreflect.FullName(d.GetPackage()), entries); err != nil {
 		return nil, err
@@ -111,10 +115,13 @@ func linkAlone(d *descriptorpb.FileDescriptorProto, imports linker.Files) (linke
 // imports returns the files whose types a file may use, and makes them its only imports.
 func (c *localCompiler) imports(u *unit, d *descriptorpb.FileDescriptorProto) (visible linker.Files) {
 	for i, path := range d.GetDependency() {
-		files, failed := c.imported(u.name, path)
+		isPublic := slices.Contains(d.GetPublicDependency(), int32(i))
+		files, failed, rivals := c.imported(u.name, path, c.files.usableTypes(d, isPublic))
 		visible, u.failedImports = union(visible, files), union(u.failedImports, failed)
-		if slices.Contains(d.GetPublicDependency(), int32(i)) {
+		u.rivals = union(u.rivals, rivals)
+		if isPublic {
 			u.public, u.failedPublic = union(u.public, files), union(u.failedPublic, failed)
+			u.publicRivals = union(u.publicRivals, rivals)
 		}
 	}
 	d.Dependency, d.OptionDependency = nil, nil
@@ -125,17 +132,21 @@ func (c *localCompiler) imports(u *unit, d *descriptorpb.FileDescriptorProto) (v
 	return visible
 }
 
-// imported returns the file of an import with its public imports, and those of them that have failed.
-func (c *localCompiler) imported(importer, path string) (linker.Files, []*failedImport) {
-	name, err := c.files.locate(importer, path)
+// imported returns the file of an import with its public imports, those of them that have failed, and their rivals.
+func (c *localCompiler) imported(importer, path string, usable func(string) []string) (linker.Files, []*failedImport, []*rival) {
+	name, others, err := c.files.locate(importer, path, usable)
 	if err == nil {
 		u := c.unit(name)
 		if u.file != nil {
-			return append(linker.Files{u.file}, u.public...), u.failedPublic
+			rivals := slices.Clone(u.publicRivals)
+			for _, other := range others {
+				rivals = append(rivals, &rival{importer, path, name, other})
+			}
+			return append(linker.Files{u.file}, u.public...), u.failedPublic, rivals
 		}
 		err = cmp.Or(u.err, fmt.Errorf("%s imports %q, which leads back to it: remove one import of that cycle", importer, path))
 	}
-	return nil, []*failedImport{newFailedImport(path, c.files.texts[name], err)}
+	return nil, []*failedImport{newFailedImport(path, c.files.texts[name], err)}, nil
 }
 
 func union[S ~[]F, F comparable](files, more S) S {

@@ -34,12 +34,18 @@ func newFailedImport(path, text string, err error) *failedImport {
 //
 // In theory any file may, even acme.google.protobuf.Timestamp. Then no tree with a missing import could use another
 // package. So a name with its whole package is in doubt only if the file's package or path points to that place.
-func (f *failedImport) mayDeclare(scope protoreflect.FullName, name string, hasWholePackage bool) bool {
+// A name with a part of its package, such as core.v3.Address, is not expected in another project's directory.
+func (f *failedImport) mayDeclare(scope protoreflect.FullName, name string, hasPackage, isFullName bool) bool {
 	inPath := func(part string) bool { return strings.Contains("/"+f.path, part) }
-	if hasWholePackage {
-		first, _, _ := strings.Cut(name, ".")
-		return strings.HasPrefix(f.pkg+".", string(scope)+"."+first+".") || inPath("/"+string(scope.Name())+"/"+first+"/")
+	first, _, _ := strings.Cut(name, ".")
+	pointsThere := strings.HasPrefix(f.pkg+".", string(scope)+"."+first+".") || inPath("/"+string(scope.Name())+"/"+first+"/")
+	if hasPackage && isFullName {
+		return pointsThere
 	}
-	root, _, _ := strings.Cut(string(scope), ".")
-	return inPath("/"+root+"/") || !slices.ContainsFunc(optionLibraries, inPath)
+
+	parts := strings.Split(string(scope), ".")
+	top, _, hasDir := strings.Cut(f.path, "/")
+	isForeign := hasDir && top != first && !slices.Contains(parts, top) && !pointsThere
+	isHarmless := (hasPackage && isForeign) || slices.ContainsFunc(optionLibraries, inPath)
+	return inPath("/"+parts[0]+"/") || !isHarmless
 }

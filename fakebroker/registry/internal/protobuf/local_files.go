@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -28,20 +27,23 @@ const useDescriptorSet = "run 'buf build -o set.binpb' and use --proto set.binpb
 // imported. A file of a descriptor set keeps its name.
 type localFiles struct {
 	given       []string // by these names
-	importDirs  []string
+	importDirs  []string // of --proto-path
+	givenDirs   []string // of --proto
 	descriptors map[string]*descriptorpb.FileDescriptorProto
 	texts       map[string]string   // a file is read once: it may be a pipe
 	bySuffix    map[string][]string // the given texts, by each import that could mean them
+	types       map[string]typeSet  // the results of typesOf
 	unreadable  error               // of the first file below a directory that is left out
 }
 
 func newLocalFiles(paths, importDirs []string) (*localFiles, error) {
-	f := &localFiles{importDirs: slices.Clone(importDirs), texts: map[string]string{},
+	f := &localFiles{texts: map[string]string{}, types: map[string]typeSet{},
 		descriptors: map[string]*descriptorpb.FileDescriptorProto{}, bySuffix: map[string][]string{}}
 	for _, dir := range importDirs {
 		if !isDir(dir) {
 			return nil, fmt.Errorf("%s is no directory, so it cannot have imports", dir)
 		}
+		f.importDirs = append(f.importDirs, nameOf(dir))
 	}
 	for _, path := range paths {
 		add := f.addFile
@@ -75,8 +77,8 @@ func nameOf(path string) string {
 
 // addDir adds the .proto files below a directory. It skips hidden files, and copies of the compiler's own.
 func (f *localFiles) addDir(dir string) error {
-	f.importDirs = append(f.importDirs, dir)
 	root, found := nameOf(dir), false
+	f.givenDirs = append(f.givenDirs, root)
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil && path == root {
 			return err
@@ -161,62 +163,41 @@ func (f *localFiles) keepText(name string, data []byte) error {
 	return nil
 }
 
-// locate reads the file that an import means, and returns its name.
-func (f *localFiles) locate(importer, imported string) (string, error) {
-	if isStandard(imported) || f.descriptors[imported] != nil {
-		return imported, nil
+// locate reads the file that an import means, and returns its name and those of its rivals. usable is that of choose.
+func (f *localFiles) locate(importer, imported string, usable func(file string) []string) (name string, rivals []string, _ error) {
+	isInSet := f.descriptors[importer] != nil // so it has no directory
+	if isStandard(imported) || (isInSet && f.descriptors[imported] != nil) {
+		return imported, nil, nil
 	}
-	path := ""
-	if f.texts[importer] != "" { // a descriptor set has no directory
-		path = f.search(importer, imported)
+	var all []candidate
+	if f.texts[importer] != "" {
+		all = f.candidates(importer, imported)
 	}
 	switch {
-	case path == "" && isIncluded(imported):
-		return imported, nil
-	case f.descriptors[importer] != nil:
-		return "", fmt.Errorf("%s imports %q, which the descriptor set lacks: write the set with protoc --include_imports", importer, imported)
-	case path == "":
-		return "", fmt.Errorf("%s imports %q, which is not found: name the directory that has it with --proto-path, or %s",
+	case all == nil && isIncluded(imported):
+		return imported, nil, nil
+	case isInSet:
+		return "", nil, fmt.Errorf("%s imports %q, which the descriptor set lacks: write the set with protoc --include_imports", importer, imported)
+	case all == nil:
+		return "", nil, fmt.Errorf("%s imports %q, which is not found: name the directory that has it with --proto-path, or %s",
 			importer, imported, useDescriptorSet)
 	}
 
-	name := nameOf(path)
-	if f.texts[name] != "" {
-		return name, nil
-	}
-	data, err := readLimited(path)
-	if err != nil {
-		return "", err
-	}
-	if err := f.keepText(name, data); err != nil {
-		return "", fmt.Errorf("%s is no .proto file: %w", path, err)
-	}
-	return name, nil
+	name, rivals = f.choose(importer, all, usable)
+	return name, rivals, f.load(name)
 }
 
-// search returns the path of an import, or "". An import is relative to the root of its project, which people seldom
-// name. So it also looks in the importer's directory and those above it, and last among the given files.
-func (f *localFiles) search(importer, imported string) string {
-	dirs := slices.Clone(f.importDirs)
-	for at := importer; at != filepath.Dir(at); at = filepath.Dir(at) {
-		dirs = append(dirs, filepath.Dir(at))
+// load reads a candidate, unless that is done.
+func (f *localFiles) load(name string) error {
+	if f.texts[name] != "" || f.descriptors[name] != nil {
+		return nil
 	}
-	for _, dir := range dirs {
-		path := filepath.Join(dir, imported)
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && nameOf(path) != importer {
-			return path
-		}
+	data, err := readLimited(name)
+	if err != nil {
+		return err
 	}
-
-	fitting := ""
-	for _, name := range f.bySuffix[imported] {
-		switch {
-		case name == importer:
-		case fitting == "":
-			fitting = name
-		case f.texts[name] != f.texts[fitting]:
-			return ""
-		}
+	if err := f.keepText(name, data); err != nil {
+		return fmt.Errorf("%s is no .proto file: %w", name, err)
 	}
-	return fitting
+	return nil
 }

@@ -36,7 +36,7 @@ func (l *Local) check(name protoreflect.FullName) (first protoreflect.MessageDes
 			return nil, u.err
 		}
 		m := u.file.FindDescriptorByName(name).(protoreflect.MessageDescriptor)
-		n := needs{l, map[protoreflect.Descriptor]bool{}, map[string]bool{}}
+		n := l.newNeeds()
 		if err := n.add(m); err != nil {
 			return nil, err
 		}
@@ -55,6 +55,12 @@ type needs struct {
 	local *Local
 	seen  map[protoreflect.Descriptor]bool
 	shape map[string]bool // a line for each field and enum value, with all that decides its bytes and its JSON
+
+	settled map[doubt]bool
+}
+
+func (l *Local) newNeeds() needs {
+	return needs{l, map[protoreflect.Descriptor]bool{}, map[string]bool{}, map[doubt]bool{}}
 }
 
 func (n needs) add(m protoreflect.MessageDescriptor) error {
@@ -62,8 +68,15 @@ func (n needs) add(m protoreflect.MessageDescriptor) error {
 		return nil
 	}
 	n.seen[m] = true
-	if u := n.local.units[m.ParentFile().Path()]; u != nil && u.incomplete[m.FullName()] != nil {
-		return u.incomplete[m.FullName()]
+	if u := n.local.units[m.ParentFile().Path()]; u != nil {
+		if err := u.incomplete[m.FullName()]; err != nil {
+			return err
+		}
+		for _, d := range u.doubts[m.FullName()] {
+			if err := n.settle(m, d); err != nil {
+				return err
+			}
+		}
 	}
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)

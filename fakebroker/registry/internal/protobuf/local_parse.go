@@ -84,8 +84,36 @@ func filterOptions(d *descriptorpb.FileDescriptorProto, keep func(*descriptorpb.
 	})
 }
 
+// outline returns the messages and enums of a file, and its public imports. A file that cannot be read has none.
+func (f *localFiles) outline(name string) (types []protoreflect.FullName, public []string) {
+	d := f.descriptors[name]
+	if d == nil {
+		_ = f.load(name) // locate reports that if the file is chosen
+		return scan(f.texts[name], "message", "enum")
+	}
+	_ = walk.DescriptorProtos(d, func(full protoreflect.FullName, element proto.Message) error { // as in messagesOf
+		switch element.(type) {
+		case *descriptorpb.DescriptorProto, *descriptorpb.EnumDescriptorProto:
+			types = append(types, full)
+		}
+		return nil
+	})
+	for i, imported := range d.GetDependency() {
+		if slices.Contains(d.GetPublicDependency(), int32(i)) {
+			public = append(public, imported)
+		}
+	}
+	return types, public
+}
+
 // scanMessages returns the messages that a text with errors seems to declare. Naming one gives that file's error.
-func scanMessages(text string) (names []protoreflect.FullName) {
+func scanMessages(text string) []protoreflect.FullName {
+	names, _ := scan(text, "message")
+	return names
+}
+
+// scan returns the types of some kinds that a text seems to declare, and its public imports. The text may have errors.
+func scan(text string, kinds ...string) (names []protoreflect.FullName, public []string) {
 	s := newScanner(text)
 	s.Mode |= scanner.SkipComments
 	scopes := []protoreflect.FullName{""}
@@ -94,7 +122,7 @@ func scanMessages(text string) (names []protoreflect.FullName) {
 		n, scope := len(statement), scopes[len(scopes)-1]
 		switch token {
 		case '{':
-			if n >= 2 && statement[n-2] == "message" {
+			if n >= 2 && slices.Contains(kinds, statement[n-2]) {
 				scope = scope.Append(protoreflect.Name(statement[n-1]))
 				names = append(names, scope)
 			}
@@ -105,11 +133,14 @@ func scanMessages(text string) (names []protoreflect.FullName) {
 			if n >= 2 && statement[0] == "package" {
 				scopes[0] = protoreflect.FullName(strings.Join(statement[1:], ""))
 			}
+			if n >= 3 && statement[0] == "import" && statement[1] == "public" {
+				public = append(public, strings.Trim(strings.Join(statement[2:], ""), `"'`))
+			}
 		default:
 			statement = append(statement, s.TokenText())
 			continue
 		}
 		statement = statement[:0]
 	}
-	return names
+	return names, public
 }

@@ -17,6 +17,7 @@ import (
 
 // fileScope has the types that one file can name.
 type fileScope struct {
+	files      *localFiles
 	unit       *unit
 	parsed     parser.Result
 	own        map[protoreflect.FullName]protoreflect.Kind
@@ -26,9 +27,9 @@ type fileScope struct {
 
 // resolveTypes gives each field of a file the full name and the kind of its type. It lists the messages with an unknown
 // type in u.incomplete, and removes such extensions.
-func resolveTypes(u *unit, parsed parser.Result, imports linker.Files) {
+func resolveTypes(files *localFiles, u *unit, parsed parser.Result, imports linker.Files) {
 	d := parsed.FileDescriptorProto()
-	s := fileScope{u, parsed, map[protoreflect.FullName]protoreflect.Kind{}, imports, map[protoreflect.FullName]bool{}}
+	s := fileScope{files, u, parsed, map[protoreflect.FullName]protoreflect.Kind{}, imports, map[protoreflect.FullName]bool{}}
 	_ = walk.DescriptorProtos(d, func(name protoreflect.FullName, element proto.Message) error { // as in messagesOf
 		switch element := element.(type) {
 		case *descriptorpb.DescriptorProto:
@@ -77,6 +78,7 @@ func (s fileScope) resolveField(scope protoreflect.FullName, f *descriptorpb.Fie
 	if kind == 0 {
 		return false
 	}
+	s.noteDoubts(scope, f, full)
 	f.TypeName = new("." + string(full))
 	f.Type = cmp.Or(f.Type, new(descriptorpb.FieldDescriptorProto_Type(kind)))
 	return true
@@ -104,11 +106,11 @@ func (s fileScope) find(scope protoreflect.FullName, name string) (protoreflect.
 // mayBeHidden reports whether a failed import may declare a name in a package that is nearer than the scope foundIn.
 func (s fileScope) mayBeHidden(foundIn protoreflect.FullName, name string) bool {
 	first, _, _ := strings.Cut(name, ".")
-	hasWholePackage := foundIn == "" && s.kindOf(protoreflect.FullName(first)) == 0
+	hasPackage := s.kindOf(foundIn.Append(protoreflect.Name(first))) == 0
 	own := protoreflect.FullName(s.parsed.FileDescriptorProto().GetPackage())
 	for scope := own; len(scope) > len(foundIn); scope = scope.Parent() {
 		for _, failed := range s.unit.failedImports {
-			if failed.mayDeclare(scope, name, hasWholePackage) {
+			if failed.mayDeclare(scope, name, hasPackage, foundIn == "") {
 				return true
 			}
 		}
