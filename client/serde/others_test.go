@@ -2,6 +2,7 @@ package serde_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/avroserde"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // This file has stand-ins with the habits of other registries.
@@ -171,4 +173,35 @@ func TestJavasOtherKeysAndItsHeaders(t *testing.T) {
 	require.Equal(t, map[string]string{"a": "sesame", "b": "sesame", "other": ""}, seen)
 	_, err := serde.NewRegistry(properties, serde.Properties(map[string]string{"request.header.X Key": "a"}))
 	require.ErrorContains(t, err, "is no HTTP header")
+}
+
+func TestConfluentCloudGetsTheHeaderThatItWantsForAGUID(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		cloud := scripted(func(q *http.Request) (*http.Response, error) {
+			res := must(s.server.RoundTrip(q))
+			body := string(must(io.ReadAll(res.Body)))
+			if q.Header.Get("Confluent-Accept-Unknown-Properties") != "true" {
+				body = strings.ReplaceAll(body, `"guid"`, `"hidden"`)
+			}
+			return respond(res.StatusCode, body)
+		})
+		values := must(avroserde.New[string](cloud, `"string"`))
+		p := must(producer.New(s.cl))
+		defer p.Close()
+		_, err := values.HeaderSender(p).Send(t.Context(), producer.Record{Topic: "orders", Value: encode(t, values, "orders", "a")})
+		require.NoError(t, err)
+	})
+}
+
+func TestOurRegistryRefusesAMisspelledFieldOfOurClient(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		body := map[string]string{"schema": `"int"`, "shemaType": "JSON"}
+		require.ErrorContains(t, s.Request(t.Context(), "POST", "/subjects/a/versions", body, nil), `Unrecognized field "shemaType"`)
+
+		confluent := scripted(func(q *http.Request) (*http.Response, error) {
+			q.Header.Del("Ottla-Refuse-Unknown-Properties")
+			return s.server.RoundTrip(q)
+		})
+		require.NoError(t, confluent.Request(t.Context(), "POST", "/subjects/a/versions", body, nil), "Confluent's clients may send newer fields")
+	})
 }

@@ -123,6 +123,8 @@ func (r *Registry) attempt(ctx context.Context, to endpoint, method, path string
 	}
 	q.Header.Set("Accept", mediaType+", application/json")
 	q.Header.Set("Content-Type", mediaType)
+	q.Header.Set("Confluent-Accept-Unknown-Properties", "true") // without it, Confluent Cloud leaves out a schema's GUID
+	q.Header.Set("Ottla-Refuse-Unknown-Properties", "true")     // with the first alone, Ottla's registry ignores a misspelled field
 	secrets, err := to.authorize(q)
 	if err != nil {
 		return noResponse(err)

@@ -154,10 +154,12 @@ func (q *query) body(into any) error {
 	return fail(badRequest, "The body is not the JSON object that this call needs: %s", problem)
 }
 
-// decode refuses unknown fields, unless a header of the request allows them.
+// decode refuses unknown fields, unless Confluent's header allows them. Ottla's client sends that header only for the
+// sake of responses, and says so with one of its own.
 func (q *query) decode(b []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(b))
-	if !strings.EqualFold(q.Header.Get("Confluent-Accept-Unknown-Properties"), "true") {
+	isSet := func(header string) bool { return strings.EqualFold(q.Header.Get(header), "true") }
+	if !isSet("Confluent-Accept-Unknown-Properties") || isSet("Ottla-Refuse-Unknown-Properties") {
 		d.DisallowUnknownFields()
 	}
 	return d.Decode(into)
