@@ -108,7 +108,7 @@ func TestAGroupThatKeepsCommittingNeedsNoMembers(t *testing.T) {
 }
 
 // librdkafka hands over all that it has fetched of one partition before the next.
-func TestAPartitionThatWaitsForItsTurnIsHealthy(t *testing.T) {
+func TestAPartitionThatWaitsForItsTurnIsNotStalled(t *testing.T) {
 	bubble(t, func(s *site) {
 		s.write(orders(1500)...)
 		s.consume(func(ctx context.Context, r consumer.Record) error {
@@ -118,7 +118,7 @@ func TestAPartitionThatWaitsForItsTurnIsHealthy(t *testing.T) {
 			time.Sleep(250 * time.Millisecond)
 			return nil
 		}, consumer.Concurrency(1), consumer.Attempts(1000))
-		require.Empty(s, s.causesUnderLoad(90))
+		require.Equal(s, map[string]bool{"input_faster": true}, s.causesUnderLoad(90), "it finishes four of six records a second")
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -36,6 +37,8 @@ type Console struct {
 	clicks   clicks
 	board    *switchboard.Board
 	sentBack sentBack
+
+	incomplete atomic.Pointer[incompleteDownload] // the last one
 
 	mu       sync.Mutex // keeps a request from beginning while Close cancels life
 	life     context.Context

@@ -27,11 +27,13 @@
 //	/api/schemas   /api/schemas/SUBJECT   /api/find?q=
 //	/api/cluster   /api/cluster/brokers/ID   /api/cluster/disks   /api/cluster/acls
 //
+// /topics/T/download takes the parameters of a search, and streams its results as JSON Lines.
+//
 // # Limits
 //
-// At most 64 pages are open at a time. A form has at most 8 MiB, and a request takes at most 15 s.
+// At most 64 pages and downloads are open at a time. A form has at most 8 MiB. Other requests take at most 15 s.
 //
-// A list shows the first 4 KiB of a key or value, and the panel 64 KiB; the download has all of it. Up to 1 MiB can be
+// A list shows the first 4 KiB of a key or value, and the panel 64 KiB; its download has all of it. Up to 1 MiB can be
 // edited, and a larger one can be sent again unchanged.
 //
 // All live records are counted, and the last 200 are shown. The history has a minute for a topic, five minutes for a

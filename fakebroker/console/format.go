@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
@@ -17,6 +19,7 @@ var formats = template.FuncMap{
 	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": lagTime, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
 	"split": strings.SplitAfter, "below": below, "hiddenIn": hiddenIn, "bytes": byteSize, "ofOtherTopic": schemajson.OfOtherTopic,
+	"causeWords": causeWords, "causeColour": causeColour, "groupColour": groupColour, "keyWidth": keyWidth, "tooltip": tooltip,
 	"plain":  func(constant string) string { return strings.ToLower(strings.ReplaceAll(constant, "_", " ")) },
 	"has":    slices.Contains[[]int32],
 	"sorted": func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) },
@@ -46,8 +49,31 @@ func lagTime(s float64) string {
 	return seconds(math.Round(s))
 }
 
-// late reports whether a lag is highlighted. The threshold is twice the default auto-commit interval.
+// late reports whether a lag is more than most healthy groups have: twice the default auto-commit interval.
 func late(seconds float64) bool { return seconds > 10 }
+
+// keyWidth returns the CSS class with which a key widens its column.
+func keyWidth(key records.Data) string {
+	switch n := utf8.RuneCountInString(key.Text); {
+	case n > 22:
+		return "long-key"
+	case n > 10:
+		return "medium-key"
+	}
+	return ""
+}
+
+// tooltip returns the start of a key that its column may cut.
+func tooltip(key records.Data) string {
+	const most = 300
+	if keyWidth(key) == "" {
+		return ""
+	}
+	if utf8.RuneCountInString(key.Text) > most {
+		return fmt.Sprintf("%.*s…", most, key.Text)
+	}
+	return key.Text
+}
 
 func size(n int) string { return byteSize(int64(n)) }
 

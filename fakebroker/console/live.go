@@ -35,14 +35,22 @@ type stream struct {
 	drawn, sent time.Time
 }
 
-func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
+// takeStream takes a slot of c.streams. If none is free, it has written the response.
+func (c *Console) takeStream(w http.ResponseWriter) bool {
 	select {
 	case c.streams <- struct{}{}:
-		defer func() { <-c.streams }()
+		return true
 	default:
 		http.Error(w, fmt.Sprintf("%d pages are open, which is the limit. Close some.", maxStreams), http.StatusServiceUnavailable)
+		return false
+	}
+}
+
+func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
+	if !c.takeStream(w) {
 		return
 	}
+	defer func() { <-c.streams }()
 	s := &stream{view: c.view(q), w: w}
 	s.show(p)
 	shape, cursor := s.Query.Get("shape"), s.Query.Get("tail")

@@ -52,6 +52,7 @@ func (c *Console) routes() *http.ServeMux {
 		mux.Handle("GET /api"+p.path, c.handle(p.json))
 		mux.HandleFunc("GET /live"+p.path, func(w http.ResponseWriter, q *http.Request) { c.stream(w, q, p) })
 	}
+	mux.HandleFunc("GET /topics/{name}/download", c.downloadSearch)
 	for pattern, h := range otherRoutes() {
 		mux.Handle(pattern, c.handle(h))
 	}

@@ -74,7 +74,22 @@ func (v *view) Tape(t *watch.Topic) tape {
 	return out
 }
 
-// readers returns the groups of a topic. Those with members come first.
+// Colour returns the CSS class of the lag.
+func (r reader) Colour() string { return groupColour(r.group.Causes) }
+
+// delay returns the seconds by which readers are ranked. The small lags of healthy groups count as none, because they
+// would change places at each commit.
+func (r reader) delay() float64 {
+	switch {
+	case late(r.Seconds):
+		return r.Seconds
+	case r.Seconds < 0 && r.Records > 0: // its time is not known yet
+		return 1
+	}
+	return 0
+}
+
+// readers returns the groups that are furthest behind in a topic. Of equal ones, those with members come first.
 func (v *view) readers(topic string) part[reader] {
 	var all []reader
 	for _, g := range v.Groups {
@@ -88,7 +103,9 @@ func (v *view) readers(topic string) part[reader] {
 			all = append(all, r)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b reader) int { return min(1, len(b.group.Members)) - min(1, len(a.group.Members)) })
+	slices.SortStableFunc(all, func(a, b reader) int {
+		return cmp.Or(cmp.Compare(b.delay(), a.delay()), min(1, len(b.group.Members))-min(1, len(a.group.Members)))
+	})
 	p := first(all, tapeReaders)
 	slices.SortFunc(p.Rows, func(a, b reader) int { return cmp.Compare(a.ID, b.ID) }) // so that a group keeps its colour
 	return p

@@ -60,7 +60,8 @@ func TestEachCommandNamesAnOpenTransaction(t *testing.T) {
 		for _, line := range []string{"groups lag billing", "groups reset-offsets billing --shift-by 2 -y", "groups describe"} {
 			o := v.must("", line)
 			require.Regexp(t, `billing lags: The transaction of "-check out\\n" has been open for \d+ s, .* offset 2 of orders-0`, o.errs, line)
-			require.Contains(t, o.errs, "ottla txns abort -b "+v.bootstrap+" -- '-check out")
+			require.Contains(t, o.errs, "ottla txns describe -b "+v.bootstrap+" -- '-check out")
+			require.NotContains(t, o.errs, "abort", "it is within its timeout")
 			require.NotContains(t, o.out, "transaction")
 		}
 		b.join(t, "billing", "a", "orders", 0)
@@ -177,10 +178,10 @@ func TestEachSuggestedCommandRuns(t *testing.T) {
 			sample(admin.GroupReconciling, "orders", facts.PartitionSample{Offline: true, Waiting: []facts.WaitingRecord{{Attempts: 1}}}),
 		}) {
 			require.NotEmpty(t, causes)
-			for _, c := range causes {
+			for _, c := range facts.WithFlags(causes, "-b "+v.bootstrap+" -r http://registry") {
 				require.NotContains(t, c.Next, "ottla ", "only Command gets the connection flags")
 				if c.Command != "" {
-					advice += "$ " + c.Command + " -b " + v.bootstrap + "\n"
+					advice += "$ " + c.Command + "\n"
 				}
 			}
 		}
@@ -190,7 +191,7 @@ func TestEachSuggestedCommandRuns(t *testing.T) {
 		for _, line := range lines {
 			require.Contains(t, line[1], " -b "+v.bootstrap)
 			var out wiretest.Log
-			std := cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out, Dial: v.k.DialContext}
+			std := cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out, Dial: v.k.DialContext, Transport: noDefaultTransport}
 			require.Zero(t, run(t.Context(), strings.Fields(line[1]), std), "%s: %s", line[1], &out)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 const (
 	// commitInterval is the default of most consumers, with a second for the poll.
 	commitInterval = 6 * time.Second
-	// stallAlone is how long a partition may stand still. Kafka Connect commits only once a minute.
+	// stallAlone is how long a partition may stand still in any group. Kafka Connect commits only once a minute.
 	stallAlone = 70 * time.Second
 	// stallAmongOthers is that time if the same member keeps up with other partitions meanwhile.
 	stallAmongOthers = 20 * time.Second
@@ -44,40 +44,46 @@ func (g *Group) sample(row admin.GroupLag, cluster *State, now time.Time) facts.
 		}
 	}
 
-	all := facts.GroupSample{Group: row.Group}
+	all := facts.GroupSample{Group: row.Group, SelfAssigned: g.selfAssigned(now)}
 	for _, p := range g.Positions {
 		one := facts.PartitionSample{TopicPartition: p.place(), Committed: p.Committed, Lag: p.Records,
 			Start: p.Start, End: p.End, Lost: p.Lost, Waiting: p.aside.Records(), Moving: now.Sub(p.moved) < commitInterval}
 		in := cluster.Topic(p.Topic).Partition(p.Partition)
 		one.Offline = in != nil && in.Leader < 0
 		if in != nil && row.Group.Type != admin.ShareGroup { // its start offset says little about its progress
-			one.Stalled = p.stalled(lastCommit[p.Member], now)
+			limit := g.waitLimit(&p)
+			one.OnTime = now.Sub(p.standsSince) < limit // a busy member excuses a stall, but no open transaction
+			if now.Sub(p.waitsSince) >= limit {
+				one.Stalled = p.stalled(lastCommit[p.Member], now)
+			}
 			one.Outpaced = p.outpaced(in.Flow, now)
 		}
-		all.SelfAssigned = all.SelfAssigned || p.selfAssigned(now)
 		all.Partitions = append(all.Partitions, one)
 	}
+	g.judgeGrowth(&all, now)
 	return all
 }
 
 // track notes how a poll has changed the position.
-func (p *Position) track(before *Position, hasMembers bool, now time.Time) {
+func (p *Position) track(before *Position, now time.Time) {
 	if before == nil || now.Sub(before.flow.seen) > Window { // the watcher has slept
-		p.waitsSince = now
+		p.restartWait(now)
 		return
 	}
 	if p.Committed > before.Committed {
 		p.moved = now
-		p.commitsAlone++
+		p.waits = p.waits.with(now.Sub(p.waitsSince))
 	}
-	if hasMembers {
-		p.commitsAlone = 0
-	}
-	grows := before.End >= 0 && p.End > before.End
-	p.grew = p.Member == before.Member && (p.grew || grows)
+	gotRecords := before.End >= 0 && p.End > before.End
+	p.grew = p.Member == before.Member && (p.grew || gotRecords)
 	if !before.hasWaiting() || p.Committed != before.Committed || p.Member != before.Member {
-		p.waitsSince = now
+		p.restartWait(now)
 	}
+}
+
+func (p *Position) restartWait(now time.Time) {
+	p.standsSince = now
+	p.waitsSince = now
 }
 
 // excuseBusyMembers restarts the wait in all partitions of a member that has just committed a part of a backlog. Clients
@@ -95,6 +101,7 @@ func (g *Group) excuseBusyMembers(cluster *State, now time.Time) {
 	for i, p := range g.Positions {
 		if busy[p.Member] {
 			g.Positions[i].waitsSince = now
+			g.busy = now
 		}
 	}
 }
@@ -105,11 +112,6 @@ func (p *Position) hasWaiting() bool {
 		return p.grew
 	}
 	return p.Records > 0 && !p.noRecords
-}
-
-// selfAssigned reports whether a consumer commits without being a member. One or two such commits may be resets.
-func (p *Position) selfAssigned(now time.Time) bool {
-	return p.commitsAlone > 2 && now.Sub(p.moved) < stallAlone
 }
 
 // stalled returns how long the position has stood still, or 0 if that is normal. lastCommit is that of its member.
@@ -138,7 +140,6 @@ func (p *Position) outpaced(input Flow, now time.Time) facts.Rates {
 		seconds := to.to.Sub(from.to).Seconds()
 		return facts.Rates{Written: input.between(from.to, to.to) / seconds, Finished: float64(to.end-from.end) / seconds}
 	}
-	grows := func(r facts.Rates) bool { return r.Written > 1.05*r.Finished } // polls are not exact
 
 	whole := rates(first, last)
 	lagAtCommit := float64(p.Records) - input.between(last.to, now)

@@ -26,7 +26,10 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	listing, cancel := context.WithTimeout(ctx, 3*pace(len(old.Groups), 200))
 	defer cancel()
 	listed, err := adm.ListGroups(listing, admin.GroupFilter{})
-	groups := mergeListed(old, listed, err != nil)
+	groups := mergeListed(old, listed, err != nil, time.Since(w.listed) < Window)
+	if err == nil {
+		w.listed = time.Now()
+	}
 	w.update(func(s *State) { s.Groups, s.GroupsProblem = groups, problem(err) }) // publish the names first: the lag of many groups takes a while
 
 	pause := pace(len(groups), 200)
@@ -49,7 +52,7 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 		next[i].Causes = causes
 		for n, p := range samples[i].Partitions {
 			if w.causes.NothingWaits(p) { // the next record must not inherit this time
-				next[i].Positions[n].waitsSince = now
+				next[i].Positions[n].restartWait(now)
 			}
 		}
 		next[i].sum(now)
@@ -59,11 +62,11 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 }
 
 // mergeListed returns the listed groups, each with its data from the previous poll. If the list is partial, it keeps
-// the unlisted groups, too.
-func mergeListed(old *State, listed []admin.ListedGroup, partial bool) (groups []*Group) {
+// the unlisted groups, too. knewAll means that a whole list has come shortly before, so a group that old lacks is new.
+func mergeListed(old *State, listed []admin.ListedGroup, partial, knewAll bool) (groups []*Group) {
 	for _, l := range listed {
 		groups = append(groups, cmp.Or(old.Group(l.ID),
-			&Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown}))
+			&Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown, isNew: knewAll}))
 	}
 	if partial {
 		groups = append(groups, old.Groups...)
@@ -125,9 +128,10 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 			p.End = entry.End
 			p.Records = entry.Lag
 			p.Member = cmp.Or(entry.Member, &admin.GroupMember{}).ID
-			p.track(before, len(g.Members) > 0, now)
+			p.track(before, now)
 			g.Positions = append(g.Positions, p)
 		}
+		g.noteWaits(old, now)
 		g.Events = remember(g.Events, groupEvents(old, &g, now)...)
 	}
 	for i := range g.Positions {
@@ -135,6 +139,7 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 		p.measure(cluster.Topic(p.Topic).Partition(p.Partition), g.Type == string(admin.ShareGroup), now)
 	}
 	g.excuseBusyMembers(cluster, now)
+	g.noteProgress(old, cluster, now)
 	return &g
 }
 
@@ -230,8 +235,11 @@ func (g *Group) sum(now time.Time) {
 		}
 		g.Lag = g.Lag.Plus(p.Lag)
 		if len(g.History) > 0 {
-			g.Rate += p.flow.rate(now, g.History[0].At, 10*time.Second) // consumers commit every 5 s
+			g.Rate += p.flow.rate(now, g.History[0].At, rateTime)
 		}
+	}
+	if rate, ok := g.rateOfRareCommits(now); ok {
+		g.Rate = rate
 	}
 	if n := len(g.History); g.Records >= 0 && (n == 0 || now.Sub(g.History[n-1].At) >= time.Second/2) {
 		g.History = append(g.History, Point{now, g.Lag})

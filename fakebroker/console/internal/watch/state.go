@@ -96,6 +96,12 @@ type Group struct {
 	Events      []Event    `json:"-"`
 	epoch       int32
 
+	isNew        bool      // it has appeared since the last poll, so its offsets are a fresh commit
+	waits        waits     // of each commit, the longest in any partition
+	commitsAlone int       // commits since the group last had members
+	busy         time.Time // when a member last committed a part of a backlog
+	progress     progress
+
 	Causes []facts.Cause `json:"causes,omitempty"` // why it lags
 }
 
@@ -164,11 +170,12 @@ type Position struct {
 	read      int64     // the value of End when the record was last read
 	noRecords bool      // up to read, the log had only transaction markers or gaps
 
-	unreadable   bool      // the last read of the record has failed
-	moved        time.Time // when Committed last advanced; zero if that was not seen
-	waitsSince   time.Time // since when records have waited at Committed for this Member
-	grew         bool      // End has grown while the partition had this Member
-	commitsAlone int       // commits since the group last had members
+	unreadable  bool      // the last read of the record has failed
+	moved       time.Time // when Committed last advanced; zero if that was not seen
+	standsSince time.Time // since when records have waited at Committed for this Member
+	waitsSince  time.Time // the same, or since that Member was last busy with a backlog
+	grew        bool      // End has grown while the partition had this Member
+	waits       waits
 
 	aside facts.AsideList
 }

@@ -33,6 +33,7 @@ type Watcher struct {
 	focus       atomic.Value      // the group id from Focus
 	sizesWanted atomic.Bool       // a page has shown sizes since their last poll
 	causes      facts.CauseFinder // only pollGroups uses it
+	listed      time.Time         // likewise; when it last got a whole list of the groups
 
 	mu      sync.Mutex // also guards the fields of each loop
 	state   *State

@@ -21,6 +21,8 @@ type GroupSample struct {
 	Partitions []PartitionSample
 	// SelfAssigned means that the group keeps committing without members, as Flink and Spark do.
 	SelfAssigned bool
+	// Outpaced is set if the sum of the lags grows from commit to commit, and the partitions' own rates do not explain that.
+	Outpaced Rates
 }
 
 // PartitionSample is what a tool has seen of a group in one partition. A zero field means "not seen".
@@ -34,6 +36,7 @@ type PartitionSample struct {
 
 	// These need samples over time.
 	Moving   bool          // the committed offset has just advanced
+	OnTime   bool          // records have not waited clearly longer than before the group's last commits
 	Stalled  time.Duration // how long it has stood still while records waited, if no commit interval explains that
 	Outpaced Rates         // set if the lag grows from commit to commit
 
@@ -46,7 +49,11 @@ type PartitionSample struct {
 // Rates are in records per second.
 type Rates struct{ Written, Finished float64 }
 
-const noMembers = "no_members"
+const (
+	noMembers   = "no_members"
+	inputFaster = "input_faster"
+	unreadTopic = "unread_topic"
+)
 
 // causeRules lists the causes. Those that a restart of the consumers does not cure come first.
 var causeRules = []struct {
@@ -61,8 +68,16 @@ var causeRules = []struct {
 	{noMembers, GroupSample.lacksMembers, explainNoMembers, false},
 	{"rebalance", GroupSample.waitsForRebalance, explainRebalance, false},
 	{"stalled_partition", GroupSample.isStalled, explainStall, true},
-	{"input_faster", GroupSample.isOutpaced, explainFastInput, true},
+	{inputFaster, GroupSample.isOutpaced, explainFastInput, true},
 	{"offset_deleted", GroupSample.hasLostRecords, explainDeletedOffset, false},
+}
+
+// Kinds returns all values of Cause.Kind.
+func Kinds() (all []string) {
+	for _, rule := range causeRules {
+		all = append(all, rule.kind)
+	}
+	return append(all, unreadTopic)
 }
 
 // whyLags returns at most one cause of each kind, and none for a healthy group.
@@ -70,6 +85,9 @@ func whyLags(g GroupSample) (causes []Cause) {
 	read, unread := g.splitBySubscription()
 	explained := map[admin.TopicPartition]bool{}
 	for _, rule := range causeRules {
+		if rule.kind == inputFaster && len(causes) > 0 { // each earlier cause also makes the sum grow
+			g.Outpaced = Rates{}
+		}
 		var affected []PartitionSample
 		for _, p := range read {
 			redundant := rule.symptom && explained[p.TopicPartition]
@@ -144,7 +162,10 @@ func (p PartitionSample) waitingRecord() (_ WaitingRecord, ok bool) {
 func (GroupSample) lacksLeader(p PartitionSample) bool    { return p.Offline }
 func (GroupSample) hasLostRecords(p PartitionSample) bool { return p.Lost > 0 }
 func (GroupSample) isStalled(p PartitionSample) bool      { return p.Stalled > 0 && !p.noRecords }
-func (GroupSample) isOutpaced(p PartitionSample) bool     { return p.Outpaced.Written > 0 }
+
+func (g GroupSample) isOutpaced(p PartitionSample) bool {
+	return g.Outpaced.Written > 0 || p.Outpaced.Written > 0
+}
 
 func (GroupSample) hasWaitingKey(p PartitionSample) bool {
 	_, ok := p.waitingRecord()
@@ -174,7 +195,7 @@ const longTransaction = 10 * time.Second
 
 func (g GroupSample) waitsForTransaction(p PartitionSample) bool {
 	t := p.transaction
-	isLong := t != nil && (t.hanging || t.age >= longTransaction)
+	isLong := t != nil && (t.hanging || (t.age >= longTransaction && !p.OnTime))
 	return isLong && g.standsAt(p, t.offset)
 }
 

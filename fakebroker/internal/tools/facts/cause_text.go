@@ -1,11 +1,13 @@
 package facts
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 	"github.com/ottla-kafka/ottla/wire/text"
@@ -31,15 +33,16 @@ func explainTransaction(_ GroupSample, in []PartitionSample) Cause {
 		}
 		return Cause{
 			Text:    fmt.Sprintf("An open transaction of %s, which no coordinator reports, %s.", owner, stops),
-			Next:    "A reset does not help. If the transaction hangs, abort it.",
+			Next:    "A reset does not help. Check whether the transaction hangs: then no timeout ends it.",
 			Command: "ottla txns hanging --topic=" + shellWord(fmt.Sprint(p.Topic, ":", p.Partition)),
 		}
 	}
 	return Cause{
 		Text: fmt.Sprintf("The transaction of %q has been open for %s, and %s.", t.id, shown.Seconds(t.age.Seconds()), stops),
-		Next: fmt.Sprintf("A reset does not help. Check that producer, wait for its timeout of %s, or abort the transaction.",
+		Next: fmt.Sprintf("A reset does not help. This is normal if the producer commits seldom, as Flink does. "+
+			"Otherwise check that producer: after its timeout of %s, Kafka discards the transaction's records.",
 			shown.Seconds(t.timeout.Seconds())),
-		Command: command("txns abort", t.id),
+		Command: command("txns describe", t.id),
 	}
 }
 
@@ -96,12 +99,13 @@ func explainStall(g GroupSample, in []PartitionSample) Cause {
 	}
 }
 
-func explainFastInput(_ GroupSample, in []PartitionSample) Cause {
+func explainFastInput(g GroupSample, in []PartitionSample) Cause {
 	var sum Rates
 	for _, p := range in {
 		sum.Written += p.Outpaced.Written
 		sum.Finished += p.Outpaced.Finished
 	}
+	sum = cmp.Or(g.Outpaced, sum)
 	where, next := shown.Count(len(in), "partition"), "Run more handlers or members, or make the handler faster."
 	if len(in) == 1 {
 		where, next = in[0].TopicPartition.String(), "Make the handler faster, or spread the keys over more partitions."
@@ -134,7 +138,7 @@ func explainUnreadTopic(in []PartitionSample) Cause {
 		names += " and " + shown.Count(len(topics)-1, "more topic")
 	}
 	return Cause{
-		Kind: "unread_topic",
+		Kind: unreadTopic,
 		Text: fmt.Sprintf("No member subscribes to %s, whose committed offsets add %s to the lag.", names, shown.Number(lag)),
 		Next: "If that is a mistake, correct the consumers' topics. Otherwise ignore this lag, " +
 			"or remove it with --delete-offsets of Apache Kafka's own kafka-consumer-groups.sh.",
@@ -164,14 +168,35 @@ func command(words, name string) string {
 func WithFlags(causes []Cause, flags string) []Cause {
 	causes = slices.Clone(causes)
 	for i, c := range causes {
+		own := flags
+		if !strings.HasPrefix(c.Command, "ottla consume ") { // the others refuse a registry
+			own = withoutRegistry(flags)
+		}
 		words, name, hasDashes := strings.Cut(c.Command, " -- ")
 		if hasDashes && !strings.Contains(words, "'") { // otherwise they are part of a name
-			causes[i].Command = words + " " + flags + " -- " + name
+			causes[i].Command = words + " " + own + " -- " + name
 		} else if c.Command != "" {
-			causes[i].Command += " " + flags
+			causes[i].Command += " " + own
 		}
 	}
 	return causes
+}
+
+// quotedWord matches one word of a line for a shell.
+var quotedWord = lazy.Regexp(`(?:'[^']*'|"(?:\\.|[^"])*"|\\.|\S)+`)
+
+// withoutRegistry removes -r or --registry, with its value, from flags that are quoted for a shell.
+func withoutRegistry(flags string) string {
+	var kept []string
+	for words := quotedWord().FindAllString(flags, -1); len(words) > 0; words = words[1:] {
+		switch word := words[0]; {
+		case len(words) > 1 && (word == "-r" || word == "--registry"):
+			words = words[1:]
+		case !strings.HasPrefix(word, "-r") && !strings.HasPrefix(word, "--registry="):
+			kept = append(kept, word)
+		}
+	}
+	return strings.Join(kept, " ")
 }
 
 func shellWord(name string) string { return records.ShellLine(text.Escape(name)) }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
@@ -20,33 +19,15 @@ func Command(r consumer.Record, bootstrap string) string {
 	if len(r.Key)+len(r.Value) > InPanel {
 		return ""
 	}
-	object := pair(r.Key, r.Value)
-	var headers []any
-	for _, h := range r.Headers {
-		headers = append(headers, pair([]byte(h.Key), h.Value))
-		object["headers"] = headers
-	}
+	object := struct {
+		Headers []exportedPair `json:"headers,omitempty"`
+		exportedPair
+	}{headerPairs(r.Headers), pair(r.Key, r.Value)}
 	line, err := json.Marshal(object)
 	if err != nil || len(line) > 2*InPanel {
 		return ""
 	}
 	return fmt.Sprintf(`printf '%%s\n' %s | ottla produce -b %s --input jsonl -- %s`, shell(escapeUnseen(string(line))), shell(bootstrap), shell(r.Topic))
-}
-
-// pair returns a key and a value as 'ottla produce' reads them.
-func pair(key, value []byte) map[string]any {
-	out := map[string]any{}
-	for name, b := range map[string][]byte{"key": key, "value": value} {
-		switch {
-		case b == nil:
-			out[name] = nil
-		case utf8.Valid(b):
-			out[name] = string(b)
-		default:
-			out[name+"_base64"] = b
-		}
-	}
-	return out
 }
 
 // shell quotes text as one word for a POSIX shell.

@@ -9,7 +9,9 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // txnsAbortCmd aborts transactions. With a transactional id the coordinator does it. Otherwise the command writes an
@@ -51,6 +53,8 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		case len(t.Rows) == 0 && failed == nil:
 			io.Notef("nothing to abort")
 		case !c.Execute && len(t.Rows) > 0:
+			io.Notef("an abort discards the transaction's records permanently: read_committed consumers never get them")
+			io.Notef("Flink may already count them as written, if their checkpoint is complete: then they are lost")
 			io.Notef("nothing was aborted: add --execute to abort these transactions")
 		}
 		return err
@@ -127,12 +131,12 @@ func explainNotHanging(ctx context.Context, s *cli.Session, p admin.TopicPartiti
 		}
 		return fmt.Errorf("%w; see 'ottla producers describe %s:%d'", err, p.Topic, p.Partition)
 	}
-	id := "ID"
+	look := "'ottla txns list'"
 	if rows, err := s.Admin.ListTransactions(ctx, admin.TransactionFilter{ProducerIDs: []int64{spec.ProducerID}}); err == nil && len(rows) > 0 {
-		id = rows[0].ID
+		look = fmt.Sprintf("'ottla txns describe %s'", records.ShellLine(text.Escape(rows[0].ID)))
 	}
 	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\n"+
-		"ottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
+		"ottla: see %s", start, p, look)
 }
 
 // abortUnchecked writes an abort marker for the producer id and epochs of the flags, without any check.

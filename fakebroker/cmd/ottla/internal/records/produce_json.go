@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 const exampleRecord = `{"key":"k","value":"v","headers":[{"key":"a","value":"b"}]}`
@@ -71,6 +72,24 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 		rec = rec.To(int32(*in.Partition))
 	}
 	return rec, nil
+}
+
+// warnOfIncomplete reports whether an object is the last line of a download of the console that lacks results.
+func (p *recordParser) warnOfIncomplete(object []byte, at position) bool {
+	const field = "incomplete"
+	var fields map[string]string
+	if !bytes.Contains(object[:min(len(object), 32)], []byte(field)) || json.Unmarshal(object, &fields) != nil {
+		return false
+	}
+	if len(fields) != 1 || fields[field] == "" {
+		return false
+	}
+
+	if !p.notedIncomplete[at] {
+		p.notedIncomplete[at] = true
+		fmt.Fprintf(p.stderr, "ottla: warning: %v: the input is incomplete: %s\n", at, text.Escape(fields[field]))
+	}
+	return true
 }
 
 // firstRecentSecond is the start of 2020. Smaller timestamps stay milliseconds: tests use such event times.

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+)
+
+// downloadLimits keep a click from copying a large topic through the console.
+var downloadLimits = records.ExportLimits{Records: 100_000, Bytes: 256 << 20, Time: 5 * time.Minute}
+
+// incompleteShown is how long the page of a search says that its download is incomplete.
+const incompleteShown = 5 * time.Minute
+
+// incompleteDownload is a download that lacks results. A browser shows nothing of a file's content, so the page does.
+type incompleteDownload struct {
+	link, why string
+	at        time.Time
+}
+
+// DownloadLink returns the address of all results of the page's search.
+func (v *view) DownloadLink() string {
+	query := url.Values{}
+	for _, name := range []string{"filter", "from", "at", "partition", "committed"} {
+		query.Set(name, v.Query.Get(name))
+	}
+	return address(link("topics", v.Name)+"/download", query)
+}
+
+func (*view) DownloadLimits() string { return downloadLimits.String() }
+
+// DownloadProblem returns why a recent download of the page's search lacks results, or "".
+func (v *view) DownloadProblem() string {
+	d := v.c.incomplete.Load()
+	if d == nil || d.link != v.DownloadLink() || time.Since(d.at) > incompleteShown {
+		return ""
+	}
+	return d.why
+}
+
+// downloadSearch streams the results of a search. Only its start has the timeout of other requests.
+func (c *Console) downloadSearch(w http.ResponseWriter, q *http.Request) {
+	if !c.takeStream(w) {
+		return
+	}
+	defer func() { <-c.streams }()
+
+	c.handle(func(w http.ResponseWriter, v *view) error {
+		query, err := v.recordQuery("")
+		if err != nil {
+			return err
+		}
+		export, err := c.source.Export(v.ctx(), query)
+		if err != nil {
+			return err
+		}
+
+		w.Header().Set("Content-Type", "application/jsonl")
+		w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, query.Topic))
+		w.Header().Set("X-Accel-Buffering", "no") // keeps nginx from buffering the file
+		w.Header().Set("Connection", "close")     // so that no later request inherits the write deadline
+		file := &fileWriter{ctx: q.Context(), w: w}
+		_ = file.write(nil) // the browser shows the download before the first match; an error comes again
+		why := export.Stream(q.Context(), downloadLimits, file.write)
+		if why != "" {
+			c.incomplete.Store(&incompleteDownload{v.DownloadLink(), why, time.Now()})
+		}
+		if file.failed && q.Context().Value(http.ServerContextKey) != nil {
+			panic(http.ErrAbortHandler) // the last line is missing, so a clean end would make the file seem whole
+		}
+		return nil
+	})(w, q)
+}
+
+// fileWriter sends the lines of a download soon, and gives up if the browser stops reading.
+type fileWriter struct {
+	ctx     context.Context
+	w       http.ResponseWriter
+	flushed time.Time
+	failed  bool
+}
+
+func (f *fileWriter) write(line []byte) (err error) {
+	defer func() { f.failed = f.failed || err != nil }()
+	conn := http.NewResponseController(f.w)
+	_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // a writer without deadlines still works
+	if err := f.ctx.Err(); err != nil {                     // checked last: Close sets a shorter deadline, which must stay
+		return err
+	}
+	if _, err := f.w.Write(line); err != nil {
+		return err
+	}
+	if time.Since(f.flushed) >= rowsInterval {
+		f.flushed = time.Now()
+		_ = conn.Flush() // a failure comes again with the next write
+	}
+	_ = conn.SetWriteDeadline(time.Time{}) // the next match may be far away
+	return nil
+}

@@ -1,0 +1,175 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
+)
+
+// exportSilence is how long an export waits for the next record. A consumer would retry for ever.
+const exportSilence = time.Minute
+
+// ExportLimits say where an Export is cut.
+type ExportLimits struct {
+	Records int
+	Bytes   int64
+	Time    time.Duration
+}
+
+func (l ExportLimits) String() string {
+	return fmt.Sprintf("%s, %s or %s", shown.Count(l.Records, "record"), shown.Bytes(l.Bytes), shown.Seconds(l.Time.Seconds()))
+}
+
+// Export is all results of a query, up to the end offsets of the time when it was made.
+type Export struct {
+	source Source
+	query  Query
+	unread map[int32]*span
+}
+
+// Export finds the offsets of a query. It ignores the direction: records are exported in the order of their partition,
+// so that producing them gives each key its last value again.
+func (s Source) Export(ctx context.Context, q Query) (*Export, error) {
+	scans, err := s.scans(ctx, q, slices.Clone(q.Ends))
+	if err != nil {
+		return nil, err
+	}
+	e := &Export{s, q, map[int32]*span{}}
+	for p, l := range scans {
+		if l.unread.from < l.unread.to {
+			e.unread[p] = &l.unread
+		}
+	}
+	return e, nil
+}
+
+// Stream calls write with a line for each result, as 'ottla produce --input jsonl' reads it. If results may be missing,
+// a last line says why, and Stream returns that reason too.
+func (e *Export) Stream(ctx context.Context, limits ExportLimits, write func(line []byte) error) (incomplete string) {
+	written, undecoded, err := e.stream(ctx, limits, write)
+	switch {
+	case err != nil:
+		incomplete = fmt.Sprintf("the download was cut after %s: %s", shown.Count(written, "record"), ErrorText(err))
+	case undecoded > 0:
+		incomplete = fmt.Sprintf("the filter has left out %s that could not be decoded", shown.Count(undecoded, "record"))
+	default:
+		return ""
+	}
+	_ = write(jsonLine(map[string]string{"incomplete": incomplete})) // if that fails, so has the download
+	return incomplete
+}
+
+func (e *Export) stream(ctx context.Context, limits ExportLimits, write func([]byte) error) (written, undecoded int, _ error) {
+	// With its own client, a slow reader delays no page.
+	own, err := client.New(func(c *client.Config) { *c = e.source.Client.Config() })
+	if err != nil {
+		return 0, 0, err
+	}
+	defer own.Close()
+
+	ctx, cut := context.WithCancelCause(ctx)
+	defer cut(nil)
+	overLimit := fmt.Errorf("the limit is %v. Narrow the search, or use 'ottla consume -e -o jsonl'", limits)
+	defer time.AfterFunc(limits.Time, func() { cut(overLimit) }).Stop()
+	silent := time.AfterFunc(exportSilence, func() { cut(fmt.Errorf("no record has arrived for %s", shown.Seconds(exportSilence.Seconds()))) })
+	defer silent.Stop()
+
+	var size int64
+	visit := func(_ consumer.Batch, raw consumer.Record) bool {
+		silent.Reset(exportSilence)
+		if len(e.query.Filter) > 0 {
+			r := e.source.Decode(ctx, raw)
+			if !e.query.Filter.Matches(&r) {
+				if r.Key.Problem != "" || r.Value.Problem != "" {
+					undecoded++
+				}
+				return ctx.Err() == nil
+			}
+		}
+
+		line := exportLine(raw)
+		size += int64(len(line))
+		if written == limits.Records || size > limits.Bytes {
+			cut(overLimit)
+		}
+		if ctx.Err() != nil {
+			return false
+		}
+		if err := write(line); err != nil {
+			cut(err)
+			return false
+		}
+		written++
+		return true
+	}
+	err = Source{Client: own}.scan(ctx, e.query.Topic, e.unread, visit, consumer.Isolation(e.query.Isolation))
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return written, undecoded, err
+}
+
+// exportedPair is a key and a value. Each is a text or null, or else has its bytes in base64.
+type exportedPair struct {
+	Key         any    `json:"key,omitempty"`
+	KeyBase64   []byte `json:"key_base64,omitempty"`
+	Value       any    `json:"value,omitempty"`
+	ValueBase64 []byte `json:"value_base64,omitempty"`
+}
+
+func pair(key, value []byte) (p exportedPair) {
+	side := func(b []byte) (text any, base64 []byte) {
+		switch {
+		case b == nil:
+			return json.RawMessage("null"), nil
+		case utf8.Valid(b):
+			return string(b), nil
+		}
+		return nil, b
+	}
+	p.Key, p.KeyBase64 = side(key)
+	p.Value, p.ValueBase64 = side(value)
+	return p
+}
+
+func headerPairs(headers consumer.Headers) (all []exportedPair) {
+	for _, h := range headers {
+		all = append(all, pair([]byte(h.Key), h.Value))
+	}
+	return all
+}
+
+// exportLine returns a record as 'ottla consume -o jsonl' prints it. It decodes nothing, so it loses nothing.
+func exportLine(r consumer.Record) []byte {
+	out := struct {
+		Topic         string `json:"topic"`
+		Partition     int32  `json:"partition"`
+		Offset        int64  `json:"offset"`
+		Timestamp     *int64 `json:"timestamp,omitempty"`
+		LogAppendTime bool   `json:"log_append_time,omitempty"`
+		exportedPair
+		Headers []exportedPair `json:"headers,omitempty"`
+	}{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LogAppendTime: r.TimestampType == consumer.LogAppendTime,
+		exportedPair: pair(r.Key, r.Value), Headers: headerPairs(r.Headers)}
+	if !r.Timestamp.IsZero() {
+		out.Timestamp = new(r.Timestamp.UnixMilli())
+	}
+	return jsonLine(out)
+}
+
+// jsonLine encodes a value that has only texts, bytes and numbers. A terminal can show the line safely.
+func jsonLine(v any) []byte {
+	var line bytes.Buffer
+	e := json.NewEncoder(&line)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(v) // such a value always encodes
+	return []byte(escapeUnseen(string(bytes.TrimSpace(line.Bytes()))) + "\n")
+}
