@@ -36,6 +36,7 @@ type Client struct {
 
 	roles       roles
 	shared      sharedValues
+	process     core.Process
 	waits       waitTable
 	reached     reachedAddresses
 	dials       dialHistory

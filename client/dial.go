@@ -176,6 +176,7 @@ func (c *Client) openPlain(ctx context.Context, addr string, seed bool) (net.Con
 	for _, name := range names {
 		nc, err := dial(ctx, "tcp", name)
 		if err == nil {
+			c.process.Dialed(nc)
 			c.setBuffers(nc)
 			return nc, name, nil
 		}

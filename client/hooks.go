@@ -31,6 +31,7 @@ func init() {
 		return cl.(*Client).requestCounted(ctx, to.(Target), req, sent)
 	}
 	hooks.WrongClusterFor = func(cl any) time.Duration { return cl.(*Client).meta.strandedFor() }
+	hooks.ProcessHasEnded = func(cl any) bool { return cl.(*Client).process.HasEnded() }
 	hooks.AddKnownTopics = func(cl any, names []string) { cl.(*Client).meta.addKnownTopics(names) }
 }
 

@@ -55,9 +55,20 @@ func (r *roster) memberIDs(group string) (ids []string) {
 	r.mu.Unlock()
 
 	for _, m := range members {
-		if m.cfg.GroupID == group && m.ctx.Err() == nil { // one that has ended leaves the roster a moment later
-			ids = append(ids, m.Generation().MemberID)
+		if m.cfg.GroupID != group || seam.ProcessHasEnded(m.cl) {
+			continue
+		}
+		if id, runs := m.idIfRunning(); runs { // one that has ended leaves the roster a moment later
+			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+// idIfRunning does not read m.ctx. The caller may be in another bubble of testing/synctest than m, and the runtime ends
+// the process if it touches a channel of m.
+func (m *Member) idIfRunning() (id string, runs bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.machine.Generation().MemberID, !m.ended
 }

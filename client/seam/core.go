@@ -63,6 +63,10 @@ func IssueAndWait(ctx context.Context, cl *client.Client, broker int32, p Purpos
 // WrongClusterFor returns for how long the client has reached only another cluster than its own, or zero.
 func WrongClusterFor(cl *client.Client) time.Duration { return hooks.WrongClusterFor(cl) }
 
+// ProcessHasEnded reports whether the client belongs to a process that harness.EveryDay has killed, or that has returned
+// there. Its goroutines may still run.
+func ProcessHasEnded(cl *client.Client) bool { return hooks.ProcessHasEnded(cl) }
+
 // Connect begins to open the connection of a broker and purpose, for a call that will follow soon. It makes one attempt,
 // and does not block.
 func Connect(cl *client.Client, broker int32, p Purpose) { hooks.Of(cl).Connect(broker, p) }

@@ -53,6 +53,9 @@ var RequestCounted func(ctx context.Context, cl, target any, req message.Request
 // WrongClusterFor is seam.WrongClusterFor.
 var WrongClusterFor func(cl any) time.Duration
 
+// ProcessHasEnded is seam.ProcessHasEnded.
+var ProcessHasEnded func(cl any) bool
+
 // AddKnownTopics is seam.AddKnownTopics.
 var AddKnownTopics func(cl any, names []string)
 

@@ -25,6 +25,7 @@ type Process struct {
 	die      context.CancelFunc
 	returned atomic.Bool
 	dialed   atomic.Bool // after it has returned
+	isCutOff atomic.Bool // by its kill or its exit
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -51,8 +52,17 @@ func (p *Process) DialContext(ctx context.Context, network, addr string) (net.Co
 		return nil, &net.OpError{Op: "dial", Net: network, Err: net.ErrClosed}
 	}
 	p.conns = append(p.conns, conn)
-	return conn, nil
+	return processConn{conn, p}, nil
 }
+
+// processConn tells Ottla's client when its process has ended, so that RemoveFormerMembers removes its members.
+type processConn struct {
+	net.Conn
+	p *Process
+}
+
+// ProcessHasEnded may be called from another bubble, so it does not read p.alive.
+func (c processConn) ProcessHasEnded() bool { return c.p.isCutOff.Load() }
 
 // kill makes the rest of the process's work invisible. Its goroutines cannot be killed, so they are told to stop.
 func (p *Process) kill() {
@@ -85,6 +95,7 @@ func (p *Process) LeftAClient() bool { return p.dialed.Load() }
 
 // disconnect closes the connections of the process. The caller holds mu.
 func (p *Process) disconnect() {
+	p.isCutOff.Store(true)
 	for _, conn := range p.conns {
 		_ = conn.Close()
 	}
