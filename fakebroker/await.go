@@ -11,6 +11,10 @@ import (
 
 // AwaitTopic waits until a topic exists and all its partitions have leaders, and all brokers know it.
 func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
+	defer k.reporter.waiting("topic %s and its leaders", name)()
+	if k.needsNoWait(ctx, func() bool { return k.knownEverywhere(name) }) {
+		return nil
+	}
 	if !k.settings.several() {
 		return atBroker(ctx, k.brokers[0], func(ctx context.Context, b *server.Broker) error {
 			return b.Replicas().AwaitTopic(ctx, name)
@@ -37,7 +41,7 @@ func (k *Cluster) knownEverywhere(topic string) bool {
 // AwaitStopped waits until the named brokers, or all, are stopped. A broker stops by itself when its metadata disk or
 // all its disks fail; the error then says why. Restart starts it again.
 func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
-	if err := checkContext(ctx); err != nil {
+	if err := k.checkCall(ctx); err != nil {
 		return err
 	}
 	all, err := k.named(brokers)
@@ -64,6 +68,10 @@ func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
 // AwaitRecords waits until consumers can read all records of a partition below an offset. AwaitRecords(ctx, "orders", 0,
 // 100) waits for the records 0 to 99. The topic need not exist yet.
 func (k *Cluster) AwaitRecords(ctx context.Context, topic string, partition int32, offset int64) error {
+	defer k.reporter.waiting("the records of %s-%d below offset %d", topic, partition, offset)()
+	if k.needsNoWait(ctx, func() bool { o, err := k.Offsets(topic, partition); return err == nil && o.HighWatermark >= offset }) {
+		return nil
+	}
 	return atPartition(ctx, k, topic, partition, func(ctx context.Context, b *server.Broker) error {
 		return b.Replicas().AwaitOffset(ctx, topic, partition, offset)
 	})
@@ -71,6 +79,7 @@ func (k *Cluster) AwaitRecords(ctx context.Context, topic string, partition int3
 
 // AwaitRequests waits until the brokers together have responded to n requests of this API since they started.
 func (k *Cluster) AwaitRequests(ctx context.Context, key wire.Key, n int64) error {
+	defer k.reporter.waiting("%d %s requests", n, key)()
 	if !k.settings.several() {
 		return atBroker(ctx, k.brokers[0], func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, n) })
 	}
@@ -80,7 +89,7 @@ func (k *Cluster) AwaitRequests(ctx context.Context, key wire.Key, n int64) erro
 			seen[b] = b.Metrics().API(key).Requests
 			total += seen[b]
 		})
-		if err := checkContext(ctx); total >= n || err != nil {
+		if err := k.checkCall(ctx); total >= n || err != nil {
 			return err
 		}
 		err := race(ctx, k, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, seen[b]+1) })

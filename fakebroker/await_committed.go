@@ -22,6 +22,7 @@ import (
 // they need not wait for it. AwaitCommitted also waits for the end of open transactions. Records of aborted ones do not count.
 // The group must come to exist, even if the topic is empty. For a share group, AwaitCommitted is AwaitAccepted.
 func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error {
+	defer k.reporter.waiting("group %s to commit all of topic %s", group, topic)()
 	left, open := "", false // the last reason to wait
 	for {
 		g, err := k.awaitChecks(ctx, group, func(g *Group) bool {

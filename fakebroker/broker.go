@@ -218,6 +218,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 			Listeners:       open.listeners,
 			Users:           s.Users,
 			Faults:          &b.k.faults,
+			Refusals:        b.k.reporter.refusals,
 			Logger:          log,
 			NewUUID:         newUUID,
 			Random:          random,
@@ -307,7 +308,7 @@ func (b *broker) whyStopped() error {
 
 // atBroker runs f on the running broker. The context of f ends with ctx, or with ErrStopped when the broker stops.
 func atBroker(ctx context.Context, b *broker, f serverCall) error {
-	if err := checkContext(ctx); err != nil {
+	if err := b.k.checkCall(ctx); err != nil {
 		return err
 	}
 	s, err := serverOf(b)

@@ -7,11 +7,13 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/archive"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sequences"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -28,6 +30,9 @@ const memoryDir = archive.Dir
 // broker is stopped, or stops during the call, the error matches ErrStopped. With several brokers, methods for topics,
 // groups and transactions work as long as one broker runs.
 //
+// A cluster from outside of testing/synctest cannot be used inside, except with Fork and Snapshot. Clients in memory and
+// methods that take a ctx get an error there.
+//
 // An unknown broker id is an error. Methods without an error result panic instead, as do those of Net.
 type Cluster struct {
 	settings  *Settings
@@ -40,8 +45,11 @@ type Cluster struct {
 	audit     aclAudit    // the authorizer's decisions
 	changes   wait.Signal // new metadata, a new controller, or a broker that starts or stops
 	journal   journal
+	reporter  reporter
+	inBubble  bool              // it was started inside testing/synctest
 	memory    *vfs.Quota        // counts the data in memory
 	floors    controller.Floors // see reset; the life locks protect it
+	dataTime  time.Time         // see timeOfData; likewise
 	sequences sequences.Book    // outlives resets
 	progress  atomic.Int64      // counts shutdown steps; see whileProgressing
 
@@ -60,11 +68,20 @@ type TB interface {
 // Start starts a cluster for a test. If that fails, the test fails. The cluster closes when the test ends. Starting is
 // fast enough for each test to have its own cluster.
 //
-// The cluster logs nothing, except that the function of a fault rule has failed. To see its log, use
+// If the test fails, or is about to time out, the cluster prints a short report: what it has refused and why, its
+// topics, the groups with their lag, open transactions, and the faults. The report has no password and no record's
+// contents.
+//
+// Otherwise the cluster logs nothing, except that the function of a fault rule has failed. To see its log, use
 // Logger(slog.Default()).
 func Start(tb TB, opts ...Option) *Cluster {
 	tb.Helper()
-	k, err := New(opts...)
+	s := NewSettings(opts...)
+	var refusals *report.Refusals
+	if _, canFail := tb.(failer); canFail {
+		refusals = new(report.Refusals)
+	}
+	k, err := open(context.Background(), s, refusals)
 	if err != nil {
 		tb.Fatalf("fakebroker.Start: %v", err)
 	}
@@ -73,16 +90,23 @@ func Start(tb TB, opts ...Option) *Cluster {
 			tb.Logf("fakebroker: close: %v", err)
 		}
 	})
+	if refusals != nil {
+		k.reportTo(tb) // its cleanup runs before Close
+	}
 	return k
 }
 
 // New starts a cluster outside of a test. When New returns, clients can connect and the topics exist. The caller closes the
 // cluster.
-func New(opts ...Option) (*Cluster, error) { return open(context.Background(), NewSettings(opts...)) }
+func New(opts ...Option) (*Cluster, error) {
+	return open(context.Background(), NewSettings(opts...), nil)
+}
 
-func open(ctx context.Context, s *Settings) (*Cluster, error) {
+// open starts a cluster. refusals is nil unless it may have to print a report.
+func open(ctx context.Context, s *Settings, refusals *report.Refusals) (*Cluster, error) {
 	k, err := newCluster(s)
 	if err == nil {
+		k.reporter.refusals = refusals
 		if err = k.start(ctx, k.brokers); err != nil {
 			k.discharge()
 		}
@@ -119,19 +143,23 @@ func newCluster(s *Settings) (*Cluster, error) {
 		s.Logger = slog.New(slog.DiscardHandler)
 	}
 	if s.from != nil {
+		s.from.admitTimestamps(s.Properties)
 		s.MoreDirs = s.from.brokers[0].more
 		if s.Dir != "" {
 			s.MoreDirs = siblingDirs(s.Dir, len(s.MoreDirs))
 		}
 	}
-	k := &Cluster{settings: s, mesh: new(network.Mesh), memory: vfs.NewQuota(s.MemoryLimit)}
+	k := &Cluster{settings: s, mesh: new(network.Mesh), memory: vfs.NewQuota(s.MemoryLimit), inBubble: network.InBubble()}
+	if s.from != nil {
+		k.dataTime = s.from.dataTime
+	}
 	if s.lab.Mesh != nil {
 		k.mesh = s.lab.Mesh
 	}
 	if s.lab.Resets {
 		k.sequences.TurnOn()
 	}
-	k.net.k = k
+	k.net.k, k.disk.k = k, k
 	k.closing, k.beginClosing = context.WithCancel(context.Background())
 	var err error
 	k.clusterID, err = s.layout()
@@ -193,6 +221,9 @@ func (k *Cluster) Close() error {
 // Shutdown is Close with a limit of your own. If ctx ends first, or has ended, Shutdown returns the cause, and the brokers
 // continue to close.
 func (k *Cluster) Shutdown(ctx context.Context) error {
+	if err := k.checkBubble(); err != nil {
+		return err
+	}
 	k.beginClosing()
 	k.disk.close()
 	k.net.close()
@@ -223,7 +254,9 @@ func (k *Cluster) Inject(r fault.Rule) *fault.Injection {
 	if id := r.OnlyAt(); id != 0 {
 		k.mustHave("Inject", id)
 	}
-	return k.faults.Add(r)
+	in := k.faults.Add(r)
+	k.reporter.addRule(r, in)
+	return in
 }
 
 // Disconnect closes the connections of clients to the named brokers, or to all. The brokers continue to accept new ones.

@@ -124,8 +124,8 @@ type DiskInjection struct {
 	disk    *disk
 	fault   DiskFault
 	hits    int
-	changed wait.Signal   // notified at each hit
-	healed  chan struct{} // closed by Heal
+	changed wait.Signal // notified at each hit
+	healed  wait.Signal // notified by Heal; a channel of InjectDisk could belong to a bubble of testing/synctest
 }
 
 // Hits returns the number of calls that the fault has affected.
@@ -137,6 +137,9 @@ func (in *DiskInjection) Hits() int {
 
 // Await waits until the fault has affected n calls. Those with a Delay may still wait then.
 func (in *DiskInjection) Await(ctx context.Context, n int) error {
+	if err := in.disk.k.checkBubble(); err != nil {
+		return err
+	}
 	for {
 		in.disk.mu.Lock()
 		hits, changed := in.hits, in.changed.Next()
@@ -158,6 +161,8 @@ func (in *DiskInjection) Heal() { in.disk.heal(in) }
 // disk holds the disk faults of a cluster. Faults wrap the vfs.Process, so a delayed call has not started yet and Kill
 // does not wait for it.
 type disk struct {
+	k *Cluster
+
 	mu     sync.Mutex
 	faults []*DiskInjection
 	drives map[int32]*drive // by broker
@@ -197,16 +202,18 @@ func (d *disk) set() {
 
 // applyFault applies the first matching fault to one call.
 func (d *disk) applyFault(broker int32, op vfs.Op, killed <-chan struct{}) error {
-	in := d.match(broker, op)
+	in, healed := d.match(broker, op)
 	if in == nil {
 		return nil
 	}
-	if in.fault.Delay > 0 {
+	if healed == nil { // see match
+		time.Sleep(in.fault.Delay)
+	} else if in.fault.Delay > 0 {
 		timer := time.NewTimer(in.fault.Delay)
 		defer timer.Stop()
 		select {
 		case <-timer.C:
-		case <-in.healed:
+		case <-healed:
 			return nil
 		case <-killed:
 			return nil // the killed process fails the call
@@ -218,8 +225,8 @@ func (d *disk) applyFault(broker int32, op vfs.Op, killed <-chan struct{}) error
 	return fmt.Errorf("%s %s: %w", op.Kind, op.Name, in.fault.Err)
 }
 
-// match returns the fault for a call, and counts it.
-func (d *disk) match(broker int32, op vfs.Op) *DiskInjection {
+// match returns the fault for a call, and counts it. The end of the fault closes healed.
+func (d *disk) match(broker int32, op vfs.Op) (_ *DiskInjection, healed <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, in := range d.faults {
@@ -230,13 +237,16 @@ func (d *disk) match(broker int32, op vfs.Op) *DiskInjection {
 		}
 		in.hits++
 		in.changed.Notify()
-		return in
+		if d.k.checkBubble() != nil { // a test reads records from a bubble, which can share no channel with the cluster
+			return in, nil
+		}
+		return in, in.healed.Next()
 	}
-	return nil
+	return nil, nil
 }
 
 func (d *disk) add(f DiskFault) *DiskInjection {
-	in := &DiskInjection{disk: d, fault: f, healed: make(chan struct{})}
+	in := &DiskInjection{disk: d, fault: f}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.closed {
@@ -251,7 +261,7 @@ func (d *disk) heal(in *DiskInjection) {
 	defer d.mu.Unlock()
 	if i := slices.Index(d.faults, in); i >= 0 {
 		d.faults = slices.Delete(d.faults, i, i+1)
-		close(in.healed)
+		in.healed.Notify()
 		d.set()
 	}
 }
@@ -262,7 +272,7 @@ func (d *disk) close() {
 	defer d.mu.Unlock()
 	d.closed = true
 	for _, in := range d.faults {
-		close(in.healed)
+		in.healed.Notify()
 	}
 	d.faults = nil
 	d.set()

@@ -1,10 +1,12 @@
 package fakebroker_test
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,15 +35,17 @@ func TestOrders(t *testing.T) {
 }
 
 func TestSend(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1)) // closes when the test ends
 	cl, err := client.New(client.Cluster(k))                // instead of client.Seeds("localhost:9092")
 	require.NoError(t, err)
 	defer cl.Close()
 	p, err := producer.New(cl)
 	require.NoError(t, err)
-	_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte("book")})
+	_, err = p.Send(ctx, producer.Record{Topic: "orders", Value: []byte("book")})
 	require.NoError(t, err)
-	records, err := k.TopicRecords(t.Context(), "orders", 1) // waits for one record
+	records, err := k.TopicRecords(ctx, "orders", 1) // waits for one record
 	require.NoError(t, err)
 	require.Equal(t, "book", string(records[0].Value))
 }

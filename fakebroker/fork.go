@@ -27,7 +27,7 @@ import (
 // the original has a Dir, the fork gets a copy of that directory beside it until the test ends. The option Dir chooses
 // another place.
 //
-// If the fork fails, the test fails. The fork closes when the test ends.
+// If the fork fails, the test fails. The fork closes when the test ends, and reports a failed test as with [Start].
 func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	tb.Helper()
 	s := NewSettings(append(append([]Option{k.inherit}, opts...), k.listenAlike)...)
@@ -46,6 +46,7 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	if copied.dirs != nil {
 		s.Dir = copied.dirs[0]
 	}
+	k.leaveReportTo(tb)
 	return Start(tb, func(start *Settings) { *start = *s })
 }
 

@@ -182,6 +182,7 @@ func (k *Cluster) Groups(ctx context.Context) (ids []string, err error) {
 // next record. A member that does not fetch is no error: that wait ends 5 s after the members have their partitions. It
 // takes at most 30 s, or half the time that ctx has left.
 func (k *Cluster) AwaitGroup(ctx context.Context, id string, checks ...GroupCheck) (*Group, error) {
+	defer k.reporter.waiting("a state of group %s", id)()
 	g, err := k.awaitChecks(ctx, id, checks...)
 	if err == nil && g.State == string(group.Stable) {
 		awaitFetches(ctx, k, g)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
@@ -123,6 +124,7 @@ func (k *Cluster) Records(topic string, partition int32, from int64) ([]record.R
 //
 // Like Records, it includes the records of open and aborted transactions. The topic need not exist yet.
 func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []record.Record, err error) {
+	defer k.reporter.waiting("%s in topic %s", report.Count(n, "record"), topic)()
 	if err := k.AwaitTopic(ctx, topic); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func Join(ctx context.Context, opts ...Option) (*Cluster, error) {
 	if err := s.adoptMember(); err != nil {
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
-	return open(ctx, s)
+	return open(ctx, s, nil)
 }
 
 // member holds the role and quorum settings of a node that Join starts.

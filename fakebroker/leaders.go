@@ -56,6 +56,7 @@ func (k *Cluster) Leader(topic string, partition int32) int32 {
 
 // AwaitLeader waits until a partition has a leader that runs, and returns it. The topic need not exist yet.
 func (k *Cluster) AwaitLeader(ctx context.Context, topic string, partition int32) (id int32, err error) {
+	defer k.reporter.waiting("a leader of %s-%d", topic, partition)()
 	err = k.await(ctx, func() bool { id = k.readyLeader(topic, partition); return id != 0 })
 	if err != nil {
 		return 0, fmt.Errorf("fakebroker: partition %s-%d has no leader: %w", topic, partition, err)
@@ -92,6 +93,7 @@ func (k *Cluster) InSync(topic string, partition int32) (brokers []int32) {
 // AwaitISR waits until the in-sync replicas of a partition are exactly these brokers. Without brokers it waits for all
 // replicas, as after a Restart.
 func (k *Cluster) AwaitISR(ctx context.Context, topic string, partition int32, brokers ...int32) error {
+	defer k.reporter.waiting("the in-sync replicas of %s-%d", topic, partition)()
 	err := k.await(ctx, func() bool {
 		p := newestImage(k).Topic(topic).Partition(partition)
 		if p == nil {

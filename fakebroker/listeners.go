@@ -218,6 +218,9 @@ func (k *Cluster) DialContext(ctx context.Context, network, addr string) (net.Co
 	}
 	for _, b := range k.brokers {
 		if memory := b.memoryAddr(addr); memory != "" {
+			if err := k.checkBubble(); err != nil {
+				return nil, err
+			}
 			return k.clients().Dial(ctx, network, memory)
 		}
 	}

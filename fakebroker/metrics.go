@@ -14,7 +14,7 @@ import (
 // their lag, the controller, and what clients have pushed. "ottla serve --metrics HOST:PORT" serves this text at /metrics. The
 // names are those of Apache Kafka's JMX exporter and of kafka_exporter.
 func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
-	if err := checkContext(ctx); err != nil {
+	if err := k.checkCall(ctx); err != nil {
 		return err
 	}
 	var page prometheus.Page

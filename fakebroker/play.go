@@ -22,7 +22,7 @@ import (
 // end and no broker is restarted. If the schedule is invalid for the cluster, nothing happens and wait returns the
 // reason.
 func (k *Cluster) Play(ctx context.Context, s Schedule) (wait func() error) {
-	err := checkContext(ctx)
+	err := k.checkCall(ctx)
 	for _, o := range s {
 		err = errors.Join(err, annotate("outage", o.String(), k.validateOutage(o)))
 	}

@@ -26,7 +26,7 @@ import (
 
 // await blocks until check returns true. It calls check after each change, and fails when no broker is running.
 func (k *Cluster) await(ctx context.Context, check func() bool) error {
-	if err := checkContext(ctx); err != nil {
+	if err := k.checkCall(ctx); err != nil {
 		return err
 	}
 	if !k.settings.several() { // a single broker does not use k.changes
@@ -119,7 +119,7 @@ func atAny(ctx context.Context, k *Cluster, f serverCall) error {
 
 // atAll runs f at each running broker in turn, except those in but.
 func atAll(ctx context.Context, k *Cluster, f serverCall, but ...int32) error {
-	if err := checkContext(ctx); err != nil {
+	if err := k.checkCall(ctx); err != nil {
 		return err
 	}
 	if _, err := k.running(); err != nil {

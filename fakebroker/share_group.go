@@ -144,6 +144,7 @@ func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
 // when it is accepted or given up; DeadLetters has those that were given up. AwaitAccepted also waits for the end of open transactions.
 // Records of aborted ones do not count. The group must come to exist, even if the topic is empty.
 func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error {
+	defer k.reporter.waiting("share group %s to finish all of topic %s", group, topic)()
 	if err := k.AwaitTopic(ctx, topic); err != nil {
 		return err
 	}

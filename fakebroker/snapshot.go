@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -13,7 +14,8 @@ import (
 // Snapshot is the data of a cluster at one moment, in memory. It is independent of the cluster, never changes, and can start any
 // number of clusters. See From.
 type Snapshot struct {
-	brokers []*brokerData
+	brokers  []*brokerData
+	dataTime time.Time // when the data was last written, or later
 
 	// dirs is set instead of in-memory data when one fork copies a cluster with a Dir. They become its Dir and
 	// MoreDirs.
@@ -50,7 +52,7 @@ func (k *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 	if err = errors.Join(err, s.remove()); err != nil {
 		return nil, fmt.Errorf("fakebroker: snapshot of %s: %w", k.settings.Dir, err)
 	}
-	return &Snapshot{brokers: s.brokers}, nil
+	return &Snapshot{brokers: s.brokers, dataTime: s.dataTime}, nil
 }
 
 // dirs returns the log dirs in memory.

@@ -16,10 +16,11 @@ import (
 // beside the original.
 func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
 	s := new(Snapshot)
-	return s, k.exclusive(ctx, nil, func(all []*broker) (err error) {
+	return s, k.holding(ctx, nil, func(all []*broker) (err error) {
 		if all[0].closed {
 			return errors.New("fakebroker: the cluster is closed and has no data: use Snapshot or Fork before Close")
 		}
+		s.dataTime = k.timeOfData()
 		for _, b := range all {
 			_, stopped := serverOf(b)
 			s.brokers = append(s.brokers, &brokerData{single: true, more: b.dirs[1:], running: stopped == nil && len(all) > 1})

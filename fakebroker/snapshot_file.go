@@ -29,7 +29,7 @@ func (s *Snapshot) Save(file string) error {
 	}
 	var nodes []archive.Node
 	for _, d := range s.brokers {
-		nodes = append(nodes, archive.Node{Of: d.of, Disk: d.disk, Running: d.running})
+		nodes = append(nodes, archive.Node{Of: d.of, Disk: d.disk, Running: d.running, Written: s.dataTime})
 	}
 	w := bufio.NewWriter(tmp)
 	err = errors.Join(archive.Write(w, nodes), w.Flush(), tmp.Chmod(0o644), tmp.Close())
@@ -65,6 +65,7 @@ func LoadSnapshot(file string) (*Snapshot, error) {
 	s := new(Snapshot)
 	for _, n := range nodes {
 		s.brokers = append(s.brokers, &brokerData{of: n.Of, disk: n.Disk, running: n.Running})
+		s.dataTime = n.Written
 	}
 	return s, nil
 }

@@ -41,6 +41,14 @@ func (k *Cluster) Restart(ctx context.Context, brokers ...int32) error {
 
 // exclusive calls f while it holds the life locks of these brokers.
 func (k *Cluster) exclusive(ctx context.Context, brokers []int32, f func([]*broker) error) error {
+	if err := k.checkBubble(); err != nil {
+		return err
+	}
+	return k.holding(ctx, brokers, f)
+}
+
+// holding is exclusive for an f that may also run on the other side of a testing/synctest bubble.
+func (k *Cluster) holding(ctx context.Context, brokers []int32, f func([]*broker) error) error {
 	if err := checkContext(ctx); err != nil {
 		return err
 	}

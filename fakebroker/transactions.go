@@ -106,6 +106,7 @@ func (k *Cluster) Transactions(ctx context.Context) (all []*Transaction, err err
 
 // AwaitTransaction waits until all checks are true at the same moment. It returns the transactional id as it was then.
 func (k *Cluster) AwaitTransaction(ctx context.Context, id string, checks ...TransactionCheck) (t *Transaction, err error) {
+	defer k.reporter.waiting("a state of transactional id %s", id)()
 	err = atCoordinator(ctx, k, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.AwaitTransaction(ctx, id, func(v *transaction.View) bool {
 			t := transactionOf(v)

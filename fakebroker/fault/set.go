@@ -86,14 +86,16 @@ type Injection struct {
 	set  *Set
 	rule Rule
 
-	seen    int           // matching requests
-	hits    int           // those that the rule has applied to
-	changed chan struct{} // closed and renewed at each hit
+	seen int // matching requests
+	hits int // those that the rule has applied to
+	// waiters has a channel for each call of Await, which removes it again. It may belong to a bubble of testing/synctest,
+	// and the broker to none.
+	waiters []chan struct{}
 }
 
 // Add adds a rule after the others.
 func (s *Set) Add(r Rule) *Injection {
-	in := &Injection{set: s, rule: r, changed: make(chan struct{})}
+	in := &Injection{set: s, rule: r}
 	s.mu.Lock()
 	s.rules = append(s.rules, in)
 	s.mu.Unlock()
@@ -153,8 +155,12 @@ func (in *Injection) count() bool {
 		return false
 	}
 	in.hits++
-	close(in.changed)
-	in.changed = make(chan struct{})
+	for _, w := range in.waiters {
+		select {
+		case w <- struct{}{}:
+		default:
+		}
+	}
 	return true
 }
 
@@ -184,10 +190,18 @@ func (in *Injection) Hits() int {
 
 // Await waits until the rule has applied to n requests.
 func (in *Injection) Await(ctx context.Context, n int) error {
-	for {
+	changed := make(chan struct{}, 1)
+	in.set.mu.Lock()
+	in.waiters = append(in.waiters, changed)
+	in.set.mu.Unlock()
+	defer func() {
 		in.set.mu.Lock()
-		hits, changed := in.hits, in.changed
-		in.set.mu.Unlock()
+		defer in.set.mu.Unlock()
+		in.waiters = slices.DeleteFunc(in.waiters, func(w chan struct{}) bool { return w == changed })
+	}()
+
+	for {
+		hits := in.Hits()
 		if hits >= n && ctx.Err() == nil {
 			return nil
 		}

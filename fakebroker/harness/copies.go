@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 )
 
 // copies starts copies of a cluster, each in its own testing/synctest bubble.
 type copies struct {
 	like  fakebroker.Settings
 	first moment
+	test  *copiedTest
 }
 
 // moment is a snapshot of a cluster with its virtual time.
@@ -28,7 +30,8 @@ type moment struct {
 
 func copiesOf(t *testing.T, k *fakebroker.Cluster) (c copies) {
 	t.Helper()
-	k.Fork(t, func(s *fakebroker.Settings) { c.like = *s })
+	c.test = &copiedTest{Quiet: days.Quiet{TB: t}}
+	k.Fork(c.test, func(s *fakebroker.Settings) { c.like = *s })
 	data, err := k.Snapshot(t.Context())
 	if err != nil {
 		t.Fatalf("%v", err)
@@ -47,7 +50,7 @@ func (c *copies) run(t *testing.T, from moment, f func(ctx context.Context, k *f
 
 // startForOneRun starts a cluster that is killed when the test ends. That is faster than a clean stop.
 func startForOneRun(t *testing.T, opts ...fakebroker.Option) *fakebroker.Cluster {
-	k := fakebroker.Start(t, opts...)
+	k := fakebroker.Start(days.Quiet{TB: t}, opts...)
 	t.Cleanup(func() { _ = k.Kill(context.Background()) })
 	return k
 }
@@ -78,4 +81,19 @@ func runParallel(t *testing.T, n int, f func(i int)) {
 		})
 	}
 	workers.Wait()
+}
+
+// copiedTest keeps the original cluster from printing its report if a run has failed. It has seen nothing of that run.
+type copiedTest struct {
+	days.Quiet
+	failed bool
+}
+
+// FailedOnCopy is for Cluster.Fork.
+func (c *copiedTest) FailedOnCopy() bool { return c.failed }
+
+// watch notes whether the test fails before done is called.
+func (c *copiedTest) watch(t *testing.T) (done func()) {
+	failedBefore := t.Failed()
+	return func() { c.failed = t.Failed() && !failedBefore }
 }

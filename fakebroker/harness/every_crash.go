@@ -44,6 +44,7 @@ func EveryCrash(t *testing.T, k *fakebroker.Cluster, run func(ctx context.Contex
 		t.Fatalf("EveryCrash needs the consumer group of the pipeline: add harness.Group or harness.ShareGroup")
 	}
 	c.copies = copiesOf(t, k)
+	defer c.test.watch(t)()
 	c.explore(t, c.first, c.opts.points)
 	switch {
 	case t.Failed():

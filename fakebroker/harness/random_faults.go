@@ -42,6 +42,7 @@ import (
 func RandomFaults(t *testing.T, k *fakebroker.Cluster, n int, test func(ctx context.Context, k *fakebroker.Cluster) error) {
 	t.Helper()
 	c := copiesOf(t, k)
+	defer c.test.watch(t)()
 	f := &faultTest{call: nextCall(t), test: test, start: c.first.now, kinds: slices.Concat(faultKinds, faultsOfOne)}
 	f.cluster = []fakebroker.Option{c.settings, fakebroker.From(c.first.data)}
 	if len(k.Addrs()) > 1 {

@@ -12,6 +12,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
@@ -27,6 +28,7 @@ type Node struct {
 	Of      checkpoint.MetaProperties // its cluster id and node id
 	Disk    *vfs.MemFS                // the data, under Dir
 	Running bool                      // copied from a running broker in a cluster of several
+	Written time.Time                 // when the data was last written, or later; Read gives all nodes the same
 }
 
 // Write writes the data of brokers as one archive.
@@ -59,6 +61,9 @@ func (d *Node) write(archive *tar.Writer, dataDir string) error {
 			return err
 		}
 		h := &tar.Header{Name: path.Join(dataDir, name), Size: int64(len(content)), Mode: 0o644, ModTime: i.ModTime}
+		if name == checkpoint.MetaPropertiesFile && d.Written.After(i.ModTime) { // a copy in virtual time has older files
+			h.ModTime = d.Written
+		}
 		if err := archive.WriteHeader(h); err != nil {
 			return err
 		}
@@ -78,7 +83,7 @@ func Read(r io.Reader, limit int64) ([]Node, error) {
 	}
 	unpacked := &io.LimitedReader{R: z, N: min(limit, math.MaxInt64-1) + 1}
 	files := vfs.NewMem()
-	err = unpackAll(files, unpacked)
+	written, err := unpackAll(files, unpacked)
 	if err == nil {
 		_, err = io.Copy(io.Discard, unpacked) // the checksum is at the end
 	}
@@ -88,27 +93,37 @@ func Read(r io.Reader, limit int64) ([]Node, error) {
 	case err != nil:
 		return nil, err
 	}
-	return nodesOf(files)
+
+	nodes, err := nodesOf(files)
+	for i := range nodes {
+		nodes[i].Written = written
+	}
+	return nodes, err
 }
 
-func unpackAll(files vfs.FS, unpacked *io.LimitedReader) error {
+// unpackAll returns the time of the newest file.
+func unpackAll(files vfs.FS, unpacked *io.LimitedReader) (newest time.Time, _ error) {
 	archive := tar.NewReader(unpacked)
 	buffer := make([]byte, 64<<10)
 	for {
 		h, err := archive.Next()
 		switch {
 		case err == io.EOF:
-			return nil
+			return newest, nil
 		case err != nil:
-			return err
+			return newest, err
 		case h.Typeflag == tar.TypeDir:
 			continue
 		case h.Size >= unpacked.N: // refuse it before any of it is unpacked
-			return ErrTooLarge
+			return newest, ErrTooLarge
 		}
+		if h.ModTime.After(newest) {
+			newest = h.ModTime
+		}
+
 		before := unpacked.N
 		if err := unpackFile(files, h, archive, buffer); err != nil {
-			return err
+			return newest, err
 		}
 		unpacked.N = min(unpacked.N, before-h.Size) // the holes of a sparse file take memory, too
 	}

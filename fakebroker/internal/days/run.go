@@ -96,10 +96,13 @@ var IdleCheaply = fakebroker.Properties(map[string]string{
 	"replica.high.watermark.checkpoint.interval.ms": "60000",
 })
 
+// Quiet hides from a cluster whether its test has failed, so that it prints no report.
+type Quiet struct{ fakebroker.TB }
+
 // New starts the cluster of a day. Call it inside testing/synctest.
 func New(t *testing.T, d Day, s *Service) *Run {
 	r := &Run{Day: d, Service: s, Offers: make(chan []*Record, 1000), t: t, ctx: t.Context()}
-	r.Cluster = fakebroker.Start(t, slices.Concat([]fakebroker.Option{IdleCheaply}, s.Cluster, d.Cluster,
+	r.Cluster = fakebroker.Start(Quiet{t}, slices.Concat([]fakebroker.Option{IdleCheaply}, s.Cluster, d.Cluster,
 		[]fakebroker.Option{r.complete})...)
 	t.Cleanup(func() { _ = r.Cluster.Kill(context.Background()) }) // faster than a clean stop
 

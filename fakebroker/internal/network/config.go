@@ -24,6 +24,8 @@ type Config struct {
 	HandshakeTimeout    time.Duration  // for TLS; Kafka has only the idle limit (ours: 10 s)
 	WriteTimeout        time.Duration  // for a peer that stops reading; Kafka has none (ours: 60 s)
 	Logger              *slog.Logger
+	// Refused is called when the server closes a connection because of an error or a limit. It may be nil.
+	Refused func(listener string, reason error)
 	// Arrive enforces connection rate quotas. It is called for each new connection; ip is empty for in-memory ones. The
 	// listener waits for pause before it accepts the next connection. If refuse is not 0, this connection is closed
 	// after that time. With a nil Arrive the rate is unlimited.

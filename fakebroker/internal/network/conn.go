@@ -299,6 +299,9 @@ func (c *Conn) report(err error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		level, text = slog.LevelInfo, "connection ended within a request"
 	}
+	if level == slog.LevelWarn {
+		c.server.noteRefused(c.Listener, err)
+	}
 	if log := c.server.cfg.Logger; log.Enabled(context.Background(), level) {
 		log.Log(context.Background(), level, text, "listener", c.Listener, "peer", c.Remote.String(), "reason", err)
 	}

@@ -143,6 +143,7 @@ func (s *SocketServer) admit(l Listener, nc net.Conn) {
 		s.mu.Unlock()
 		_ = nc.Close()
 		s.cfg.Logger.Warn("connection refused", "listener", l.Name, "peer", nc.RemoteAddr(), "reason", refused, "connections", count)
+		s.noteRefused(l.Name, errors.New(refused))
 		return
 	}
 	c := newConn(s, l, nc, ip)
@@ -232,4 +233,10 @@ func (s *SocketServer) connectionLimit(ip string) int {
 		return math.MaxInt
 	}
 	return s.cfg.MaxConnectionsPerIP
+}
+
+func (s *SocketServer) noteRefused(listener string, reason error) {
+	if s.cfg.Refused != nil {
+		s.cfg.Refused(listener, reason)
+	}
 }

@@ -11,10 +11,16 @@ import (
 // socket, so the test would hang.
 var ErrBubble = errors.New("cannot listen on TCP inside a testing/synctest bubble, because a socket stops virtual time")
 
+// InBubble reports whether the caller runs inside testing/synctest. Go has no function for that. But only there does
+// time.Now lack the monotonic reading that Round strips.
+func InBubble() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}
+
 // Listen is net.Listen for TCP, or ErrBubble.
 func Listen(addr string) (net.Listener, error) {
-	// Go has no function that reports a bubble. But only there does time.Now lack the monotonic reading that Round strips.
-	if now := time.Now(); now == now.Round(0) {
+	if InBubble() {
 		return nil, ErrBubble
 	}
 	var config net.ListenConfig

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"log/slog"
 	"time"
 
@@ -74,6 +75,8 @@ type Options struct {
 	Floors controller.Floors
 	// Sequences is shared by all brokers of a cluster that can be reset. It may be nil.
 	Sequences *sequences.Book
+	// Refusals collects the errors that clients get. It may be nil.
+	Refusals *report.Refusals
 	// Audit observes the checks of the authorizer, if there is one. It may be nil.
 	Audit *Audit
 	// Halt is called when the metadata log or all log dirs have failed. It must not block. If it is nil, the broker

@@ -84,7 +84,7 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	}
 	b.requests, err = request.NewServer(request.Options{Metadata: b.meta, Tasks: b.tasks, Logger: b.log,
 		Listeners: o.Listeners, Faults: o.Faults, Authorizer: b.authorizer, Users: o.Users, Profile: o.Profile,
-		FailedAuthDelay: o.FailedAuthDelay, Sequences: o.Sequences}, now)
+		FailedAuthDelay: o.FailedAuthDelay, Sequences: o.Sequences, Refusals: o.Refusals}, now)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 // startCoordinators starts the coordinators and the share fetch manager, and returns the handlers over all parts.
 func (b *Broker) startCoordinators(peers *cluster.Brokers) *api.Broker {
 	controller := b.member.Controller
-	topics := &cluster.TopicCreator{Metadata: b.meta, Controller: controller, Logger: b.log}
+	topics := &cluster.TopicCreator{Metadata: b.meta, Controller: controller, Logger: b.log, Refusals: b.opts.Refusals}
 	o := &coordinators.Options{Metadata: b.meta, Replicas: b.replicas, Brokers: peers, Topics: topics, Tasks: b.tasks,
 		Logger: b.log, NewUUID: b.opts.NewUUID, Leaving: b.lifecycle.Leaving,
 		WasReset: b.opts.Floors.LeaderEpoch > 0, ProducerIDFloor: b.opts.Floors.ProducerID}

@@ -19,8 +19,9 @@ type Error struct {
 
 // RecordError names one invalid record of a rejected batch.
 type RecordError struct {
-	BatchIndex int32 // position of the record in its batch
-	Message    string
+	BatchIndex int32  // position of the record in its batch
+	Message    string // Apache Kafka's
+	Reason     string // a clearer text, or empty
 }
 
 // Error implements error.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -94,6 +95,7 @@ func (v *validator) recordErrors(batch []byte, found []*record.RecordError) erro
 			anyTime = true
 			errs[i].Message = fmt.Sprintf("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
 				r.Timestamp, r.Offset, v.now-v.config.MessageTimestampBeforeMaxMs, v.now+v.config.MessageTimestampAfterMaxMs)
+			errs[i].Reason = v.timestampReason(r.Timestamp)
 		case v.config.CleanupCompact && r.NullKey:
 			errs[i].Message = "Compacted topic cannot accept message without key in topic partition " + v.partition.String()
 		default:
@@ -125,4 +127,15 @@ func refuseRecords(errs []RecordError, anyTime bool) error {
 	return &Error{Code: errcode.InvalidRecord, Records: errs, Message: fmt.Sprintf(
 		"One or more records have been rejected due to %d record errors in total, and only showing the first three errors at most: [%s]",
 		len(errs), strings.Join(shown, ", "))}
+}
+
+// timestampReason says in dates which limit a timestamp exceeds.
+func (v *validator) timestampReason(timestamp int64) string {
+	side, limit := "after", v.config.MessageTimestampAfterMaxMs
+	if timestamp < v.now {
+		side, limit = "before", v.config.MessageTimestampBeforeMaxMs
+	}
+	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+	return fmt.Sprintf("the timestamp %s is too far %s the broker's time, %s: message.timestamp.%s.max.ms is %d",
+		date(timestamp), side, date(v.now), side, limit)
 }

@@ -27,10 +27,9 @@ type Process struct {
 	idle      chan struct{} // capacity 1; signals that the count may have reached zero
 	exclusive chan struct{} // capacity 1; a lock that Kill and Pause hold
 
-	mu      sync.Mutex         // guards what follows
-	open    map[*handle]uint64 // the value is the order of opening
-	held    uint64
-	resumed chan struct{} // closed at the end of the pause
+	mu   sync.Mutex         // guards what follows
+	open map[*handle]uint64 // the value is the order of opening
+	held uint64
 }
 
 // Bits of Process.calls that stop new calls.
@@ -66,15 +65,8 @@ func (p *Process) Kill(atThatMoment func()) {
 func (p *Process) Pause(f func()) {
 	p.exclusive <- struct{}{}
 	defer func() { <-p.exclusive }()
-	resumed := make(chan struct{})
-	p.mu.Lock()
-	p.resumed = resumed
-	p.mu.Unlock()
 	if p.halt(paused) {
-		defer func() {
-			p.calls.And(^paused)
-			close(resumed)
-		}()
+		defer p.calls.And(^paused)
 	}
 	f()
 }
@@ -103,10 +95,11 @@ func (p *Process) enter(op, name string) error {
 		if n >= dead {
 			return fmt.Errorf("%s %s: %w", op, name, ErrKilled)
 		}
-		p.mu.Lock()
-		resumed := p.resumed
-		p.mu.Unlock()
-		<-resumed
+
+		// Wait for the end of the pause. A channel that Pause had made could belong to a bubble of testing/synctest, since
+		// a test forks a shared cluster from there.
+		p.exclusive <- struct{}{}
+		<-p.exclusive
 	}
 }
 

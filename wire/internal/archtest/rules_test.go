@@ -29,7 +29,7 @@ var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/
 var brokerLayers = [][]string{
 	{"heap", "lazy", "wait"},
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus",
-		"errno", "profile", "leak", "tools"},
+		"errno", "profile", "leak", "tools", "report"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"},  // it uses the record states of share

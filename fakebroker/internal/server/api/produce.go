@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -99,6 +100,7 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 	case req.Acks == 0 && r.Profile() != nil && r.Profile().RespondsToAcksZero:
 		r.Respond(resp)
 	case req.Acks == 0 && failed != errcode.None:
+		r.NoteRefusals(resp)
 		r.Close(fmt.Errorf("acks=0 and %s: closing is the only way to notify the producer", failed.Name()))
 	case req.Acks == 0:
 		r.NoResponse()
@@ -177,6 +179,7 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 		return nil, replica.Appended{}, errcode.UnknownTopicOrPartition
 	}
 	if err := storage.ValidateProduce(pd.Records, r.Version); err != nil {
+		r.Explain(t.Name, reasonOf(err))
 		code := storage.CodeOf(err)
 		if code == errcode.CorruptMessage { // Kafka sends a message only for this code
 			pr.ErrorMessage = corruptBatchText(pd.Records)
@@ -220,6 +223,7 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 	}
 	pr.LogStartOffset = a.LogStartOffset
 	if err != nil {
+		r.Explain(t.Name, reasonOf(err))
 		return nil, a, b.rejectBatch(t, pr, err)
 	}
 	t.CountAppended(a.LastOffset-a.FirstOffset+1, int64(len(pd.Records)))
@@ -270,6 +274,14 @@ func (b *Broker) rejectBatch(t *replicas.Topic, pr *message.PartitionProduceResp
 		b.Logger.Debug("batch refused", "topic", t.Name, "partition", pr.Index, "err", err)
 	}
 	return code
+}
+
+// reasonOf returns why a batch was rejected. The message of a batch with invalid records only says that it has some.
+func reasonOf(err error) string {
+	if e, ok := errors.AsType[*storage.Error](err); ok && len(e.Records) > 0 {
+		return cmp.Or(e.Records[0].Reason, e.Records[0].Message)
+	}
+	return err.Error()
 }
 
 // addLeaderHint adds the current leader and its endpoint to a NOT_LEADER_OR_FOLLOWER result (KIP-951).

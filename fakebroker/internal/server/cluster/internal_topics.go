@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"log/slog"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -51,6 +53,7 @@ type TopicCreator struct {
 	Metadata   *Metadata
 	Controller *channel.Controller
 	Logger     *slog.Logger
+	Refusals   *report.Refusals // may be nil
 }
 
 // Create asks the controller to create topics with the broker's defaults. It calls then after success or failure, and
@@ -71,14 +74,23 @@ func (tc *TopicCreator) Create(names []string, then func()) {
 			tc.Logger.Warn("topics were not created on demand", "topics", names, "err", err)
 		} else {
 			for _, t := range resp.(*message.CreateTopicsResponse).Topics {
-				if t.ErrorCode != 0 && errcode.Code(t.ErrorCode) != errcode.TopicAlreadyExists {
-					tc.Logger.Warn("topic was not created on demand", "topic", t.Name, "code",
-						errcode.Code(t.ErrorCode).Name())
-				}
+				tc.noteResult(&t)
 			}
 		}
 		then()
 	})
+}
+
+func (tc *TopicCreator) noteResult(t *message.CreatableTopicResult) {
+	switch code := errcode.Code(t.ErrorCode); code {
+	case errcode.None:
+		tc.Refusals.AddCreated(t.Name)
+	case errcode.TopicAlreadyExists:
+	default:
+		tc.Logger.Warn("topic was not created on demand", "topic", t.Name, "code", code.Name())
+		tc.Refusals.Add(report.Refusal{What: "automatic creation", Subject: "topic " + t.Name, Code: code,
+			Why: *cmp.Or(t.ErrorMessage, new(""))})
+	}
 }
 
 // configureInternal sets the partitions, replication factor and configs of an internal topic from the broker's configs.

@@ -400,6 +400,9 @@ func (f *fetch) respond() {
 		return
 	}
 	f.count()
+	if f.replica < 0 && f.urgent {
+		f.noteRefusals()
+	}
 	for i := range f.ctx.parts {
 		if fp := &f.ctx.parts[i]; f.replica >= 0 && fp.result.size > 0 {
 			f.handler.replicas.CountReplicated(fp.p, fp.result.size)

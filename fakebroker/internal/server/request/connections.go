@@ -86,6 +86,9 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 func (srv *Server) socketConfig() network.Config {
 	c, f := srv.meta.Config(), network.Defaults()
 	f.Logger, f.Arrive = loggers.Named(srv.log, loggers.Network), srv.AdmitConnection
+	if srv.opts.Refusals != nil {
+		f.Refused = srv.noteClosed
+	}
 	f.IOThreads = int(c.Int("num.io.threads"))
 	f.QueuedMaxRequests = int(c.Int("queued.max.requests"))
 	f.RequestMaxBytes = int32(c.Int("socket.request.max.bytes"))

@@ -80,14 +80,15 @@ func (srv *Server) pointOf(r *Request, frame *[]byte) fault.Point {
 
 func (srv *Server) applyFault(r *Request) {
 	o := &r.outcome
+	r.injected = o.Code
 	switch {
 	case o.Late:
 		srv.late.detach(srv, r)
-		r.Close(fmt.Errorf("fault rule for %s: connection dropped, the request comes later", r.Key))
+		r.Close(byRule("fault rule for %s: connection dropped, the request comes later", r.Key))
 	case o.Hang:
 		srv.NeverRespond(r, fmt.Errorf("fault rule for %s: hang", r.Key))
 	case o.Drop:
-		r.Close(fmt.Errorf("fault rule for %s: connection dropped", r.Key))
+		r.Close(byRule("fault rule for %s: connection dropped", r.Key))
 	case o.Respond != nil:
 		srv.respondAsTest(r)
 	case o.Code == errcode.None:

@@ -2,7 +2,6 @@ package request
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,7 +40,7 @@ func (srv *Server) DropHeld() {
 // hold calls next after d, unless DropHeld comes first.
 func (srv *Server) hold(r *Request, d time.Duration, next func()) {
 	x := r.x
-	release := context.AfterFunc(srv.held.context(), func() { x.Fail(errors.New("its fault rule has ended")) })
+	release := context.AfterFunc(srv.held.context(), func() { x.Fail(byRule("its fault rule has ended")) })
 	time.AfterFunc(d, func() {
 		if release() {
 			next()

@@ -2,7 +2,6 @@ package request
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"time"
 
@@ -43,6 +42,10 @@ type Request struct {
 	substitute  message.Response       // what a fault rule sends in place of the response
 	response    messageResponse
 
+	collector *Server           // nil unless its errors count as refusals
+	injected  errcode.Code      // by a fault rule
+	reasons   map[string]string // see Explain
+
 	envelope *envelope // nil unless a broker has forwarded it
 }
 
@@ -62,6 +65,7 @@ func (r *Request) Respond(resp message.Response) {
 		r.profileView.amend(resp)
 	}
 	controller.Unquoted(resp)
+	r.NoteRefusals(resp)
 	if r.envelope != nil {
 		r.envelope.respond(r, resp)
 		return
@@ -81,7 +85,7 @@ func (r *Request) NoResponse() {
 		return
 	}
 	if r.outcome.Lose {
-		r.Close(fmt.Errorf("fault rule: %s applied, connection dropped", r.Key))
+		r.Close(byRule("fault rule: %s applied, connection dropped", r.Key))
 		return
 	}
 	if r.quotas != nil {

@@ -49,6 +49,8 @@ func (srv *Server) Handle(x *network.Exchange) {
 	}
 	if s.peer {
 		r.authorizer, r.quotas = nil, nil
+	} else if srv.opts.Refusals != nil {
+		r.collector = srv
 	}
 	x.Tag = r
 	if err := srv.checkServed(r); err != nil {
@@ -149,7 +151,7 @@ func (r *Request) finish(a network.Response) {
 		if held, ok := a.(network.Releaser); ok {
 			held.Release()
 		}
-		r.x.Fail(fmt.Errorf("fault rule: %s applied, response lost", r.Key))
+		r.x.Fail(byRule("fault rule: %s applied, response lost", r.Key))
 		return
 	}
 	if r.quotas != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
@@ -23,7 +24,8 @@ type Options struct {
 	Logger    *slog.Logger
 	Listeners []Listener
 	Faults    *fault.Set
-	Sequences *sequences.Book // may be nil
+	Sequences *sequences.Book  // may be nil
+	Refusals  *report.Refusals // may be nil
 	// Authorizer is nil if every client may do everything.
 	Authorizer *Authorizer
 	// Users maps names to passwords. They may log in besides the SCRAM users of the cluster.
