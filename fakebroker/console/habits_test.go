@@ -156,6 +156,32 @@ func TestASlowGroupThatDrainsOnePartitionAtATime(t *testing.T) {
 	}
 }
 
+// The sizes are those of Java's consumer with KIP-848, which finished 1,000 records between two commits.
+func TestUnevenCommitsDoNotHideFastInput(t *testing.T) {
+	imitate(t, true, func(g *imitation) {
+		var done [3]int64
+		g.commitAt(done)
+		for i, size := range []int64{1000, 1000, 1000, 1000, 500, 1500, 1000, 500, 1000, 1500, 1000} {
+			kinds := g.run(25, 20)
+			if i >= 3 {
+				require.Equal(g, map[string]bool{"input_faster": true}, kinds, i)
+			}
+			for p := range done {
+				done[p] += size / 3
+			}
+			g.commitAt(done)
+			g.run(2, 20)
+		}
+
+		for range 6 { // the input has ended
+			g.run(10, 0)
+			done[2] += 150
+			g.commitAt(done)
+		}
+		require.Empty(g, g.run(5, 0))
+	})
+}
+
 func TestAStuckPartitionIsNoFastInput(t *testing.T) {
 	imitate(t, true, func(g *imitation) {
 		kinds := map[string]bool{}

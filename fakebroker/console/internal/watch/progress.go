@@ -21,6 +21,7 @@ const (
 type progress struct {
 	written, finished int64    // offsets since the first poll
 	commits           []commit // only appended to, so older states can share it
+	trend             []commit // likewise; those since the lag has been growing, for at most History
 }
 
 // commit is the progress just after a commit. Every group's lag grows between its commits, so only these are compared.
@@ -39,7 +40,8 @@ func ratesBetween(from, to commit) facts.Rates {
 // exceeds reports whether one rate is higher than the inexact times of polls can explain.
 func exceeds(rate, other float64) bool { return rate > 1.05*other }
 
-func grows(r facts.Rates) bool { return exceeds(r.Written, r.Finished) }
+func grows(r facts.Rates) bool     { return exceeds(r.Written, r.Finished) }
+func catchesUp(r facts.Rates) bool { return exceeds(r.Finished, r.Written) }
 
 // noteProgress adds what a poll has found. It starts again if the offsets cannot be compared with those before.
 func (g *Group) noteProgress(old *Group, cluster *State, now time.Time) {
@@ -58,7 +60,7 @@ func (g *Group) noteProgress(old *Group, cluster *State, now time.Time) {
 
 		before := old.Position(p.Topic, p.Partition)
 		if !p.continues(before, now) {
-			g.progress.commits = nil
+			g.progress.commits, g.progress.trend = nil, nil
 			continue
 		}
 		g.progress.written += p.End - before.End
@@ -82,10 +84,37 @@ func (p *Position) continues(before *Position, now time.Time) bool {
 
 // add keeps the commits of the given time, and at least three.
 func (s *progress) add(c commit, keep time.Duration) {
-	s.commits = append(s.commits, c)
-	for len(s.commits) > maxCommits || (len(s.commits) > 3 && c.at.Sub(s.commits[0].at) > keep) {
-		s.commits = s.commits[1:]
+	s.commits = appendCommit(s.commits, c, keep)
+	if s.trend == nil {
+		if s.isOutpaced() {
+			s.trend = slices.Clone(s.commits)
+		}
+		return
 	}
+
+	// With KIP-848, Java commits a varying part of what it has finished. So a trend outlasts a few commits that hide it.
+	s.trend = appendCommit(s.trend, c, max(keep, History))
+	if catchesUp(s.rates()) || !s.hasBacklog() || !grows(s.trendRates()) {
+		s.trend = nil
+	}
+}
+
+func appendCommit(all []commit, c commit, keep time.Duration) []commit {
+	all = append(all, c)
+	for len(all) > maxCommits || (len(all) > 3 && c.at.Sub(all[0].at) > keep) {
+		all = all[1:]
+	}
+	return all
+}
+
+// trendRates returns the rates since the lag has been growing. They are zero if it does not grow.
+func (s progress) trendRates() facts.Rates { return progress{commits: s.trend}.rates() }
+
+// hasBacklog reports whether the last commit has left more than the input between two commits. It needs two of them.
+func (s progress) hasBacklog() bool {
+	first, last := s.commits[0], s.commits[len(s.commits)-1]
+	interval := max(commitInterval, last.at.Sub(first.at)/time.Duration(len(s.commits)-1))
+	return float64(last.lag) > max(10, s.rates().Written*interval.Seconds())
 }
 
 // rates returns the rates from the first commit to the last. They are zero before the second one.
@@ -96,7 +125,7 @@ func (s progress) rates() facts.Rates {
 	return ratesBetween(s.commits[0], s.commits[len(s.commits)-1])
 }
 
-// isOutpaced reports whether the lag keeps growing, and is more than the input between two commits.
+// isOutpaced reports whether a backlog keeps growing.
 func (s progress) isOutpaced() bool {
 	n, whole := len(s.commits), s.rates()
 	if !grows(whole) {
@@ -104,9 +133,7 @@ func (s progress) isOutpaced() bool {
 	}
 	first, last := s.commits[0], s.commits[n-1]
 	length := last.at.Sub(first.at)
-	interval := max(commitInterval, length/time.Duration(n-1))
-	isBacklog := float64(last.lag) > max(10, whole.Written*interval.Seconds())
-	if !isBacklog || length < trendTime {
+	if !s.hasBacklog() || length < trendTime {
 		return false
 	}
 
@@ -123,12 +150,11 @@ func (s progress) isOutpaced() bool {
 // judgeGrowth says in a sample whether the input is faster than the group. The sums decide. The partitions keep their
 // own rates, so that a hot one can be named.
 func (g *Group) judgeGrowth(all *facts.GroupSample, now time.Time) {
-	whole := g.progress.rates()
-	catchesUp := exceeds(whole.Finished, whole.Written)
+	trend := g.progress.trendRates()
 	var located float64
 	for i := range all.Partitions {
 		p := &all.Partitions[i]
-		if catchesUp {
+		if catchesUp(g.progress.rates()) {
 			p.Outpaced = facts.Rates{}
 		}
 		located += p.Outpaced.Written - p.Outpaced.Finished
@@ -136,9 +162,9 @@ func (g *Group) judgeGrowth(all *facts.GroupSample, now time.Time) {
 
 	// A partition that stands still also makes the sum grow. But then no member commits a part of a backlog.
 	isBusy := now.Sub(g.busy) < max(stallAlone, clearlyLonger(g.waits.usual()))
-	isSpread := located < 0.8*(whole.Written-whole.Finished)
-	if isBusy && isSpread && g.progress.isOutpaced() {
-		all.Outpaced = whole
+	isSpread := located < 0.8*(trend.Written-trend.Finished)
+	if isBusy && isSpread {
+		all.Outpaced = trend
 	}
 }
 
