@@ -80,6 +80,7 @@ var projectCases = []struct {
 	{"no root at all", inInclude, ".", "", "", "", "billing/common shipping/include/common"},
 	{"two libraries", tree{"shipping/common": "", "lib/common": common + shipped}, "billing lib shipping", "", "", "", "billing/common lib/common"},
 	{"a project within another", tree{"common": common + paid}, ".", "", "", "", "common shipping/common"},
+	{"a path within the project", tree{"common": common + shipped, "shipping/common": ""}, ".", "billing", "", "", "billing/common common"},
 	{"a shadowed input", nil, "shipping", "billing", "", "", "billing/common shipping/common"},
 	{"a broken rival", tree{"shipping/common": common + shipped + "}"}, "billing shipping/parcel.proto", "", "", "", "billing/common shipping/common"},
 }

@@ -96,7 +96,7 @@ func (f *localFiles) choose(importer string, all []candidate, usable func(file s
 		return first.name, nil
 	}
 	if fitting[0] != first {
-		return f.choose(importer, fitting, usable)
+		return f.choose(importer, all[1:], usable)
 	}
 
 	// A library on the --proto-path comes first, as for protoc. That too refuses an input that the library shadows.
@@ -107,7 +107,7 @@ func (f *localFiles) choose(importer string, all []candidate, usable func(file s
 
 	// The first file is of another project. If the importer's project has a whole version of its own, it means that one.
 	own := slices.DeleteFunc(slices.Clone(fitting), func(c candidate) bool { return !c.own || !f.inOneProject(importer, c.dir) })
-	if len(own) > 0 && f.shareType(first.name, own[0].name) {
+	if len(own) > 0 && !isBelow(first.name, own[0].dir) && f.shareType(first.name, own[0].name) {
 		inOwn := usable(own[0].name)
 		if !slices.ContainsFunc(usable(first.name), func(name string) bool { return !slices.Contains(inOwn, name) }) {
 			return f.choose(importer, own, usable)
