@@ -7,39 +7,40 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
-
-// lockAttempts is how many attempts to take a guests' lock fit into the limit.
-const lockAttempts = 5
 
 // postgresAwait replaces the role's lock_timeout, for this statement only.
 const postgresAwait = `SELECT pg_advisory_xact_lock(` + guestLocks + `, $1::INT) FROM set_config('lock_timeout', $2::TEXT, true)`
 
-// awaitLock waits for the guests that hold a lock. After the limit, it ends the silent ones before each attempt. The
-// attempts are short, so that no timeout of the role changes when that happens.
+// awaitLock waits for the guests that hold a lock, and ends the silent ones after each round. The first round lasts for
+// the limit, whatever timeouts the role has. Later ones are longer: new guests take the lock between two rounds, so
+// short ones could fail forever while commits are slow.
 func (o postgresOffers) awaitLock(ctx context.Context, db driver.Pool, lock int32, report func(endedSession, error)) error {
-	limit := o.p.limit()
-	each := limit / lockAttempts
-	attempt := func(ctx context.Context, q driver.Querier) error {
-		_, err := q.Exec(ctx, postgresAwait, lock, strconv.FormatInt(each.Milliseconds(), 10))
-		return err
-	}
-
-	for began := time.Now(); ; {
-		tried := time.Now()
-		err := o.p.run(ctx, db, attempt)
-		if err == nil || ctx.Err() != nil || errors.Is(err, errSilent) {
+	rounds := machine.Backoff{First: o.p.limit(), Most: max(o.p.limit(), time.Minute)}
+	for round := 1; ; round++ {
+		end := time.Now().Add(rounds.Exact(round))
+		err := o.awaitLockUntil(ctx, db, lock, end)
+		if err == nil || ctx.Err() != nil || errors.Is(err, errSilent) || time.Now().Before(end) {
 			return err
-		}
-		if !isTimeout(err) && time.Since(tried) < each { // the time tells if the driver has no SQLSTATE
-			return err
-		}
-		if time.Since(began) < limit {
-			continue
 		}
 		if err := o.endSilent(ctx, db, lock, report); err != nil { // the guest may still finish by itself
 			report(endedSession{}, err)
+		}
+	}
+}
+
+// awaitLockUntil repeats an attempt that the role's statement_timeout has ended.
+func (o postgresOffers) awaitLockUntil(ctx context.Context, db driver.Pool, lock int32, end time.Time) error {
+	for {
+		err := o.p.run(ctx, db, func(ctx context.Context, q driver.Querier) error {
+			left := max(time.Until(end).Milliseconds(), 0) + 1 // 0 would mean no limit
+			_, err := q.Exec(ctx, postgresAwait, lock, strconv.FormatInt(left, 10))
+			return err
+		})
+		if !isTimeout(err) || ctx.Err() != nil || !time.Now().Before(end) {
+			return err
 		}
 	}
 }

@@ -84,7 +84,7 @@ func (s *shop) requireNumberBelowAnUnsentRowIsRefused() {
 			}
 			second := s.open(w, opts...)
 			if asGuest {
-				s.await(confirmedOffers+` AND part IN (SELECT number FROM ottla_journal_member WHERE expires > 1)`, 1)
+				s.await(confirmedOffers, 1)
 			}
 
 			s.exec(`SELECT setval('ottla_journal_number', nextval('ottla_journal_number') + 1000)`)
@@ -95,7 +95,7 @@ func (s *shop) requireNumberBelowAnUnsentRowIsRefused() {
 
 			require.ErrorIs(s.t, first.Shutdown(gone), journal.ErrPending)
 			require.NoError(s.t, second.Close())
-			s.exec(`UPDATE ottla_journal_member SET expires = 1 WHERE expires > 1`)
+			s.exec(`UPDATE ottla_journal_member SET expires = 1 WHERE expires > 1; DELETE FROM ottla_journal_position`)
 			last := s.open(w, shortLease)
 			s.orderAgain(last, w)
 			require.NoError(s.t, last.Close())

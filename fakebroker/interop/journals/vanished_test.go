@@ -55,6 +55,7 @@ func TestVanishedGuestBlocksNoRecord(t *testing.T) {
 		"lock_timeout":       fmt.Sprint("user=pod lock_timeout=", lease.Milliseconds()/5),
 		"long lock_timeout":  fmt.Sprint("user=pod lock_timeout=", lease.Milliseconds()*45/100),
 		"statement_timeout":  fmt.Sprint("user=pod statement_timeout=", max(900, lease.Milliseconds()*3/10)),
+		"pool of one":        "user=pod pool_max_conns=1",
 		"SET ROLE":           "user=entry role=pod",
 		"SET ROLE, inherits": "user=other role=pod",
 	} {
@@ -79,17 +80,20 @@ func (s *shop) requireRescue(w way, settings string, lease time.Duration) (waite
 	s.exec(podRights)
 	var log wiretest.Log
 	pods := s.with(settings)
-	host := pods.logging(&log).open(w, journal.OneSender(), journal.Lease(lease))
+	pods.db.SetMaxOpenConns(int(pods.pool.Config().MaxConns))
+	pods.logging(&log).open(w, journal.OneSender(), journal.Lease(lease))
 	s.await(confirmedOffers, 1)
+	other := s.open(w, journal.OneSender(), patientLease)
 
 	pods.vanish(w, func(pid int) {
 		began := time.Now()
 		for range 30 {
-			require.NoError(s.t, pods.order(host, w, "orders", "a", journal.NoWait()))
+			require.NoError(s.t, s.order(other, w, "orders", "a", journal.NoWait()))
 		}
 		sent := func() bool { return s.count(`SELECT count(*) FROM ottla_journal`) == 0 }
 		assert.Eventually(s.t, sent, 25*time.Second, 10*time.Millisecond, "%s", &log)
 		waited = time.Since(began)
+		assert.Eventually(s.t, func() bool { return len(log.Lines(endedSession)) > 0 }, 10*time.Second, 10*time.Millisecond)
 		assert.Len(s.t, log.Lines(endedSession), 1, "%s", &log)
 		assert.Len(s.t, log.Lines(endedSession, fmt.Sprint("pid=", pid), "login="), 1, "%s", &log)
 	})
@@ -102,8 +106,8 @@ func (s *shop) requireRescue(w way, settings string, lease time.Duration) (waite
 func (s *shop) vanish(w way, meanwhile func(pid int)) {
 	const silent = ` FROM pg_stat_activity WHERE state = 'active' AND wait_event = 'ClientRead'
 		AND state_change < clock_timestamp() - INTERVAL '100 ms'`
-	owner := s.with("user=ottla role=none")
-	guest := s.with("default_query_exec_mode=exec").through(func(c net.Conn) net.Conn {
+	owner := s.with("user=ottla role=none pool_max_conns=4")
+	guest := s.with("default_query_exec_mode=exec pool_max_conns=4").through(func(c net.Conn) net.Conn {
 		return halfWriter{c, func() {
 			owner.await(`SELECT count(*)`+silent, 1)
 			meanwhile(owner.count(`SELECT pid` + silent))
