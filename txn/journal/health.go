@@ -56,7 +56,8 @@ func (j *Journal) Health(ctx context.Context) (Health, error) {
 		}
 	}
 	for _, o := range all {
-		m := Member{Number: o.number, Holder: o.process(), State: "running", Here: here[o.number], Rows: waiting[o.number].rows, Oldest: waiting[o.number].oldest}
+		m := Member{Number: o.number, Holder: o.process(), State: "running", Here: here[o.number],
+			Rows: waiting[o.number].rows, Oldest: waiting[o.number].oldest}
 		switch {
 		case o.released:
 			m.State = "free"

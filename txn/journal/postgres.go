@@ -40,7 +40,8 @@ CREATE SEQUENCE IF NOT EXISTS ottla_journal_number;
 func Postgres(db *sql.DB) Database { return postgresWith(newStdPool(db)) }
 
 func postgresWith(db driver.Pool) Database {
-	return sqlStore{db, &postgres{}, "PostgresSchema", postgresMissing, postgresNow, postgresLast, postgresDraws}.database()
+	p := &postgres{}
+	return sqlStore{db, p, p, "PostgresSchema", postgresMissing, postgresNow, postgresLast, postgresDraws}.database()
 }
 
 type postgres struct {

@@ -22,7 +22,8 @@ func (o postgresOffers) awaitLock(ctx context.Context, db driver.Pool, lock int3
 	for round := 1; ; round++ {
 		end := time.Now().Add(rounds.Exact(round))
 		err := o.awaitLockUntil(ctx, db, lock, end)
-		if err == nil || ctx.Err() != nil || errors.Is(err, errSilent) || time.Now().Before(end) {
+		isOver := !time.Now().Before(end) && !errors.Is(err, errSilent)
+		if err == nil || ctx.Err() != nil || !isOver {
 			return err
 		}
 		if err := o.endSilent(ctx, db, lock, report); err != nil { // the guest may still finish by itself

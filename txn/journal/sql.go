@@ -13,6 +13,7 @@ import (
 type sqlStore struct {
 	db driver.Pool
 	dialect
+	searches
 
 	schema  string // the name of the constant that makes the tables
 	missing string // a query that is true if the tables are missing
@@ -36,8 +37,6 @@ type dialect interface {
 	run(ctx context.Context, db driver.Pool, f statement) error
 	// try is run in a transaction that is rolled back.
 	try(ctx context.Context, db driver.Pool, f statement) error
-	// scan is run for a query that reads all rows.
-	scan(ctx context.Context, db driver.Pool, f statement) error
 	// start begins a transaction of Do. ctx must end after it.
 	start(ctx context.Context, db driver.Pool) (driver.Tx, error)
 	// claim runs a statement that changes one member, and returns the next number if it has changed one.
@@ -50,13 +49,18 @@ type dialect interface {
 	openWriters(ctx context.Context, db driver.Pool) ([]string, error)
 	missingGrant(ctx context.Context, db driver.Pool) (string, error)
 
+	guests() offerDialect
+}
+
+// searches are the reads of ottla_journal whose plans need care.
+type searches interface {
 	// lowest and highest follow the FROM of a query for min(n) or max(n) of the rows that match.
 	lowest(where string) string
 	highest(where string) string
 	// olderRows is the query of the store's older.
 	olderRows() string
-
-	guests() offerDialect
+	// scan is run for a query that reads all rows.
+	scan(ctx context.Context, db driver.Pool, f statement) error
 }
 
 type statement func(context.Context, driver.Querier) error

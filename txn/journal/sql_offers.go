@@ -50,7 +50,7 @@ func (s stamps) list(now, last string) string {
 }
 
 // lastRow is the highest committed row of m.
-func lastRow(d dialect) string {
+func lastRow(d searches) string {
 	return `COALESCE((SELECT max(n) FROM ` + d.highest(`name = m.name AND member = m.number`) + `), 0)`
 }
 
@@ -67,7 +67,7 @@ func scanOffers(name string, all *[]offer) func(driver.Row) error {
 }
 
 func (s sqlStore) offers(ctx context.Context, name string) (all []offer, err error) {
-	query := s.guests().stamps().list(s.now, lastRow(s.dialect)) + ` ORDER BY 1`
+	query := s.guests().stamps().list(s.now, lastRow(s.searches)) + ` ORDER BY 1`
 	err = s.collect(ctx, func() { all = nil }, scanOffers(name, &all), query, name)
 	return all, err
 }

@@ -32,7 +32,7 @@ INSERT INTO ottla_journal_number (id, n) VALUES (1, 0) ON CONFLICT DO NOTHING;
 // SQLite lets one transaction write at a time. Open the database so that the others wait, instead of failing: with modernc.org/sqlite
 // that is "file:orders.db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)".
 func SQLite(db *sql.DB) Database {
-	return sqlStore{newStdPool(db), sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow, sqliteLast, sqliteDraws}.database()
+	return sqlStore{newStdPool(db), sqlite{}, sqlite{}, "SQLiteSchema", sqliteMissing, sqliteNow, sqliteLast, sqliteDraws}.database()
 }
 
 type sqlite struct{}
