@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestTheCausesOfLagAppearAndStayText(t *testing.T) {
 	s.write(50, "order #")
 	s.sees("#causes", "The group has no members.")
 
-	c, err := consumer.New(s.client("billing"), consumer.Group("billing"), consumer.Topics("orders"),
+	c, err := consumer.New(s.client("consumer-billing-service-europe-1"), consumer.Group("billing"), consumer.Topics("orders"),
 		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
 	require.NoError(t, err)
 	s.beside(func(ctx context.Context) {
@@ -48,7 +49,7 @@ func TestTheCausesOfLagAppearAndStayText(t *testing.T) {
 	s.sees("#causes", `The key "`+markup+`" waits at offset 0 of orders-0`)
 	s.sees("#causes", `The transaction of "`+markup+`" has been open`)
 	require.True(t, eval[bool](s.tab, `!window.hacked && !$('body script, img')`))
-	require.Empty(t, eval[[]string](s.tab, `$$('th, #lag td:nth-child(3), td:has(.link)').
+	require.Empty(t, eval[[]string](s.tab, `$$('th, #lag td:nth-child(odd), td:has(.link)').
 		filter(e => e.scrollWidth > e.clientWidth).map(e => e.innerText)`), "these cells are cut")
 	s.picture("causes-1280")
 	s.click("#positions td .link")
@@ -56,4 +57,13 @@ func TestTheCausesOfLagAppearAndStayText(t *testing.T) {
 	s.picture("causes-plan-1280")
 	s.do(chromedp.EmulateViewport(390, 800))
 	s.picture("causes-390")
+
+	s.open("/groups")
+	for _, width := range []int64{1280, 1000, 390} {
+		s.do(chromedp.EmulateViewport(width, 800))
+		s.sees("td.why", "open transaction")
+		s.sees("td.why", "waiting key")
+		require.Empty(t, eval[[]string](s.tab, `$$('th, td.why, td.name').filter(e => e.scrollWidth > e.clientWidth).map(e => e.innerText)`), width)
+		s.picture(fmt.Sprint("causes-list-", width))
+	}
 }
