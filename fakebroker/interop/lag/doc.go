@@ -2,7 +2,7 @@
 // runs only with the address of an Apache Kafka that has no topics and groups named habits-*:
 //
 //	export $(.ci/install kafka)
-//	go test -C fakebroker/interop -v -timeout 20m ./lag -bootstrap localhost:9092
+//	OTTLA_LAG_KAFKA=localhost:9092 go test -C fakebroker/interop -v -timeout 20m ./lag
 //
 // The console's own tests imitate the same groups in virtual time.
 package lag

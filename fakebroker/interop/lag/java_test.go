@@ -2,7 +2,6 @@ package lag
 
 import (
 	"encoding/json"
-	"flag"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -23,7 +22,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var bootstrap = flag.String("bootstrap", "", "the address of an Apache Kafka")
+var bootstrap = os.Getenv("OTTLA_LAG_KAFKA")
 
 // look is what the console says of a group at one time.
 type look struct {
@@ -45,7 +44,7 @@ func (l look) kinds() string {
 }
 
 func startJava(t *testing.T) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(*bootstrap))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(bootstrap))
 	require.NoError(t, err)
 	defer cl.Close()
 	created, err := kadm.NewClient(cl).CreateTopics(t.Context(), 6, 1, nil, "habits-steady", "habits-checkpointed", "habits-abandoned")
@@ -54,7 +53,7 @@ func startJava(t *testing.T) {
 
 	var log wiretest.Log
 	jars := filepath.Join(os.Getenv("OTTLA_KAFKA_LIBS"), "*")
-	java := exec.CommandContext(t.Context(), "java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", jars, "testdata/Laggards.java", *bootstrap)
+	java := exec.CommandContext(t.Context(), "java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", jars, "testdata/Laggards.java", bootstrap)
 	java.Stderr = &log
 	require.NoError(t, java.Start())
 	t.Cleanup(func() {
@@ -67,7 +66,7 @@ func startJava(t *testing.T) {
 
 // watch looks at the list of groups once a second, and returns the looks of each group.
 func watch(t *testing.T, length time.Duration) map[string][]look {
-	cl, err := client.New(client.Seeds(*bootstrap))
+	cl, err := client.New(client.Seeds(bootstrap))
 	require.NoError(t, err)
 	defer cl.Close()
 	site, err := console.New(cl, console.Token("sesame"))
@@ -102,8 +101,8 @@ func watch(t *testing.T, length time.Duration) map[string][]look {
 }
 
 func TestTheCausesOfJavaConsumers(t *testing.T) {
-	if *bootstrap == "" {
-		t.Skip("it needs -bootstrap")
+	if bootstrap == "" {
+		t.Skip("OTTLA_LAG_KAFKA has no address of an Apache Kafka")
 	}
 	startJava(t)
 	all := watch(t, 13*time.Minute)
