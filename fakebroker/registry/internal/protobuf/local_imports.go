@@ -41,7 +41,9 @@ func (f *localFiles) candidates(importer, imported string) (all []candidate) {
 	addIn := func(dir string, c candidate) {
 		path := filepath.Join(dir, imported)
 		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-			c.name, c.dir, c.own = nameOf(path), dir, isBelow(importer, dir)
+			c.name = nameOf(path)
+			c.dir = dir
+			c.own = isBelow(importer, dir)
 			add(c)
 		}
 	}
