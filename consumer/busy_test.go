@@ -396,6 +396,23 @@ func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
 	}
 }
 
+// Each stop costs the records of a member a delivery, so a member must not collect those that others release.
+func TestAShareMemberTakesFewRecordsWhileAllCallsAreRefused(t *testing.T) {
+	share(t, 500, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var taken sync.Map
+		var late atomic.Int64
+		settled := time.Now().Add(15 * time.Second)
+		running(t, sharer(t, cl), func(_ context.Context, r consumer.Record) error {
+			if _, known := taken.LoadOrStore(string(r.Value), true); !known && time.Now().After(settled) {
+				late.Add(1)
+			}
+			return busyFor(0)
+		})
+		time.Sleep(10 * time.Minute)
+		assert.InDelta(t, 4, late.Load(), 1)
+	})
+}
+
 func TestTheWarningNamesARefusedJob(t *testing.T) {
 	for _, workers := range []int{1, 16} {
 		share(t, 200, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {

@@ -67,9 +67,9 @@ func Unavailable(err error) error {
 // many calls as that system takes, and [Concurrency] is only a ceiling.
 //
 // A rest lasts at least for the delay of [RetryAfter], or for 100 ms. The workers return one at a time, and up to a
-// second apart while calls keep being refused. If all rest, one tries another record after a minute. The refused record
-// gets its next call when a worker returns, or as soon as a later call has succeeded. A stop or a rebalance waits for no
-// rest.
+// second apart while calls keep being refused. If all rest, one tries another record after a minute. If later calls are
+// accepted, a rest ends after 10 s. The refused record gets its next call when a worker returns, or as soon as a later
+// call has succeeded. A stop or a rebalance waits for no rest.
 //
 // Use Busy for a limit that all records share. A record that later ones keep passing waits by itself and rests no
 // worker, but many such records slow the others down. For the limit of one tenant, use RetryAfter alone.

@@ -79,10 +79,10 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 		e.mu.Lock()
 		now := time.Now()
 		for _, a := range list {
-			e.queue.Offer(&a.part, &a.record, share.Count(a.l)-1)
+			e.queue.Offer(now, &a.part, &a.record, share.Count(a.l)-1)
 		}
 		e.spawn(now)
-		free := e.queue.Working() - len(e.workers) - e.queue.Offered()
+		free := e.queue.Wanted(now, len(e.workers))
 		e.mu.Unlock()
 
 		clear(list)

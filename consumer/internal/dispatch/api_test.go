@@ -22,15 +22,17 @@ type api struct {
 	slots      int
 	latency    time.Duration
 	retryAfter time.Duration
-	refuses    func(offset int64) bool // whatever the load; may be nil
-	ignores    func(offset int64) bool // the handler makes no call; may be nil
+	refuses    func(offset int64) bool    // whatever the load; may be nil
+	ignores    func(offset int64) bool    // the handler makes no call; may be nil
+	otherWork  time.Duration              // of such a record
+	weight     func(offset int64) float64 // the tokens that a call needs; nil means one
 
 	tokens  float64
 	filled  time.Time
 	running int
 }
 
-func (a *api) accepts(now time.Time) bool {
+func (a *api) accepts(now time.Time, offset int64) bool {
 	switch {
 	case a.slots > 0:
 		return a.running < a.slots
@@ -40,10 +42,14 @@ func (a *api) accepts(now time.Time) bool {
 		a.tokens = a.rate
 	}
 	a.filled = now
-	if a.tokens < 1 {
+	needed := 1.0
+	if a.weight != nil {
+		needed = a.weight(offset)
+	}
+	if a.tokens < needed {
 		return false
 	}
-	a.tokens--
+	a.tokens -= needed
 	return true
 }
 
@@ -140,7 +146,8 @@ func (s *simulation) begin(m *member) bool {
 	var took time.Duration
 	switch {
 	case a.ignores != nil && a.ignores(offset):
-	case (a.refuses == nil || !a.refuses(offset)) && a.accepts(s.now):
+		took = a.otherWork
+	case (a.refuses == nil || !a.refuses(offset)) && a.accepts(s.now, offset):
 		c.accepted, took = true, a.latency
 		a.running++
 	default:

@@ -42,6 +42,6 @@ func (q *Queue[T]) giveWay(now time.Time, u *Unit[T]) {
 	r.holding.gaveWayAt, r.pausedUntil = now, now.Add(giveWayFor)
 	q.afterSuccess = false
 	for range slots {
-		q.addRest(rest[T]{until: now, topic: q.TopicOf(u)})
+		q.addRest(rest[T]{since: now, until: now, topic: q.TopicOf(u)})
 	}
 }

@@ -13,7 +13,8 @@ import (
 // gets that worker.
 //
 // A record that later calls keep passing has met a limit of its own, such as its tenant's. It then waits by itself with
-// a backoff, and rests no worker.
+// a backoff, and rests no worker. That is a guess: the calls that pass it may need less of the limit, or none. The
+// record would then keep losing the room to new ones. So the guess ends when such a record succeeds.
 //
 // A refused batch is never split, although it may be too large. Under a limit on requests, smaller batches would need
 // more of them, and be refused for even longer.
@@ -23,6 +24,8 @@ const (
 	fewestRefusals, mostRefusals = 3, 12
 	// aloneAfter is how often a record is passed before it waits by itself.
 	aloneAfter = 3
+	// sharedRefusals is how often a record is refused before that counts, once the guess has proved wrong.
+	sharedRefusals = 32
 	// aloneStep is by how much its backoff grows. It does not double, because the record may only have had bad luck.
 	aloneStep = 200 * time.Millisecond
 	// A call that takes less than longestSkip, and less than a quarter of a refusal, has not reached the other system.
@@ -36,6 +39,9 @@ type refusal struct {
 	count  int
 	usual  int // the count from which other records go first
 	passed int // how often a later call has succeeded; from aloneAfter on, each refusal counts
+
+	err       error     // of the last one
+	notBefore time.Time // by its RetryAfter
 }
 
 func (r *refusal) alone() bool { return r.passed >= aloneAfter }
@@ -47,8 +53,9 @@ type Limit struct {
 	AllSince time.Time // since when each call has been refused, or zero
 	FullAt   time.Time // when a refusal last left no worker free, or zero
 
-	took  time.Duration // of the last refused call
-	until time.Time     // the series is over unless a call is refused by then
+	isShared bool          // see rejoin
+	took     time.Duration // of the last refused call
+	until    time.Time     // the series is over unless a call is refused by then
 }
 
 func (l Limit) lasts(now time.Time) bool { return now.Before(l.until) }
@@ -77,14 +84,18 @@ func (q *Queue[T]) noteResult(now time.Time, u *Unit[T], n int, s *retry.Summary
 	if q.afterSuccess && q.skipped(now, u) {
 		accepted, q.afterSuccess = 0, u.followsSuccess
 	}
-	if accepted > 0 {
-		u.refusal = refusal{}
-		q.limit.AllSince = time.Time{}
+	if accepted > 0 && u.refusal.alone() {
+		q.rejoin(now, u)
 	}
 	if accepted > 0 && q.limits(q.TopicOf(u)) {
 		q.rests.pressure *= math.Pow(relief, float64(accepted))
+		q.rests.disprove(now, u.began, q.TopicOf(u))
 		q.pass(u)
 		q.giveWay(now, u)
+	}
+	if accepted > 0 {
+		u.refusal = refusal{}
+		q.limit.AllSince = time.Time{}
 	}
 	if s.Refused != nil {
 		u.followsSuccess = u.followsSuccess || accepted > 0
@@ -115,11 +126,37 @@ func acceptedIn[T any](call []Job[T], s *retry.Summary) (n int) {
 	return n
 }
 
-// pass gives the worker of an accepted call to a record that was refused before that call began.
+// pass gives the worker of an accepted call to a record that was refused before that call began, and is of
+// the same topic. Another topic may have another limit.
 func (q *Queue[T]) pass(by *Unit[T]) {
-	if u := q.retryRefused(func(u *Unit[T]) bool { return u.refusal.last < by.call }); u != nil {
+	u := q.retryRefused(func(u *Unit[T]) bool { return u.refusal.last < by.call && q.isOf(u, q.TopicOf(by)) })
+	if u != nil && (!q.limit.isShared || u.refusal.count > sharedRefusals) {
 		u.refusal.passed++
 	}
+}
+
+func (q *Queue[T]) isOf(u *Unit[T], t *Topic[T]) bool { return len(u.Jobs) > 0 && q.TopicOf(u) == t }
+
+// rejoin follows the success of a record that has waited by itself. If others of its topic still do, they probably share
+// its limit. They get the next calls, and rest workers again.
+func (q *Queue[T]) rejoin(now time.Time, accepted *Unit[T]) {
+	topic, before := q.TopicOf(accepted), len(q.refused)
+	q.waiting = slices.DeleteFunc(q.waiting, func(u *Unit[T]) bool {
+		rejoins := u.refusal.alone() && !now.Before(u.refusal.notBefore) && q.isOf(u, topic)
+		if rejoins {
+			u.refusal.passed, u.due = 0, now
+			q.refused = append(q.refused, u)
+		}
+		return rejoins
+	})
+	if len(q.refused) == before {
+		return
+	}
+
+	if !q.limit.lasts(now) {
+		q.limit = Limit{Err: accepted.refusal.err, Since: now, until: now.Add(calmAfter)}
+	}
+	q.limit.isShared, topic.refusedAt = true, now
 }
 
 // skipped reports whether the handler has finished u without a request, as for an event that it ignores. Such a success
@@ -136,6 +173,7 @@ func (q *Queue[T]) noteRefusal(now time.Time, u *Unit[T], s *retry.Summary) {
 	}
 	r.count++
 	r.last = q.calls
+	r.err, r.notBefore = s.Refused, now.Add(max(s.Delay, s.Wait))
 	if r.passed > 0 && r.passed <= aloneAfter && q.Resting() > 0 { // so that it keeps at most one worker from the others
 		q.rests.shorten(now, r.first)
 		q.limit.until = q.calmAt(now)

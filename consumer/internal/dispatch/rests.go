@@ -31,12 +31,17 @@ const (
 	// call for another record can show.
 	longestSilence = time.Minute
 
+	// longestDoubted is how long a rest lasts if later calls are accepted. The limit may have been raised, hours before the
+	// end of its delay.
+	longestDoubted = 10 * time.Second
+
 	// calmAfter is how long no call must be refused, after a worker has returned, for the limit to count as gone.
 	calmAfter = 10 * time.Second
 )
 
 // A rest keeps one worker from its next call.
 type rest[T any] struct {
+	since time.Time
 	until time.Time // at least
 	topic *Topic[T] // for which it counts as a running call, so that other topics get the free workers first
 	cause uint64    // refusal.first of the unit that was refused; zero if its end is no sign of room for such a unit
@@ -61,6 +66,20 @@ func (q *Queue[T]) Resting() int { return len(q.rests.list) }
 // Working returns for how many workers the queue needs records. While all rest, that is still one, whose record can show
 // whether only the refused ones have met a limit.
 func (q *Queue[T]) Working() int { return max(q.cfg.Workers-q.Resting(), 1) }
+
+// Wanted returns how many more records of Offer the queue needs, beside so many busy workers.
+//
+// In a share group, each stop costs the records that a member holds one of their few deliveries. If members kept taking
+// records while all calls are refused, those of one stopped pod would go to the next that stops, until the broker gives
+// them up. So the queue then takes one record after a minute, and further ones ever more rarely. Such a record may show
+// that only the others have met a limit.
+func (q *Queue[T]) Wanted(now time.Time, busy int) int {
+	pause := max(longestSilence, q.offeredAt.Sub(q.limit.AllSince))
+	if q.limit.IsOutage(now) && len(q.refused) > 0 && now.Sub(q.offeredAt) < pause {
+		return 0
+	}
+	return q.Working() - busy - q.Offered()
+}
 
 // allRest reports whether no call can start before a rest ends.
 func (q *Queue[T]) allRest() bool { return q.Resting() >= max(q.cfg.Workers, 1) }
@@ -110,7 +129,7 @@ func (q *Queue[T]) restWorker(now time.Time, u *Unit[T], delay time.Duration) {
 	}
 	r.testing, r.delay = false, delay
 
-	q.addRest(rest[T]{until: now.Add(max(delay, shortestRest)), topic: q.TopicOf(u), cause: u.refusal.first})
+	q.addRest(rest[T]{since: now, until: now.Add(max(delay, shortestRest)), topic: q.TopicOf(u), cause: u.refusal.first})
 	if first := &r.list[0]; q.allRest() && first.until.Sub(now) > longestSilence {
 		first.until, first.cause = now.Add(longestSilence), 0
 	}
@@ -135,6 +154,20 @@ func (r *rests[T]) shorten(now time.Time, cause uint64) {
 		}
 	}
 	slices.SortStableFunc(r.list, func(a, b rest[T]) int { return a.until.Compare(b.until) })
+}
+
+// disprove shortens the long rests of a topic that were there when an accepted call began.
+func (r *rests[T]) disprove(now, began time.Time, topic *Topic[T]) {
+	changed := false
+	for i := len(r.list) - 1; i >= 0 && r.list[i].until.After(now); i-- {
+		x := &r.list[i]
+		if end := x.since.Add(longestDoubted); x.topic == topic && x.since.Before(began) && end.Before(x.until) {
+			x.until, changed = end, true
+		}
+	}
+	if changed {
+		slices.SortStableFunc(r.list, func(a, b rest[T]) int { return a.until.Compare(b.until) })
+	}
 }
 
 // endRests lets the workers return whose time has come, and sets the alarm for the next.

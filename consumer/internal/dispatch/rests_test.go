@@ -174,3 +174,41 @@ func TestARefusedRecordWaitsForASignOfRoom(t *testing.T) {
 	require.Equal(t, time.Minute, r.sleep())
 	r.take(t, 0)
 }
+
+func TestALongDelayEndsWhenLaterCallsAreAccepted(t *testing.T) {
+	for _, workers := range []int{16, 128} {
+		s := simulate(api{slots: 200, latency: 200 * ms, retryAfter: time.Hour, refuses: func(int64) bool { return true }}, 1)
+		m := s.join(workers)
+		s.run(2 * time.Minute)
+		assert.Less(t, m.refusals, workers+3)
+
+		s.api.refuses = nil
+		s.run(80 * time.Second)
+		s.keepsUp(t, workers, 20*time.Second)
+	}
+}
+
+func TestRecordsThatNeedLessOfTheLimitStarveNoOthers(t *testing.T) {
+	weight := func(offset int64) float64 { return float64(1 + 19*max(offset%10-8, 0)) }
+	for name, a := range map[string]api{
+		"other work": {rate: 10, burst: 10, latency: 50 * ms, ignores: func(offset int64) bool { return offset%2 == 0 }, otherWork: 5 * ms},
+		"weights":    {rate: 100, burst: 100, latency: 50 * ms, retryAfter: time.Second, weight: weight},
+	} {
+		s := simulate(a, 1)
+		m := s.join(16)
+		s.run(time.Minute)
+		m.longest = 0
+		s.run(5 * time.Minute)
+		assert.Less(t, m.longest, 20*time.Second, name)
+		assert.Less(t, m.refusals, 2*m.accepted, name)
+	}
+}
+
+// The limit counts as shared here, so most successes prove nothing about the one record.
+func TestARecordThatIsAlwaysRefusedTakesLittleOfASharedLimit(t *testing.T) {
+	s := simulate(api{rate: 100, burst: 10, latency: 50 * ms, refuses: func(offset int64) bool { return offset == 8001 },
+		ignores: func(offset int64) bool { return offset%2 == 0 }, otherWork: 5 * ms}, 1)
+	s.join(16)
+	s.run(time.Minute)
+	s.keepsUp(t, 16, time.Minute)
+}
