@@ -12,6 +12,7 @@ import (
 // AwaitTopic waits until a topic exists and all its partitions have leaders, and all brokers know it.
 func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 	defer k.reporter.waiting("topic %s and its leaders", name)()
+	k.reporter.noteAwaited(name)
 	if k.needsNoWait(ctx, func() bool { return k.knownEverywhere(name) }) {
 		return nil
 	}
@@ -69,6 +70,7 @@ func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
 // 100) waits for the records 0 to 99. The topic need not exist yet.
 func (k *Cluster) AwaitRecords(ctx context.Context, topic string, partition int32, offset int64) error {
 	defer k.reporter.waiting("the records of %s-%d below offset %d", topic, partition, offset)()
+	k.reporter.noteAwaited(topic)
 	if k.needsNoWait(ctx, func() bool { o, err := k.Offsets(topic, partition); return err == nil && o.HighWatermark >= offset }) {
 		return nil
 	}

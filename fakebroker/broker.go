@@ -245,6 +245,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	b.node = n
 	b.up, b.down = context.WithCancelCause(context.Background())
 	b.mu.Unlock()
+	b.k.reporter.brokerHasStarted()
 	if open.peers == nil || n.Metadata() == nil {
 		return nil
 	}

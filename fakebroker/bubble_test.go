@@ -30,7 +30,8 @@ func sendAt(t *testing.T, k *fakebroker.Cluster, at time.Time) error {
 }
 
 func TestACopyInABubbleTakesTheTimestampsOfItsData(t *testing.T) {
-	for name, opt := range map[string]fakebroker.Option{"memory": fakebroker.Brokers(1), "three": fakebroker.Brokers(3), "disk": fakebroker.Dir(t.TempDir())} {
+	for name, opt := range map[string]fakebroker.Option{"memory": fakebroker.Brokers(1), "three": fakebroker.Brokers(3),
+		"disk": fakebroker.Dir(t.TempDir()), "TCP": fakebroker.Listen("127.0.0.1:0")} {
 		t.Run(name, func(t *testing.T) {
 			seeded, now := fakebroker.Start(t, fakebroker.Topic("orders", 1), opt), time.Now()
 			require.NoError(t, sendAt(t, seeded, now))

@@ -76,7 +76,11 @@ type TB interface {
 // Logger(slog.Default()).
 func Start(tb TB, opts ...Option) *Cluster {
 	tb.Helper()
-	s := NewSettings(opts...)
+	return startFor(tb, NewSettings(opts...), false)
+}
+
+func startFor(tb TB, s *Settings, isFork bool) *Cluster {
+	tb.Helper()
 	var refusals *report.Refusals
 	if _, canFail := tb.(failer); canFail {
 		refusals = new(report.Refusals)
@@ -91,6 +95,7 @@ func Start(tb TB, opts ...Option) *Cluster {
 		}
 	})
 	if refusals != nil {
+		k.reporter.isFork = isFork
 		k.reportTo(tb) // its cleanup runs before Close
 	}
 	return k
@@ -224,6 +229,7 @@ func (k *Cluster) Shutdown(ctx context.Context) error {
 	if err := k.checkBubble(); err != nil {
 		return err
 	}
+	k.reportIfFailed()
 	k.beginClosing()
 	k.disk.close()
 	k.net.close()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
@@ -23,9 +24,9 @@ import (
 // stopped in the original. It elects its own controller.
 //
 // The fork has the settings of the original, and opts change them. See From for options that cannot change. Fault rules
-// are not copied. The fork has the same kinds of listeners, on free ports; if opts add listeners, it has only those. If
-// the original has a Dir, the fork gets a copy of that directory beside it until the test ends. The option Dir chooses
-// another place.
+// are not copied. The fork has the same kinds of listeners: on free ports, or inside testing/synctest in memory. If opts
+// add listeners, it has only those. If the original has a Dir, the fork gets a copy of that directory beside it until
+// the test ends. The option Dir chooses another place.
 //
 // If the fork fails, the test fails. The fork closes when the test ends, and reports a failed test as with [Start].
 func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
@@ -47,7 +48,7 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 		s.Dir = copied.dirs[0]
 	}
 	k.leaveReportTo(tb)
-	return Start(tb, func(start *Settings) { *start = *s })
+	return startFor(tb, s, true)
 }
 
 // inherit is an Option that copies this cluster's settings, except those that its data already holds.
@@ -81,7 +82,11 @@ func (k *Cluster) listenAlike(s *Settings) {
 	}
 	s.Listeners = slices.Clone(k.settings.Listeners)
 	for i := range s.Listeners {
-		if l := &s.Listeners[i]; l.Addr != "" {
+		switch l := &s.Listeners[i]; {
+		case l.Addr == "":
+		case network.InBubble(): // a socket would stop virtual time
+			l.Addr, l.Advertised = "", ""
+		default:
 			l.Addr, l.Advertised = anyPort(l.Addr), anyPort(l.Advertised)
 		}
 	}

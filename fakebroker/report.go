@@ -3,10 +3,10 @@ package fakebroker
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -21,17 +21,26 @@ const reportLines = 40
 // keptRules is how many fault rules a report can know.
 const keptRules = 100
 
+// keptTopics is how many of the topics that the test has waited for come first in a report.
+const keptTopics = 4
+
 // reporter is the part of a cluster that serves its report.
 type reporter struct {
 	refusals *report.Refusals // nil if the cluster prints no report
-	test     string           // its name
-	// isExplained says that a failure has been reported by a fork or by the harness, for which this cluster only had the data.
-	isExplained atomic.Bool
+	isFork   bool
 
 	mu        sync.Mutex
+	test      TB // nil once the report was printed, or the test is over
+	watcher   *report.Watcher
 	rules     []injectedRule
 	moreRules int
 	waits     []*string // the calls of Await methods that have not returned
+	awaited   []string  // topics, the latest last
+
+	// A cluster that has only held the data for a failed fork has nothing to report.
+	wasForked      bool
+	requestsAtFork int64 // at the first one
+	forkHasFailed  bool
 }
 
 type injectedRule struct {
@@ -42,58 +51,148 @@ type injectedRule struct {
 // failer is a TB that knows whether its test has failed.
 type failer interface{ Failed() bool }
 
-func nameOf(tb TB) string {
-	if t, ok := tb.(interface{ Name() string }); ok {
-		return t.Name()
-	}
-	return "a test"
-}
-
 // reportTo has the cluster print its report if the test fails, or is about to time out.
 func (k *Cluster) reportTo(tb TB) {
 	tb.Helper()
-	if t, ok := tb.(interface{ Deadline() (time.Time, bool) }); ok && !k.inBubble { // it panics in a bubble
+	watcher := k.watchTimeout(tb)
+	r := &k.reporter
+	r.mu.Lock()
+	r.test, r.watcher = tb, watcher
+	r.mu.Unlock()
+
+	tb.Cleanup(func() {
+		tb.Helper()
+		watcher.Stop()
+		k.reportIfFailed()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.test = nil
+	})
+}
+
+// timedTest is a TB to which the timeout of go test applies. A benchmark is none.
+type timedTest interface {
+	Name() string
+	Deadline() (time.Time, bool)
+}
+
+func (k *Cluster) watchTimeout(tb TB) *report.Watcher {
+	t, ok := tb.(timedTest)
+	if !ok {
+		return nil
+	}
+	if !k.inBubble { // there Deadline panics
 		if deadline, has := t.Deadline(); has {
 			report.SetDeadline(deadline)
 		}
 	}
 
-	name := nameOf(tb)
-	k.reporter.test = name
-	stop := report.BeforeTimeout(k.inBubble, func(fromOutside bool) {
-		heading := "fakebroker: " + name + " is about to time out. Its cluster has seen this:"
-		if fromOutside {
-			heading = "fakebroker: " + name + " is about to time out, and its virtual time stands still. Its cluster has seen this:"
+	name := t.Name()
+	runs := func() bool { return len(k.runners()) > 0 }
+	return report.BeforeTimeout(k.inBubble, runs, func(fromOutside bool) {
+		event := name + " is about to time out"
+		if fromOutside && runs() {
+			event += ", and its virtual time stands still"
 		}
 		// One write, so that the reports of parallel tests do not mix.
-		fmt.Fprint(os.Stderr, strings.Join(append([]string{heading}, describe(k, !fromOutside)...), "\n    ")+"\n")
-	})
-	tb.Cleanup(func() {
-		tb.Helper()
-		stop()
-		if tb.(failer).Failed() && !k.reporter.isExplained.Load() {
-			tb.Logf("fakebroker: the test has failed. Its cluster has seen this:\n%s", strings.Join(describe(k, true), "\n"))
-		}
+		fmt.Fprint(os.Stderr, strings.Join(append([]string{k.reporter.heading(event)}, describe(k, !fromOutside)...), "\n    ")+"\n")
 	})
 }
 
-// leaveReportTo keeps k quiet if a failure is that of a fork, which has tb. A subtest fails the test around it, too.
-func (k *Cluster) leaveReportTo(tb TB) {
-	hasFailed := func() bool { return false }
-	switch t := tb.(type) {
-	case interface{ FailedOnCopy() bool }: // the harness
-		hasFailed = t.FailedOnCopy
-	case failer:
-		if nameOf(tb) != k.reporter.test {
-			hasFailed = t.Failed
-		}
+func (r *reporter) heading(event string) string {
+	if r.isFork {
+		return "fakebroker: " + event + ". Its fork has seen this:"
+	}
+	return "fakebroker: " + event + ". Its cluster has seen this:"
+}
+
+// reportIfFailed prints the report, at most once. It is called at the end of the test, and before a Close that the test
+// has deferred.
+func (k *Cluster) reportIfFailed() {
+	r := &k.reporter
+	r.mu.Lock()
+	tb, forkHasFailed, before := r.test, r.forkHasFailed, r.requestsAtFork
+	r.mu.Unlock()
+	if tb == nil {
+		return
+	}
+	tb.Helper()
+	if !hasFailed(tb.(failer)) || (forkHasFailed && k.allRequests() <= before) {
+		return
 	}
 
-	tb.Cleanup(func() {
-		if hasFailed() {
-			k.reporter.isExplained.Store(true)
+	r.mu.Lock()
+	isFirst := r.test != nil
+	r.test = nil
+	r.mu.Unlock()
+	if isFirst {
+		tb.Logf("%s\n%s", r.heading("the test has failed"), strings.Join(describe(k, true), "\n"))
+	}
+}
+
+// hasFailed also reports a panic that has run the caller. Package testing counts that only after the cleanups.
+func hasFailed(t failer) bool {
+	if t.Failed() {
+		return true
+	}
+	var callers [32]uintptr
+	for _, pc := range callers[:runtime.Callers(2, callers[:])] {
+		if runtime.FuncForPC(pc-1).Name() == "runtime.gopanic" {
+			return true
 		}
+	}
+	return false
+}
+
+func (k *Cluster) allRequests() (n int64) {
+	for _, m := range k.apiMetrics(nil) {
+		n += m.Requests
+	}
+	return n
+}
+
+// leaveReportTo keeps k quiet if the test of a fork fails, unless k has had requests since. A subtest fails the test
+// around it, too.
+func (k *Cluster) leaveReportTo(tb TB) {
+	r := &k.reporter
+	if r.refusals == nil {
+		return
+	}
+	requests := k.allRequests()
+	r.mu.Lock()
+	if !r.wasForked {
+		r.wasForked, r.requestsAtFork = true, requests
+	}
+	r.mu.Unlock()
+
+	tb.Cleanup(func() {
+		failed := false
+		switch t := tb.(type) {
+		case interface{ FailedOnCopy() bool }: // the harness
+			failed = t.FailedOnCopy()
+		case failer:
+			failed = hasFailed(t)
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.forkHasFailed = r.forkHasFailed || failed
 	})
+}
+
+// brokerHasStarted lets the watch for the timeout continue.
+func (r *reporter) brokerHasStarted() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.watcher.Resume()
+}
+
+// noteAwaited marks a topic that matters to the test.
+func (r *reporter) noteAwaited(topic string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.refusals != nil && !slices.Contains(r.awaited, topic) {
+		r.awaited = append(r.awaited[max(len(r.awaited)-keptTopics+1, 0):], topic)
+	}
 }
 
 func (r *reporter) addRule(rule fault.Rule, in *fault.Injection) {

@@ -35,7 +35,7 @@ func describe(k *Cluster, mayWait bool) []string {
 			inTime("groups", func(ctx context.Context) (report.Section, error) { return describeGroups(ctx, k, img) }),
 			inTime("transactions", k.describeTransactions))
 	}
-	return report.Layout(reportLines-1, append(sections, k.describeFaults(), k.reporter.describeRules())...)
+	return report.Layout(reportLines-1, append(sections, k.describeFaults(mayWait), k.reporter.describeRules())...)
 }
 
 // inTime returns the section that f makes, or one that says why it is missing.
@@ -99,22 +99,37 @@ func describeRefusals(k *Cluster, img *image.Image) report.Section {
 
 // describeRequests shows how far the clients have come.
 func (k *Cluster) describeRequests() report.Section {
-	if len(k.Stopped()) == len(k.brokers) {
+	if len(k.runners()) == 0 {
 		return report.Section{}
 	}
 	var counts []string
-	for key := range wire.Key(wire.Keys) {
-		if n := k.Requests(key); n > 0 {
-			counts = append(counts, fmt.Sprint(n, " ", key))
+	var throttled time.Duration
+	for _, m := range k.apiMetrics(nil) {
+		if m.Requests > 0 {
+			counts = append(counts, fmt.Sprint(m.Requests, " ", m.Key))
 		}
+		throttled += m.Throttle
 	}
-	return report.Section{Lines: []string{"responded to: " + cmp.Or(strings.Join(counts, ", "), "no request of a client")}}
+
+	label := "responded to: "
+	if slices.ContainsFunc(k.Events(), func(e Event) bool { return e.Kind == BrokerEnded }) {
+		label = "since their last start, the running brokers have responded to: "
+	}
+	s := report.Section{Lines: []string{label + cmp.Or(strings.Join(counts, ", "), "no request of a client")}}
+	if throttled > 0 {
+		s.Lines = append(s.Lines, fmt.Sprint("quotas have throttled clients for ", throttled.Round(time.Millisecond)))
+	}
+	return s
 }
 
-// describeTopics begins with the topics that were created automatically, which may be typing errors, and then those with
-// records.
+// describeTopics begins with the topics that the test has waited for. Next are those that were created automatically,
+// which may be typing errors, and those with records.
 func describeTopics(k *Cluster, img *image.Image) report.Section {
-	var created, filled, empty []string
+	k.reporter.mu.Lock()
+	names := slices.Clone(k.reporter.awaited)
+	k.reporter.mu.Unlock()
+
+	var awaited, created, filled, empty []string
 	for t := range img.Topics() {
 		if image.Internal(t.Name) {
 			continue
@@ -124,6 +139,8 @@ func describeTopics(k *Cluster, img *image.Image) report.Section {
 		switch {
 		case k.reporter.refusals.WasCreated(t.Name):
 			created = append(created, line+"; it did not exist, and was created automatically for a client")
+		case slices.Contains(names, t.Name):
+			awaited = append(awaited, line)
 		case isEmpty:
 			empty = append(empty, line)
 		default:
@@ -131,10 +148,10 @@ func describeTopics(k *Cluster, img *image.Image) report.Section {
 		}
 	}
 
-	for _, lines := range [][]string{created, filled, empty} {
+	for _, lines := range [][]string{awaited, created, filled, empty} {
 		slices.Sort(lines)
 	}
-	s := report.Section{Noun: "topic", Lines: slices.Concat(created, filled, empty)}
+	s := report.Section{Noun: "topic", Lines: slices.Concat(awaited, created, filled, empty)}
 	if len(s.Lines) == 0 {
 		s.Lines = []string{"topics: none"}
 	}
@@ -158,7 +175,7 @@ func describeContents(k *Cluster, img *image.Image, t *image.Topic) (text string
 	var parts []string
 	switch {
 	case leaderless == t.Count():
-		return "no leader", false
+		return "unknown size, since no leader runs", false
 	case written == 0:
 		parts = []string{"no record"}
 	case img.Topic(transactionsTopic) != nil:
@@ -337,11 +354,15 @@ func topicsOf(t *Transaction) string {
 }
 
 // describeFaults lists the brokers that do not run, and the faults of network and disk that are not healed.
-func (k *Cluster) describeFaults() report.Section {
+func (k *Cluster) describeFaults(mayWait bool) report.Section {
 	s := report.Section{Noun: "fault"}
+	if mayWait && k.closing.Err() != nil { // Err reads a channel
+		return report.Section{Lines: []string{"the test has closed the cluster before it failed"}}
+	}
 	for _, b := range k.brokers {
 		if _, err := serverOf(b); err != nil {
-			s.Lines = append(s.Lines, fmt.Sprintf("broker %d: %s", b.id, strings.TrimPrefix(err.Error(), "fakebroker: ")))
+			s.Lines = append(s.Lines, fmt.Sprintf("broker %d: %s; groups and transactions that still belong to it are not shown",
+				b.id, strings.TrimPrefix(err.Error(), "fakebroker: ")))
 		}
 	}
 	for _, id := range k.Paused() {

@@ -177,6 +177,7 @@ func TestTheReportOfALargeClusterIsShortAndHasEachPart(t *testing.T) {
 	}
 	log := reportAfter(t, func(t *testing.T, k *fakebroker.Cluster) {
 		sendCarelessly(t, k, producer.Record{Topic: "orders"})
+		require.NoError(t, k.AwaitTopic(t.Context(), "empty-99"))
 		for i := range 200 {
 			k.Inject(fault.Fetch().Topic(strings.Repeat("long\n", 500)).Hang())
 			if i < 40 {
@@ -190,15 +191,15 @@ func TestTheReportOfALargeClusterIsShortAndHasEachPart(t *testing.T) {
 
 	assert.Less(t, len(log), 40*300)
 	assert.Contains(t, strings.Split(log, "\n")[2], "INVALID_TIMESTAMP")
-	assert.Regexp(t, `(?s)more refusals\n.*topic orders: 1 partition, 2 records, 1 hidden from read_committed.*and \d+ more topics\n.*and 1\d\d more fault rules$`, log)
+	assert.Regexp(t, `(?s)more refusals\n.*topic empty-99.*topic orders: 1 partition, 2 records, 1 hidden from read_committed.*and \d+ more topics\n.*and 1\d\d more fault rules$`, log)
 }
 
 func TestTheReportNeedsNoWorkingBroker(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		for want, trouble := range map[string]func(context.Context, *fakebroker.Cluster) error{
-			"broker 1: the broker is paused":       func(ctx context.Context, k *fakebroker.Cluster) error { return k.Pause(ctx) },
-			"broker 1: the broker is stopped":      func(ctx context.Context, k *fakebroker.Cluster) error { return k.Kill(ctx) },
-			"topic orders: 1 partition, no leader": func(_ context.Context, k *fakebroker.Cluster) error { return k.Close() },
+			"broker 1: the broker is paused":  func(ctx context.Context, k *fakebroker.Cluster) error { return k.Pause(ctx) },
+			"broker 1: the broker is stopped": func(ctx context.Context, k *fakebroker.Cluster) error { return k.Kill(ctx) },
+			"the test has closed the cluster": func(_ context.Context, k *fakebroker.Cluster) error { return k.Close() },
 			"disk fault": func(_ context.Context, k *fakebroker.Cluster) error {
 				k.InjectDisk(fakebroker.DiskFault{Delay: time.Hour})
 				return nil
@@ -225,11 +226,64 @@ func TestOnlyTheClusterOfAFailedTestReports(t *testing.T) {
 	assert.Empty(t, suite.end(true), "it has only failed with its subtest")
 }
 
+func TestASharedClusterReportsIfItWasUsedBesideItsForks(t *testing.T) {
+	suite, failing := &doomed{T: t}, &doomed{T: t}
+	shared := fakebroker.Start(suite, fakebroker.Topic("orders", 1))
+	shared.Fork(failing)
+	sendCarelessly(t, shared, producer.Record{Topic: "orders"})
+	assert.Contains(t, failing.end(true), "Its fork has seen")
+	assert.Contains(t, suite.end(true), "Its cluster has seen")
+}
+
+func TestAPanicReportsBeforeADeferredClose(t *testing.T) {
+	d := &doomed{T: t}
+	assert.Panics(t, func() {
+		k := fakebroker.Start(d, fakebroker.Topic("orders", 1))
+		defer k.Close()
+		panic("no record")
+	})
+	assert.Equal(t, 1, strings.Count(d.end(true), "topic orders: 1 partition, no record"))
+}
+
+func TestTheChecksOfOurOwnClientAreNoRefusals(t *testing.T) {
+	assert.Contains(t, reportAfter(t, func(t *testing.T, k *fakebroker.Cluster) {
+		c, err := consumer.New(quietClient(t, k, client.ClientID("pod")), consumer.Group("new"), consumer.Topics("orders"),
+			consumer.RemoveFormerMembers())
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, _ = c.Poll(ctx, 0)
+		require.NoError(t, c.Client().Close())
+
+		k.Inject(fault.Any().Delay(time.Hour))
+		cl := quietClient(t, k)
+		defer cl.Close()
+		_, err = admin.New(cl).ListGroups(t.Context(), admin.GroupFilter{})
+		require.Error(t, err)
+	}), "refused: nothing")
+}
+
+func TestTheWatchForTheTimeoutLeavesABubbleIdle(t *testing.T) {
+	began := time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t)
+		require.NoError(t, k.Stop(t.Context()))
+		time.Sleep(100 * 365 * 24 * time.Hour)
+		require.NoError(t, k.Restart(t.Context()))
+	})
+	assert.Less(t, time.Since(began), time.Minute)
+}
+
 const hangEnv = "OTTLA_TEST_HANGS"
 
 func TestHangsUntilTheTimeout(t *testing.T) {
 	hang := func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+		require.NoError(t, k.Stop(t.Context()))
+		if os.Getenv(hangEnv) == "virtual" {
+			time.Sleep(time.Hour) // ends the polls
+		}
+		require.NoError(t, k.Restart(t.Context()))
 		if os.Getenv(hangEnv) == "frozen" {
 			var mu sync.Mutex
 			mu.Lock()

@@ -28,7 +28,7 @@ func runCareless(t *testing.T, pattern string) string {
 	cmd.Env = append(os.Environ(), carelessEnv+"=1")
 	out, err := cmd.CombinedOutput()
 	require.Error(t, err, "%s", out)
-	require.NotContains(t, string(out), "Its cluster has seen this", "the harness explains its own failures")
+	require.NotContains(t, string(out), "has seen this", "the harness explains its own failures")
 	return string(out)
 }
 

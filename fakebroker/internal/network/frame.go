@@ -1,6 +1,7 @@
 package network
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -44,8 +45,14 @@ func (f *frameReader) badSize(size int32, head []byte) error {
 	if protocol := hint(head[:4]); protocol != "" {
 		text += ": " + protocol
 	}
+	if bytes.HasPrefix(head, []byte("GET / HTTP/1.0\r\n\r\n")) {
+		return ProbeError{errors.New(text)}
+	}
 	return errors.New(text)
 }
+
+// A ProbeError ends a connection with which Ottla's client has checked whether a silent broker is a web server.
+type ProbeError struct{ error }
 
 // next returns the next frame without its size prefix. The frame is valid until the next call. io.EOF means that the
 // stream ended between frames.

@@ -14,8 +14,8 @@ import (
 // an alarm goes off shortly before it.
 //
 // Inside testing/synctest there is neither a real clock nor T.Deadline. The alarm is therefore set when the process
-// starts, by the flag. Nothing outside a bubble may wake a goroutine in it, so each watcher polls on its own clock. If
-// that clock stands still, the alarm calls the watcher from outside.
+// starts, by the flag. Nothing outside a bubble may wake a goroutine in it, so a watcher there polls on its own clock. If
+// it does not respond, the alarm calls the watcher from outside.
 
 const (
 	longestWarning = 4 * time.Second
@@ -27,7 +27,7 @@ var alarm struct {
 	mu       sync.Mutex
 	warning  time.Duration // how long before the timeout it goes off
 	timer    *time.Timer   // nil without a timeout
-	watchers map[*watcher]struct{}
+	watchers map[*Watcher]struct{}
 
 	isDue atomic.Bool
 }
@@ -74,65 +74,79 @@ func goOff() {
 	alarm.mu.Unlock()
 
 	alarm.isDue.Store(true)
-	callWatchers(func(w *watcher) bool { return !w.inBubble })
+	callWatchers(func(w *Watcher) bool { return w.poll == nil })
 	time.Sleep(warning / 2)
 	if alarm.isDue.Load() {
-		callWatchers(func(*watcher) bool { return true })
+		callWatchers(func(*Watcher) bool { return true })
 	}
 }
 
-func callWatchers(wanted func(*watcher) bool) {
+func callWatchers(wanted func(*Watcher) bool) {
 	alarm.mu.Lock()
 	all := slices.Collect(maps.Keys(alarm.watchers))
 	alarm.mu.Unlock()
 	for _, w := range all {
 		if wanted(w) {
-			go w.call(w.inBubble) // ends with the report
+			go w.call(w.poll != nil) // ends with the report
 		}
 	}
 }
 
-type watcher struct {
-	inBubble bool
-	report   func(fromOutside bool)
-	isOver   atomic.Bool
+// A Watcher waits for the alarm.
+type Watcher struct {
+	report func(fromOutside bool)
+	poll   *time.Timer // nil outside of bubbles
+	isOver atomic.Bool
 }
 
-func (w *watcher) call(fromOutside bool) {
+func (w *Watcher) call(fromOutside bool) {
 	if !w.isOver.Swap(true) {
 		w.report(fromOutside)
 	}
 }
 
-// BeforeTimeout calls report once, shortly before the timeout of go test, unless stop is called first. With fromOutside,
-// the call comes from outside the caller's bubble, whose clock stands still. It must then touch no channel or timer of
-// that bubble.
-func BeforeTimeout(inBubble bool, report func(fromOutside bool)) (stop func()) {
-	w := &watcher{inBubble: inBubble, report: report}
+// BeforeTimeout calls report once, shortly before the timeout of go test, unless Stop is called first. With fromOutside,
+// the call comes from outside the caller's bubble. It must then touch no channel or timer of that bubble.
+//
+// In a bubble, the watcher polls only while hasTimers reports that others keep its clock busy too. An idle bubble must
+// still skip years at once, and find a deadlock.
+func BeforeTimeout(inBubble bool, hasTimers func() bool, report func(fromOutside bool)) *Watcher {
+	w := &Watcher{report: report}
+	if inBubble { // also without a timeout, so that the flag does not change what a seed of 'ottla test' does
+		w.poll = time.AfterFunc(time.Hour, func() {
+			if alarm.isDue.Load() {
+				w.call(false)
+			}
+			if hasTimers() {
+				w.Resume()
+			}
+		})
+		w.Resume() // only now may the function read w.poll
+	}
+
 	alarm.mu.Lock()
+	defer alarm.mu.Unlock()
 	if alarm.watchers == nil {
-		alarm.watchers = map[*watcher]struct{}{}
+		alarm.watchers = map[*Watcher]struct{}{}
 	}
 	alarm.watchers[w] = struct{}{}
-	alarm.mu.Unlock()
+	return w
+}
 
-	// It also polls without a timeout, so that the flag does not change what a seed of 'ottla test' does.
-	var poll *time.Timer
-	poll = time.AfterFunc(time.Hour, func() {
-		if alarm.isDue.Load() {
-			w.call(false)
-		}
-		if !w.isOver.Load() {
-			poll.Reset(pollInterval)
-		}
-	})
-	poll.Reset(pollInterval) // only now may the function read poll
-
-	return func() {
-		w.isOver.Store(true)
-		poll.Stop()
-		alarm.mu.Lock()
-		defer alarm.mu.Unlock()
-		delete(alarm.watchers, w)
+// Resume starts to poll again, after hasTimers was false.
+func (w *Watcher) Resume() {
+	if w != nil && w.poll != nil && !w.isOver.Load() {
+		w.poll.Reset(pollInterval)
 	}
+}
+
+// Stop ends the watch. A poll that is still pending does nothing.
+func (w *Watcher) Stop() {
+	if w == nil {
+		return
+	}
+	w.isOver.Store(true)
+	alarm.mu.Lock()
+	defer alarm.mu.Unlock()
+	delete(alarm.watchers, w)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
@@ -66,6 +67,7 @@ func (r *Request) NoteRefusals(resp message.Response) {
 	}
 	switch resp := resp.(type) {
 	case *message.ApiVersionsResponse: // a client may begin with a version that is too new
+	case *message.DescribeGroupsResponse, *message.ConsumerGroupDescribeResponse: // "not found" is a normal result
 	case *message.SaslHandshakeResponse:
 		if r.Body.(*message.SaslHandshakeRequest).Mechanism != "none" { // with that, our client only asks what the listener needs
 			r.noteErrors(reflect.ValueOf(resp).Elem(), nil)
@@ -179,7 +181,9 @@ func byRule(format string, args ...any) error { return errByRule{fmt.Errorf(form
 
 // noteClosed collects why the broker has closed a connection.
 func (srv *Server) noteClosed(listener string, reason error) {
-	if _, injected := errors.AsType[errByRule](reason); injected || slices.Contains(srv.peers, listener) {
+	_, injected := errors.AsType[errByRule](reason)
+	_, isProbe := errors.AsType[network.ProbeError](reason)
+	if injected || isProbe || slices.Contains(srv.peers, listener) {
 		return
 	}
 	what, why := "connection", reason.Error()
