@@ -82,7 +82,8 @@ type TopicMetrics struct {
 	// SkippedRecords counts the offsets that the group has passed unread, because retention had deleted its position. A
 	// jump of one offset does not count, because that may be the marker of a transaction.
 	SkippedRecords int64
-	// RefusedCalls counts those of HandlerCalls that have returned consumer.Busy.
+	// RefusedCalls counts those of HandlerCalls that have returned consumer.Busy. It is 0 for pipes and
+	// Consumer.Wrap, which treat that as an outage.
 	RefusedCalls int64
 }
 

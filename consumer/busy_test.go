@@ -397,20 +397,45 @@ func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
 }
 
 // Each stop costs the records of a member a delivery, so a member must not collect those that others release.
-func TestAShareMemberTakesFewRecordsWhileAllCallsAreRefused(t *testing.T) {
+func TestAShareMemberTakesFewRedeliveredRecordsWhileAllCallsAreRefused(t *testing.T) {
 	share(t, 500, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
-		var taken sync.Map
-		var late atomic.Int64
-		settled := time.Now().Add(15 * time.Second)
-		running(t, sharer(t, cl), func(_ context.Context, r consumer.Record) error {
-			if _, known := taken.LoadOrStore(string(r.Value), true); !known && time.Now().After(settled) {
-				late.Add(1)
-			}
-			return busyFor(0)
-		})
-		time.Sleep(10 * time.Minute)
-		assert.InDelta(t, 4, late.Load(), 1)
+		refuseFor := func(d time.Duration, workers int) (takenLate int64) {
+			var taken sync.Map
+			var late atomic.Int64
+			settled, c := time.Now().Add(15*time.Second), sharer(t, cl)
+			require.NoError(t, c.Run(within(t, d), func(_ context.Context, r consumer.Record) error {
+				if _, known := taken.LoadOrStore(string(r.Value), true); !known && time.Now().After(settled) {
+					late.Add(1)
+				}
+				return busyFor(0)
+			}, consumer.Concurrency(workers), consumer.GracePeriod(time.Second)))
+			require.NoError(t, c.Close())
+			return late.Load()
+		}
+		refuseFor(10*time.Second, 400)
+		refuseFor(10*time.Second, 400)
+		assert.InDelta(t, 3, refuseFor(7*time.Minute, 16), 1)
 	})
+}
+
+func TestRefusedJobsStopNoShareMember(t *testing.T) {
+	for retryAfter, refused := range map[time.Duration]int64{0: 30, time.Hour: 17} {
+		share(t, 100, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+			var l tally
+			var seen sync.Map
+			var count atomic.Int64
+			running(t, sharer(t, cl), func(_ context.Context, r consumer.Record) error {
+				if _, isRefused := seen.Load(string(r.Value)); isRefused || count.Add(1) <= refused {
+					seen.Store(string(r.Value), true)
+					return busyFor(retryAfter)
+				}
+				l.add(r)
+				return nil
+			})
+			time.Sleep(8 * time.Minute)
+			assert.EqualValues(t, 100-refused, l.len())
+		})
+	}
 }
 
 func TestTheWarningNamesARefusedJob(t *testing.T) {

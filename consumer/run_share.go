@@ -81,8 +81,8 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 		for _, a := range list {
 			e.queue.Offer(now, &a.part, &a.record, share.Count(a.l)-1)
 		}
-		e.spawn(now)
 		free := e.queue.Wanted(now, len(e.workers))
+		e.spawn(now)
 		e.mu.Unlock()
 
 		clear(list)

@@ -26,7 +26,7 @@ type Queue[T any] struct {
 	calls        uint64    // that have begun so far
 	running      int       // those that have not ended
 	afterSuccess bool      // no call has begun since one was accepted
-	offeredAt    time.Time // see Wanted
+	nextOffer    time.Time // see Wanted
 	rests        rests[T]
 	limit        Limit // its Err is nil only while no worker rests, and q.refused is empty
 
@@ -53,7 +53,7 @@ func (q *Queue[T]) Enqueue(now time.Time, p *Partition[T]) {
 
 // Offer adds a record that keeps no order, and has failed that often before.
 func (q *Queue[T]) Offer(now time.Time, p *Partition[T], record *T, attempts int) {
-	q.offeredAt = now
+	q.nextOffer = now.Add(time.Duration(attempts) * time.Minute)
 	u := &Unit[T]{}
 	q.add(u, p, 0, record)
 	u.Jobs[0].Attempts = attempts

@@ -67,15 +67,14 @@ func (q *Queue[T]) Resting() int { return len(q.rests.list) }
 // whether only the refused ones have met a limit.
 func (q *Queue[T]) Working() int { return max(q.cfg.Workers-q.Resting(), 1) }
 
-// Wanted returns how many more records of Offer the queue needs, beside so many busy workers.
+// Wanted returns how many more records of Offer the queue needs, beside so many busy workers. It may set the alarm.
 //
-// In a share group, each stop costs the records that a member holds one of their few deliveries. If members kept taking
-// records while all calls are refused, those of one stopped pod would go to the next that stops, until the broker gives
-// them up. So the queue then takes one record after a minute, and further ones ever more rarely. Such a record may show
-// that only the others have met a limit.
+// While all calls are refused, further records may show that only the others have met a limit. But in a share group, each
+// stop costs the records of a member one of their few deliveries. Those of one stopped pod would go to the next that
+// stops, until the broker gives them up. So after a record that was delivered before, the queue pauses for a minute
+// for each of those deliveries. The next records were probably released with it.
 func (q *Queue[T]) Wanted(now time.Time, busy int) int {
-	pause := max(longestSilence, q.offeredAt.Sub(q.limit.AllSince))
-	if q.limit.IsOutage(now) && len(q.refused) > 0 && now.Sub(q.offeredAt) < pause {
+	if q.limit.IsOutage(now) && len(q.refused) > 0 && !q.dueOrSetAlarm(now, q.nextOffer) {
 		return 0
 	}
 	return q.Working() - busy - q.Offered()
