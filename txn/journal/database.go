@@ -130,7 +130,8 @@ type transaction interface {
 	raiseToClock(ctx context.Context, idle time.Duration) error
 	// checkDeferred runs the deferred constraints now, so that Commit need not wait for their locks. It may leave a
 	// violation for Commit to report. The database may end the transaction if it is then idle for that long.
-	checkDeferred(ctx context.Context, idle time.Duration) error
+	// If it sees a member of the holder, enter no longer needs one.
+	checkDeferred(ctx context.Context, name, holder string, idle time.Duration) error
 	// enter returns the offers, unless the transaction sees no member of this holder. If there is one, awaitGuests waits
 	// for the transaction from now on, and the database may end it if it is idle for that long. The error may be
 	// errOldSnapshot.

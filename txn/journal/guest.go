@@ -20,7 +20,7 @@ func (j *Journal) commitAsGuest(ctx context.Context, tx *Tx, keys []int64, o doO
 	}
 	unguard := j.guard(tx.abort) // the host waits for this transaction
 	defer unguard()
-	if err := tx.t.checkDeferred(tx.life, j.cfg.valid()); err != nil {
+	if err := tx.t.checkDeferred(tx.life, j.name, j.holder, j.cfg.valid()); err != nil {
 		return j.insertFailed(tx, err)
 	}
 	known := j.numbers.floor()
@@ -50,8 +50,8 @@ func (j *Journal) commitAsGuest(ctx context.Context, tx *Tx, keys []int64, o doO
 		return nil
 	}
 	if err := j.awaitArrival(ctx, at); err != nil {
-		return fmt.Errorf("%w; row n = %d went to member %d of the sender %s, whose log may have the cause",
-			err, r.n, host.number, host.process())
+		return fmt.Errorf("%w; it went to member %d of the sender %s, whose log may have the cause",
+			err, host.number, host.process())
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func (v view) fate(ctx context.Context, r receipt, _ error) (found fate, err err
 var errEnded = errors.New("the transaction has ended")
 
 // checkDeferred is only a round trip, at which the process may fail.
-func (t *memoryTx) checkDeferred(ctx context.Context, _ time.Duration) error {
+func (t *memoryTx) checkDeferred(ctx context.Context, _, _ string, _ time.Duration) error {
 	return t.v.p.call(ctx, func() error { return nil })
 }
 

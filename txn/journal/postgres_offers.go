@@ -50,7 +50,7 @@ WITH entered AS (
 		WHEN pg_try_advisory_xact_lock_shared(` + guestLocks + `, $5::INT) THEN true
 		ELSE pg_advisory_xact_lock_shared(` + guestLocks + `, $4::INT) IS NOT NULL END)
 ` + postgresStamps.list(postgresNow, `0`) + `
-	AND ` + readCommitted + ` AND ` + knowsHolder + ` AND EXISTS (SELECT FROM entered)
+	AND ` + readCommitted + ` AND (` + knewHolder + ` OR ` + knowsHolder + `) AND EXISTS (SELECT FROM entered)
 UNION ALL
 SELECT 0, 0, '', 0, false, false, 0 WHERE NOT ` + readCommitted + `
 ORDER BY 1`

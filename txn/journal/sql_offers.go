@@ -16,7 +16,7 @@ import (
 type offerDialect interface {
 	stamps() stamps
 	// These are the methods of transaction and offerStore with the same names.
-	checkDeferred(ctx context.Context, tx driver.Tx, idle time.Duration) error
+	checkDeferred(ctx context.Context, tx driver.Tx, name, holder string, idle time.Duration) error
 	enter(ctx context.Context, tx driver.Tx, name, holder string, idle time.Duration) ([]offer, error)
 	insertAsGuest(ctx context.Context, tx driver.Tx, e entry) (r guestRow, ok bool, err error)
 	distrust(ctx context.Context, db driver.Pool, name string) error
@@ -116,8 +116,8 @@ func (s sqlStore) fate(ctx context.Context, r receipt, cause error) (fate, error
 	return s.guests().fate(ctx, s.db, r, cause)
 }
 
-func (t sqlTransaction) checkDeferred(ctx context.Context, idle time.Duration) error {
-	return t.guests().checkDeferred(ctx, t.Tx, idle)
+func (t sqlTransaction) checkDeferred(ctx context.Context, name, holder string, idle time.Duration) error {
+	return t.guests().checkDeferred(ctx, t.Tx, name, holder, idle)
 }
 
 func (t sqlTransaction) enter(ctx context.Context, name, holder string, idle time.Duration) ([]offer, error) {

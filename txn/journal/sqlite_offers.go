@@ -28,7 +28,9 @@ func (sqliteOffers) distrust(ctx context.Context, db driver.Pool, name string) e
 }
 
 // checkDeferred has nothing to do: the only writer waits for no lock.
-func (sqliteOffers) checkDeferred(context.Context, driver.Tx, time.Duration) error { return nil }
+func (sqliteOffers) checkDeferred(context.Context, driver.Tx, string, string, time.Duration) error {
+	return nil
+}
 
 // enter begins with a write. A deferred transaction that has read first fails if another one writes meanwhile.
 func (sqliteOffers) enter(ctx context.Context, tx driver.Tx, name, holder string, _ time.Duration) (all []offer, err error) {

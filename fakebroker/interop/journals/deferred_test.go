@@ -74,6 +74,32 @@ func (s *shop) requireOnlyTheWaitingOrderWaits() {
 	s.t.Logf("%d of %d other orders waited with the %d that waited for %s", late.Load(), unrelated, len(others), hold)
 }
 
+// The waiting order has the only connection of its pod, which therefore cannot renew its lease.
+func (s *shop) requireAWaitingOrderOutlastsItsLease() {
+	s.exec(deferredKeys + `INSERT INTO products SELECT i::TEXT FROM generate_series(0, 9) i`)
+	lease := journal.Lease(2 * time.Second)
+	s.openHost(lease)
+	job, err := s.db.Begin()
+	require.NoError(s.t, err)
+	defer job.Rollback()
+	_, err = job.Exec(`SELECT FROM products FOR UPDATE`)
+	require.NoError(s.t, err)
+
+	var calls sync.WaitGroup
+	levels := []string{"", "default_transaction_isolation='repeatable read'"}
+	for i, level := range levels {
+		pod := s.with(level)
+		pod.db.SetMaxOpenConns(1)
+		j := pod.open(way{}, journal.OneSender(), lease)
+		calls.Go(func() { assert.NoError(s.t, pod.order(j, way{}, "orders", fmt.Sprint(i), journal.NoWait()), level) })
+	}
+	s.await(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'transactionid' AND query NOT LIKE '%UPDATE ottla%'`, len(levels))
+	time.Sleep(5 * time.Second)
+	require.NoError(s.t, job.Rollback())
+	calls.Wait()
+	require.Equal(s.t, len(levels), s.count(`SELECT count(*) FROM accounts`))
+}
+
 // Without OneSender, COMMIT runs the constraints.
 func (s *shop) requireDeferredErrorsAreThoseOfCommit() {
 	s.exec(deferredKeys + `INSERT INTO products VALUES ('blocked'), ('locked');

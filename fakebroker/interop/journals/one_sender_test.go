@@ -48,6 +48,7 @@ func TestOneSenderWithPostgres(t *testing.T) {
 		"crash":               (*shop).requireNoFateAfterACrash,
 		"suspended guest":     (*shop).requireSuspendedGuestDelaysNoCommit,
 		"deferred wait":       (*shop).requireOnlyTheWaitingOrderWaits,
+		"deferred full pool":  (*shop).requireAWaitingOrderOutlastsItsLease,
 		"deferred error":      (*shop).requireDeferredErrorsAreThoseOfCommit,
 		"deferred trigger":    (*shop).requireDeferredTriggerMayViolateAConstraint,
 		"statement_timeout":   (*shop).requireInsertKeepsTheStatementTimeout,

@@ -118,8 +118,8 @@ func TestErrPendingOfAGuestNamesTheSender(t *testing.T) {
 	require.ErrorIs(t, err, journal.ErrPending)
 	require.ErrorIs(t, err, impatient)
 	machine, _ := os.Hostname()
-	require.ErrorContains(t, err, fmt.Sprintf("row n = %d went to member %d of the sender %s pid %d,",
-		s.count(`SELECT n FROM ottla_journal`), s.count(offeredMembers), machine, os.Getpid()))
+	require.ErrorContains(t, err, fmt.Sprintf("it went to member %d of the sender %s pid %d,",
+		s.count(offeredMembers), machine, os.Getpid()))
 	require.NoError(t, s.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "refunds", Partitions: 1}))
 	s.read("refunds", 1)
 }
