@@ -82,7 +82,7 @@ func Start(tb TB, opts ...Option) *Cluster {
 func startFor(tb TB, s *Settings, isFork bool) *Cluster {
 	tb.Helper()
 	var refusals *report.Refusals
-	if _, canFail := tb.(failer); canFail {
+	if canFail(tb) {
 		refusals = new(report.Refusals)
 	}
 	k, err := open(context.Background(), s, refusals)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
 
@@ -219,6 +220,7 @@ func (k *Cluster) DialContext(ctx context.Context, network, addr string) (net.Co
 	for _, b := range k.brokers {
 		if memory := b.memoryAddr(addr); memory != "" {
 			if err := k.checkBubble(); err != nil {
+				k.reporter.refusals.Add(report.Refusal{What: "connection", Why: strings.TrimPrefix(err.Error(), "fakebroker: ")})
 				return nil, err
 			}
 			return k.clients().Dial(ctx, network, memory)

@@ -51,6 +51,20 @@ type injectedRule struct {
 // failer is a TB that knows whether its test has failed.
 type failer interface{ Failed() bool }
 
+// canFail reports whether a TB has a method Failed that works.
+func canFail(tb TB) bool {
+	t, ok := tb.(failer)
+	return ok && works(func() { t.Failed() })
+}
+
+// works reports whether f returns without a panic. A TB has only promised its own methods. Others may be those of a nil
+// testing.TB that it embeds, or of a zero testing.T.
+func works(f func()) (ok bool) {
+	defer func() { ok = recover() == nil }()
+	f()
+	return true
+}
+
 // reportTo has the cluster print its report if the test fails, or is about to time out.
 func (k *Cluster) reportTo(tb TB) {
 	tb.Helper()
@@ -78,16 +92,21 @@ type timedTest interface {
 
 func (k *Cluster) watchTimeout(tb TB) *report.Watcher {
 	t, ok := tb.(timedTest)
-	if !ok {
+	var name string
+	var deadline time.Time
+	isTimed := ok && works(func() {
+		name = t.Name()
+		if !k.inBubble { // there Deadline panics
+			deadline, _ = t.Deadline()
+		}
+	})
+	if !isTimed {
 		return nil
 	}
-	if !k.inBubble { // there Deadline panics
-		if deadline, has := t.Deadline(); has {
-			report.SetDeadline(deadline)
-		}
+	if !deadline.IsZero() {
+		report.SetDeadline(deadline)
 	}
 
-	name := t.Name()
 	runs := func() bool { return len(k.runners()) > 0 }
 	return report.BeforeTimeout(k.inBubble, runs, func(fromOutside bool) {
 		event := name + " is about to time out"
@@ -171,7 +190,7 @@ func (k *Cluster) leaveReportTo(tb TB) {
 		case interface{ FailedOnCopy() bool }: // the harness
 			failed = t.FailedOnCopy()
 		case failer:
-			failed = hasFailed(t)
+			failed = canFail(tb) && hasFailed(t)
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()

@@ -186,7 +186,7 @@ func describeContents(k *Cluster, img *image.Image, t *image.Topic) (text string
 	parts = appendCount(parts, deleted, "%d deleted")
 	parts = appendCount(parts, unstable, "%d hidden from read_committed by an open transaction")
 	parts = appendCount(parts, unreplicated, "%d not replicated yet")
-	parts = appendCount(parts, int64(leaderless), "no leader for %d of the partitions")
+	parts = appendCount(parts, int64(leaderless), "not counting %d of the partitions, which have no leader")
 	return strings.Join(parts, ", "), written == 0 && leaderless == 0
 }
 

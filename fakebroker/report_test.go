@@ -274,6 +274,24 @@ func TestTheWatchForTheTimeoutLeavesABubbleIdle(t *testing.T) {
 	assert.Less(t, time.Since(began), time.Minute)
 }
 
+// ownTB has the methods of fakebroker.TB. All others panic.
+type ownTB struct {
+	testing.TB
+	t *testing.T
+}
+
+func (o ownTB) Helper()                           {}
+func (o ownTB) Cleanup(f func())                  { o.t.Cleanup(f) }
+func (o ownTB) Fatalf(format string, args ...any) { o.t.Fatalf(format, args...) }
+func (o ownTB) Logf(format string, args ...any)   { o.t.Logf(format, args...) }
+
+func TestTheReportNeedsNoMoreThanTheMethodsOfTB(t *testing.T) {
+	for _, tb := range []fakebroker.TB{ownTB{t: t}, new(testing.T), new(testing.B)} {
+		require.NoError(t, fakebroker.Start(tb).Close())
+		require.NoError(t, fakebroker.Start(t).Fork(tb).Close())
+	}
+}
+
 const hangEnv = "OTTLA_TEST_HANGS"
 
 func TestHangsUntilTheTimeout(t *testing.T) {
