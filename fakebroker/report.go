@@ -111,7 +111,7 @@ func (k *Cluster) watchTimeout(tb TB) *report.Watcher {
 	return report.BeforeTimeout(k.inBubble, runs, func(fromOutside bool) {
 		event := name + " is about to time out"
 		if fromOutside && runs() {
-			event += ", and its virtual time stands still"
+			event += ", and its virtual time stands still or crawls"
 		}
 		// One write, so that the reports of parallel tests do not mix.
 		fmt.Fprint(os.Stderr, strings.Join(append([]string{k.reporter.heading(event)}, describe(k, !fromOutside)...), "\n    ")+"\n")

@@ -19,7 +19,9 @@ import (
 
 const (
 	longestWarning = 4 * time.Second
-	pollInterval   = time.Second
+	// pollInterval is in virtual time, of which a busy cluster needs about 10 ms for a second. Polls each second would add a
+	// third to the cost of an idle one.
+	pollInterval = 15 * time.Second
 )
 
 // alarm is that of the process.
