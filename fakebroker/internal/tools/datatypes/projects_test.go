@@ -39,6 +39,20 @@ var (
 	library   = tree{"shipping/common": "package shipping; message Label {}"}
 )
 
+const address = `message Address { optional string city = 1; }`
+
+// moved returns changes with which shipping has moved Status from common.proto to status.proto.
+func moved(changes tree) tree {
+	files := tree{"billing/common": common + address + paid, "shipping/common": common + address, "shipping/status": common + shipped,
+		"shipping/parcel": parcelWith(`import "common.proto"; import "status.proto";`)}
+	maps.Copy(files, changes)
+	return files
+}
+
+func parcelWith(imports string) string {
+	return `package shipping; ` + imports + ` message Parcel { optional common.Status status = 1; optional common.Address to = 2; }`
+}
+
 // projectCases say what the field status of shipping.Parcel is for the bytes 08 01.
 var projectCases = []struct {
 	name          string
@@ -59,6 +73,24 @@ var projectCases = []struct {
 	{"only the file's name is equal", tree{"billing/common": "package billing;" + paid}, "billing shipping", "", "shipping", "SHIPPED", ""},
 	{"what the error suggests", inInclude, "shipping/parcel.proto", "shipping/include", "shipping/include", "SHIPPED", ""},
 
+	{"a moved type", moved(nil), "billing shipping", "", "shipping", "SHIPPED", ""},
+	{"a moved type, imported first", moved(tree{"shipping/parcel": parcelWith(`import "status.proto"; import "common.proto";`)}),
+		"billing shipping", "", "shipping", "SHIPPED", ""},
+	{"a moved type and an unused import", moved(tree{"billing/common": common + paid,
+		"shipping/parcel": strings.Replace(parcel, "message", `import "status.proto"; message`, 1)}),
+		"billing shipping", "", "shipping", "SHIPPED", ""},
+	{"a moved type and a new one", moved(tree{"billing/common": common + paid}), "billing shipping", "", "shipping", "SHIPPED", ""},
+	{"a type that has moved twice", moved(tree{"shipping/status": `import public "v2.proto";`, "shipping/v2": common + shipped}),
+		"billing shipping", "", "shipping", "SHIPPED", ""},
+	{"types that have changed places", moved(tree{"billing/common": common + paid, "billing/status": common + address}),
+		"billing shipping", "", "shipping", "SHIPPED", ""},
+	{"two ways to one file", tree{"shipping/all": `import public "common.proto";`,
+		"shipping/parcel": strings.Replace(parcel, "message", `import "all.proto"; message`, 1)},
+		"billing shipping", "", "shipping", "SHIPPED", ""},
+
+	{"two paths", tree{"billing/common": "", "billing/vendor/common": common + paid, "shipping/common": "",
+		"shipping/vendor/common": common + shipped}, "billing/invoice.proto shipping/parcel.proto", "billing/vendor shipping/vendor",
+		"billing/vendor shipping/vendor", "PAID", ""},
 	{"a library", tree{"shipping/common": ""}, "billing shipping", "", "billing shipping", "PAID", ""},
 	{"a library with the name of an own file", library, "billing shipping", "", "billing shipping", "PAID", ""},
 	{"a library with an old copy", tree{"shipping/common": "", "billing/old/common": common + shipped},
@@ -82,6 +114,9 @@ var projectCases = []struct {
 	{"a project within another", tree{"common": common + paid}, ".", "", "", "", "common shipping/common"},
 	{"a path within the project", tree{"common": common + shipped, "shipping/common": ""}, ".", "billing", "", "", "billing/common common"},
 	{"a shadowed input", nil, "shipping", "billing", "", "", "billing/common shipping/common"},
+	{"a moved type and a file", moved(nil), "billing shipping/parcel.proto", "", "", "", "billing/common shipping/status"},
+	{"a moved type and a path", moved(nil), "shipping/parcel.proto", "billing", "", "", "billing/common shipping/status"},
+	{"a type of two imports", moved(tree{"shipping/common": ""}), "billing shipping", "", "", "", "billing/common shipping/status"},
 	{"a broken rival", tree{"shipping/common": common + shipped + "}"}, "billing shipping/parcel.proto", "", "", "", "billing/common shipping/common"},
 }
 

@@ -116,7 +116,7 @@ func linkAlone(d *descriptorpb.FileDescriptorProto, imports linker.Files) (linke
 func (c *localCompiler) imports(u *unit, d *descriptorpb.FileDescriptorProto) (visible linker.Files) {
 	for i, path := range d.GetDependency() {
 		isPublic := slices.Contains(d.GetPublicDependency(), int32(i))
-		files, failed, rivals := c.imported(u.name, path, c.files.usableTypes(d, isPublic))
+		files, failed, rivals := c.imported(u.name, path, c.files.usableTypes(u.name, d, path, isPublic))
 		visible, u.failedImports = union(visible, files), union(u.failedImports, failed)
 		u.rivals = union(u.rivals, rivals)
 		if isPublic {

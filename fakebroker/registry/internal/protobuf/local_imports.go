@@ -80,7 +80,7 @@ func (f *localFiles) inOneProject(a, b string) bool {
 }
 
 // choose returns the file to compile an import with, and its rivals: the files that the import may mean just as well.
-// usable returns those of the importer's type names that a file declares.
+// usable returns those of the importer's type names that a file declares, and no other import does.
 func (f *localFiles) choose(importer string, all []candidate, usable func(file string) []string) (chosen string, rivals []string) {
 	first := all[0]
 	if len(all) == 1 {
@@ -94,8 +94,8 @@ func (f *localFiles) choose(importer string, all []candidate, usable func(file s
 	}
 
 	fitting := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return len(usable(c.name)) == 0 })
-	if len(fitting) == 0 {
-		return first.name, nil
+	if len(fitting) == 0 { // another project's file could only bring types that clash
+		return all[max(0, indexOfOwn(all))].name, nil
 	}
 	if fitting[0] != first {
 		return f.choose(importer, all[1:], usable)
@@ -116,6 +116,10 @@ func (f *localFiles) choose(importer string, all []candidate, usable func(file s
 		}
 	}
 	return first.name, namesOf(fitting[1:], func(c candidate) bool { return !first.forImports || c.forImports || c.own || !c.named })
+}
+
+func indexOfOwn(all []candidate) int {
+	return slices.IndexFunc(all, func(c candidate) bool { return c.own })
 }
 
 func namesOf(all []candidate, wanted func(candidate) bool) (names []string) {
@@ -166,6 +170,39 @@ func (f *localFiles) typesOf(name string) typeSet {
 			}
 		}
 	}
+	return types
+}
+
+// typesBeside returns the types that a file gets from all of its imports but one, if its project is compiled alone. An
+// import counts if the project has its file, or if it has only one candidate.
+func (f *localFiles) typesBeside(importer, except string, imports []string) typeSet {
+	types := typeSet{}
+	seen := map[string]bool{importer: true}
+	for _, c := range f.candidates(importer, except) { // another import may lead to the same file
+		seen[c.name] = true
+	}
+
+	var add func(importer string, imports []string)
+	add = func(importer string, imports []string) {
+		for _, imported := range imports {
+			all := f.candidates(importer, imported)
+			i := indexOfOwn(all)
+			if len(all) == 1 {
+				i = 0
+			}
+			if i < 0 || seen[all[i].name] {
+				continue
+			}
+			seen[all[i].name] = true
+
+			declared, public := f.outline(all[i].name)
+			for _, full := range declared {
+				types[full] = true
+			}
+			add(all[i].name, public)
+		}
+	}
+	add(importer, imports)
 	return types
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/bufbuild/protocompile/linker"
 	"github.com/bufbuild/protocompile/walk"
@@ -15,7 +16,7 @@ import (
 // rival is a file that an import may mean instead of the one that it was compiled with. That is an error only for
 // a message that would differ with it.
 type rival struct {
-	importer, imported string
+	importer, imported string // imported is empty if the importer sees both files, through two imports
 	chosen, other      string
 }
 
@@ -27,9 +28,12 @@ type doubt struct {
 }
 
 // usableTypes returns the function with which localFiles.choose learns what an import of d could get from a file.
-func (f *localFiles) usableTypes(d *descriptorpb.FileDescriptorProto, isPublic bool) func(file string) []string {
+// No project declares a type twice, so a type that another import declares is not needed from this one.
+func (f *localFiles) usableTypes(importer string, d *descriptorpb.FileDescriptorProto, imported string, isPublic bool) func(string) []string {
+	elsewhere := sync.OnceValue(func() typeSet { return f.typesBeside(importer, imported, d.GetDependency()) })
 	return func(file string) (names []string) {
-		types := f.typesOf(file)
+		types := maps.Clone(f.typesOf(file))
+		maps.DeleteFunc(types, func(name protoreflect.FullName, _ bool) bool { return elsewhere()[name] })
 		_ = walk.DescriptorProtos(d, func(_ protoreflect.FullName, element proto.Message) error { // as in messagesOf
 			field, _ := element.(*descriptorpb.FieldDescriptorProto)
 			for _, name := range []string{field.GetTypeName(), field.GetExtendee()} {
@@ -53,6 +57,19 @@ func (s fileScope) noteDoubts(message protoreflect.FullName, f *descriptorpb.Fie
 		if alternative != "" && s.files.typesOf(r.chosen)[found] {
 			s.unit.doubts[message] = append(s.unit.doubts[message], doubt{r, protoreflect.Name(f.GetName()), alternative})
 		}
+	}
+
+	var first string
+	for _, file := range s.imports {
+		if s.own[found] != 0 || file.FindDescriptorByName(found) == nil {
+			continue
+		}
+		if first == "" {
+			first = file.Path()
+			continue
+		}
+		r := &rival{importer: s.unit.name, chosen: first, other: file.Path()}
+		s.unit.doubts[message] = append(s.unit.doubts[message], doubt{r, protoreflect.Name(f.GetName()), found})
 	}
 }
 
@@ -82,6 +99,11 @@ func (n needs) settle(m protoreflect.MessageDescriptor, d doubt) (err error) {
 	}
 	if others := n.local.versions(d.other, d.alternative); others != nil && !slices.ContainsFunc(others, differs) {
 		return nil
+	}
+	if d.imported == "" {
+		return fmt.Errorf("%s imports two versions of %s, so its file may be %s or %s, which differ: remove one version, "+
+			"or give --proto only the file of the message, and name the root of its imports with --proto-path",
+			d.importer, chosen.FullName(), d.chosen, d.other)
 	}
 	return fmt.Errorf("%s imports %q, which may be %s or %s, and they differ in %s: "+
 		"give --proto only the file of the message, and name the root of its imports with --proto-path",
