@@ -130,7 +130,8 @@ func (r *reporter) heading(event string) string {
 func (k *Cluster) reportIfFailed() {
 	r := &k.reporter
 	r.mu.Lock()
-	tb, forkHasFailed, before := r.test, r.forkHasFailed, r.requestsAtFork
+	tb := r.test
+	forkHasFailed, before := r.forkHasFailed, r.requestsAtFork
 	r.mu.Unlock()
 	if tb == nil {
 		return
