@@ -22,8 +22,8 @@ type incompleteDownload struct {
 	at        time.Time
 }
 
-// DownloadLink returns the address of all results of the page's search.
-func (v *view) DownloadLink() string {
+// downloadLink returns the address of all results of the page's search. It is the same for equal searches.
+func (v *view) downloadLink() string {
 	query := url.Values{}
 	for _, name := range []string{"filter", "from", "at", "partition", "committed"} {
 		query.Set(name, v.Query.Get(name))
@@ -36,7 +36,7 @@ func (*view) DownloadLimits() string { return downloadLimits.String() }
 // DownloadProblem returns why a recent download of the page's search lacks results, or "".
 func (v *view) DownloadProblem() string {
 	d := v.c.incomplete.Load()
-	if d == nil || d.link != v.DownloadLink() || time.Since(d.at) > incompleteShown {
+	if d == nil || d.link != v.downloadLink() || time.Since(d.at) > incompleteShown {
 		return ""
 	}
 	return d.why
@@ -58,6 +58,10 @@ func (c *Console) downloadSearch(w http.ResponseWriter, q *http.Request) {
 		if err != nil {
 			return err
 		}
+		if v.Query.Has("check") { // a page cannot read the error of a download, so its script asks first
+			w.WriteHeader(http.StatusNoContent)
+			return nil
+		}
 
 		w.Header().Set("Content-Type", "application/jsonl")
 		w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, query.Topic))
@@ -67,7 +71,7 @@ func (c *Console) downloadSearch(w http.ResponseWriter, q *http.Request) {
 		_ = file.write(nil) // the browser shows the download before the first match; an error comes again
 		why := export.Stream(q.Context(), downloadLimits, file.write)
 		if why != "" {
-			c.incomplete.Store(&incompleteDownload{v.DownloadLink(), why, time.Now()})
+			c.incomplete.Store(&incompleteDownload{v.downloadLink(), why, time.Now()})
 		}
 		if file.failed && q.Context().Value(http.ServerContextKey) != nil {
 			panic(http.ErrAbortHandler) // the last line is missing, so a clean end would make the file seem whole

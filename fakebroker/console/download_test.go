@@ -48,7 +48,9 @@ func TestADownloadHasAllResultsOfItsSearch(t *testing.T) {
 		}
 		values, _ := s.downloaded("partition=2&from=offset&at=298")
 		require.Equal(s, []string{`{"total":896}`, `{"total":899}`}, values)
-		require.Contains(s, s.get("/topics/orders?filter=a&cursor=1.1.1"), `href="/topics/orders/download?filter=a"`)
+		require.Contains(s, s.get("/topics/orders?filter=a&cursor=1.1.1"), `formaction="/topics/orders/download"`)
+		s.do(request("GET", "/topics/orders/download?check=1", ""), 204)
+		s.do(request("GET", "/topics/orders/download?check=1&partition=3", ""), 400)
 		s.do(request("GET", "/topics/orders/download?partition=3", ""), 400)
 		s.do(request("GET", "/topics/ordres/download", ""), 404)
 	})

@@ -2,14 +2,16 @@
 //   data-swap="a b"   the elements with these ids are taken from the answer
 //   data-instant      the form is sent while it is edited
 //   data-stay         the page stays after a change, and its stream shows the effect
-import { $, $$, ask, complain, parse, toast } from './dom.js';
+import { $, $$, ask, cancel, complain, parse, toast } from './dom.js';
 import { begin, connect, disconnect } from './live.js';
 
 let typing;
 
+const filled = fields => new URLSearchParams([...fields].filter(([, value]) => value));
+
 async function swap(form, fields) {
   const url = new URL(form.action), post = form.method === 'post';
-  if (!post) url.search = new URLSearchParams([...fields].filter(([, value]) => value));
+  if (!post) url.search = filled(fields);
   const page = parse(await ask(url, post ? { purpose: form, method: 'POST', body: fields } : { purpose: form }));
   for (const id of form.dataset.swap.split(' ')) $('#' + id).replaceWith($('#' + id, page));
   if (post) return;
@@ -30,11 +32,38 @@ async function change(form, fields) {
   location.assign(done.location);
 }
 
+/**
+ * download saves the results for the form's present values. The page then shows that search, because only its stream
+ * says that the download was cut.
+ * @param {HTMLFormElement} form
+ * @param {HTMLButtonElement} button
+ * @returns {Promise<void>}
+ */
+async function download(form, button) {
+  if (button.ariaBusy) return; // a double click saves one file
+  const search = filled(new FormData(form)), shown = filled(new URLSearchParams(location.search));
+  shown.delete('cursor');
+  const isShown = !form.ariaBusy && String(search) === String(shown);
+  cancel(form); // the response to an earlier search would remove the error
+  form.ariaBusy = null;
+  button.ariaBusy = 'true';
+  try {
+    await ask(`${button.formAction}?check=1&${search}`);
+    $('[role=alert]', form).replaceChildren();
+    Object.assign(document.createElement('a'), { href: `${button.formAction}?${search}`, download: '' }).click();
+    if (!isShown) form.requestSubmit();
+  } catch (error) {
+    complain(error, form);
+  }
+  button.ariaBusy = null;
+}
+
 addEventListener('submit', async e => {
   const form = e.target, asks = form.dataset.swap, busy = asks ? form : e.submitter ?? $('button', form);
   if (!asks && form.method !== 'post') return;
   e.preventDefault();
   clearTimeout(typing);
+  if (e.submitter?.id === 'download') return download(form, e.submitter);
   if (!asks && busy.ariaBusy) return; // a double click sends one record
   busy.ariaBusy = 'true';
   try {

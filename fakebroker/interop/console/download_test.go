@@ -45,8 +45,34 @@ func TestASearchIsDownloaded(t *testing.T) {
 
 	s.click("[name=filter]")
 	s.press("9999")
-	s.until(`$('#download').search.includes('9999') && !$('#download-problem').textContent`)
+	s.until(`location.search.includes('9999') && !$('#download-problem').textContent`)
 	require.Len(t, download(), 19)
+
+	for _, width := range []int64{1280, 390} {
+		s.do(chromedp.EmulateViewport(width, 800))
+		s.open("/topics/orders?filter=9999")
+		fill := func(filter string) { // without an event, so the page still has the results of the previous search
+			eval[string](s.tab, fmt.Sprintf(`$('[name=filter]').value = %q`, filter))
+		}
+
+		fill("total >")
+		s.refusals.Add(1)
+		s.click("#download")
+		s.until(`$('.tools [role=alert]').textContent`)
+		s.picture(fmt.Sprint("download-refused-", width))
+		files, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		require.Empty(t, files)
+
+		fill("99999")
+		require.Len(t, download(), 1)
+		s.until(`location.search == '?filter=99999' && !$('.tools [role=alert]').textContent`)
+	}
+
+	eval[bool](s.tab, `{ $('[name=filter]').value = ''; return $('[name=committed]').checked = true }`)
+	require.Len(t, download(), 100_001)
+	s.until(`location.search == '?committed=1'`)
+	s.sees("#download-problem", "The download was cut after")
 }
 
 func TestKeysCanBeReadWhole(t *testing.T) {
