@@ -30,16 +30,30 @@ func imitate(t *testing.T, hasMember bool, test func(*imitation)) {
 		defer p.Close()
 		g := &imitation{site: s, writer: p}
 		if hasMember {
-			g.member, err = consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-				consumer.ManualCommit(), consumer.MaxPollInterval(time.Hour))
-			require.NoError(s, err)
-			defer g.member.Close()
-			g.send(0, 1)
-			_, err = g.member.Poll(s.Context(), 1)
-			require.NoError(s, err)
+			g.join()
+			defer func() { g.member.Close() }()
 		}
 		test(g)
 	})
+}
+
+// join starts a member with a new id.
+func (g *imitation) join() {
+	var err error
+	g.member, err = consumer.New(g.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+		consumer.ManualCommit(), consumer.MaxPollInterval(time.Hour))
+	require.NoError(g, err)
+	g.send(0, 1)
+	_, err = g.member.Poll(g.Context(), 1)
+	require.NoError(g, err)
+}
+
+// restart replaces the member after some seconds, without a commit. It returns when the console has seen the new one.
+func (g *imitation) restart(seconds int) {
+	g.member.Close()
+	g.run(seconds, 1)
+	g.join()
+	g.run(2, 1)
 }
 
 func (g *imitation) send(partition int32, n int) {
@@ -119,6 +133,40 @@ func TestOneStallDoesNotExcuseTheNext(t *testing.T) {
 		for _, seconds := range []int{200, 80} {
 			require.Equal(g, map[string]bool{"stalled_partition": true}, g.keepUp(1, seconds))
 		}
+	})
+}
+
+func TestACrashLoopIsAStall(t *testing.T) {
+	for _, c := range []struct{ commits, secondsDown int }{{3, 0}, {3, 3}, {0, 0}, {0, 3}} {
+		imitate(t, true, func(g *imitation) {
+			g.keepUp(c.commits, 5)
+			for crash := range 16 {
+				g.restart(c.secondsDown)
+				if kinds := g.run(8, 1); crash >= 11 {
+					require.Equal(g, map[string]bool{"stalled_partition": true}, kinds, "%+v, crash %d", c, crash)
+				}
+			}
+			g.keepUp(1, 5)
+			require.Empty(g, g.keepUp(2, 5), "it is mended")
+		})
+	}
+}
+
+func TestADeployIsNoStall(t *testing.T) {
+	imitate(t, true, func(g *imitation) {
+		g.keepUp(3, 5)
+		for range 5 { // each new member needs most of a minute for its first commit
+			g.run(40, 1)
+			g.restart(3)
+			require.Empty(g, g.keepUp(1, 50))
+			g.keepUp(8, 5)
+		}
+		for range 6 { // a rolling one hands a partition on several times
+			g.restart(0)
+			require.Empty(g, g.run(8, 1))
+		}
+		g.restart(120)
+		require.Empty(g, g.keepUp(1, 50), "it was stopped for a while")
 	})
 }
 

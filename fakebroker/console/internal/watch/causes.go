@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -15,6 +16,9 @@ const (
 	stallAlone = 70 * time.Second
 	// stallAmongOthers is that time if the same member keeps up with other partitions meanwhile.
 	stallAmongOthers = 20 * time.Second
+	// excusedOwners is how many members in a row get their own time for a first commit. A deploy hands a partition on a
+	// few times. A consumer that crashes at one record does so forever.
+	excusedOwners = 3
 	// backlogAge is the age from which the records after a fresh commit are a backlog.
 	backlogAge = 2 * commitInterval
 	// trendTime is how long the lag must grow before the input counts as too fast.
@@ -67,6 +71,8 @@ func (g *Group) sample(row admin.GroupLag, cluster *State, now time.Time) facts.
 // track notes how a poll has changed the position.
 func (p *Position) track(before *Position, now time.Time) {
 	if before == nil || now.Sub(before.flow.seen) > Window { // the watcher has slept
+		p.newOwners = 0
+		p.ownedSince = now
 		p.restartWait(now)
 		return
 	}
@@ -75,10 +81,50 @@ func (p *Position) track(before *Position, now time.Time) {
 		p.waits = p.waits.with(now.Sub(p.waitsSince))
 	}
 	gotRecords := before.End >= 0 && p.End > before.End
-	p.grew = p.Member == before.Member && (p.grew || gotRecords)
-	if !before.hasWaiting() || p.Committed != before.Committed || p.Member != before.Member {
+	excused := p.trackOwner(before, now)
+	p.grew = !excused && (p.grew || gotRecords)
+	if !before.hasWaiting() || p.Committed != before.Committed || excused {
 		p.restartWait(now)
 	}
+}
+
+// trackOwner counts the partition's owners since its last progress. It reports whether a change of them excuses the wait.
+func (p *Position) trackOwner(before *Position, now time.Time) (excused bool) {
+	upToDate := before.Committed >= 0 && !before.hasWaiting()
+	rested := (before.Member == "" || !before.hasWaiting()) && now.Sub(p.ownedSince) >= stallAlone
+	if p.Committed != before.Committed || upToDate || rested {
+		p.newOwners = 0
+	}
+	if p.Member == before.Member {
+		return false
+	}
+
+	p.ownedSince = now
+	if p.Member != "" {
+		p.newOwners++
+	}
+	return p.newOwners <= excusedOwners
+}
+
+// keepUnlisted remembers the positions that have vanished with their member. Kafka lists none without a commit, so a
+// consumer that always crashes before its first one would seem new each time.
+func (g *Group) keepUnlisted(old *Group, now time.Time) {
+	g.unlisted = nil
+	for _, p := range slices.Concat(old.Positions, old.unlisted) {
+		if p.Committed < 0 && now.Sub(p.flow.seen) <= Window && g.Position(p.Topic, p.Partition) == nil {
+			p.Member = ""
+			g.unlisted = append(g.unlisted, p)
+		}
+	}
+	slices.SortFunc(g.unlisted, func(a, b Position) int { return a.place().Compare(b.place()) })
+}
+
+// lastPosition is like Position, but also finds those of keepUnlisted.
+func (g *Group) lastPosition(topic string, partition int32) *Position {
+	if p := g.Position(topic, partition); p != nil {
+		return p
+	}
+	return (&Group{Positions: g.unlisted}).Position(topic, partition)
 }
 
 func (p *Position) restartWait(now time.Time) {

@@ -108,7 +108,7 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 		g.epoch = d.Epoch
 		g.Members, g.Positions = members(d), []Position{}
 		for _, entry := range row.Partitions {
-			before := old.Position(entry.Topic, entry.Partition)
+			before := old.lastPosition(entry.Topic, entry.Partition)
 			p := *cmp.Or(before, &Position{Topic: entry.Topic, Partition: entry.Partition})
 			gotRecords := p.noRecords && entry.End > p.read
 			if entry.Committed < p.Committed || p.Records == 0 || gotRecords {
@@ -131,6 +131,7 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 			p.track(before, now)
 			g.Positions = append(g.Positions, p)
 		}
+		g.keepUnlisted(old, now)
 		g.noteWaits(old, now)
 		g.Events = remember(g.Events, groupEvents(old, &g, now)...)
 	}

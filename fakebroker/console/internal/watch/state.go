@@ -101,6 +101,7 @@ type Group struct {
 	commitsAlone int       // commits since the group last had members
 	busy         time.Time // when a member last committed a part of a backlog
 	progress     progress
+	unlisted     []Position // those without a commit that have lost their member within Window
 
 	Causes []facts.Cause `json:"causes,omitempty"` // why it lags
 }
@@ -172,9 +173,11 @@ type Position struct {
 
 	unreadable  bool      // the last read of the record has failed
 	moved       time.Time // when Committed last advanced; zero if that was not seen
-	standsSince time.Time // since when records have waited at Committed for this Member
+	standsSince time.Time // since when records have waited at Committed, without what a new Member excuses
 	waitsSince  time.Time // the same, or since that Member was last busy with a backlog
-	grew        bool      // End has grown while the partition had this Member
+	grew        bool      // End has grown since a change of Member last restarted the wait
+	ownedSince  time.Time // when Member last changed
+	newOwners   int       // how many members have taken over the partition while it made no progress
 	waits       waits
 
 	aside facts.AsideList
