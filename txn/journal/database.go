@@ -128,8 +128,8 @@ type transaction interface {
 	insert(ctx context.Context, e entry) (r row, ok bool, err error)
 	// raiseToClock is raise with toClock. The database may end the transaction if it is then idle for that long.
 	raiseToClock(ctx context.Context, idle time.Duration) error
-	// checkDeferred runs the deferred constraints now, so that Commit need not wait for their locks. It may leave a
-	// violation for Commit to report. The database may end the transaction if it is then idle for that long.
+	// checkDeferred runs the deferred constraints now, so that Commit need not wait for their locks. It may leave
+	// them, or a violation, to Commit. The database may end the transaction if it is then idle for that long.
 	// If it sees a member of the holder, enter no longer needs one.
 	checkDeferred(ctx context.Context, name, holder string, idle time.Duration) error
 	// enter returns the offers, unless the transaction sees no member of this holder. If there is one, awaitGuests waits

@@ -74,7 +74,7 @@
 //
 // # Cost
 //
-// Do adds one round trip to the database transaction, or three with OneSender, and then waits for Kafka. After a Kafka
+// Do adds one round trip to the database transaction, or two with OneSender, and then waits for Kafka. After a Kafka
 // transaction with several calls, the next one starts up to 10 ms later, so that it can include more.
 //
 // A process caches at most 16 MiB of unsent rows, and reads the others back in parts of 4 MiB. Processes whose rows have

@@ -251,7 +251,7 @@ func (s *sender) settle(own offer, leaving bool) error {
 }
 
 // awaitGuests waits for the guests' open transactions. That of a silent guest is ended, but nothing ends a COMMIT that
-// waits for a replica, so openCommit reports a long wait.
+// waits for a replica or in a deferred trigger, so openCommit reports a long wait.
 func (s *sender) awaitGuests() error {
 	s.awaitsSince.Store(new(time.Now()))
 	defer s.awaitsSince.Store(nil)

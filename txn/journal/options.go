@@ -61,8 +61,9 @@ func NumberFromClock() Option { return func(c *Config) { c.fromClock = true } }
 // The processes choose the sender. It hands over when it closes, and when it cannot send for half of [Lease]. If it
 // dies, the records of all processes wait for up to Lease. While there is no sender, each process sends its own records.
 //
-// Each call costs two more round trips to PostgreSQL. The sender polls for rows, so a record after a quiet period
-// waits for up to 0.6 s. In PostgreSQL, the option has no effect on transactions above READ COMMITTED.
+// Each call costs one more round trip to the database, or two if PostgreSQL has deferrable constraints. The sender polls
+// for rows, so a record after a quiet period waits for up to 0.6 s. In PostgreSQL, the option has no effect on
+// transactions above READ COMMITTED.
 func OneSender() Option { return func(c *Config) { c.oneSender = true } }
 
 // givesWay reports whether a process that cannot send leaves its rows to the others.

@@ -48,6 +48,8 @@ type postgres struct {
 	idle    atomic.Int64 // the time.Duration that prepare was given
 	strict  atomic.Bool  // the default level is above READ COMMITTED
 	version atomic.Int64 // server_version_num
+
+	earlyCheck earlyCheck
 }
 
 // limit is the time for the first attempt of a statement.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
@@ -14,13 +15,10 @@ import (
 // those constraints before it enters. The call must succeed wherever it would if COMMIT ran them:
 //
 //   - statement_timeout does not apply to COMMIT, so it is off meanwhile.
-//   - A deferred trigger may violate another deferred constraint for a moment, which only COMMIT allows. So the check
-//     runs in a savepoint, and COMMIT repeats one that has failed.
+//   - The check runs in a savepoint, and COMMIT repeats one that has failed. So the error is that of COMMIT.
 //   - Waiting calls may fill the pool, so that the process loses its member. So the proof that this is the journal's
 //     database comes before the wait.
 //   - Above READ COMMITTED a call is no guest, and needs that member. It leaves the constraints to COMMIT.
-//
-// One difference remains: a deferred trigger that another one sets off runs after that statement, not after the other's end.
 //
 // The lock on the table blocks no other call. It lets guard find the transaction.
 func deferredChecks(name, holder string, idle time.Duration) []string {
@@ -48,10 +46,47 @@ func literal(text string) string {
 	return fmt.Sprintf(`convert_from(decode('%x', 'hex'), 'UTF8')`, text)
 }
 
+// earlyCheck remembers whether deferredChecks suits the database.
+type earlyCheck struct {
+	mu     sync.Mutex
+	suits  bool
+	readAt time.Time
+}
+
+// postgresSuitsEarlyCheck is true if there are deferrable constraints, and none is a trigger of the application. SET
+// CONSTRAINTS ALL would run such triggers too. They would hold their locks for three more round trips, and those that
+// they set off would run in the middle of their work.
+const postgresSuitsEarlyCheck = `SELECT COALESCE(bool_and(contype <> 't'), false) FROM pg_catalog.pg_constraint WHERE condeferrable`
+
+// catalogAge is how soon a migration is noticed. The catalog has no index for that query, so not each call runs it.
+const catalogAge = time.Second
+
+func (c *earlyCheck) helps(ctx context.Context, tx driver.Tx) (bool, error) {
+	now := time.Now()
+	c.mu.Lock()
+	suits, isFresh := c.suits, now.Sub(c.readAt) < catalogAge
+	c.mu.Unlock()
+	if isFresh {
+		return suits, nil
+	}
+
+	if err := tx.Query(ctx, scanInto(&suits), postgresSuitsEarlyCheck); err != nil {
+		return false, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.suits, c.readAt = suits, now
+	return suits, nil
+}
+
 // timeoutPerStatement is the first server_version_num whose statement_timeout starts again for each statement of a query.
 const timeoutPerStatement = 130000
 
 func (o postgresOffers) checkDeferred(ctx context.Context, tx driver.Tx, name, holder string, idle time.Duration) error {
+	if helps, err := o.p.earlyCheck.helps(ctx, tx); err != nil || !helps {
+		return err
+	}
+
 	all := deferredChecks(name, holder, idle)
 	queries := [][]string{all}
 	if o.p.version.Load() < timeoutPerStatement {

@@ -103,9 +103,8 @@ func (s *shop) requireAWaitingOrderOutlastsItsLease() {
 // Without OneSender, COMMIT runs the constraints.
 func (s *shop) requireDeferredErrorsAreThoseOfCommit() {
 	s.exec(deferredKeys + `INSERT INTO products VALUES ('blocked'), ('locked');
-		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''blocked account''; END';
-		CREATE CONSTRAINT TRIGGER refuse AFTER INSERT ON accounts INITIALLY DEFERRED
-		FOR EACH ROW WHEN (NEW.key = 'blocked') EXECUTE FUNCTION refuse()`)
+		ALTER TABLE accounts ADD EXCLUDE ((1) WITH =) WHERE (key IN ('blocked', 'taken')) DEFERRABLE INITIALLY DEFERRED`)
+	s.exec(`INSERT INTO products VALUES ('taken'); INSERT INTO accounts (key, version) VALUES ('taken', 0)`)
 	s.openHost(patientLease)
 	job, err := s.db.Begin()
 	require.NoError(s.t, err)
@@ -116,7 +115,7 @@ func (s *shop) requireDeferredErrorsAreThoseOfCommit() {
 	impatient := s.with("lock_timeout=200ms")
 	for _, w := range ways {
 		plain, guest := s.open(w), impatient.open(w, journal.OneSender(), patientLease)
-		for key, state := range map[string]string{"missing": "23503", "blocked": "P0001"} {
+		for key, state := range map[string]string{"missing": "23503", "blocked": "23P01"} {
 			want, got := s.order(plain, w, "orders", key), impatient.order(guest, w, "orders", key)
 			require.Equal(s.t, want, got, "%+v", w)
 			s.requireState(got, state)
@@ -134,23 +133,35 @@ func (s *shop) requireState(err error, state string) {
 	require.NotErrorIs(s.t, err, journal.ErrOutcomeUnknown)
 }
 
-// The trigger inserts a line before its product. SET CONSTRAINTS ALL IMMEDIATE alone would refuse that.
-func (s *shop) requireDeferredTriggerMayViolateAConstraint() {
-	s.exec(`CREATE TABLE products (key TEXT PRIMARY KEY);
-		CREATE TABLE lines (key TEXT REFERENCES products DEFERRABLE INITIALLY DEFERRED);
-		CREATE FUNCTION book() RETURNS trigger LANGUAGE plpgsql AS
-			'BEGIN INSERT INTO lines VALUES (NEW.key); INSERT INTO products VALUES (NEW.key); RETURN NULL; END';
-		CREATE CONSTRAINT TRIGGER book AFTER INSERT ON accounts INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION book()`)
+// The first trigger inserts an invoice before its line, and the second counts the lines. SET CONSTRAINTS ALL IMMEDIATE
+// would run the second between the two inserts. It would also hold their locks for three more round trips.
+func (s *shop) requireDeferredTriggersRunInCommit() {
+	s.exec(`CREATE TABLE other (key TEXT UNIQUE DEFERRABLE)`)
 	s.openHost(patientLease)
+	journals := map[way]*journal.Journal{}
 	for _, w := range ways {
-		require.NoError(s.t, s.order(s.open(w, journal.OneSender(), patientLease), w, "orders", fmt.Sprint(w)))
+		journals[w] = s.open(w, journal.OneSender(), patientLease)
+		require.NoError(s.t, s.order(journals[w], w, "orders", fmt.Sprint("before", w)))
 	}
-	s.requireAccounts(len(ways))
-	require.Equal(s.t, len(ways), s.count(`SELECT count(*) FROM lines`))
+
+	s.exec(`CREATE TABLE bills (key TEXT, lines INT); CREATE TABLE lines (key TEXT);
+		CREATE FUNCTION book() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN INSERT INTO bills VALUES (NEW.key); INSERT INTO lines VALUES (NEW.key); RETURN NULL; END';
+		CREATE FUNCTION total() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN UPDATE bills SET lines = (SELECT count(*) FROM lines WHERE key = NEW.key) WHERE key = NEW.key; RETURN NULL; END';
+		CREATE CONSTRAINT TRIGGER book AFTER INSERT ON accounts INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION book();
+		CREATE CONSTRAINT TRIGGER total AFTER INSERT ON bills INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION total()`)
+	time.Sleep(time.Second) // until running pods have seen the migration
+	for w, j := range journals {
+		require.NoError(s.t, s.order(j, w, "orders", fmt.Sprint(w)))
+	}
+	s.requireAccounts(2 * len(ways))
+	require.Equal(s.t, len(ways), s.count(`SELECT count(*) FROM bills WHERE lines = 1`))
 }
 
 func (s *shop) requireInsertKeepsTheStatementTimeout() {
-	s.exec(`ALTER TABLE used ADD timeout TEXT DEFAULT current_setting('statement_timeout')`)
+	s.exec(`ALTER TABLE used ADD timeout TEXT DEFAULT current_setting('statement_timeout');
+		CREATE TABLE other (key TEXT UNIQUE DEFERRABLE)`)
 	s.openHost(patientLease)
 	for _, w := range pools {
 		j := s.with("statement_timeout=30s").open(w, journal.OneSender(), patientLease)
@@ -161,12 +172,19 @@ func (s *shop) requireInsertKeepsTheStatementTimeout() {
 	require.Equal(s.t, len(pools), s.count(`SELECT count(*) FROM used WHERE timeout = '30s'`))
 }
 
-func (s *shop) requireGuestTakesSixRoundTrips() {
+func (s *shop) requireGuestTakesFewRoundTrips() {
+	s.openHost(patientLease)
+	s.requireRoundTrips(5, "BEGIN, the order, the lock, the row and COMMIT")
+
+	s.exec(`CREATE TABLE other (key TEXT UNIQUE DEFERRABLE)`)
 	want := int64(6)
 	if s.count(`SHOW server_version_num`) < 130000 {
 		want++
 	}
-	s.openHost(patientLease)
+	s.requireRoundTrips(want, "also the deferred constraints")
+}
+
+func (s *shop) requireRoundTrips(want int64, which string) {
 	for _, w := range ways {
 		var writes atomic.Int64
 		counted := s.through(func(c net.Conn) net.Conn { return countingConn{c, &writes} })
@@ -177,6 +195,6 @@ func (s *shop) requireGuestTakesSixRoundTrips() {
 			require.NoError(s.t, counted.order(j, w, "orders", "a", journal.NoWait()))
 			least = min(least, writes.Load()-before)
 		}
-		require.Equal(s.t, want, least, "BEGIN, the order, the constraints, the lock, the row and COMMIT: %+v", w)
+		require.Equal(s.t, want, least, "%s: %+v", which, w)
 	}
 }

@@ -50,9 +50,9 @@ func TestOneSenderWithPostgres(t *testing.T) {
 		"deferred wait":       (*shop).requireOnlyTheWaitingOrderWaits,
 		"deferred full pool":  (*shop).requireAWaitingOrderOutlastsItsLease,
 		"deferred error":      (*shop).requireDeferredErrorsAreThoseOfCommit,
-		"deferred trigger":    (*shop).requireDeferredTriggerMayViolateAConstraint,
+		"deferred trigger":    (*shop).requireDeferredTriggersRunInCommit,
 		"statement_timeout":   (*shop).requireInsertKeepsTheStatementTimeout,
-		"guest's round trips": (*shop).requireGuestTakesSixRoundTrips,
+		"guest's round trips": (*shop).requireGuestTakesFewRoundTrips,
 		"restore in place":    (*shop).requireRestoreEndsTheOffer,
 		"sequence is set":     (*shop).requireGuestRefusesASentNumber,
 	} {

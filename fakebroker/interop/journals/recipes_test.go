@@ -180,7 +180,7 @@ type entDriver struct{ *entsql.Driver }
 func (d entDriver) Tx(context.Context) (entdialect.Tx, error) { return entdialect.NopTx(d), nil }
 
 func entIn(tx *journal.Tx) entDriver {
-	return entDriver{entsql.NewDriver(entdialect.Postgres, entsql.Conn{ExecQuerier: tx})}
+	return entDriver{entsql.NewDriver(entdialect.Postgres, entsql.Conn{ExecQuerier: tx.Tx})}
 }
 
 // ent's generated code calls UpdateNode for UpdateOne, which begins and commits a transaction of the driver.
