@@ -118,6 +118,19 @@ func TestAGroupThatCommitsSeldomIsHealthyUntilItStops(t *testing.T) {
 	}
 }
 
+func TestAStuckPartitionOfAGroupWithoutMembersIsAStall(t *testing.T) {
+	imitate(t, false, func(g *imitation) {
+		g.keepUp(4, 5)
+		stuck, kinds := g.ends[0], map[string]bool{}
+		for i := range 18 {
+			g.commitAt([3]int64{stuck, g.ends[1], g.ends[2]})
+			kinds = g.run(5, 1)
+			require.True(g, i > 10 || len(kinds) == 0, "%d: %v", i, kinds)
+		}
+		require.Equal(g, map[string]bool{"stalled_partition": true}, kinds)
+	})
+}
+
 func TestAQuietTopicNeedsNoMembers(t *testing.T) {
 	imitate(t, false, func(g *imitation) {
 		g.keepUp(3, 5)

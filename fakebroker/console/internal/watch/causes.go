@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -43,8 +44,8 @@ func (g *Group) sample(row admin.GroupLag, cluster *State, now time.Time) facts.
 	}
 	lastCommit := map[string]time.Time{}
 	for _, p := range g.Positions {
-		if p.moved.After(lastCommit[p.Member]) {
-			lastCommit[p.Member] = p.moved
+		if p.moved.After(lastCommit[p.reader()]) {
+			lastCommit[p.reader()] = p.moved
 		}
 	}
 
@@ -57,8 +58,8 @@ func (g *Group) sample(row admin.GroupLag, cluster *State, now time.Time) facts.
 		if in != nil && row.Group.Type != admin.ShareGroup { // its start offset says little about its progress
 			limit := g.waitLimit(&p)
 			one.OnTime = now.Sub(p.standsSince) < limit // a busy member excuses a stall, but no open transaction
-			if now.Sub(p.waitsSince) >= limit {
-				one.Stalled = p.stalled(lastCommit[p.Member], now)
+			if isRead := p.Member != "" || all.SelfAssigned; isRead && now.Sub(p.waitsSince) >= limit {
+				one.Stalled = p.stalled(lastCommit[p.reader()], now)
 			}
 			one.Outpaced = p.outpaced(in.Flow, now)
 		}
@@ -160,14 +161,24 @@ func (p *Position) hasWaiting() bool {
 	return p.Records > 0 && !p.noRecords
 }
 
-// stalled returns how long the position has stood still, or 0 if that is normal. lastCommit is that of its member.
+// reader identifies who commits the position. Kafka does not know the consumers that assign their own partitions, so
+// there the topic stands for them.
+func (p *Position) reader() string { return cmp.Or(p.Member, "topic "+p.Topic) }
+
+// stalled returns how long the position has stood still, or 0 if that is normal. lastCommit is that of its reader.
 func (p *Position) stalled(lastCommit, now time.Time) time.Duration {
 	maybeMarker := p.Records == 1 && p.unreadable
-	if !p.hasWaiting() || maybeMarker || p.Member == "" {
+	if !p.hasWaiting() || maybeMarker {
 		return 0
 	}
+
 	still := now.Sub(p.waitsSince)
-	if still < stallAlone && lastCommit.Sub(p.waitsSince) < stallAmongOthers {
+	isLong, othersMove := still >= stallAlone, lastCommit.Sub(p.waitsSince) >= stallAmongOthers
+	isStalled := isLong || othersMove
+	if p.Member == "" { // the others may be of another process, and a topic without commits may no longer be read
+		isStalled = isLong && othersMove
+	}
+	if !isStalled {
 		return 0
 	}
 	return still
