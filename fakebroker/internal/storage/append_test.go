@@ -137,7 +137,9 @@ func TestRecordErrorsReadAsKafkas(t *testing.T) {
 	require.ErrorAs(t, err, &e)
 	require.Equal(t, "One or more records have been rejected due to invalid timestamp", e.Message)
 	require.Equal(t, []RecordError{{BatchIndex: 0, Message: "Timestamp 1700007200000 of message with offset 0 is out of range. " +
-		"The timestamp should be within [-9223370336854775807, 1700003600000]"}}, e.Records)
+		"The timestamp should be within [-9223370336854775807, 1700003600000]",
+		Reason: "the timestamp 2023-11-15T00:13:20Z is too far after the broker's time, 2023-11-14T22:13:20Z: " +
+			"message.timestamp.after.max.ms is 3600000"}}, e.Records)
 }
 
 func TestProduceRequestIsValidatedBeforeTheLog(t *testing.T) {
