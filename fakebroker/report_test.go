@@ -311,7 +311,7 @@ func TestHangsUntilTheTimeout(t *testing.T) {
 	}
 	switch os.Getenv(hangEnv) {
 	case "":
-		t.Skip("see TestATimeoutComesAfterAReport")
+		t.Skip("it never returns, so TestATimeoutComesAfterAReport runs it in a process of its own")
 	case "real":
 		hang(t)
 	default:

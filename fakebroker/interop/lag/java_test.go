@@ -102,7 +102,7 @@ func watch(t *testing.T, length time.Duration) map[string][]look {
 
 func TestTheCausesOfJavaConsumers(t *testing.T) {
 	if bootstrap == "" {
-		t.Skip("OTTLA_LAG_KAFKA has no address of an Apache Kafka")
+		t.Skip("it takes 13 minutes of real time: to run it, set OTTLA_LAG_KAFKA to the address of an Apache Kafka")
 	}
 	startJava(t)
 	all := watch(t, 13*time.Minute)

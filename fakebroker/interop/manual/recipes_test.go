@@ -383,7 +383,7 @@ func TestRecipeForARate(t *testing.T) {
 				select {
 				case <-tick:
 					return handle(ctx, r)
-				case <-time.After(5 * time.Second): // half of the HandlerTimeout, which must not run out here
+				case <-time.After(5 * time.Second): // keep this well below your HandlerTimeout
 					return consumer.Busy(errors.New("the rate limit is reached"))
 				}
 			})
@@ -408,7 +408,7 @@ func TestRecipeForALowRate(t *testing.T) {
 				select {
 				case <-tick:
 					return handle(ctx, r)
-				case <-time.After(5 * time.Second): // half of the HandlerTimeout, which must not run out here
+				case <-time.After(5 * time.Second): // keep this well below your HandlerTimeout
 					return consumer.Busy(errors.New("the rate limit is reached"))
 				}
 			})

@@ -160,7 +160,7 @@ func TestATypeNeverComesFromAnotherProject(t *testing.T) {
 
 func TestProtocAgreesAboutTheProjects(t *testing.T) {
 	if _, err := exec.LookPath("protoc"); err != nil {
-		t.Skip(err)
+		t.Skipf("protoc only confirms the table, which is also tested without it, and go test must need nothing but Go: %v", err)
 	}
 	for _, c := range projectCases {
 		if c.refused != "" {
