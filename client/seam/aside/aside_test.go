@@ -33,6 +33,27 @@ func TestTheReleasedFormatStays(t *testing.T) {
 	require.Equal(t, released(t), text)
 }
 
+// Groups have stored such lists, so never edit the file.
+func TestATransactionalListKeepsItsMark(t *testing.T) {
+	file, err := os.ReadFile("testdata/transactional1.txt")
+	require.NoError(t, err)
+	stored, want := strings.TrimSpace(string(file)), *sample
+	want.Transactional = true
+
+	list, err := Parse(1000, stored)
+	require.NoError(t, err)
+	require.Equal(t, &want, list)
+	text, _ := want.Text(MaxText)
+	require.Equal(t, stored, text)
+	later, _ := list.From(2000).Text(MaxText)
+	require.True(t, IsTransactional(later))
+	require.False(t, IsTransactional(released(t)))
+
+	require.True(t, IsList(stored))
+	_, err = base64.RawStdEncoding.DecodeString(stored[len(prefix):])
+	require.Error(t, err, "so v0.6.0 warns, and drops the list")
+}
+
 func TestOnlyAWholeListOfThatOffsetIsRead(t *testing.T) {
 	text := released(t)
 	_, err := Parse(1001, text)

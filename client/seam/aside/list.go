@@ -8,9 +8,14 @@
 //  3. It may call a finished record unfinished, and never the reverse. So it is shortened by lowering its end.
 //  4. It only filters the records that arrive. Nothing waits for a listed offset, which compaction may have removed.
 //
+// txn.Session.Transform commits transactional lists. Such a list names exactly the records whose output is not committed.
+// So the first half of rule 3 does not hold for it: a reader that shortens or drops it makes the next owner repeat output.
+//
 // # Format
 //
-// The metadata is "aside1=", and then these bytes in standard Base64 without padding. Numbers of four bytes are big-endian.
+// The metadata is "aside1=", and "!" if the list is transactional. That mark is not Base64, so a release that does not
+// know it drops the list with a warning. Then come these bytes in standard Base64 without padding. Numbers of four bytes
+// are big-endian.
 //
 //	4 bytes     LogID
 //	4 uvarints  the committed offset; End minus that; Epoch plus one; Waiting
@@ -39,6 +44,9 @@ type List struct {
 	Epoch      int32 // a record with a higher leader epoch was written after a truncation, and is not finished
 	Waiting    int64 // about how many records the entries cover; only for display
 	Entries    []Entry
+
+	// Transactional says that a transaction has committed the output of each finished record.
+	Transactional bool
 }
 
 // An Entry covers the record at Offset. With Keyed, it covers all records from there on whose key has that hash. The
@@ -63,7 +71,7 @@ func (l *List) From(offset int64) *List {
 		return nil
 	}
 
-	rest := &List{Log: l.Log, Start: offset, End: l.End, Epoch: l.Epoch, Waiting: l.Waiting}
+	rest := &List{Log: l.Log, Start: offset, End: l.End, Epoch: l.Epoch, Waiting: l.Waiting, Transactional: l.Transactional}
 	for _, e := range l.Entries {
 		if e.Offset < offset {
 			rest.Waiting--

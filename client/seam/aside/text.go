@@ -15,6 +15,7 @@ const MaxText = 4096
 
 const (
 	prefix    = "aside1="
+	marked    = prefix + "!" // see List.Transactional
 	maxOffset = 1 << 60 // so that no sum overflows
 	crcBytes  = 4
 )
@@ -36,7 +37,11 @@ func (l *List) Text(room int) (text string, whole bool) {
 		return "", true
 	}
 
-	forEntries := base64.RawStdEncoding.DecodedLen(room-len(prefix)) - len(l.header()) - crcBytes
+	start := prefix
+	if l.Transactional {
+		start = marked
+	}
+	forEntries := base64.RawStdEncoding.DecodedLen(room-len(start)) - len(l.header()) - crcBytes
 	var entries []byte
 	previous, whole := l.Start, true
 	for i, e := range l.Entries {
@@ -54,7 +59,7 @@ func (l *List) Text(room int) (text string, whole bool) {
 
 	b := append(l.header(), entries...)
 	b = binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
-	return prefix + base64.RawStdEncoding.EncodeToString(b), whole
+	return start + base64.RawStdEncoding.EncodeToString(b), whole
 }
 
 func (l *List) header() []byte {
@@ -82,6 +87,9 @@ func (e Entry) append(b []byte, previous int64) []byte {
 // IsList reports whether the metadata of an offset is meant as a list.
 func IsList(metadata string) bool { return strings.HasPrefix(metadata, prefix) }
 
+// IsTransactional reports whether the metadata of an offset is meant as a list with List.Transactional.
+func IsTransactional(metadata string) bool { return strings.HasPrefix(metadata, marked) }
+
 var errDamaged = errors.New("the list is damaged or cut off")
 
 // Parse reads the metadata of a committed offset. Both results are nil if that is no list. An error says why a list must
@@ -90,7 +98,11 @@ func Parse(offset int64, metadata string) (*List, error) {
 	if !IsList(metadata) {
 		return nil, nil
 	}
-	b, err := base64.RawStdEncoding.DecodeString(metadata[len(prefix):])
+	encoded, transactional := strings.CutPrefix(metadata, marked)
+	if !transactional {
+		encoded = metadata[len(prefix):]
+	}
+	b, err := base64.RawStdEncoding.DecodeString(encoded)
 	n := len(b) - crcBytes
 	if err != nil || n < 0 || crc32.ChecksumIEEE(b[:n]) != binary.BigEndian.Uint32(b[n:]) {
 		return nil, errDamaged
@@ -98,6 +110,7 @@ func Parse(offset int64, metadata string) (*List, error) {
 
 	r := reader{rest: b[:n]}
 	l := r.list()
+	l.Transactional = transactional
 	switch {
 	case r.failed:
 		return nil, errDamaged
