@@ -1,63 +1,67 @@
 // Package consumer reads records from Kafka, alone or as a member of a consumer group.
 //
-//	cl, err := client.New(client.Seeds("localhost:9092"))
+//	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 //	if err != nil {
 //		return err
 //	}
-//	defer cl.Close()
-//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
+//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+//		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 //	if err != nil {
-//		return err
+//		return errors.Join(err, cl.Close())
 //	}
-//	defer c.Close() // commits the finished records, and leaves the group
-//	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+//	err = c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 //		return bill(ctx, r.Key, r.Value)
-//	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+//	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+//	return errors.Join(err, cl.Close())
 //
-// [New] makes a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
-// [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ). With
-// [SetAside], a key can wait for hours while the other keys continue. For production, pass [GracePeriod] to Run, and
-// [HandlerTimeout] and [RecoverPanics] to New.
+// [New] creates a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
+// [Record], and retries the record if the handler returns an error. A record that keeps failing goes to the [DeadLetter]
+// topic (DLQ). With [SetAside], one key can wait for hours while the other keys continue. When ctx is canceled, running
+// handlers get the [GracePeriod] to finish; Run then commits and leaves the group. The options above suit a normal
+// service in production.
 //
 // # Ways to read
 //
-//   - [Consumer.Run] calls several handlers at once, and keeps the order of each key. Start with this one.
-//   - [Consumer.RunBatches] does the same for many records at once, for example to write them to a database.
+//   - [Consumer.Run] calls the handler concurrently, and keeps each key in order. Start with this one.
+//   - [Consumer.RunBatches] is like Run, but passes many records to each call, for example to write them to a database.
 //   - [Consumer.Serve] runs one goroutine for each partition.
-//   - [Consumer.Deliveries] yields records that you acknowledge later, from any goroutine, as a pool of workers does.
-//   - [Consumer.Records] is a plain loop, and so are [Consumer.Batches] and [Consumer.Poll].
+//   - [Consumer.Deliveries] yields records that you acknowledge later, from any goroutine. Use it for a worker pool.
+//   - [Consumer.Records], [Consumer.Batches] and [Consumer.Poll] are for plain loops.
 //   - [NewTable] keeps a compacted topic in memory, as a map.
-//   - [ShareGroup] makes a queue, whose members acknowledge single records (Apache Kafka 4.2).
+//   - [ShareGroup] turns a topic into a queue, whose consumers acknowledge individual records (Apache Kafka 4.2).
 //
-// Without Group the consumer reads all partitions of its topics. [UntilEnd] ends the loop at the end of the log.
-// [NewTyped] decodes keys and values, and a [Mux] has a typed handler for each topic. For exactly once, pass the
-// consumer to txn.Session.Transform.
+// Without [Group], the consumer reads all partitions of its topics. [UntilEnd] stops reading at the end of each
+// partition. [NewTyped] decodes keys and values, and a [Mux] has a typed handler for each topic. For exactly once, pass
+// the consumer to [github.com/ottla-kafka/ottla/txn.Session.Transform].
 //
 // # What to know
 //
-//   - A new group starts at the end of the log, as in Kafka. To read older records, set From(Earliest).
+//   - By default, a new group skips the existing records, as in Kafka's Java client. To read them, set [From] to
+//     [Earliest].
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when
-//     the record is in a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the next
-//     one. With Deliveries, it is done when you accept it.
-//   - So do not collect records over several calls of Poll: they are committed before you have written them. Use
-//     RunBatches.
-//   - When you break out of a loop, call Commit if the last record is done.
+//     the record has moved to a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the
+//     next record. With Deliveries, it is done when you accept it.
+//   - So do not collect records over several calls of Poll: they could be committed before you have processed them.
+//     Use RunBatches instead.
+//   - When you break out of a loop, call [Consumer.Commit] if you have finished the last record.
 //   - Delivery is at least once: after a crash, uncommitted records are read again.
-//   - In a rebalance, the member finishes its records before it releases a partition, and commits them unless
-//     ManualCommit is set. So the next owner usually repeats none. If that takes longer than DrainTimeout, the
-//     handlers' contexts end.
-//   - A record may take 5 minutes (MaxPollInterval). Then the member leaves the group and returns a *StallError.
-//   - Keys, values and headers stay valid for as long as you keep them, unless ReuseMemory is set. Do not write to
+//   - In a rebalance, the consumer finishes the records in progress before it gives up a partition, and commits them
+//     unless [ManualCommit] is set. So the next owner does not usually repeat any record. If finishing takes longer
+//     than [DrainTimeout], the handlers' contexts are canceled.
+//   - Processing a record may take up to 5 minutes ([MaxPollInterval]). After that, the consumer leaves the group and
+//     returns a [*StallError].
+//   - Keys, values and headers stay valid for as long as you keep them, unless [ReuseMemory] is set. Do not modify
 //     them.
-//   - One goroutine reads at a time, except with Deliveries. All other methods are safe for concurrent use, also inside
-//     a loop.
+//   - Only one goroutine may read at a time, except with Deliveries. All other methods are safe for concurrent use,
+//     even inside a loop.
 //
 // # Errors
 //
-// A loop returns the error of one partition with a Record that names it, and may continue with the other partitions;
-// see FailFast. Retriable errors are returned only after a minute (default.api.timeout.ms). ErrTruncated,
-// ErrTopicReplaced, ErrCorrupt and ErrOutOfRange halt a partition until Seek. A handler wraps its own error in
-// [Permanent], [RetryAfter] or [Unavailable] to say what should happen.
+// If an error affects only one partition, a loop yields it with a Record that names the partition, and can continue with
+// the other partitions; see [FailFast]. Retriable errors are returned only after a minute (default.api.timeout.ms).
+// After [ErrTruncated], [ErrTopicReplaced], [ErrCorrupt] or [ErrOutOfRange], the partition is not read until you call
+// [Consumer.Seek]. A handler wraps its own error in [Permanent], [RetryAfter], [Busy] or [Unavailable] to choose how
+// the record is retried.
 //
 // # Manual
 //

@@ -36,34 +36,6 @@ func connect(k *logpeer.Cluster) *client.Client {
 	return cl
 }
 
-func Example() {
-	k := start()
-	defer k.Close()
-	ctx := context.Background()
-	cl := connect(k)
-	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Assign("fruit", 0), consumer.From(consumer.Earliest))
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer c.Close()
-	for r, err := range c.Records(ctx) {
-		if err != nil {
-			fmt.Println(err)
-			return
-		}
-		fmt.Printf("%s-%d %d: %s=%s\n", r.Topic, r.Partition, r.Offset, r.Key, r.Value)
-		if r.Offset == 2 {
-			break
-		}
-	}
-	// Output:
-	// fruit-0 0: a=apple
-	// fruit-0 1: b=pear
-	// fruit-0 2: c=plum
-}
-
 func ExampleTopics() {
 	k := start()
 	defer k.Close()

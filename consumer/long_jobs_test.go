@@ -230,7 +230,7 @@ func TestRedriveGetsPastTheDeadLetterOfADeletedTopic(t *testing.T) {
 	}, fakebroker.Topic("refunds", 1), fakebroker.Topic("dead", 1), fakebroker.Config("auto.create.topics.enable", "false"))
 }
 
-// The options are those of the first example of consuming.md. The table of bad days has its outage.
+// retries.md promises this. The table of bad days has the outage for such options.
 func TestBadRecordsInARetryTopicDelayNoGoodOne(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		fl.writeKeys(300, func(int) string { return "bad" })

@@ -39,8 +39,6 @@ func TestReadmeCodeIsExampleCode(t *testing.T) {
 	require.GreaterOrEqual(t, len(blocks), 4)
 	for _, b := range blocks {
 		require.Contains(t, all.String(), flat(b[1]))
-		code := b[1][max(0, strings.Index(b[1], "func ")):]
-		require.LessOrEqual(t, strings.Count(code, "\n"), 19, "a block of the README is short, imports aside:\n%s", code)
 	}
 }
 

@@ -21,19 +21,30 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second)) // also stop promptly in an outage
+
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+		consumer.From(consumer.Earliest), // otherwise a new group skips existing records
+		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		log.Fatal(err)
 	}
-	err = c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
-		_, err := fmt.Printf("%s: %s\n", r.Key, r.Value)
-		return err // nil: the record is done; an error: it is retried, and at last goes to orders-dead
-	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+
+	err = c.Run(ctx, bill,
+		consumer.DeadLetter("orders-dead"),   // for records that fail ten times
+		consumer.DeadLettersPerMinute(10),    // so an outage cannot drain the topic
+		consumer.GracePeriod(20*time.Second)) // for handlers to finish at shutdown
 	if err := errors.Join(err, cl.Close()); err != nil {
 		log.Fatal(err)
 	}
+}
+
+// Return nil when the record is done, or an error to retry it.
+func bill(ctx context.Context, r consumer.Record) error {
+	_, err := fmt.Printf("%s: %s\n", r.Key, r.Value)
+	return err
 }

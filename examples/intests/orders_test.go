@@ -11,7 +11,7 @@ import (
 )
 
 func TestOrdersSurviveALostResponse(t *testing.T) {
-	k := fakebroker.Start(t, fakebroker.Topic("orders", 1)) // a real broker, in memory, gone when the test ends
+	k := fakebroker.Start(t, fakebroker.Topic("orders", 1)) // in memory; starts in milliseconds
 	k.Inject(fault.Produce().Topic("orders").LoseResponse().Times(1))
 
 	cl, _ := client.New(client.Cluster(k))
@@ -20,7 +20,7 @@ func TestOrdersSurviveALostResponse(t *testing.T) {
 	defer p.Close()
 	ack, err := p.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte("book")})
 	stored, _ := k.Records("orders", 0, 0)
-	if err != nil || ack.Offset != 0 || len(stored) != 1 { // there once, although it was sent twice
-		t.Fatalf("acknowledged at %d with error %v, stored %d times", ack.Offset, err, len(stored))
+	if err != nil || ack.Offset != 0 || len(stored) != 1 { // sent twice, stored once
+		t.Fatalf("offset %d, error %v, stored %d times", ack.Offset, err, len(stored))
 	}
 }

@@ -18,13 +18,13 @@ func capitals(ctx context.Context, cl *client.Client) error {
 		return err
 	}
 	defer c.Close()
-	s, err := txn.New(ctx, cl, "capitals-1") // each worker has an id of its own and keeps it when it restarts
+	s, err := txn.New(ctx, cl, "capitals-1") // one id per instance, stable across restarts
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	return s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
-		out := r.Forward("out") // the same key, value and headers
+		out := r.Forward("out") // copies key, value and headers
 		out.Value = bytes.ToUpper(r.Value)
 		return []producer.Record{out}, nil
 	}, consumer.GracePeriod(10*time.Second))

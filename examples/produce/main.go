@@ -20,7 +20,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer p.Close() // sends what is still buffered
+	defer p.Close() // flushes the buffer
 	ack, err := p.Send(context.Background(), producer.Record{Topic: "orders", Key: []byte("1"), Value: []byte("book")})
 	if err != nil {
 		log.Fatal(err)

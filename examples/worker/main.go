@@ -1,5 +1,5 @@
-// Command worker is a whole consumer for production: it has a graceful stop, both probes, retries, dead letters, a time
-// limit for each record, and recovery from panics.
+// Command worker is a complete consumer for production. It has the options of the README's worker, and adds readiness
+// and liveness probes.
 //
 //	ottla dev --topic orders:6 --topic orders-dead
 //	go run ./examples/worker

@@ -5,7 +5,7 @@
 //
 // The index, client/docs/README.md, lists each page once. A page under its heading "Look up" is a reference, which has
 // tables. Every other page is a guide, which has the common case. A line of prose has at most 120 characters. Only the
-// README has a limit on its words, which is 750.
+// README has a limit on its words: 750 of prose, and 1,000 with its code.
 //
 // To shorten a page, drop a case, and keep the nouns. The exact contract belongs into go doc, and a case that needs two
 // faults at once into its test. A bug fix adds no sentence to a guide.
@@ -20,6 +20,11 @@
 //
 // The blocks of recipes.md are also run: recipes_test.go must have a copy of each. Those of streams-recipes.md are in
 // stream_recipes_test.go.
+//
+// # The worker
+//
+// Several pages and programs show a worker to copy. workers_test.go lists them, checks that they have the same options,
+// and runs those options through the bad days.
 //
 // # Shell blocks
 //

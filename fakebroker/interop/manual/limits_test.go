@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	readmeWords = 750
+	readmeWords = 1000 // with its code
+	readmeProse = 750
 	lineLength  = 120
 )
 
@@ -30,7 +31,8 @@ func countWords(prose string) (n int) {
 func TestTheREADMEHasFewWords(t *testing.T) {
 	require.Equal(t, 7, countWords("## A [short link](to/a.md#page)\n\n| one | `two` |\n|---|---|\n|3|-|\n- four"))
 
-	assert.LessOrEqual(t, countWords(readPage(t, "README.md").prose), readmeWords, "the words of the README")
+	assert.LessOrEqual(t, countWords(readPage(t, "README.md").prose), readmeProse, "the words of the README's prose")
+	assert.LessOrEqual(t, len(strings.Fields(readFile(t, "README.md"))), readmeWords, "the words of the README")
 }
 
 // usersPages returns the manual, and the other pages for users that no test generates.

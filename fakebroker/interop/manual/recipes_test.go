@@ -420,7 +420,8 @@ func TestRecipeForALowRate(t *testing.T) {
 
 func TestRecipeForASlowHandler(t *testing.T) {
 	inVirtualTime(t, func(_ context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
-		c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("uploads"), consumer.MaxPollInterval(time.Hour))
+		c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("uploads"), consumer.From(consumer.Earliest),
+			consumer.MaxPollInterval(time.Hour))
 		require.NoError(f.t, err)
 		time.AfterFunc(10*time.Second, func() { f.send("uploads", 1, producer.Record{}) })
 		f.runFor(7*time.Minute, func(ctx context.Context) error {

@@ -77,8 +77,7 @@ func withEachShutdown(t *testing.T, test func(context.Context, *fixture, worker,
 
 func TestTheShutdownIsThatOfThePage(t *testing.T) {
 	flat := func(code string) string { return strings.Join(strings.Fields(code), " ") }
-	_, recipe, found := strings.Cut(readPage(t, "client/docs/production.md").blocks[0].code, "defer stop()")
-	require.True(t, found)
+	_, recipe, _ := strings.Cut(blockWith(t, "client/docs/production.md", "defer stop()"), "defer stop()")
 	require.Contains(t, flat(readFile(t, "fakebroker/interop/manual/shutdown_test.go")), flat(recipe))
 }
 

@@ -42,8 +42,8 @@ func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.Se
 		return err
 	}
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted), consumer.HandlerTimeout(10*time.Second))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics(), consumer.Isolation(consumer.ReadCommitted))
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.Se
 		if errors.Is(err, ErrNoConnection) {
 			return consumer.Unavailable(err) // all orders wait
 		}
-		return err // this order is retried, and at last becomes a dead letter
+		return err // this order is retried, and eventually becomes a dead letter
 	}, consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 	return errors.Join(err, cl.Close())
 }

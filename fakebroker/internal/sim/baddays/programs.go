@@ -63,8 +63,7 @@ var recipes = []program{
 		main: (*process).journalEachRecord},
 
 	{name: "run", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
-		retries: []string{"billing-retry-1m"},
-		main:    func(p *process, ctx context.Context) error { return p.run(ctx, p.client, p.handle) }},
+		main: func(p *process, ctx context.Context) error { return p.run(ctx, p.client, p.handle) }},
 	{name: "in_memory", member: inGroup, topics: orders, dead: "orders-dead", calls: true,
 		main: reading((*process).runInMemory)},
 	{name: "set_aside", member: inGroup, topics: orders, dead: "orders-dead", calls: true,

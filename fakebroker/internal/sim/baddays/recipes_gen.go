@@ -42,17 +42,18 @@ func (proc *process) submit(ctx context.Context, p submitter, r producer.Record,
 
 // From client/docs/consuming.md.
 func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer.Handler) error {
-	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
-		return err
+		return errors.Join(err, cl.Close())
 	}
-	defer c.Close() // commits what is done, and leaves the group
-	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+	err = c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 		if len(r.Value) == 0 {
-			return consumer.Permanent(errors.New("an empty order")) // a dead letter at once; other errors are retried
+			return consumer.Permanent(errors.New("an empty order")) // not retried; other errors are
 		}
 		return handle(ctx, r)
-	}, consumer.RetryTopic("billing-retry-1m", time.Minute), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+	return errors.Join(err, cl.Close())
 }
 
 // From client/docs/consuming.md.
@@ -135,7 +136,7 @@ func (proc *process) sink(ctx context.Context, c *consumer.Consumer, insert func
 func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	for r, err := range c.Records(ctx) {
 		if err != nil && r.Topic != "" {
-			continue // about one partition; the log and Health have it
+			continue // affects only one partition; it is logged, and Health reports it
 		}
 		if err != nil {
 			return err
