@@ -17,11 +17,11 @@ import (
 // topology. Without names it waits only for the list of brokers. If only some partitions have no leader, it returns
 // after retry.backoff.max.ms, so that work on the others can start.
 //
-// The wait ends with ctx. Without a deadline in ctx it takes at most default.api.timeout.ms. The error is an *OpError
-// that names one of the missing topics and the reason. AwaitTopics returns at once if waiting cannot help: a name is
-// invalid, or authorization or authentication failed. If ctx has already ended, nothing is sent.
+// The wait ends when ctx is done. If ctx has no deadline, it lasts at most default.api.timeout.ms. The error is an
+// [*OpError] that names one of the missing topics and the reason. AwaitTopics returns at once if waiting cannot help: a
+// name is invalid, or authorization or authentication failed. If ctx is already done, nothing is sent.
 //
-// The client keeps the topics in its Topology for five minutes.
+// The client keeps the topics in its [Topology] for five minutes.
 func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, error) {
 	if err := c.checkUsable(ctx); err != nil {
 		return nil, &OpError{Op: "Metadata", Partition: -1, Err: err}

@@ -19,11 +19,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Secret is a password or key that never prints.
+// Secret is a password or key that is redacted when it is printed.
 type Secret = sasl.Secret
 
-// Client connects to one cluster. Any number of producers, consumers and admin clients share it. Its methods are safe
-// for concurrent use.
+// Client connects to one cluster. Any number of producers, consumers and admin clients can share it. Its methods are
+// safe for concurrent use.
 type Client struct {
 	cfg        *Config // a pointer: fmt does not follow it, and so prints no secret
 	log        *slog.Logger
@@ -63,8 +63,8 @@ type Client struct {
 	rand   machine.Rand
 }
 
-// New makes a client. It does not connect; the first call that needs a broker does. The error lists everything that is wrong
-// with the configuration, as errors.Join of *FieldError.
+// New creates a client. It does not connect until a call needs a broker. The error lists everything that is wrong with
+// the configuration: one [*FieldError] for each problem, combined with errors.Join.
 func New(opts ...Option) (*Client, error) {
 	cfg := DefaultConfig()
 	for _, opt := range opts {
@@ -108,20 +108,21 @@ func New(opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close closes everything on the client, then its connections. It takes at most CloseTimeout (30 s). See Shutdown.
+// Close closes the producers, consumers, group members and transactional sessions that use the client, and then its
+// connections. It takes at most [CloseTimeout] (30 s by default). See [Client.Shutdown] for details.
 func (c *Client) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.CloseTimeout)
 	defer cancel()
 	return c.Shutdown(ctx)
 }
 
-// Shutdown closes the producers, consumers, group members and transactional sessions on the client, then its
+// Shutdown closes the producers, consumers, group members and transactional sessions that use the client, and then its
 // connections. Consumers and members come first, then sessions, then producers, so that a consumer's handlers can still
-// send. Each of these stages gets an equal share of the time left in ctx.
+// send. Each of these stages gets an equal share of the time left until the deadline of ctx.
 //
-// Shutdown returns when every goroutine of the client has ended. If ctx ends first, it closes the connections and
-// returns context.Cause(ctx). The error includes those of the producers and consumers, which say what was lost. Calls
-// in progress fail with ErrClosed. Shutdown may be called again, also concurrently.
+// Shutdown returns when every goroutine of the client has exited. If ctx is done first, Shutdown closes the connections
+// and returns context.Cause(ctx). The error includes the errors of the producers and consumers, which say what was
+// lost. Calls in progress fail with [ErrClosed]. Shutdown may be called more than once, even concurrently.
 func (c *Client) Shutdown(ctx context.Context) error {
 	lost := c.roles.shutDown(ctx)
 	c.telemetry.pushLast(ctx)

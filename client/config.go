@@ -11,14 +11,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Config is the configuration of a client. DefaultConfig fills it, options change it. Sizes are in bytes. Zero means zero, not
-// the default. Each comment names Java's key and the default.
+// Config is the configuration of a client. [DefaultConfig] returns the defaults, and options change them. Sizes are in
+// bytes. A zero value is taken literally, and does not select the default. The parentheses in each field's comment give
+// the property of Kafka's Java client and the default.
 type Config struct {
 	// Seeds are the bootstrap servers, as host:port (bootstrap.servers). At least one is required.
 	Seeds []string
-	// ClientID is sent with every request and shows in the broker's logs, metrics and quotas (client.id).
+	// ClientID is sent with every request and appears in the broker's logs, metrics and quotas (client.id).
 	ClientID string
-	// Rack is where this client runs, for fetching from the nearest replica (client.rack).
+	// Rack is the rack in which this client runs. Consumers use it to fetch from the nearest replica (client.rack).
 	Rack string
 	// DNSLookup says how the names of bootstrap servers are resolved (client.dns.lookup).
 	DNSLookup DNSLookup
@@ -26,29 +27,31 @@ type Config struct {
 	// one attempt for each (bootstrap.resolve.timeout.ms).
 	BootstrapResolveTimeout time.Duration
 
-	// Dialer opens connections; nil means TCP by net.Dialer. It must honour ctx.
+	// Dialer opens connections. If it is nil, the client opens TCP connections with net.Dialer. It must honour ctx.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// Security says whether connections use TLS and SASL (security.protocol). The options TLS and SASL set it.
 	Security Security
-	// TLS is used if Security includes SSL. If it is nil, the configuration is built from SSL. If that is empty too,
-	// the client trusts the system's roots and checks the host name.
+	// TLS is the TLS configuration, used if Security includes SSL. If it is nil, the configuration is built from the
+	// field SSL. If that field is empty too, the client trusts the system's root certificates and verifies the host
+	// name.
 	TLS *tls.Config
-	// SSL holds what the ssl.* properties said; New builds TLS from it when TLS is nil.
+	// SSL holds the values of the ssl.* properties. If TLS is nil, New builds the TLS configuration from them.
 	SSL SSLConfig
 	// SASL is the authentication mechanism, used if Security includes SASL (sasl.mechanism, sasl.jaas.config).
 	SASL sasl.Mechanism
 
-	// RequestTimeout bounds one attempt, with connecting (request.timeout.ms, 30 s).
+	// RequestTimeout limits one attempt of a request, including the time to connect (request.timeout.ms, 30 s).
 	RequestTimeout time.Duration
-	// APITimeout bounds Client.Request and Client.Coordinators over all their attempts, and Client.AwaitTopics when
-	// its ctx has no deadline (default.api.timeout.ms, 60 s).
+	// APITimeout limits the total time of Client.Request and Client.Coordinators, including retries. It also limits
+	// Client.AwaitTopics if its ctx has no deadline (default.api.timeout.ms, 60 s).
 	APITimeout time.Duration
-	// WriteTimeout bounds how long a write may wait for the socket to take more bytes (30 s, and no more than
-	// RequestTimeout). Kafka has no such key; there it is part of request.timeout.ms.
+	// WriteTimeout limits how long a write may wait for the socket to accept more bytes (30 s, and no more than
+	// RequestTimeout). Kafka has no such property: its clients count this time toward request.timeout.ms.
 	WriteTimeout time.Duration
-	// SetupTimeout and SetupTimeoutMax bound connecting, TLS and SASL included: the first attempt has
-	// SetupTimeout, and each failed one doubles it (socket.connection.setup.timeout.ms 10 s, .max.ms 30 s).
+	// SetupTimeout and SetupTimeoutMax limit the time to connect, including TLS and SASL. The first attempt may take
+	// SetupTimeout. Each failure doubles the limit, up to SetupTimeoutMax (socket.connection.setup.timeout.ms 10 s,
+	// socket.connection.setup.timeout.max.ms 30 s).
 	SetupTimeout, SetupTimeoutMax time.Duration
 	// ReconnectBackoff and ReconnectBackoffMax are the first and the longest wait between attempts to connect to a
 	// broker (reconnect.backoff.ms 50 ms, reconnect.backoff.max.ms 1 s).
@@ -56,54 +59,56 @@ type Config struct {
 	// RetryBackoff and RetryBackoffMax are the first and the longest wait between attempts of a request
 	// (retry.backoff.ms 100 ms, retry.backoff.max.ms 1 s).
 	RetryBackoff, RetryBackoffMax time.Duration
-	// MaxIdle is how long a connection may carry nothing before it is closed; zero or less keeps it
-	// (connections.max.idle.ms, 540 s; a Java admin client has 300 s).
+	// MaxIdle is how long a connection may be idle before it is closed. With zero or less, idle connections stay open
+	// (connections.max.idle.ms, 540 s; a Java admin client uses 300 s).
 	MaxIdle time.Duration
-	// CloseTimeout bounds Close of the client and of everything on it: producers, consumers, group members and transactional
-	// sessions (30 s). Kafka has no such key; close() of its Java clients has 30 s too, as a parameter.
+	// CloseTimeout limits how long Close may take, for the client and for its producers, consumers, group members and
+	// transactional sessions (30 s). Kafka has no such property. Its Java clients take the limit as a parameter of
+	// close(), and also default to 30 s.
 	CloseTimeout time.Duration
 
 	// MetadataMaxAge is the age at which metadata is refreshed even without an error (metadata.max.age.ms, 300 s).
 	MetadataMaxAge time.Duration
-	// Rebootstrap goes back to the bootstrap servers when no known broker responds
+	// Rebootstrap makes the client return to the bootstrap servers when no known broker responds
 	// (metadata.recovery.strategy=rebootstrap, on).
 	Rebootstrap bool
 	// RebootstrapTrigger is how long metadata requests may fail before the client uses only the bootstrap servers
 	// (metadata.recovery.rebootstrap.trigger.ms, 300 s).
 	RebootstrapTrigger time.Duration
-	// CheckCluster remembers the first cluster id that the client sees, and rejects brokers of any other cluster
+	// CheckCluster makes the client remember the first cluster id that it sees, and reject brokers of any other cluster
 	// (metadata.cluster.check.enable, true).
 	CheckCluster bool
 	// AutoCreateTopics lets metadata requests create topics that do not exist, if the broker allows it too
-	// (allow.auto.create.topics in a consumer, true; a Java producer always asks).
+	// (allow.auto.create.topics in a consumer, true; a Java producer always requests this).
 	AutoCreateTopics bool
 
-	// SendBuffer and ReceiveBuffer are socket buffer sizes in bytes, -1 for the system's (send.buffer.bytes,
-	// receive.buffer.bytes; -1).
+	// SendBuffer and ReceiveBuffer are socket buffer sizes in bytes. -1 selects the system's default
+	// (send.buffer.bytes, receive.buffer.bytes; -1).
 	SendBuffer, ReceiveBuffer int
-	// MaxResponseBytes is the largest response that is accepted, in bytes (256 MiB). A larger one closes the
-	// connection. Kafka's Java clients have no limit.
+	// MaxResponseBytes is the largest response that is accepted, in bytes (256 MiB). If a response is larger, the
+	// client closes the connection. Kafka's Java clients have no limit.
 	MaxResponseBytes int
-	// MaxQueued is how many requests may be queued or in flight on one connection (4096). Further ones fail with
+	// MaxQueued is how many requests may be queued or in flight on one connection (4096). Further requests fail with
 	// ErrQueueFull.
 	MaxQueued int
-	// MaxVersions are the latest versions of requests that the client may use; see MaxVersion.
+	// MaxVersions has the highest version that the client may use for each kind of request. See the option MaxVersion.
 	MaxVersions map[wire.Key]int16
 	// MemoryBudget limits the bytes that all producers and consumers of this client hold together. With zero, the
-	// default, only buffer.memory and the fetch sizes apply. Fetching leaves a quarter of the budget to producers, so
+	// default, only buffer.memory and the fetch sizes apply. Consumers leave a quarter of the budget to producers, so
 	// that handlers can always send.
 	MemoryBudget int64
 
 	// PushMetrics lets the client push the metrics that the cluster subscribes to (KIP-714; enable.metrics.push, true).
 	PushMetrics bool
-	// Logger receives the client's log at the logger's own level. If it is nil, warnings go to slog.Default.
+	// Logger receives the client's log messages, filtered by the logger's own level. If it is nil, warnings go to
+	// slog.Default.
 	Logger *slog.Logger
 	// Observers are notified of connections, requests and metadata.
 	Observers []Observer
-	// OnBatch are called for each record batch that is written or read.
+	// OnBatch holds functions that are called for each record batch that is written or read.
 	OnBatch []func(BatchEvent)
-	// Seed is the random seed for back-off jitter, to make tests repeatable. Zero means a random one. For the bootstrap
-	// servers, see Seeds.
+	// Seed is the random seed for back-off jitter, to make tests repeatable. Zero means a random seed. For the
+	// bootstrap servers, see Seeds.
 	Seed uint64
 
 	problems []error // errors of options, for Validate to report
@@ -114,7 +119,8 @@ type Config struct {
 	seedSecurity Security    // the listener name that stood in front of a seed
 }
 
-// DefaultConfig returns the defaults of Apache Kafka 4.x. KEYS.md lists the few that differ, with the reason.
+// DefaultConfig returns the defaults of Apache Kafka 4.x. KEYS.md lists the few defaults that differ from Kafka's, and
+// gives the reasons.
 func DefaultConfig() Config {
 	return Config{
 		ClientID:            "ottla",
@@ -148,16 +154,16 @@ func DefaultConfig() Config {
 type DNSLookup string
 
 const (
-	// UseAllIPs tries every address a name has, one after the other.
+	// UseAllIPs tries each IP address of a host name in turn.
 	UseAllIPs DNSLookup = "use_all_dns_ips"
-	// ResolveCanonical replaces each seed by the canonical names of its addresses first.
+	// ResolveCanonical first replaces each bootstrap server with the canonical host names of its IP addresses.
 	ResolveCanonical DNSLookup = "resolve_canonical_bootstrap_servers_only"
 )
 
 // Security is a value of security.protocol.
 type Security string
 
-// The four protocols of Kafka.
+// Kafka's four security protocols.
 const (
 	SecurityPlaintext     Security = "PLAINTEXT"
 	SecuritySSL           Security = "SSL"

@@ -80,12 +80,12 @@ func (c *Client) coordinator(ctx context.Context, kind CoordinatorKind, key stri
 	return id, nil
 }
 
-// Coordinators finds the coordinators of several groups or transactional ids. From Kafka 3.0 on that takes one request.
-// nodes has the coordinator of each key, and errs has the error of each key without one. err is set if the request as a
-// whole failed.
+// Coordinators finds the coordinators of several groups or transactional ids. With Kafka 3.0 or later, this takes one
+// request. nodes maps each key to its coordinator, and errs has the error for each key whose coordinator was not found.
+// err is set if the request as a whole failed.
 //
-// Coordinators retries during an election, until ctx ends or default.api.timeout.ms has passed. If ctx has already
-// ended, nothing is sent.
+// Coordinators retries during an election, until ctx is done or default.api.timeout.ms has passed. If ctx is already
+// done, nothing is sent.
 func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ...string) (nodes map[string]Node, errs map[string]error, err error) {
 	if err := c.checkUsable(ctx); err != nil {
 		return nil, nil, &OpError{Op: "FindCoordinator", Partition: -1, Err: err}

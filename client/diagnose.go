@@ -11,31 +11,32 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Diagnosis is what Diagnose found out about a broker, in the order of its steps. If a step fails, the fields of the later ones are
-// empty.
+// Diagnosis is the result of [Client.Diagnose] for one broker. Its fields are in the order of the steps of connecting.
+// If a step fails, the fields of the later steps are empty.
 type Diagnosis struct {
 	Addr    string        // host:port of the broker
 	Connect time.Duration // time to open the TCP connection
 
 	TLS     *tls.ConnectionState // nil without TLS
-	Encrypt time.Duration        // time of the TLS handshake
+	Encrypt time.Duration        // duration of the TLS handshake
 
 	Release    string        // the release of Apache Kafka that matches the broker's features, such as "4.4"
 	Mechanisms []string      // SASL mechanisms of the listener; nil if the client does not use SASL
 	User       string        // the authenticated user; empty if the mechanism does not expose it
-	Lifetime   time.Duration // of the SASL session; zero if unlimited
-	Login      time.Duration // time of ApiVersions and authentication
+	Lifetime   time.Duration // lifetime of the SASL session; zero if unlimited
+	Login      time.Duration // duration of the ApiVersions request and authentication
 
 	ClusterID string
-	Brokers   []Node        // as the broker advertises them to clients of this listener, by id
-	Metadata  time.Duration // time of the first request after authentication
+	Brokers   []Node        // the brokers, as advertised to clients of this listener, sorted by id
+	Metadata  time.Duration // duration of the first request after authentication
 }
 
 // Diagnose connects to one broker as the client normally does, requests the list of brokers, and closes the connection.
 // Use it to find the step at which connecting fails. The command "ottla doctor" prints the result.
 //
-// broker is an id, or -1 for the first of Config.Seeds, -2 for the second, and so on. There is only one attempt, of at
-// most socket.connection.setup.timeout.ms. The error is an *OpError, and its Hint says what to change.
+// broker is a broker id, or -1 for the first of [Config.Seeds], -2 for the second, and so on. Diagnose makes only one
+// attempt, which takes at most socket.connection.setup.timeout.ms. The error is an [*OpError], and its Hint says what
+// to change.
 func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) {
 	var d Diagnosis
 	began := time.Now()

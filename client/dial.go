@@ -35,7 +35,7 @@ func (e *dialError) Error() string {
 func (e *dialError) Unwrap() error { return e.err }
 
 // The client reports this name and version in ApiVersions. Brokers use them in their connection metrics (KIP-511).
-// SoftwareVersion is that of the release, so its value changes with each one.
+// SoftwareVersion is the version of this module, so its value changes with each release.
 const (
 	SoftwareName    = "ottla-go"
 	SoftwareVersion = "0.6.0"
@@ -56,8 +56,8 @@ func (c *Client) addrOf(broker int32) (string, error) {
 	return n.Addr(), nil
 }
 
-// BrokerName returns the name of a broker in errors, such as "broker 1 (10.0.0.7:9092)". Negative ids are bootstrap
-// servers: -1 is the first of Config.Seeds.
+// BrokerName returns the name that error messages use for a broker, such as "broker 1 (10.0.0.7:9092)". Negative ids
+// are bootstrap servers: -1 is the first of [Config.Seeds].
 func (c *Client) BrokerName(id int32) string {
 	addr, err := c.addrOf(id)
 	switch {

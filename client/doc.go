@@ -1,5 +1,5 @@
-// Package client connects to a Kafka cluster. Make one Client for each cluster, and put producers, consumers,
-// transactions and administration on it:
+// Package client connects to a Kafka cluster. Create one Client for each cluster, and share it among your producers,
+// consumers, transactional sessions and admin clients:
 //
 //	cl, err := client.New(client.Seeds("broker1:9092", "broker2:9092"))
 //	if err != nil {
@@ -8,8 +8,7 @@
 //	defer cl.Close()
 //	p, err := producer.New(cl)
 //
-// [Seeds] sets the bootstrap servers. [New] returns a [Client], and does not connect. The first call that needs a
-// broker does.
+// [Seeds] sets the bootstrap servers. [New] returns a [Client], which does not connect until a call needs a broker.
 //
 // # Encryption and authentication
 //
@@ -17,33 +16,35 @@
 //
 //	client.New(client.Seeds("broker:9093"), client.TLS(nil), client.SASL(sasl.SCRAM512(sasl.User(name, password))))
 //
-// Package sasl has the authentication mechanisms. [Properties] takes the configuration of a Java client instead;
-// KEYS.md, beside the code, lists the keys.
+// Package sasl has the authentication mechanisms. [Properties] takes the configuration of a Java client instead.
+// KEYS.md in this package's directory lists the keys.
 //
 // # Closing
 //
-// [Client.Close] first closes everything on the client: consumers finish their work and commit, producers send their
-// records. That takes at most [CloseTimeout] (30 s). The error says what was lost.
+// [Client.Close] first closes everything that uses the client: consumers finish their work and commit, and producers
+// send their records. That takes at most [CloseTimeout] (30 s). The error says what was lost.
 //
 // # Errors and warnings
 //
-// New reports all errors in the configuration at once. Errors of calls are [*OpError]: the operation, the broker, the
-// number of attempts, the time, the cause, and often a hint what to do. Use errors.Is with the Err variables of this
-// package or with a code of package errcode. [Retriable] reports whether the same call may succeed later.
+// New reports all errors in the configuration at once. A call that fails returns an [*OpError]. It has the operation,
+// the broker, the number of attempts, the elapsed time, the cause, and often a hint about what to do. Use errors.Is
+// with the Err variables of this package or with a code of package errcode. [Retriable] reports whether the same call
+// may succeed later.
 //
-// Warnings go to slog.Default: no broker can be reached, authentication fails, a topic does not exist. The option
-// [Logger] sets another logger, and client.Logger(nil) turns logging off.
+// The client logs warnings to slog.Default, for example when no broker can be reached, authentication fails, or a topic
+// does not exist. The option [Logger] sets another logger, and client.Logger(nil) turns logging off.
 //
 // # Monitoring
 //
-// [Client.Metrics] has the metrics of all producers and consumers on the client. It and [Client.Health] list each
-// [Wait]: work that does not move, with its last error. The log's warnings come from the same list. [Client.Ready] and
-// [Client.Live] are the readiness and liveness probes. An [Observer] is notified of every connection and request.
-// [Client.Diagnose] shows each step of a connection; so does the command "ottla doctor".
+// [Client.Metrics] returns the metrics of all producers and consumers that use the client. Both [Metrics] and
+// [Client.Health] list the work that is making no progress. Each entry is a [Wait], which includes the last error. The
+// client's warnings are based on the same list. [Client.Ready] and [Client.Live] are the readiness and liveness probes.
+// An [Observer] is notified of every connection and request. [Client.Diagnose] shows each step of connecting to a
+// broker, as does the command "ottla doctor".
 //
 // The operator of a cluster can subscribe to client metrics by name, and the client then pushes them to a broker
-// (KIP-714). [Client.RegisterMetric] adds metrics of your program, and PushMetrics(false) turns pushing off. "ottla
-// client-metrics" manages the subscriptions.
+// (KIP-714). [Client.RegisterMetric] adds your program's own metrics, and PushMetrics(false) turns pushing off. The
+// command "ottla client-metrics" manages the subscriptions.
 //
 // # Raw requests
 //

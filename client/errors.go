@@ -20,50 +20,55 @@ import (
 var (
 	// ErrClosed means that the client is closed.
 	ErrClosed = errors.New("kafka client is closed")
-	// ErrTimeout means that something took longer than its limit. The text names the limit, such as request.timeout.ms.
+	// ErrTimeout means that an operation exceeded its time limit. The error message names the limit, such as
+	// request.timeout.ms.
 	ErrTimeout = errors.New("no response in time")
 	// ErrDisconnected means that a connection closed before the response arrived.
 	ErrDisconnected = errors.New("connection ended")
-	// ErrQueueFull means that Config.MaxQueued requests wait for one connection already.
+	// ErrQueueFull means that Config.MaxQueued requests are already queued or in flight on one connection.
 	ErrQueueFull = errors.New("too many requests wait for this connection")
-	// ErrUnsupportedVersion means that client and broker have no common version of a request.
+	// ErrUnsupportedVersion means that the client and the broker support no common version of a request.
 	ErrUnsupportedVersion = errors.New("no common version of this request")
 	// ErrUnknownTopic means that a topic does not exist.
 	ErrUnknownTopic = errors.New("unknown topic")
-	// ErrWrongCluster means that a broker has a different cluster id than the first broker that the client reached.
-	// The client does not use that broker. If it reaches none of its own cluster, calls fail with this error: at once
-	// if they need new metadata, and otherwise at their timeouts. Buffered records and consumers wait for its return.
+	// ErrWrongCluster means that a broker has a different cluster id than the first broker that the client reached. The
+	// client does not use that broker. If the client can reach no broker of its original cluster, calls fail with this
+	// error: immediately if they need new metadata, and otherwise when they time out. Buffered records and consumers
+	// wait for the original cluster to return.
 	ErrWrongCluster = errors.New("broker belongs to another cluster")
 	// ErrUnknownBroker means that the cluster has no broker with this id.
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
-	// ErrTLS means that the TLS handshake failed: a certificate, a name or a version was rejected. If this
-	// client has never been connected to a broker, calls fail with it at once. Otherwise they retry, until no broker's
-	// handshake has succeeded for two minutes. Records, and sessions without a consumer, keep retrying.
-	// A Kafka port without TLS looks like a restarting broker, so calls to it time out with another error.
+	// ErrTLS means that the TLS handshake failed because a certificate, a host name or a TLS version was rejected. If
+	// this client has never been connected to a broker, calls fail with it immediately. Otherwise they retry, until no
+	// handshake with any broker has succeeded for two minutes. Even after that, producers keep retrying their records,
+	// and transactional sessions without a consumer keep retrying too.
+	//
+	// Connecting with TLS to a Kafka port that has no TLS does not cause ErrTLS. Such a port closes the connection,
+	// just as a restarting broker does, so calls retry until they time out with another error.
 	ErrTLS = errors.New("TLS handshake failed")
 	// ErrAuth means that SASL authentication failed: the credentials are wrong, or the broker does not offer the
 	// mechanism. If this client has never authenticated successfully, calls fail with it at once. Otherwise they retry
-	// until their timeout, and the client logs a warning. They always retry if a broker only limits the rate of new
-	// connections.
+	// until their timeout, and the client logs a warning. Calls always retry if the broker is merely limiting the rate
+	// of new connections.
 	ErrAuth = errors.New("login failed")
 	// ErrProtocol means that a response is not valid in the Kafka protocol.
 	ErrProtocol = errors.New("not the Kafka protocol")
 )
 
-// OpError is the error of a request to a cluster. It has the cause and, if the client can tell, a hint what to do.
-// errors.Is and errors.As see the cause.
+// OpError is the error of a failed request to a cluster. It has the cause and, if the client knows one, a hint about
+// what to do. errors.Is and errors.As also match the cause.
 type OpError struct {
 	Op        string // Kafka's name of the request
 	Broker    string // such as "broker 1 (10.0.0.7:9092)"; empty if no request was sent
 	Topic     string // empty if the operation concerns no topic
-	Partition int32  // meaningful with Topic; -1 when the operation is about no partition
-	Attempts  int    // zero when ctx had ended before the first
+	Partition int32  // set only with Topic; -1 if the operation concerns no partition
+	Attempts  int    // zero if ctx was done before the first attempt
 	Elapsed   time.Duration
 	Hint      string // the likely reason and what to do; may be empty
 	Err       error
 }
 
-// Error is one line: operation, topic, broker, attempts and time, cause, hint.
+// Error returns one line with the operation, topic, broker, number of attempts, elapsed time, cause and hint.
 func (e *OpError) Error() string {
 	text := e.Op
 	if e.Topic != "" {
@@ -93,7 +98,7 @@ func (e *OpError) Error() string {
 	return text + ": " + cause
 }
 
-// Unwrap is the cause.
+// Unwrap returns the cause.
 func (e *OpError) Unwrap() error { return e.Err }
 
 // brokerError returns the error of one attempt at one broker.
@@ -115,8 +120,8 @@ func isAny(err error, targets ...error) bool {
 }
 
 // Retriable reports whether the same request may succeed later. It is true for a lost connection, the timeout of one
-// attempt, and Kafka's retriable error codes. It is false for a closed client, the end of your ctx, and for a refused
-// login or certificate of a client that has never been connected (see ErrAuth and ErrTLS).
+// attempt, and Kafka's retriable error codes. It is false if the client is closed or your ctx is done. It is also false
+// for a rejected login or certificate, if the client has never been connected (see [ErrAuth] and [ErrTLS]).
 func Retriable(err error) bool {
 	if err == nil {
 		return false
@@ -186,14 +191,15 @@ func (e *noBrokerError) Error() string {
 // Is makes errors.Is(err, ErrUnknownBroker) true.
 func (e *noBrokerError) Is(target error) bool { return target == ErrUnknownBroker }
 
-// VersionError says which versions each side knows. It matches ErrUnsupportedVersion.
+// VersionError reports which versions of a request the client and the broker support. It matches
+// [ErrUnsupportedVersion].
 type VersionError struct {
 	Key                  wire.Key
 	WantMin, WantMax     int16
-	BrokerMin, BrokerMax int16 // -1 when the broker does not know the request at all
+	BrokerMin, BrokerMax int16 // -1 if the broker does not support the request at all
 }
 
-// Error names both ranges.
+// Error returns a message with both version ranges.
 func (e *VersionError) Error() string {
 	if e.BrokerMax < 0 {
 		return fmt.Sprintf("the broker does not know %v", e.Key)
@@ -201,5 +207,5 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("%v is needed in version %d to %d, the broker speaks %d to %d", e.Key, e.WantMin, e.WantMax, e.BrokerMin, e.BrokerMax)
 }
 
-// Is makes errors.Is(err, ErrUnsupportedVersion) true.
+// Is makes errors.Is(err, [ErrUnsupportedVersion]) true.
 func (e *VersionError) Is(target error) bool { return target == ErrUnsupportedVersion }

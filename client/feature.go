@@ -2,9 +2,9 @@ package client
 
 import "github.com/ottla-kafka/ottla/client/machine"
 
-// Feature returns the level of a feature of the cluster, such as "transaction.version" (KIP-584). Level 0 means that it is off
-// or unknown. The epoch grows with each change of any feature. ok is false before the first connection, and with brokers
-// older than 2.7. MaxVersion can lower the level of transaction.version.
+// Feature returns the level of a feature of the cluster, such as "transaction.version" (KIP-584). Level 0 means that
+// the feature is off or unknown. The epoch increases whenever any feature changes. ok is false before the first
+// connection, and with brokers older than 2.7. [MaxVersion] can lower the level of transaction.version.
 func (c *Client) Feature(name string) (level int16, epoch int64, ok bool) {
 	f := c.features.Load()
 	if f == nil {

@@ -9,26 +9,27 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Health is the state of a client. Waits is for alarms. For probes, call [Client.Ready] and [Client.Live].
+// Health is the state of a client. Use the field Waits for alerts. For readiness and liveness probes, call
+// [Client.Ready] and [Client.Live].
 type Health struct {
 	OK          bool          // a broker has responded, and there are no Problems; otherwise Err or Problems say why
-	ClusterID   string        // empty before the first metadata
-	Brokers     int           // in the metadata
+	ClusterID   string        // empty until the first metadata arrives
+	Brokers     int           // number of brokers in the metadata
 	Connected   []int32       // ids of brokers with at least one connection, sorted
-	Connections int           // up now, over all brokers and purposes
-	MetadataAge time.Duration // zero before the first metadata
-	LastError   string        // of the latest metadata request; empty if it succeeded
+	Connections int           // open connections, over all brokers and purposes
+	MetadataAge time.Duration // zero until the first metadata arrives
+	LastError   string        // error of the latest metadata request; empty if it succeeded
 	Buffered    int64         // bytes held by producers
-	BudgetUsed  int64         // bytes of Config.MemoryBudget
-	TotalLag    int64         // over the partitions being consumed
-	RoundTrip   time.Duration // of the request that Health sent
-	Err         error         // of the request that Health sent
+	BudgetUsed  int64         // bytes of Config.MemoryBudget that are in use
+	TotalLag    int64         // total lag of the partitions being consumed
+	RoundTrip   time.Duration // round-trip time of the request that Client.Health sent
+	Err         error         // error of the request that Client.Health sent
 	Problems    []string      // stale metadata, or why a consumer or a stream task cannot read; see consumer.Health
-	Waits       []Wait        // work that does not move, oldest first
+	Waits       []Wait        // work that is making no progress, oldest first
 }
 
-// Health sends a request to one broker and returns the state of the client. It returns when ctx ends at the latest. Errors are
-// in the result.
+// Health sends a request to one broker and returns the state of the client. It returns no later than when ctx is done.
+// Errors are reported in the fields of the result.
 func (c *Client) Health(ctx context.Context) Health {
 	began := time.Now()
 	req := message.NewMetadataRequest()

@@ -12,11 +12,11 @@ import (
 )
 
 // Ready is a readiness probe. It returns nil if the client's producers, consumers and sessions can work. Otherwise the
-// error says why: no broker responds, a consumer cannot read, or calls fail on a session that has ended. Rebalances,
-// failing handlers and dead letters do not count.
+// error says why: no broker responds, a consumer cannot read, or calls fail on a transactional session that has ended.
+// Rebalances, failing handlers and dead letters do not make the probe fail.
 //
-// Ready sends one request, and connects if necessary. While no broker responds, it waits for one until ctx ends, or for
-// APITimeout (60 s). So it also serves to wait for Kafka when a program starts.
+// Ready sends one request, and connects if necessary. While no broker responds, it waits until ctx is done, for at most
+// [APITimeout] (60 s). You can therefore also use it to wait for Kafka when a program starts.
 func (c *Client) Ready(ctx context.Context) error {
 	h := c.Health(ctx)
 	switch {
@@ -32,13 +32,14 @@ func (c *Client) Ready(ctx context.Context) error {
 
 // Live is a liveness probe. It sends no request, and returns an error only if a restart of the program may help:
 //
-//   - A handler hangs. It has outlasted its consumer.HandlerTimeout by a minute, or records have waited for
-//     consumer.MaxPollInterval (5 minutes) while no handler returned. A function of a stream application has 5 minutes.
-//   - For APITimeout (60 s), the brokers' addresses have led only to another cluster; see ErrWrongCluster.
-//   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor made a new one.
+//   - A handler hangs. Either it is still running a minute after its consumer.HandlerTimeout, or records have waited
+//     for consumer.MaxPollInterval (5 minutes) while no handler returned. For a function of a stream application, the
+//     limit is 5 minutes.
+//   - For [APITimeout] (60 s), the brokers' addresses have led only to another cluster; see [ErrWrongCluster].
+//   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor created a new one.
 //   - A producer has stopped because of producer.StopOnFailure, and the program has not closed it.
 //
-// An outage of Kafka does not count by itself, nor does one that handlers report with consumer.Unavailable.
+// A Kafka outage alone does not make Live fail. Neither does an outage that handlers report with consumer.Unavailable.
 func (c *Client) Live() error {
 	reasons := core.Collect(core.LivenessOf(&c.meter))
 	if wrong := c.meta.strandedFor(); wrong > 0 && wrong >= c.cfg.APITimeout {

@@ -40,7 +40,8 @@ func (c *Config) Lint() []string {
 	return out
 }
 
-// String prints the configuration, one key a line, with secrets redacted. Where Kafka has no key the field is named.
+// String returns the configuration with one key on each line, and with secrets redacted. A setting for which Kafka has
+// no key appears under the name of its field.
 func (c Config) String() string {
 	var b strings.Builder
 	line := func(key string, value any) { fmt.Fprintf(&b, "%s=%v\n", key, value) }
@@ -78,7 +79,7 @@ func (c Config) String() string {
 	return b.String()
 }
 
-// GoString is String, so that %#v shows no secret.
+// GoString returns the same text as String, so that %#v reveals no secrets.
 func (c Config) GoString() string { return c.String() }
 
 func recovery(on bool) string {

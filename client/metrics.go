@@ -10,11 +10,12 @@ import (
 )
 
 // Metrics has the metrics of a client and of its producers and consumers. The fields up to ThrottledBy are totals since
-// the client was created. Those from Connections on are current values. Latencies cover the whole life of the client.
+// the client was created. Connections and the fields after it are current values. Latencies cover the whole life of the
+// client.
 //
 // This package depends on no metrics library. The modules client/promkafka and client/otelkafka are adapters for
-// Prometheus and OpenTelemetry. With another library, read Metrics when it collects its values. These are
-// OpenTelemetry's names:
+// Prometheus and OpenTelemetry. With another library, call [Client.Metrics] whenever that library collects its values.
+// OpenTelemetry's metric names correspond to these fields:
 //
 //	messaging.client.sent.messages       SentRecords + SendErrors, the latter with error.type
 //	messaging.client.consumed.messages   FetchedRecords
@@ -24,79 +25,80 @@ type Metrics struct {
 	SentBytes   int64        // bytes of acknowledged batches, after compression
 	SendErrors  int64        // records that have failed, for whatever reason
 	SendRetries int64        // records sent again, counted for each retry
-	SendLatency LatencyStats // of Produce requests, from the write to the response
+	SendLatency LatencyStats // latency of Produce requests, from the write to the response
 
 	FetchedRecords int64
-	FetchedBytes   int64        // bytes of batches, compressed
+	FetchedBytes   int64        // bytes of fetched batches, before decompression
 	FetchErrors    int64        // partition errors in Fetch responses, retriable or not
-	FetchLatency   LatencyStats // of fetch requests, the broker's wait for data included
-	RecordRetries  int64        // records that the handler of consumer.Run, a pipe or a stream.App got again
+	FetchLatency   LatencyStats // latency of Fetch requests, including the broker's wait for data
+	RecordRetries  int64        // records that were retried by consumer.Run, a pipe (such as txn.Session.Pipe) or a stream.App
 	DeadLetters    int64        // records that consumer.Run, a pipe or a stream.App wrote to a dead-letter topic
 
-	Rebalances         int64        // finished, of all group members on this client
-	RebalancesLastHour int64        // of them, within the last 60 minutes: the rate
-	RebalanceTime      LatencyStats // from the moment a member had to rejoin until it had its assignment
+	Rebalances         int64        // completed rebalances of all group members on this client
+	RebalancesLastHour int64        // rebalances completed within the last 60 minutes
+	RebalanceTime      LatencyStats // time from when a member had to rejoin until it had its assignment
 	Commits            int64        // successful offset commits
 	CommitErrors       int64        // offset commits that failed after all retries
-	CommitLatency      LatencyStats // of commits that succeeded, retries included
+	CommitLatency      LatencyStats // latency of successful commits, including retries
 
-	Requests        int64         // written, every kind
+	Requests        int64         // requests of any kind that were written
 	RequestErrors   int64         // attempts that ended without a response
-	RequestRetries  int64         // further attempts by Client.Request
-	BytesOut        int64         // on all sockets, headers included
-	BytesIn         int64         // likewise
-	Dials           int64         // finished attempts to connect
-	DialErrors      int64         // of those, the failed ones, including TLS and authentication
+	RequestRetries  int64         // retries by Client.Request
+	BytesOut        int64         // bytes written to all sockets, including headers
+	BytesIn         int64         // bytes read from all sockets, including headers
+	Dials           int64         // completed attempts to connect, successful or not
+	DialErrors      int64         // failed attempts to connect, including TLS and authentication failures
 	MetadataUpdates int64         // Metadata responses that were applied
 	Throttled       time.Duration // total throttle time from brokers
 	Blocked         time.Duration // time that Send and Submit waited for buffer memory
 
-	// ThrottledBy is Throttled for each quota, such as "producer_byte_rate". See ThrottleEvent.Quota.
+	// ThrottledBy breaks Throttled down by quota, such as "producer_byte_rate". See ThrottleEvent.Quota.
 	ThrottledBy map[string]time.Duration
 
-	Connections   int64          // up now
-	BufferedBytes int64          // held by producers, not yet acknowledged
-	BudgetUsed    int64          // of Config.MemoryBudget
-	BudgetLimit   int64          // zero for none
-	Lag           []PartitionLag // of partitions being consumed, sorted
-	StreamTasks   []StreamTask   // of the applications of package txn/stream that run on this client, sorted
-	Waits         []Wait         // work that does not move, oldest first
+	Connections   int64          // connections that are open now
+	BufferedBytes int64          // bytes held by producers and not yet acknowledged
+	BudgetUsed    int64          // bytes of Config.MemoryBudget that are in use
+	BudgetLimit   int64          // Config.MemoryBudget; zero if there is no limit
+	Lag           []PartitionLag // lag of each partition being consumed, sorted
+	StreamTasks   []StreamTask   // tasks of the txn/stream applications that run on this client, sorted
+	Waits         []Wait         // work that is making no progress, oldest first
 
-	// Topics has the counters for each topic and group, sorted. After 500 rows, further ones count in the topic
-	// "(other)".
+	// Topics has the counters for each topic and group, sorted. Once there are 500 entries, further topics and groups
+	// are counted under the topic "(other)".
 	Topics []TopicMetrics
 }
 
-// TopicMetrics has the metrics of one topic and one group. The fields count as those of [Metrics] do.
+// TopicMetrics has the metrics of one topic and one group. A field that [Metrics] also has means the same here.
 type TopicMetrics struct {
 	Topic string
-	Group string // of the consumers, or the stream application; empty for producers
+	Group string // the consumer group or stream application; empty for producers
 
 	SentRecords, SentBytes, SendErrors         int64
 	FetchedRecords, RecordRetries, DeadLetters int64
 
-	HandlerCalls int64         // by consumer.Run and RunBatches; a batch counts for the topic of its first record
-	HandlerTime  time.Duration // of those calls
-	Assigned     int64         // partitions that are being read, to within 5 s
+	HandlerCalls int64         // handler calls by consumer.Run and RunBatches; a batch counts for the topic of its first record
+	HandlerTime  time.Duration // total duration of those calls
+	Assigned     int64         // partitions that are being read; may be up to 5 s out of date
 
-	// SkippedRecords counts the offsets that the group has passed unread, because retention had deleted its position. A
-	// jump of one offset does not count, because that may be the marker of a transaction.
+	// SkippedRecords counts the offsets that the group skipped without reading them, because retention had deleted the
+	// records at its position. A jump of a single offset is not counted, because that offset may be a transaction
+	// marker.
 	SkippedRecords int64
-	// RefusedCalls counts those of HandlerCalls that have returned consumer.Busy. It is 0 for pipes and
-	// Consumer.Wrap, which treat that as an outage.
+	// RefusedCalls counts the handler calls that returned consumer.Busy. They are included in HandlerCalls. It is 0 for
+	// pipes and Consumer.Wrap, which treat Busy as an outage.
 	RefusedCalls int64
 }
 
-// StreamTask has the metrics of one task of a stream application. They are those of stream.Status.
+// StreamTask has the metrics of one task of a stream application. stream.Status reports the same values.
 type StreamTask struct {
 	Application string
 	Task        int32
-	Restoring   int64 // offsets of changelogs that are still to be read; at least 1 until the task runs
-	Lag         int64 // offsets of inputs and repartition topics that are not processed
-	Dropped     int64 // total of the records that came late, had no key, or failed in this process
-	Rows        int64 // of its state, timers included
-	Bytes       int64 // of the keys and values of those rows
-	OutOfOrder  int64 // total of the records whose results may be wrong, or differ in a replay, in this process
+	Restoring   int64 // changelog offsets that are still to be read; at least 1 until the task runs
+	Lag         int64 // offsets of input and repartition topics that are not yet processed
+	Dropped     int64 // records that arrived late, had no key, or failed; a total for this process
+	Rows        int64 // rows in the task's state, including timers
+	Bytes       int64 // size of the keys and values of those rows
+	OutOfOrder  int64 // records whose results may be wrong, or may differ in a replay; a total for this process
 }
 
 // PartitionLag is how far a consumer is behind the end of a partition, in offsets.
@@ -104,17 +106,18 @@ type PartitionLag struct {
 	Topic     string
 	Partition int32
 	Lag       int64
-	Group     string // of the consumer; empty if it has none
-	// Age is how long the consumer has known of the oldest record that is not done, to within 5 s. The record itself may be older.
+	Group     string // the consumer's group; empty if it has none
+	// Age is how long the consumer has known about the oldest unprocessed record, accurate to 5 s. The record itself
+	// may be older.
 	Age time.Duration
 
-	// SetAside is how many of those records consumer.SetAside keeps in memory. SetAsideAge is Age for them, and Age itself
-	// leaves them out.
+	// SetAside is how many of the unprocessed records consumer.SetAside keeps in memory. SetAsideAge is like Age, but
+	// covers only the records that are set aside. Age excludes them.
 	SetAside    int64
 	SetAsideAge time.Duration
 }
 
-// LatencyStats sums up durations. Quantiles are exact to about 10 %.
+// LatencyStats summarizes a set of durations. Quantiles are accurate to about 10 %.
 type LatencyStats struct {
 	Count         int64
 	Sum, Mean     time.Duration
@@ -130,7 +133,8 @@ type traffic struct {
 	throttles                      throttles
 }
 
-// Metrics takes a snapshot. Counters are read one by one, so sums may differ by what happens meanwhile.
+// Metrics returns a snapshot of the metrics. The counters are read one at a time while work continues, so related
+// counters may not add up exactly.
 func (c *Client) Metrics() Metrics {
 	m, own := &c.meter, &c.traffic
 	used, limit := c.budget.Used()

@@ -8,18 +8,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Observer gets every event of a client, for tracing or for metrics of your own. The option Observe adds one. Several goroutines may
-// call it at once. Its methods must not block and must not call the client. Embed NopObserver, so that your type still compiles when
-// the interface gets more methods.
+// Observer receives every event of a client, for tracing or for your own metrics. The option [Observe] adds one.
+// Several goroutines may call it at once. Its methods must not block and must not call the client. Embed [NopObserver],
+// so that your type still compiles when the interface gets more methods.
 //
-// Observers see requests, not records. For batches use OnBatch, and for records an interceptor.
+// Observers see requests, not records. To see batches, use [OnBatch]. To see records, use an interceptor of the
+// producer or consumer.
 type Observer interface {
 	// Connected is called after an attempt to connect, successful or not.
 	Connected(ConnectEvent)
 	// Disconnected is called after an established connection has closed.
 	Disconnected(DisconnectEvent)
-	// Requested is called when a request ends, with or without a response. ApiVersions and SASL requests count as part
-	// of Connected.
+	// Requested is called when a request ends, with or without a response. ApiVersions and SASL requests are not
+	// reported separately: they are part of the attempt that Connected reports.
 	Requested(RequestEvent)
 	// Throttled is called after a response with a throttle time (KIP-219).
 	Throttled(ThrottleEvent)
@@ -31,7 +32,7 @@ type Observer interface {
 	Note(NoteEvent)
 }
 
-// ConnectEvent is an attempt to connect.
+// ConnectEvent describes an attempt to connect.
 type ConnectEvent struct {
 	Broker  int32  // negative for a bootstrap server whose id is not known
 	Purpose string // "metadata", "produce", "fetch", "group" or "transactions"; a consumer or member adds a number, as in "fetch-3"
@@ -40,15 +41,15 @@ type ConnectEvent struct {
 	Err     error // nil if the connection is established and authenticated
 }
 
-// DisconnectEvent is the end of a connection.
+// DisconnectEvent describes a connection that has closed.
 type DisconnectEvent struct {
 	Broker  int32
 	Purpose string // "metadata", "produce", "fetch", "group" or "transactions"; a consumer or member adds a number, as in "fetch-3"
 	Addr    string
-	Err     error // nil if either side closed an idle connection, and for Close
+	Err     error // nil if either side closed an idle connection, or if the client was closed
 }
 
-// RequestEvent is the end of a request.
+// RequestEvent describes a request that has ended.
 type RequestEvent struct {
 	Broker        int32 // negative for a bootstrap server whose id is not known
 	Purpose       string
@@ -56,33 +57,34 @@ type RequestEvent struct {
 	Version       int16 // zero when nothing was sent
 	RequestBytes  int
 	ResponseBytes int
-	Latency       time.Duration // from the write to the response; zero without one
+	Latency       time.Duration // time from the write to the response; zero if there was no response
 	Err           error
 }
 
-// ThrottleEvent is a response with a throttle time: the client has exceeded a quota.
+// ThrottleEvent describes a response with a throttle time, which means that the client has exceeded a quota.
 type ThrottleEvent struct {
 	Broker   int32
 	Purpose  string
 	Key      wire.Key
 	Duration time.Duration
-	// Quota is the quota for this kind of request, such as "producer_byte_rate". Brokers do not name it, so the cause may also be
-	// request_percentage, which limits all requests.
+	// Quota is the quota for this kind of request, such as "producer_byte_rate". Brokers do not report which quota was
+	// exceeded, so the cause may instead be request_percentage, which limits all requests.
 	Quota string
 }
 
-// MetadataEvent is a new topology. Events may come out of order: the topology with the higher Version is newer.
+// MetadataEvent reports a new topology. Events may arrive out of order: the topology with the higher Version is newer.
 type MetadataEvent struct {
 	Topology *Topology
-	Took     time.Duration // from the first Metadata request to the response; zero for a leader hint
+	Took     time.Duration // time from the first Metadata request to the response; zero if a Produce or Fetch response named a new leader
 }
 
-// NoteEvent is an event of a producer, consumer, member or session. Kinds never change their name; new ones may come.
+// NoteEvent describes an event in a producer, consumer, group member or transactional session. The names in Kind never
+// change, but new kinds may be added.
 type NoteEvent struct {
 	Role string // "producer", "consumer", "groupmember", "txn"
-	// Kind names the event. A producer has epoch-bump and batch-failed. A consumer has offset-start, offset-reset,
-	// truncation, topic-replaced, partition-halted, fetch-retry, partition-assigned, partition-revoked, partition-lost,
-	// commit-failed, and others that consumer.Event lists.
+	// Kind names the event. A producer reports epoch-bump and batch-failed. A consumer reports offset-start,
+	// offset-reset, truncation, topic-replaced, partition-halted, fetch-retry, partition-assigned, partition-revoked,
+	// partition-lost, commit-failed, and others that consumer.Event lists.
 	Kind      string
 	Topic     string
 	Partition int32
@@ -90,19 +92,20 @@ type NoteEvent struct {
 	Err       errcode.Code
 }
 
-// BatchEvent is a record batch that was written or read; see OnBatch. A batch that is read again, as after a seek,
-// counts again. Transaction markers and batches that read_committed skips do not count.
+// BatchEvent describes a record batch that was written or read; see [OnBatch]. A batch that is read again, for example
+// after a seek, is reported again. Transaction markers and batches that read_committed skips are not reported.
 type BatchEvent struct {
 	Role      string // "producer" or "consumer"
 	Topic     string
 	Partition int32
-	Records   int // all of the batch, also if a consumer begins in its middle
-	// Bytes is the size on the wire, and UncompressedBytes what that would be without compression.
+	Records   int // all records in the batch, even if a consumer starts in the middle of it
+	// Bytes is the size on the wire. UncompressedBytes is the size without compression.
 	Bytes, UncompressedBytes int
 	Compression              string // "none", "gzip", "snappy", "lz4" or "zstd"
 }
 
-// NopObserver does nothing. Embed it.
+// NopObserver is an [Observer] that does nothing. Embed it in your own type, and implement only the methods that you
+// need.
 type NopObserver struct{}
 
 // Connected does nothing.

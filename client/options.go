@@ -13,11 +13,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Option changes a Config. Options run in order, so a later one wins.
+// Option changes a [Config]. Options run in order, so a later option overrides an earlier one.
 type Option func(*Config)
 
-// Seeds sets the bootstrap servers, as host:port (bootstrap.servers). The client learns the other brokers from them.
-// An argument may be a list with commas, as in "a:9092,b:9092". The name of a listener in front, as in
+// Seeds sets the bootstrap servers, as host:port (bootstrap.servers). The client learns the other brokers from them. An
+// argument may be a comma-separated list, as in "a:9092,b:9092". A listener name before the address, as in
 // PLAINTEXT://broker:9092, is ignored.
 func Seeds(addrs ...string) Option {
 	return func(c *Config) {
@@ -41,7 +41,7 @@ type ClusterSource interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Cluster takes both the bootstrap servers and the dial function from k.
+// Cluster sets both the bootstrap servers and the dial function from k.
 func Cluster(k ClusterSource) Option {
 	return func(c *Config) {
 		c.Seeds = k.Addrs()
@@ -55,13 +55,15 @@ func ClientID(id string) Option { return func(c *Config) { c.ClientID = id } }
 // Rack sets client.rack.
 func Rack(rack string) Option { return func(c *Config) { c.Rack = rack } }
 
-// Dialer sets the function that opens connections; it must honour ctx. TLS and SASL run on top of it.
+// Dialer sets the function that opens connections. It must honour ctx. The client adds TLS and SASL on top of those
+// connections.
 func Dialer(dial func(ctx context.Context, network, addr string) (net.Conn, error)) Option {
 	return func(c *Config) { c.Dialer = dial }
 }
 
-// TLS encrypts connections. nil means the ssl.* properties, or else the system's roots and a checked host name. The
-// configuration is cloned for each connection and ServerName is set to the broker's host when it is empty.
+// TLS encrypts connections. If config is nil, the client uses the ssl.* properties. Without those, it trusts the
+// system's root certificates and verifies the host name. The configuration is cloned for each connection, and an empty
+// ServerName is set to the broker's host.
 func TLS(config *tls.Config) Option {
 	return func(c *Config) {
 		c.TLS = config
@@ -73,7 +75,7 @@ func TLS(config *tls.Config) Option {
 	}
 }
 
-// SASL authenticates every connection. Package sasl has the mechanisms. The usual one is
+// SASL authenticates every connection. Package sasl has the mechanisms. The usual choice is
 // client.SASL(sasl.SCRAM512(sasl.User(name, password))).
 func SASL(mechanism sasl.Mechanism) Option {
 	return func(c *Config) {
@@ -82,17 +84,18 @@ func SASL(mechanism sasl.Mechanism) Option {
 	}
 }
 
-// RequestTimeout bounds one attempt of one request (request.timeout.ms). The attempt ends sooner if its broker is
-// silent, and the cluster has replaced it.
+// RequestTimeout limits one attempt of one request (request.timeout.ms). The attempt ends sooner if its broker does not
+// respond and the cluster has replaced that broker.
 func RequestTimeout(d time.Duration) Option { return func(c *Config) { c.RequestTimeout = d } }
 
-// APITimeout bounds calls over all their attempts (default.api.timeout.ms); see Config.APITimeout.
+// APITimeout limits the total time of a call, including retries (default.api.timeout.ms). See [Config.APITimeout].
 func APITimeout(d time.Duration) Option { return func(c *Config) { c.APITimeout = d } }
 
 // MetadataMaxAge sets metadata.max.age.ms.
 func MetadataMaxAge(d time.Duration) Option { return func(c *Config) { c.MetadataMaxAge = d } }
 
-// CloseTimeout bounds Close of the client and of everything on it (30 s).
+// CloseTimeout limits how long [Client.Close] may take, for the client and for everything that uses it. The default is
+// 30 s.
 func CloseTimeout(d time.Duration) Option { return func(c *Config) { c.CloseTimeout = d } }
 
 // MaxIdle sets connections.max.idle.ms.
@@ -108,8 +111,8 @@ func ReconnectBackoff(first, most time.Duration) Option {
 	return func(c *Config) { c.ReconnectBackoff, c.ReconnectBackoffMax = first, most }
 }
 
-// SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. Zero keeps a
-// value as it is, except that the second rises to the first.
+// SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. An argument of zero
+// leaves that setting unchanged, except that the maximum is raised to first if it is lower.
 func SetupTimeout(first, most time.Duration) Option {
 	return func(c *Config) {
 		c.SetupTimeout = cmp.Or(first, c.SetupTimeout)
@@ -120,15 +123,15 @@ func SetupTimeout(first, most time.Duration) Option {
 // AutoCreateTopics lets metadata requests create topics (allow.auto.create.topics).
 func AutoCreateTopics(on bool) Option { return func(c *Config) { c.AutoCreateTopics = on } }
 
-// MemoryBudget bounds what producers and consumers of this client hold together, in bytes.
+// MemoryBudget limits the total memory that the producers and consumers of this client hold, in bytes.
 func MemoryBudget(bytes int64) Option { return func(c *Config) { c.MemoryBudget = bytes } }
 
 // PushMetrics lets the client push the metrics that the cluster subscribes to (enable.metrics.push). It is on by
 // default.
 func PushMetrics(on bool) Option { return func(c *Config) { c.PushMetrics = on } }
 
-// Logger sets the logger of the client and of everything on it. nil turns logging off. Without this option, warnings go
-// to slog.Default.
+// Logger sets the logger of the client and of everything that uses it. A nil logger turns logging off. Without this
+// option, warnings go to slog.Default.
 func Logger(l *slog.Logger) Option {
 	if l == nil {
 		l = slog.New(slog.DiscardHandler)
@@ -136,8 +139,8 @@ func Logger(l *slog.Logger) Option {
 	return func(c *Config) { c.Logger = l }
 }
 
-// OnBatch adds a function that is called for each record batch that a broker has acknowledged, and for each that a
-// consumer begins to read. Use it for metrics by topic. Several goroutines may call f at once. It must not block, and
+// OnBatch adds a function that is called for each record batch that a broker has acknowledged, and for each batch that
+// a consumer begins to read. Use it for metrics by topic. Several goroutines may call f at once. It must not block, and
 // must not call the client or anything that uses the client.
 func OnBatch(f func(BatchEvent)) Option {
 	return func(c *Config) {
@@ -147,9 +150,9 @@ func OnBatch(f func(BatchEvent)) Option {
 	}
 }
 
-// MaxVersion limits the version of one kind of request, for a broker that claims more than it implements. The client
-// then acts as if the brokers knew no later version. With -1 it acts as if they did not know the request.
-// Groups and transactions fall back to their older protocols if the limit requires that.
+// MaxVersion limits the version of one kind of request, for a broker that advertises versions which it does not
+// implement. The client then acts as if the brokers supported no later version. With -1, it acts as if they did not
+// support the request at all. Groups and transactions fall back to their older protocols if the limit requires that.
 func MaxVersion(key wire.Key, version int16) Option {
 	return func(c *Config) {
 		limits := map[wire.Key]int16{}
@@ -159,7 +162,7 @@ func MaxVersion(key wire.Key, version int16) Option {
 	}
 }
 
-// Observe adds an observer; nil adds none. Several may be added; each is called in turn.
+// Observe adds an observer. A nil observer is ignored. If you add several, each is called in turn.
 func Observe(o Observer) Option {
 	return func(c *Config) {
 		if o != nil {

@@ -10,12 +10,13 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
-// Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers", and those of librdkafka for logins
-// and TLS, such as "sasl.username". ReadProperties reads them from a file. Keys of producers, consumers and the schema
-// registry (package serde) are skipped here, so one map serves them all.
+// Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers". It also takes librdkafka's keys for
+// authentication and TLS, such as "sasl.username". [ReadProperties] reads them from a file. Keys of producers,
+// consumers and the schema registry (package serde) are skipped here, so you can pass the same map to all of them.
 //
-// Keys of other programs are ignored with a warning. New refuses wrong values, unknown security settings, and keys that
-// look mistyped. KEYS.md, beside the code, lists Java's keys, and docs/properties.md the others.
+// Keys that belong to other software are ignored with a warning. New rejects invalid values, unknown security settings,
+// and keys that look mistyped. KEYS.md in this package's directory lists Java's keys, and docs/properties.md lists the
+// others.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		for _, p := range allKeys.Apply(c, properties) {

@@ -14,19 +14,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// ReadProperties reads a Java properties file, for the option Properties of this package and of producer, consumer, groupmember,
-// txn and serde. The format is that of java.util.Properties:
+// ReadProperties reads a Java properties file, for the option [Properties] of this package and of producer, consumer,
+// groupmember, txn and serde. The format is that of java.util.Properties:
 //
 //	# or ! begins a comment
-//	key = value      or key: value, or key value; blanks around the sign are ignored
+//	key = value      or key: value, or key value; spaces around the separator are ignored
 //	key = one \
 //	      two        a backslash at the end joins two lines
 //	\t \n \r \f \uXXXX mean the same as in Java
 //
-// The last value of a key wins. The file may be UTF-8, ISO-8859-1 or UTF-16, and up to 16 MiB long.
+// If a key occurs more than once, its last value is used. The file may be UTF-8, ISO-8859-1 or UTF-16, and up to 16 MiB
+// long.
 //
-// Unlike Java, it refuses lines that cannot be properties, such as the rest of a private key whose lines do not end
-// with a backslash. Errors have line numbers, but no text of the file, which may be a secret.
+// Unlike Java, ReadProperties rejects lines that cannot be properties, such as the rest of a private key whose lines do
+// not end with a backslash. Errors give line numbers but never quote the file, because it may contain secrets.
 func ReadProperties(r io.Reader) (map[string]string, error) {
 	data, err := text.Read(r)
 	if err != nil {

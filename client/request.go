@@ -14,11 +14,11 @@ import (
 )
 
 // Request sends one request of the Kafka protocol to the target's broker and returns the response. It retries temporary
-// failures until ctx ends or default.api.timeout.ms has passed. These include a lost connection, a broker that is
+// failures until ctx is done or default.api.timeout.ms has passed. These include a lost connection, a broker that is
 // starting, and a leader, coordinator or controller that has moved.
 //
 // If the response has an error code for the whole request, Request returns the response together with the error. Check
-// the codes of single topics and partitions yourself. If ctx has already ended, nothing is sent.
+// the error codes of individual topics and partitions yourself. If ctx is already done, nothing is sent.
 func (c *Client) Request(ctx context.Context, to Target, req message.Request) (message.Response, error) {
 	return c.requestCounted(ctx, to, req, new(int))
 }

@@ -10,25 +10,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// SSLConfig has the values of the ssl.* properties. Files may be PEM, PKCS12 or JKS, and certificates also DER.
+// SSLConfig has the values of the ssl.* properties. Files may be PEM, PKCS12 or JKS, and certificates may also be DER.
 type SSLConfig struct {
-	TruststoreType         string   // ssl.truststore.type: PEM, PKCS12 or JKS; empty means whatever the file is
-	TruststoreLocation     string   // a file with certificates of authorities
-	TruststorePassword     Secret   // of the file; PEM has none
+	TruststoreType         string   // ssl.truststore.type: PEM, PKCS12 or JKS; if empty, detected from the file
+	TruststoreLocation     string   // a file with CA certificates
+	TruststorePassword     Secret   // password of the truststore file; a PEM file has none
 	TruststoreCertificates string   // the certificates themselves, in PEM
-	KeystoreType           string   // ssl.keystore.type: PEM, PKCS12 or JKS; empty means whatever the file is
+	KeystoreType           string   // ssl.keystore.type: PEM, PKCS12 or JKS; if empty, detected from the file
 	KeystoreLocation       string   // a file with the client's private key and certificate chain
-	KeystorePassword       Secret   // of the file; PEM has none
+	KeystorePassword       Secret   // password of the keystore file; a PEM file has none
 	KeystoreChain          string   // the chain itself, in PEM
 	KeystoreKey            Secret   // the private key itself, in PEM
-	KeyPassword            Secret   // of the private key, if it has one of its own
-	Protocols              []string // ssl.enabled.protocols: TLSv1.2, TLSv1.3; empty means both; others are left out
-	CipherSuites           []string // ssl.cipher.suites by their IANA names, for TLS 1.2; empty means Go's choice
-	SkipHostCheck          bool     // ssl.endpoint.identification.algorithm set to the empty text
+	KeyPassword            Secret   // password of the private key, if it has its own
+	Protocols              []string // ssl.enabled.protocols: TLSv1.2, TLSv1.3; empty means both; other versions are ignored
+	CipherSuites           []string // ssl.cipher.suites by their IANA names, for TLS 1.2; empty means Go's defaults
+	SkipHostCheck          bool     // true if ssl.endpoint.identification.algorithm is the empty string
 
 	// KeyLocation and CertificateLocation are PEM files with the client's private key and its chain, such as tls.key
-	// and tls.crt of Kubernetes (librdkafka's ssl.key.location and ssl.certificate.location). KeystoreLocation wins
-	// over them.
+	// and tls.crt of Kubernetes (librdkafka's ssl.key.location and ssl.certificate.location). KeystoreLocation takes
+	// precedence over them.
 	KeyLocation, CertificateLocation string
 }
 
@@ -57,8 +57,8 @@ func sslKey(err error) string {
 	return "ssl"
 }
 
-// Build makes the TLS configuration. It reads the files that the locations name. A client reads them again when they change; the
-// result of Build stays as it is.
+// Build returns the TLS configuration. It reads the files that the Location fields name. A client rereads these files
+// when they change, but the configuration that Build returns is not updated.
 func (s *SSLConfig) Build() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	_, protocolErr := keystore.SelectProtocols(conf, s.Protocols)

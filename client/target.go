@@ -10,14 +10,14 @@ import (
 // CoordinatorKind is the key type of FindCoordinator.
 type CoordinatorKind int8
 
-// The kinds of coordinators Kafka has.
+// Kafka's kinds of coordinator.
 const (
 	GroupCoordinator       CoordinatorKind = 0
 	TransactionCoordinator CoordinatorKind = 1
 	ShareCoordinator       CoordinatorKind = 2
 )
 
-// String is the kind's name.
+// String returns the name of the kind.
 func (k CoordinatorKind) String() string {
 	switch k {
 	case GroupCoordinator:
@@ -54,21 +54,22 @@ type Target struct {
 	minVersion, maxVersion int16
 }
 
-// AnyBroker is any broker, if possible one with an open connection.
+// AnyBroker targets any broker, and prefers one with an open connection.
 func AnyBroker() Target { return Target{kind: toAny} }
 
-// Controller is the active controller, or in KRaft the broker that metadata names to forward to it.
+// Controller targets the active controller. With KRaft, it targets the broker that the metadata names as the
+// controller, which forwards the request.
 func Controller() Target { return Target{kind: toController} }
 
-// Broker is the broker with this id.
+// Broker targets the broker with this id.
 func Broker(id int32) Target { return Target{kind: toBroker, broker: id} }
 
-// LeaderOf is the leader of a partition.
+// LeaderOf targets the leader of a partition.
 func LeaderOf(topic string, partition int32) Target {
 	return Target{kind: toLeader, purpose: core.Fetch, topic: topic, partition: partition}
 }
 
-// Coordinator is the coordinator of a group, a transactional id or a share group.
+// Coordinator targets the coordinator of a group, a transactional id or a share group.
 func Coordinator(kind CoordinatorKind, key string) Target {
 	purpose := core.Group
 	if kind == TransactionCoordinator {
@@ -77,18 +78,19 @@ func Coordinator(kind CoordinatorKind, key string) Target {
 	return Target{kind: toCoordinator, purpose: purpose, coord: kind, key: key}
 }
 
-// Within returns the target with a timeout for each attempt that replaces request.timeout.ms. Use it for requests that
-// a broker holds for long, such as JoinGroup or CreateTopics. If it is longer than default.api.timeout.ms, it is also
-// the timeout for all attempts together.
+// Within returns the target with a timeout for each attempt of a request, instead of request.timeout.ms. Use it for
+// requests that a broker may take a long time to complete, such as JoinGroup or CreateTopics. If d is longer than
+// default.api.timeout.ms, it is also the timeout for all attempts together.
 func (t Target) Within(d time.Duration) Target { t.timeout = d; return t }
 
-// Versions returns the target with limits for the version of the request. If most is zero, it is the latest stable version.
+// Versions returns the target with limits for the version of the request. If most is zero, the upper limit is the
+// latest stable version.
 func (t Target) Versions(least, most int16) Target {
 	t.minVersion, t.maxVersion = least, most
 	return t
 }
 
-// String names the target for errors and logs.
+// String describes the target, for errors and log messages.
 func (t Target) String() string {
 	switch t.kind {
 	case toController:

@@ -206,8 +206,8 @@ func (t *telemetry) report(what string, err error) {
 }
 
 // InstanceID returns the client instance id, by which the cluster identifies the metrics of this client (KIP-714). It
-// is zero until the client has its subscription, about a second after the first connection. It stays zero with
-// PushMetrics(false), and on clusters without client telemetry.
+// is zero until the client has received its metrics subscription, about a second after the first connection. It stays
+// zero with PushMetrics(false), and on clusters without client telemetry.
 func (c *Client) InstanceID() wire.UUID {
 	if id := c.telemetry.instance.Load(); id != nil {
 		return *id

@@ -11,11 +11,11 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/otlp"
 )
 
-// PushedMetric is a metric of your program, for Client.RegisterMetric.
+// PushedMetric is one of your program's own metrics, for [Client.RegisterMetric].
 type PushedMetric struct {
 	Name   string            // such as com.example.orders.open; subscriptions match it by prefix
 	Labels map[string]string // distinguish metrics that have the same name
-	Sum    bool              // the metric is a counter, which only grows, and not a gauge
+	Sum    bool              // true for a counter, which only grows; false for a gauge
 	// Read returns the value. The client calls it for each push, from a goroutine of its own. It must not block.
 	Read func() float64
 }
@@ -31,8 +31,8 @@ type ownMetric struct {
 	labels []otlp.Label // sorted
 }
 
-// RegisterMetric adds a metric of your program to those that the client pushes to the cluster (KIP-1076). It is pushed
-// if a subscription matches its name. remove unregisters it.
+// RegisterMetric adds a metric of your program to those that the client pushes to the cluster (KIP-1076). The metric is
+// pushed only if a subscription matches its name. Call remove to unregister it.
 func (c *Client) RegisterMetric(m PushedMetric) (remove func(), err error) {
 	own := &ownMetric{PushedMetric: m}
 	for _, key := range slices.Sorted(maps.Keys(m.Labels)) {

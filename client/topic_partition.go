@@ -11,7 +11,7 @@ type TopicPartition struct {
 	Partition int32
 }
 
-// String is the form that Kafka prints: topic, hyphen, partition.
+// String returns the partition as Kafka prints it, such as "orders-0".
 func (tp TopicPartition) String() string {
 	return tp.Topic + "-" + strconv.Itoa(int(tp.Partition))
 }

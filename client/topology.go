@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Node is a broker as metadata names it.
+// Node is a broker, as the metadata describes it.
 type Node struct {
 	ID   int32
 	Host string
@@ -18,11 +18,11 @@ type Node struct {
 	Rack string // empty when the broker has none
 }
 
-// Addr is host:port, with brackets round an IPv6 host.
+// Addr returns host:port, with brackets around an IPv6 host.
 func (n Node) Addr() string { return net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))) }
 
-// Partition is the metadata of one partition. Leader is -1 while there is none. LeaderEpoch is -1 if the broker is too
-// old to report it (Metadata before version 7).
+// Partition is the metadata of one partition. Leader is -1 while the partition has no leader. LeaderEpoch is -1 if the
+// broker is too old to report it (Metadata before version 7).
 type Partition struct {
 	ID          int32
 	Leader      int32
@@ -30,23 +30,23 @@ type Partition struct {
 	Replicas    []int32
 	ISR         []int32
 	Offline     []int32
-	Err         errcode.Code // LEADER_NOT_AVAILABLE and such; None when fine
+	Err         errcode.Code // such as LEADER_NOT_AVAILABLE; None if there is no error
 
 	hinted  bool     // LeaderEpoch is from a Produce or Fetch response, whose older versions have no topic id
 	dispute *dispute // nil unless the last response named a lower epoch
 }
 
-// Topic is what metadata says of one topic. ID is zero when the broker is too old for topic ids (before 2.8).
-// Partitions are sorted by id and Partitions[i].ID == i unless the broker left some out.
+// Topic is the metadata of one topic. ID is zero when the broker is too old for topic ids (before 2.8). Partitions are
+// sorted by id and Partitions[i].ID == i unless the broker omitted some partitions.
 type Topic struct {
 	Name       string
 	ID         wire.UUID
-	Err        errcode.Code // UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED and such; None when fine
+	Err        errcode.Code // such as UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED; None if there is no error
 	Internal   bool
 	Partitions []Partition
 }
 
-// Partition finds a partition by its id, nil when metadata has none of that id.
+// Partition returns the partition with that id, or nil if the metadata has no such partition.
 func (t *Topic) Partition(id int32) *Partition {
 	if t == nil || id < 0 {
 		return nil
@@ -62,12 +62,13 @@ func (t *Topic) Partition(id int32) *Partition {
 	return nil
 }
 
-// Topology is a snapshot of the cluster's metadata. It is immutable: each update makes a new one. Do not modify it.
+// Topology is a snapshot of the cluster's metadata. It is immutable: each update creates a new Topology. Do not modify
+// it.
 type Topology struct {
-	ClusterID  string // empty when the broker did not say (before 0.10.1)
-	Controller int32  // broker id of the controller as metadata gives it, -1 when unknown
+	ClusterID  string // empty if the broker does not report it (before 0.10.1)
+	Controller int32  // broker id of the controller according to the metadata; -1 if unknown
 	Brokers    map[int32]Node
-	At         time.Time // when the latest Metadata response arrived; zero before the first
+	At         time.Time // when the latest Metadata response arrived; zero until the first one
 	Version    int64     // grows by one with every change
 
 	topics map[string]*Topic
@@ -82,10 +83,10 @@ func newTopology() *Topology { return &Topology{Controller: -1} }
 // Topic returns the topic of that name, or nil if the client has no metadata for it.
 func (t *Topology) Topic(name string) *Topic { return t.topics[name] }
 
-// TopicByID is the topic of that id, or nil.
+// TopicByID returns the topic with that id, or nil.
 func (t *Topology) TopicByID(id wire.UUID) *Topic { return t.ids[id] }
 
-// Topics lists the known topics by name, in order.
+// Topics returns the known topics, sorted by name.
 func (t *Topology) Topics() []*Topic {
 	out := make([]*Topic, 0, len(t.topics))
 	for _, topic := range t.topics {
@@ -95,7 +96,7 @@ func (t *Topology) Topics() []*Topic {
 	return out
 }
 
-// Nodes lists the brokers by id, in order.
+// Nodes returns the brokers, sorted by id.
 func (t *Topology) Nodes() []Node {
 	out := make([]Node, 0, len(t.Brokers))
 	for _, n := range t.Brokers {
@@ -105,8 +106,8 @@ func (t *Topology) Nodes() []Node {
 	return out
 }
 
-// Leader is the leader of a partition and its epoch; ok is false when the topic or partition is unknown or has
-// no leader at present.
+// Leader returns the leader of a partition and its leader epoch. ok is false if the topic or partition is unknown, or
+// if the partition currently has no leader.
 func (t *Topology) Leader(topic string, partition int32) (broker, epoch int32, ok bool) {
 	p := t.topics[topic].Partition(partition)
 	if p == nil || p.Leader < 0 {

@@ -13,12 +13,12 @@ import (
 
 // FieldError says which configuration key is wrong, with its value and what to write instead.
 type FieldError struct {
-	Key    string // Kafka's name of the key, or "Config.Field" where Kafka has none
-	Value  string // as given; empty for a missing one; redacted for a secret
+	Key    string // Kafka's name of the key, or "Config.Field" if Kafka has no such key
+	Value  string // the value as given; empty if it is missing; redacted if it is a secret
 	Reason string
 }
 
-// Error is key=value: why.
+// Error returns a message of the form "key=value: reason".
 func (e *FieldError) Error() string {
 	if e.Value == "" {
 		return fmt.Sprintf("%s: %s", e.Key, e.Reason)
@@ -26,8 +26,8 @@ func (e *FieldError) Error() string {
 	return fmt.Sprintf("%s=%s: %s", e.Key, e.Value, e.Reason)
 }
 
-// Validate reports everything that is wrong with the configuration, as errors.Join of *FieldError. It reads the files that
-// ssl.* keys name.
+// Validate reports everything that is wrong with the configuration: one [*FieldError] for each problem, combined with
+// errors.Join. It reads the files that ssl.* keys name.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key, value, format string, args ...any) {

@@ -14,40 +14,41 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Wait is work that has not moved for 3 s or more. [Health] and [Metrics] list the waits of a client.
+// Wait describes work that has made no progress for 3 s or more. [Health] and [Metrics] list the waits of a client.
 //
-// The log has a warning when a cause has lasted for 15 s, one each minute, and one at its end. A failure to connect, a
-// missing topic and a missing ACL are logged at once. So are failed records, once a minute for each cause.
+// The client logs a warning when a cause has lasted for 15 s, again once a minute, and once more when it ends. A
+// failure to connect, a missing topic and a missing ACL are logged immediately. Failed records are also logged
+// immediately, but only once a minute for each cause.
 type Wait struct {
-	// Role is what waits: "connection", "request", "producer", "member", "consumer", "transaction", "stream" or
-	// "journal".
+	// Role is the component that is waiting: "connection", "request", "producer", "member", "consumer", "transaction",
+	// "stream" or "journal".
 	Role      string
 	Broker    string // such as "broker 1 (10.0.0.7:9092)"; empty if no single broker is concerned
 	Group     string // the group, transactional id, stream application or journal; may be empty
 	Topic     string // may be empty
-	Partition int32  // meaningful with Topic; -1 for the whole topic
+	Partition int32  // set only with Topic; -1 for the whole topic
 	Since     time.Time
-	// Cause is the kind of Err, for a label. It is the name of the error code that a broker has sent, such as
-	// "NOT_ENOUGH_REPLICAS", or one of these. More may come.
+	// Cause classifies Err, for use as a metric label. It is the name of the error code that a broker has sent, such as
+	// "NOT_ENOUGH_REPLICAS", or one of the following values. More values may be added.
 	//
 	//	connection, tls, login   no connection to a broker can be made, or it has ended
 	//	no-response              a broker does not respond in time
 	//	quota                    a broker throttles the client
-	//	slow                     work moves, but too slowly, and nothing has failed
+	//	slow                     work progresses, but too slowly, and nothing has failed
 	//	rebalance                a member waits for the other members, or for its own work to end
 	//	open-transaction         another producer's transaction blocks a partition
 	//	session-ended            a call has failed within the last minute on a txn.Session that has ended and is not closed
-	//	processing               the program has not finished a record: its handler hangs, it does not read, or a fetch waits for its memory
+	//	processing               the program has not finished a record: its handler hangs, it is not reading, or a fetch waits for memory
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry
-	//	busy                     records move only as fast as the limit of another system allows; see consumer.Busy
+	//	busy                     records are processed only as fast as the limit of another system allows; see consumer.Busy
 	//	schema                   the schema of a record does not fit the program's type
-	//	key                      a record is unfinished, and consumer.SetAside lets the other keys go on
-	//	chosen                   the program wants the wait, as with Pause or a retry topic; it is never logged
+	//	key                      a record is unfinished, and consumer.SetAside lets the other keys continue
+	//	chosen                   the program has requested the wait, as with Pause or a retry topic; it is never logged
 	//	other                    see Err
 	Cause string
-	Err   error  // the error of the last attempt, or what the work waits for; never nil
-	Hint  string // what to look at; may be empty
+	Err   error  // the error of the last attempt, or a description of what the work is waiting for; never nil
+	Hint  string // what to check; may be empty
 }
 
 // waitsEvery is how often the log is compared with the table of waits.
