@@ -13,19 +13,19 @@ import (
 var errAbandoned = errors.New("the producer was abandoned")
 
 // Close sends every record that was submitted, waits for the acknowledgements and callbacks, and stops the producer. It
-// does so even if all contexts of the program have ended. It takes at most client.CloseTimeout (30 s). Closing the
-// client closes the producer first.
+// does so even if all contexts of the program have been canceled. It takes at most [client.CloseTimeout] (30 s).
+// Closing the client closes the producer first.
 //
-// If records were lost, the error is a *LostError that counts them. Close may be called again, and from several
-// goroutines: each call returns the same error when the first one is done. A callback must not call Close.
+// If records were lost, the error is a [*LostError] that counts them. Close may be called again, and from several
+// goroutines: every call waits for the first one to finish, and returns the same error. A callback must not call Close.
 func (p *Producer) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), p.cl.Config().CloseTimeout)
 	defer cancel()
 	return p.Shutdown(ctx)
 }
 
-// Shutdown is Close with a time limit of your own: the end of ctx. Records that are not acknowledged by then are lost. If ctx
-// has ended already, Shutdown does not wait for any.
+// Shutdown is like [Producer.Close], but ctx sets the time limit. Records that are not acknowledged by the time ctx is
+// done are lost. If ctx is already done, Shutdown does not wait for any record.
 func (p *Producer) Shutdown(ctx context.Context) error {
 	if p.closed.Swap(true) {
 		select {
@@ -45,8 +45,8 @@ func (p *Producer) Shutdown(ctx context.Context) error {
 	return p.closeErr
 }
 
-// Abandon ends the producer at once, as if the process had been killed. It sends nothing more. Records without an
-// acknowledgement fail, and their callbacks run. It also ends a Close that is still waiting.
+// Abandon stops the producer at once, as if the process had been killed. It sends nothing more. Records without an
+// acknowledgement fail, and their callbacks run. Abandon also interrupts a [Producer.Close] that is still waiting.
 func (p *Producer) Abandon() {
 	p.abandon(errAbandoned)
 	_ = p.Shutdown(p.abandoned)

@@ -10,7 +10,7 @@ import (
 // Codec is how batches are compressed (compression.type).
 type Codec string
 
-// The codecs. LZ4 takes the least CPU, and Zstd makes the smallest batches.
+// The compression codecs. LZ4 takes the least CPU, and Zstd makes the smallest batches.
 const (
 	None   Codec = "none"
 	Gzip   Codec = "gzip"

@@ -30,27 +30,28 @@ func (a RequiredAcks) String() string {
 	return "invalid"
 }
 
-// Config has the settings of a producer. The defaults are those of Apache Kafka 4. Most programs use the options instead, such as
-// Linger. An option of your own, func(c *producer.Config), can set any field. The key in brackets is the Java property.
+// Config has the settings of a producer. The defaults are those of Apache Kafka 4. Most programs use the options
+// instead, such as [Linger]. A custom option, func(c *producer.Config), can set any field. The parentheses in each
+// field's comment give the Java property and the default.
 type Config struct {
 	// Acks is how many replicas must have a record (acks, all).
 	Acks RequiredAcks
 	// Idempotence numbers the batches, so that a retry neither duplicates nor reorders records (enable.idempotence,
-	// true). As in Kafka, it turns itself off if Acks, Retries or MaxInFlight conflict with it. With Idempotent(true)
-	// that is an error instead.
+	// true). As in Kafka, it is turned off if Acks, Retries or MaxInFlight conflict with it. With Idempotent(true),
+	// such a conflict is an error instead.
 	Idempotence bool
-	// Retries limits how often a record is sent again (retries, no limit). DeliveryTimeout is the better limit.
+	// Retries limits how often a record is sent again (retries, no limit). Prefer DeliveryTimeout for limiting retries.
 	Retries int
 	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
-	// 5). Unless you change it or set the property, full requests exceed it as far as a long link or a broker on
-	// object storage needs. Without Idempotence, each partition has only one batch in flight, so retries keep the order.
-	// The Java producer can reorder records in that case.
+	// 5). Unless you change this field or set the property, the producer may exceed the limit with full requests, by as
+	// much as a distant broker or a broker on object storage needs. Without Idempotence, each partition has only one
+	// batch in flight, so retries keep the order. The Java producer can reorder records in that case.
 	MaxInFlight int
 
-	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait.
+	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait for that.
 	Linger time.Duration
-	// BatchSize is the size in bytes at which a batch is full, before compression (batch.size, 16384). A larger record gets a
-	// batch of its own. With the default, the size follows the link; see the option BatchSize.
+	// BatchSize is the size in bytes at which a batch is full, before compression (batch.size, 16384). A larger record
+	// gets a batch of its own. By default the size adapts to the connection; see the option BatchSize.
 	BatchSize int
 	// MaxRequestSize is the largest request in bytes, and the largest record before compression (max.request.size, 1 MiB).
 	MaxRequestSize int
@@ -59,13 +60,13 @@ type Config struct {
 	BufferMemory int64
 
 	// MaxBlock is how long Send and Submit wait for buffer space and for the topic's metadata (max.block.ms, 60 s). The
-	// wait also ends with ctx.
+	// wait also ends when ctx is done.
 	MaxBlock time.Duration
-	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). The default grows to
-	// Linger + RequestTimeout if that is more.
+	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). The default is
+	// raised to Linger + RequestTimeout if that is more.
 	DeliveryTimeout time.Duration
-	// RequestTimeout limits one request (request.timeout.ms). The default is the client's. 30 s shrink to fit into
-	// DeliveryTimeout.
+	// RequestTimeout limits one request (request.timeout.ms). The default is the client's RequestTimeout. A value of
+	// 30 s is lowered if necessary to fit into DeliveryTimeout.
 	RequestTimeout time.Duration
 	// RetryBackoff is the wait before the first retry. It doubles with each retry, up to RetryBackoffMax (retry.backoff.ms,
 	// retry.backoff.max.ms). The defaults are the client's.
@@ -73,21 +74,22 @@ type Config struct {
 
 	// Compression is the codec for batches (compression.type, none).
 	Compression Codec
-	// CompressionLevel is the level of that codec. Zero is the default: compression.gzip.level -1,
-	// compression.lz4.level 9 and compression.zstd.level 1. With zero, zstd uses Java's default, 3, below 32 KiB.
+	// CompressionLevel is the level of that codec. Zero selects the default: compression.gzip.level -1,
+	// compression.lz4.level 9 and compression.zstd.level 1. For batches below 32 KiB, zero selects zstd level 3, which
+	// is Java's default.
 	CompressionLevel int
 
 	// Partitioner chooses the partition of a record (partitioner.class, partition.Default).
 	Partitioner partition.Partitioner
-	// IgnoreKeys spreads records with a key like those without one (partitioner.ignore.keys, false).
+	// IgnoreKeys partitions all records as if they had no key (partitioner.ignore.keys, false).
 	IgnoreKeys bool
-	// Adaptive sends fewer records without a key to partitions whose broker is slow
+	// Adaptive sends fewer keyless records to partitions whose broker is slow
 	// (partitioner.adaptive.partitioning.enable, true).
 	Adaptive bool
-	// AvailabilityTimeout makes records without a key avoid a partition whose broker has accepted nothing for this long
-	// (partitioner.availability.timeout.ms, 0). Zero means 3 s with Adaptive, and never without it.
+	// AvailabilityTimeout keeps keyless records away from a partition whose broker has accepted nothing for this long
+	// (partitioner.availability.timeout.ms, 0). With Adaptive, zero means 3 s. Without Adaptive, zero turns this off.
 	AvailabilityTimeout time.Duration
-	// RackAware makes records without a key prefer partitions whose leader is in the client's rack
+	// RackAware sends keyless records preferably to partitions whose leader is in the client's rack
 	// (partitioner.rack.aware, false).
 	RackAware bool
 
@@ -106,7 +108,7 @@ type Config struct {
 	warnings               []string // about properties that are ignored
 }
 
-// DefaultConfig returns the settings that New starts with.
+// DefaultConfig returns the settings that [New] starts with.
 func DefaultConfig() Config {
 	return Config{
 		Acks:            AcksAll,

@@ -13,21 +13,21 @@
 //	ack, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("42"), Value: []byte("book")})
 //
 // [Producer.Send] waits until the [Record] is in Kafka. [Producer.Submit] is asynchronous: it calls a function with the
-// result later. [Producer.SendAll] sends a sequence of records. One producer from [New] serves the whole program, and
-// all its methods are safe for concurrent use.
+// result later. [Producer.SendAll] sends a sequence of records. One producer from [New] is enough for the whole
+// program, and all its methods are safe for concurrent use.
 //
 // # Guarantees
 //
-// By default the producer is idempotent and uses acks=all. It retries for up to two minutes (DeliveryTimeout), and
+// By default the producer is idempotent and uses acks=all. It retries for up to two minutes ([DeliveryTimeout]), and
 // retries neither duplicate nor reorder records. Records with the same key go to the same partition. When the buffer is
 // full, Send and Submit wait (backpressure).
 //
-// An error says whether the record is in Kafka. [ErrNotWritten] means no, so sending it again is safe.
-// [ErrOutcomeUnknown] means perhaps, so sending it again may duplicate it. Test for them with errors.Is. Later
-// records go on after a failed one, unless you set [StopOnFailure].
+// An error says whether the record is in Kafka. [ErrNotWritten] means that it is not, so sending it again is safe.
+// [ErrOutcomeUnknown] means that it may be, so sending it again may duplicate it. Test for them with errors.Is. After a
+// record has failed, the producer continues with later records, unless you set [StopOnFailure].
 //
-// [Producer.Close] sends everything that was submitted, even if all contexts of the program have ended. Its error
-// counts the records that were lost.
+// [Producer.Close] sends everything that was submitted, even if all contexts of the program have been canceled. Its
+// error counts the records that were lost.
 //
 // # See also
 //

@@ -7,14 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// Every error of a record matches ErrNotWritten or ErrOutcomeUnknown. Most match one of the others too, which is the cause.
+// Every error for a record matches [ErrNotWritten] or [ErrOutcomeUnknown]. Most also match one of the other errors
+// here, which gives the cause.
 var (
 	// ErrNotWritten means that the record is not in the log. Sending it again is safe.
 	ErrNotWritten = errors.New("not written")
 	// ErrOutcomeUnknown means that the record may be in the log. Sending it again may duplicate it.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrBufferFull means that the buffer had no space for the record. TrySubmit returns it at once. Send and Submit
-	// return it after max.block.ms or when ctx ends.
+	// return it after max.block.ms or when ctx is done.
 	ErrBufferFull = errors.New("producer buffer is full")
 	// ErrTopicPending means that TrySubmit has no metadata for the topic yet. Call Warm first to wait for it.
 	ErrTopicPending = errors.New("metadata of the topic is being fetched")
@@ -22,7 +23,8 @@ var (
 	ErrRecordTooLarge = errors.New("record is too large")
 	// ErrDeliveryTimeout means that the record was not acknowledged within delivery.timeout.ms.
 	ErrDeliveryTimeout = errors.New("delivery.timeout.ms ran out")
-	// ErrStopped means that another record has failed, and the producer has StopOnFailure. The text names that failure.
+	// ErrStopped means that another record has failed, and StopOnFailure has stopped the producer. The error message
+	// names that failure.
 	ErrStopped = errors.New("producer has stopped at a failed record")
 	// ErrClosed means that the producer was closed before the record was sent.
 	ErrClosed = errors.New("producer is closed")
@@ -39,11 +41,11 @@ func failed(o machine.Outcome, cause error) error {
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 }
 
-// RecordError is the cause when the broker refuses a record, for example because of its timestamp. That record
-// fails alone. Only in a transaction, or with StopOnFailure, do the other records of its batch fail with it.
+// RecordError is the cause of the failure when the broker rejects a record, for example because of its timestamp.
+// Normally only that record fails. In a transaction, or with [StopOnFailure], the other records of its batch fail too.
 type RecordError struct {
 	Message string // from the broker; may be empty
-	Other   bool   // the broker refused another record of the batch; send this one again
+	Other   bool   // the broker rejected another record of the batch; send this one again
 	Err     error  // the error code
 }
 

@@ -10,10 +10,11 @@ import (
 )
 
 // Flush sends all buffered records at once, and waits until each has its result and its callback has run. Flush does
-// not report failed records; their callbacks do. If ctx ends first, Flush returns its cause, and the records are still
-// sent. If ctx has already ended, Flush does nothing.
+// not report failed records; their callbacks do. If ctx is done first, Flush returns an error that wraps
+// context.Cause(ctx), and the records are still sent. If ctx is already done, Flush does nothing.
 //
-// With StopOnFailure, Flush returns ErrStopped if any record has failed. So after nil, all earlier records are acknowledged.
+// With [StopOnFailure], Flush returns [ErrStopped] if any record has failed. A nil error then means that all earlier
+// records were acknowledged.
 func (p *Producer) Flush(ctx context.Context) error {
 	if err := p.flush(ctx); err != nil {
 		return err

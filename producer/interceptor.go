@@ -6,20 +6,22 @@ import (
 	"slices"
 )
 
-// Interceptor sees every record before it is sent, and its result. It may add headers. Intercept adds one to a producer. Its methods
-// are called from several goroutines at once. The module client/otelkafka has one for OpenTelemetry.
+// Interceptor sees every record before it is sent, and its result. It may add headers. The option [Intercept] adds an
+// interceptor to a producer. An interceptor's methods are called from several goroutines at once. The module
+// client/otelkafka has an interceptor for OpenTelemetry.
 type Interceptor interface {
 	// OnSend runs in Send, Submit and TrySubmit, before the partition is chosen. It may change the record. It returns ctx, or a
 	// context with more values, such as a span. The next interceptor gets that context.
 	//
-	// If it returns an error, the record is not sent, and the caller gets the error. OnSend does not run if ctx has ended before the
-	// call.
+	// If it returns an error, the record is not sent, and the caller gets the error. OnSend does not run if ctx is
+	// already done.
 	OnSend(ctx context.Context, r *Record) (context.Context, error)
 	// OnEnd runs once for each OnSend, with the context that OnSend has returned. It runs before the callback of the record and must
 	// not block. A nil error means that the record was acknowledged. Otherwise ack has only the topic and the partition, which is -1
 	// if none was chosen yet.
 	//
-	// The caller of Submit may be reusing the bytes and the headers of r by now. If your program does that, read them in OnSend.
+	// By the time OnEnd runs, the caller of Submit may already be reusing the bytes and the headers of r. If your
+	// program does that, read them in OnSend instead.
 	OnEnd(ctx context.Context, r *Record, ack Ack, err error)
 }
 

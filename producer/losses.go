@@ -15,21 +15,21 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// LostError is the error of Close when records were lost. It counts all records that Close could not deliver, and earlier
-// ones that failed and had no callback.
+// LostError is the error that [Producer.Close] returns when records were lost. It counts all records that Close could
+// not deliver, and earlier records that failed and had no callback.
 type LostError struct {
 	NotWritten int      // records that are certainly not in the log
 	Unknown    int      // records that may be in the log
-	Topics     []string // where they were meant to go
-	Err        error    // why the first of them failed
+	Topics     []string // the topics of the lost records
+	Err        error    // why the first lost record failed
 }
 
-// Error says how many records were lost, of which topics, and why the first one failed.
+// Error reports how many records were lost, their topics, and why the first one failed.
 func (e *LostError) Error() string {
 	return fmt.Sprintf("lost %s: %v", e.count(), e.Err)
 }
 
-// Unwrap returns why the first record failed.
+// Unwrap returns the error of the first lost record.
 func (e *LostError) Unwrap() error { return e.Err }
 
 // count returns a text such as "5 records of orders (2 perhaps written)".

@@ -6,7 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
-// Option changes the settings of a producer. Options run in order, so a later one wins. A function of your own is an option too:
+// Option changes the settings of a producer. Options run in order, so a later option overrides an earlier one. You can
+// also pass your own function as an option:
 //
 //	producer.New(cl, func(c *producer.Config) { c.MaxBlock = time.Second })
 type Option func(*Config)
@@ -20,11 +21,11 @@ func (c *Config) apply(opts []Option) {
 	}
 }
 
-// Acks sets how many replicas must have a record before it counts as written (acks). The default is AcksAll.
+// Acks sets how many replicas must have a record before it counts as written (acks). The default is [AcksAll].
 func Acks(a RequiredAcks) Option { return func(c *Config) { c.Acks = a } }
 
-// Idempotent sets whether retries are free of duplicates (enable.idempotence). It is on by default, unless another
-// setting conflicts with it. With Idempotent(true), New returns an error for such a conflict.
+// Idempotent sets whether the producer prevents duplicates when it retries (enable.idempotence). It is on by default,
+// unless another setting conflicts with it. With Idempotent(true), [New] returns an error for such a conflict.
 func Idempotent(on bool) Option {
 	return func(c *Config) { c.Idempotence, c.idempotenceExplicit = on, true }
 }
@@ -34,20 +35,21 @@ func Linger(d time.Duration) Option { return func(c *Config) { c.Linger = d } }
 
 // BatchSize sets the size in bytes at which a batch is full (batch.size).
 //
-// Without a size, a batch is ready at 16384 bytes. It then grows while its broker is busy, except with AcksNone: to
-// 240 KiB, or to 960 KiB if the broker is far away. On a link with low bandwidth it is sent in pieces. Any size that
-// you set turns that off, also 16384. So does another value in the field Config.BatchSize.
+// By default the size adapts to the connection. A batch is ready to send at 16384 bytes. Except with [AcksNone], it
+// keeps growing while its broker is busy: up to 240 KiB, or up to 960 KiB if the broker is far away. On a connection
+// with low bandwidth, it is sent in smaller pieces. Setting any size, even 16384, disables these adjustments. So does
+// changing the field [Config.BatchSize].
 func BatchSize(bytes int) Option {
 	return func(c *Config) { c.BatchSize, c.batchSizeSet = bytes, true }
 }
 
-// BufferMemory sets how many bytes of records may wait for their acknowledgement (buffer.memory). The default is 32
-// MiB. When the buffer is full, Send and Submit wait (backpressure).
+// BufferMemory sets how many bytes of records may wait for their acknowledgement (buffer.memory). The default is
+// 32 MiB. When the buffer is full, [Producer.Send] and [Producer.Submit] wait (backpressure).
 func BufferMemory(bytes int64) Option { return func(c *Config) { c.BufferMemory = bytes } }
 
-// MaxRequestSize sets the largest request, and so the largest record, in bytes (max.request.size). The default is 1 MiB. The
-// topic's max.message.bytes limits records too. For Azure Event Hubs use MaxRequestSize(1_000_000): it closes the connection at
-// a request above 1,046,528 bytes.
+// MaxRequestSize sets the maximum size of a request, and therefore of a record, in bytes (max.request.size). The
+// default is 1 MiB. The topic's max.message.bytes limits records too. For Azure Event Hubs use
+// MaxRequestSize(1_000_000), because that service closes the connection if a request exceeds 1,046,528 bytes.
 func MaxRequestSize(bytes int) Option {
 	return func(c *Config) { c.MaxRequestSize, c.requestSizeBefore = bytes, 0 }
 }
@@ -66,14 +68,14 @@ func Compression(codec Codec) Option {
 	}
 }
 
-// CompressionLevel sets the level of the codec that Compression chose (compression.gzip.level, compression.lz4.level,
-// compression.zstd.level). Zero is the default, see Config.CompressionLevel.
+// CompressionLevel sets the level of the codec that [Compression] chose (compression.gzip.level, compression.lz4.level,
+// compression.zstd.level). Zero selects the default; see [Config.CompressionLevel].
 func CompressionLevel(level int) Option { return func(c *Config) { c.CompressionLevel = level } }
 
-// Partitioner sets how the partition of a record is chosen (partitioner.class). The default is partition.Default.
+// Partitioner sets how the partition of a record is chosen (partitioner.class). The default is [partition.Default].
 func Partitioner(p partition.Partitioner) Option { return func(c *Config) { c.Partitioner = p } }
 
-// Intercept adds an interceptor. Several run in the order in which they were added.
+// Intercept adds an interceptor. Interceptors run in the order in which they were added.
 func Intercept(i Interceptor) Option {
 	return func(c *Config) { c.Interceptors = append(c.Interceptors, i) }
 }
@@ -93,13 +95,13 @@ func HighThroughput() Option {
 	}
 }
 
-// ObjectStorage is for brokers that take long for a write and work on many requests at once, such as those of WarpStream
-// and AutoMQ. The producer then sends full batches from the start, and does not measure the link first. The option also
-// sets MaxRequestSize to 16 MiB and BufferMemory to 128 MiB. A smaller MemoryBudget of the client still applies. The
-// limit for one record stays as it was, unless you set MaxRequestSize yourself.
+// ObjectStorage is for brokers that have a high write latency but process many requests at once, such as those of
+// WarpStream and AutoMQ. The producer then sends full batches from the start, without measuring the connection first.
+// The option also sets [MaxRequestSize] to 16 MiB and [BufferMemory] to 128 MiB. If the client's MemoryBudget is
+// smaller, it still applies. The size limit for a single record is unchanged, unless you set MaxRequestSize yourself.
 //
-// Do not use it with Apache Kafka, which works on one request of a connection at a time. If such a broker becomes slow,
-// or a backlog fills the link, new records wait much longer than with the defaults.
+// Do not use this option with Apache Kafka, which processes one request per connection at a time. If such a broker
+// becomes slow, or a backlog saturates the connection, new records wait much longer than with the defaults.
 func ObjectStorage() Option {
 	return func(c *Config) {
 		c.concurrentBrokers = true

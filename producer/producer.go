@@ -21,7 +21,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
-// Producer sends records. One producer serves the whole program: all its methods may be called from any goroutine.
+// Producer sends records. One producer is enough for the whole program: all its methods may be called from any
+// goroutine.
 type Producer struct {
 	cl           *client.Client
 	cfg          Config
@@ -81,8 +82,9 @@ type Producer struct {
 	detach       func() // unregisters from the client; nil in a transactional producer
 }
 
-// New creates a producer on a client. It does not connect until the first record. The error lists all invalid options,
-// each as a *client.FieldError. Call Close at the end; closing the client does that too.
+// New creates a producer that uses cl. It does not connect until the first record is sent. The error lists all invalid
+// options, each as a [*client.FieldError]. Call [Producer.Close] when you are finished. Closing the client also closes
+// the producer.
 func New(cl *client.Client, opts ...Option) (*Producer, error) {
 	cfg := DefaultConfig()
 	base := cl.Config()
@@ -193,8 +195,8 @@ func (p *Producer) Config() Config { return p.cfg }
 // Client returns the client that the producer uses.
 func (p *Producer) Client() *client.Client { return p.cl }
 
-// Warm fetches the metadata of topics before their first record. Then Send and Submit do not wait for it, and TrySubmit
-// works at once.
+// Warm fetches the metadata of topics in advance. Send and [Producer.Submit] then do not have to wait for metadata, and
+// [Producer.TrySubmit] works at once.
 func (p *Producer) Warm(ctx context.Context, topics ...string) error {
 	if err := context.Cause(ctx); err != nil {
 		return notWritten(fmt.Errorf("warm: %w", err))

@@ -13,8 +13,8 @@ type Header struct {
 	Value []byte
 }
 
-// Headers are the headers of a record, in order. A key may occur more than once. Records of package consumer have the same type,
-// so their headers can be sent again as they are.
+// Headers are the headers of a record, in order. A key may occur more than once. Records of package consumer use the
+// same type, so their headers can be sent again as they are.
 type Headers []Header
 
 // Get returns the value of the last header with that key, and nil if there is none.
@@ -27,8 +27,8 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
-// Set replaces all headers with that key by one at the end. It makes a new slice, so it is safe on the headers of a
-// record that was read, and on headers that several records share.
+// Set replaces all headers with that key with a single header at the end. It allocates a new slice, so it is safe on
+// the headers of a record that was read, and on headers that several records share.
 func (h *Headers) Set(key string, value []byte) {
 	out := make(Headers, 0, len(*h)+1)
 	for _, header := range *h {
@@ -42,28 +42,30 @@ func (h *Headers) Set(key string, value []byte) {
 // wire converts the headers for the encoder.
 func (h Headers) wire() []record.Header { return headers.Wire(h) }
 
-// Record is a record to send. Once Submit or Send has returned, you may reuse its byte slices.
+// Record is a record to send. Once [Producer.Submit] or [Producer.Send] has returned, you may reuse its byte slices.
 type Record struct {
 	// Topic is required.
 	Topic string
-	// Key and Value may be nil, which is null, or empty. In a compacted topic, a null value is a tombstone: it deletes
-	// the key.
+	// Key and Value may be empty or nil. nil is sent as null. In a compacted topic, a null value is a tombstone: it
+	// deletes the key.
 	Key, Value []byte
 	// Headers are optional.
 	Headers Headers
-	// Timestamp has a precision of milliseconds. Zero means now; in a fast series of records, up to 2 ms before.
+	// Timestamp has a precision of milliseconds. The zero value means the current time. When records are sent in quick
+	// succession, that time may be up to 2 ms old.
 	Timestamp time.Time
 
 	partition int32 // the partition from To, plus one; zero if none was set
 }
 
-// To returns the record with its partition set. Without it, the partitioner chooses one, by default from the key.
+// To returns the record with its partition set. Without To, the partitioner chooses the partition, by default from the
+// key.
 func (r Record) To(partition int32) Record {
 	r.partition = partition + 1
 	return r
 }
 
-// Partition returns the partition that To has set, and whether there is one.
+// Partition returns the partition that [Record.To] has set, and whether To has set one.
 func (r Record) Partition() (partition int32, ok bool) { return r.partition - 1, r.partition != 0 }
 
 // Ack says where a record is in the log.
@@ -73,7 +75,8 @@ type Ack struct {
 	// Offset is -1 if the broker did not report it. That happens with AcksNone, and can happen when a retry finds that
 	// the record was already written.
 	Offset int64
-	// Timestamp is that of the record. If the topic has message.timestamp.type=LogAppendTime, it is the broker's.
+	// Timestamp is the record's timestamp. If the topic has message.timestamp.type=LogAppendTime, it is the time that
+	// the broker assigned.
 	Timestamp time.Time
 }
 

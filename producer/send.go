@@ -17,15 +17,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Submit puts a record into the buffer and returns. Later it calls done with the result, exactly once. done may be nil: then the
-// log and the error of Close report a lost record.
+// Submit puts a record into the buffer and returns. Later it calls done with the result, exactly once. done may be nil.
+// A lost record is then logged, and counted in the error that [Producer.Close] returns.
 //
-// Submit waits if the buffer is full or if the topic is new to the producer, until ctx or max.block.ms ends. If it returns an
-// error, the record was not written (ErrNotWritten), and done is not called. After it has returned nil, the end of ctx has no
-// effect on the record.
+// Submit waits if the buffer is full or if the topic is new to the producer, until ctx is done or max.block.ms has
+// passed. If it returns an error, the record was not written ([ErrNotWritten]), and done is not called. Once Submit has
+// returned nil, canceling ctx has no effect on the record.
 //
-// Callbacks run one after the other, and for each partition in the order of its records. They must be quick. They may call
-// Submit, but not Send, Flush or Close.
+// Callbacks run one at a time, and in record order within each partition. They must be quick. They may call Submit, but
+// not [Producer.Send], [Producer.Flush] or Close.
 func (p *Producer) Submit(ctx context.Context, r Record, done func(Ack, error)) error {
 	return p.submit(ctx, &r, done, 0)
 }
@@ -71,17 +71,17 @@ func (p *Producer) reject(r *Record, s *submission, err error) {
 	}
 }
 
-// TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
-// the topic's metadata is not known yet; call Warm first to prevent that.
+// TrySubmit is like [Producer.Submit], but never waits. It returns [ErrBufferFull] if the buffer is full. It returns
+// [ErrTopicPending] if the topic's metadata is not known yet; call [Producer.Warm] first to prevent that.
 func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 	return p.admit(context.Background(), &r, &submission{done: done, try: true})
 }
 
-// Send sends a record and waits until it is acknowledged. Like Submit, it may first wait for buffer space and for the
-// topic's metadata. Concurrent calls share requests.
+// Send sends a record and waits until it is acknowledged. Like [Producer.Submit], it may first wait for buffer space
+// and for the topic's metadata. The records of concurrent calls are sent together in the same requests.
 //
-// If ctx ends while the record is still in the buffer, Send removes it and returns ErrNotWritten. If the record is
-// already in flight, Send returns ErrOutcomeUnknown.
+// If ctx is done while the record is still in the buffer, Send removes it and returns [ErrNotWritten]. If the record is
+// already in flight, Send returns [ErrOutcomeUnknown].
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {
@@ -112,8 +112,8 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 }
 
 // SendAll sends every record of the sequence, waits for the results, and returns how many records were acknowledged.
-// The error says how many failed and has the first ten reasons. SendAll stops reading the sequence when a record cannot
-// be submitted. If ctx ends, records that are still in flight are not counted.
+// The error says how many failed and gives the first ten reasons. SendAll stops reading the sequence when a record
+// cannot be submitted. If ctx is done first, records that are still in flight are not counted.
 func (p *Producer) SendAll(ctx context.Context, records iter.Seq[Record]) (acked int, err error) {
 	return p.sendAll(ctx, records, 0)
 }

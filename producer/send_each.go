@@ -11,17 +11,17 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// Result is the outcome of one record of SendEach. If Err is nil, Ack says where the record is.
+// Result is the outcome of one record of [Producer.SendEach]. If Err is nil, [Ack] says where the record is.
 type Result struct {
 	Ack
 	Err error
 }
 
 // SendEach sends the records together, and waits for their results. results[i] belongs to records[i]. A record that
-// fails does not stop the others, nor does one that waits for its topic. err is nil if all were acknowledged;
-// otherwise it counts the failed ones, and wraps the error of the first.
+// fails does not stop the others, and neither does a record that is waiting for its topic's metadata. err is nil if all
+// records were acknowledged. Otherwise it counts the failed records, and wraps the error of the first.
 //
-// If ctx ends first, records that are buffered or in flight are still sent, and their error is ErrOutcomeUnknown.
+// If ctx is done first, records that are buffered or in flight are still sent, and their error is [ErrOutcomeUnknown].
 func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {
 	c := p.newCollector(records)
 	waiting := map[string][]func(topicErr error){} // the records of each topic without a current view

@@ -9,19 +9,23 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then has a prefix
-// of its records, without a gap. Use it for a change feed or a copy, where no record may overtake a failed one.
+// StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then contains its
+// records up to some point, with no gaps. Use it for a change feed or a copy, where no record may overtake a failed
+// one.
 //
-// Later records fail with [ErrStopped], and Flush returns it too. Client.Live fails until the producer is closed. Close it,
-// and resume from your checkpoint with a new one. The records since that checkpoint can then be in the log twice.
+// Later records fail with [ErrStopped], and [Producer.Flush] returns that error too. Client.Live fails until the
+// producer is closed. Close the producer, and resume from your own checkpoint with a new one. The records since that
+// checkpoint may then be written twice.
 //
-// An error of Send or Submit itself counts too, as for a record that is too large or a ctx that has ended. The records that
-// were buffered before it are still sent. Only ErrBufferFull and ErrTopicPending of TrySubmit do not count, so try that
-// record again before you submit the next one. A Send whose ctx ends leaves its record in the buffer.
+// An error that [Producer.Send] or [Producer.Submit] returns directly also stops the producer, for example if a record
+// is too large or ctx is done. The records that were buffered earlier are still sent. The only exceptions are
+// [ErrBufferFull] and [ErrTopicPending] from [Producer.TrySubmit]. After those, retry the same record before you submit
+// the next one. If the ctx of a Send is done while its record is buffered, the record stays in the buffer.
 //
-// Each partition has one batch in flight in place of five, because a broker that has lost the producer's state accepts
-// batches in any order. So a distant broker takes the records of one partition more slowly. New refuses the option with
-// AcksNone, and so does a transactional session. With AcksLeader, a broker's crash can still lose acknowledged records.
+// Each partition has one batch in flight instead of five, because a broker that has lost the producer's state accepts
+// batches in any order. This lowers the throughput of each partition if the broker is far away. New rejects this option
+// together with [AcksNone], and a transactional session always rejects it. With [AcksLeader], a broker crash can still
+// lose acknowledged records.
 func StopOnFailure() Option { return func(c *Config) { c.stopOnFailure = true } }
 
 var errStopInTransaction = errors.New("producer.StopOnFailure does not work with transactions: leave it out, " +

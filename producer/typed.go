@@ -8,7 +8,7 @@ import (
 )
 
 // Encoder is a serializer: it turns a Go value into the key or value of a record. It appends the bytes to dst and
-// returns the result. It sets null for a null key or value.
+// returns the result. It returns true as null to produce a null key or value.
 type Encoder[T any] func(dst []byte, v T) (b []byte, null bool, err error)
 
 // String encodes text as UTF-8 (Java's StringSerializer).
@@ -42,13 +42,13 @@ func JSON[T any](dst []byte, v T) ([]byte, bool, error) {
 	return append(dst, b...), false, nil
 }
 
-// Sender is what a Typed sends through: a Producer, or a transaction of package txn.
+// Sender is the destination of a [Typed]'s records: a Producer, or a transaction of package txn.
 type Sender interface {
 	Send(ctx context.Context, r Record) (Ack, error)
 	Submit(ctx context.Context, r Record, done func(Ack, error)) error
 }
 
-// Typed sends Go values to one topic. NewTyped makes one.
+// Typed sends Go values to one topic. [NewTyped] creates one.
 type Typed[K, V any] struct {
 	p     Sender
 	topic string
@@ -56,7 +56,7 @@ type Typed[K, V any] struct {
 	value Encoder[V]
 }
 
-// NewTyped returns a Typed that sends to a topic through p:
+// NewTyped returns a [Typed] that sends to a topic through p:
 //
 //	orders := producer.NewTyped(p, "orders", producer.String, producer.JSON[Order])
 //	ack, err := orders.Send(ctx, "42", Order{Item: "book"})
@@ -64,7 +64,7 @@ func NewTyped[K, V any](p Sender, topic string, key Encoder[K], value Encoder[V]
 	return &Typed[K, V]{p: p, topic: topic, key: key, value: value}
 }
 
-// Send encodes key and value, sends them and waits until they are acknowledged; see Producer.Send.
+// Send encodes key and value, sends them and waits until they are acknowledged; see [Producer.Send].
 func (t *Typed[K, V]) Send(ctx context.Context, key K, value V, headers ...Header) (Ack, error) {
 	r, err := t.Record(key, value, headers...)
 	if err != nil {
@@ -73,7 +73,7 @@ func (t *Typed[K, V]) Send(ctx context.Context, key K, value V, headers ...Heade
 	return t.p.Send(ctx, r)
 }
 
-// Submit encodes key and value and puts them into the buffer; see Producer.Submit.
+// Submit encodes key and value and puts them into the buffer; see [Producer.Submit].
 func (t *Typed[K, V]) Submit(ctx context.Context, key K, value V, done func(Ack, error), headers ...Header) error {
 	r, err := t.Record(key, value, headers...)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// Validate returns all errors in the settings, each as a *client.FieldError. New calls it. As in Kafka, it turns
-// Idempotence off if another setting conflicts with it, and raises the default DeliveryTimeout if it is too short.
-// It also lowers a RequestTimeout of 30 s, the default, to fit into a DeliveryTimeout that you have set.
+// Validate returns all errors in the settings, each as a [*client.FieldError]. New calls it. As in Kafka, it turns
+// Idempotence off if another setting conflicts with it, and raises the default [DeliveryTimeout] if it is too short. It
+// also lowers a RequestTimeout of 30 s, the default, if necessary to fit into a DeliveryTimeout that you have set.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key string, value any, format string, args ...any) {
