@@ -13,8 +13,9 @@ import (
 
 var errGroupAssigns = errors.New("consumer: the group assigns the partitions of this consumer: change its topics with Subscribe")
 
-// Add starts reading more partitions. Each starts at its Start, else at the offset that Group has committed, else at
-// From. A partition that is already being read is not changed. Add does not block.
+// Add starts reading more partitions. Each partition starts at the Start of its [Assignment], if that is set. Otherwise
+// it starts at the group's committed offset or, without one, where [From] says. A partition that is already being read
+// is not changed. Add does not block.
 func (c *Consumer) Add(list ...Assignment) error {
 	err := mayAssign(c, list)
 	if err == nil {
@@ -23,9 +24,9 @@ func (c *Consumer) Add(list ...Assignment) error {
 	return err
 }
 
-// Remove stops reading partitions and forgets their positions. It does not block. With Group, records in progress may
-// finish first, for up to DrainTimeout, and are committed. The contexts of handlers that take longer end with a cause
-// that matches ErrRevoked.
+// Remove stops reading partitions and forgets their positions. It does not block. With [Group], records in progress
+// have up to [DrainTimeout] to finish, and are then committed. If a handler takes longer, its context is canceled with
+// a cause that matches [ErrRevoked].
 func (c *Consumer) Remove(list ...TopicPartition) error {
 	err := mayAssign(c, nil)
 	if err == nil {
@@ -76,15 +77,15 @@ type PartitionState struct {
 	End           int64 // high watermark (read_committed: last stable offset); -1 if unknown
 	Leader        int32 // id of the leader; -1 if unknown
 	Paused        bool
-	Halted        error // the error that stopped the partition until Seek, or nil
-	BufferedBytes int   // fetched and not yet delivered to the application
+	Halted        error // the error that has stopped the partition until the next Seek, or nil
+	BufferedBytes int   // bytes that are fetched but not yet delivered to the application
 
 	// HighWatermark is the offset after the last replicated record, or -1 if unknown. With ReadCommitted it is above
-	// End while an open transaction hides records, also committed ones of other producers.
+	// End while an open transaction hides records. Those can include committed records of other producers.
 	HighWatermark int64
 	// HighWatermarkAt is when HighWatermark was last requested from the leader. All records that were acknowledged with
-	// acks=all before this time are below HighWatermark. It does not advance while the partition is paused, or read
-	// from a follower.
+	// acks=all before this time are below HighWatermark. The time does not advance while the partition is paused or is
+	// being read from a follower.
 	HighWatermarkAt time.Time
 
 	ahead claims.Ahead
@@ -102,8 +103,8 @@ func (p PartitionState) String() string {
 	return s
 }
 
-// Lag returns End minus Position, or -1 if one of them is unknown. With SetAside, it leaves out the records after
-// Position that are finished.
+// Lag returns End minus Position, or -1 if either is unknown. With [SetAside], records after Position that are already
+// finished are not counted.
 func (p PartitionState) Lag() int64 {
 	if p.Position < 0 || p.End < 0 {
 		return -1

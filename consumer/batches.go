@@ -11,22 +11,22 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Batch is one record batch, as a producer wrote it. It stays valid for as long as you keep it, unless ReuseMemory is
-// set. To process many records at once, see RunBatches.
+// Batch is one record batch, as a producer wrote it. It stays valid for as long as you keep it, unless [ReuseMemory] is
+// set. To process many records at once, see [Consumer.RunBatches].
 type Batch struct {
 	Topic         string
 	Partition     int32
-	LeaderEpoch   int32 // of the leader that wrote it, -1 unknown (magic 0 and 1)
+	LeaderEpoch   int32 // epoch of the leader that wrote the batch; -1 if unknown (magic 0 and 1)
 	FirstOffset   int64 // base offset; Records skips records below the consumer's position
-	LastOffset    int64 // of the batch, also when compaction removed its last record
+	LastOffset    int64 // last offset of the batch, even if compaction has removed that record
 	Count         int   // records in the batch
 	ProducerID    int64 // -1 if the producer is not idempotent
 	ProducerEpoch int16 // -1 if the producer is not idempotent
 	Transactional bool  // written in a transaction
 	Codec         compress.Codec
-	HighWatermark int64 // of the partition when the batch was fetched
+	HighWatermark int64 // the partition's high watermark when the batch was fetched
 	TimestampType TimestampType
-	MaxTimestamp  time.Time // the latest of its records; the zero Time if they have none
+	MaxTimestamp  time.Time // the latest timestamp of its records; the zero Time if they have none
 
 	state *batchState
 }
@@ -73,8 +73,8 @@ func (b Batch) Records() iter.Seq[Record] {
 	}
 }
 
-// Err returns why Records ended early, or nil. The consumer fetches such a batch once more. If it is damaged again, the
-// loop over batches yields an error, and the partition is halted.
+// Err returns why [Batch.Records] ended early, or nil. The consumer fetches a damaged batch once more. If the batch is
+// damaged again, the loop over batches yields an error, and the partition is halted.
 func (b Batch) Err() error {
 	if b.state == nil {
 		return nil
@@ -82,8 +82,8 @@ func (b Batch) Err() error {
 	return b.state.err
 }
 
-// Batches yields whole batches, in order within each partition. Errors are those of Records. The rest of a batch that
-// Records or Poll has read in part comes first.
+// Batches yields whole batches, in order within each partition. It yields the same errors as [Consumer.Records]. If
+// Records or [Consumer.Poll] has read only part of a batch, the rest of that batch comes first.
 func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		leave, err := c.enter(ctx, readMode{})

@@ -15,13 +15,14 @@ import (
 // recheckEndsEvery is how often CaughtUp looks up the end offsets again: a log may be truncated, or its topic replaced.
 const recheckEndsEvery = 10 * time.Second
 
-// CaughtUp waits until all records that were written before the call are done, while another goroutine reads with a
-// loop, Poll, Run or Serve. Reading continues afterwards. Use it to report that a service is ready, or to read your own
-// writes.
+// CaughtUp waits until all records that were written before the call have been processed. Another goroutine must be
+// reading meanwhile, with a loop, [Consumer.Poll], [Consumer.Run] or [Consumer.Serve]. Reading continues afterwards.
+// Use CaughtUp to report that a service is ready, or to read your own writes.
 //
-// With ReadCommitted it also waits for transactions that are open at the call, because committed records may follow
-// them. A member of a group waits for its own partitions. A paused partition blocks CaughtUp until it is resumed, and a
-// halted one is an error. If ctx ends first, the error names a partition that still lags.
+// With [ReadCommitted] it also waits for transactions that are open at the time of the call, because committed records
+// may follow them. A member of a group waits only for its own partitions. A paused partition blocks CaughtUp until it
+// is resumed, and a halted partition causes an error. If ctx is done first, the error names a partition that still
+// lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
 	if c.shares() {
 		return ErrSharing

@@ -12,32 +12,34 @@ import (
 // errAbandoned is the cause of the contexts that Abandon ends.
 var errAbandoned = errors.New("the consumer was abandoned")
 
-// Close ends the consumer. Loops and calls in progress end with ErrClosed. In a group it stops reading, waits for the
-// records that are being processed, commits what is done, and leaves the group, so that other members get the
-// partitions at once. Close works also when all contexts of the program have ended, and takes at most
-// client.CloseTimeout (30 s). Closing the client closes the consumer first.
+// Close stops the consumer. Loops and calls in progress end with [ErrClosed]. A group member stops reading, waits for
+// the records that are being processed, and commits the finished ones. It then leaves the group, so that other members
+// get its partitions immediately. Close works even if all contexts of the program have been canceled, and takes at most
+// [client.CloseTimeout] (30 s). Closing the client closes the consumer first.
 //
-// Close does not commit the record at which you left a loop, nor the result of the last Poll. Call Commit first if they
-// are done. A member with an InstanceID stays in the group, which keeps its partitions for it; see Leave.
+// Close does not commit the record at which you broke out of a loop, or the records that the last [Consumer.Poll]
+// returned. If you have processed them, call [Consumer.Commit] first. A member with an [InstanceID] stays in the group,
+// which reserves its partitions for it; see [Consumer.Leave].
 //
-// The error says which offsets could not be committed. Calling Close again, or from several goroutines, is fine.
-// Handlers of Run and Serve must not call it, nor callbacks such as OnRevoked: it would wait for them.
+// The error says which offsets could not be committed. You may call Close more than once, and from several goroutines.
+// Do not call it from a handler of [Consumer.Run] or [Consumer.Serve], or from a callback such as [OnRevoked], because
+// Close waits for those to return.
 func (c *Consumer) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.cl.Config().CloseTimeout)
 	defer cancel()
 	return c.Shutdown(ctx)
 }
 
-// Shutdown is Close with a time limit of your own: the end of ctx. If ctx has ended already, Shutdown does not wait for
-// anything, and the group notices after SessionTimeout that the member is gone.
+// Shutdown is like [Consumer.Close], but ctx sets the time limit. If ctx is already done, Shutdown does not wait for
+// anything, and the group notices only after [SessionTimeout] that the member is gone.
 func (c *Consumer) Shutdown(ctx context.Context) error { return c.close(ctx, false) }
 
-// Leave is Shutdown, except that a member with an InstanceID leaves the group too. Other members get its partitions at
-// once.
+// Leave is like [Consumer.Shutdown], except that a member with an [InstanceID] leaves the group too. Other members get
+// its partitions at once.
 func (c *Consumer) Leave(ctx context.Context) error { return c.close(ctx, true) }
 
-// Abandon ends the consumer at once, as if the process had been killed. It commits nothing, and the group notices after
-// SessionTimeout.
+// Abandon stops the consumer at once, as if the process had been killed. It commits nothing, and the group notices only
+// after [SessionTimeout] that the member is gone.
 func (c *Consumer) Abandon() {
 	c.abandon()
 	_ = c.close(c.killed, false)

@@ -11,17 +11,18 @@ import (
 // Offset is a committed position: the offset of the next record to process. It may have metadata.
 type Offset = groupmember.Offset
 
-// OffsetAt returns an Offset without metadata.
+// OffsetAt returns an [Offset] without metadata.
 func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
-// Commit marks everything that Records, Batches or Poll returned so far as done, also the record that you are looking
-// at, and commits it. With Run and Serve it commits what their handlers have finished.
+// Commit marks all records that [Consumer.Records], [Consumer.Batches] or [Consumer.Poll] has returned so far as
+// processed, including the loop's current record, and commits their offsets. With [Consumer.Run] and [Consumer.Serve]
+// it commits the records that their handlers have finished.
 //
-// It retries until ctx ends, or for default.api.timeout.ms if ctx has no deadline. If the commit fails, the next one
-// (or Close) includes the same records.
+// It retries until ctx is done, or for default.api.timeout.ms if ctx has no deadline. If the commit fails, the next one
+// (or [Consumer.Close]) includes the same records.
 //
-// If a partition was lost before its records were committed, the error matches ErrLost, ErrFenced, ErrRevoked or
-// ErrClosed. Another member reads these records again. The other partitions are committed, and the loop can continue.
+// If a partition was lost before its records were committed, the error matches [ErrLost], [ErrFenced], [ErrRevoked] or
+// [ErrClosed]. Another member reads these records again. The other partitions are committed, and the loop can continue.
 func (c *Consumer) Commit(ctx context.Context) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err == nil {
@@ -33,8 +34,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	return err
 }
 
-// CommitAsync is Commit without waiting. It calls done, which may be nil, with the result. done must not block. It may
-// run before CommitAsync returns, if there is nothing to commit or no group.
+// CommitAsync is like [Consumer.Commit], but does not wait. It calls done, which may be nil, with the result. done must
+// not block. It may run before CommitAsync returns, if there is nothing to commit or no group.
 func (c *Consumer) CommitAsync(done func(error)) {
 	if done == nil {
 		done = func(error) {}
@@ -46,8 +47,9 @@ func (c *Consumer) CommitAsync(done func(error)) {
 	}
 }
 
-// CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits like Commit. A
-// member can commit only for its own partitions. Otherwise the error matches ErrNotOwned, and nothing is committed.
+// CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits and retries as
+// [Consumer.Commit] does. A member can commit only for its own partitions. Otherwise the error matches [ErrNotOwned],
+// and nothing is committed.
 func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
@@ -59,16 +61,18 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	return g.CommitOffsets(ctx, offsets)
 }
 
-// CommitRecords commits the offsets after these records. If a partition was lost since the consumer returned the
-// record, the error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches
-// ErrTopicReplaced.
+// CommitRecords commits the offsets that follow these records. If a partition has been lost since the consumer returned
+// its record, the error matches [ErrLost] or [ErrRevoked], and nothing is committed. For a record of a deleted topic,
+// the error matches [ErrTopicReplaced].
 //
-// With Run and RunBatches, no commit passes an earlier record that is unfinished, also after they have returned.
-// CommitRecords does not wait for such a record: it commits up to there, and the rest is committed when that record is
-// done. If the handler then returns an error, its record is retried as usual.
+// With [Consumer.Run] and [Consumer.RunBatches], a commit never goes past an earlier record that is unfinished, even
+// after they have returned. CommitRecords does not wait for such a record. It commits up to that record, and the
+// remaining offsets are committed when that record is finished. If a handler commits its record and then returns an
+// error, the record is retried as usual.
 //
-// Set ManualCommit if you process records after the loop has requested more. Otherwise automatic commits run ahead of
-// yours, and the log warns. A record from a retry topic needs no commit, and moves no offset.
+// Set [ManualCommit] if you process records after the loop has requested more. Otherwise automatic commits run ahead of
+// yours, and the consumer logs a warning. A record from a retry topic needs no commit, and passing it here changes no
+// offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
@@ -105,9 +109,9 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	return g.CommitRecords(ctx, own)
 }
 
-// Committed returns the committed offsets of some partitions, or of all partitions of this consumer. The result lacks
-// partitions without one. It retries, and waits for open transactions that may change an offset, until ctx ends or
-// default.api.timeout.ms has passed.
+// Committed returns the committed offsets of the given partitions, or of all this consumer's partitions if you name
+// none. Partitions without a committed offset are omitted from the result. Committed retries, and waits for open
+// transactions that may change an offset, until ctx is done or default.api.timeout.ms has passed.
 func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[TopicPartition]Offset, error) {
 	g, err := c.joinedFor(ctx, "committed offsets")
 	if err != nil {

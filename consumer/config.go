@@ -11,29 +11,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Config holds the settings of a consumer. Options change it. Each comment has the key of Kafka's Java consumer and the
-// default in parentheses.
+// Config holds the settings of a consumer. Options change it. The parentheses in each field's comment give the property
+// of Kafka's Java consumer and the default.
 type Config struct {
 	// Topics are the topics to read. With Group.ID, the members of the group share the partitions. Without a group, the
-	// consumer reads all partitions, also new ones.
+	// consumer reads all partitions, including those that are added later.
 	Topics []string
-	// Pattern adds all topics, also new ones, whose whole name matches this RE2 expression.
+	// Pattern adds all topics whose whole name matches this RE2 expression, including topics that are created later.
 	Pattern string
-	// Except are RE2 expressions for whole names that Pattern leaves out.
+	// Except lists RE2 expressions. A topic whose whole name matches one of them is excluded from Pattern.
 	Except []string
 	// DiscoverEvery is how often the consumer looks for new topics that match Pattern (10 s).
 	DiscoverEvery time.Duration
-	// ExcludeInternal leaves internal topics out of Pattern (exclude.internal.topics, true).
+	// ExcludeInternal excludes internal topics from Pattern (exclude.internal.topics, true).
 	ExcludeInternal bool
-	// Assigned are the partitions to read, in place of Topics. Add and Remove change them later. To begin without a
-	// partition, set an empty slice that is not nil.
+	// Assigned are the partitions to read, instead of Topics. Add and Remove change them later. To start with no
+	// partitions, set an empty slice that is not nil.
 	Assigned []Assignment
-	// ShareGroup is the share group to read Topics with, in place of Group. See the option of that name.
+	// ShareGroup is the share group through which the consumer reads Topics. Set it instead of Group. See the option of
+	// that name.
 	ShareGroup string
-	// From is where to start without a committed offset, and where to continue when the log no longer has the position
+	// From is where to start without a committed offset, and where to continue if the position is out of range
 	// (auto.offset.reset, latest). If From is an offset, the consumer continues at the nearest end of the log.
 	From Where
-	// UntilEnd ends each loop where the log ended when the loop began (false).
+	// UntilEnd makes each loop stop at the offsets that were the end of the log when the loop began (false).
 	UntilEnd bool
 	// OnTopicReplaced says what to do when a topic was deleted and created again (ReplacedStop).
 	OnTopicReplaced ReplacedPolicy
@@ -42,36 +43,40 @@ type Config struct {
 	MinBytes int
 	// MaxWait is how long a broker waits for MinBytes (fetch.max.wait.ms, 500 ms).
 	MaxWait time.Duration
-	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch still comes whole. The
-	// consumer fetches ahead about four times as much at most, over all partitions. It exceeds that only if a loop or
-	// handler would otherwise be idle. Unless you set it, responses are smaller on a thin link; see the option
-	// MaxBytes.
+	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch is still fetched whole.
+	// Over all partitions, the consumer prefetches at most about four times MaxBytes. It exceeds that only if a loop or
+	// handler would otherwise be idle. Unless you set MaxBytes, responses are smaller on a connection with low
+	// bandwidth; see the option MaxBytes.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
-	// consumer fetches more of a partition when less than this waits to be read. Unless you set it, the limit follows
-	// the link; see the option MaxPartitionBytes.
+	// consumer fetches more of a partition when less than this amount is buffered. Unless you set it, the limit adapts
+	// to the connection; see the option MaxPartitionBytes.
 	MaxPartitionBytes int
-	// MaxPollRecords is how many records Poll returns at most if n is not positive (max.poll.records, 500).
+	// MaxPollRecords is the maximum number of records that Poll returns if its argument n is not positive
+	// (max.poll.records, 500).
 	MaxPollRecords int
-	// MaxUnacknowledged is how far Deliveries may get ahead of the oldest open delivery of a partition (1000 records).
+	// MaxUnacknowledged is how far Deliveries may get ahead of the oldest unacknowledged delivery of a partition (1000
+	// records).
 	MaxUnacknowledged int
 	// Isolation says whether the consumer reads records of transactions that are not committed (isolation.level,
 	// read_uncommitted).
 	Isolation IsolationLevel
-	// Standstill is how long an open transaction may block a reader with ReadCommitted before EventStandstill (60 s).
-	// The log warns then, and by default also after 20 s. Zero turns all that off.
+	// Standstill is how long an open transaction may block a ReadCommitted consumer before it reports EventStandstill
+	// and logs a warning (60 s). With the default, it also logs a warning after 20 s. Zero turns off the event and the
+	// warnings.
 	Standstill time.Duration
 	// CheckCRC verifies the checksum of each batch (check.crcs, true).
 	CheckCRC bool
 	// MaxDecompressed limits the size of a batch after decompression (max.decompressed.batch.bytes, 64 MiB). Without a
 	// limit, a batch of 1 MiB could fill 32 GiB.
 	MaxDecompressed int
-	// ReuseMemory saves up to half the cost of reading. See the option of that name (false).
+	// ReuseMemory reduces the cost of reading by up to half (false). See the option of that name.
 	ReuseMemory bool
-	// APITimeout limits calls whose ctx has no deadline. A partition that fails for so long is an error in the loop
-	// (default.api.timeout.ms, 60 s). Zero takes the client's.
+	// APITimeout limits calls whose ctx has no deadline. If a partition keeps failing for this long, the loop yields an
+	// error (default.api.timeout.ms, 60 s). Zero selects the client's APITimeout.
 	APITimeout time.Duration
-	// Rack says where the consumer runs, to read from the nearest replica (client.rack). Empty takes the client's.
+	// Rack is the rack in which the consumer runs, so that it can read from the nearest replica (client.rack). If it is
+	// empty, the client's rack applies.
 	Rack string
 
 	// FailFast ends loops and Run at the first error of a partition. Otherwise they continue with the other partitions
@@ -81,12 +86,13 @@ type Config struct {
 	Interceptors []Interceptor
 	// Middleware wraps handlers; see Use.
 	Middleware []Middleware
-	// BatchMiddleware wraps each call of the handlers of RunBatches, txn.Session.TransformBatches and PipeBatches. The first
-	// one is the outermost. It must pass on the batch and the error as they are, because BatchErrors refers to that slice.
+	// BatchMiddleware wraps each call of the handlers of RunBatches, txn.Session.TransformBatches and PipeBatches. The
+	// first middleware is the outermost. Middleware must pass on the batch and the error unchanged, because the indexes
+	// in a BatchErrors refer to that slice.
 	BatchMiddleware []func(next func(context.Context, []Record) error) func(context.Context, []Record) error
-	// OnCommit are functions that get each commit. They must not block.
+	// OnCommit holds functions that are called with the result of each commit. They must not block.
 	OnCommit []func(CommitEvent)
-	// OnEvent gets all events. It must not block or close the consumer.
+	// OnEvent is called for every event. It must not block or close the consumer.
 	OnEvent func(Event)
 
 	keyFormat, valueFormat format // how Any decodes (key.deserializer, value.deserializer)
@@ -112,70 +118,73 @@ type Config struct {
 	problems   []error  // errors of options, for Validate
 	warnings   []string // about properties that are ignored
 
-	// Group is for consumers that are members of a group, or keep offsets in one.
+	// Group has the settings for consumers that are members of a group, or that store their offsets in one.
 	Group GroupConfig
 }
 
-// GroupConfig has the settings for a group. With Assign, only ID, AutoCommit, DrainTimeout, MaxPollInterval and OnStall
-// have an effect.
+// GroupConfig has the settings for a group. With [Assign], only ID, AutoCommit, DrainTimeout, MaxPollInterval and
+// OnStall have an effect.
 type GroupConfig struct {
 	// ID names the group (group.id).
 	ID string
-	// InstanceID makes the member static: a restart within SessionTimeout keeps its partitions (group.instance.id).
-	// With the consumer protocol, a crash does not.
+	// InstanceID makes the member static: if it restarts within SessionTimeout, it keeps its partitions
+	// (group.instance.id). With the consumer protocol (KIP-848), that holds only after Close, not after a crash.
 	InstanceID string
 	// RemoveFormerMembers removes the members that a crashed process with the same client id has left in the group; see
-	// [RemoveFormerMembers].
+	// the option of that name.
 	RemoveFormerMembers bool
-	// Protocol is classic, consumer (KIP-848), or auto. auto is consumer if the cluster supports it and Assignors is
-	// empty (group.protocol, auto).
+	// Protocol is classic, consumer (KIP-848), or auto. auto selects consumer if the cluster supports it and Assignors
+	// is empty, and classic otherwise (group.protocol, auto).
 	Protocol string
-	// Assignors are those of the classic protocol, the preferred one first: range, roundrobin, sticky,
-	// cooperative-sticky (partition.assignment.strategy). Empty means range and cooperative-sticky.
+	// Assignors lists the assignors for the classic protocol, in order of preference. The names are range, roundrobin,
+	// sticky, cooperative-sticky (partition.assignment.strategy). Empty means range and cooperative-sticky.
 	Assignors []string
-	// CustomAssignors come before Assignors.
+	// CustomAssignors are your own assignors. They are preferred to those in Assignors.
 	CustomAssignors []groupmember.Assignor
 	// RemoteAssignor is the broker's assignor for the consumer protocol: uniform or range (group.remote.assignor).
 	// Empty lets the broker choose.
 	RemoteAssignor string
 	// SessionTimeout is how long a member may be silent before the group drops it (session.timeout.ms, 45 s). With the
-	// consumer protocol, the broker's setting counts.
+	// consumer protocol, the broker's setting applies instead.
 	SessionTimeout time.Duration
 	// HeartbeatInterval is how often a member reports to the group that it is alive (heartbeat.interval.ms, 3 s). With
-	// the consumer protocol, the broker's setting counts. That and the default are upper limits: to learn of a rebalance
-	// soon, a member sends one heartbeat a second, and five after a change. At rest it sends at most five in each interval.
+	// the consumer protocol, the broker's setting applies instead. The broker's setting and the default are only upper
+	// limits. To learn of a rebalance sooner, a member sends one heartbeat a second, and five a second just after a
+	// rebalance. In a stable group it sends at most five heartbeats per interval.
 	HeartbeatInterval time.Duration
 
-	// MaxPollInterval is how long the application may take for one record of Run or Serve, or for what a loop or Poll
-	// returned (max.poll.interval.ms, 5 minutes). It is also the member's rebalance timeout.
+	// MaxPollInterval is how long the application may take to process one record in Run or Serve, or the records that a
+	// loop or Poll has returned (max.poll.interval.ms, 5 minutes). It is also the member's rebalance timeout.
 	MaxPollInterval time.Duration
 	// StallPolicy says what happens when MaxPollInterval is exceeded (StallLeave).
 	StallPolicy StallAction
 	// OnStall is called before StallPolicy applies, with the record and the stack of its goroutine. It must not block.
 	OnStall func(Stall)
-	// DrainTimeout is how long records in progress may take when partitions must be given up; see [DrainTimeout].
+	// DrainTimeout is how long records in progress may take to finish when the member must give up partitions; see the
+	// option of that name.
 	DrainTimeout time.Duration
 
-	// AutoCommit commits processed records every AutoCommitInterval, before partitions are revoked, and at the end
-	// (enable.auto.commit, true; auto.commit.interval.ms, 5 s).
+	// AutoCommit commits processed records every AutoCommitInterval, before partitions are revoked, and when the
+	// consumer stops (enable.auto.commit, true; auto.commit.interval.ms, 5 s).
 	AutoCommit         bool
 	AutoCommitInterval time.Duration
 
 	// OnAssigned is called with new partitions, before the consumer reads them. It may call Seek.
 	OnAssigned func(ctx context.Context, parts []TopicPartition)
-	// OnRevoked is called before partitions are given up, when their records are finished. It may call Commit.
+	// OnRevoked is called before the member gives up partitions, once their records in progress are finished. It may
+	// call Commit.
 	OnRevoked func(ctx context.Context, parts []TopicPartition)
 	// OnLost is called after partitions were lost. Their offsets cannot be committed any more.
 	OnLost func(ctx context.Context, parts []TopicPartition, cause error)
 
 	// AcquireMode says how many records a member of a share group gets (share.acquire.mode, auto). With record_limit it
-	// gets no more than it requests. With batch_optimized it gets whole batches, which costs less. auto takes whole
-	// batches only while the application finishes thousands of records a second. Then it also requests more than 500 at
-	// a time, unless you change MaxPollRecords.
+	// gets no more than it requests. With batch_optimized it gets whole batches, which costs less. With auto it gets
+	// whole batches only while the application processes thousands of records a second. At that rate it also requests
+	// more than 500 at a time, unless you change MaxPollRecords.
 	AcquireMode string
-	// AcknowledgementMode says whether the loops of a share group acknowledge records (share.acknowledgement.mode,
-	// auto). With auto, Records accepts each record and Deliveries does not. With implicit, both do. With explicit,
-	// Records is an error.
+	// AcknowledgementMode says whether the loops of a share group acknowledge records automatically
+	// (share.acknowledgement.mode, auto). With auto, Records accepts each record and Deliveries does not. With
+	// implicit, both do. With explicit, Records fails with an error.
 	AcknowledgementMode string
 }
 
@@ -227,7 +236,7 @@ func (g *GroupConfig) drain() time.Duration {
 // Assignment is one partition to read and where to start.
 type Assignment struct {
 	TopicPartition
-	Start Where // unset: the offset committed for Config.Group, else Config.From
+	Start Where // if unset: the group's committed offset or, without one, Config.From
 }
 
 // String returns the partition, and Start if it is set.
@@ -282,15 +291,16 @@ func (i IsolationLevel) String() string {
 }
 
 // ReplacedPolicy says what to do when a topic was deleted and created again. A consumer that starts afterwards cannot
-// know of that, and follows From unless its group has a new offset. Set From(Earliest) to skip no record then.
+// detect the replacement. It starts where [From] says, unless its group has committed an offset in the new topic. Set
+// From(Earliest) so that no record is skipped in that case.
 type ReplacedPolicy int8
 
 const (
 	// ReplacedStop halts the partitions with ErrTopicReplaced, because old offsets mean nothing in the new topic. A
-	// member halts only those that it had in the old topic.
+	// group member halts only the partitions that it owned in the old topic.
 	ReplacedStop ReplacedPolicy = iota
-	// ReplacedAdopt reads the new topic from its start. Records of the old one that still wait for a handler are
-	// dropped then.
+	// ReplacedAdopt reads the new topic from its start. Records of the old topic that are still waiting for a handler
+	// are dropped.
 	ReplacedAdopt
 )
 

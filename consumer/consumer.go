@@ -20,8 +20,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Consumer reads records. One goroutine at a time reads, with Records, Batches, Poll, Run or Serve. All other methods
-// are safe for concurrent use, also inside a loop.
+// Consumer reads records. Only one goroutine at a time may read, with [Consumer.Records], [Consumer.Batches],
+// [Consumer.Poll], [Consumer.Run] or [Consumer.Serve]. All other methods are safe for concurrent use, even inside a
+// loop.
 type Consumer struct {
 	cfg       Config
 	cl        *client.Client
@@ -74,8 +75,8 @@ type Consumer struct {
 	watchers seam.Goroutines // those that watch progress and topics
 }
 
-// New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call
-// that reads. The error lists everything that is wrong with the configuration.
+// New creates a consumer that uses cl. It does not wait for a broker. The consumer joins its group when you first read
+// from it. The error lists everything that is wrong with the configuration.
 func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	if cl == nil {
 		return nil, errors.New("consumer: the client is nil")
@@ -169,7 +170,7 @@ func (c *Config) reset() where {
 	return c.From.where
 }
 
-// Client returns the client that the consumer works with.
+// Client returns the client that the consumer uses.
 func (c *Consumer) Client() *client.Client { return c.cl }
 
 // Config returns a copy of the configuration.

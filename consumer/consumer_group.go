@@ -56,9 +56,9 @@ func (c *Consumer) joinedFor(ctx context.Context, op string) (*claims.Group, err
 	return c.joined()
 }
 
-// Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
-// lost while you process its records, the ID is -1 until you request more. Then txn.Tx.SendOffsets rejects their
-// offsets.
+// Generation returns the consumer's current group membership, for txn.Tx.SendOffsets. Its ID is -1 while the consumer
+// is not a member. If a partition is lost while you are processing its records, the ID stays -1 until you request more
+// records. SendOffsets then rejects the offsets of those records.
 func (c *Consumer) Generation() groupmember.Generation {
 	if c.group == nil {
 		return groupmember.Generation{ID: -1}

@@ -4,8 +4,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 )
 
-// The headers of a dead letter, after the record's own. They have the names that Apache Kafka's brokers use for dead
-// letters of share groups (KIP-1191); values are text.
+// These headers are added to a dead letter (a record in a dead-letter topic), after the record's own headers. They have
+// the names that Apache Kafka's brokers use for the dead letters of share groups (KIP-1191). Their values are text.
 const (
 	HeaderDeadTopic     = "__dlq.errors.topic"
 	HeaderDeadPartition = "__dlq.errors.partition"
@@ -15,8 +15,9 @@ const (
 	HeaderDeadMessage   = "__dlq.errors.message"
 )
 
-// HeaderDeadTimestamp has the timestamp of the failed record, in milliseconds since 1970. The dead letter itself has
-// the time of the failure, so that retention counts from then. Dead letters of share groups lack this header.
+// HeaderDeadTimestamp has the timestamp of the failed record, in milliseconds since 1970. The dead letter's own
+// timestamp is the time of the failure, so that its retention period starts then. Dead letters of share groups lack
+// this header.
 const HeaderDeadTimestamp = "__dlq.errors.timestamp"
 
 // forLetter converts a record for package letter. It undoes the interceptors.

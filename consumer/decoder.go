@@ -8,16 +8,17 @@ import (
 )
 
 // Decoder converts a key or value to a T (a deserializer). data is nil for null. A Decoder must not write to data. The
-// result may point into it.
+// result may point into data.
 //
 // An error means that the record is invalid. If a system that the Decoder needs is down, such as a schema registry,
-// mark the error with Unavailable. The record is then decoded again later.
+// wrap the error with [Unavailable]. The record is then decoded again later.
 type Decoder[T any] func(topic string, headers Headers, data []byte) (T, error)
 
 // Bytes returns the bytes as they are, without copying them (ByteArrayDeserializer).
 func Bytes(_ string, _ Headers, data []byte) ([]byte, error) { return data, nil }
 
-// String decodes UTF-8 text (StringDeserializer). Bytes that are not UTF-8 become U+FFFD, as in Java. Null is "".
+// String decodes UTF-8 text (StringDeserializer). Bytes that are not UTF-8 become U+FFFD, as in Java. Null becomes the
+// empty string.
 func String(_ string, _ Headers, data []byte) (string, error) {
 	if utf8.Valid(data) {
 		return string(data), nil
@@ -25,7 +26,7 @@ func String(_ string, _ Headers, data []byte) (string, error) {
 	return string([]rune(string(data))), nil
 }
 
-// JSON decodes with encoding/json, as consumer.JSON[Order]. Null (a tombstone) is the zero T.
+// JSON decodes with encoding/json, for example consumer.JSON[Order]. Null (a tombstone) becomes the zero T.
 func JSON[T any](_ string, _ Headers, data []byte) (v T, err error) {
 	if data == nil {
 		return v, nil
@@ -50,7 +51,7 @@ func Int64(_ string, _ Headers, data []byte) (int64, error) {
 	return int64(binary.BigEndian.Uint64(data)), nil
 }
 
-// Void accepts only null (VoidDeserializer). Use it for the keys of records that have none.
+// Void accepts only null (VoidDeserializer). Use it as the key decoder for records without a key.
 func Void(_ string, _ Headers, data []byte) (struct{}, error) {
 	if data != nil {
 		return struct{}{}, fmt.Errorf("%d bytes where null is expected", len(data))

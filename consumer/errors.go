@@ -16,34 +16,35 @@ import (
 var (
 	// ErrClosed ends every loop and call of a consumer that was closed.
 	ErrClosed = fetch.ErrClosed
-	// ErrBusy means that another goroutine already reads from this consumer.
+	// ErrBusy means that another goroutine is already reading from this consumer.
 	ErrBusy = claims.ErrBusy
 	// ErrNotAssigned is returned by Seek, Pause and Resume for a partition that the consumer does not read.
 	ErrNotAssigned = claims.ErrNotAssigned
 
-	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if its partitions
-	// are assigned.
+	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if the consumer
+	// was created with Assign.
 	ErrNoGroup = claims.ErrNoGroup
 	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of
-	// the consumer, and by commits during Transform. If the outcome of the last transaction is unknown, that lasts until
-	// the session learns it, or is closed.
+	// the consumer, and by commits during Transform. If the outcome of the last transaction is unknown, these calls
+	// keep failing until the session learns the outcome or is closed.
 	ErrInTransaction = claims.ErrInTransaction
 	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
 	ErrGroupInUse = claims.ErrGroupInUse
 	// ErrRevoked is the cause when a rebalance or Remove took a partition away.
 	ErrRevoked = groupmember.ErrRevoked
-	// ErrLost means that a partition was lost before the member could give it up. Another member may read it already.
+	// ErrLost means that a partition was lost before the member could give it up. Another member may already be reading
+	// it.
 	ErrLost = groupmember.ErrLost
-	// ErrFenced means that another process took over this member's InstanceID. It is final.
+	// ErrFenced means that another process took over this member's InstanceID. The consumer cannot recover from it.
 	ErrFenced = groupmember.ErrFenced
-	// ErrNotOwned is returned by commits for a partition that the member does not have.
+	// ErrNotOwned is returned by commits for a partition that the member does not own.
 	ErrNotOwned = groupmember.ErrNotOwned
 	// ErrStalled matches a *StallError: the member left the group because a record took longer than MaxPollInterval.
 	ErrStalled = groupmember.ErrStalled
 
 	// ErrTruncated matches a *TruncatedError: records that were read are not in the log any more.
 	ErrTruncated = machine.ErrTruncated
-	// ErrOutOfRange matches a *RangeError: the log does not have the offset, and From is Fail.
+	// ErrOutOfRange matches a *RangeError: the offset is not in the log, and From is Fail.
 	ErrOutOfRange = machine.ErrOutOfRange
 	// ErrTopicReplaced matches a *ReplacedError: the topic was deleted and created again.
 	ErrTopicReplaced = machine.ErrTopicReplaced
@@ -56,7 +57,7 @@ var (
 )
 
 // TruncatedError says that records which this consumer has read are not in the log any more. That happens when a broker
-// that lacked them became leader (an unclean leader election). It matches ErrTruncated.
+// that does not have them becomes the leader (an unclean leader election). It matches [ErrTruncated].
 type TruncatedError struct {
 	TopicPartition
 	From Position // the consumer's position
@@ -64,13 +65,13 @@ type TruncatedError struct {
 	text string
 }
 
-// Error names both offsets and says what to do.
+// Error returns a message with both offsets and what to do.
 func (e *TruncatedError) Error() string { return e.text }
 
-// Is makes errors.Is(err, ErrTruncated) true.
+// Is makes errors.Is(err, [ErrTruncated]) true.
 func (e *TruncatedError) Is(target error) bool { return target == ErrTruncated }
 
-// RangeError says that the log does not have an offset, and From is Fail. It matches ErrOutOfRange.
+// RangeError says that a requested offset is not in the log, and [From] is [Fail]. It matches [ErrOutOfRange].
 type RangeError struct {
 	TopicPartition
 	Offset   int64 // the requested offset
@@ -79,24 +80,25 @@ type RangeError struct {
 	text     string
 }
 
-// Error names the offset and the ends of the log, and says what to do.
+// Error returns a message with the offset, the start and end of the log, and what to do.
 func (e *RangeError) Error() string { return e.text }
 
-// Is makes errors.Is(err, ErrOutOfRange) true.
+// Is makes errors.Is(err, [ErrOutOfRange]) true.
 func (e *RangeError) Is(target error) bool { return target == ErrOutOfRange }
 
-// ReplacedError says that a topic was deleted and another one with its name was created. It matches ErrTopicReplaced.
+// ReplacedError says that a topic was deleted and another topic with the same name was created. It matches
+// [ErrTopicReplaced].
 type ReplacedError struct {
 	Topic    string
-	Old, New wire.UUID // ids of the topics
-	Position Position  // where the consumer was in the old one
+	Old, New wire.UUID // ids of the old and the new topic
+	Position Position  // the consumer's position in the old topic
 	text     string
 }
 
-// Error names both ids and says what to do.
+// Error returns a message with both topic ids and what to do.
 func (e *ReplacedError) Error() string { return e.text }
 
-// Is makes errors.Is(err, ErrTopicReplaced) true.
+// Is makes errors.Is(err, [ErrTopicReplaced]) true.
 func (e *ReplacedError) Is(target error) bool { return target == ErrTopicReplaced }
 
 // publicError converts an error of package machine to the corresponding type of this package.
@@ -112,8 +114,8 @@ func publicError(err error) error {
 	return err
 }
 
-// CorruptError says which records cannot be read because their batch is damaged. It matches ErrCorrupt. To skip them,
-// Seek to AtOffset(Next).
+// CorruptError says which records cannot be read because their batch is damaged. It matches [ErrCorrupt]. To skip them,
+// [Consumer.Seek] to AtOffset(Next).
 type CorruptError struct {
 	TopicPartition
 	Offset int64 // the first offset that cannot be read
@@ -121,7 +123,7 @@ type CorruptError struct {
 	Err    error // what is wrong
 }
 
-// Error names the offsets and what is wrong with them.
+// Error returns a message with the offsets and what is wrong with their batch.
 func (e *CorruptError) Error() string {
 	if e.Next < 0 {
 		return fmt.Sprintf("records from offset %d on cannot be read: %v", e.Offset, e.Err)

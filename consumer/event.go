@@ -13,15 +13,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Event is something that happened to a partition, a record, or the membership in a group. OnEvent gets all of them.
-// The important ones are in the log too. Fields that a Kind does not need are unset.
+// Event is something that happened to a partition, a record, or the membership in a group. The function that you set
+// with [OnEvent] receives all events. The important ones are also logged. Fields that do not apply to an event's Kind
+// are unset.
 type Event struct {
 	Kind EventKind
 	TopicPartition
-	Broker   int32            // -1 if none is concerned
-	Old, New Position         // Offset is -1 if there is none
+	Broker   int32            // -1 if the event concerns no broker
+	Old, New Position         // the positions before and after the event; Offset is -1 if there is none
 	Where    Where            // how the new position was found
-	Reason   string           // a description for people
+	Reason   string           // a human-readable description
 	Err      error            // what went wrong
 	Open     *OpenTransaction // only with EventStandstill
 }
@@ -31,19 +32,19 @@ type EventKind uint8
 
 // The kinds of events.
 const (
-	EventStarted   EventKind = iota + 1 // reading a partition begins at New
-	EventReset                          // the position was not in the log, and is New now (see From)
-	EventTruncated                      // the log was truncated below Old; New is where the logs diverge
+	EventStarted   EventKind = iota + 1 // the consumer starts reading a partition, at Event.New
+	EventReset                          // the position was not in the log, and has been reset to Event.New (see From)
+	EventTruncated                      // the log was truncated below Event.Old; Event.New is where the logs diverge
 	EventReplaced                       // the topic was deleted and created again
-	EventHalted                         // the partition is not read any more until Seek
+	EventHalted                         // the consumer has stopped reading the partition until the next Seek
 	EventRetrying                       // a request failed and is sent again
-	EventReplica                        // records come from Broker, a nearer replica; -1: from the leader again
-	EventSession                        // the fetch session with Broker was lost and is created again
+	EventReplica                        // records now come from Event.Broker, a nearer replica; -1 means from the leader again
+	EventSession                        // the fetch session with Event.Broker was lost and is created again
 
 	EventAssigned     // the group gave this member the partition
-	EventRevoked      // the member gives the partition up, and has finished its records
+	EventRevoked      // the member gives up the partition, after finishing its records in progress
 	EventLost         // the member lost the partition without giving it up
-	EventCommitFailed // an offset could not be committed; Reason has it. In a share group, Err is an *AnswerError
+	EventCommitFailed // an offset could not be committed; Reason names it. In a share group, Err is an *AnswerError
 	EventStalled      // processing takes longer than MaxPollInterval
 
 	EventStandstill // an open transaction has blocked the partition for Config.Standstill
@@ -52,22 +53,22 @@ const (
 	EventDeadLetter // a record was written to the dead-letter topic; a pipe reports it after the commit
 
 	EventOutage      // another system is down (see Unavailable); repeated once a minute
-	EventOutageEnded // the system that was down is back
+	EventOutageEnded // the system that was down is available again
 	EventHeldBack    // one record has kept its partition from being committed for 30 s
 )
 
 // EventKind mirrors machine.NoticeKind. This line compiles only while their last values agree.
 var _ = [1]struct{}{}[uint8(EventHeldBack)-uint8(machine.NoticeHeldBack)]
 
-// String is the kind in one or two words.
+// String returns the name of the kind, in one or two words.
 func (k EventKind) String() string { return machine.NoticeKind(k).String() }
 
-// OpenTransaction is the transaction that blocks a reader with ReadCommitted.
+// OpenTransaction is the transaction that blocks a reader with [ReadCommitted].
 type OpenTransaction struct {
 	ProducerID    int64 // -1 if the broker does not know
 	ProducerEpoch int16
-	FirstOffset   int64     // of the transaction in the partition
-	LastWrite     time.Time // of the producer to the partition
+	FirstOffset   int64     // the transaction's first offset in the partition
+	LastWrite     time.Time // when the producer last wrote to the partition
 }
 
 // noteKinds are the names under which events reach a client.Observer.

@@ -11,15 +11,15 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
-// RecordError says that a record could not be processed, and that no dead-letter topic has it. Run ends with it. The
-// record is not committed.
+// RecordError says that a record could not be processed, and was not written to a dead-letter topic. [Consumer.Run]
+// returns this error. The record is not committed.
 type RecordError struct {
 	Record   Record
 	Attempts int
-	Err      error // of the handler, or of writing the dead letter
+	Err      error // the handler's error, or the error from writing to the dead-letter topic
 }
 
-// Error names the record, never its content.
+// Error returns a message that identifies the record, but never includes its content.
 func (e *RecordError) Error() string {
 	text := fmt.Sprintf("consumer: %s offset %d failed in %d attempts and is not committed: %v",
 		e.Record.TopicPartition(), e.Record.Offset, e.Attempts, e.Err)
@@ -35,8 +35,8 @@ var errWritingLetter = errors.New("writing it")
 // Unwrap returns Err.
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// Permanent marks a handler's error as one that no retry can fix, as for a poison pill. The record goes to the
-// dead-letter topic (DLQ) at once.
+// Permanent marks a handler's error as one that no retry can fix, such as an invalid record (a poison pill). The record
+// goes to the dead-letter topic (DLQ) at once.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -44,17 +44,19 @@ func Permanent(err error) error {
 	return retry.Permanent{Err: err}
 }
 
-// IsPermanent reports whether err is marked with Permanent, and not with Unavailable.
+// IsPermanent reports whether err is marked with [Permanent], and not with [Unavailable].
 func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
 
-// Unavailable marks an error of a handler or decoder that means "the other system is down". The record is not at fault,
-// so the call counts as no attempt and leads to no dead letter.
+// Unavailable marks an error of a handler or decoder to say that another system, such as a database, is down. The
+// record is not at fault, so the call does not count as an attempt, and never sends the record to the dead-letter
+// topic.
 //
-// Run then starts no more handlers. It probes with a record that has failed, with a backoff from 100 ms to 10 s. When a
-// probe no longer reports the outage, Run continues. It logs a warning after 15 s, and then once a minute.
+// [Consumer.Run] then stops starting handler calls. It probes the other system by retrying one record that has failed,
+// with a backoff from 100 ms to 10 s. When a probe no longer reports the outage, Run continues. It logs a warning after
+// 15 s, and then once a minute.
 //
-// Do not use it for an error that one record or one key can cause: that would stop all others, perhaps for ever. For a
-// rate limit, use [Busy].
+// Do not use Unavailable for an error that a single record or key can cause: that record would stop all others, perhaps
+// forever. For a rate limit, use [Busy].
 func Unavailable(err error) error {
 	if err == nil {
 		return nil
@@ -62,20 +64,24 @@ func Unavailable(err error) error {
 	return retry.Down{Err: err}
 }
 
-// Busy marks an error of a handler that means "the other system works, but is full", as HTTP's 429 does. The call
-// counts as no attempt and leads to no dead letter. Its worker rests, and the other workers continue. So Run makes as
-// many calls as that system takes, and [Concurrency] is only a ceiling.
+// Busy marks a handler's error to say that another system is working but has no spare capacity, as HTTP status 429
+// does. The call does not count as an attempt, and never sends the record to the dead-letter topic. [Consumer.Run]
+// pauses the worker that made the call, and its other workers continue. So Run makes as many calls as the other system
+// accepts, and [Concurrency] is only an upper limit.
 //
-// A rest lasts at least for the delay of [RetryAfter], or for 100 ms. The workers return one at a time, and up to a
-// second apart while calls keep being refused. If all rest, one tries another record after a minute. If later calls are
-// accepted, a rest ends after 10 s. The refused record gets its next call when a worker returns, or as soon as a later
-// call has succeeded. A stop or a rebalance waits for no rest.
+// A worker pauses for at least the delay given with [RetryAfter], or for 100 ms without one. Paused workers resume one
+// at a time, up to a second apart while calls keep being refused. If all workers are paused, one of them tries a
+// different record after a minute. If later calls are accepted, earlier pauses end within 10 s. The refused record is
+// retried when a worker resumes, or as soon as a later call has succeeded. Stopping Run or a rebalance does not wait
+// for a pause to end.
 //
-// Use Busy for a limit that all records share. A record that later ones keep passing waits by itself and rests no
-// worker, but many such records slow the others down. For the limit of one tenant, use RetryAfter alone.
+// Use Busy for a limit that all records share. If one record keeps being refused while later records succeed, it waits
+// on its own, without pausing a worker. Many such records still slow the others down. So for a limit on one tenant, use
+// RetryAfter without Busy.
 //
-// Busy serves Run, RunBatches and txn.Session.Transform. Pipes and streams have no workers, and treat it as
-// [Unavailable]. [IsUnavailable] is true for it.
+// Busy works with Run, [Consumer.RunBatches] and txn.Session.Transform. Pipes (such as txn.Session.Pipe) and stream
+// applications have no workers, and treat it as [Unavailable]. [IsUnavailable] reports true for an error marked with
+// Busy.
 func Busy(err error) error {
 	if err == nil {
 		return nil
@@ -86,17 +92,17 @@ func Busy(err error) error {
 // IsBusy reports whether err is marked with [Busy]. It is for middleware, and for unit tests of handlers.
 func IsBusy(err error) bool { return retry.Classify(err).Busy }
 
-// IsUnavailable reports whether err means that another system is down. That is so if any error in its chain has a
-// method "Unavailable() bool" that returns true. The errors of Unavailable and Busy have it, and your own types may.
-// It wins over Permanent.
+// IsUnavailable reports whether err means that another system is down. That is the case if any error in its chain has a
+// method "Unavailable() bool" that returns true. The errors that [Unavailable] and [Busy] return have this method, and
+// your own error types may implement it. If an error is also marked with [Permanent], the outage takes precedence.
 func IsUnavailable(err error) bool { return retry.IsDown(err) }
 
-// RetryAfter marks an error of a handler with the delay before the next attempt, as HTTP's Retry-After does. The delay
-// replaces RetryBackoff and that of a RetryTopic, unless it is zero. If it is longer than RetryBackoffMax, the record
-// waits in a RetryTopic, if there is one.
+// RetryAfter marks a handler's error with the delay before the next attempt, as HTTP's Retry-After header does. Unless
+// it is zero, this delay replaces [RetryBackoff] and the delay of a [RetryTopic]. If it is longer than
+// [RetryBackoffMax] and there is a RetryTopic, the record waits in that topic.
 //
-// Together with Unavailable it sets when the next probe is, so all records wait. Together with Busy it sets how long
-// the worker rests.
+// Combined with [Unavailable], the delay sets the time of the next probe, so all records wait. Combined with [Busy], it
+// sets how long the worker pauses.
 func RetryAfter(err error, delay time.Duration) error {
 	if err == nil {
 		return nil
@@ -104,24 +110,28 @@ func RetryAfter(err error, delay time.Duration) error {
 	return retry.Later{Err: err, Delay: delay}
 }
 
-// RetryDelay returns the delay that RetryAfter has given to err. It is zero if there is none, or if err is permanent.
-// It is for unit tests of handlers.
+// RetryDelay returns the delay that [RetryAfter] has attached to err. It is zero if there is none, or if err is
+// permanent. It is for unit tests of handlers.
 func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
 
-// ErrNotTried marks a record in a BatchErrors that the handler has left out, for example because an earlier record with
-// its key has failed. The record comes again, and no attempt is counted. A call that tries no record at all has failed.
+// ErrNotTried marks a record in a [BatchErrors] that the handler has skipped, for example because an earlier record
+// with the same key has failed. The record is delivered again, and the call does not count as an attempt for it. A call
+// that skips every record counts as a failure.
 var ErrNotTried = retry.ErrNotTried
 
-// BatchErrors is the error with which a handler of RunBatches says which records have failed, by their index in the
-// batch as the handler got it. All other records are done. So an empty BatchErrors is a success. Each error may be
-// ErrNotTried, or marked with Permanent, RetryAfter, Busy or Unavailable.
+// BatchErrors is the error that a handler of [Consumer.RunBatches] returns to report which records have failed. Its
+// keys are indexes into the batch, as the handler received it. All other records count as processed, so an empty
+// BatchErrors means success. Each error may be [ErrNotTried], or may be marked with [Permanent], [RetryAfter], [Busy]
+// or [Unavailable].
 //
-// If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there
-// now. Then both come again, each in a call of its own, and no attempt is counted. If it has filtered the slice too,
-// all do. Sort a copy to avoid that. The lists of txn.Session.TransformBatches then keep the order of the batch itself.
+// If the handler has sorted the slice, an index is ambiguous: it may mean the record that was there before sorting, or
+// the one that is there now. Both records are then delivered again, each in a separate call, and no attempt is counted.
+// If the handler has also filtered the slice, this applies to all records of the batch. To avoid it, sort a copy. A
+// handler of txn.Session.TransformBatches that sorts a copy must still return its lists in the order of the original
+// batch.
 type BatchErrors map[int]error
 
-// Error returns the number of errors, and the first one.
+// Error returns a message with the number of errors and the first error.
 func (b BatchErrors) Error() string {
 	failed := slices.DeleteFunc(slices.Sorted(maps.Keys(b)), func(i int) bool { return b[i] == nil })
 	if len(failed) == 0 {
@@ -133,15 +143,16 @@ func (b BatchErrors) Error() string {
 
 type attemptKey struct{}
 
-// Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch it is the
-// highest of its records. The count continues through retry topics. It begins again when a partition changes its owner,
-// except for records that [SetAside] has committed in its list. In a share group it is the delivery count.
+// Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch, it is the
+// highest attempt number among the batch's records. The count continues through retry topics. It restarts when the
+// partition moves to another member, except for the records that [SetAside] has listed in the committed offset's
+// metadata: their count continues. In a share group it is the delivery count.
 func Attempt(ctx context.Context) int {
 	n, _ := ctx.Value(attemptKey{}).(int)
 	return max(n, 1)
 }
 
-// WithAttempt returns a ctx for which Attempt is n. It is for unit tests of handlers.
+// WithAttempt returns a ctx for which [Attempt] returns n. It is for unit tests of handlers.
 func WithAttempt(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, attemptKey{}, n)
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Any makes a Typed for programs whose encodings come from a configuration. It decodes as the properties
-// key.deserializer and value.deserializer say (see Properties), and gives bytes when there are none. Null is nil.
+// Any returns a [Typed] for programs whose encodings come from configuration. The properties key.deserializer and
+// value.deserializer select the decoders (see [Properties]). The default for both is bytes. Null is decoded as nil.
 //
-// Both take the names of Kafka's deserializers or these: bytes, string, int16, int32, int64, float32, float64, bool,
-// uuid, json, void.
+// Both properties accept the class names of Kafka's deserializers, or one of these: bytes, string, int16, int32, int64,
+// float32, float64, bool, uuid, json, void.
 func Any(c *Consumer) *Typed[any, any] {
 	return NewTyped(c, c.cfg.keyFormat.decoder(), c.cfg.valueFormat.decoder())
 }

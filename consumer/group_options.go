@@ -7,89 +7,99 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// Group names the group (group.id). With Topics the consumer is a member of the group and gets its share of the
-// partitions. With Assign it reads the partitions that you name, and keeps their offsets in the group.
+// Group names the group (group.id). With [Topics] the consumer is a member of the group and gets its share of the
+// partitions. With [Assign] it reads the partitions that you name, and stores their offsets in the group.
 func Group(id string) Option { return func(c *Config) { c.Group.ID, c.groupSet = id, true } }
 
-// InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its
-// partitions back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a
-// Close: after a crash, the process waits until the old session has expired, and joins as a new member.
-// [RemoveFormerMembers] avoids that.
+// InstanceID makes the member static (group.instance.id). A process that restarts within [SessionTimeout] gets its
+// partitions back without a rebalance. Each process needs its own ID.
 //
-// That wait ends with ErrFenced after twice SessionTimeout, and at least 60 s. If the brokers give members a longer
-// session, set SessionTimeout to that length.
+// With the consumer protocol (KIP-848), this works only if the process has called [Consumer.Close]. After a crash, the
+// restarted process waits until the old session has expired, and then joins as a new member. [RemoveFormerMembers]
+// avoids that wait. The wait fails with [ErrFenced] after twice SessionTimeout or 60 s, whichever is longer. If the
+// brokers are configured with a longer session timeout, set SessionTimeout to match it.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
-// RemoveFormerMembers lets a process that restarts after a crash read again within seconds. Without it, the group keeps
-// the partitions for the dead process until SessionTimeout (45 s) has passed.
+// RemoveFormerMembers lets a process that restarts after a crash resume reading within seconds. Without it, the group
+// reserves the partitions for the dead process until [SessionTimeout] (45 s) has passed.
 //
-// Give each process a client.ClientID that stays the same after a restart, such as the name of its pod. New refuses the
-// default client id. When it first joins, the consumer removes the members that an earlier process with that id has
-// left in its group, and in the group of its retry topics.
+// Give each process a [client.ClientID] that stays the same after a restart, such as the name of its pod. New rejects
+// the default client id. When it first joins, the consumer removes the members that an earlier process with that id has
+// left in its group, and in the group that reads its retry topics.
 //
-// It removes no member of its own process, and no static member that may have closed in order. If the members with the
-// client id come from several hosts, it removes none, and logs a warning. It also warns and joins as usual if the
-// broker refuses, or takes more than 5 s. In the second case it keeps trying, until SessionTimeout has passed. It needs
-// Apache Kafka 2.4, and no further ACL.
+// The consumer never removes a member of its own process, or a static member that may have shut down cleanly. If the
+// members with that client id come from several hosts, it removes none of them, and logs a warning. If the broker
+// rejects the removal or takes more than 5 s, the consumer also logs a warning, and joins as usual. When the broker is
+// only slow, the consumer keeps trying until SessionTimeout has passed. The option needs Apache Kafka 2.4 or later, and
+// no additional ACL.
 //
-// If two running processes share a client id, the newer one may remove the members of the older once, and those join
-// again. No record is lost, and transactions stay exact. But Run and the other ways to read may then repeat calls, and
-// for a moment both processes may handle the same records. If they also share an InstanceID, the older one ends with
-// ErrFenced.
+// If two running processes share a client id, the newer one may remove the older one's members once, and those members
+// then rejoin. No record is lost, and transactions still take effect exactly once. But [Consumer.Run] and the other
+// read methods may then deliver records again, and for a moment both processes may handle the same records. If they
+// also share an [InstanceID], the older process fails with [ErrFenced].
 func RemoveFormerMembers() Option { return func(c *Config) { c.Group.RemoveFormerMembers = true } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.
 func GroupProtocol(name string) Option { return func(c *Config) { c.Group.Protocol = name } }
 
-// Assignors sets partition.assignment.strategy: range, roundrobin, sticky, cooperative-sticky, the preferred one first.
+// Assignors sets the assignors in order of preference (partition.assignment.strategy). The names are range, roundrobin,
+// sticky and cooperative-sticky.
 func Assignors(names ...string) Option { return func(c *Config) { c.Group.Assignors = names } }
 
 // SessionTimeout sets how long a member may be silent before the group drops it (session.timeout.ms).
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.Group.SessionTimeout = d } }
 
 // HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less
-// than a third of SessionTimeout. It counts only with the classic protocol, and turns the extra heartbeats off; see
-// [GroupConfig].
+// than a third of [SessionTimeout]. It applies only to the classic protocol. Setting it also turns off the extra
+// heartbeats that a member sends to learn of a rebalance sooner; see [GroupConfig.HeartbeatInterval].
 func HeartbeatInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.HeartbeatInterval, c.heartbeatSet = d, true }
 }
 
-// MaxPollInterval sets how long the application may take for the records that it has (max.poll.interval.ms).
-// StallPolicy sets what happens then. If you raise it, a record is not reported as slow until it has taken that long.
+// MaxPollInterval sets how long the application may take to process the records that it has received
+// (max.poll.interval.ms). [StallPolicy] sets what happens if it takes longer. If you raise the interval, a record is
+// not reported as slow until it has taken that long.
 func MaxPollInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.MaxPollInterval = d }
 }
 
-// StallPolicy sets what happens when the application takes longer than MaxPollInterval.
+// StallPolicy sets what happens when the application takes longer than [MaxPollInterval].
 func StallPolicy(a StallAction) Option { return func(c *Config) { c.Group.StallPolicy = a } }
 
-// OnStall sets a function that is called when a record takes longer than MaxPollInterval. It must not block.
+// OnStall sets a function that is called when a record takes longer than [MaxPollInterval]. It must not block.
 func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = f } }
 
-// DrainTimeout sets how long records in progress may take when a partition must be given up. After that, another member
-// processes them again. The default is nine tenths of MaxPollInterval. But by default, Run does not wait for the whole
-// backlog of a key that fails, or has over a fifth of the records: it starts further calls for 5 to 20 s.
+// DrainTimeout sets how long records in progress may take to finish when the member must give up a partition. Records
+// that are still unfinished after that are processed again by another member. The default is nine tenths of
+// [MaxPollInterval].
+//
+// Before it gives up the partition, [Consumer.Run] also processes buffered records that precede finished ones, so that
+// the next owner does not repeat the finished ones. One key can have a long backlog of such records, if it keeps
+// failing or has over a fifth of the partition's buffered records. Unless you set DrainTimeout, Run does not delay the
+// rebalance for that whole backlog: it stops starting calls after 5 to 20 s, or later if single calls take several
+// seconds.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits
-// are on by default; ManualCommit turns them off.
+// are on by default; [ManualCommit] turns them off.
 func AutoCommit(every time.Duration) Option {
 	return func(c *Config) { c.Group.AutoCommit, c.Group.AutoCommitInterval = true, every }
 }
 
-// ManualCommit switches automatic commits off (enable.auto.commit=false). Only Commit, CommitAsync, CommitOffsets and
-// CommitRecords commit progress. The consumer still commits the unchanged offsets of quiet partitions again, so that
-// they do not expire, and a member commits a start at Latest or at a time.
+// ManualCommit switches automatic commits off (enable.auto.commit=false). Only [Consumer.Commit],
+// [Consumer.CommitAsync], [Consumer.CommitOffsets] and [Consumer.CommitRecords] commit progress. The consumer still
+// recommits the unchanged offsets of idle partitions, so that they do not expire. A group member that starts a
+// partition at [Latest] or at a timestamp also commits that start offset.
 func ManualCommit() Option { return func(c *Config) { c.Group.AutoCommit = false } }
 
-// OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call Seek.
-// OnAssigned, OnRevoked and OnLost are for members of a group.
+// OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call
+// [Consumer.Seek]. OnAssigned, [OnRevoked] and [OnLost] apply only to members of a group.
 func OnAssigned(f func(ctx context.Context, parts []TopicPartition)) Option {
 	return func(c *Config) { c.Group.OnAssigned = f }
 }
 
-// OnRevoked sets a function that is called before partitions are given up, when their records are finished. It may call
-// Commit.
+// OnRevoked sets a function that is called before the member gives up partitions, once their records in progress are
+// finished. It may call [Consumer.Commit].
 func OnRevoked(f func(ctx context.Context, parts []TopicPartition)) Option {
 	return func(c *Config) { c.Group.OnRevoked = f }
 }

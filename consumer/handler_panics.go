@@ -10,11 +10,13 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 )
 
-// RecoverPanics turns a panic of a handler, a decoder or a middleware into a plain error, and logs its stack. Run
-// retries the record, which counts for DeadLettersPerMinute. A pipe without a dead-letter topic ends, as after any plain
-// error. Without the option, such a record crashes each process that reads it.
+// RecoverPanics turns a panic in a handler, a decoder or a middleware into an ordinary error, and logs the stack trace.
+// [Consumer.Run] retries the record. If the record then goes to the dead-letter topic, it counts toward
+// [DeadLettersPerMinute]. A pipe (such as txn.Session.Pipe) without a dead-letter topic stops, as it does after any
+// ordinary error. Without this option, a record that causes a panic crashes every process that reads it.
 //
-// It applies to the same calls as HandlerTimeout. It cannot recover a panic of a goroutine that the handler has started.
+// The option applies to the same calls as [HandlerTimeout]. It cannot recover a panic in a goroutine that the handler
+// has started.
 func RecoverPanics() Option { return func(c *Config) { c.recoverPanics = true } }
 
 // recovering returns the middleware of RecoverPanics, for records or for batches.

@@ -9,15 +9,18 @@ import (
 	"time"
 )
 
-// HandlerTimeout gives the ctx of each handler call a deadline. The error that the handler then returns is treated as
-// any other. Run retries a plain one, which counts for DeadLettersPerMinute, and a pipe without a dead-letter topic
-// ends. A call that still returns nil is done. Zero, the default, is no limit.
+// HandlerTimeout gives the ctx of each handler call a deadline. The default, zero, means no limit.
 //
-// It applies to Run, RunBatches, txn.Session.Transform, the pipes of packages txn and journal, and the result of
-// Consumer.Wrap. A batch has that time as a whole.
+// An error that the handler returns after the deadline is treated like any other error. Unless the error has a mark
+// such as [Permanent], [Consumer.Run] retries the record, and [DeadLettersPerMinute] applies to it. A pipe (such as
+// txn.Session.Pipe) without a dead-letter topic stops. If the call returns nil despite the deadline, its record counts
+// as processed.
 //
-// Go cannot stop a call that ignores its ctx, so its record keeps waiting. If such a call is still running a minute
-// after its deadline, the client's Live fails.
+// The timeout applies to Run, [Consumer.RunBatches], txn.Session.Transform, the pipes of packages txn and journal, and
+// the handler that [Consumer.Wrap] returns. For a batch, it covers the whole batch.
+//
+// Go cannot stop a call that ignores its ctx, so the record of such a call stays unfinished. If the call is still
+// running a minute after its deadline, [client.Client.Live] fails.
 func HandlerTimeout(d time.Duration) Option { return func(c *Config) { c.handlerTimeout = d } }
 
 // overdueAfter is how long a call may outlast its deadline before it counts as hanging.

@@ -9,7 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 )
 
-// Health is the state of a consumer. For probes, call the client's Ready and Live, which use it.
+// Health is the state of a consumer. For readiness and liveness probes, call [client.Client.Ready] and
+// [client.Client.Live], which take this state into account.
 type Health struct {
 	// OK means that the consumer can read. It stays true if the consumer is slow or waits for a rebalance, if its
 	// handler fails, and if only some of its partitions cannot be fetched.
@@ -19,33 +20,39 @@ type Health struct {
 	Joined bool
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
-	// Stuck is how long records have waited while the application made no move: no handler returned, no loop went on,
-	// and no delivery was acknowledged or renewed. Waits that you chose do not count, nor do the consumer's own waits
-	// for the cluster. It is exact to within 5 s. Members of a share group do not know what is waiting: there it is
-	// the time of a call that has exceeded MaxPollInterval, and otherwise zero.
-	// It also grows while the client reaches only another cluster (client.ErrWrongCluster), which a restart may cure.
+	// Stuck is how long records have been waiting while the application made no progress: no handler returned, no loop
+	// requested a record, and no delivery was acknowledged or renewed. Delays that the application has requested do not
+	// count, and neither does time that the consumer spends waiting for the cluster. The value is accurate to 5 s.
+	//
+	// A member of a share group cannot know whether records are waiting. For such a member, Stuck is the duration of a
+	// call that has exceeded MaxPollInterval, or zero if there is none.
+	//
+	// Stuck also grows while the client can reach only a different cluster (client.ErrWrongCluster), which a restart
+	// may fix.
 	Stuck time.Duration
-	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. So does
-	// Busy, once all calls have returned it for 10 s. Stuck may grow meanwhile, but a restart does not help. So a
-	// liveness probe should pass while Outage is positive.
+	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Busy counts
+	// as an outage too, once all calls have returned it for 10 s. Stuck may grow meanwhile, but a restart does not
+	// help. So a liveness probe should pass while Outage is positive.
 	Outage time.Duration
-	// Halted are the partitions that are not read until Seek.
+	// Halted lists the partitions that the consumer has stopped reading until the next Seek.
 	Halted []TopicPartition
-	// Problems say why records are not being processed, one sentence each. These make OK false, and the Health of the
-	// client has them too:
+	// Problems say why records are not being processed, one sentence each. The following problems make OK false, and
+	// also appear in the client's Health:
 	//   - The group has rejected the member, or Run or Serve has failed.
 	//   - The member has been unable to join for a minute, or has left the group because of a stall.
-	//   - A topic or the dead-letter topic does not exist or may not be used, or no topic matches the Pattern.
-	//   - A partition is halted, or its handler of Serve has returned.
-	//   - No partition has been fetched for default.api.timeout.ms, or none finds its start offset.
-	//   - Stuck has reached MaxPollInterval. Without a membership, the time between two calls that read does not count.
+	//   - A topic or the dead-letter topic does not exist or the client is not authorized to use it, or no topic
+	//     matches the Pattern.
+	//   - A partition is halted, or its Serve handler has returned.
+	//   - No partition has been fetched for default.api.timeout.ms, or no partition's start offset can be found.
+	//   - Stuck has reached MaxPollInterval. If the consumer is not a group member, the time between two read calls
+	//     does not count.
 	//
-	// The others are alarms, such as one partition that cannot be fetched, or 50 failed records in a row. The client's
-	// Health lists all work that waits; see [client.Wait].
+	// Other problems, such as one partition that cannot be fetched or 50 failed records in a row, leave OK true. They
+	// are meant for alerts. The client's Health lists all work that is making no progress; see client.Wait.
 	Problems []string
 }
 
-// Health returns the state of the consumer. It covers the retry topics, sends no request and does not block.
+// Health returns the state of the consumer, including its retry topics. It sends no request and does not block.
 func (c *Consumer) Health() Health {
 	h, _ := c.health()
 	if wrong := seam.WrongClusterFor(c.cl); wrong > 0 {

@@ -7,23 +7,28 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 )
 
-// KeepOffsets asks the brokers to keep the group's offsets for d after Close, in place of their offsets.retention.minutes
-// (7 days). Use it for a job that runs once a week or less often. d must be at least seven days. It replaces the brokers'
-// setting even if that is longer. The option also covers the group of the retry topics.
+// KeepOffsets asks the brokers to keep the group's offsets for d after [Consumer.Close], instead of for their
+// offsets.retention.minutes (7 days). Use it for a job that runs once a week or less often. d must be at least seven
+// days. It replaces the brokers' setting even if that setting is longer. The option also covers the group that reads
+// the retry topics.
 //
-// The consumer commits the offsets of its own partitions once more, with their metadata and that retention. The commit
-// needs a version of OffsetCommit from 2 to 4, and has no leader epoch. If the broker refuses it, the log warns, and Close
-// still succeeds. A hosted service may ignore the retention. Any later commit ends it, so it does not help after a crash.
+// To set the retention, the consumer commits the offsets of its own partitions once more, with their metadata. This
+// extra commit uses OffsetCommit version 2 to 4, and so carries no leader epoch. If the broker rejects it, the consumer
+// logs a warning, and Close still succeeds. A hosted service may ignore the retention. Any later commit cancels the
+// retention, so the option does not help after a crash.
 //
-// A member of the classic protocol commits whenever it gives partitions up, and the group's generation fences that commit.
-// With Assign or the consumer protocol (KIP-848), nothing does: if the request is delayed until after the next run, it moves
-// the offsets back. So transactions refuse such a consumer. Set GroupProtocol("classic") for them.
+// With the classic protocol, a member makes the extra commit whenever it gives up partitions, and the group's
+// generation fences that commit. With [Assign] or the consumer protocol (KIP-848), nothing fences it: if the request is
+// delayed until after the job's next run, it moves the offsets back. Transactions therefore reject such a consumer. To
+// use KeepOffsets with transactions, set GroupProtocol("classic").
 //
-// Nothing fences the commit for partitions that a member has lost either, as after MaxPollInterval or an outage. Close sends
-// it if the group is empty. If the consumer was used with transactions, the log warns instead.
+// The extra commit is not fenced either for partitions that a member has lost, for example after exceeding
+// [MaxPollInterval] or in an outage. For those partitions, Close sends the commit only if the group is empty. If the
+// consumer was used with transactions, Close logs a warning instead.
 //
-// Prefer the classic protocol for several members or an InstanceID, too. With the consumer protocol, a member can commit only
-// after it has left, and while the group is empty. Close waits up to five seconds for the other members to leave.
+// Also prefer the classic protocol if the group has several members, or if you set [InstanceID]. With the consumer
+// protocol, a member can make the extra commit only after it has left, and only while the group is empty. Close waits
+// up to five seconds for the other members to leave.
 func KeepOffsets(d time.Duration) Option { return func(c *Config) { c.keepOffsets = &d } }
 
 func (c *Config) validateKeepOffsets(v *validator) {

@@ -6,20 +6,23 @@ import (
 	"time"
 )
 
-// Handler processes one record, as the function of Run does.
+// Handler processes one record. It is the type of the function that you pass to [Consumer.Run].
 type Handler = func(ctx context.Context, r Record) error
 
-// Middleware wraps a handler, for example with a span. The module client/otelkafka has one for OpenTelemetry.
+// Middleware wraps a handler, for example with a tracing span. The module client/otelkafka has middleware for
+// OpenTelemetry.
 type Middleware func(next Handler) Handler
 
-// Use adds middleware. It wraps each call of the handlers of Run, txn.Session.Transform and Pipe, so each retry, too.
-// The first one is the outermost. For loops and Serve, see Consumer.Wrap. For batches, see Config.BatchMiddleware.
+// Use adds middleware. It wraps each call of the handlers of [Consumer.Run], txn.Session.Transform and Pipe, including
+// each retry. The first middleware is the outermost. For loops and [Consumer.Serve], see [Consumer.Wrap]. For batches,
+// see [Config.BatchMiddleware].
 func Use(list ...Middleware) Option {
 	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
 }
 
-// Wrap returns handle inside the middleware of the consumer. Call the result for each record of a loop, a pool or
-// Serve. While such records wait, the log and the metrics then have the handler's last error. Run does that by itself.
+// Wrap returns handle wrapped in the consumer's middleware. Call the result for each record in a loop, a worker pool or
+// [Consumer.Serve]. If such records stop making progress, the client's warnings and metrics then include the handler's
+// last error. [Consumer.Run] wraps its handler automatically.
 func (c *Consumer) Wrap(handle Handler) Handler {
 	handle = c.wrap(handle)
 	return func(ctx context.Context, r Record) error {
@@ -74,8 +77,8 @@ type CommitEvent struct {
 	Err     error // nil if all offsets were committed
 }
 
-// OnCommit adds a function that gets each commit of the consumer, also the automatic ones. It must not block or call
-// the consumer. It does not get offsets that a transaction commits.
+// OnCommit adds a function that is called with the result of each commit of the consumer, including automatic commits.
+// It must not block or call the consumer. It is not called for offsets that a transaction commits.
 func OnCommit(f func(CommitEvent)) Option {
 	return func(c *Config) { c.OnCommit = append(c.OnCommit, f) }
 }

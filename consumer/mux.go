@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
-// A Mux gives the records of one consumer to a typed handler for each topic, as http.ServeMux does with requests:
+// A Mux routes the records of one consumer to a typed handler for each topic, as http.ServeMux does with requests:
 //
 //	mux := consumer.NewMux(c)
 //	consumer.Handle(mux, "orders", consumer.String, consumer.JSON[Order], bill)
@@ -25,12 +25,12 @@ type Mux struct {
 	mistake  error // the first of Handle
 }
 
-// NewMux returns a Mux without handlers that reads with c.
+// NewMux returns a [Mux] that reads from c and has no handlers yet.
 func NewMux(c *Consumer) *Mux { return &Mux{c: c, handlers: map[string]Handler{}} }
 
 // Handle sets the handler of a topic, and the decoders of its keys and values. A record that cannot be decoded is
-// treated as in Typed.Run. Call Handle before Mux.Run, from one goroutine. That returns an error if a topic got two
-// handlers, or a function is nil.
+// treated as in [Typed.Run]. Call Handle before [Mux.Run], from one goroutine. Mux.Run returns an error if a topic has
+// two handlers, or if a handler or decoder is nil.
 func Handle[K, V any](m *Mux, topic string, key Decoder[K], value Decoder[V],
 	handle func(context.Context, TypedRecord[K, V]) error) {
 	complete := key != nil && value != nil && handle != nil
@@ -52,8 +52,9 @@ func (m *Mux) add(topic string, complete bool, handle Handler) {
 	}
 }
 
-// Run is Consumer.Run with the handler of each record's topic. It fails at once if the program names a topic without
-// a handler. If such a topic matches a Pattern, or comes later by Subscribe, its records fail with a plain error.
+// Run is like [Consumer.Run], but passes each record to the handler of its topic. It fails immediately if the consumer
+// was given a topic by name that has no handler. If a topic without a handler matches a [Pattern], or is added later
+// with [Consumer.Subscribe], its records fail with an ordinary error.
 func (m *Mux) Run(ctx context.Context, opts ...RunOption) error {
 	if m.mistake != nil {
 		return m.mistake

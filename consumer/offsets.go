@@ -9,27 +9,28 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
-// OffsetAndTime is a record's place: its offset, timestamp and leader epoch.
+// OffsetAndTime has the offset, timestamp and leader epoch of a record.
 type OffsetAndTime struct {
 	Offset      int64
-	Timestamp   time.Time // the zero Time if the offset is not that of a record
-	LeaderEpoch int32     // -1 unknown
+	Timestamp   time.Time // the zero Time if there is no record at the offset
+	LeaderEpoch int32     // -1 if unknown
 }
 
-// BeginningOffsets returns the first offset of each partition, also of partitions that the consumer does not read. It
-// retries until ctx ends, or for default.api.timeout.ms if ctx has no deadline. With an error, it still returns the
-// offsets that it found.
+// BeginningOffsets returns the first offset of each given partition, even of partitions that the consumer does not
+// read. It retries until ctx is done, or for default.api.timeout.ms if ctx has no deadline. If it returns an error, it
+// still returns the offsets that it found.
 func (c *Consumer) BeginningOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
 	return c.offsetsOf(ctx, "BeginningOffsets", c.cfg.Isolation, offsets.Earliest, list)
 }
 
-// EndOffsets returns the offset after the last record that the consumer may read. With ReadCommitted that is the last
-// stable offset. It retries like BeginningOffsets.
+// EndOffsets returns, for each given partition, the offset after the last record that the consumer may read. With
+// [ReadCommitted] that is the last stable offset. It retries like [Consumer.BeginningOffsets].
 func (c *Consumer) EndOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
 	return c.offsetsOf(ctx, "EndOffsets", c.cfg.Isolation, offsets.Latest, list)
 }
 
-// HighWatermarks is EndOffsets for a reader with ReadUncommitted: open transactions do not hold these offsets back.
+// HighWatermarks is like [Consumer.EndOffsets], but always returns the high watermarks, even with [ReadCommitted]. Open
+// transactions do not hold these offsets back.
 func (c *Consumer) HighWatermarks(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
 	return c.offsetsOf(ctx, "HighWatermarks", ReadUncommitted, offsets.Latest, list)
 }
@@ -42,8 +43,9 @@ func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLeve
 	return out, err
 }
 
-// OffsetsForTimes returns the first record of each partition with that timestamp or a later one. The result lacks
-// partitions without such a record. Times before 1970 are an error. It retries like BeginningOffsets.
+// OffsetsForTimes returns the first record of each partition whose timestamp is at or after the given time. Partitions
+// without such a record are omitted from the result. Times before 1970 are an error. It retries like
+// [Consumer.BeginningOffsets].
 func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition]time.Time) (map[TopicPartition]OffsetAndTime, error) {
 	timestamps := make(map[TopicPartition]int64, len(times))
 	for tp, t := range times {
@@ -62,9 +64,10 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 	return out, err
 }
 
-// Lag returns how many offsets each partition is behind its end. There may be fewer records, because markers and
-// compacted records count. The result lacks partitions without a position. Lag sends requests; Partitions has the last
-// known figures. With SetAside, the finished records after an unfinished one do not count.
+// Lag returns how many offsets the consumer is behind the end of each partition. The number of records may be lower,
+// because transaction markers and records removed by compaction also occupy offsets. Partitions without a position are
+// omitted from the result. Lag sends requests to the brokers; use [Consumer.Partitions] for the last known values. With
+// [SetAside], finished records that follow an unfinished one are not counted.
 func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	if c.shares() {
 		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)

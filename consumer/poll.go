@@ -7,10 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. The slice is
-// yours. No record is lost when ctx ends. An error about one partition comes alone, after the records before it; the
-// next call continues with the other partitions. With UntilEnd the error at the end is io.EOF. In a group, each call
-// marks the records of the previous call as done. To collect larger batches, use RunBatches.
+// Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. You may keep or
+// modify the slice. No record is lost if ctx is canceled. An error for one partition is returned without records, after
+// the records that precede it have been returned. The next call continues with the other partitions. With [UntilEnd]
+// Poll returns io.EOF at the end. In a group, each call marks the records of the previous call as processed. To collect
+// larger batches, use [Consumer.RunBatches].
 func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords

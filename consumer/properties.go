@@ -12,8 +12,8 @@ import (
 )
 
 // Properties takes the settings of a Java consumer, such as "fetch.min.bytes". It ignores keys of the client and of
-// other packages, so one map serves them all. client.ReadProperties reads the map from a file. New reports wrong values
-// and unknown keys. KEYS.md, beside the code, lists all keys.
+// other packages, so you can pass the same map to all of them. [client.ReadProperties] reads the map from a file. New
+// reports invalid values and unknown keys. KEYS.md in this package's directory lists all keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		c.problems = append(c.problems, seam.Apply(keys, c, properties)...)

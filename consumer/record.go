@@ -17,8 +17,8 @@ type TopicPartition = client.TopicPartition
 // Position is the offset of the next record to read.
 type Position struct {
 	Offset int64
-	// Epoch is the leader epoch of the record before it, -1 if unknown. With it, AtPosition notices that the log was
-	// truncated.
+	// Epoch is the leader epoch of the previous record, or -1 if unknown. It lets a consumer that starts with
+	// AtPosition detect that the log was truncated.
 	Epoch int32
 }
 
@@ -28,17 +28,18 @@ type position = machine.Position // Position, as the internal packages have it
 // again.
 type Headers = producer.Headers
 
-// Record is one record that was read. Do not write to the bytes of Key, Value and Headers. They stay valid for as long
-// as you keep them, unless ReuseMemory is set. A null key or value (a tombstone) is nil; an empty one is not.
+// Record is one record that was read. Do not write to the bytes of its key, value and headers. They stay valid for as
+// long as you keep them, unless [ReuseMemory] is set. A null key or a null value (a tombstone) is nil. An empty key or
+// value is not nil.
 //
-// Key and Value are parts of a larger fetch response, which stays in memory while you keep one of them. To keep a small
-// value for long, copy it.
+// Key and Value are parts of a larger fetch response, which stays in memory while you keep either of them. To keep a
+// small value for a long time, copy it.
 type Record struct {
 	Topic         string
 	Partition     int32
-	LeaderEpoch   int32 // of the leader that wrote the record, -1 if unknown
+	LeaderEpoch   int32 // epoch of the leader that wrote the record; -1 if unknown
 	Offset        int64
-	Timestamp     time.Time // with milliseconds; the zero Time if the record has none
+	Timestamp     time.Time // millisecond precision; the zero Time if the record has none
 	TimestampType TimestampType
 	Key, Value    []byte
 	Headers       Headers
@@ -47,7 +48,7 @@ type Record struct {
 	raw   *letter.Record          // set in a group with interceptors: the record before them
 }
 
-// TopicPartition names the partition that the record was read from.
+// TopicPartition returns the partition that the record was read from.
 func (r Record) TopicPartition() TopicPartition {
 	return TopicPartition{Topic: r.Topic, Partition: r.Partition}
 }
@@ -55,8 +56,8 @@ func (r Record) TopicPartition() TopicPartition {
 // Forward returns a record to send to another topic, with the key, value, headers and timestamp of r. To change the
 // headers, append to them or replace them.
 //
-// It has the same bytes as r, which a producer copies when it takes the record. With ReuseMemory, send it before you
-// ask for the next record.
+// The result shares its bytes with r. A producer copies them when you send the record. With [ReuseMemory], send it
+// before you request the next record.
 func (r Record) Forward(topic string) producer.Record {
 	return producer.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
 }
@@ -65,15 +66,15 @@ func (r Record) Forward(topic string) producer.Record {
 type TimestampType int8
 
 const (
-	// NoTimestamp: records of magic 0 have none.
+	// NoTimestamp is the type of records in the oldest message format (magic 0), which has no timestamps.
 	NoTimestamp TimestampType = -1
 	// CreateTime is set by the producer.
 	CreateTime TimestampType = 0
-	// LogAppendTime is set by the broker, the same for a whole batch.
+	// LogAppendTime is set by the broker, and is the same for a whole batch.
 	LogAppendTime TimestampType = 1
 )
 
-// String is Kafka's name of the type.
+// String returns Kafka's name for the type.
 func (t TimestampType) String() string {
 	switch t {
 	case CreateTime:

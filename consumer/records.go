@@ -8,16 +8,17 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// Records yields records until ctx ends or the consumer is closed. Then it yields the cause once. Records of one
+// Records yields records until ctx is done or the consumer is closed. Then it yields the cause once. Records of one
 // partition come in order, and partitions take turns.
 //
-// An error about one partition comes with a Record that names it. If the loop goes on, it gets the records of the other
-// partitions; see FailFast.
+// An error for one partition is yielded with a [Record] that identifies the partition. If the loop continues, it gets
+// the records of the other partitions; see [FailFast].
 //
-// With ShareGroup, a record is accepted when the loop requests the next one. The record at which the loop ends is
+// With [ShareGroup], a record is accepted when the loop requests the next one. The record at which the loop ends is
 // released.
 //
-// You may break out of the loop. The next loop, Batches or Poll continues after the last record.
+// You may break out of the loop. The next loop, [Consumer.Batches] or [Consumer.Poll] continues after the last record
+// that was yielded.
 func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) { c.yieldAll(ctx, yield) }
 }
@@ -34,17 +35,18 @@ func (c *Consumer) yieldAll(ctx context.Context, yield func(Record, error) bool)
 	}
 }
 
-// RecordsUntil is Records for the records below the given offsets. The loop ends when each of these partitions has been
-// read up to its offset, also if markers, aborted or compacted records come before it. It waits for records that are
-// yet to be written, and with ReadCommitted for open transactions. Other partitions deliver nothing meanwhile. A later
-// loop continues where this one has ended.
+// RecordsUntil is like [Consumer.Records], but yields only the records below the given offsets. The loop ends when each
+// of these partitions has been read up to its offset, even if the last offsets before it belong to transaction markers,
+// aborted records or records removed by compaction. It waits for records that are yet to be written, and with
+// [ReadCommitted] for open transactions. Other partitions deliver nothing meanwhile. A later loop continues where this
+// one has ended.
 //
 //	ends, err := c.HighWatermarks(ctx, partitions...)
 //	...
 //	for r, err := range c.RecordsUntil(ctx, ends) {
 //
-// The error matches ErrNotAssigned for a partition that the consumer cannot read. A member of a group reads those that
-// it has.
+// The error matches [ErrNotAssigned] for a partition that the consumer cannot read. A member of a group reads only the
+// partitions that it owns.
 func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		c.yieldRecords(ctx, yield, func() (func(), error) { return c.enterUntil(ctx, offsets) })

@@ -15,36 +15,38 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Redriven is the result of Redrive.
+// Redriven is the result of [Redrive].
 type Redriven struct {
-	Sent    map[string]int // records, by the topic that they went to
+	Sent    map[string]int // number of records sent, by destination topic
 	Skipped int            // records that RedriveIf has rejected, or that cannot be sent back
 }
 
-// RedriveOption changes one call of Redrive.
+// RedriveOption configures one call of [Redrive].
 type RedriveOption func(*redrive)
 
-// RedriveTo sends the records to a RetryTopic of the group in which they have failed. Then other readers of their topic
-// do not get them again. They wait only for the retries before them, so choose the topic with the shortest delay.
+// RedriveTo sends the records to a [RetryTopic] of the group in which they have failed. Other groups that read the
+// original topic then do not get them again. The records wait only for the retries that are ahead of them in the retry
+// topic, so choose the topic with the shortest delay.
 //
-// Only one group reads a retry topic, so Redrive refuses if the dead letters are of several groups. Then choose those
-// of one group with RedriveIf, by HeaderDeadGroup.
+// Only one group reads a retry topic, so [Redrive] fails if the dead letters come from several groups. In that case,
+// use [RedriveIf] to select the dead letters of one group by their HeaderDeadGroup header.
 func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
 
-// RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the
-// topic with "-redrive" at the end. A new group starts with the oldest dead letter.
+// RedriveGroup names the consumer group whose offsets record which dead letters have been sent back. The default is the
+// name of the dead-letter topic followed by "-redrive". A new group starts with the oldest dead letter.
 //
-// Redrive asks the brokers to keep the group's offsets until you delete the group; see KeepOffsets. After a crash, they
-// expire after offsets.retention.minutes (7 days). RedriveDryRun shows how many records a call would send.
+// [Redrive] asks the brokers to keep the group's offsets until you delete the group; see [KeepOffsets]. If Redrive
+// crashes, the offsets expire after offsets.retention.minutes (7 days). [RedriveDryRun] shows how many records a call
+// would send.
 func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
 
-// RedriveIf sends only the dead letters for which f returns true. The group moves past the others, so RedriveIf needs a
-// RedriveGroup of its own.
+// RedriveIf sends only the dead letters for which f returns true. The group's offsets also move past the other dead
+// letters, so RedriveIf needs a [RedriveGroup] of its own.
 func RedriveIf(f func(deadLetter Record) bool) RedriveOption {
 	return func(r *redrive) { r.wanted = f }
 }
 
-// RedriveDryRun only counts. It sends and commits nothing.
+// RedriveDryRun makes [Redrive] only count the records. It sends and commits nothing.
 func RedriveDryRun() RedriveOption { return func(r *redrive) { r.dryRun = true } }
 
 // redrive holds the options and the state of one call of Redrive.
@@ -63,16 +65,17 @@ type redrive struct {
 	gone       map[TopicPartition]bool
 }
 
-// Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep key, value and
-// headers, lose the headers about their failure, and get a new timestamp. Call it when the cause of the failures is
-// fixed.
+// Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep their key,
+// value and headers, lose the headers about their failure, and get a new timestamp. Call it when the cause of the
+// failures is fixed.
 //
-// Redrive ends where the topic ended when it began, so a record that fails again is not sent twice. The next call
-// continues there; see RedriveGroup. After an error or a crash, the next call may repeat up to 500 records. Do not run
-// two calls for a group at once.
+// Redrive stops at the offsets that were the end of the topic when it began, so a record that fails again is not sent
+// twice. The next call continues from there; see [RedriveGroup]. After an error or a crash, the next call may repeat up
+// to 500 records. Do not run two calls with the same group at the same time.
 //
-// Redrive deletes nothing. It skips, with a warning, records that name no topic, those of a topic or partition that no
-// longer exists, and dead letters of share groups that have no copy of the record.
+// Redrive deletes nothing. It skips the following records, and logs a warning: records whose headers name no original
+// topic, records whose topic or partition no longer exists, and dead letters of share groups that contain no copy of
+// the record.
 func Redrive(ctx context.Context, cl *client.Client, deadLetterTopic string, opts ...RedriveOption) (Redriven, error) {
 	r := &redrive{result: Redriven{Sent: map[string]int{}}}
 	r.partitions, r.gone = map[string]int32{}, map[TopicPartition]bool{}

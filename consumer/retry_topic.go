@@ -12,29 +12,30 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// RetryTopic adds one more attempt, after a delay of seconds to days. A record that has used up its Attempts is written
-// to the topic, and its partition continues. After the delay the handler gets it again, with its original topic,
-// partition, offset and timestamp. Use the option once for each attempt:
+// RetryTopic adds one more attempt for a failed record, after a delay that can range from seconds to days. A record
+// that has used up its [Attempts] is written to the topic, and its partition continues. After the delay the handler
+// gets it again, with its original topic, partition, offset and timestamp. Use the option once for each attempt:
 //
 //	err := c.Run(ctx, handle,
 //		consumer.RetryTopic("billing-retry-1m", time.Minute),
 //		consumer.RetryTopic("billing-retry-1h", time.Hour),
 //		consumer.DeadLetter("billing-dead"))
 //
-// A retried record loses its place: later records with the same key overtake it.
+// A retried record loses its order: later records with the same key overtake it.
 //
-// Each delay needs a topic of its own, with a longer retention than the delay. Create the topics first. Run reads them
-// in a second group, named like the consumer's with "-retry" at the end. It pauses their partitions until a record is
-// due, so a wait needs no goroutine and delays no rebalance. With UntilEnd, Run processes the retries that are due and
-// leaves the others for a later call.
+// Each delay needs a topic of its own, with a longer retention than the delay. Create the topics first. [Consumer.Run]
+// reads them in a second group, whose name is that of the consumer's group followed by "-retry". It pauses their
+// partitions until a record is due, so a wait needs no goroutine and delays no rebalance. With [UntilEnd], Run
+// processes the retries that are due and leaves the others for a later call.
 //
-// If consumers of one group read different topics, each passes the others' retries on, which makes them late. The
-// handler gets those of a topic that no running member reads. So give each consumer its own retry topics, or use a Mux.
+// Members of one group may read different topics but share retry topics. A member that gets a retry from a topic that
+// it does not read passes it on to another member, which delays the retry. If no running member reads that topic, the
+// member's own handler gets the retry. To avoid this, give each consumer its own retry topics, or use a [Mux].
 //
-// If you rename or remove a topic, keep its option until it has no lag. Otherwise its records stay there. The log warns of
-// them, as long as Run has any RetryTopic.
+// If you rename or remove a retry topic, keep its option until the topic has no lag. Otherwise its remaining records
+// are never retried. Run logs a warning about such records, as long as it has at least one RetryTopic.
 //
-// RetryTopic makes 1 the default of Attempts.
+// With RetryTopic, the default of Attempts is 1.
 func RetryTopic(topic string, delay time.Duration) RunOption {
 	return func(o *RunOptions) {
 		if !o.attemptsSet && o.Attempts == DefaultRunOptions().Attempts {

@@ -11,32 +11,36 @@ import (
 // Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in
 // order. Run needs a group.
 //
-// While calls take only a few microseconds, one goroutine makes those of a partition in a row, which costs much less.
-// If one of them then blocks, records with other keys wait about 2 ms before other goroutines take them over.
-//
 // A record is done when handle returns nil. Run commits finished records every auto.commit.interval.ms, before it gives
-// a partition up, and at the end. When handle returns an error, Run retries the record, up to Attempts. Then the record
-// goes through the retry topics, if there are any (RetryTopic), and at last to the dead-letter topic. Without one, Run
-// ends with a *RecordError. Wrap the error to change that:
+// up a partition, and when it stops. When handle returns an error, Run retries the record, up to the limit of
+// [Attempts]. Then the record goes through the retry topics, if there are any ([RetryTopic]), and finally to the
+// dead-letter topic. Without a dead-letter topic, Run returns a [*RecordError]. Wrap the error to change that:
 //
 //	Permanent(err)        no retry can help
 //	RetryAfter(err, d)    the next attempt is after d
-//	Busy(err)             the other system is full: one worker rests, and Run counts no attempt
+//	Busy(err)             the other system is at its limit: one worker pauses, and Run counts no attempt
 //	Unavailable(err)      the other system is down: Run pauses until it is back, and counts no attempt
 //
-// The ctx of handle ends with Run's, and when the partition is lost or must be given up. context.Cause says why:
-// ErrRevoked, ErrLost, ErrFenced or ErrClosed. Results for partitions that this member no longer owns are ignored.
-// After Run's ctx has ended, nil still marks a record as done. With [GracePeriod], the running calls may finish first.
+// The ctx of handle is canceled when Run's ctx is, and when the member loses the partition or must give it up.
+// context.Cause says why: [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. Results for partitions that this member
+// no longer owns are ignored. If handle returns nil after Run's ctx was canceled, the record still counts as done. With
+// [GracePeriod], the running calls get time to finish before their ctx is canceled.
 //
-// With ShareGroup, nil accepts the record and Permanent rejects it. Another error releases it after RetryBackoff, so
-// that some member gets it again. The lock of the record is renewed while handle works, up to MaxPollInterval. If the
-// lock is lost, the ctx of handle ends with ErrLost. The configs of the group replace Attempts and DeadLetter.
+// With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. Any other error releases it
+// after [RetryBackoff], so that it is delivered again, to any member. The lock of the record is renewed while handle
+// runs, up to [MaxPollInterval]. If the lock is lost, the ctx of handle is canceled with ErrLost. The share group's own
+// configs apply instead of Attempts and [DeadLetter].
 //
-// Run returns when ctx ends, when the consumer is closed (ErrClosed), when a record or a partition fails permanently,
-// when the member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval (*StallError). It waits for
-// handlers and commits what is done. You may call Run again. After a failed authentication or a rejection by the group,
-// it joins again. Only ErrFenced and ErrClosed are final, and a halted partition needs a Seek. Run recovers a panic of
-// handle only with [RecoverPanics].
+// Run returns when ctx is done, when the consumer is closed (ErrClosed), when a record or a partition fails
+// permanently, when the member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval
+// ([*StallError]). Before it returns, it waits for running handlers and commits the finished records. You may call Run
+// again. After a failed authentication or a rejection by the group, that call rejoins the group. Only ErrFenced and
+// ErrClosed are final, and a halted partition needs a [Consumer.Seek]. Run recovers a panic in handle only with
+// [RecoverPanics].
+//
+// While calls take only a few microseconds, a single goroutine makes all calls for a partition one after another, which
+// is much cheaper. If one of those calls then blocks, records with other keys wait about 2 ms before other goroutines
+// take them over.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error, opts ...RunOption) (err error) {
 	o := DefaultRunOptions()
 	if err := c.applyRunOptions(ctx, &o, opts); err != nil {

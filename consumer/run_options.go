@@ -9,25 +9,25 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// RunOptions holds the settings of Run and RunBatches. A RunOption changes them.
+// RunOptions holds the settings of [Consumer.Run] and [Consumer.RunBatches]. A [RunOption] changes them.
 type RunOptions struct {
 	// Concurrency is how many records are processed at the same time, over all partitions (16). With RunBatches it
 	// counts batches (1).
 	Concurrency int
-	// Buffer is how far Run may get ahead of the oldest unfinished record of a partition (1000 records). Then it
-	// fetches no more of it. RunBatches raises it to what its batches need.
+	// Buffer is how far Run may get ahead of the oldest unfinished record of a partition (1000 records). At that limit,
+	// Run stops fetching the partition. RunBatches raises the limit if its batches need more.
 	Buffer int
-	// Attempts is how often a record is tried before it goes to a retry topic or the dead-letter topic, the first time
-	// included (10; with RetryTopic 1).
+	// Attempts is how many times a record is tried before it goes to a retry topic or the dead-letter topic, including
+	// the first attempt (10, or 1 with RetryTopic).
 	Attempts int
 	// RetryBackoff is the wait before the first retry (100 ms). It doubles with each attempt, up to RetryBackoffMax (10
 	// s). Jitter shortens each wait by up to a fifth. Meanwhile records with other keys continue, up to Buffer records.
 	RetryBackoff, RetryBackoffMax time.Duration
-	// DeadLetter is the dead-letter topic (DLQ) for records that could not be processed. Without one, Run ends at such
-	// a record.
+	// DeadLetter is the dead-letter topic (DLQ) for records that could not be processed. Without one, Run stops at such
+	// a record and returns a *RecordError.
 	DeadLetter string
-	// Producer writes to the dead-letter topic and to retry topics. If it is nil, Run makes one on the consumer's
-	// client, which takes records of any size.
+	// Producer writes to the dead-letter topic and to retry topics. If it is nil, Run creates a producer that uses the
+	// consumer's client and accepts records of any size.
 	Producer *producer.Producer
 
 	// BatchRecords and BatchBytes limit a batch of RunBatches (500 records, 4 MiB of keys and values).
@@ -43,7 +43,7 @@ type RunOptions struct {
 	graceful    bool          // that option was used
 }
 
-// RunOption changes RunOptions.
+// RunOption changes [RunOptions].
 type RunOption func(*RunOptions)
 
 // DefaultRunOptions returns the defaults.
@@ -53,21 +53,23 @@ func DefaultRunOptions() RunOptions {
 		BatchRecords: 500, BatchBytes: 4 << 20, BatchWait: time.Second}
 }
 
-// Concurrency sets how many records Run processes at the same time (16), or how many batches RunBatches does (1).
-// For a handler that returns [Busy], it is only a ceiling.
+// Concurrency sets how many records [Consumer.Run] processes at the same time (16 by default), or how many batches
+// [Consumer.RunBatches] does (1 by default). For a handler that returns [Busy], it is only an upper limit.
 func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
 
-// Buffer sets how far Run may get ahead of the oldest unfinished record of a partition (1000 records). The finished
-// records after that one count too. When the buffer is full, Run stops fetching that partition (backpressure).
+// Buffer sets how far [Consumer.Run] may get ahead of the oldest unfinished record of a partition (1000 records by
+// default). Finished records after the unfinished one count toward the limit too. When the buffer is full, Run stops
+// fetching that partition (backpressure).
 func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
 
-// Attempts sets how often Run tries a record, the first time included (10; with RetryTopic 1). Each RetryTopic adds one
-// attempt.
+// Attempts sets how many times [Consumer.Run] tries a record, including the first attempt. The default is 10, or 1 with
+// [RetryTopic]. Each RetryTopic adds one attempt.
 func Attempts(n int) RunOption { return func(o *RunOptions) { o.Attempts, o.attemptsSet = n, true } }
 
-// RetryBackoff sets how long Run waits before it tries a record again. The wait doubles with each attempt, up to
-// RetryBackoffMax, and jitter shortens it by up to a fifth. The partition is not committed meanwhile, and stands still
-// after Buffer records. For waits of minutes or more, use RetryTopic or SetAside.
+// RetryBackoff sets how long [Consumer.Run] waits before it tries a record again. The wait doubles with each attempt,
+// up to [RetryBackoffMax], and jitter shortens it by up to a fifth. Meanwhile the partition's committed offset does not
+// pass the record, and the partition stops after [Buffer] more records. For waits of minutes or more, use [RetryTopic]
+// or [SetAside].
 func RetryBackoff(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.RetryBackoff, o.RetryBackoffMax = d, max(d, o.RetryBackoffMax) }
 }
@@ -77,38 +79,42 @@ func RetryBackoffMax(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.RetryBackoffMax = d }
 }
 
-// DeadLetter sets the dead-letter topic (DLQ) for records that could not be processed. Headers say where each came from
-// and why it failed. Without a dead-letter topic, Run ends at such a record.
+// DeadLetter sets the dead-letter topic (DLQ) for records that could not be processed. Headers say where each record
+// came from and why it failed. Without a dead-letter topic, [Consumer.Run] stops at such a record and returns a
+// [*RecordError].
 func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
 
-// DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter
-// topic: at most n records in any minute go there, or are given up by a share group. A further record is tried again
-// with its backoff. Errors marked with Permanent do not count, and 0 is no limit.
+// DeadLettersPerMinute lets at most n records in any minute go to the dead-letter topic, or be given up by a share
+// group. It keeps an outage that the handler does not recognize from draining the whole topic into the dead-letter
+// topic. A record that would exceed the limit keeps being retried with its backoff. Errors marked with [Permanent] do
+// not count toward the limit. Zero means no limit.
 //
-// Such a record holds up its key, and after Buffer more records its whole partition. So more than n bad records a
-// minute delay the good ones. RetryTopic and SetAside let the good ones go on.
+// A record that is being retried blocks its key, and after [Buffer] more records it blocks its whole partition. So more
+// than n bad records a minute delay the good records. [RetryTopic] and [SetAside] let the good records continue.
 func DeadLettersPerMinute(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
 }
 
-// OutageAfter counts each error as Unavailable once n records in a row have gone to a retry topic or the dead-letter
-// topic, or back to a share group. That lasts until a record succeeds. Meanwhile Run gives up the oldest record every
-// 30 s. So an outage costs n records and two more a minute, and a bad record delays a good one by at most a minute.
+// OutageAfter treats every error as [Unavailable] once n records in a row have gone to a retry topic or the dead-letter
+// topic, or have been released to a share group. That lasts until a record succeeds. Meanwhile [Consumer.Run] gives up
+// on the oldest record every 30 s. So an outage makes Run give up on n records plus two a minute, and a bad record
+// delays a good one by at most a minute.
 //
-// Deprecated: any success ends it, also that of a record which the handler ignores. Use DeadLettersPerMinute.
+// Deprecated: any success ends the assumed outage, even that of a record which the handler merely ignores. Use
+// [DeadLettersPerMinute].
 func OutageAfter(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n, Outage: n != 0} }
 }
 
-// BatchRecords sets how many records a batch of RunBatches has at most (500).
+// BatchRecords sets the maximum number of records in a batch of [Consumer.RunBatches]. The default is 500.
 func BatchRecords(n int) RunOption { return func(o *RunOptions) { o.BatchRecords = n } }
 
-// BatchBytes sets how many bytes of keys and values a batch of RunBatches has at most (4 MiB). A larger record comes
-// alone.
+// BatchBytes sets the maximum total size of the keys and values in a batch of [Consumer.RunBatches]. The default is
+// 4 MiB. A larger record gets a batch of its own.
 func BatchBytes(n int) RunOption { return func(o *RunOptions) { o.BatchBytes = n } }
 
-// BatchWait sets how long a record waits for its batch to fill (1 s). With zero, a batch has the records that have
-// arrived.
+// BatchWait sets how long a record waits for its batch to fill (1 s by default). With zero, a batch consists of the
+// records that have already arrived.
 func BatchWait(d time.Duration) RunOption { return func(o *RunOptions) { o.BatchWait = d } }
 
 // apply applies the options to o, and validates the result.

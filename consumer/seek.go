@@ -7,16 +7,18 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// Seek moves the position of a partition. Inside a loop, the next record comes from there; from another goroutine, one
-// record from before may still come. Seek also restarts a halted partition. With Run and Serve, unfinished records from
+// Seek moves the position of a partition. If you call it inside a loop, the next record of that partition comes from
+// the new position. If you call it from another goroutine, one more record from the old position may still be
+// delivered. Seek also restarts a halted partition. With [Consumer.Run] and [Consumer.Serve], unfinished records from
 // before the Seek are dropped, and the partition continues when its running calls have returned.
 //
-// Seek does not block. The consumer looks up a place such as Earliest or a time later. If the consumer does not read
-// the partition, the error matches ErrNotAssigned. While a rebalance waits for the partition's records, Seek only keeps
-// commits from passing its offset, so that the next owner reads them again.
+// Seek does not block. If the target is [Earliest] or a time, for example, the consumer looks up the offset later. If
+// the consumer does not read the partition, the error matches [ErrNotAssigned]. While a rebalance is waiting for the
+// partition's records, Seek only keeps commits from going past the target offset, so that the next owner reads the
+// records from there again.
 //
-// After an aborted transaction, the partition continues at the transaction's first record, or at the place of a Seek if
-// that is lower.
+// After an aborted transaction, the partition continues at the transaction's first record, or at the target of a Seek
+// if that is lower.
 func (c *Consumer) Seek(tp TopicPartition, to Where) error {
 	if to.IsZero() {
 		return fmt.Errorf("consumer: seek %s: no place given", tp)
@@ -31,36 +33,39 @@ func seekTo(to Where) func(TopicPartition) machine.Event {
 	return func(tp TopicPartition) machine.Event { return machine.Sought{TopicPartition: tp, To: to.where} }
 }
 
-// SeekToBeginning seeks to Earliest, in all partitions if you name none.
+// SeekToBeginning moves the given partitions to [Earliest], or all partitions if you name none.
 func (c *Consumer) SeekToBeginning(list ...TopicPartition) error {
 	return c.applyToEach(c.orAllPartitions(list), seekTo(Earliest))
 }
 
-// SeekToEnd seeks to Latest, in all partitions if you name none.
+// SeekToEnd moves the given partitions to [Latest], or all partitions if you name none.
 func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 	return c.applyToEach(c.orAllPartitions(list), seekTo(Latest))
 }
 
-// Pause stops reading partitions. Positions stay. Inside a loop Pause works at once; from another goroutine, one more
-// record may come. Handlers of Run and Serve still get the records that are buffered for them. That includes
-// retries in place. The partition's records in retry topics wait on this member, until up to 5 s after Resume.
+// Pause stops reading partitions, and keeps their positions. If you call it inside a loop, it takes effect immediately.
+// If you call it from another goroutine, one more record may be delivered. Handlers of [Consumer.Run] and
+// [Consumer.Serve] still get the records that are already buffered for them, including retries that do not go through a
+// retry topic. This member also holds back the partition's records in retry topics, and continues with them at most 5 s
+// after [Consumer.Resume].
 //
-// If the consumer does not read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A
-// partition that the group takes away and gives back is not paused any more; see PauseAll.
+// If the consumer does not read one of the partitions, the error matches [ErrNotAssigned], and nothing changes. If the
+// group revokes a partition and later assigns it again, it is no longer paused; see [Consumer.PauseAll].
 func (c *Consumer) Pause(list ...TopicPartition) error {
 	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
 }
 
-// Resume undoes Pause.
+// Resume undoes [Consumer.Pause].
 func (c *Consumer) Resume(list ...TopicPartition) error {
 	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Resumed{TopicPartition: tp} })
 }
 
-// PauseAll holds the whole consumer until ResumeAll, with its retry topics and the partitions that it gets later. No
-// loop gets a record and no handler is called, but calls that run continue. The member stays in its group.
+// PauseAll pauses the whole consumer until [Consumer.ResumeAll], including its retry topics and any partitions that are
+// assigned later. No loop gets a record and no handler is called, but calls that are already running continue. The
+// member stays in its group.
 func (c *Consumer) PauseAll() { c.setPausedAll(true) }
 
-// ResumeAll undoes PauseAll. Partitions that Pause has stopped stay so.
+// ResumeAll undoes [Consumer.PauseAll]. Partitions that were paused with [Consumer.Pause] stay paused.
 func (c *Consumer) ResumeAll() { c.setPausedAll(false) }
 
 func (c *Consumer) setPausedAll(paused bool) {
@@ -75,9 +80,9 @@ func (c *Consumer) setPausedAll(paused bool) {
 // isPausedAll also applies to the consumer of the retry topics.
 func (c *Consumer) isPausedAll() bool { return cmp.Or(c.cfg.retriesOf, c).pausedAll.Load() }
 
-// Position returns the offset of the next record of a partition. Inside a loop over Records, that is the one after the
-// record you are looking at. With Run and Serve it is the offset below which all records are done. ok is false if the
-// position is not known yet, or the consumer does not read the partition.
+// Position returns the offset of the next record of a partition. Inside a loop over [Consumer.Records], that is the
+// offset after the current record. With [Consumer.Run] and [Consumer.Serve] it is the offset below which all records
+// are processed. ok is false if the position is not known yet, or the consumer does not read the partition.
 func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
 	if done, differs := c.done(tp); differs {
 		return Position(done), done.Offset >= 0

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 )
 
-// Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a
-// method says otherwise.
+// Claim is a partition that [Consumer.Serve] has given to a handler. Only the handler's goroutine may use it, except
+// where a method says otherwise.
 type Claim struct {
 	c     *Consumer
 	claim *claims.Claim
@@ -23,25 +23,26 @@ type servedPartition interface {
 	markDone()
 }
 
-// TopicPartition names the partition. Any goroutine may call it.
+// TopicPartition returns the partition. Any goroutine may call it.
 func (cl *Claim) TopicPartition() TopicPartition { return cl.claim.TopicPartition }
 
-// Ending returns a context that ends as soon as the partition must be given up. Its cause is ErrRevoked, ErrLost,
-// ErrFenced or ErrClosed. The handler's own ctx goes on for a while, so that the handler can finish. Any goroutine may
-// call Ending.
+// Ending returns a context that is canceled as soon as the member must give up the partition. Its cause is
+// [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. Unless the partition is lost, the handler's own ctx is canceled
+// only later, so that the handler can finish. Any goroutine may call Ending.
 func (cl *Claim) Ending() context.Context { return cl.claim.Ending }
 
-// Records yields the records of the partition in order. It ends by itself when the partition must be given up or is
-// lost, or ctx ends. After an error the loop may continue.
+// Records yields the records of the partition in order. The loop ends by itself when the member must give up the
+// partition or has lost it, and when ctx is done. After an error the loop may continue.
 //
-// A record is done when the loop requests the next one. The record at which you leave the loop is done when the handler
-// returns nil, unless ctx, the handler's ctx or Ending has ended. Then it comes again; call Commit if it is done.
+// A record counts as processed when the loop requests the next one. If you break out of the loop, the current record
+// counts as processed when the handler returns nil. The exception is when ctx, the handler's ctx or the context from
+// [Claim.Ending] is already done. The record is then delivered again, so call [Claim.Commit] if you have processed it.
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) { cl.p.loop(ctx, yield) }
 }
 
-// Commit marks the last record as done, and commits what is done of this partition. It waits like Consumer.Commit. If
-// the partition is gone, the error says why.
+// Commit marks the last record that was yielded as processed, and commits the processed records of this partition. It
+// waits and retries as [Consumer.Commit] does. If the member no longer owns the partition, the error says why.
 func (cl *Claim) Commit(ctx context.Context) error {
 	cl.p.markDone()
 	offset, err := cl.claim.DoneOffset()
@@ -60,13 +61,14 @@ func (cl *Claim) Commit(ctx context.Context) error {
 //		return nil
 //	})
 //
-// When the partition must be given up, the loop over claim.Records ends by itself. Serve commits what is done when
-// handle has returned, and then the partition goes to its next owner. The ctx of handle ends if that takes longer than
-// DrainTimeout, when the partition is lost, and with Serve's ctx. context.Cause says why: ErrRevoked, ErrLost,
-// ErrFenced or ErrClosed.
+// When the member must give up the partition, the loop over claim.Records ends by itself. Serve commits the processed
+// records when handle has returned, and then the partition goes to its next owner. The ctx of handle is canceled if
+// that takes longer than [DrainTimeout], when the partition is lost, and when Serve's ctx is canceled. context.Cause
+// says why: [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed].
 //
-// If handle returns an error while it has the partition, Serve ends. If it returns nil, the member reads no more of the
-// partition; the log and Health say so. Serve returns for the same reasons as Run.
+// If handle returns an error while the member owns the partition, Serve returns. If handle returns nil, the member
+// stops reading the partition, logs that, and reports it in [Consumer.Health]. Serve also returns for the same reasons
+// as [Consumer.Run].
 func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Claim) error) error {
 	if err := c.checkReadContext(ctx); err != nil {
 		return err

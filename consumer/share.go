@@ -21,18 +21,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// ErrSharing is returned by methods that do not apply to a share group, such as Seek and Commit.
+// ErrSharing is returned by methods that do not apply to a share group, such as [Consumer.Seek] and [Consumer.Commit].
 var ErrSharing = errors.New("a member of a share group has no partitions of its own, no positions and no commits: use Run, Records or Deliveries")
 
 var errExplicit = errors.New("consumer: share.acknowledgement.mode is explicit, and Records has no way to " +
 	"acknowledge: use Deliveries or Run")
 
 // ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get
-// single records, whatever their partition, and acknowledge each of them. A record that is released, or not
-// acknowledged in time, goes to another member. Nothing keeps the order. Share groups need Apache Kafka 4.2.
+// individual records from any partition, and acknowledge each of them. A record that is released, or not acknowledged
+// in time, goes to another member. Records are not delivered in order. Share groups need Apache Kafka 4.2.
 //
-// A new share group starts at the end of the log, and does so again until it has acknowledged a record. The config
-// share.auto.offset.reset of the group changes that.
+// A new share group starts at the end of the log. That start offset is not stored until the group has acknowledged a
+// record, so after a restart the group may start at the new end. To start elsewhere, set the group's config
+// share.auto.offset.reset.
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup, c.groupSet = id, true } }
 
 func newShareConsumer(c *Consumer) *share.Consumer {

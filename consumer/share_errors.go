@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 )
 
-// ErrAnswered is the cause of an *AnswerError about a Delivery that was already acknowledged.
+// ErrAnswered is the cause of an [*AnswerError] for a [Delivery] that was already acknowledged.
 var ErrAnswered = share.ErrAnswered
 
 // AnswerError says that an acknowledgement in a share group has failed, or that the broker's response was lost. The
@@ -16,11 +16,11 @@ type AnswerError struct {
 	TopicPartition
 	First, Last int64         // the range of offsets, inclusive
 	Answer      string        // "accept", "release", "reject" or "renew"
-	Late        time.Duration // how long after the lock expired it was made; zero if it was in time
+	Late        time.Duration // how long after the lock expired the acknowledgement was made; zero if it was in time
 	Err         error         // ErrLost, ErrAnswered, the broker's code with its text, or the error of the connection
 }
 
-// Error names the records and says what happened.
+// Error returns a message that identifies the records and says what happened.
 func (e *AnswerError) Error() string {
 	what := fmt.Sprintf("%s of %s offset %d", e.Answer, e.TopicPartition, e.First)
 	if e.Last > e.First {

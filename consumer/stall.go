@@ -8,29 +8,30 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// StallAction says what happens when a record takes longer than MaxPollInterval.
+// StallAction says what happens when a record takes longer than [MaxPollInterval].
 type StallAction int8
 
 const (
-	// StallLeave leaves the group, so that others get the partitions. Run and Serve end with a *StallError. A loop or
-	// Poll returns it once, and then joins the group again.
+	// StallLeave leaves the group, so that other members get the partitions. Run and Serve end with a *StallError. A
+	// loop or Poll returns that error once, and then joins the group again.
 	StallLeave StallAction = iota
-	// StallWarn stays in the group. The log, OnEvent and OnStall say what happened.
+	// StallWarn stays in the group. The stall is logged, and reported to OnEvent and OnStall.
 	StallWarn
-	// StallPanic ends the program with a panic that has the stack of the slow goroutine. It cannot be recovered.
+	// StallPanic ends the program with a panic that includes the stack trace of the slow goroutine. The panic cannot be
+	// recovered.
 	StallPanic
 )
 
-// Stall is a record that takes too long.
+// Stall describes a record whose processing has exceeded [MaxPollInterval].
 type Stall struct {
 	TopicPartition
-	Offset  int64         // of the record, or the first that Poll returned; -1 if there is none
-	For     time.Duration // so far
-	Stack   string        // of the goroutine that processes it; empty if unknown
-	Claimed int           // partitions that this member has
+	Offset  int64         // offset of the record, or of the first record that Poll returned; -1 if there is none
+	For     time.Duration // how long the record has taken so far
+	Stack   string        // stack trace of the goroutine that processes the record; empty if unknown
+	Claimed int           // number of partitions that this member owns
 }
 
-// String is one line, without the stack.
+// String returns a one-line description, without the stack trace.
 func (s Stall) String() string {
 	if s.Offset < 0 {
 		return fmt.Sprintf("the program has not requested records in %s, with %d partitions assigned", s.For.Round(time.Millisecond), s.Claimed)
@@ -38,16 +39,16 @@ func (s Stall) String() string {
 	return fmt.Sprintf("%s offset %d has been processed for %s", s.TopicPartition, s.Offset, s.For.Round(time.Millisecond))
 }
 
-// StallError says that the member left the group because of a stall.
+// StallError says that the member left the group because processing a record took longer than [MaxPollInterval].
 type StallError struct{ Stall Stall }
 
-// Error says which record, for how long, and what to do.
+// Error returns a message with the record, how long it has taken, and what to do.
 func (e *StallError) Error() string {
 	return fmt.Sprintf("consumer: left the group: %s, longer than max.poll.interval.ms allows; "+
 		"take fewer records at a time, raise MaxPollInterval, or use StallPolicy(StallWarn)", e.Stall)
 }
 
-// Unwrap makes the error match ErrStalled, and also ErrLost, since the partitions are gone.
+// Unwrap makes the error match [ErrStalled], and also [ErrLost], since the member has lost its partitions.
 func (e *StallError) Unwrap() error { return ErrStalled }
 
 // reportStall reports a stall and applies the StallPolicy. It returns an error if the member is to leave.

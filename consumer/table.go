@@ -10,26 +10,27 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
-// Table is a compacted topic in memory: the newest value of each key. It follows the topic until Close. A tombstone (a
-// record with a null value) deletes its key. Only records of committed transactions count; they appear one by one, not
-// all at once.
+// Table holds a compacted topic in memory, with the newest value of each key. It follows the topic until [Table.Close].
+// A tombstone (a record with a null value) deletes its key. The records of a transaction are applied only after it has
+// committed, and they appear one by one, not atomically.
 //
 // All methods are safe for concurrent use. Readers share the values, so do not change what a value points to.
 //
-// The table is loaded again in the background if the topic is replaced or truncated, or retention removes unread
-// records. So it is after it has been behind for longer than delete.retention.ms, and 10 s at least: compaction may
-// have removed a tombstone. It has its old rows until then, and Err says so. Without the ACL DescribeConfigs on the
-// topic, the table assumes that tombstones are kept for a day.
+// The table is reloaded in the background if the topic is replaced or truncated, or if retention removes unread
+// records. It is also reloaded if it has lagged for longer than delete.retention.ms (and for at least 10 s), because
+// compaction may have removed a tombstone. Until the reload is complete, the table keeps its old rows, and Err reports
+// that they may be outdated. Without the DescribeConfigs permission on the topic, the table assumes that tombstones are
+// kept for a day.
 //
-// New partitions are found within 30 s, or by CaughtUp. If a key has records in several partitions,
-// their timestamps decide.
+// New partitions are found within 30 s, or when you call [Table.CaughtUp]. If a key has records in several partitions,
+// the record with the latest timestamp wins.
 type Table[K comparable, V any] struct {
 	cl       *client.Client
 	follower *table.Follower
 }
 
-// NewTable reads a topic into a Table. It returns when the table is ready: it has all that was committed before the
-// call. ctx bounds only that wait.
+// NewTable reads a topic into a [Table]. It returns when the table is ready, which means that it has every record that
+// was committed before the call. ctx limits only that wait.
 //
 //	prices, err := consumer.NewTable(ctx, cl, "prices", consumer.String, consumer.JSON[Price])
 //	...
@@ -37,11 +38,11 @@ type Table[K comparable, V any] struct {
 //	price, ok := prices.Get("book")
 //
 // Records without a key are skipped, with a warning. If the newest record of a key cannot be decoded, NewTable fails
-// with a *DecodeError. Later, such a record removes its row, and Err reports it until the key gets another record.
-// That includes a record whose schema does not fit K or V. While a system that a decoder needs is down, such as a schema
-// registry, the table waits.
+// with a [*DecodeError]. If such a record arrives later, the key's row is removed, and Err reports it until the key
+// gets another record. The same applies to a record whose schema does not fit K or V. While a system that a decoder
+// needs is down, such as a schema registry, the table waits.
 //
-// opts tune the reading, as with New. They cannot choose a group, topics, a start or an isolation level.
+// opts are consumer options, as for [New]. They cannot set a group, topics, a start position or an isolation level.
 func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string,
 	key Decoder[K], value Decoder[V], opts ...Option) (*Table[K, V], error) {
 	follower, err := loadTable(ctx, cl, topic, opts, key != nil && value != nil, func(cfg *Config) *table.Store {
@@ -112,8 +113,8 @@ func (t *Table[K, V]) Get(key K) (value V, ok bool) { return table.Get[K, V](t.f
 // Len returns the number of keys.
 func (t *Table[K, V]) Len() int { return t.follower.Rows().Len() }
 
-// All yields the rows that the table has when the loop begins, in no order. It copies them first, so a slow loop holds
-// nothing back.
+// All yields the rows that the table has when the loop begins, in no particular order. It copies them first, so a slow
+// loop does not delay updates.
 func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		keys, values := table.All[K, V](t.follower.Rows())
@@ -125,21 +126,22 @@ func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	}
 }
 
-// CaughtUp waits until the table has all that was committed before the call. Use it to read your own writes. It
-// requests the end offsets, and waits for transactions that are open in the topic.
+// CaughtUp waits until the table has every record that was committed before the call. Use it to read your own writes.
+// It requests the end offsets, and waits for transactions that are open in the topic.
 func (t *Table[K, V]) CaughtUp(ctx context.Context) error { return t.follower.CaughtUp(ctx) }
 
-// Err says why the table may lack or have outdated rows, and is nil while it follows its topic. The Health of the
-// client has the same, but stays OK through a row that cannot be decoded. Err sends no request. After Close it is ErrClosed.
+// Err reports why the table may have missing or outdated rows. It returns nil while the table is following its topic
+// normally. [client.Client.Health] reports the same problems, but stays OK if the only problem is a row that cannot be
+// decoded. Err sends no request. After [Table.Close] it returns [ErrClosed].
 func (t *Table[K, V]) Err() error { return t.follower.Err() }
 
-// Close stops following the topic. The table keeps its rows. Close waits for a running decoder, at most
-// client.CloseTimeout (30 s). Closing the client closes its tables.
+// Close stops following the topic. The table keeps its rows. Close waits for a running decoder for at most
+// [client.CloseTimeout] (30 s). Closing the client closes its tables.
 func (t *Table[K, V]) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), t.cl.Config().CloseTimeout)
 	defer cancel()
 	return t.Shutdown(ctx)
 }
 
-// Shutdown is Close with a time limit of your own: the end of ctx.
+// Shutdown is like [Table.Close], but ctx sets the time limit.
 func (t *Table[K, V]) Shutdown(ctx context.Context) error { return t.follower.Shutdown(ctx) }

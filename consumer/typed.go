@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
-// Typed is a Consumer that decodes keys and values. All methods of the Consumer work on it too. NewTyped makes one.
+// Typed is a Consumer that decodes keys and values. All methods of the Consumer work on it too. [NewTyped] creates one.
 type Typed[K, V any] struct {
 	*Consumer
 	key   Decoder[K]
@@ -19,14 +19,15 @@ type Typed[K, V any] struct {
 	ahead *decoding.Ahead
 }
 
-// TypedRecord is a Record with its key and value decoded. The bytes are still in Raw, where null and empty differ.
+// TypedRecord is a [Record] with its key and value decoded. The bytes are still available in Raw, where you can
+// distinguish null from empty.
 type TypedRecord[K, V any] struct {
 	Raw   Record
 	Key   K
 	Value V
 }
 
-// NewTyped returns a Typed that reads with c:
+// NewTyped returns a [Typed] that reads from c:
 //
 //	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
 //	err := orders.Run(ctx, func(ctx context.Context, r consumer.TypedRecord[string, Order]) error {
@@ -36,9 +37,9 @@ func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K,
 	return &Typed[K, V]{c, key, value, &decoding.Ahead{}}
 }
 
-// Run is Consumer.Run with decoded records. A record that cannot be decoded is not retried: it goes to the dead-letter
-// topic. Without one, Run ends with a *RecordError. If the decoder reports an outage (see Unavailable), Run waits until
-// it is over. A record whose schema does not fit the program holds back only its own partition.
+// Run is like [Consumer.Run], but with decoded records. A record that cannot be decoded is not retried: it goes to the
+// dead-letter topic. Without one, Run returns a [*RecordError]. If the decoder reports an outage (see [Unavailable]),
+// Run waits until it is over. A record whose schema does not fit the program's type blocks only its own partition.
 func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)
@@ -57,8 +58,8 @@ func (t *Typed[K, V]) decoding(handle func(context.Context, TypedRecord[K, V]) e
 	}
 }
 
-// RunBatches is Consumer.RunBatches with decoded records. A record that cannot be decoded is treated as in Run, and
-// handle gets the batch without it.
+// RunBatches is like [Consumer.RunBatches], but with decoded records. A record that cannot be decoded is treated as in
+// [Typed.Run], and handle gets the batch without it.
 func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Context, []TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.RunBatches(ctx, nil, opts...)
@@ -87,17 +88,19 @@ type DecodeError struct {
 	Err    error
 }
 
-// Error names the record and the part, never its content.
+// Error returns a message that identifies the record and whether its key or value failed. It never includes the
+// record's content.
 func (e *DecodeError) Error() string {
 	return fmt.Sprintf("%s-%d offset %d: decoding the %s: %v", e.Record.Topic, e.Record.Partition, e.Record.Offset, e.Part, e.Err)
 }
 
-// Unwrap is the decoder's error.
+// Unwrap returns the decoder's error.
 func (e *DecodeError) Unwrap() error { return e.Err }
 
-// Records yields decoded records; errors are as with Consumer.Records, and a *DecodeError for a record that cannot be
-// decoded, with its bytes in Raw. While a decoder reports an outage (see Unavailable), the loop waits and tries the
-// record again. A record whose schema does not fit the program holds back only its own partition.
+// Records yields decoded records. It yields the same errors as [Consumer.Records]. For a record that cannot be decoded,
+// it yields a [*DecodeError], and the record's bytes are in Raw. While a decoder reports an outage (see [Unavailable]),
+// the loop waits and tries the record again. A record whose schema does not fit the program's type blocks only its own
+// partition.
 func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], error] {
 	return func(yield func(TypedRecord[K, V], error) bool) {
 		if t.shares() && t.cfg.Group.AcknowledgementMode != "explicit" {
@@ -141,13 +144,16 @@ func (t *Typed[K, V]) yieldTypedShared(ctx context.Context, yield func(TypedReco
 	}
 }
 
-// Decode decodes one record, for instance of a Batch or of Poll. The error is a *DecodeError.
+// Decode decodes one record, for example one from a [Batch] or from [Consumer.Poll]. The error is a [*DecodeError].
 //
-// If a decoder reports an outage (see Unavailable), Decode tries again for about 10 s. Then it returns the error, and
-// moves the partition back to the record. So the loop may go on: the record and those after it come again, and are not
-// committed meanwhile. If the record's schema does not fit the program, Decode does that at once. In a share group,
-// call Delivery.Renew and decode the record again: each Release would cost it one of its few deliveries. In a handler
-// of Run or of a pipe, Decode does not wait: return its error.
+// If a decoder reports an outage (see [Unavailable]), Decode retries for about 10 s. It then returns the error, and
+// rewinds the partition to the record. The loop can therefore continue: the record and those after it are delivered
+// again, and are not committed meanwhile. If the record's schema does not fit the program's type, Decode returns the
+// error and rewinds immediately.
+//
+// In a share group, call [Delivery.Renew] after such an error and decode the record again. Do not release the record,
+// because each release uses up one of its few deliveries. In a handler of [Typed.Run] or of a pipe (such as
+// txn.Session.Pipe), Decode does not wait. Return its error from the handler.
 func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 	return t.decodeWaiting(context.Background(), r, true)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// Where is a place in a partition: Earliest, Latest, an offset or a time. Use it with From, AssignAt and Seek. Fail and
-// Nearest only work with From.
+// Where is a position in a partition: [Earliest], [Latest], an offset or a time. Use it with [From], [AssignAt] and
+// [Consumer.Seek]. Fail and [Nearest] only work with From.
 type Where struct{ where }
 
 type where = machine.Where
@@ -17,22 +17,24 @@ var (
 	Earliest = Where{machine.Earliest}
 	// Latest is the end of the log: only records written from now on.
 	Latest = Where{machine.Latest}
-	// Nearest is the start or the end of the log, whichever is nearer to the lost position. Without a position it is
-	// Earliest. Only From takes it.
+	// Nearest is the start or the end of the log, whichever is nearer to the position that is out of range. If there is
+	// no position yet, it means Earliest. It is valid only with From.
 	Nearest = Where{machine.Nearest}
-	// Fail halts the partition with an error (auto.offset.reset=none). Only From takes it.
+	// Fail halts the partition with an error (auto.offset.reset=none). It is valid only with From.
 	Fail = Where{machine.Fail}
 )
 
-// AtOffset is one offset. If the log does not have it, From decides.
+// AtOffset returns the position of an offset. If that offset is not in the log, the consumer continues where [From]
+// says.
 func AtOffset(offset int64) Where { return Where{machine.AtOffset(offset)} }
 
-// AtPosition is an offset with the leader epoch of the record before it. The consumer then notices if the log was
-// truncated meanwhile. Record.Offset+1 and Record.LeaderEpoch make such a Position.
+// AtPosition is like [AtOffset], but includes the leader epoch of the previous record. The consumer can then detect
+// whether the log was truncated in the meantime. To continue after a record, build the [Position] from Record.Offset+1
+// and [Record.LeaderEpoch].
 func AtPosition(p Position) Where { return Where{machine.AtPosition(position(p))} }
 
-// At is the first record with that timestamp or a later one, or the end of the log if there is none.
+// At returns the position of the first record whose timestamp is t or later, or the end of the log if there is none.
 func At(t time.Time) Where { return Where{machine.At(t)} }
 
-// ByDuration is the first record that is at most this old, as At with a time in the past.
+// ByDuration returns the position of the first record that is at most d old. It is like [At] with a time d in the past.
 func ByDuration(d time.Duration) Where { return Where{machine.ByDuration(d)} }
