@@ -11,20 +11,20 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Close ends the session. It aborts an open transaction, and waits for a commit that has no response yet. Close also
-// works when all contexts of the program have ended. It takes at most client.CloseTimeout (30 s). Closing the client
-// closes its sessions first.
+// Close ends the session. It aborts an open transaction, and waits for a commit that has not had a response yet. Close
+// also works when all contexts of the program have been canceled. It takes at most [client.CloseTimeout] (30 s).
+// Closing the client closes its sessions first.
 //
-// If the error is of class Abortable, the broker has not confirmed the abort. It aborts the transaction after
-// transaction.timeout.ms. If the error is of class OutcomeUnknown, the last commit still has no response.
+// If the error is of class [Abortable], the broker has not confirmed the abort. The broker then aborts the transaction
+// after transaction.timeout.ms. If the error is of class [OutcomeUnknown], the last commit still has no response.
 func (s *Session) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.cl.Config().CloseTimeout)
 	defer cancel()
 	return s.Shutdown(ctx)
 }
 
-// Shutdown is Close with a time limit of your own: the end of ctx. If ctx has ended already, Shutdown does not wait.
-// Close and Shutdown may be called several times, also at the same time. Then the shortest limit counts, and all calls return
+// Shutdown is like [Session.Close], but ctx sets the time limit. If ctx is already done, Shutdown does not wait. Close
+// and Shutdown may be called several times, even concurrently. The shortest limit then applies, and all calls return
 // the same error.
 func (s *Session) Shutdown(ctx context.Context) error {
 	if ctx.Err() != nil {
@@ -40,8 +40,8 @@ func (s *Session) Shutdown(ctx context.Context) error {
 	return s.closeErr
 }
 
-// Abandon ends the session at once, as if the process had been killed. It sends nothing to the broker, which aborts an open
-// transaction after transaction.timeout.ms, or when a new session takes the id.
+// Abandon ends the session at once, as if the process had been killed. It sends nothing to the broker, which aborts an
+// open transaction after transaction.timeout.ms, or when a new session starts with the same transactional id.
 func (s *Session) Abandon() {
 	first := !s.closing.Swap(true)
 	s.step(machine.Ended{}) // releases a Shutdown that is waiting

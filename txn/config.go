@@ -6,17 +6,18 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Config is the configuration of a session. DefaultConfig has the defaults of Apache Kafka 4.x, except for batch.size. Options
-// change it. The comment of each field names the key of Kafka's Java producer.
+// Config is the configuration of a session. [DefaultConfig] returns the defaults of Apache Kafka 4.x, except for
+// batch.size. Options change them. The comment of each field names the key of Kafka's Java producer.
 type Config struct {
-	// ID names the session across restarts (transactional.id). New sets it.
+	// ID identifies the session across restarts (transactional.id). New sets it.
 	ID string
 	// Timeout is how long a transaction may be open before the broker aborts it (transaction.timeout.ms, 60 s). The broker
 	// allows at most its transaction.max.timeout.ms (15 minutes).
 	Timeout time.Duration
-	// Producer is the configuration of the session's producer. Acks must be all, and Idempotence on. BatchSize (batch.size) is
-	// 256 KiB by default, not 16 KiB: transactions send their records in bursts, and large batches take a third less CPU.
-	// Unless you set a size, batches follow the link as those of a producer do. MaxBlock (max.block.ms) also limits New.
+	// Producer is the configuration of the session's producer. Acks must be all, and Idempotence must be on. BatchSize
+	// (batch.size) is 256 KiB by default, not 16 KiB: transactions send their records in bursts, and large batches take
+	// a third less CPU. Unless you set a size, it adapts to the connection, as it does for any producer. MaxBlock
+	// (max.block.ms) also limits how long New waits.
 	Producer producer.Config
 
 	transformEvery *time.Duration // see TransformCommitEvery; nil for the default
@@ -29,7 +30,7 @@ const defaultCommitEvery = 100 * time.Millisecond
 // batchSize is the default of batch.size within transactions. Package producer knows it as a size that is not set.
 const batchSize = 256 << 10
 
-// DefaultConfig returns the defaults of Apache Kafka 4.x, except for batch.size, without an ID.
+// DefaultConfig returns the defaults of Apache Kafka 4.x, except for batch.size. ID is empty.
 func DefaultConfig() Config {
 	c := Config{Timeout: 60 * time.Second, Producer: producer.DefaultConfig()}
 	c.Producer.BatchSize = batchSize

@@ -6,19 +6,20 @@ import (
 	"fmt"
 )
 
-// Do runs f in a transaction. It commits if f returns nil. It aborts if f returns an error or panics; the panic then continues.
-// The ctx of f also ends when the transaction can only be aborted.
+// Do runs f in a transaction. It commits if f returns nil. It aborts if f returns an error or panics; the panic then
+// continues. The ctx of f is also canceled as soon as the transaction can only be aborted.
 //
-// Do does not run f again. Class tells you whether you may; after Abortable, run Do again with the same work. The error is that
-// of f, joined with that of the abort, or that of the commit. If f calls Commit or Abort itself, Do returns what f returns.
+// Do never retries f. [Class] tells you whether you may: after an [Abortable] error, call Do again with the same work.
+// If f fails, Do returns the error of f, joined with any error from the abort. Otherwise it returns the error from the
+// commit. If f calls [Tx.Commit] or [Tx.Abort] itself, Do returns what f returns.
 //
-// Concurrent calls take turns in the order of their arrival, each within its ctx. A call that would miss its deadline
-// may pass those with time to spare. While calls miss their deadlines, one with too little time left for a transaction
-// lets later ones go first.
+// Concurrent calls run one at a time, in the order of their arrival, and each waits only until its ctx is done. A call
+// that would otherwise miss its deadline may overtake calls that have time to spare. While calls are missing their
+// deadlines, a call with too little time left for a transaction lets later calls go first.
 //
-// Do fails with ErrOpen at once if it gets the ctx of a running f, if Begin or Pipe has a transaction open, or while
-// Transform runs. It also does after a third of TransactionTimeout behind one transaction, so that a call from f with
-// another ctx cannot hang.
+// Do fails immediately with [ErrOpen] if it is called with the ctx of a running f, if [Session.Begin] or [Session.Pipe]
+// has a transaction open, or while [Session.Transform] is running. It also fails with ErrOpen after waiting a third of
+// [TransactionTimeout] for a single transaction. This keeps a nested call from hanging if f passes it a different ctx.
 func (s *Session) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) error) error {
 	tx, err := s.beginInTurn(ctx)
 	if err != nil {

@@ -1,8 +1,8 @@
 // Package txn writes records and consumer offsets in transactions, for exactly-once semantics. Readers with
-// isolation.level=read_committed see all of a transaction or nothing of it.
+// isolation.level=read_committed see either all records of a transaction or none.
 //
-// [New] makes a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction, a [Tx],
-// to which [Tx.Submit] adds records:
+// [New] creates a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction, a
+// [Tx], to which [Tx.Submit] adds records:
 //
 //	s, err := txn.New(ctx, cl, "billing-1")
 //	if err != nil {
@@ -15,8 +15,8 @@
 //			tx.Submit(ctx, producer.Record{Topic: "audit", Value: entry}, nil))
 //	})
 //
-// [Session.Transform] reads records and writes the results. Each record that it reads takes effect exactly once, also
-// after a crash. Its handler runs as under [consumer.Consumer.Run], for many records at the same time:
+// [Session.Transform] reads records and writes the results. Each record that it reads takes effect exactly once, even
+// after a crash. As with [consumer.Consumer.Run], its handler runs for many records at the same time:
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 //		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
@@ -33,38 +33,40 @@
 //
 // # What to know
 //
-//   - "billing-1" is the transactional id. Each running instance needs its own, and the same one after a restart.
-//   - Readers of the output need isolation.level=read_committed. Others also see records of aborted transactions.
-//   - A transaction covers only Kafka. A handler can get the same record again, as after a crash, so its calls to
-//     other systems must be idempotent. Package journal includes a database in the commit.
+//   - "billing-1" is the transactional id. Each running instance needs its own, and must use the same one after a
+//     restart.
+//   - Readers of the output need isolation.level=read_committed. Other readers also see records of aborted
+//     transactions.
+//   - A transaction covers only Kafka. A handler can get the same record again, for example after a crash, so its calls
+//     to other systems must be idempotent. Package journal includes a database in the commit.
 //   - For a pipeline with state, such as counts, windows, joins or timers, use package txn/stream.
-//   - A record that keeps failing ends Transform, unless you set [consumer.DeadLetter]. For Pipe, set [DeadLetter].
+//   - A record that keeps failing stops Transform, unless you set [consumer.DeadLetter]. For Pipe, set [DeadLetter].
 //   - [TransformTyped] and [PipeTyped] decode the records for the handler. [Session.TransformBatches] and
-//     [Session.PipeBatches] give it many at once.
+//     [Session.PipeBatches] pass it many records at once.
 //
 // # Errors
 //
 // [Class] tells you what to do about an error. There are three classes:
 //
 //	class           the transaction       the session   what to do
-//	Abortable       is not committed      goes on       Abort (Do and Pipe have), then run all of it again
-//	Fenced          is not committed      has ended     stop, or make a new session
-//	OutcomeUnknown  is committed or not   goes on       call Tx.Committed, which waits for the response
+//	Abortable       is not committed      continues     call Abort (Do and Pipe do that for you), then repeat all of it
+//	Fenced          is not committed      has ended     stop, or create a new session
+//	OutcomeUnknown  may be committed      continues     call Tx.Committed, which waits for the response
 //
 // Temporary failures are retried for as long as ctx allows: lost connections, broker restarts and leader changes.
 //
-// # When a context ends
+// # When a context is canceled
 //
-// Every call returns when its ctx ends, and the next call continues from there:
+// Every call returns when its ctx is done. Later calls continue from the state in which it leaves the transaction:
 //
-//   - Commit: if the request may have reached the broker, the error is of class OutcomeUnknown, and the session keeps
-//     retrying it. Otherwise the transaction is open again.
-//   - Abort continues, and the next Begin waits for it.
-//   - SendOffsets leaves a transaction that can only be aborted.
-//   - Send: the record is part of the transaction, unless the error matches producer.ErrNotWritten.
+//   - [Tx.Commit]: if the request may have reached the broker, the error is of class [OutcomeUnknown], and the session
+//     keeps retrying the commit. Otherwise the transaction stays open.
+//   - [Tx.Abort]: the abort continues in the background, and the next [Session.Begin] waits for it.
+//   - [Tx.SendOffsets]: the transaction can only be aborted.
+//   - [Tx.Send]: the record is part of the transaction, unless the error matches [producer.ErrNotWritten].
 //
-// If ctx has ended before the call, the call does nothing. But Abort and Shutdown still do their work, and SendOffsets
-// still leaves a transaction that can only be aborted.
+// If ctx is already done before the call, the call does nothing. The exceptions are that Abort and [Session.Shutdown]
+// still do their work, and SendOffsets still leaves a transaction that can only be aborted.
 //
 // # Manual
 //

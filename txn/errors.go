@@ -11,25 +11,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// ErrorClass says what an error means for the transaction and its session, and so what to do next. The class of a nil error is
-// 0.
+// ErrorClass says what an error means for the transaction and its session, and therefore what to do next. The class of
+// a nil error is 0.
 type ErrorClass uint8
 
 const none ErrorClass = 0
 
 const (
-	// Abortable: nothing of the transaction is committed, and the session can go on. Call Abort (Do and Pipe have done that),
-	// then run the whole transaction again.
+	// Abortable means that nothing of the transaction is committed, and that the session is still usable. Call Abort
+	// (Do and Pipe do that for you), then run the whole transaction again.
 	Abortable ErrorClass = iota + 1
-	// Fenced: the session has ended, and nothing of its open transaction is committed. FencedError says why. Close the session,
-	// and make a new one to go on.
+	// Fenced means that the session has ended, and that nothing of its open transaction is committed. FencedError says
+	// why. Close the session, and create a new one to continue.
 	Fenced
-	// OutcomeUnknown: the broker's response to the commit did not arrive. Do not repeat the work yet. Call
+	// OutcomeUnknown means that the broker's response to the commit did not arrive. Do not repeat the work yet. Call
 	// Tx.Committed, which waits for the response.
 	OutcomeUnknown
 )
 
-// String returns the class in one or two words.
+// String returns the name of the class, in one or two words.
 func (c ErrorClass) String() string {
 	switch c {
 	case none:
@@ -44,32 +44,34 @@ func (c ErrorClass) String() string {
 
 var (
 	// ErrFenced matches every error of class Fenced. It also matches an error of class OutcomeUnknown if the session
-	// was fenced before the response came. Then only the output shows whether the transaction is committed.
+	// was fenced before the response arrived. In that case, only reading the output topics shows whether the
+	// transaction is committed.
 	ErrFenced = errors.New("transactional session is over")
 	// ErrOutcomeUnknown matches every error of class OutcomeUnknown.
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
 
-	// ErrOpen: the transaction is still open. Begin returns it while one is, and so does Tx.Committed. Do returns it
-	// if it cannot wait for that transaction. While Transform runs, all other uses of its session return it.
+	// ErrOpen means that a transaction is still open. Begin and Tx.Committed return it in that case. Do returns it if
+	// it cannot wait for that transaction. While Transform is running, all other uses of its session return it.
 	ErrOpen = errors.New("a transaction is open")
-	// ErrEnded: the transaction has ended and takes no more records or offsets.
+	// ErrEnded means that the transaction has ended and accepts no more records or offsets.
 	ErrEnded = errors.New("transaction has ended")
-	// ErrAborted: a record or an offset was not sent because the transaction was aborted.
+	// ErrAborted means that a record or an offset was not sent because the transaction was aborted.
 	ErrAborted = errors.New("transaction was aborted")
-	// ErrTimedOut: the transaction was open for longer than transaction.timeout.ms, so the broker aborted it. With brokers from
-	// 4.0 on (transaction.version 2) the session can go on, with older ones it has ended.
+	// ErrTimedOut means that the transaction was open for longer than transaction.timeout.ms, so the broker aborted it.
+	// With brokers of version 4.0 or later (transaction.version 2), the session is still usable. With older brokers, it
+	// has ended.
 	ErrTimedOut = machine.ErrTimedOut
-	// ErrClosed: the session was closed.
+	// ErrClosed means that the session was closed.
 	ErrClosed = errors.New("transactional session is closed")
 )
 
-// Error is the error of every function of this package. errors.Is and errors.As also find its cause, such as an errcode.Code or
-// a *client.OpError when a broker refused something.
+// Error is the type of the errors that this package's functions return. errors.Is and errors.As also find its cause,
+// such as an [errcode.Code] or a [*client.OpError] if a broker rejected a request.
 type Error struct {
 	Class ErrorClass
-	Op    string // the call: "New", "Begin", "Commit" ...
+	Op    string // the call that failed, such as "New", "Begin" or "Commit"
 	ID    string // the transactional id
-	Hint  string // what to do, where there is more to say than the class does
+	Hint  string // what to do, if there is more to say than the class implies
 	Err   error
 
 	over bool // the outcome will never be known, because the session has ended
@@ -94,7 +96,8 @@ func (e *Error) misconfigured() bool {
 	return e.Op == "New" || code == errcode.TransactionalIdAuthorizationFailed || code == errcode.ClusterAuthorizationFailed
 }
 
-// Unwrap returns the cause, and ErrFenced or ErrOutcomeUnknown if the class is that.
+// Unwrap returns the cause. For the classes [Fenced] and [OutcomeUnknown], it also returns [ErrFenced] or
+// [ErrOutcomeUnknown].
 func (e *Error) Unwrap() []error {
 	switch e.Class {
 	case Fenced:
@@ -108,8 +111,8 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Err}
 }
 
-// Class tells you what to do about an error; see the constants of ErrorClass. An error of another package, such as one that
-// your function returned to Do, is Abortable, because the transaction was aborted.
+// Class tells you what to do about an error; see the constants of [ErrorClass]. An error from another package, such as
+// one that your function returned to [Session.Do], is [Abortable], because the transaction was aborted.
 func Class(err error) ErrorClass {
 	if err == nil {
 		return none
@@ -121,7 +124,8 @@ func Class(err error) ErrorClass {
 	return Abortable
 }
 
-// FencedBy says what ended a session. It is zero if the coordinator could not be reached, or its state is ambiguous.
+// FencedBy says what ended a session. It is zero if the coordinator could not be reached, or if the coordinator's state
+// does not show the reason.
 type FencedBy uint8
 
 const (
@@ -130,7 +134,7 @@ const (
 	FencedByAdmin                        // an administrator fenced the transactional.id, with admin.FenceProducers for example
 )
 
-// String names it in a few words.
+// String describes the reason in a few words.
 func (b FencedBy) String() string {
 	switch b {
 	case FencedByTimeout:
@@ -146,23 +150,23 @@ func (b FencedBy) String() string {
 // fencedBy converts the causes of package machine.
 var fencedBy = map[machine.Cause]FencedBy{machine.Timeout: FencedByTimeout, machine.NewInstance: FencedByInstance, machine.Admin: FencedByAdmin}
 
-// FencedError is the cause of an error of class Fenced when another session, an administrator or a timeout has ended the
-// session. Use errors.As to get it.
+// FencedError says that another session, an administrator or a timeout has ended the session. It is the cause inside an
+// error of class [Fenced]. Use errors.As to get it.
 type FencedError struct {
 	By FencedBy
-	// ProducerID and Epoch are the session's own. ByProducerID and ByEpoch are the broker's current ones, or -1 if it
-	// could not be reached.
+	// ProducerID and Epoch are the session's own. ByProducerID and ByEpoch are the broker's current values for the
+	// transactional id, or -1 if the broker could not be reached.
 	ProducerID   int64
 	Epoch        int16
 	ByProducerID int64
 	ByEpoch      int16
-	// Open is how long the transaction had been open, or zero if none was.
+	// Open is how long the transaction had been open, or zero if no transaction was open.
 	Open time.Duration
 	// Code is the broker's error.
 	Code errcode.Code
 }
 
-// Error says who ended the session, and how that is known.
+// Error returns a message that says what ended the session, and how the session knows that.
 func (e *FencedError) Error() string {
 	s := fmt.Sprintf("fenced by %s: producer id %d epoch %d", e.By, e.ProducerID, e.Epoch)
 	if e.ByEpoch >= 0 {
@@ -174,7 +178,7 @@ func (e *FencedError) Error() string {
 	return s + ": " + e.Code.Error()
 }
 
-// Unwrap returns the broker's error, and ErrTimedOut if By is FencedByTimeout.
+// Unwrap returns the broker's error, and [ErrTimedOut] if By is [FencedByTimeout].
 func (e *FencedError) Unwrap() []error {
 	if e.By == FencedByTimeout {
 		return []error{e.Code, ErrTimedOut}

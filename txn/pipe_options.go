@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// PipeOption changes one call of Pipe or PipeBatches.
+// PipeOption configures one call of [Session.Pipe] or [Session.PipeBatches].
 type PipeOption func(*pipeOptions)
 
 // pipeOptions is what the options set.
@@ -29,47 +29,51 @@ type pipeOptions struct {
 // output up to that much later. Shorter transactions cost the brokers more writes.
 func CommitEvery(d time.Duration) PipeOption { return func(o *pipeOptions) { o.commitEvery = d } }
 
-// CommitRecords commits a transaction as soon as it has n input records. The default, 0, means no limit.
+// CommitRecords makes [Session.Pipe] commit a transaction as soon as it has n input records. The default, 0, means no
+// limit.
 func CommitRecords(n int) PipeOption { return func(o *pipeOptions) { o.commitRecords = n } }
 
-// Grace sets how long Pipe may take to commit or abort after its ctx has ended (10 s). If that is not enough, the broker aborts
-// the open transaction after transaction.timeout.ms.
+// Grace sets how long [Session.Pipe] may take to commit or abort after its ctx is canceled. The default is 10 s. If
+// that is not enough, the broker aborts the open transaction after transaction.timeout.ms.
 func Grace(d time.Duration) PipeOption { return func(o *pipeOptions) { o.grace = d } }
 
 // DeadLetter sets the dead-letter topic (DLQ) for records that the handler keeps failing on, or marks with
-// consumer.Permanent. A dead letter is part of the transaction that commits the offset of its record, so it is written
-// exactly once. It has the headers of consumer.DeadLetter.
+// [consumer.Permanent]. The dead letter (the copy in that topic) is part of the transaction that commits the offset of
+// its record, so it is written exactly once. It has the same headers as with [consumer.DeadLetter].
 //
-// Each failure aborts the transaction, which takes back what the handler has written. Records before the failed one are
-// then processed again. Without a dead-letter topic, Pipe ends with a *HandlerError. It also ends at a dead letter that
-// is too large, so give the session's producer a MaxRequestSize that fits the largest input.
+// Each failure aborts the transaction, which discards what the handler has written. Records before the failed one are
+// then processed again. Without a dead-letter topic, [Session.Pipe] returns a [*HandlerError]. Pipe also stops if a
+// dead letter is too large, so give the session's producer a MaxRequestSize that fits the largest input record.
 func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadLetter = topic } }
 
-// Attempts sets how often the handler gets a record that it fails on, the first time included. The default is 10 with DeadLetter and
-// for errors of consumer.RetryAfter, and otherwise 1. The wait between attempts doubles from 100 ms to 10 s. All records wait meanwhile,
-// so they keep their order.
+// Attempts sets how many times the handler gets a record that it fails on, including the first attempt. The default is
+// 10 with [DeadLetter], and for errors marked with [consumer.RetryAfter]. Otherwise it is 1. The wait between attempts
+// doubles from 100 ms to 10 s. All other records wait meanwhile, so they keep their order.
 func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n } }
 
-// DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter
-// topic: at most n records in any minute go there. A further record is tried again with its backoff, and all others wait
-// for it. Errors marked with consumer.Permanent do not count, and 0 is no limit.
+// DeadLettersPerMinute lets at most n records in any minute go to the dead-letter topic. It keeps an outage that the
+// handler does not recognize from draining the whole topic into the dead-letter topic. A record that would exceed the
+// limit keeps being retried with its backoff, and all other records wait for it. Errors marked with
+// [consumer.Permanent] do not count toward the limit. Zero means no limit.
 func DeadLettersPerMinute(n int) PipeOption { return func(o *pipeOptions) { o.deadPerMinute = n } }
 
-// OutageAfter counts each error as consumer.Unavailable after n dead letters in a row, until a record succeeds.
-// Meanwhile the pipe writes one dead letter every 30 s, and moves on.
+// OutageAfter treats every error as [consumer.Unavailable] after n dead letters in a row, until a record succeeds.
+// Meanwhile [Session.Pipe] sends one record to the dead-letter topic every 30 s, and continues with the next.
 //
-// Deprecated: any success ends it, also that of a record which the handler ignores. Use DeadLettersPerMinute.
+// Deprecated: any success ends the assumed outage, even that of a record which the handler merely ignores. Use
+// [DeadLettersPerMinute].
 func OutageAfter(n int) PipeOption { return func(o *pipeOptions) { o.outageAfter = n } }
 
-// OnCommit calls f after each commit, with the number of input records in the transaction. The number is 0 if only offsets
-// moved. Pipe waits for f. Several OnCommit are called in order.
+// OnCommit calls f after each commit, with the number of input records in the transaction. The number is 0 if the
+// transaction only advanced offsets. [Session.Pipe] waits for f. If you pass the option several times, the functions
+// are called in order.
 func OnCommit(f func(records int)) PipeOption {
 	return func(o *pipeOptions) { o.onCommit = append(o.onCommit, f) }
 }
 
-// OnAbort calls f after each abort, before Pipe continues or returns. The handler gets the same records again. If it keeps
-// state in memory, let f put that back to what it was at the last commit. Pipe waits for f. Several OnAbort are called in
-// order.
+// OnAbort calls f after each abort, before [Session.Pipe] continues or returns. The handler gets the same records
+// again. If the handler keeps state in memory, f should restore the state of the last commit. Pipe waits for f. If you
+// pass the option several times, the functions are called in order.
 func OnAbort(f func(cause error)) PipeOption {
 	return func(o *pipeOptions) { o.onAbort = append(o.onAbort, f) }
 }
@@ -109,15 +113,15 @@ func (o *pipeOptions) validate(timeout time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// HandlerError is the error of Pipe when the handler fails. The transaction was aborted. The next Pipe begins with the same
-// records.
+// HandlerError is the error that [Session.Pipe] returns when the handler fails. The transaction was aborted. The next
+// call of Pipe begins with the same records.
 type HandlerError struct {
 	consumer.TopicPartition
-	Offset int64 // of the record; with PipeBatches of the first one that has failed
+	Offset int64 // offset of the failed record; with PipeBatches, of the first record that failed
 	Err    error
 }
 
-// Error names the partition and offset of the record, never its content.
+// Error returns a message with the partition and offset of the record, but never its content.
 func (e *HandlerError) Error() string {
 	return fmt.Sprintf("the handler failed at %s offset %d, and the transaction was aborted: %v", e.TopicPartition, e.Offset, e.Err)
 }

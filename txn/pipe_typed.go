@@ -7,16 +7,17 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// PipeTyped is Session.Pipe with decoded records. To write Go values, too, give tx to producer.NewTyped:
+// PipeTyped is like [Session.Pipe], but with decoded records. To write Go values too, pass tx to [producer.NewTyped]:
 //
 //	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
 //	err := txn.PipeTyped(ctx, s, orders, func(ctx context.Context, tx *txn.Tx, r consumer.TypedRecord[string, Order]) error {
 //		return producer.NewTyped(tx, "invoices", producer.String, producer.JSON[Invoice]).Submit(ctx, r.Key, bill(r.Value), nil)
 //	}, txn.DeadLetter("orders-dead"))
 //
-// A record that cannot be decoded goes to the dead-letter topic, without an abort. Without DeadLetter, PipeTyped ends with a
-// *HandlerError that wraps the *consumer.DecodeError. If the decoder reports an outage, PipeTyped waits until it is over.
-// A record whose schema does not fit the program holds back only its own partition.
+// A record that cannot be decoded goes to the dead-letter topic, without aborting the transaction. Without
+// [DeadLetter], PipeTyped returns a [*HandlerError] that wraps the [*consumer.DecodeError]. If the decoder reports an
+// outage, PipeTyped waits until the outage is over. A record whose schema does not fit the program's type blocks only
+// its own partition.
 func PipeTyped[K, V any](ctx context.Context, s *Session, c *consumer.Typed[K, V],
 	handle func(ctx context.Context, tx *Tx, r consumer.TypedRecord[K, V]) error, opts ...PipeOption) error {
 	switch {

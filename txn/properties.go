@@ -8,10 +8,10 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Properties takes the keys of Kafka's Java producer, such as "transactional.id" and "linger.ms". Keys of the client and of
-// other packages are ignored here, so one map serves them all; client.ReadProperties reads it from a file. New reports
-// wrong values and unknown keys, with the nearest known key. KEYS.md, beside the code, lists the keys that mean more here
-// than in package producer.
+// Properties takes the keys of Kafka's Java producer, such as "transactional.id" and "linger.ms". Keys of the client
+// and of other packages are ignored here, so you can pass the same map to all of them. [client.ReadProperties] reads
+// the map from a file. New reports invalid values and unknown keys, and suggests the closest known key. KEYS.md in this
+// package's directory lists the keys whose meaning here goes beyond that in package producer.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		own, rest := map[string]string{}, map[string]string{}

@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Session is a transactional producer. A transactional id has one session at any time: a new one fences the older. A session
-// has at most one open transaction. All methods may be called from any goroutine.
+// Session is a transactional producer. A transactional id has only one session at a time: a new session fences the
+// older one. A session has at most one open transaction. All methods may be called from any goroutine.
 type Session struct {
 	cl  *client.Client
 	cfg Config
@@ -55,12 +55,12 @@ type Session struct {
 	detach      func()                  // unregisters the session from the client; protected by mu
 }
 
-// New makes a session. id is the transactional.id. Give each running instance an id of its own, and the same id again
-// after a restart: New then ends the transaction that the last session of the id has left open, and fences that
+// New creates a session. id is the transactional.id. Give each running instance an id of its own, and the same id again
+// after a restart: New then ends the transaction that the previous session with that id has left open, and fences that
 // session.
 //
-// New waits for the broker, as long as ctx and max.block.ms (60 s) allow. The error lists everything that is wrong
-// with the configuration, or says which broker refused or did not respond.
+// New waits for the broker for as long as ctx and max.block.ms (60 s) allow. The error lists everything that is wrong
+// with the configuration, or says which broker rejected the request or did not respond.
 func New(ctx context.Context, cl *client.Client, id string, opts ...Option) (*Session, error) {
 	cfg := DefaultConfig()
 	base := cl.Config()
@@ -177,8 +177,8 @@ func transactionWait(id string) client.Wait {
 	return client.Wait{Role: "transaction", Group: id, Partition: -1}
 }
 
-// Begin starts a transaction. If the last transaction is still ending, Begin waits for it. If the commit of the last
-// one had no response, Begin finds out how it ended; see Tx.Committed. Otherwise Begin does no I/O.
+// Begin starts a transaction. If the previous transaction is still ending, Begin waits for it. If the previous commit
+// got no response, Begin first finds out whether it succeeded; see [Tx.Committed]. Otherwise Begin does no I/O.
 func (s *Session) Begin(ctx context.Context) (*Tx, error) { return s.begin(ctx, byBegin) }
 
 // caller says which method begins a transaction.
@@ -273,14 +273,15 @@ func (s *Session) unsettled() bool {
 // ID returns the transactional.id.
 func (s *Session) ID() string { return s.cfg.ID }
 
-// Client returns the client that New was given.
+// Client returns the client that was passed to [New].
 func (s *Session) Client() *client.Client { return s.cl }
 
 // Config returns a copy of the configuration.
 func (s *Session) Config() Config { return s.cfg }
 
-// State says in one word what the session is doing, for logs and status pages: Initializing, Ready, InTransaction, Committing,
-// Aborting, Doomed (the transaction can only be aborted), Over (the session has ended, make a new one) or Closed.
+// State reports in one word what the session is doing, for logs and status pages: Initializing, Ready, InTransaction,
+// Committing, Aborting, Doomed (the transaction can only be aborted), Over (the session has ended, so create a new one)
+// or Closed.
 func (s *Session) State() string { return s.state().String() }
 
 func (s *Session) state() machine.State {
@@ -289,7 +290,7 @@ func (s *Session) state() machine.State {
 	return s.m.State()
 }
 
-// Producer returns the producer id and epoch of the session. Brokers and administrators name the session by them.
+// Producer returns the producer id and epoch of the session. Brokers and administrators identify the session by them.
 func (s *Session) Producer() (id int64, epoch int16) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

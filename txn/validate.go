@@ -11,7 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Validate reports everything that is wrong with the configuration, as errors.Join of *client.FieldError. New calls it.
+// Validate reports everything that is wrong with the configuration: one [*client.FieldError] for each problem, combined
+// with errors.Join. New calls it.
 func (c *Config) Validate() error {
 	errs := slices.Clone(c.problems)
 	bad := func(key, value, reason string) {
@@ -47,8 +48,8 @@ const (
 	shortTimeout      = 5 * time.Second
 )
 
-// Lint reports settings that are valid but probably mistakes. New logs each line as a warning, unless the line is only
-// about older brokers than those of the cluster.
+// Lint reports settings that are valid but probably mistakes. New logs each line as a warning, unless the line concerns
+// only brokers that are older than those of the cluster.
 func (c *Config) Lint() []string { return c.lint(true) }
 
 // lint is Lint. timeoutFences says that a transaction that times out may end its session, as before KIP-890.
