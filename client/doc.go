@@ -36,7 +36,7 @@
 //
 // # Monitoring
 //
-// [Client.Metrics] returns the metrics of all producers and consumers that use the client. Both [Metrics] and
+// [Client.Metrics] returns the metrics of all producers and consumers that use the client. Both that method and
 // [Client.Health] list the work that is making no progress. Each entry is a [Wait], which includes the last error. The
 // client's warnings are based on the same list. [Client.Ready] and [Client.Live] are the readiness and liveness probes.
 // An [Observer] is notified of every connection and request. [Client.Diagnose] shows each step of connecting to a

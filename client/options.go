@@ -112,7 +112,7 @@ func ReconnectBackoff(first, most time.Duration) Option {
 }
 
 // SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. An argument of zero
-// leaves that setting unchanged, except that the maximum is raised to first if it is lower.
+// leaves that setting unchanged, with one exception: a maximum that is lower than first is raised to first.
 func SetupTimeout(first, most time.Duration) Option {
 	return func(c *Config) {
 		c.SetupTimeout = cmp.Or(first, c.SetupTimeout)

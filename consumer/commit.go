@@ -35,7 +35,7 @@ func (c *Consumer) Commit(ctx context.Context) error {
 }
 
 // CommitAsync is like [Consumer.Commit], but does not wait. It calls done, which may be nil, with the result. done must
-// not block. It may run before CommitAsync returns, if there is nothing to commit or no group.
+// not block, and may run before CommitAsync returns, if there is nothing to commit or no group.
 func (c *Consumer) CommitAsync(done func(error)) {
 	if done == nil {
 		done = func(error) {}

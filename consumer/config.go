@@ -28,8 +28,8 @@ type Config struct {
 	// Assigned are the partitions to read, instead of Topics. Add and Remove change them later. To start with no
 	// partitions, set an empty slice that is not nil.
 	Assigned []Assignment
-	// ShareGroup is the share group through which the consumer reads Topics. Set it instead of Group. See the option of
-	// that name.
+	// ShareGroup is the share group through which the consumer reads Topics. Set it instead of Group. See the option
+	// ShareGroup.
 	ShareGroup string
 	// From is where to start without a committed offset, and where to continue if the position is out of range
 	// (auto.offset.reset, latest). If From is an offset, the consumer continues at the nearest end of the log.

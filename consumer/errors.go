@@ -35,7 +35,8 @@ var (
 	// ErrLost means that a partition was lost before the member could give it up. Another member may already be reading
 	// it.
 	ErrLost = groupmember.ErrLost
-	// ErrFenced means that another process took over this member's InstanceID. The consumer cannot recover from it.
+	// ErrFenced means that another process took over this member's InstanceID. The consumer cannot recover from this
+	// error.
 	ErrFenced = groupmember.ErrFenced
 	// ErrNotOwned is returned by commits for a partition that the member does not own.
 	ErrNotOwned = groupmember.ErrNotOwned

@@ -35,8 +35,8 @@ var errWritingLetter = errors.New("writing it")
 // Unwrap returns Err.
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// Permanent marks a handler's error as one that no retry can fix, such as an invalid record (a poison pill). The record
-// goes to the dead-letter topic (DLQ) at once.
+// Permanent marks a handler's error as one that no retry can fix, for example because the record is invalid (a poison
+// pill). The record goes to the dead-letter topic (DLQ) at once.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

@@ -53,10 +53,10 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // skips. The group's offsets may have expired; see [KeepOffsets].
 func From(w Where) Option { return func(c *Config) { c.From, c.fromSet = w, true } }
 
-// UntilEnd makes reading stop at the end of the log. Records, [Consumer.Batches], [Consumer.Run] and [Consumer.Serve]
-// stop at the offsets that were the end when they began, and [Consumer.Poll] returns io.EOF there. The next call reads
-// the records that have been written since. Consecutive calls that find nothing take up to half a second each, so
-// calling them in a loop does not flood the brokers.
+// UntilEnd makes reading stop at the end of the log. [Consumer.Records], [Consumer.Batches], [Consumer.Run] and
+// [Consumer.Serve] stop at the offsets that were the end when they began, and [Consumer.Poll] returns io.EOF there. The
+// next call reads the records that have been written since. Consecutive calls that find nothing take up to half a
+// second each, so calling them in a loop does not flood the brokers.
 //
 // A loop skips the records of aborted transactions, and offsets that compaction has removed. With [ReadCommitted] it
 // stops before the first transaction that is open when the loop begins. A transaction can still count as open for a few
@@ -101,8 +101,8 @@ func MaxPartitionBytes(n int) Option {
 // default is [ReadUncommitted].
 func Isolation(i IsolationLevel) Option { return func(c *Config) { c.Isolation = i } }
 
-// Standstill sets how long an open transaction may block a [ReadCommitted] consumer before it logs a warning. The
-// default is 60 s. Zero turns the warning off.
+// Standstill sets how long an open transaction may block a [ReadCommitted] consumer before the consumer logs a warning.
+// The default is 60 s. Zero turns the warning off.
 func Standstill(d time.Duration) Option { return func(c *Config) { c.Standstill = d } }
 
 // ReuseMemory reduces the cost of reading by up to half. A record from [Consumer.Records] or [Consumer.Batches] is then

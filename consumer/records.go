@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// Records yields records until ctx is done or the consumer is closed. Then it yields the cause once. Records of one
-// partition come in order, and partitions take turns.
+// Records yields records until ctx is done or the consumer is closed. It then yields the cause as an error, once, and
+// ends. Records of one partition come in order, and partitions take turns.
 //
 // An error for one partition is yielded with a [Record] that identifies the partition. If the loop continues, it gets
 // the records of the other partitions; see [FailFast].

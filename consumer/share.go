@@ -29,7 +29,7 @@ var errExplicit = errors.New("consumer: share.acknowledgement.mode is explicit, 
 
 // ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get
 // individual records from any partition, and acknowledge each of them. A record that is released, or not acknowledged
-// in time, goes to another member. Records are not delivered in order. Share groups need Apache Kafka 4.2.
+// in time, goes to another member. The order of records is not preserved. Share groups need Apache Kafka 4.2.
 //
 // A new share group starts at the end of the log. That start offset is not stored until the group has acknowledged a
 // record, so after a restart the group may start at the new end. To start elsewhere, set the group's config

@@ -7,7 +7,7 @@ import (
 )
 
 // Where is a position in a partition: [Earliest], [Latest], an offset or a time. Use it with [From], [AssignAt] and
-// [Consumer.Seek]. Fail and [Nearest] only work with From.
+// [Consumer.Seek]. [Fail] and [Nearest] work only with From.
 type Where struct{ where }
 
 type where = machine.Where

@@ -43,9 +43,10 @@ type Config struct {
 	// Retries limits how often a record is sent again (retries, no limit). Prefer DeliveryTimeout for limiting retries.
 	Retries int
 	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
-	// 5). Unless you change this field or set the property, the producer may exceed the limit with full requests, by as
-	// much as a distant broker or a broker on object storage needs. Without Idempotence, each partition has only one
-	// batch in flight, so retries keep the order. The Java producer can reorder records in that case.
+	// 5). Unless you change this field or set the property, the producer may exceed the limit when it has full requests
+	// to send. It then sends as many as are needed to keep a distant broker, or a broker on object storage, busy.
+	// Without Idempotence, each partition has only one batch in flight, so retries keep the order. The Java producer
+	// can reorder records in that case.
 	MaxInFlight int
 
 	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait for that.

@@ -18,9 +18,10 @@ import (
 // checkpoint may then be written twice.
 //
 // An error that [Producer.Send] or [Producer.Submit] returns directly also stops the producer, for example if a record
-// is too large or ctx is done. The records that were buffered earlier are still sent. The only exceptions are
-// [ErrBufferFull] and [ErrTopicPending] from [Producer.TrySubmit]. After those, retry the same record before you submit
-// the next one. If the ctx of a Send is done while its record is buffered, the record stays in the buffer.
+// is too large or ctx is done. The records that were buffered earlier are still sent. Only [ErrBufferFull] and
+// [ErrTopicPending] from [Producer.TrySubmit] do not stop the producer. After those errors, retry the same record
+// before you submit the next one. If the ctx of a Send is done while its record is buffered, the record stays in the
+// buffer.
 //
 // Each partition has one batch in flight instead of five, because a broker that has lost the producer's state accepts
 // batches in any order. This lowers the throughput of each partition if the broker is far away. New rejects this option

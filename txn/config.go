@@ -16,8 +16,8 @@ type Config struct {
 	Timeout time.Duration
 	// Producer is the configuration of the session's producer. Acks must be all, and Idempotence must be on. BatchSize
 	// (batch.size) is 256 KiB by default, not 16 KiB: transactions send their records in bursts, and large batches take
-	// a third less CPU. Unless you set a size, it adapts to the connection, as it does for any producer. MaxBlock
-	// (max.block.ms) also limits how long New waits.
+	// a third less CPU. Unless you set a size, the batch size adapts to the connection, as it does for any producer.
+	// MaxBlock (max.block.ms) also limits how long New waits.
 	Producer producer.Config
 
 	transformEvery *time.Duration // see TransformCommitEvery; nil for the default
