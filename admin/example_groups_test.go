@@ -1,16 +1,46 @@
 package admin_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 )
+
+// clusterForGroups starts a broker in this process, and returns an admin client for it.
+func clusterForGroups(opts ...fakebroker.Option) (adm *admin.Admin, stop func()) {
+	k, err := fakebroker.New(opts...)
+	if err != nil {
+		panic(err)
+	}
+	cl, err := client.New(client.Cluster(k))
+	if err != nil {
+		panic(err)
+	}
+	return admin.New(cl), func() { cl.Close(); k.Close() }
+}
+
+// sendOrders writes records to partition 0 of the topic orders.
+func sendOrders(adm *admin.Admin, values ...string) {
+	ctx := context.Background()
+	p, err := producer.New(adm.Client())
+	if err != nil {
+		panic(err)
+	}
+	defer p.Close()
+	for i, v := range values {
+		p.Send(ctx, producer.Record{Topic: "orders", Value: []byte(v), Timestamp: time.Unix(1_700_000_000+int64(i), 0)}.To(0))
+	}
+}
 
 // commit creates a group with a committed offset.
 func commit(adm *admin.Admin, group, topic string, offset int64) {
+	ctx := context.Background()
 	_, err := adm.AlterGroupOffsets(ctx, group, map[admin.TopicPartition]admin.NewOffset{{Topic: topic, Partition: 0}: {Offset: offset}})
 	if err != nil {
 		panic(err)
@@ -18,7 +48,8 @@ func commit(adm *admin.Admin, group, topic string, offset int64) {
 }
 
 func ExampleAdmin_ListGroups() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 0)
 
@@ -34,7 +65,8 @@ func ExampleAdmin_ListGroups() {
 
 // DescribeGroups returns members with their subscriptions and partitions, for classic and consumer groups.
 func ExampleAdmin_DescribeGroups() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 0)
 
@@ -47,7 +79,8 @@ func ExampleAdmin_DescribeGroups() {
 }
 
 func ExampleAdmin_DeleteGroups() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 0)
 
@@ -59,7 +92,8 @@ func ExampleAdmin_DeleteGroups() {
 
 // Remove a static member that will not return, without waiting for its session timeout.
 func ExampleAdmin_RemoveMembers() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 0)
 
@@ -69,7 +103,8 @@ func ExampleAdmin_RemoveMembers() {
 }
 
 func ExampleAdmin_RemoveAllMembers() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 0)
 
@@ -79,7 +114,8 @@ func ExampleAdmin_RemoveAllMembers() {
 }
 
 func ExampleAdmin_ListGroupOffsets() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 42)
 
@@ -89,7 +125,8 @@ func ExampleAdmin_ListGroupOffsets() {
 }
 
 func ExampleAdmin_AlterGroupOffsets() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 
 	_, err := adm.AlterGroupOffsets(ctx, "billing", map[admin.TopicPartition]admin.NewOffset{
@@ -100,7 +137,8 @@ func ExampleAdmin_AlterGroupOffsets() {
 }
 
 func ExampleAdmin_DeleteGroupOffsets() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
 	commit(adm, "billing", "orders", 42)
 
@@ -112,9 +150,10 @@ func ExampleAdmin_DeleteGroupOffsets() {
 
 // Print the plan, then execute it.
 func ExampleAdmin_PlanReset() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
-	send(adm, "orders", "a", "b", "c")
+	sendOrders(adm, "a", "b", "c")
 	commit(adm, "billing", "orders", 3)
 
 	plan, err := adm.PlanReset(ctx, "billing", admin.At(time.Unix(1_700_000_001, 0)))
@@ -133,9 +172,10 @@ func ExampleAdmin_PlanReset() {
 }
 
 func ExampleAdmin_ResetGroupOffsets() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
-	send(adm, "orders", "a", "b", "c")
+	sendOrders(adm, "a", "b", "c")
 	commit(adm, "billing", "orders", 1)
 
 	for _, to := range []admin.Where{admin.Latest, admin.ShiftBy(-2), admin.AtOffset(17), admin.Earliest} {
@@ -150,9 +190,10 @@ func ExampleAdmin_ResetGroupOffsets() {
 }
 
 func ExampleAdmin_Lag() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
-	send(adm, "orders", "a", "b", "c")
+	sendOrders(adm, "a", "b", "c")
 	commit(adm, "billing", "orders", 1)
 
 	groups, err := adm.Lag(ctx, "billing")
@@ -167,9 +208,10 @@ func ExampleAdmin_Lag() {
 
 // A plan with errors changes nothing. Drop the failed rows to execute the rest.
 func ExampleResetPlan_Execute() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForGroups(fakebroker.Topic("orders", 1))
 	defer stop()
-	send(adm, "orders", "a", "b", "c")
+	sendOrders(adm, "a", "b", "c")
 
 	there, missing := admin.TopicPartition{Topic: "orders", Partition: 0}, admin.TopicPartition{Topic: "orders", Partition: 7}
 	plan, err := adm.PlanReset(ctx, "billing", admin.Latest, there, missing)

@@ -1,27 +1,44 @@
 package admin_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
+// clusterForReplicas starts a broker in this process, and returns an admin client for it.
+func clusterForReplicas(opts ...fakebroker.Option) (adm *admin.Admin, stop func()) {
+	k, err := fakebroker.New(opts...)
+	if err != nil {
+		panic(err)
+	}
+	cl, err := client.New(client.Cluster(k))
+	if err != nil {
+		panic(err)
+	}
+	return admin.New(cl), func() { cl.Close(); k.Close() }
+}
+
 var orders0 = admin.TopicPartition{Topic: "orders", Partition: 0}
 
 // Move a partition to the brokers 2 and 3.
 func ExampleAdmin_Reassign() {
-	adm, stop := cluster(fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
 	defer stop()
 	fmt.Println(adm.Reassign(ctx, map[admin.TopicPartition][]int32{orders0: {2, 3}}))
 	// Output: [orders-0: changed] <nil>
 }
 
 func ExampleAdmin_ListReassignments() {
-	adm, stop := cluster()
+	ctx := context.Background()
+	adm, stop := clusterForReplicas()
 	defer stop()
 	moving, err := adm.ListReassignments(ctx)
 	fmt.Println(len(moving), "partitions are moving", err)
@@ -30,7 +47,8 @@ func ExampleAdmin_ListReassignments() {
 
 // It is no error if the partition has arrived already.
 func ExampleAdmin_CancelReassignments() {
-	adm, stop := cluster(fakebroker.Topic("orders", 1))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Topic("orders", 1))
 	defer stop()
 	fmt.Println(adm.CancelReassignments(ctx, orders0))
 	// Output: [orders-0: unchanged] <nil>
@@ -38,7 +56,8 @@ func ExampleAdmin_CancelReassignments() {
 
 // Make broker 2 the leader: put it first, then elect the preferred replica.
 func ExampleAdmin_ElectLeaders() {
-	adm, stop := cluster(fakebroker.Brokers(2))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Brokers(2))
 	defer stop()
 	adm.CreateTopics(ctx, admin.NewTopic{Name: "orders", Assignment: map[int32][]int32{0: {1, 2}}})
 	adm.Reassign(ctx, map[admin.TopicPartition][]int32{orders0: {2, 1}})
@@ -50,7 +69,8 @@ func ExampleAdmin_ElectLeaders() {
 }
 
 func ExampleAdmin_DescribeQuorum() {
-	adm, stop := cluster(fakebroker.Brokers(2))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Brokers(2))
 	defer stop()
 	q, err := adm.DescribeQuorum(ctx)
 	fmt.Println("leader", q.Leader, "voters", len(q.Voters), "observers", len(q.Observers), err)
@@ -58,7 +78,8 @@ func ExampleAdmin_DescribeQuorum() {
 }
 
 func ExampleAdmin_UnregisterBroker() {
-	adm, stop := cluster()
+	ctx := context.Background()
+	adm, stop := clusterForReplicas()
 	defer stop()
 	err := adm.UnregisterBroker(ctx, 4)
 	fmt.Println(errors.Is(err, errcode.BrokerIdNotRegistered))
@@ -67,7 +88,8 @@ func ExampleAdmin_UnregisterBroker() {
 
 // The voters of a static quorum cannot change. Raise kraft.version first.
 func ExampleAdmin_AddVoter() {
-	adm, stop := cluster(fakebroker.Brokers(3))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Brokers(3))
 	defer stop()
 	dir, _ := wire.ParseUUID("MkU3OEVBNTcwNTJENDM2Qg") // DescribeQuorum has it, among the observers
 	err := adm.AddVoter(ctx, admin.Voter{ID: 4, DirectoryID: dir, Addr: "kafka-4:9093"})
@@ -77,7 +99,8 @@ func ExampleAdmin_AddVoter() {
 
 // The last voter cannot be removed.
 func ExampleAdmin_RemoveVoter() {
-	adm, stop := cluster()
+	ctx := context.Background()
+	adm, stop := clusterForReplicas()
 	defer stop()
 	q, _ := adm.DescribeQuorum(ctx)
 	err := adm.RemoveVoter(ctx, q.Voters[0].Voter)
@@ -87,7 +110,8 @@ func ExampleAdmin_RemoveVoter() {
 
 // Which features could have a higher level?
 func ExampleAdmin_DescribeFeatures() {
-	adm, stop := cluster(fakebroker.Feature("transaction.version", 1))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Feature("transaction.version", 1))
 	defer stop()
 	features, err := adm.DescribeFeatures(ctx)
 	for _, f := range features {
@@ -99,14 +123,16 @@ func ExampleAdmin_DescribeFeatures() {
 }
 
 func ExampleAdmin_UpdateFeatures() {
-	adm, stop := cluster(fakebroker.Feature("transaction.version", 1))
+	ctx := context.Background()
+	adm, stop := clusterForReplicas(fakebroker.Feature("transaction.version", 1))
 	defer stop()
 	fmt.Println(adm.UpdateFeatures(ctx, admin.FeatureChange{Name: "transaction.version", Level: 2}))
 	// Output: <nil>
 }
 
 func ExampleAdmin_ValidateFeatures() {
-	adm, stop := cluster()
+	ctx := context.Background()
+	adm, stop := clusterForReplicas()
 	defer stop()
 	err := adm.ValidateFeatures(ctx, admin.FeatureChange{Name: "kraft.version", Level: 0, Downgrade: true})
 	fmt.Println(errors.Is(err, errcode.InvalidUpdateVersion))

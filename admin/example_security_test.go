@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -11,8 +12,22 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
+// clusterForSecurity starts a broker in this process, and returns an admin client for it.
+func clusterForSecurity(opts ...fakebroker.Option) (adm *admin.Admin, stop func()) {
+	k, err := fakebroker.New(opts...)
+	if err != nil {
+		panic(err)
+	}
+	cl, err := client.New(client.Cluster(k))
+	if err != nil {
+		panic(err)
+	}
+	return admin.New(cl), func() { cl.Close(); k.Close() }
+}
+
 func ExampleAdmin_CreateACLs() {
-	adm, stop := cluster(fakebroker.ACLs(), fakebroker.SuperUser("User:ANONYMOUS"))
+	ctx := context.Background()
+	adm, stop := clusterForSecurity(fakebroker.ACLs(), fakebroker.SuperUser("User:ANONYMOUS"))
 	defer stop()
 	_, err := adm.CreateACLs(ctx, acl.Allow("User:alice", acl.Topic("orders-").Prefixed(), acl.Read, acl.Write)...)
 	fmt.Println(err)
@@ -33,7 +48,8 @@ func ExampleAdmin_CreateACLs() {
 }
 
 func ExampleAdmin_SetPassword() {
-	adm, stop := cluster()
+	ctx := context.Background()
+	adm, stop := clusterForSecurity()
 	defer stop()
 	fmt.Println(adm.SetPassword(ctx, "alice", ""))
 	fmt.Println(adm.SetPassword(ctx, "alice", "a long password"))
@@ -49,7 +65,8 @@ func ExampleAdmin_SetPassword() {
 }
 
 func ExampleAdmin_AlterQuotas() {
-	adm, stop := cluster()
+	ctx := context.Background()
+	adm, stop := clusterForSecurity()
 	defer stop()
 	_, err := adm.AlterQuotas(ctx,
 		admin.QuotaChange{Entity: admin.QuotaEntity{User: "alice"}, Set: map[string]float64{admin.ProducerByteRate: 1e6}},
@@ -69,6 +86,7 @@ func ExampleAdmin_AlterQuotas() {
 }
 
 func ExampleAdmin_CreateToken() {
+	ctx := context.Background()
 	k, err := fakebroker.New(fakebroker.User("alice", "secret"), fakebroker.Config("delegation.token.secret.key", "another secret"))
 	if err != nil {
 		panic(err)

@@ -16,7 +16,7 @@ import (
 
 var ctx = context.Background()
 
-// cluster starts a broker in this process, for the examples below.
+// cluster starts a broker in this process, and returns an admin client for it.
 func cluster(opts ...fakebroker.Option) (adm *admin.Admin, stop func()) {
 	k, err := fakebroker.New(opts...)
 	if err != nil {

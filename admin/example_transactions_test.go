@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 // billingBroker starts a broker with an open transaction of the id "billing" on orders-0.
 func billingBroker() (k *fakebroker.Cluster, adm *admin.Admin, open *txn.Tx, stop func()) {
+	ctx := context.Background()
 	k, err := fakebroker.New(fakebroker.Topic("orders", 2))
 	if err != nil {
 		panic(err)
@@ -39,6 +41,7 @@ func billingBroker() (k *fakebroker.Cluster, adm *admin.Admin, open *txn.Tx, sto
 
 // List all transactional ids of the cluster, or some of them.
 func ExampleAdmin_ListTransactions() {
+	ctx := context.Background()
 	_, adm, _, stop := billingBroker()
 	defer stop()
 
@@ -53,6 +56,7 @@ func ExampleAdmin_ListTransactions() {
 }
 
 func ExampleAdmin_DescribeTransactions() {
+	ctx := context.Background()
 	k, adm, open, stop := billingBroker()
 	defer stop()
 
@@ -71,6 +75,7 @@ func ExampleAdmin_DescribeTransactions() {
 
 // Find out who writes to a partition, and which open transaction stops its consumers.
 func ExampleAdmin_DescribeProducers() {
+	ctx := context.Background()
 	_, adm, _, stop := billingBroker()
 	defer stop()
 
@@ -92,6 +97,7 @@ func ExampleAdmin_DescribeProducers() {
 
 // Find and abort a transaction that no coordinator knows. Consumers with read_committed then continue.
 func ExampleAdmin_HangingTransactions() {
+	ctx := context.Background()
 	k, adm, _, stop := billingBroker()
 	defer stop()
 	k.HangTransaction(ctx, "orders", 1, time.Now().Add(-time.Hour)) // as bugs in clients and brokers have done
@@ -112,6 +118,7 @@ func ExampleAdmin_HangingTransactions() {
 }
 
 func ExampleAdmin_AbortTransaction() {
+	ctx := context.Background()
 	k, adm, _, stop := billingBroker()
 	defer stop()
 	k.HangTransaction(ctx, "orders", 1, time.Now())
@@ -127,6 +134,7 @@ func ExampleAdmin_AbortTransaction() {
 
 // The current producer of the id gets an error that says why.
 func ExampleAdmin_FenceProducers() {
+	ctx := context.Background()
 	_, adm, open, stop := billingBroker()
 	defer stop()
 
@@ -143,6 +151,7 @@ func ExampleAdmin_FenceProducers() {
 
 // Abort the open transaction of an id, without knowing its producer.
 func ExampleAdmin_ForceTerminateTransaction() {
+	ctx := context.Background()
 	_, adm, _, stop := billingBroker()
 	defer stop()
 

@@ -25,7 +25,7 @@ func ExampleOption() {
 	// <nil>
 }
 
-// Lint says what is allowed and probably not meant.
+// Lint reports settings that are valid but probably mistakes.
 func ExampleConfig_Lint() {
 	cfg := client.DefaultConfig()
 	for _, opt := range []client.Option{client.Seeds("a:9092", "b:9092"), client.MaxIdle(time.Hour), client.SASL(sasl.Plain(sasl.User("alice", "wonder")))} {
@@ -39,7 +39,7 @@ func ExampleConfig_Lint() {
 	// connections.max.idle.ms is 1h0m0s, but brokers close idle connections after 10 minutes by default
 }
 
-// The configuration prints by Kafka's names, without its secrets.
+// The configuration is printed with Kafka's property names, and without its secrets.
 func ExampleConfig_String() {
 	cfg := client.DefaultConfig()
 	client.Seeds("a:9092", "b:9092")(&cfg)
@@ -67,7 +67,7 @@ func ExampleSSLConfig() {
 	// block 1 (CERTIFICATE) has no END line: the text is cut off. In a properties file, every line of a value but the last must end with \
 }
 
-// A dial function of one's own: a proxy, a tunnel, a socket option, or here a count.
+// A custom dial function can use a proxy or a tunnel, or set socket options. This one counts connections.
 func ExampleDialer() {
 	peer := wiretest.New(nil)
 	defer peer.Close()

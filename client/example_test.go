@@ -13,9 +13,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// A client is made without I/O and closed with a limit.
+// Creating a client does no I/O. Closing it has a time limit.
 func ExampleNew() {
-	cluster := wiretest.NewCluster(3, nil) // stands for a real one; client.Seeds takes addresses
+	cluster := wiretest.NewCluster(3, nil) // stands in for a real cluster; a program would use client.Seeds
 	defer cluster.Close()
 	cluster.SetTopic("orders", 0, 1, 2, 3)
 
@@ -42,7 +42,7 @@ func ExampleNew() {
 	// orders-2 is led by broker-3:9092
 }
 
-// Everything that is wrong is reported at once, by Kafka's names.
+// New reports all mistakes at once, with Kafka's property names.
 func ExampleNew_invalid() {
 	_, err := client.New(client.Seeds("kafka://broker:9092"), client.RequestTimeout(0))
 	fmt.Println(err)
@@ -51,7 +51,7 @@ func ExampleNew_invalid() {
 	// request.timeout.ms=0s: must be more than zero
 }
 
-// Java properties are taken as they are; what cannot be is refused with the reason.
+// Java properties work unchanged. If one cannot be used, the error gives the reason.
 func ExampleProperties() {
 	_, err := client.New(client.Properties(map[string]string{
 		"bootstrap.servers":        "broker:9092",
@@ -65,7 +65,7 @@ func ExampleProperties() {
 	// ssl.engine.factory.class=com.example.Factory: names a Java class; pass a *tls.Config to client.TLS instead
 }
 
-// Request finds the broker, and retries until it has a response, ctx ends or default.api.timeout.ms has passed.
+// Request finds the broker, and retries until it has a response, ctx is done or default.api.timeout.ms has passed.
 func ExampleClient_Request() {
 	cluster := wiretest.New(func(req message.Request, version int16) message.Response {
 		if create, ok := req.(*message.CreateTopicsRequest); ok {
@@ -91,7 +91,7 @@ func ExampleClient_Request() {
 	// Output: orders 3
 }
 
-// Errors say what, where, why and what to do.
+// An error says what failed, where, why, and what to do about it.
 func ExampleOpError() {
 	cluster := wiretest.New(func(req message.Request, version int16) message.Response {
 		return wiretest.Bytes([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))

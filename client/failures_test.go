@@ -24,14 +24,6 @@ import (
 
 func clusterRequest() message.Request { return message.NewDescribeClusterRequest() }
 
-// serveCluster handles DescribeCluster and leaves the rest to the peer.
-func serveCluster(r *wiretest.Request) message.Response {
-	if r.Key == wire.KeyDescribeCluster {
-		return new(message.DescribeClusterResponse)
-	}
-	return nil
-}
-
 func TestStoppedBrokerIsWaitedForWithinCtx(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peer, c := start(t, 1, serveCluster)

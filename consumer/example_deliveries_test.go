@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// pool processes the records of c with 50 workers, until ctx ends or a partition fails.
+// pool processes the records of c with 50 workers, until ctx is done or a partition fails.
 func pool(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	var workers sync.WaitGroup
 	defer workers.Wait() // before Close, which commits what they have accepted
@@ -20,7 +20,7 @@ func pool(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) er
 		free <- struct{}{}
 		workers.Go(func() {
 			defer func() { <-free }()
-			defer d.Release() // the record comes again, unless it was accepted
+			defer d.Release() // the record is delivered again, unless it was accepted
 			if handle(ctx, d.Record) == nil {
 				d.Accept()
 			}

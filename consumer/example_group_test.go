@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// broker is a broker inside the program, with topic "orders" of two partitions: o1 and o2 in the first, o3 in the second.
-// end ends it and the client.
+// broker starts a broker in this process, with topic "orders" of two partitions: o1 and o2 in the first, o3 in the second.
+// end closes the client and the broker.
 func broker(ctx context.Context) (cl *client.Client, end func()) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("orders-dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
 	if err != nil {
@@ -196,12 +196,12 @@ func ExampleConsumer_CommitOffsets() {
 	// true
 }
 
-// Assigned partitions whose offsets are kept in a group: no member, no rebalance.
+// With Assign and Group, the consumer stores its offsets in the group. It does not join, so there is no rebalance.
 func ExampleGroup_assign() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	for range 2 { // the second one goes on where the first one stopped
+	for range 2 { // the second one continues where the first one stopped
 		c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
 		rs, err := c.Poll(ctx, 1)
 		if err != nil {

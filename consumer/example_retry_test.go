@@ -9,7 +9,30 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 )
+
+// threeOrders starts a broker in this process. Its topic orders has o1 and o2 in partition 0, and o3 in partition 1.
+// end closes the client and the broker.
+func threeOrders(ctx context.Context) (cl *client.Client, end func()) {
+	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("orders-dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	if err != nil {
+		panic(err)
+	}
+	cl, err = client.New(client.Cluster(k))
+	if err != nil {
+		panic(err)
+	}
+	p, _ := producer.New(cl)
+	for i, at := range []int32{0, 0, 1} {
+		if _, err := p.Send(ctx, producer.Record{Topic: "orders", Value: fmt.Append(nil, "o", i+1)}.To(at)); err != nil {
+			panic(err)
+		}
+	}
+	p.Shutdown(ctx)
+	return cl, func() { cl.Shutdown(ctx); k.Shutdown(ctx) }
+}
 
 // billing reads the three orders, and ends there.
 func billing(cl *client.Client) *consumer.Consumer {
@@ -22,7 +45,7 @@ func billing(cl *client.Client) *consumer.Consumer {
 
 func ExampleConsumer_RunBatches() {
 	ctx := context.Background()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	c := billing(cl)
 	defer c.Close()
@@ -38,7 +61,7 @@ func ExampleConsumer_RunBatches() {
 
 func ExampleBatchErrors() {
 	ctx := context.Background()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	orders := consumer.NewTyped(billing(cl), consumer.String, consumer.String)
 	defer orders.Close()
@@ -61,7 +84,7 @@ func ExampleBatchErrors() {
 
 func ExampleBusy() {
 	ctx := context.Background()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	c := billing(cl)
 	defer c.Close()
@@ -85,7 +108,7 @@ func ExampleBusy() {
 func ExampleRetryTopic() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	if _, err := admin.New(cl).EnsureTopics(ctx, []admin.NewTopic{{Name: "billing-retry", Partitions: 1}}); err != nil {
 		fmt.Println(err)
@@ -110,7 +133,7 @@ func ExampleRetryTopic() {
 
 func ExampleUnavailable() {
 	ctx := context.Background()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	c := billing(cl)
 	defer c.Close()
@@ -133,7 +156,7 @@ func ExampleUnavailable() {
 
 func ExampleRedrive() {
 	ctx := context.Background()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	c := billing(cl)
 	defer c.Close()
@@ -152,7 +175,7 @@ func ExampleRedrive() {
 
 func ExampleMux() {
 	ctx := context.Background()
-	cl, end := broker(ctx)
+	cl, end := threeOrders(ctx)
 	defer end()
 	c := billing(cl)
 	defer c.Close()

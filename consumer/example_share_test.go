@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// queue is a broker inside the program with the jobs "mend", "paint" and "burn" in a topic, which share group "workshop" reads from
+// queue starts a broker in this process with the jobs "mend", "paint" and "burn" in a topic, which share group "workshop" reads from
 // the beginning.
 func queue(ctx context.Context) (cl *client.Client, end func()) {
 	k, err := fakebroker.New(fakebroker.Topic("jobs", 1), fakebroker.Config("group.share.assignment.interval.ms", "0"))

@@ -1,34 +1,48 @@
 package consumer_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
-	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
-// start is a cluster with topic "fruit": three records in partition 0 and one in partition 1. Programs have a broker;
-// the examples have this.
-func start() *logpeer.Cluster {
-	k := logpeer.New(nil, 1)
-	k.Topic("fruit", 1, 1)
-	for p, names := range [][]string{{"apple", "pear", "plum"}, {"lime"}} {
-		b := record.NewBuilder(nil)
+// start starts a broker in this process. Its topic fruit has one batch of three records in partition 0, and one record
+// in partition 1.
+func start() *fakebroker.Cluster {
+	k, err := fakebroker.New(fakebroker.Topic("fruit", 2))
+	if err != nil {
+		panic(err)
+	}
+	cl := connect(k)
+	defer cl.Close()
+	p, err := producer.New(cl, producer.Linger(time.Second)) // Close sends the records together
+	if err != nil {
+		panic(err)
+	}
+	for partition, names := range [][]string{{"apple", "pear", "plum"}, {"lime"}} {
 		for i, name := range names {
-			b.Append(int64(1000*i), []byte{byte('a' + i)}, []byte(name), nil)
+			r := producer.Record{Topic: "fruit", Key: []byte{byte('a' + i)}, Value: []byte(name), Timestamp: time.Unix(int64(i), 0)}
+			p.Submit(context.Background(), r.To(int32(partition)), nil)
 		}
-		k.AppendBytes("fruit", int32(p), append([]byte(nil), b.Seal(record.NoProducer())...))
+	}
+	if err := p.Close(); err != nil {
+		panic(err)
 	}
 	return k
 }
 
-func connect(k *logpeer.Cluster) *client.Client {
+// connect returns a client for the broker. A program would pass client.Seeds instead.
+func connect(k *fakebroker.Cluster) *client.Client {
 	cl, err := client.New(client.Cluster(k))
 	if err != nil {
 		panic(err)
@@ -76,7 +90,7 @@ func ExampleConsumer_Records() {
 	defer cancel()
 	for r, err := range c.Records(ctx) {
 		if err != nil {
-			fmt.Println(err) // the end of ctx; nothing is lost by it
+			fmt.Println(err) // ctx was canceled; no record is lost
 			break
 		}
 		fmt.Println(r.Timestamp.UTC().Format("05.0"), string(r.Value))
@@ -245,20 +259,46 @@ func ExampleConsumer_Pause() {
 	// Output: 1 lime <nil>
 }
 
+// startDamaged starts a broker whose topic fruit has three batches. The second one has been damaged on the disk.
+func startDamaged(dir string) *fakebroker.Cluster {
+	k, err := fakebroker.New(fakebroker.Dir(dir), fakebroker.Topic("fruit", 1))
+	if err != nil {
+		panic(err)
+	}
+	cl := connect(k)
+	p, _ := producer.New(cl)
+	for _, name := range []string{"apple", "pear", "plum"} {
+		p.Send(context.Background(), producer.Record{Topic: "fruit", Value: []byte(name)})
+	}
+	cl.Close()
+	k.Close()
+
+	segment := filepath.Join(dir, "fruit-0", "00000000000000000000.log")
+	data, err := os.ReadFile(segment)
+	if err != nil {
+		panic(err)
+	}
+	data = bytes.Replace(data, []byte("pear"), []byte("bear"), 1) // the checksum is wrong now
+	if err := os.WriteFile(segment, data, 0o600); err != nil {
+		panic(err)
+	}
+
+	k, err = fakebroker.New(fakebroker.Dir(dir))
+	if err != nil {
+		panic(err)
+	}
+	return k
+}
+
 // A damaged batch halts its partition. This program skips it and continues.
 func ExampleCorruptError() {
-	k := logpeer.New(nil, 1)
-	defer k.Close()
-	k.Topic("fruit", 1)
-	for _, name := range []string{"apple", "pear", "plum"} {
-		b := record.NewBuilder(nil)
-		b.Append(0, nil, []byte(name), nil)
-		batch := slices.Clone(b.Seal(record.NoProducer()))
-		if name == "pear" {
-			batch[len(batch)-2] ^= 1 // the checksum is wrong now
-		}
-		k.AppendBytes("fruit", 0, batch)
+	dir, err := os.MkdirTemp("", "ottla")
+	if err != nil {
+		panic(err)
 	}
+	defer os.RemoveAll(dir)
+	k := startDamaged(dir)
+	defer k.Close()
 	cl := connect(k)
 	defer cl.Close()
 	c, _ := consumer.New(cl, consumer.Assign("fruit", 0), consumer.From(consumer.Earliest))
@@ -391,4 +431,32 @@ func ExampleProperties() {
 	// Output:
 	// 1024 earliest read_committed <nil>
 	// fetch.min.byte: is not a configuration key of this client; did you mean fetch.min.bytes?
+}
+
+// A loop that is done with a record before it requests the next one needs half the CPU time with ReuseMemory. Copy what
+// must live longer; converting a value to a string does that.
+func ExampleReuseMemory() {
+	k := start()
+	defer k.Close()
+	ctx := context.Background()
+	cl := connect(k)
+	defer cl.Close()
+	c, err := consumer.New(cl, consumer.Assign("fruit", 0), consumer.From(consumer.Earliest), consumer.ReuseMemory())
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer c.Close()
+	var names []string
+	for r, err := range c.Records(ctx) {
+		if err != nil {
+			fmt.Println(err)
+			return
+		}
+		if names = append(names, string(r.Value)); r.Offset == 2 {
+			break
+		}
+	}
+	fmt.Println(names)
+	// Output: [apple pear plum]
 }

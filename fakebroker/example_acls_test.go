@@ -35,9 +35,13 @@ func billing(ctx context.Context, cl *client.Client) error {
 
 // Which ACLs does an application need? Run its test once with AuditACLs.
 func ExampleCluster_Needed() {
-	ctx, k, end := started(fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1), fakebroker.User("app", "secret"),
+	ctx := context.Background()
+	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1), fakebroker.User("app", "secret"),
 		fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fakebroker.AuditACLs(), fakebroker.SuperUser("User:test"), fakebroker.User("test", "pw"))
-	defer end()
+	if err != nil {
+		panic(err)
+	}
+	defer k.Close()
 	if err := order(ctx, as(k, "test", "pw"), "orders", "book"); err != nil {
 		panic(err)
 	}
@@ -53,12 +57,16 @@ func ExampleCluster_Needed() {
 
 // Without the permission to write, alice gets the error that she would get from Apache Kafka. Denied says what is missing.
 func ExampleACLs() {
-	ctx, k, end := started(fakebroker.Topic("orders", 1), fakebroker.User("alice", "secret"), fakebroker.ACLs(
+	ctx := context.Background()
+	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.User("alice", "secret"), fakebroker.ACLs(
 		acl.Allow("User:alice", acl.Topic("orders"), acl.Read),
 		acl.Allow("User:alice", acl.Topic("invoices-").Prefixed(), acl.Write),
 	))
-	defer end()
-	err := order(ctx, as(k, "alice", "secret"), "orders", "book")
+	if err != nil {
+		panic(err)
+	}
+	defer k.Close()
+	err = order(ctx, as(k, "alice", "secret"), "orders", "book")
 	fmt.Println(errors.Is(err, errcode.TopicAuthorizationFailed))
 	for _, d := range k.Denied() {
 		fmt.Println(d)

@@ -149,18 +149,3 @@ func ExampleCluster_Metrics_replicas() {
 	// <nil> <nil>
 	// 2 brokers, 1 of 1 partitions under-replicated <nil>
 }
-
-// For a broker whose clock is a month ahead, a new record is older than retention.ms.
-func ExampleCluster_SkewClock() {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 1))
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer k.Close()
-	fmt.Println(send(k, "orders", 0, "book"), k.SkewClock(30*24*time.Hour), k.ApplyRetention(context.Background(), "orders"))
-	fmt.Println(k.Records("orders", 0, 0))
-	// Output:
-	// <nil> <nil> <nil>
-	// [] <nil>
-}

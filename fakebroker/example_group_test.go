@@ -2,109 +2,78 @@ package fakebroker_test
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// exchangeOnce sends one request on a new connection. Your tests use a client instead.
-func exchangeOnce(k *fakebroker.Cluster, version int16, req message.Request) (message.Response, error) {
-	conn, err := k.DialContext(context.Background(), "tcp", k.Addrs()[0])
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	client := "example"
-	b := wire.AppendRequestHeader(make([]byte, 4), req.Key(), version, 1, &client)
-	if b, err = req.AppendTo(b, version); err != nil {
-		return nil, err
-	}
-	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
-	if _, err := conn.Write(b); err != nil {
-		return nil, err
-	}
-	var size [4]byte
-	if _, err := io.ReadFull(conn, size[:]); err != nil {
-		return nil, err
-	}
-	response := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(conn, response); err != nil {
-		return nil, err
-	}
-	r := wire.NewReader(response)
-	if _, err := wire.ReadResponseHeader(r, req.Key(), version); err != nil {
-		return nil, err
-	}
-	resp := req.NewResponse()
-	return resp, resp.ReadFrom(r, version)
-}
-
-// groupOfOne starts a cluster with a group that has one member.
-func groupOfOne() *fakebroker.Cluster {
+// groupOfOne starts a cluster, and a consumer in the group billing. It returns when that member reads its partitions.
+func groupOfOne() (k *fakebroker.Cluster, memberID string, stop func()) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 3))
 	if err != nil {
 		panic(err)
 	}
-	send := func(version int16, req message.Request) {
-		if _, err := exchangeOnce(k, version, req); err != nil {
-			panic(err)
-		}
+	cl, err := client.New(client.Cluster(k), client.Logger(nil))
+	if err != nil {
+		panic(err)
 	}
-	send(4, &message.FindCoordinatorRequest{CoordinatorKeys: []string{"billing"}})
-	send(1, consumerJoin("billing", "member-1", "orders"))
-	for partition := range int32(3) { // AwaitGroup also waits for these
-		fetch := fetchRequest("orders", partition, 0)
-		fetch.MaxWaitMs = 0
-		send(12, fetch)
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	if err != nil {
+		panic(err)
 	}
-	return k
+
+	ctx := context.Background()
+	go c.Run(ctx, func(context.Context, consumer.Record) error { return nil }) // ends when the client is closed
+	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupIs("Stable"), fakebroker.GroupHas(1))
+	if err != nil {
+		panic(err)
+	}
+	return k, g.Members[0].ID, func() { cl.Close(); k.Close() }
 }
 
 // Wait until the consumers have their partitions, instead of sleeping.
 func ExampleCluster_AwaitGroup() {
-	k := groupOfOne()
-	defer k.Close()
+	k, _, stop := groupOfOne()
+	defer stop()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupIs("Stable"), fakebroker.GroupHas(1))
-	fmt.Println(g.State, g.Members[0].ID, g.Members[0].Assigned, err)
-	// Output: Stable member-1 [{orders 0} {orders 1} {orders 2}] <nil>
+	fmt.Println(g.State, g.Members[0].Assigned, err)
+	// Output: Stable [{orders 0} {orders 1} {orders 2}] <nil>
 }
 
 // The history shows why a group rebalanced.
 func ExampleCluster_Group() {
-	k := groupOfOne()
-	defer k.Close()
+	k, memberID, stop := groupOfOne()
+	defer stop()
 	ctx := context.Background()
-	fmt.Println(k.ExpireSession(ctx, "billing", "member-1"))
+	fmt.Println(k.ExpireSession(ctx, "billing", memberID))
 	g, err := k.Group(ctx, "billing")
-	for _, e := range g.History {
-		fmt.Printf("%s %q\n", e.Cause, e.Member)
+	for _, e := range g.History[:3] { // the consumer may have joined again since
+		fmt.Println(e.Cause, e.Member == memberID)
 	}
-	fmt.Println(g.State, err)
+	fmt.Println(err)
 	// Output:
 	// <nil>
-	// member joined "member-1"
-	// balanced ""
-	// session timeout "member-1"
-	// Empty <nil>
+	// member joined true
+	// balanced false
+	// session timeout true
+	// <nil>
 }
 
 func ExampleCluster_Groups() {
-	k := groupOfOne()
-	defer k.Close()
+	k, _, stop := groupOfOne()
+	defer stop()
 	fmt.Println(k.Groups(context.Background()))
 	// Output: [billing] <nil>
 }
 
 func ExampleCluster_ForceRebalance() {
-	k := groupOfOne()
-	defer k.Close()
+	k, _, stop := groupOfOne()
+	defer stop()
 	ctx := context.Background()
 	fmt.Println(k.ForceRebalance(ctx, "billing"))
 	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupSaw(fakebroker.CauseForced))
@@ -117,35 +86,35 @@ func ExampleCluster_ForceRebalance() {
 }
 
 func ExampleCluster_FenceMember() {
-	k := groupOfOne()
-	defer k.Close()
+	k, memberID, stop := groupOfOne()
+	defer stop()
 	ctx := context.Background()
-	fmt.Println(k.FenceMember(ctx, "billing", "member-1"))
-	g, err := k.Group(ctx, "billing")
-	fmt.Println(len(g.Members), err)
+	fmt.Println(k.FenceMember(ctx, "billing", memberID))
+	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupIs("Stable"), fakebroker.GroupHas(1)) // the consumer joins again
+	fmt.Println(fakebroker.GroupSaw(fakebroker.CauseMemberFenced)(g), err)
 	// Output:
 	// <nil>
-	// 0 <nil>
+	// true <nil>
 }
 
 func ExampleCluster_ExpireSession() {
-	k := groupOfOne()
-	defer k.Close()
+	k, _, stop := groupOfOne()
+	defer stop()
 	fmt.Println(k.ExpireSession(context.Background(), "billing", "stranger"))
 	// Output: fakebroker: group billing: UNKNOWN_MEMBER_ID (25): the coordinator does not know the member
 }
 
 // Offsets in __consumer_offsets survive.
 func ExampleCluster_ReloadCoordinator() {
-	k := groupOfOne()
-	defer k.Close()
+	k, memberID, stop := groupOfOne()
+	defer stop()
 	ctx := context.Background()
 	fmt.Println(k.ReloadCoordinator(ctx, "billing"))
 	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupHas(1))
-	fmt.Println(g.Members[0].ID, err)
+	fmt.Println(g.Members[0].ID == memberID, err)
 	// Output:
 	// <nil>
-	// member-1 <nil>
+	// true <nil>
 }
 
 // A check is a function of a group. You can write your own.

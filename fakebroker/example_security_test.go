@@ -15,8 +15,12 @@ import (
 func ExampleNewAuthority() {
 	ca := fakebroker.NewAuthority()
 	for _, server := range []fakebroker.Option{fakebroker.TLS(ca.Server()), fakebroker.TLS(ca.Server(fakebroker.Expired))} {
-		ctx, k, end := started(server)
-		defer end()
+		ctx := context.Background()
+		k, err := fakebroker.New(server)
+		if err != nil {
+			panic(err)
+		}
+		defer k.Close()
 		cl, err := client.New(client.Cluster(k), client.TLS(ca.Trust()), client.Logger(nil))
 		if err != nil {
 			panic(err)
@@ -31,8 +35,12 @@ func ExampleNewAuthority() {
 
 // Does the application notice new credentials? They change, and all logins end.
 func ExampleCluster_ExpireLogins() {
-	ctx, k, end := started(fakebroker.User("alice", "old"), fakebroker.User("bob", "new"))
-	defer end()
+	ctx := context.Background()
+	k, err := fakebroker.New(fakebroker.User("alice", "old"), fakebroker.User("bob", "new"))
+	if err != nil {
+		panic(err)
+	}
+	defer k.Close()
 	user, password := "alice", "old"
 	vault := func(ctx context.Context) (sasl.Credentials, error) { return sasl.User(user, password)(ctx) }
 	cl, err := client.New(client.Cluster(k), client.SASL(sasl.SCRAM256(vault)), client.Logger(nil))
@@ -51,8 +59,12 @@ func ExampleCluster_ExpireLogins() {
 
 // The application may write 10 kB per second.
 func ExampleQuota() {
-	ctx, k, end := started(fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "billing", ProducerByteRate: 10_000}))
-	defer end()
+	ctx := context.Background()
+	k, err := fakebroker.New(fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "billing", ProducerByteRate: 10_000}))
+	if err != nil {
+		panic(err)
+	}
+	defer k.Close()
 	cl, err := client.New(client.Cluster(k))
 	if err != nil {
 		panic(err)

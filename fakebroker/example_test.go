@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -71,21 +70,6 @@ func ExampleCluster_Inject() {
 	fmt.Println(lost.Hits(), moved.Hits())
 	lost.Remove()
 	// Output: 0 0
-}
-
-// Wait until the tested program has written a record. The error says how far it came.
-func ExampleCluster_AwaitRecords() {
-	_, k, end := started(fakebroker.Topic("orders", 1))
-	defer end()
-	go send(k, "orders", 0, "one", "two") // the program
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	fmt.Println(k.AwaitRecords(ctx, "orders", 0, 2))
-	records, err := k.Records("orders", 0, 0)
-	fmt.Println(len(records), err)
-	// Output:
-	// <nil>
-	// 2 <nil>
 }
 
 func ExampleCluster_Restart() {

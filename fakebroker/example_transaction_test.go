@@ -5,48 +5,44 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// openTransaction starts a cluster with an open transaction of "billing". Your tests use package txn instead.
-func openTransaction(opts ...fakebroker.Option) *fakebroker.Cluster {
-	k, err := fakebroker.New(append(opts, fakebroker.Topic("invoices", 3))...)
+// openTransaction starts a cluster, and opens a transaction of the id billing that has written to invoices-1.
+func openTransaction() (k *fakebroker.Cluster, tx *txn.Tx, stop func()) {
+	ctx := context.Background()
+	k, err := fakebroker.New(fakebroker.Topic("invoices", 3))
 	if err != nil {
 		panic(err)
 	}
-	id := "billing"
-	if _, err := exchangeOnce(k, 4, &message.FindCoordinatorRequest{KeyType: 1, CoordinatorKeys: []string{id}}); err != nil {
-		panic(err)
-	}
-	who := message.NewInitProducerIdRequest()
-	who.TransactionalId, who.TransactionTimeoutMs = &id, 60_000
-	p, err := exchangeOnce(k, 5, who)
+	cl, err := client.New(client.Cluster(k), client.Logger(nil))
 	if err != nil {
 		panic(err)
 	}
-	pid := p.(*message.InitProducerIdResponse)
-	add := &message.AddPartitionsToTxnRequest{V3AndBelowTransactionalId: id, V3AndBelowProducerId: pid.ProducerId, V3AndBelowProducerEpoch: pid.ProducerEpoch,
-		V3AndBelowTopics: []message.AddPartitionsToTxnTopic{{Name: "invoices", Partitions: []int32{1}}}}
-	if _, err := exchangeOnce(k, 3, add); err != nil {
+	s, err := txn.New(ctx, cl, "billing")
+	if err != nil {
 		panic(err)
 	}
-	return k
-}
 
-// endTransaction commits the transaction of openTransaction.
-func endTransaction(k *fakebroker.Cluster) {
-	end := &message.EndTxnRequest{TransactionalId: "billing", ProducerId: 0, ProducerEpoch: 0, Committed: true}
-	if _, err := exchangeOnce(k, 5, end); err != nil {
+	tx, err = s.Begin(ctx)
+	if err != nil {
 		panic(err)
 	}
+	if _, err := tx.Send(ctx, producer.Record{Topic: "invoices", Value: []byte("book")}.To(1)); err != nil {
+		panic(err)
+	}
+	return k, tx, func() { cl.Close(); k.Close() }
 }
 
 // Look at a transaction.
 func ExampleCluster_Transaction() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	t, err := k.Transaction(ctx, "billing")
 	fmt.Println(t.State, t.Partitions, t.ProducerEpoch, t.Timeout, err)
 	t, err = k.Transaction(ctx, "nobody")
@@ -57,8 +53,9 @@ func ExampleCluster_Transaction() {
 }
 
 func ExampleCluster_Transactions() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	all, err := k.Transactions(ctx)
 	for _, t := range all {
 		fmt.Println(t.ID, t.State)
@@ -71,9 +68,10 @@ func ExampleCluster_Transactions() {
 
 // Wait until a transaction is committed and consumers can read it, instead of sleeping.
 func ExampleCluster_AwaitTransaction() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
-	endTransaction(k)
+	ctx := context.Background()
+	k, tx, stop := openTransaction()
+	defer stop()
+	tx.Commit(ctx)
 	t, err := k.AwaitTransaction(ctx, "billing", fakebroker.TransactionCommits(1))
 	fmt.Println(t.State, t.Commits, t.Aborts, err)
 	// Output: CompleteCommit 1 0 <nil>
@@ -81,8 +79,9 @@ func ExampleCluster_AwaitTransaction() {
 
 // Test what happens when a transaction takes too long.
 func ExampleCluster_ExpireTransaction() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	fmt.Println(k.ExpireTransaction(ctx, "billing"))
 	t, err := k.AwaitTransaction(ctx, "billing", fakebroker.TransactionIs(fakebroker.TransactionCompleteAbort))
 	fmt.Println(t.ProducerEpoch, t.TimeOuts, err)
@@ -95,8 +94,9 @@ func ExampleCluster_ExpireTransaction() {
 
 // The coordinator loads its state again and knows the transaction.
 func ExampleCluster_ReloadTransactionCoordinator() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	fmt.Println(k.ReloadTransactionCoordinator(ctx, "billing"))
 	t, err := k.Transaction(ctx, "billing")
 	fmt.Println(t.State, t.Partitions, err)
@@ -106,33 +106,37 @@ func ExampleCluster_ReloadTransactionCoordinator() {
 }
 
 func ExampleTransactionIs() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	_, err := k.AwaitTransaction(ctx, "billing", fakebroker.TransactionIs(fakebroker.TransactionOngoing))
 	fmt.Println(err)
 	// Output: <nil>
 }
 
 func ExampleTransactionHas() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	t, err := k.AwaitTransaction(ctx, "billing", fakebroker.TransactionHas("invoices", 1))
 	fmt.Println(len(t.Partitions), err)
 	// Output: 1 <nil>
 }
 
 func ExampleTransactionCommits() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
-	endTransaction(k)
+	ctx := context.Background()
+	k, tx, stop := openTransaction()
+	defer stop()
+	tx.Commit(ctx)
 	_, err := k.AwaitTransaction(ctx, "billing", fakebroker.TransactionCommits(1))
 	fmt.Println(err)
 	// Output: <nil>
 }
 
 func ExampleTransactionAborts() {
-	ctx, k := context.Background(), openTransaction()
-	defer k.Close()
+	ctx := context.Background()
+	k, _, stop := openTransaction()
+	defer stop()
 	_ = k.ExpireTransaction(ctx, "billing")
 	_, err := k.AwaitTransaction(ctx, "billing", fakebroker.TransactionAborts(1))
 	fmt.Println(err)
@@ -141,13 +145,19 @@ func ExampleTransactionAborts() {
 
 // Test with the older transaction protocol, as in clusters that were upgraded from Apache Kafka 3.
 func ExampleFeature() {
-	k := openTransaction(fakebroker.Feature("transaction.version", 1))
-	defer k.Close()
-	resp, err := exchangeOnce(k, 4, &message.ApiVersionsRequest{ClientSoftwareName: "example", ClientSoftwareVersion: "1"})
-	for _, f := range resp.(*message.ApiVersionsResponse).FinalizedFeatures {
-		if f.Name == "transaction.version" {
-			fmt.Println(f.Name, f.MaxVersionLevel, err)
-		}
+	k, err := fakebroker.New(fakebroker.Feature("transaction.version", 1))
+	if err != nil {
+		panic(err)
 	}
+	defer k.Close()
+	cl, err := client.New(client.Cluster(k))
+	if err != nil {
+		panic(err)
+	}
+	defer cl.Close()
+
+	err = cl.Ready(context.Background()) // the client learns the features when it connects
+	level, _, _ := cl.Feature("transaction.version")
+	fmt.Println("transaction.version", level, err)
 	// Output: transaction.version 1 <nil>
 }

@@ -2,7 +2,6 @@ package fakebroker_test
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
@@ -12,18 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
-
-// Test how your consumers behave when a transaction never ends.
-func ExampleCluster_HangTransaction() {
-	ctx, k, end := started(fakebroker.Topic("orders", 1))
-	defer end()
-	send(k, "orders", 0, "one")
-	h, err := k.HangTransaction(ctx, "orders", 0, time.Now().Add(-time.Hour))
-	send(k, "orders", 0, "two")
-	o, _ := k.Offsets("orders", 0)
-	fmt.Println(h.StartOffset, err, o.LastStable, o.HighWatermark)
-	// Output: 1 <nil> 1 3
-}
 
 func TestAHangingTransactionIsFoundAndAborted(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))

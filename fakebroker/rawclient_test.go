@@ -12,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -148,4 +149,44 @@ func values(t testing.TB, raw []byte) []string {
 		require.NoError(t, it.Err())
 	}
 	return all
+}
+
+// send writes values with one raw request. It does not retry.
+func send(k *fakebroker.Cluster, topic string, partition int32, values ...string) error {
+	b := record.NewBuilder(nil)
+	for _, v := range values {
+		b.Append(time.Now().UnixMilli(), []byte("k"), []byte(v), nil)
+	}
+	nc, err := k.DialContext(context.Background(), "tcp", k.Addrs()[0])
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	id := "example"
+	frame := wire.AppendRequestHeader(make([]byte, 4), wire.KeyProduce, 12, 1, &id)
+	frame, err = produceRequest(topic, partition, -1, b.Seal(record.NoProducer())).AppendTo(frame, 12)
+	if err != nil {
+		return err
+	}
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	if _, err := nc.Write(frame); err != nil {
+		return err
+	}
+	var size [4]byte
+	if _, err := io.ReadFull(nc, size[:]); err != nil {
+		return err
+	}
+	response := make([]byte, binary.BigEndian.Uint32(size[:]))
+	if _, err := io.ReadFull(nc, response); err != nil {
+		return err
+	}
+	r := wire.NewReader(response)
+	if _, err := wire.ReadResponseHeader(r, wire.KeyProduce, 12); err != nil {
+		return err
+	}
+	var resp message.ProduceResponse
+	if err := resp.ReadFrom(r, 12); err != nil {
+		return err
+	}
+	return errcode.Code(resp.Responses[0].PartitionResponses[0].ErrorCode).Err()
 }

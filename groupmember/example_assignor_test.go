@@ -1,9 +1,13 @@
 package groupmember_test
 
 import (
+	"context"
 	"fmt"
 	"log"
+	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
@@ -28,8 +32,19 @@ func (byMember) Assign(topics []groupmember.TopicRacks, members []groupmember.Su
 
 // An assignor of your own. All members of the group need it.
 func ExampleAssignors() {
-	cl, ctx, end := begin("orders", 3)
-	defer end()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	k, err := fakebroker.New(fakebroker.Topic("orders", 3), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer k.Close()
+	cl, err := client.New(client.Cluster(k))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer cl.Close()
+
 	m, err := groupmember.Join(ctx, cl, groupmember.Group("billing"), groupmember.Topics("orders"), groupmember.Assignors(byMember{}))
 	if err != nil {
 		log.Fatal(err)

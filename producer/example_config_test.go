@@ -1,7 +1,6 @@
 package producer_test
 
 import (
-	"context"
 	"fmt"
 	"log"
 	"strings"
@@ -96,15 +95,4 @@ func ExampleConfig_Validate() {
 	// Output:
 	// batch.size
 	// buffer.memory
-}
-
-func ExampleProducer_Partitions() {
-	cl, stop := connect()
-	defer stop()
-	ctx := context.Background()
-	p, _ := producer.New(cl)
-	defer p.Close()
-	n, err := p.Partitions(ctx, "orders")
-	fmt.Println(n, err)
-	// Output: 2 <nil>
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// billing turns each order into an invoice, exactly once, until ctx ends.
+// billing turns each order into an invoice, exactly once, until ctx is done.
 func billing(ctx context.Context, cl *client.Client) error {
 	s, err := txn.New(ctx, cl, "billing-1")
 	if err != nil {

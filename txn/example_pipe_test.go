@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
@@ -15,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// shop is a broker inside the program with three orders in topic "orders", a client on it, and a consumer that has not read yet.
+// shop starts a broker in this process with three orders. It returns a client, and a consumer that has not read yet.
 func shop(ctx context.Context) (cl *client.Client, c *consumer.Consumer, end func()) {
 	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
 	if err != nil {
@@ -111,8 +113,8 @@ func ExampleSession_PipeBatches() {
 	// chair 75
 }
 
-// A handler with state in memory, the number of orders so far. OnCommit keeps it, and OnAbort goes back to it, because the same
-// orders come again.
+// A handler with state in memory, the number of orders so far. OnCommit saves it, and OnAbort restores it, because the same
+// orders are delivered again.
 func ExampleOnAbort() {
 	ctx, interrupt := context.WithCancel(context.Background())
 	defer interrupt()
@@ -188,7 +190,7 @@ func ExampleSession_Consume() {
 	// chair
 }
 
-// The steps that Consume takes for you.
+// These are the steps that Session.Consume performs for you.
 func Example_intake() {
 	ctx := context.Background()
 	cl, c, end := shop(ctx)
@@ -217,7 +219,7 @@ func Example_intake() {
 			return
 		}
 		for _, r := range orders {
-			tx.Submit(ctx, producer.Record{Topic: "invoices", Value: r.Value}, nil) // what goes wrong shows in Commit
+			tx.Submit(ctx, producer.Record{Topic: "invoices", Value: r.Value}, nil) // Commit reports any failure
 		}
 		p, err := in.Portion()
 		if err == nil {
@@ -237,4 +239,124 @@ func Example_intake() {
 	// 2 0 <nil>
 	// 2 0 <nil>
 	// 2 <nil>
+}
+
+// An order becomes an invoice or a dead letter, exactly once.
+func ExamplePipeTyped() {
+	ctx, interrupt := context.WithCancel(context.Background())
+	defer interrupt()
+	cl, c, end := shop(ctx)
+	defer end()
+	if _, err := admin.New(cl).EnsureTopics(ctx, []admin.NewTopic{{Name: "orders-dead", Partitions: 1}}); err != nil {
+		fmt.Println(err)
+	}
+	s, err := txn.New(ctx, cl, "billing-1")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer s.Close()
+	orders, left := consumer.NewTyped(c, consumer.String, consumer.String), 3
+	txn.PipeTyped(ctx, s, orders, func(ctx context.Context, tx *txn.Tx, r consumer.TypedRecord[string, string]) error {
+		if r.Value == "lamp" {
+			return consumer.Permanent(errors.New("sold out"))
+		}
+		return producer.NewTyped(tx, "invoices", producer.String, producer.String).Submit(ctx, r.Key, strings.ToUpper(r.Value), nil)
+	}, txn.DeadLetter("orders-dead"), txn.CommitEvery(10*time.Millisecond), txn.OnCommit(func(records int) {
+		if left -= records; left == 0 {
+			interrupt()
+		}
+	}))
+	invoices(context.Background(), cl, 2)
+	// Output:
+	// BOOK
+	// CHAIR
+}
+
+// untilInvoices returns a ctx that is canceled when n invoices have been printed. A service would use a signal instead.
+func untilInvoices(cl *client.Client, n int) context.Context {
+	ctx, interrupt := context.WithCancel(context.Background())
+	go func() {
+		defer interrupt()
+		invoices(ctx, cl, n)
+	}()
+	return ctx
+}
+
+// Each order becomes an invoice, exactly once. The calls run at the same time, and their output keeps its order.
+func ExampleSession_Transform() {
+	cl, c, end := shop(context.Background())
+	defer end()
+	ctx := untilInvoices(cl, 3)
+	s, err := txn.New(ctx, cl, "billing-1", txn.TransformCommitEvery(10*time.Millisecond))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer s.Close()
+
+	err = s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}}, nil
+	}, consumer.Concurrency(64), consumer.GracePeriod(20*time.Second))
+	fmt.Println(err)
+	// Output:
+	// BOOK
+	// LAMP
+	// CHAIR
+	// <nil>
+}
+
+// The handler returns one list for each order. An order without a price has no output.
+func ExampleSession_TransformBatches() {
+	cl, c, end := shop(context.Background())
+	defer end()
+	ctx := untilInvoices(cl, 2)
+	s, err := txn.New(ctx, cl, "billing-1")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer s.Close()
+
+	err = s.TransformBatches(ctx, c, func(ctx context.Context, batch []consumer.Record) ([][]producer.Record, error) {
+		prices := map[string]int{"book": 12, "chair": 80} // one query for the whole batch
+		lists := make([][]producer.Record, len(batch))
+		for i, r := range batch {
+			if price, found := prices[string(r.Value)]; found {
+				lists[i] = []producer.Record{{Topic: "invoices", Value: fmt.Appendf(nil, "%s: %d", r.Value, price)}}
+			}
+		}
+		return lists, nil
+	}, consumer.BatchWait(10*time.Millisecond), consumer.GracePeriod(20*time.Second))
+	fmt.Println(err)
+	// Output:
+	// book: 12
+	// chair: 80
+	// <nil>
+}
+
+func ExampleTransformTyped() {
+	cl, c, end := shop(context.Background())
+	defer end()
+	ctx := untilInvoices(cl, 3)
+	s, err := txn.New(ctx, cl, "billing-1")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer s.Close()
+
+	type Invoice struct{ Item string }
+	orders := consumer.NewTyped(c, consumer.String, consumer.String)
+	encoder := producer.NewTyped(nil, "invoices", producer.String, producer.JSON[Invoice])
+	err = txn.TransformTyped(ctx, s, orders, func(ctx context.Context, r consumer.TypedRecord[string, string]) ([]producer.Record, error) {
+		invoice, err := encoder.Record(r.Key, Invoice{Item: r.Value})
+		return []producer.Record{invoice}, err
+	}, consumer.GracePeriod(20*time.Second))
+	fmt.Println(err)
+	// Output:
+	// {"Item":"book"}
+	// {"Item":"lamp"}
+	// {"Item":"chair"}
+	// <nil>
 }

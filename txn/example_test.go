@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// session makes a broker and a session on it, for the examples.
+// session starts a broker in this process, and creates a session on it.
 func session(opts ...txn.Option) (s *txn.Session, stop func()) {
 	ctx := context.Background()
 	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("audit", 1))

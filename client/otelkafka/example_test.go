@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"go.opentelemetry.io/otel/attribute"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
@@ -105,4 +106,12 @@ func ExampleMetrics() {
 	point := first.Data.(metricdata.Sum[float64]).DataPoints[0]
 	fmt.Println(first.Name, point.Value, attributes(point.Attributes.ToSlice()))
 	// Output: kafka.client.sent.records 1 [messaging.client.id=shop messaging.destination.name=orders]
+}
+
+// attributes formats each attribute as key=value.
+func attributes(list []attribute.KeyValue) (all []string) {
+	for _, a := range list {
+		all = append(all, fmt.Sprintf("%s=%v", a.Key, a.Value.AsInterface()))
+	}
+	return all
 }

@@ -91,13 +91,6 @@ func links(span sdktrace.ReadOnlySpan) (all []trace.SpanID) {
 	return all
 }
 
-func attributes(list []attribute.KeyValue) (all []string) {
-	for _, a := range list {
-		all = append(all, fmt.Sprintf("%s=%v", a.Key, a.Value.AsInterface()))
-	}
-	return all
-}
-
 func TestOneTraceHoldsSendProcessAndCommit(t *testing.T) {
 	inShop(t, func(s *shop) {
 		s.run(s.Context(), succeed)

@@ -28,6 +28,14 @@ func inMemory() (cl *client.Client, schemas *serde.Registry, stop func()) {
 	return cl, schemas, func() { server.Close(); cl.Close(); k.Close() }
 }
 
+// must panics at an error, to keep the examples short.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
 func Example() {
 	ctx := context.Background()
 	cl, schemas, stop := inMemory()

@@ -1,7 +1,6 @@
 package errcode
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -44,13 +43,4 @@ func TestOnlyNoneIsNoError(t *testing.T) {
 	require.Error(t, UnknownServerError.Err())
 	require.ErrorIs(t, fmt.Errorf("create: %w", TopicAlreadyExists.Err()), TopicAlreadyExists)
 	require.NotErrorIs(t, NotController.Err(), NotCoordinator)
-}
-
-func ExampleCode() {
-	err := fmt.Errorf("topic orders: %w", FromCode(36).Err())
-	fmt.Println(err)
-	fmt.Println(errors.Is(err, TopicAlreadyExists), FromCode(6).Retriable(), FromCode(0).Err())
-	// Output:
-	// topic orders: TOPIC_ALREADY_EXISTS (36): the topic exists already
-	// true true <nil>
 }
