@@ -28,7 +28,7 @@ type port func(ctx context.Context, cl *client.Client, write writeFunc) error
 type writeFunc func(context.Context, ...consumer.Record) error
 
 func fromSarama(ctx context.Context, cl *client.Client, write writeFunc) error {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func fromSarama(ctx context.Context, cl *client.Client, write writeFunc) error {
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
 		for r, err := range claim.Records(ctx) {
 			if err != nil {
-				continue // the partition cannot be read for now; the log and Health have it
+				continue // the partition cannot be read for now; this is logged, and Health reports it
 			}
 			if err := write(ctx, r); err != nil {
 				return err
@@ -56,7 +56,7 @@ func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 	for ctx.Err() == nil {
 		records, err := c.Poll(ctx, 10)
 		if op, ok := errors.AsType[*client.OpError](err); ok && op.Op == "Fetch" && op.Topic != "" {
-			continue // about one partition; the log and Health have it
+			continue // affects only one partition; it is logged, and Health reports it
 		}
 		if err != nil {
 			return err
@@ -85,16 +85,16 @@ func fromKafkaGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 		workers.Go(func() {
 			for d := range jobs {
 				if write(ctx, d.Record) == nil {
-					d.Accept() // in place of CommitMessages
+					d.Accept() // instead of CommitMessages
 				} else {
 					d.Release()
 				}
 			}
 		})
 	}
-	for d, err := range c.Deliveries(ctx) { // in place of FetchMessage
+	for d, err := range c.Deliveries(ctx) { // instead of FetchMessage
 		if err != nil && d.Topic != "" {
-			continue // about one partition; the log and Health have it
+			continue // affects only one partition; it is logged, and Health reports it
 		}
 		if err != nil {
 			return err

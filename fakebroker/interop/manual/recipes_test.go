@@ -300,7 +300,7 @@ func TestRecipeForTheLastRecords(t *testing.T) {
 func TestRecipeForEveryInstance(t *testing.T) {
 	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
 		start := func() error {
-			c, err := consumer.New(cl, consumer.Topics("replies")) // no group, and from the end
+			c, err := consumer.New(cl, consumer.Topics("replies")) // no group; starts at the end
 			if err != nil {
 				return err
 			}
@@ -491,7 +491,7 @@ func TestRecipeForTheLog(t *testing.T) {
 
 func TestRecipeForAMock(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
-	cl, err := client.New(client.Cluster(k)) // in place of client.Seeds
+	cl, err := client.New(client.Cluster(k)) // instead of client.Seeds
 	require.NoError(t, err)
 	defer cl.Close()
 	require.True(t, cl.Health(t.Context()).OK)
