@@ -150,8 +150,8 @@ func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle cons
 
 // From client/docs/batches.md.
 func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer.Producer, handle consumer.Handler) error {
-	handle = c.Wrap(handle)             // so that the log has its errors
-	limit := time.Tick(6 * time.Second) // plain errors make at most ten dead letters a minute
+	handle = c.Wrap(handle)             // so that its errors are logged
+	limit := time.Tick(6 * time.Second) // at most ten dead letters a minute, apart from Permanent errors
 	work := func(ctx context.Context, d consumer.Delivery) {
 		defer d.Release() // the record is redelivered, unless it was accepted or rejected
 		for attempt := 1; ctx.Err() == nil && d.Context().Err() == nil; attempt++ {
@@ -163,7 +163,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 				return
 			}
 
-			d.Renew() // wait here, since a share group counts each Release
+			d.Renew() // retry here, because a share group counts each Release as a delivery
 			if !consumer.IsPermanent(err) {
 				giveUp := limit
 				if attempt < 5 || consumer.IsUnavailable(err) {
@@ -192,7 +192,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 			for d, err := range c.Deliveries(ctx) {
 				if err == nil {
 					work(ctx, d)
-				} else if d.Topic == "" { // an error about one partition ends nothing
+				} else if d.Topic == "" { // an error that affects only one partition does not stop the pool
 					stop(err)
 				}
 			}
@@ -204,7 +204,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 
 // From client/docs/queues.md.
 func (proc *process) runJobs(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-	return c.Run(ctx, handle, consumer.DeadLettersPerMinute(10)) // or an outage with plain errors drops every job
+	return c.Run(ctx, handle, consumer.DeadLettersPerMinute(10)) // so that an outage cannot drop every job
 }
 
 // From client/docs/transactions.md.
