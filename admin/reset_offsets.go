@@ -10,7 +10,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -101,6 +100,11 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 		list = a.listShareStarts
 	}
 	committed, err := list(ctx, group, stable, partitions)
+	executable := err == nil && active == nil
+	if executable && !stable && slices.ContainsFunc(committed, hasTransactionalList) {
+		// An open transaction may still commit more output, and the list that the reset keeps has to include that.
+		committed, err = list(ctx, group, true, partitions)
+	}
 	for _, c := range committed {
 		plan.Rows = append(plan.Rows, ResetRow{TopicPartition: c.TopicPartition, Committed: c.Offset, Offset: -1, Start: -1, End: -1, Err: c.Err})
 	}
@@ -180,7 +184,7 @@ func (p ResetPlan) Execute(ctx context.Context, a *Admin) ([]AlteredOffset, erro
 	var errs []error
 	for _, r := range p.Rows {
 		errs = append(errs, r.Err)
-		list, _ := r.keptList().Text(aside.MaxText) // Note tells if it is shortened
+		list, _ := r.keptText() // Note tells if it is shortened
 		offsets[r.TopicPartition] = NewOffset{Offset: r.Offset, Metadata: list}
 	}
 	if err := joinErrors(errs); err != nil {

@@ -46,6 +46,18 @@ func (a *Admin) logIDsOf(ctx context.Context, topics []string) logIDs {
 type committedList struct {
 	valid   *aside.List
 	ignored error // why it is not valid
+
+	transactional bool // the output of its finished records is committed; set only in a plan
+}
+
+func hasTransactionalList(o GroupOffset) bool { return aside.IsTransactional(o.Metadata) }
+
+// ifTransactional returns the words for a list that a transaction has committed, and otherwise "".
+func (l committedList) ifTransactional(words string) string {
+	if l.transactional {
+		return words
+	}
+	return ""
 }
 
 // check returns the list of an offset, in a log with that end. After an error, it is unknown whether the list is valid.
@@ -114,6 +126,7 @@ func (a *Admin) findLists(ctx context.Context, rows []ResetRow, committed []Grou
 	for _, i := range listed {
 		r := &rows[i]
 		r.list, r.Err = ids.check(committed[i], r.End)
+		r.list.transactional = hasTransactionalList(committed[i])
 		if r.Err != nil {
 			*r = ResetRow{TopicPartition: r.TopicPartition, Committed: r.Committed, Offset: -1, Start: -1, End: -1, Err: r.Err}
 		}
@@ -143,6 +156,21 @@ func (r ResetRow) howToReplay() string {
 // keptList returns the list for the new offset, or nil. It is derived each time, since callers may change Offset.
 func (r ResetRow) keptList() *aside.List { return r.list.valid.From(r.Offset) }
 
+// keptText returns the metadata for the new offset. A full list can grow by a byte when it moves. Cutting a transactional
+// one would repeat output, so that gives up its counts of attempts first.
+func (r ResetRow) keptText() (text string, whole bool) {
+	kept := r.keptList()
+	text, whole = kept.Text(aside.MaxText)
+	if whole || !kept.Transactional {
+		return text, whole
+	}
+
+	for i := range kept.Entries {
+		kept.Entries[i].Attempts = 0
+	}
+	return kept.Text(aside.MaxText)
+}
+
 // Note says what the reset does to a group that uses consumer.SetAside: which waiting records it skips, and whether
 // finished ones are processed again. If a reset by time would replay none of them, it names the command that does. It is
 // empty if the committed offset has no list of such records.
@@ -155,7 +183,7 @@ func (r ResetRow) Note() string {
 		parts = append(parts, fmt.Sprintf("the list of SetAside is kept, so the finished records before offset %d "+
 			"are not processed again", kept.End))
 		if r.replays != "" {
-			parts = append(parts, r.howToReplay())
+			parts = append(parts, r.howToReplay()+r.list.ifTransactional(", which repeats their output"))
 		}
 	}
 	return strings.Join(parts, "; ")
@@ -164,23 +192,24 @@ func (r ResetRow) Note() string {
 // warning returns what the reset loses of the list, or "".
 func (r ResetRow) warning() string {
 	list := r.list.valid
+	repeats := r.list.ifTransactional(", and their output will be repeated")
 	switch {
 	case r.list.ignored != nil:
-		return "the reset drops a list of SetAside that is not valid, so finished records may be processed again: " +
-			r.list.ignored.Error()
+		return "the reset drops a list of SetAside that is not valid, so finished records may be processed again" +
+			repeats + ": " + r.list.ignored.Error()
 	case list == nil:
 		return ""
 	case r.Offset < list.Start:
 		return fmt.Sprintf("moving back drops the list of SetAside, so the finished records from offset %d to %d "+
-			"are processed again too (about %d)", list.Start, list.End-1, finishedIn(list))
+			"are processed again too (about %d)%s", list.Start, list.End-1, finishedIn(list), repeats)
 	}
 
 	var parts []string
 	if skipped := waitingBefore(list, r.Offset); skipped != "" {
 		parts = append(parts, "the reset skips what waits at "+skipped)
 	}
-	if _, whole := r.keptList().Text(aside.MaxText); !whole {
-		parts = append(parts, "the last entries of the list do not fit, so the records after them are processed again")
+	if _, whole := r.keptText(); !whole {
+		parts = append(parts, "the last entries of the list do not fit, so the records after them are processed again"+repeats)
 	}
 	return strings.Join(parts, "; ")
 }

@@ -114,12 +114,22 @@ func (v *view) emptyTopic() (actionResult, error) {
 	return actionResult{"Emptied the topic " + t.Name, link("topics", t.Name)}, nil
 }
 
+// groupLoss is the confirmation for deleting a group.
+type groupLoss struct {
+	*watch.Group
+	Lists string // see loss.OfLists
+}
+
 func (v *view) confirmDeleteGroup() (any, error) {
 	if !v.Writable() {
 		return nil, errReadOnly
 	}
 	v.refresh(pageWait)
-	return need(v, "group", (*watch.State).Group)
+	g, err := need(v, "group", (*watch.State).Group)
+	if err != nil {
+		return nil, err
+	}
+	return groupLoss{g, loss.OfLists(g.ID, g.Offsets())}, nil
 }
 
 func (v *view) deleteGroup() (actionResult, error) {

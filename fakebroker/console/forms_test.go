@@ -42,7 +42,7 @@ var forms = []form{
 	{recordRoute + "/revive", "dead", "confirm=yes", "confirm"},
 	{"/topics/{name}/settings", "orders", "setting=cleanup.policy&value=compact,delete&confirm=orders", ""},
 	{"/topics/{name}/settings", "orders", "setting=cleanup.policy&default=1", ""},
-	{"/groups/{name}", "billing", "move=orders 0 1 0", ""},
+	{"/groups/{name}", "billing", "move=orders 0 1 0&repeats_output=true", "repeats_output"},
 	{"/groups/{name}/delete", "billing", "confirm=yes", ""},
 	{"/topics/{name}/empty", "orders", "id=&before=1.0.0&confirm=orders", "id"},
 	{"/topics/{name}/delete", "orders", "id=&confirm=orders", "id"},

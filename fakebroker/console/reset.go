@@ -23,6 +23,8 @@ type plan struct {
 	Blocked string   `json:"blocked,omitempty"` // why it cannot be executed now
 	Notes   []string `json:"notes,omitempty"`   // about a stream application, or consumer.SetAside
 
+	RepeatsOutput bool `json:"repeats_output,omitempty"` // the notes say so, and the form has to confirm it
+
 	Causes []facts.Cause `json:"causes,omitempty"` // why the group lags
 }
 
@@ -92,6 +94,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
 	notes := loss.OfStreamReset(v.ctx(), v.c.admin, planned.Group)(&planned) // first, because it may remove rows
 	p := &plan{Reset: loss.OfReset(planned), Notes: append(notes, loss.OfSetAside(planned)...)}
+	p.RepeatsOutput = loss.RepeatsOutput(planned)
 	p.Causes = facts.WithoutNoMembers(g.Causes)
 	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
 		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
@@ -135,6 +138,10 @@ func (v *view) reset() (actionResult, error) {
 				fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again",
 					was, r.Committed, r.TopicPartition)}
 		}
+	}
+	if loss.RepeatsOutput(now) && v.form("repeats_output") != "true" { // a list can appear while its offset stays
+		return actionResult{}, &failure{http.StatusConflict,
+			"nothing was changed, because output would be repeated, and the form lacks repeats_output=true: make the plan again"}
 	}
 	_, err = now.Execute(v.ctx(), v.c.admin)
 	return actionResult{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, err

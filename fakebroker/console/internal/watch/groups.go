@@ -125,6 +125,7 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 			}
 			p.flow = p.flow.at(now, finished)
 			p.Committed = entry.Committed
+			p.metadata = entry.Metadata
 			p.End = entry.End
 			p.Records = entry.Lag
 			p.Member = cmp.Or(entry.Member, &admin.GroupMember{}).ID
@@ -148,6 +149,15 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 func (g *Group) WaitingRecords() (all []facts.WaitingRecord) {
 	for _, p := range g.Positions {
 		all = append(all, p.aside.Records()...)
+	}
+	return all
+}
+
+// Offsets returns the committed offsets of the last poll.
+func (g *Group) Offsets() (all []admin.GroupOffset) {
+	for _, p := range g.Positions {
+		tp := admin.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		all = append(all, admin.GroupOffset{TopicPartition: tp, Offset: p.Committed, Metadata: p.metadata})
 	}
 	return all
 }

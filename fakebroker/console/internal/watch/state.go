@@ -180,7 +180,8 @@ type Position struct {
 	newOwners   int       // how many members have taken over the partition while it made no progress
 	waits       waits
 
-	aside facts.AsideList
+	aside    facts.AsideList
+	metadata string // of the committed offset
 }
 
 func (p *Position) place() client.TopicPartition {

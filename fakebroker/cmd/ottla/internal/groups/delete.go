@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -22,11 +23,14 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	groups, failed := describeGroups(ctx, s, c.Groups)
 	errs, names := []error{failed}, IDs(groups)
 
-	offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) {
-		committed, err := committedOffsets(ctx, s, g)
-		return len(committed), err
+	offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) ([]admin.GroupOffset, error) {
+		return committedOffsets(ctx, s, g)
 	})
 	errs = append(errs, uncounted...)
+	for i, g := range groups {
+		WarnOfDeletedLists(s, g.ID, offsets[i])
+	}
+
 	deleted := map[string]bool{}
 	if c.Yes && len(names) > 0 {
 		rows, _ := s.Admin.DeleteGroups(ctx, names...) // each row has its own error
@@ -41,11 +45,18 @@ func (c *deleteCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	}
 	t := cli.NewTable("group", "state", "members", "offsets", "deleted")
 	for i, g := range groups {
-		t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[i], deleted[g.ID])
+		t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), len(offsets[i]), deleted[g.ID])
 	}
 	err := s.Show(t, cli.JoinErrors(errs))
 	if !c.Yes && len(names) > 0 {
 		s.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
 	}
 	return err
+}
+
+// WarnOfDeletedLists is called before offsets are deleted. It prints nothing unless that can repeat output.
+func WarnOfDeletedLists(s *cli.Session, group string, offsets []admin.GroupOffset) {
+	if lost := loss.OfLists(group, offsets); lost != "" {
+		s.Notef("warning: the deletion drops a list: %s", lost)
+	}
 }

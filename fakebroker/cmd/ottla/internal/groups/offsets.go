@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
@@ -36,8 +37,17 @@ func (c *offsetsCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	if file.Len() == 0 {
 		return fmt.Errorf("group %s has no committed offsets", c.Group)
 	}
+	WarnOfUnsavedLists(s, c.Group, offsets)
 	_, err = fmt.Fprint(s.Out, file.String())
 	return err
+}
+
+// WarnOfUnsavedLists is called before offsets are printed as a file. The reset that reads the file cannot know that
+// they had lists.
+func WarnOfUnsavedLists(s *cli.Session, group string, offsets []admin.GroupOffset) {
+	if lost := loss.OfLists(group, offsets); lost != "" {
+		s.Notef("warning: the file has no lists: %s. Save the offsets when no record is set aside", lost)
+	}
 }
 
 // committedOffsets returns the offsets of a group. Those of a share group are its start offsets.

@@ -157,12 +157,28 @@ func (c *kafkaGroups) describeEach(ctx context.Context, groups []admin.Group,
 // delete deletes groups, and returns their names as Apache Kafka's tools list them.
 func (c *kafkaGroups) delete(ctx context.Context, all []admin.Group) (string, error) {
 	names := groups.IDs(all)
+	c.warnOfLists(ctx, groups.WarnOfDeletedLists, names)
 	if _, err := c.Admin.DeleteGroups(ctx, names...); err != nil {
 		return "", err
 	}
 	list := "'" + strings.Join(names, "', '") + "'"
 	c.Printf("Deletion of requested %s groups (%s) was successful.\n", strings.ToLower(string(c.kind)), list)
 	return list, nil
+}
+
+// warnOfLists calls warn with the offsets of each group. A streams group keeps the offsets of a classic group that had
+// its name, and so their lists.
+func (c *kafkaGroups) warnOfLists(ctx context.Context, warn func(*cli.Session, string, []admin.GroupOffset), names []string,
+	partitions ...admin.TopicPartition) {
+	if c.kind == admin.ShareGroup {
+		return
+	}
+	offsets, _ := cli.SideBySide(names, func(name string) ([]admin.GroupOffset, error) { // the command reports a real problem
+		return c.Admin.ListGroupOffsetsNow(ctx, name, partitions...)
+	})
+	for i, name := range names {
+		warn(c.Session, name, offsets[i])
+	}
 }
 
 // table prints rows under heads of the form NAME:WIDTH|NAME:WIDTH. A column widens to fit its cells. A column whose

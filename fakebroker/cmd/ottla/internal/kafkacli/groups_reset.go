@@ -35,6 +35,10 @@ func (c *kafkaGroups) reset(ctx context.Context, all []admin.Group, topics []str
 		}
 	}
 
+	if c.Export {
+		c.warnOfLists(ctx, groups.WarnOfUnsavedLists, groups.IDs(all))
+	}
+
 	var rows [][]any
 	var file strings.Builder // for --export
 	for _, plan := range plans {

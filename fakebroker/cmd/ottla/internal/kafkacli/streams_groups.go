@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
@@ -92,6 +93,7 @@ func (c *StreamsGroupsCmd) deleteOffsets(ctx context.Context, group string) erro
 	if err != nil {
 		return err
 	}
+	c.warnOfLists(ctx, groups.WarnOfDeletedLists, []string{group}, partitions...)
 	deleted, err := c.Admin.DeleteGroupOffsets(ctx, group, partitions...)
 	if err == nil {
 		c.Printf("Request succeeded for deleting offsets from group %s.\n\n", group)

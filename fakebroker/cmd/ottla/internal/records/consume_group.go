@@ -4,10 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // readAsMember joins the group of -g. -o applies only to partitions without a committed offset.
@@ -27,7 +31,24 @@ func (j *consumeJob) readAsMember(ctx context.Context) error {
 	if err := j.beforeJoining(ctx, j.from, j.Group); err != nil {
 		return err
 	}
+	if cfg.Group.AutoCommit {
+		if err := j.refuseToDropLists(ctx); err != nil {
+			return err
+		}
+	}
 	return j.readWith(ctx, cfg, nil)
+}
+
+// refuseToDropLists returns an error if a commit of the command would make the group repeat output. A warning would come
+// too late, because the command has no plan to confirm.
+func (j *consumeJob) refuseToDropLists(ctx context.Context) error {
+	offsets, _ := j.from.Admin.ListGroupOffsetsNow(ctx, j.Group) // joining reports a real problem
+	offsets = slices.DeleteFunc(offsets, func(o admin.GroupOffset) bool { return !slices.Contains(j.Topics, o.Topic) })
+	if lost := loss.OfLists(j.Group, offsets); lost != "" {
+		return fmt.Errorf("consume: a commit would drop a list: %s\nottla: to only look, leave out the group. "+
+			"To skip records, use 'ottla groups reset-offsets %s'", lost, cli.ShellWord(j.Group))
+	}
+	return nil
 }
 
 // beforeJoining checks the topics, and warns if the group has members.
