@@ -73,7 +73,11 @@ func (k *compressPool) compress(b *batch, scratch []byte) []byte {
 	if n := b.b.Size() / 2; cap(scratch) < n {
 		scratch = make([]byte, 0, n)
 	}
-	scratch = b.b.SealCompressed(scratch, record.NoProducer(), k.c)
+	c := k.c
+	if b.m.Compress {
+		c, _ = Gzip.compressor(0) // only a level can be wrong
+	}
+	scratch = b.b.SealCompressed(scratch, record.NoProducer(), c)
 	b.dropBuffer(k.p.mem)
 	b.encoded = append(k.p.mem.Force(len(scratch))[:0], scratch...)
 	return scratch

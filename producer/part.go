@@ -69,6 +69,9 @@ type submission struct {
 	wait bool               // the caller may block for metadata and memory
 	try  bool               // of TrySubmit
 
+	// large gives the record a batch of its own with gzip, and leaves its size to the topic; see EnqueueLarge.
+	large bool
+
 	size   int       // maxSize of the record
 	chunk  []byte    // memory that the caller has waited for; part.add uses or frees it
 	need   int       // bytes of memory that are missing, with needsMemory
@@ -102,6 +105,10 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 			res = producerClosed
 		}
 		return pt.finishAdd(s, res)
+	}
+	if s.large && pt.open != nil {
+		pt.seal(pt.open)
+		res = batchSealed
 	}
 	b := pt.open
 	var now, ts int64 // Unix ms
@@ -204,6 +211,10 @@ func (pt *part) openBatch(s *submission) *batch {
 		return nil
 	}
 	b := p.newBatch(pt, chunk, now, &p.unfinished.end)
+	if s.large {
+		full = 0
+		b.m.Compress = true
+	}
 	b.full, b.mark = full, min(full, p.cfg.BatchSize)
 	pt.open = b
 	pt.lastOpened = now

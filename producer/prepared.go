@@ -3,11 +3,14 @@ package producer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // txn.Session.Transform keeps a record from the call of its handler until a commit, and submits it again after an abort.
@@ -63,6 +66,20 @@ func (t *transactional) Check(ctx context.Context, r *Record) error {
 	return t.checkPartition(ctx, r.Topic, at)
 }
 
+// CheckCopy is Check for a copy of a record that Kafka has accepted, such as a dead letter. The producer's limit is meant
+// for the program's own records, so a larger copy is no error: large says that it needs EnqueueLarge.
+func (t *transactional) CheckCopy(ctx context.Context, r *Record) (large bool, err error) {
+	err = t.Check(ctx, r)
+	if !errors.Is(err, ErrRecordTooLarge) {
+		return false, err
+	}
+	if size := record.HeaderSize + maxSize(r); int64(size) > t.cfg.BufferMemory {
+		return false, notWritten(fmt.Errorf("%w: record of %d bytes for topic %s exceeds buffer.memory %d; raise it with "+
+			"txn.Producer(producer.BufferMemory)", ErrRecordTooLarge, size, r.Topic, t.cfg.BufferMemory))
+	}
+	return true, nil
+}
+
 // checkPartition fails only if fresh metadata lacks the partition. An outage must not make a record look wrong.
 func (p *Producer) checkPartition(ctx context.Context, name string, at int32) error {
 	ctx, cancel := context.WithTimeout(ctx, min(staleWait, p.cfg.MaxBlock/2))
@@ -86,3 +103,12 @@ func (p *Producer) checkPartition(ctx context.Context, name string, at int32) er
 func (t *transactional) Enqueue(ctx context.Context, txn uint64, r *Record, done func(Ack, error)) error {
 	return t.enqueue(ctx, r, &submission{done: done, txn: txn, wait: true})
 }
+
+// EnqueueLarge is Enqueue for a record whose size only its topic limits. It compresses the record, which may have come in
+// a compressed batch. Every service that supports a codec supports gzip.
+func (t *transactional) EnqueueLarge(ctx context.Context, txn uint64, r *Record, done func(Ack, error)) error {
+	return t.enqueue(ctx, r, &submission{done: done, txn: txn, wait: true, large: true})
+}
+
+// TakeThrottle returns the longest throttle time of the responses since its last call.
+func (t *transactional) TakeThrottle() time.Duration { return time.Duration(t.throttle.Swap(0)) }

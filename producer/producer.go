@@ -40,6 +40,7 @@ type Producer struct {
 	callbacks    *callbackQueue
 	compressPool *compressPool
 	recoder      *recode.Coder // for splitting and rebuilding batches
+	throttle     atomic.Int64  // see TakeThrottle
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
 	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu

@@ -309,6 +309,7 @@ func (r *request) decode(s *response) {
 	}
 	if wait := time.Duration(s.msg.ThrottleTimeMs)*time.Millisecond - r.reply.Held; s.msg.ThrottleTimeMs > 0 && wait > 0 {
 		seam.Throttle(r.p.cl, m.Broker, seam.Produce, wire.KeyProduce, wait)
+		r.p.throttle.Store(max(r.p.throttle.Load(), int64(wait)))
 	}
 }
 

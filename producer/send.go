@@ -222,7 +222,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		}
 	}
 	s.size = maxSize(r)
-	if s.size > p.recordSize || int64(s.size) > p.cfg.BufferMemory {
+	if (s.size > p.recordSize || int64(s.size) > p.cfg.BufferMemory) && !s.large {
 		if err := p.checkSize(r); err != nil {
 			return err
 		}

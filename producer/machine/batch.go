@@ -28,7 +28,7 @@ const (
 )
 
 // Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created,
-// Newest, Grown and Backdated, and may read all exported fields. Only the machine writes the others.
+// Newest, Grown, Backdated and Compress, and may read all exported fields. Only the machine writes the others.
 type Batch struct {
 	// Owner is the driver's own batch.
 	Owner any
@@ -45,6 +45,8 @@ type Batch struct {
 	// Backdated is set if the records have old timestamps. A broker expires a producer by the timestamps of its last
 	// batch, so it may forget the producer at any time after this one.
 	Backdated bool
+	// Compress makes the batch go through Prepare, even without Config.Compressed.
+	Compress bool
 	// Head, if not zero, is about how many bytes the first piece of Effects.Split should have. It has at least one
 	// record, and not all. It needs Config.Window.
 	Head int

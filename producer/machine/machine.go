@@ -212,7 +212,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 		p.queue = append(p.queue, b)
 		m.watchAge(b)
 		b.state = waiting
-		if m.cfg.Compressed {
+		if m.cfg.Compressed || b.Compress {
 			b.state = preparing
 			b.rewriting = true
 			b.pipeline = p.broker

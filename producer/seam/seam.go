@@ -4,11 +4,13 @@ package seam
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // ErrOver is the cause when the record's transaction takes no more records: it ends, has ended, or has failed.
@@ -71,3 +73,13 @@ func NewTransactional(cl *client.Client, cfg producer.Config, id string, h Hooks
 // ExpectedRecordSize returns the largest record that the program expects its topics to take. That is MaxRequestSize,
 // unless only ObjectStorage has raised it: that option needs larger requests, and says nothing about the topics.
 func ExpectedRecordSize(cfg producer.Config) int { return hooks.ExpectedRecordSize(&cfg) }
+
+// IsRejection reports whether a broker has rejected a record for its size or its content. Other records of the same topic
+// may well be accepted. That is not so after a missing right, a missing topic or a full disk.
+func IsRejection(err error) bool {
+	switch code, _ := errors.AsType[errcode.Code](err); code {
+	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.InvalidRecord, errcode.InvalidTimestamp:
+		return true
+	}
+	return false
+}
