@@ -12,16 +12,18 @@ import (
 
 var errNoDeliveries = errors.New("consumer: Deliveries and Confirm need a group: set Group or ShareGroup")
 
-// Delivery is a record that you acknowledge later: with Accept, Release or Reject, from any goroutine and in any order.
-// Only the first of these calls counts. They do not wait for the broker; Consumer.Confirm does.
+// Delivery is a record that you acknowledge later: with [Delivery.Accept], [Delivery.Release] or [Delivery.Reject],
+// from any goroutine and in any order. Only the first of these calls has an effect. They do not wait for the broker;
+// [Consumer.Confirm] does.
 //
-// In a share group, this member has acquired the record until its lock expires (30 s, share.record.lock.duration.ms).
-// A failed acknowledgement is an *AnswerError in the log, in an EventCommitFailed, and in the result of Confirm.
+// In a share group, this member has acquired the record until its lock expires (30 s, share.record.lock.duration.ms). A
+// failed acknowledgement is reported as an [*AnswerError]: it is logged, sent as an [EventCommitFailed], and returned
+// by Confirm.
 type Delivery struct {
 	Record
 	// Count is the delivery count of the record, including this delivery. A share group stops delivering a record after
-	// 5 deliveries (share.delivery.count.limit). With Group there is no limit, and the count begins again when the
-	// partition changes its owner.
+	// 5 deliveries (share.delivery.count.limit). With Group there is no limit, and the count restarts when the
+	// partition moves to another member.
 	Count int
 
 	from   acknowledger // nil if the Delivery came with an error, or from a test
@@ -43,22 +45,23 @@ func (d *Delivery) acknowledge(kind machine.AnswerKind) {
 // Accept acknowledges the record as processed.
 func (d Delivery) Accept() { d.acknowledge(machine.Accept) }
 
-// Release gives the record back, after a backoff from 100 ms to 10 s. In a share group some member gets it again, and
-// with Group this one does. Later records overtake it, also those with its key.
+// Release has the record delivered again, after a backoff of 100 ms to 10 s. In a share group any member may get it.
+// With [Group], this member gets it. Later records overtake it, even those with the same key.
 func (d Delivery) Release() { d.acknowledge(machine.Release) }
 
 // Reject marks the record as unprocessable, so that it is never delivered again. In a share group it goes to the
-// group's dead-letter topic, if there is one (errors.deadletterqueue.topic.name). With Group it is skipped, and the log
-// warns.
+// group's dead-letter topic, if there is one (errors.deadletterqueue.topic.name). With [Group] it is skipped, and the
+// consumer logs a warning.
 func (d Delivery) Reject() { d.acknowledge(machine.Reject) }
 
-// Renew restarts the time that the record may take. In a share group that is its acquisition lock: call Renew before
-// half of the lock's time has passed. Run and Records do so by themselves. With Group it is MaxPollInterval.
+// Renew restarts the time limit for processing the record. In a share group, that limit is the acquisition lock: call
+// Renew before half of the lock's duration has passed. [Consumer.Run] and [Consumer.Records] renew locks automatically.
+// With [Group], the limit is [MaxPollInterval].
 func (d Delivery) Renew() { d.acknowledge(machine.Renew) }
 
-// Context returns a context that ends as soon as the record's partition must be given up. Its cause is ErrRevoked,
-// ErrLost, ErrFenced or ErrClosed. After ErrRevoked, the rebalance waits up to DrainTimeout for your acknowledgement.
-// In a share group it ends with the consumer.
+// Context returns a context that is canceled as soon as the member must give up the record's partition. Its cause is
+// [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. After ErrRevoked, the rebalance waits up to [DrainTimeout] for
+// your acknowledgement. In a share group the context is canceled when the consumer is closed.
 func (d Delivery) Context() context.Context {
 	if d.from == nil {
 		return context.Background()
@@ -68,25 +71,28 @@ func (d Delivery) Context() context.Context {
 
 const defaultUnacknowledged = 1000
 
-// MaxUnacknowledged limits how far Deliveries may get ahead of a partition's oldest open delivery (1000 records). Over
-// all partitions, their keys and values stay below twice MaxBytes, and one partition may have half of what the others
-// leave. It applies with Group.
+// MaxUnacknowledged limits how far [Consumer.Deliveries] may get ahead of a partition's oldest unacknowledged delivery.
+// The default is 1000 records. Memory is limited too: over all partitions, the keys and values of these records stay
+// below twice [MaxBytes]. One partition may use half of the memory that the other partitions leave free. The option
+// applies to consumers with a [Group].
 func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnacknowledged = records } }
 
-// Deliveries yields records that you acknowledge later, for example in a pool of workers. It ends when ctx does or the
-// consumer is closed, and then yields the cause once. It needs Group or ShareGroup. Several loops may run at the same
-// time. Deliveries stay open when their loop ends, so wait for your workers before Close. Those without an
-// acknowledgement come again after it.
+// Deliveries yields records that you acknowledge later, for example in a pool of workers. When ctx is done or the
+// consumer is closed, it yields the cause as an error, once, and ends. It needs [Group] or [ShareGroup]. Several loops
+// may run at the same time. A delivery is open until you acknowledge it, even after its loop has ended, so wait for
+// your workers before you call [Consumer.Close]. Records that are unacknowledged at Close are delivered again.
 //
 // With Group:
 //   - Commits stop at the first record of a partition that is not accepted or rejected.
-//   - A partition is paused while it is MaxUnacknowledged records ahead of that one.
+//   - A partition is paused while it is [MaxUnacknowledged] records ahead of that record.
 //   - Partitions take turns, and so do new and released records.
-//   - A rebalance waits for the open deliveries of its partitions, up to DrainTimeout; see Delivery.Context.
-//     Close does the same while a loop is still running.
-//   - A delivery that stays open for MaxPollInterval is a stall; see StallPolicy.
-//   - Errors of partitions come as in Records. With UntilEnd, the loop ends when all records are accepted or rejected.
-//   - Seek, or a call of another way to read, voids the open deliveries. Their acknowledgements are ignored.
+//   - A rebalance waits for the open deliveries of its partitions, up to [DrainTimeout]; see [Delivery.Context]. Close
+//     does the same while a loop is still running.
+//   - A delivery that stays open for [MaxPollInterval] is a stall; see [StallPolicy].
+//   - Partition errors are yielded as in [Consumer.Records]. With [UntilEnd], the loop ends when all records are
+//     accepted or rejected.
+//   - Calling [Consumer.Seek], or reading with another method, invalidates the open deliveries. Their acknowledgements
+//     are ignored.
 //
 // With ShareGroup and share.acknowledgement.mode=implicit, a delivery without an acknowledgement is accepted when the
 // loop requests the next one.
@@ -134,8 +140,8 @@ func (c *Consumer) yieldDeliveries(ctx context.Context, implicit bool, yield fun
 }
 
 // PollDeliveries waits for records, and returns up to n of them, or up to max.poll.records if n is not positive. It
-// does not wait to fill the slice. The rules are those of Deliveries, except that nothing is accepted implicitly. With
-// UntilEnd the error at the end is io.EOF.
+// does not wait to fill the slice. It follows the same rules as [Consumer.Deliveries], except that nothing is accepted
+// implicitly. With [UntilEnd] it returns io.EOF at the end.
 func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords
@@ -155,8 +161,8 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 	return list, err
 }
 
-// Confirm waits until the brokers have the acknowledgements that were made before the call. With Group it is Commit,
-// which stops at the first open delivery of each partition. If accepted records were not committed because their
-// partition was lost, the next Confirm returns an error, as Commit describes. In a share group, the error has an
-// *AnswerError for each acknowledgement that has failed since the last Confirm, up to 1,000.
+// Confirm waits until the brokers have the acknowledgements that were made before the call. With [Group] it is the same
+// as [Consumer.Commit], which stops at the first unacknowledged delivery of each partition. If accepted records were
+// not committed because their partition was lost, the next Confirm returns an error, as Commit describes. In a share
+// group, the error has an [*AnswerError] for each acknowledgement that has failed since the last Confirm, up to 1,000.
 func (c *Consumer) Confirm(ctx context.Context) error { return c.source.confirm(ctx) }

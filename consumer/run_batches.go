@@ -9,31 +9,33 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 )
 
-// RunBatches is Run for handlers that process many records at once, such as one INSERT into a database:
+// RunBatches is like [Consumer.Run], but for handlers that process many records at once, such as one INSERT into a
+// database:
 //
 //	err := c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
 //		return insert(ctx, batch)
 //	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
 //
-// handle is called when BatchRecords or BatchBytes are reached, or when a record has waited for BatchWait. It is also
-// called before a partition is given up, at Close, at the end of UntilEnd, and when client.MemoryBudget has no room for
-// more records. When ctx ends without a GracePeriod, records that still wait are not committed, so they come again.
+// handle is called when [BatchRecords] or [BatchBytes] are reached, or when a record has waited for [BatchWait]. It is
+// also called before a partition is given up, at [Consumer.Close], when [UntilEnd] reaches the end of the log, and when
+// [client.MemoryBudget] has no room for more records. If ctx is canceled and there is no [GracePeriod], records that
+// are still waiting for a batch are not committed, so they are delivered again.
 //
-// A batch has records of any partitions. Those of one partition are in order. handle may keep or sort the slice. One
-// batch is processed at a time, unless you set Concurrency. A key is never in two batches at once.
+// A batch may mix records from several partitions. The records of each partition are in order. handle may keep or sort
+// the slice. One batch is processed at a time, unless you set [Concurrency]. A key is never in two batches at once.
 //
 // The records are done when handle returns nil. Otherwise the error decides:
 //
-//   - With BatchErrors, only the records that it names have failed. When one of them is retried, later records with its
-//     key come again, too. That keeps their order.
-//   - With another error, the same batch is retried, up to Attempts. Then, or at once if the error is Permanent,
-//     RunBatches tries the halves of the batch, and so on. Only a record that fails alone goes to a retry topic or the
-//     dead-letter topic.
-//   - Unavailable, Busy and RetryAfter apply to all records of the batch.
+//   - With [BatchErrors], only the records that it names have failed. When one of them is retried, later records with
+//     the same key are delivered again too, to keep their order.
+//   - With any other error, the same batch is tried up to [Attempts] times. After that, or immediately if the error is
+//     [Permanent], RunBatches splits the batch in half, tries each half, and keeps splitting the halves that fail. Only
+//     a record that fails alone goes to a retry topic or the dead-letter topic.
+//   - [Unavailable], [Busy] and [RetryAfter] apply to all records of the batch.
 //
-// So handle should write all records or none, or cope with getting some twice. Its ctx ends when one of the partitions
-// is lost. Config.BatchMiddleware wraps it; the middleware of Use does not. RunBatches needs Group; it does not work
-// with ShareGroup.
+// So handle should write all records or none, or tolerate getting some records twice. Its ctx is canceled when one of
+// the batch's partitions is lost. [Config.BatchMiddleware] wraps handle, but middleware added with [Use] does not.
+// RunBatches needs [Group]; it does not work with [ShareGroup].
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
 	o := DefaultRunOptions()
 	if err := c.applyBatchOptions(ctx, &o, opts); err != nil {

@@ -9,18 +9,19 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/closing"
 )
 
-// GracePeriod makes the end of ctx a graceful stop of Run or RunBatches. Pass the context of your signal, or that of an
-// errgroup. The calls that are running then have up to d before their own ctx ends. Their work is committed, the
-// consumer is closed, and Run returns nil unless something has failed. A record whose call was cancelled is redelivered,
-// and without SetAside so are the later records of its partition.
-// With UntilEnd, a stop before the end is an error that wraps the cause of ctx.
+// GracePeriod makes [Consumer.Run] or [Consumer.RunBatches] stop gracefully when ctx is canceled. As ctx, pass a
+// context from signal.NotifyContext or from an errgroup. Handler calls that are running at that moment have up to d
+// before their own ctx is canceled. The finished records are committed, the consumer is closed, and Run returns nil
+// unless something has failed. A record whose call was canceled is delivered again. Without [SetAside], so are the
+// later records of its partition. With [UntilEnd], stopping before the end of the log returns an error that wraps the
+// cause of ctx.
 //
-// Run returns at most 5 s after the grace period, also while Kafka is down or a handler ignores its ctx. The error then
-// says what was not committed. A shorter DrainTimeout shortens the grace period. A member with an InstanceID stays in
-// its group, unless you call Leave afterwards.
+// Run returns at most 5 s after the grace period, even if Kafka is down or a handler ignores its ctx. The error then
+// says what was not committed. A shorter [DrainTimeout] shortens the grace period. A member with an [InstanceID] stays
+// in its group, unless you call [Consumer.Leave] afterwards.
 //
-// A program with GracePeriod(20*time.Second) and client.CloseTimeout(4*time.Second) thus ends within the 30 s that
-// Kubernetes allows by default.
+// A program with GracePeriod(20*time.Second) and client.CloseTimeout(4*time.Second) therefore exits within the 30 s
+// that Kubernetes allows by default.
 func GracePeriod(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.grace, o.graceful = d, true }
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Validate returns everything that is wrong with the configuration: *client.FieldError values, joined.
+// Validate reports everything that is wrong with the configuration: one [*client.FieldError] for each problem, combined
+// with errors.Join.
 func (c *Config) Validate() error {
 	v := validator{errs: slices.Clone(c.problems)}
 	v.size("fetch.min.bytes", c.MinBytes, 0)

@@ -18,16 +18,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. An
-// offset is that of the next record to read. Session.Pipe and Session.Consume call SendOffsets for you.
+// SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. Each
+// offset must be the offset of the next record to read. [Session.Pipe] and [Session.Consume] call SendOffsets for you.
 //
-// g is the membership that has read the records; call consumer.Consumer.Generation before you read more. If the member
-// has lost partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is
-// for consumers that join no group, and has no such check. SendOffsets first waits for the consumer's own commits. With
-// the zero Generation, that needs the consumer and the session to share their client.
+// g identifies the group membership under which the records were read. Get it from [consumer.Consumer.Generation]
+// before you read more records. If the member has lost partitions since, the transaction can only be aborted (KIP-447,
+// brokers 2.5 or later). The zero Generation is for consumers that join no group, and skips this check. SendOffsets
+// first waits for the consumer's own commits. With the zero Generation, it can do so only if the consumer and the
+// session share a client.
 //
-// Give the consumer ManualCommit. After an abort, seek each partition back to its committed offset, or to the
-// transaction's first record if it has none. Otherwise the consumer skips the records of that transaction.
+// Create the consumer with [consumer.ManualCommit]. After an abort, seek each partition back to its committed offset,
+// or to the transaction's first record if the partition has no committed offset. Otherwise the consumer skips the
+// records of that transaction.
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {

@@ -15,50 +15,52 @@ import (
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 )
 
-// Pipe reads records, passes each to handle, and commits what handle writes together with the offsets of what it has
-// read. So each input record takes effect in the output exactly once, also when a worker or a broker dies.
+// Pipe reads records, passes each to handle, and commits what handle writes together with the offsets of the input
+// records. So each input record takes effect in the output exactly once, even if a process or a broker dies.
 //
 //	err := s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 //		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}, nil)
 //	})
 //
-// Pipe calls handle for one record at a time, in the order of each partition. Use Submit in handle. Send would wait for
-// the broker with each record. The ctx of handle ends with that of Pipe, and when the transaction can only be aborted.
+// Pipe calls handle for one record at a time, in the order of each partition. Use [Tx.Submit] in handle, because
+// [Tx.Send] would wait for the broker for each record. The ctx of handle is canceled when Pipe's ctx is, and when the
+// transaction can only be aborted.
 //
-// After an abort handle gets the same records again. The transaction undoes what handle has written to Kafka, and
+// After an abort, handle gets the same records again. The transaction undoes what handle has written to Kafka, and
 // nothing else:
 //
-//   - Does handle keep state, such as a sum? Use package txn/stream, which has tables, windows, joins and timers. To do
-//     it by hand, save the state in OnCommit, and restore that copy in OnAbort. With several workers, also reload a
-//     partition's state after consumer.OnAssigned.
-//   - Does handle call a database or another system? Make sure that it may do so twice with the same record.
+//   - Does handle keep state, such as a sum? Use package txn/stream, which has tables, windows, joins and timers. To
+//     manage the state yourself, save the state in [OnCommit], and restore that copy in [OnAbort]. With several
+//     instances, also reload a partition's state after [consumer.OnAssigned].
+//   - Does handle call a database or another system? Make sure that repeating the call for the same record is harmless.
 //
-// With DeadLetter, a record that handle fails on is tried again, and then written to a dead-letter topic in the
-// transaction. If handle returns consumer.Unavailable, Pipe aborts, waits for the other system, and counts no attempt.
-// PipeTyped decodes records.
+// With [DeadLetter], a record that handle fails on is tried again, and then written to a dead-letter topic in the
+// transaction. If handle returns [consumer.Unavailable], Pipe aborts, waits for the other system, and does not count
+// the call as an attempt. [PipeTyped] decodes records.
 //
-// The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits
-// after CommitEvery or CommitRecords, and when the group wants a partition back. With a backlog it also commits at a
-// size that its earlier transactions have shown to fit into transaction.timeout.ms. Pipe refuses a consumer with
-// UntilEnd; Transform accepts one.
+// The consumer needs a group and should use [consumer.ReadCommitted]. Nothing else may read from it meanwhile. Pipe
+// commits after [CommitEvery] or [CommitRecords], and when the group revokes a partition. With a backlog, it also
+// limits each transaction to a size that fits into transaction.timeout.ms, judging by its earlier transactions. Pipe
+// rejects a consumer with UntilEnd; [Session.Transform] accepts one.
 //
-// Pipe retries temporary failures, such as a rebalance or the restart of a broker. It warns of aborted
+// Pipe retries temporary failures, such as a rebalance or the restart of a broker. It logs warnings about aborted
 // transactions. It returns
 //
-//   - when ctx ends, with its cause. Pipe first commits the records that handle has finished, within Grace. If the
-//     running call returns the error of its ctx, Pipe aborts the transaction instead. To prevent that, give your work
-//     context.WithoutCancel(ctx), with a timeout below Grace;
-//   - when handle fails permanently and there is no DeadLetter, with a *HandlerError. The transaction is aborted;
-//   - when the session has ended, with an error of class Fenced; see FencedError;
-//   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, a
-//     broker is too old (a consumer that subscribes needs 2.5);
+//   - when ctx is done, with the cause of ctx. Pipe first commits the records that handle has finished, within [Grace].
+//     If the running call returns the error of its ctx, Pipe aborts the transaction instead. To prevent that, do the
+//     handler's work with context.WithoutCancel(ctx), with a timeout below Grace;
+//   - when handle fails permanently and there is no DeadLetter, with a [*HandlerError]. The transaction is aborted;
+//   - when the session has ended, with an error of class [Fenced]; see [FencedError];
+//   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, or
+//     a broker is too old (a consumer that subscribes needs 2.5);
 //   - when the consumer is closed or fenced, or cannot read a partition any more, with its error.
 //
-// If handle panics, Pipe aborts the transaction, and the panic continues. If handle waits for another system,
-// Transform is much faster. Several pipes each need a session with an id of its own, and a consumer.
+// If handle panics, Pipe aborts the transaction, and the panic continues. If handle waits for another system, Transform
+// is much faster. Several pipes each need a session with its own id, and their own consumer.
 //
-// A worker that dies leaves a transaction open. Readers of its output wait until the worker is back with the same id,
-// or until transaction.timeout.ms (60 s) has passed. TransactionTimeout makes that shorter. Kafka Streams uses 10 s.
+// A process that dies leaves a transaction open. Readers of its output wait until the process has restarted with the
+// same id, or until transaction.timeout.ms (60 s) has passed. [TransactionTimeout] makes that shorter. Kafka Streams
+// uses 10 s.
 func (s *Session) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {
 		return s.fail("Pipe", Abortable, errors.New("the handler is nil"))
@@ -82,13 +84,14 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 	}
 }
 
-// PipeBatches is Pipe for handlers that process many records at once, for example with one query to a database. handle gets the
-// records that have arrived, at most max.poll.records, of all partitions, in the order of each partition. It may keep or sort
-// the slice. After a call that has exceeded transaction.timeout.ms, handle gets fewer records. Before
-// transaction.version 2, such a call ends the session.
+// PipeBatches is like [Session.Pipe], but for handlers that process many records at once, for example with one query to
+// a database. handle gets the records that have arrived from all partitions, up to max.poll.records. The records of
+// each partition are in order. handle may keep or sort the slice. After a call that has exceeded
+// transaction.timeout.ms, handle gets fewer records. Before transaction.version 2, such a call ends the session.
 //
-// With DeadLetter, handle may name the failed records in a consumer.BatchErrors. Otherwise they are found by halving the batch. Each
-// failure aborts the transaction, so handle gets the other records again in both cases.
+// With [DeadLetter], handle may name the failed records in a [consumer.BatchErrors]. Otherwise PipeBatches finds them
+// by repeatedly splitting the batch in half. Each failure aborts the transaction, so handle gets the other records
+// again in both cases.
 func (s *Session) PipeBatches(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, tx *Tx, rs []consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {

@@ -14,9 +14,9 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Consume makes the offsets of a consumer part of the session's transactions, until stop is called. It is for loops
-// that Pipe does not fit. Each commit of the session then includes the offsets of the records that the consumer has
-// returned:
+// Consume makes the offsets of a consumer part of the session's transactions, until stop is called. Use it for your own
+// loop if [Session.Pipe] does not fit your needs. Each commit of the session then includes the offsets of the records
+// that the consumer has returned:
 //
 //	stop, err := s.Consume(c)
 //	defer stop()
@@ -31,15 +31,16 @@ import (
 //	}
 //
 // After an abort the consumer goes back to the committed offsets and returns the same records again. So after any error
-// of Begin, Do or Commit read again, and do not process the last records once more. Do not read while Commit runs.
+// from [Session.Begin], [Session.Do] or [Tx.Commit], read from the consumer again instead of reprocessing the records
+// that you already have. Do not read while Commit runs.
 //
-// The consumer needs a group. It commits no offsets itself meanwhile, and the group gets a partition back only when the
-// transaction with its records has ended, at most consumer.DrainTimeout later. A session may have several consumers; a
-// consumer has one session.
+// The consumer needs a group. Until stop is called, it commits no offsets itself. It gives up a revoked partition only
+// when the transaction with that partition's records has ended, or after [consumer.DrainTimeout] at the latest. A
+// session may have several consumers, but a consumer can have only one session.
 //
-// Consume fails after the consumer's Close, while consumer.Run or consumer.Serve is running, while another session has
-// the consumer, and for a consumer that subscribes if the brokers are older than 2.5: they cannot fence commits by
-// generation (KIP-447).
+// Consume fails after the consumer is closed, while consumer.Run or consumer.Serve is running, and while another
+// session is using the consumer. It also fails for a consumer that subscribes to topics if the brokers are older than
+// 2.5, because those cannot fence commits by generation (KIP-447).
 func (s *Session) Consume(c *consumer.Consumer) (stop func(), err error) {
 	_, stop, err = s.consume(s.life, "Consume", c)
 	return stop, err

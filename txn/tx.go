@@ -14,7 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Tx is one transaction. Its methods may be called from any goroutine. After Commit or Abort they fail with ErrEnded.
+// Tx is one transaction. Its methods may be called from any goroutine. After [Tx.Commit] or [Tx.Abort] they fail with
+// [ErrEnded].
 type Tx struct {
 	s      *Session
 	serial uint64
@@ -63,10 +64,12 @@ func (tx *Tx) step(e machine.Event) {
 	s.unlock()
 }
 
-// Submit adds a record to the transaction and does not wait for the broker. done may be nil. See producer.Producer.Submit.
+// Submit adds a record to the transaction and does not wait for the broker. done may be nil. See
+// [producer.Producer.Submit].
 //
-// If Submit returns an error, the record is not in the transaction, which can go on without it. Its commit then logs a
-// warning. If done gets an error, the transaction can only be aborted: Commit will fail.
+// If Submit returns an error, the record is not in the transaction, which can continue without it. A warning is then
+// logged when the transaction commits. If done gets an error, the transaction can only be aborted: [Tx.Commit] will
+// fail.
 func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
 	if ctx.Err() != nil {
 		if tx.late == nil || tx.late.ctx.Err() == nil {
@@ -81,8 +84,8 @@ func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.
 	return nil
 }
 
-// Send adds a record to the transaction and waits until the broker has it. If ctx ends first, the record may be part of the
-// transaction, unless the error matches producer.ErrNotWritten.
+// Send adds a record to the transaction and waits until the broker has it. If ctx is done first, the record may be part
+// of the transaction, unless the error matches [producer.ErrNotWritten].
 func (tx *Tx) Send(ctx context.Context, r producer.Record) (producer.Ack, error) {
 	if ctx.Err() != nil {
 		return producer.Ack{}, tx.notSubmitted("Send", ctx)
@@ -94,8 +97,8 @@ func (tx *Tx) Send(ctx context.Context, r producer.Record) (producer.Ack, error)
 	return ack, nil
 }
 
-// SendAll adds many records to the transaction and waits until the brokers have them. It returns how many they have. See
-// producer.Producer.SendAll.
+// SendAll adds many records to the transaction and waits until the brokers have them. It returns how many records were
+// acknowledged. See [producer.Producer.SendAll].
 func (tx *Tx) SendAll(ctx context.Context, records iter.Seq[producer.Record]) (acked int, err error) {
 	if ctx.Err() != nil {
 		return 0, tx.notSubmitted("SendAll", ctx)
@@ -107,7 +110,7 @@ func (tx *Tx) SendAll(ctx context.Context, records iter.Seq[producer.Record]) (a
 	return acked, nil
 }
 
-// Flush waits until the brokers have all submitted records, or have refused them. Commit does the same.
+// Flush waits until the brokers have acknowledged or rejected all submitted records. Commit does the same.
 func (tx *Tx) Flush(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return tx.s.fail("Flush", Abortable, context.Cause(ctx))
@@ -137,12 +140,13 @@ func (tx *Tx) refused(op string, err error) error {
 	return tx.s.failed(op, Abortable, err)
 }
 
-// Commit sends what is buffered, waits until the brokers have all records, and commits. After nil, read_committed readers see
-// all of the transaction.
+// Commit sends the buffered records, waits until the brokers have acknowledged all records, and commits. If it returns
+// nil, read_committed readers see all records of the transaction.
 //
-// After an error Class tells you what to do. Abortable: call Abort. OutcomeUnknown: call Committed, or Commit again. If ctx
-// ends while records are still on their way, the transaction stays open, and you may also call Commit again. After
-// OutcomeUnknown the session ends the transaction by itself, and the next Begin waits for that.
+// After an error, [Class] tells you what to do. For [Abortable], call [Tx.Abort]. For [OutcomeUnknown], call
+// [Tx.Committed], or call Commit again. After OutcomeUnknown the session also finishes the transaction by itself, and
+// the next [Session.Begin] waits for that. If ctx is done while records are still in flight, the transaction stays
+// open, and you may call Commit again.
 func (tx *Tx) Commit(ctx context.Context) error { return tx.s.noteResult(tx.commit(ctx)) }
 
 func (tx *Tx) commit(ctx context.Context) error {
@@ -249,11 +253,11 @@ func (tx *Tx) uncommitted(cause error) error {
 	return cmp.Or(tx.Err(), tx.s.overErr("Commit"), tx.s.failed("Commit", Abortable, cause))
 }
 
-// Abort ends the transaction, and read_committed readers see nothing of it. If ctx ends first, the abort continues, and
-// the next Begin waits for it.
+// Abort ends the transaction, and read_committed readers see none of its records. If ctx is done first, the abort
+// continues in the background, and the next [Session.Begin] waits for it.
 //
-// A commit without a response cannot be aborted. Abort then waits for the response, and fails if the transaction is
-// committed.
+// A transaction whose commit has not had a response yet cannot be aborted. Abort then waits for the response, and fails
+// if the transaction is committed.
 func (tx *Tx) Abort(ctx context.Context) error { return tx.s.noteResult(tx.abort(ctx, ErrAborted)) }
 
 func (tx *Tx) abort(ctx context.Context, cause error) error {
@@ -334,20 +338,20 @@ func (tx *Tx) Err() error {
 	return tx.abortErr
 }
 
-// Context returns a context that ends with the transaction, or as soon as the transaction can only be aborted. Its cause is
-// Err, or ErrEnded.
+// Context returns a context that is canceled when the transaction ends, or as soon as the transaction can only be
+// aborted. Its cause is the error that Err returns, or [ErrEnded].
 func (tx *Tx) Context() context.Context { return tx.life }
 
-// Committed reports whether the transaction is committed. Use it after an error of class OutcomeUnknown: it waits for
-// the broker's response, as long as ctx allows. It also works when other transactions have begun since.
+// Committed reports whether the transaction is committed. Use it after an error of class [OutcomeUnknown]: it waits for
+// the broker's response for as long as ctx allows. It also works when other transactions have begun since.
 //
 //	if err := tx.Commit(ctx); txn.Class(err) == txn.OutcomeUnknown {
 //		committed, err := tx.Committed(context.Background())
 //		...
 //
-// The error matches ErrOpen if neither Commit nor Abort was called. It is of class OutcomeUnknown if ctx ends first. It
-// matches ErrFenced as well if the session was fenced before the response came: then only the output shows whether the
-// transaction is committed.
+// The error matches [ErrOpen] if neither [Tx.Commit] nor [Tx.Abort] was called. It is of class OutcomeUnknown if ctx is
+// done first. It matches [ErrFenced] as well if the session was fenced before the response arrived. In that case, only
+// reading the output topics shows whether the transaction is committed.
 func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	s := tx.s
 	waited := s.await(ctx, func() bool {
