@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -35,6 +36,7 @@ type Batch struct {
 type batchState struct {
 	it          record.Iterator // never advanced: each loop takes a copy
 	from        int64
+	skips       *ledger.Filter // see fetch.Reading
 	interceptor []Interceptor
 	err         error
 	next        int64 // offset after the last record that could be decoded
@@ -57,6 +59,9 @@ func (b Batch) Records() iter.Seq[Record] {
 			}
 			next = it.Offset() + 1
 			out.Key, out.Value = it.KeyValue()
+			if b.state.skips.Finished(it.Offset(), out.Key) {
+				continue
+			}
 			out.Timestamp, out.Headers = out.rest(&it)
 			if len(b.state.interceptor) > 0 {
 				if !yield(intercepted(b.state.interceptor, out.Record)) {
@@ -115,6 +120,7 @@ func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 				HighWatermark: rd.Chunk.HighWatermark, TimestampType: timestampType(h), MaxTimestamp: timestamp(h.MaxTimestamp, timestampType(h)),
 				state: &batchState{it: rd.It, from: rd.From, interceptor: c.cfg.Interceptors}}
 			b.state.claim = c.delivering(rd, fetch.HoldLast)
+			b.state.skips = rd.Skips
 			if !rd.TakeAll() {
 				continue
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // engine is the state of one call of Run or RunBatches. It is the driver of its queue: workers take the records from
@@ -21,6 +22,12 @@ type engine struct {
 	room    workerFreed // nil outside of a share group
 
 	asideRoom ledger.Room
+
+	// invoke calls the application's handler, with the attempt number in ctx. left is the batch as a handler of batches
+	// has left it. No lock is held.
+	invoke func(ctx context.Context, u *unit, call []job) (left []Record, err error)
+	// deliverLetters returns an error for each letter, or nil. No lock is held.
+	deliverLetters func(ctx context.Context, jobs []*job, letters []producer.Record, by *worker) []error
 
 	queue   *dispatch.Queue[Record]
 	alarm   *time.Timer // calls onAlarm
@@ -57,13 +64,17 @@ func originOf(j *job) origin { return j.From.Claim.(origin) }
 func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	e := &engine{plan: p, delayed: c.cfg.retriesOf != nil, workers: map[*worker]struct{}{}}
 	e.init(ctx, c, e)
-	if p.transform != nil {
-		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit}
-	}
+	setsAside := p.run.aside > 0 && !e.delayed
 
 	cfg := dispatch.Config[Record]{Describe: describeRecord, Outage: c.retrier, Workers: p.run.Concurrency}
+	e.invoke, e.deliverLetters = e.invokeEach, e.produceLetters
 	if e.batch != nil {
+		e.invoke = e.invokeBatch
 		cfg.Batch = e.batchConfig()
+	}
+	if e.transform != nil {
+		e.invoke, e.deliverLetters = e.invokeTransform, e.holdLetters
+		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit, SetsAside: setsAside}
 	}
 	if e.delayed {
 		// The owner's group never takes a mutex of the retry topics while it holds its own.
@@ -73,7 +84,7 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	if e.policy.Released {
 		cfg.Spares = e.sparesOthers
 	}
-	if e.setsAside() {
+	if setsAside {
 		e.asideRoom.Limit = p.run.aside
 		cfg.MaxRetries = (p.run.Concurrency + 1) / 2
 		cfg.Failed = inheritedAttempts

@@ -235,7 +235,11 @@ func (p *pump) prepare(rd *fetch.Reading, list []Record) (_ []Record, pin bool) 
 			copyBytes(&list[i])
 		}
 	}
-	p.c.interceptAll(list, pin)
+	if x := p.transactions; x != nil && x.SetsAside && len(p.c.cfg.Interceptors) > 0 {
+		p.interceptKeepingKeys(list, pin)
+	} else {
+		p.c.interceptAll(list, pin)
+	}
 	return list, pin
 }
 

@@ -75,11 +75,14 @@ type plan struct {
 	slots     *slots                  // with retry topics: limits running handlers across both engines
 	quit      context.Context         // with retry topics: ends when one of the engines has failed
 	giveUp    context.CancelCauseFunc // cancels quit
+
+	autoCommit bool // finished records are committed without a call of the application
 }
 
 // run executes Run or RunBatches.
 func (c *Consumer) run(ctx context.Context, p plan) error {
-	if err := c.checkAside(p.run.aside); err != nil {
+	p.autoCommit = p.autoCommit || c.cfg.Group.AutoCommit
+	if err := c.checkAside(p.run.aside, p.autoCommit); err != nil {
 		return err
 	}
 	release, err := c.reserveAside(int64(p.run.aside))

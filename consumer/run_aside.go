@@ -14,30 +14,35 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 )
 
-// SetAside lets the other keys of a partition go on while one key fails, is slow or is hot, and keeps the order of each
-// key. When such keys fill the partition's Buffer, Run or RunBatches keeps their records in up to that many bytes of
-// memory, for all partitions together, and reads on. Retries get at most half of the workers. Zero turns it off.
+// SetAside lets the other keys of a partition continue while one key is failing, slow or hot. The order of each key is
+// preserved. When such keys fill the partition's [Buffer], [Consumer.Run] or [Consumer.RunBatches] keeps their records
+// in memory and continues reading. bytes limits that memory, for all partitions together. Retries get at most half of
+// the workers. Zero turns the option off.
 //
-// The committed offset stays at the first unfinished record, and its metadata lists the unfinished ones. So the next
-// owner of the partition skips the others, and continues to count the attempts. Other clients and Kafka's tools ignore
-// that list: they count the finished records as lag, and would process them again.
+// The committed offset stays at the first unfinished record, and its metadata lists the unfinished records. The next
+// owner of the partition therefore skips the finished records, and continues the attempt counts of the unfinished ones.
+// Other clients and Kafka's tools ignore that list: they count the finished records as lag, and would process them
+// again.
+//
+// Under txn.Session.Transform, the list is committed in the same transaction as the output of the finished records, so
+// each output is still written exactly once. Output then keeps the order of each key, and no longer that of its partition.
 //
 // When the memory or the list is full, the partition stops as it does without the option. A list holds about 350 keys.
-// SetAside needs a Group with automatic commits. All consumers of a client together may set aside a quarter of
-// client.MemoryBudget.
+// SetAside needs a [Group], and under Run automatic commits. All consumers of a client together may set aside at most a
+// quarter of [client.MemoryBudget].
 func SetAside(bytes int) RunOption { return func(o *RunOptions) { o.aside = bytes } }
 
 // recordOverhead is the memory of a record that is set aside, without its key, value and headers.
 const recordOverhead = 400
 
 // checkAside returns an error if the consumer cannot set so many bytes aside.
-func (c *Consumer) checkAside(bytes int) error {
+func (c *Consumer) checkAside(bytes int, autoCommit bool) error {
 	const prefix = "consumer: Run: "
 	switch {
 	case bytes == 0:
 	case bytes < 1<<10:
 		return fmt.Errorf(prefix+"SetAside is %d bytes, must be 0 or at least 1024; for 64 MiB, pass 64<<20", bytes)
-	case !c.cfg.Group.AutoCommit:
+	case !autoCommit:
 		return errors.New(prefix + "SetAside needs automatic commits, which carry its list: leave ManualCommit out")
 	}
 	return nil
@@ -77,8 +82,6 @@ type asideState struct {
 }
 
 var _ claims.Lister = (*runTracker)(nil)
-
-func (e *engine) setsAside() bool { return e.run.aside > 0 && !e.delayed }
 
 func forLedger(r *Record) ledger.Record {
 	if r.raw != nil {
@@ -191,7 +194,7 @@ func (t *runTracker) List(offset int64) *aside.List {
 	}
 	defer t.lock()()
 	list := t.list(offset)
-	if t.work.Aside() > 0 && !t.fits(list) && t.cut.Due(time.Now(), heldBackAgain) {
+	if _, whole := list.Text(t.listRoom()); t.work.Aside() > 0 && !whole && t.cut.Due(time.Now(), heldBackAgain) {
 		t.Warn("the list of SetAside is shortened to fit into a commit, so a new owner would process finished records again",
 			"entries", len(list.Entries), "limit_bytes", t.listRoom())
 	}
@@ -216,11 +219,6 @@ func (t *runTracker) known() int64 {
 		return 0
 	}
 	return t.Cell.Position().Offset
-}
-
-func (t *runTracker) fits(list *aside.List) bool {
-	_, whole := list.Text(t.listRoom())
-	return whole
 }
 
 // checkAside runs every few seconds.

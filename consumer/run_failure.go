@@ -160,11 +160,8 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	}
 }
 
-// deliverLetters returns an error for each letter, or nil.
-func (e *engine) deliverLetters(ctx context.Context, jobs []*job, letters []producer.Record, by *worker) []error {
-	if e.transform != nil {
-		return e.holdLetters(ctx, jobs, letters)
-	}
+// produceLetters is deliverLetters for Run and RunBatches.
+func (e *engine) produceLetters(ctx context.Context, _ []*job, letters []producer.Record, by *worker) []error {
 	by.writing.Store(&letters[0].Topic)
 	defer by.writing.Store(nil)
 	e.owner.writingLetters.Add(1)

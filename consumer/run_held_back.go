@@ -61,7 +61,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 			continue
 		}
 		if t.held != nil && !e.c.isPausedAll() && !limited {
-			t.outputWait = t.waitingOutput(now)
+			t.outputWait = waitingOutput(t, now)
 		}
 		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {
 			if j := failed[&t.part]; j != nil && j.Seq == first.Seq {
@@ -117,8 +117,7 @@ func (t *runTracker) retryAdvice(limited bool) string {
 
 // lacksSetAside reports whether the program could let other keys continue with SetAside, and does not.
 func (t *runTracker) lacksSetAside() bool {
-	cfg := &t.e.c.cfg
-	return t.ledger == nil && t.held == nil && cfg.Group.AutoCommit && cfg.retriesOf == nil
+	return t.ledger == nil && t.e.autoCommit && t.e.c.cfg.retriesOf == nil
 }
 
 // failedRecord is what a job knew after its last failure. The job itself belongs to its worker during the next call.

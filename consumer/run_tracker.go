@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+	"github.com/ottla-kafka/ottla/consumer/internal/output"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
@@ -41,7 +42,7 @@ func (e *engine) track(b buffer) tracker {
 		t.part.StartsBefore = t.held.StartsBefore
 	}
 	t.reread = reread{since: time.Now()}
-	if e.setsAside() {
+	if e.asideRoom.Limit > 0 {
 		t.ledger = ledger.New(&e.asideRoom)
 	}
 	e.queue.Join(&t.part, t.Topic)
@@ -230,7 +231,7 @@ func (t *runTracker) Drain() {
 	if t.work.Len() == records { // a list would take a dropped record for a finished one
 		t.knownAtDrain = known
 	}
-	t.gapsListed = t.ledger != nil && t.fits(t.list(t.work.Frontier().Offset))
+	t.gapsListed = t.ledger != nil && output.Fits(t.list(t.work.Frontier().Offset), t.listRoom())
 	if t.gapsListed && !flushes {
 		return // no call starts
 	}
@@ -270,9 +271,7 @@ func (t *runTracker) Close(cause error) {
 	if !t.closed {
 		t.e.queue.Leave(&t.part)
 	}
-	if t.held != nil {
-		t.work.Spread() // a streak must add no more output
-	}
+	t.work.Spread() // a streak must finish no more records, nor add their output
 	t.close()
 	t.clearAside()
 	t.cancelHandling(cause)

@@ -49,21 +49,16 @@ func (e *engine) handle(ctx context.Context, u *unit, call []job, o *outcome) {
 	}
 }
 
-// invoke calls the application's handler, with the attempt number in ctx. left is the batch as a handler of RunBatches
-// has left it.
-func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record, err error) {
-	switch {
-	case e.transform != nil:
-		return e.invokeTransform(ctx, u, call)
-	case u.Streak != nil:
+// invokeEach is invoke for Run.
+func (e *engine) invokeEach(ctx context.Context, u *unit, call []job) (left []Record, err error) {
+	if u.Streak != nil {
 		return nil, e.runStreak(ctx, u.Streak, &call[0])
-	case e.batch == nil:
-		return nil, e.each(withAttempt(ctx, call[0].Attempts+1), call[0].Record)
 	}
-	return e.invokeBatch(ctx, call)
+	return nil, e.each(withAttempt(ctx, call[0].Attempts+1), call[0].Record)
 }
 
-func (e *engine) invokeBatch(ctx context.Context, call []job) (left []Record, err error) {
+// invokeBatch is invoke for RunBatches.
+func (e *engine) invokeBatch(ctx context.Context, _ *unit, call []job) (left []Record, err error) {
 	batch, attempts := make([]Record, len(call)), 0
 	for i := range call {
 		batch[i], attempts = call[i].Record, max(attempts, call[i].Attempts)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/output"
-	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -34,7 +33,7 @@ func runTransform(ctx context.Context, c *Consumer, session claims.Transactor, h
 	shared, end := claims.NewTransform(c.cl, session)
 	defer end()
 	t := &transform{Transform: shared}
-	p := plan{run: new(DefaultRunOptions()), transform: t}
+	p := plan{run: new(DefaultRunOptions()), transform: t, autoCommit: true}
 
 	var err error
 	switch handle := handle.(type) {
@@ -52,6 +51,8 @@ func runTransform(ctx context.Context, c *Consumer, session claims.Transactor, h
 		return fmt.Errorf("consumer: Transform: %w", err)
 	}
 
+	limited := p.run.limit.Records > 0 && !p.run.limit.Outage
+	t.DeadLettersUnlimited = p.run.DeadLetter != "" && !limited
 	err = c.run(ctx, p)
 	if failure := context.Cause(t.Failed); failure != nil && !errors.Is(err, failure) {
 		return errors.Join(failure, err)
@@ -63,9 +64,6 @@ func checkTransform(c *Consumer, o *RunOptions) error {
 	switch {
 	case c.shares():
 		return fmt.Errorf("a transaction cannot acknowledge the records of a share group; use Group: %w", ErrSharing)
-	case o.aside != 0:
-		return errors.New("SetAside does not work here, because output waits for the earlier records of its partition; " +
-			"use RetryTopic")
 	case o.Producer != nil:
 		return errors.New("RunOptions.Producer must be nil, because the session writes dead letters and retries in its " +
 			"transactions; pass the producer's options to txn.Producer")
@@ -108,12 +106,13 @@ func (e *engine) readmit() {
 
 // holdLetters is deliverLetters for a transform: a dead letter or a retry record is the output of its input record.
 // It has to keep that record's bytes, so it does not pass the producer's interceptors.
-func (e *engine) holdLetters(ctx context.Context, jobs []*job, letters []producer.Record) []error {
+func (e *engine) holdLetters(ctx context.Context, jobs []*job, letters []producer.Record, _ *worker) []error {
 	errs := make([]error, len(jobs))
 	for i, j := range jobs {
-		errs[i] = e.transform.Session.CheckLetter(ctx, &letters[i])
+		large, err := e.transform.Session.CheckLetter(ctx, &letters[i])
+		errs[i] = cmp.Or(err, trackerOf(j).held.Rejection(j.Offset).Letter)
 		claims.Discard(outputOf(j))
-		out := &output.Output{}
+		out := &output.Output{Letter: true, Large: large}
 		out.Add(&letters[i])
 		j.Result = out
 	}
@@ -123,44 +122,4 @@ func (e *engine) holdLetters(ctx context.Context, jobs []*job, letters []produce
 func outputOf(j *job) *output.Output {
 	o, _ := j.Result.(*output.Output)
 	return o
-}
-
-// finishWithOutput finishes a record that is done, and passes its output to the claim. A record that is not done, or
-// that a seek or a rebalance has dropped, has no output. The pump's mutex is held.
-func (t *runTracker) finishWithOutput(now time.Time, j *job) {
-	out := outputOf(j)
-	j.Result = nil
-	counts := t.active() && t.work.Has(j.Seq) && t.e.transform.Failed.Err() == nil
-	if !j.Done || !counts {
-		claims.Discard(out)
-		return
-	}
-
-	if out != nil {
-		out.Next = position{Offset: j.Offset + 1, Epoch: j.Record.LeaderEpoch}
-	}
-	t.work.Finish(j.Seq)
-	unfinished := uint64(output.All)
-	if first, some := t.work.First(); some {
-		unfinished = first.Seq
-	}
-	t.held.Finished(now, j.Seq, out, unfinished)
-}
-
-// waitingOutput returns the wait of output that earlier records have held back for long. Its Err is nil if there is none.
-// No single record need be to blame, as with a hot key, so it names the oldest one of now. The pump's mutex is held.
-func (t *runTracker) waitingOutput(now time.Time) progress.Obstacle {
-	since := t.held.AheadSince()
-	first, some := t.work.First()
-	if !some || since.IsZero() || now.Sub(since) < progress.ReportAfter {
-		return progress.Obstacle{}
-	}
-
-	state := "it waits for a worker, or for its next attempt"
-	if w := t.workerWith(first.Item.Offset); w != nil {
-		state = fmt.Sprintf("its call has run for %s", now.Sub(w.since).Round(time.Millisecond))
-	}
-	err := fmt.Errorf("output has waited for %s for earlier records of its partition, now for %s offset %d; %s",
-		now.Sub(since).Round(time.Second), t.TopicPartition, first.Item.Offset, state)
-	return progress.At(t.TopicPartition, since, "processing", err)
 }

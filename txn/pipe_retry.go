@@ -110,6 +110,7 @@ func (t *round) poll(most int) ([]consumer.Record, error) {
 // that the handler may return BatchErrors.
 func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 	x := &t.p.retries
+	t.inputs.add(rs)
 	rs = slices.DeleteFunc(rs, func(r consumer.Record) bool { return x.retrier.LeavesOut(r.Topic) })
 	if len(x.notes) > 0 {
 		rs = t.holdMisfits(rs)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -36,6 +37,7 @@ type round struct {
 	heldBack  int // records that were read, and come again because of a misfit
 
 	deadLetters []deadRecord // those of them that are dead letters
+	inputs      inputRanges
 }
 
 // errDue ends a round's reading when it is time to commit.
@@ -256,6 +258,9 @@ func (t *round) abort(cause error) error {
 		}
 	}
 	t.fitRecords()
+	if seam.IsRejection(cause) && len(t.inputs.ranges) > 0 {
+		cause = withHint(cause, "the rejected record is output of one of these input records: "+t.inputs.String())
+	}
 	p.aborted(cause)
 	return cause
 }
@@ -282,12 +287,12 @@ func isPermanent(err error) bool {
 		return true
 	}
 	switch code, _ := errors.AsType[errcode.Code](err); code {
-	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.InvalidRecord, errcode.InvalidTimestamp, errcode.InvalidTopicException,
+	case errcode.InvalidTopicException,
 		errcode.TopicAuthorizationFailed, errcode.GroupAuthorizationFailed, errcode.TransactionalIdAuthorizationFailed,
 		errcode.ClusterAuthorizationFailed, errcode.UnsupportedVersion, errcode.UnsupportedForMessageFormat,
 		errcode.UnsupportedCompressionType, errcode.PolicyViolation, errcode.OffsetMetadataTooLarge,
 		errcode.InvalidGroupId, errcode.InvalidRequiredAcks:
 		return true
 	}
-	return false
+	return seam.IsRejection(err)
 }

@@ -1,11 +1,9 @@
 package txn
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -16,7 +14,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
@@ -38,7 +35,10 @@ type transactor struct {
 type stepwise interface {
 	Intercept(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error)
 	Check(ctx context.Context, r *producer.Record) error
+	CheckCopy(ctx context.Context, r *producer.Record) (large bool, err error)
 	Enqueue(ctx context.Context, txn uint64, r *producer.Record, done func(producer.Ack, error)) error
+	EnqueueLarge(ctx context.Context, txn uint64, r *producer.Record, done func(producer.Ack, error)) error
+	TakeThrottle() time.Duration
 }
 
 // aborts follows the transactions of one group that have failed in a row. Only that group's goroutine uses it.
@@ -48,8 +48,10 @@ type aborts struct {
 	rand  clientmachine.Rand
 }
 
+// These are the types of claims.Transactor.
 type (
-	outputRecords = iter.Seq2[*producer.Record, *producer.Ack]
+	outputRecords = func(yield func(r *producer.Record, ack *producer.Ack, large bool) bool)
+	timing        = struct{ Writing, Ending, Throttle time.Duration }
 	groupOffsets  = map[groupmember.TopicPartition]groupmember.Offset
 )
 
@@ -119,13 +121,8 @@ func (t *transactor) Prepare(ctx context.Context, r *producer.Record) (_ *produc
 	return r, end, err
 }
 
-func (t *transactor) CheckLetter(ctx context.Context, r *producer.Record) error {
-	err := t.p.Check(ctx, r)
-	if errors.Is(err, producer.ErrRecordTooLarge) {
-		return &Error{Class: Abortable, Op: t.op, ID: t.s.ID(), Err: err, Hint: "with txn.Producer, give the session a " +
-			"MaxRequestSize that fits the largest input, and a Compression if that fits its topic only when compressed"}
-	}
-	return err
+func (t *transactor) CheckLetter(ctx context.Context, r *producer.Record) (large bool, err error) {
+	return t.p.CheckCopy(ctx, r)
 }
 
 func (t *transactor) Room() int64 {
@@ -178,105 +175,4 @@ func (t *transactor) Idle(group string) {
 	a := t.abortsOf(group)
 	a.count = 0
 	a.work.Moved()
-}
-
-func (t *transactor) Transact(ctx context.Context, topics []string, records outputRecords, group string,
-	offsets groupOffsets, owner func() (groupmember.Generation, error)) (again bool, err error) {
-	s := t.s
-	err = t.awaitTopics(ctx, topics)
-	if err == nil {
-		err = t.attempt(ctx, records, group, offsets, owner)
-	}
-
-	switch {
-	case err == nil:
-		t.Idle(group)
-		return false, nil
-	case Class(err) != Abortable || ctx.Err() != nil:
-		return false, err
-	case len(topics) > 0 && (isPermanent(err) || errors.Is(err, errRejected)): // offsets alone wait, as those of a consumer do
-		s.logPermanent(err)
-		return false, err
-	}
-	a := t.abortsOf(group)
-	a.count++
-	a.work.Waiting(err)
-	s.backOff(ctx, a.count, &a.rand)
-	return true, err
-}
-
-// awaitTopics waits for the metadata of the records' topics. Inside a transaction, a missing topic would block the
-// readers of the others, and the timeout would end the session before transaction.version 2.
-func (t *transactor) awaitTopics(ctx context.Context, topics []string) error {
-	for _, topic := range topics {
-		if _, err := t.s.p.Partitions(ctx, topic); err != nil {
-			return cmp.Or(t.s.overErr(t.op), t.s.fail(t.op, Abortable, err))
-		}
-	}
-	return nil
-}
-
-// attempt makes one transaction, and aborts it after an error of class Abortable.
-func (t *transactor) attempt(ctx context.Context, records outputRecords, group string, offsets groupOffsets,
-	owner func() (groupmember.Generation, error)) error {
-	select {
-	case t.inUse <- struct{}{}:
-		defer func() { <-t.inUse }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	source := func() (string, groupmember.Generation, groupOffsets, error) {
-		generation, err := owner()
-		return group, generation, offsets, err
-	}
-	lost := func() error {
-		_, err := owner()
-		return err
-	}
-	if err := lost(); err != nil {
-		return err
-	}
-
-	tx, err := t.s.begin(ctx, byTransform)
-	if err != nil {
-		return err
-	}
-	t.last.Store(tx)
-	tx.addOffsets = func(ctx context.Context, tx *Tx) error { return tx.sendFenced(ctx, source, lost) }
-	err = t.submit(ctx, tx, records)
-	if err == nil {
-		err = tx.commitUntilKnown(ctx, &t.abortsOf(group).rand)
-	}
-	if Class(err) != Abortable {
-		return err
-	}
-
-	err = worst(err, tx.Abort(ctx))
-	if ctx.Err() == nil {
-		t.s.logAbort(group, err)
-	}
-	return err
-}
-
-// errRejected marks a rejection that Prepare could not foresee, such as a wrong choice of the partitioner.
-var errRejected = errors.New("the producer rejects output")
-
-func (t *transactor) submit(ctx context.Context, tx *Tx, records outputRecords) error {
-	size := 0
-	defer func() { tx.size.bytes.Add(int64(size)) }()
-	for r, ack := range records {
-		var done func(producer.Ack, error)
-		if ack != nil {
-			done = func(got producer.Ack, _ error) { *ack = got }
-		}
-		err := t.p.Enqueue(ctx, tx.serial, r, done)
-		if errors.Is(err, seam.ErrOver) || errors.Is(err, producer.ErrBufferFull) {
-			return tx.refused(t.op, err)
-		}
-		if err != nil {
-			return tx.refused(t.op, fmt.Errorf("%w for topic %s: %w", errRejected, r.Topic, err))
-		}
-		size += sizeOf(r)
-	}
-	return nil
 }

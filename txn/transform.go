@@ -9,9 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Transform reads records, passes each to handle, and writes the records that handle returns, exactly once. It is
-// [consumer.Consumer.Run] whose commits are transactions: calls run at the same time, in the order of each key, and the
-// options, retries and errors are those of Run.
+// Transform reads records, passes each to handle, and writes the records that handle returns, exactly once. It works
+// like [consumer.Consumer.Run], but commits offsets and output in one transaction. Several calls run at the same time,
+// and records with the same key are processed in order. Options, retries and errors are the same as for Run.
 //
 //	err := s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
 //		invoice, err := billing.Price(ctx, r.Value) // may take a millisecond, or minutes
@@ -23,23 +23,30 @@ import (
 //
 // handle runs outside any transaction. Its output waits in memory until all earlier records of its partition are done.
 // One short transaction then commits the output with the offsets; see [TransformCommitEvery]. So a record that keeps
-// failing holds back the output of its partition, until it moves to a retry topic or the dead-letter topic. Those records
-// are part of the transaction too. A crash or a rebalance can repeat a call, but never its output.
+// failing holds back the output of its partition, until it moves to a retry topic or the dead-letter topic. The writes
+// to those topics are part of the transaction too. With [consumer.SetAside], output waits only for earlier records with the
+// same key. A crash, a rebalance or a rejected output can repeat a call, but never duplicates its output.
 //
-// A call that returns an error has no output. If the producer would reject one of its records, such as one that is too
-// large, the call fails as with [consumer.Permanent]. handle must not change bytes that it has returned. Middleware must
-// pass on its ctx, or one that derives from it.
+// A call that returns an error has no output. handle must not change bytes that it has returned. Middleware must pass on
+// its ctx, or a context derived from it.
 //
-// Waiting output takes up to buffer.memory of the session's producer, or a quarter of client.MemoryBudget if that is
-// less. The calls that are running may exceed that. No partition takes the whole room, so a stuck record stops no other.
+// If the producer or a broker rejects an output record for its size or its content, the call fails as with
+// [consumer.Permanent]. A wrong topic config can make a broker reject all output, so its rejections count against
+// [consumer.DeadLettersPerMinute]. Without that limit, Transform returns an error when a topic has rejected the output of
+// ten records and accepted none in between.
 //
-// The consumer needs a group and should read read_committed. With Assign, only the transactional id fences, so each owner
-// of a partition must use the same id. Meanwhile the consumer's own commits fail, ManualCommit is ignored, and the session
-// refuses other transactions with ErrOpen. Transform refuses SetAside and RunOptions.Producer.
+// Waiting output takes up to buffer.memory of the session's producer, or a quarter of [client.MemoryBudget] if that is
+// less. The calls that are running may exceed that limit. No partition may use all of this memory, so a stuck record
+// does not stop the other partitions.
 //
-// Transform waits while Kafka is away or an output topic is missing. It returns when Run would, when the session has
-// ended (an error of class Fenced), and when the broker rejects output for good. It first commits what is done, if it
-// can. Otherwise the consumer goes back to the committed offsets, so nothing is lost.
+// The consumer needs a group and should use [consumer.ReadCommitted]. With [consumer.Assign], only the transactional id
+// can fence a partition's former owner, so every owner of a partition must use the same id. While Transform runs, the
+// consumer's own commits fail, ManualCommit is ignored, and the session rejects other transactions with [ErrOpen].
+// Transform rejects RunOptions.Producer.
+//
+// Transform waits while Kafka is unreachable or an output topic is missing. It returns when Run would, when the session
+// has ended (an error of class [Fenced]), and when the session may not write to a topic. It first commits the finished
+// records, if it can. Otherwise the consumer goes back to the committed offsets, so nothing is lost.
 func (s *Session) Transform(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, r consumer.Record) ([]producer.Record, error), opts ...consumer.RunOption) error {
 	if handle == nil {
@@ -53,15 +60,16 @@ func (s *Session) Transform(ctx context.Context, c *consumer.Consumer,
 	return intake.Transform(ctx, c, t, handle, opts...)
 }
 
-// TransformBatches is Transform for handlers that process many records at once, for example with one query to a database.
-// Its batches, options and errors are those of [consumer.Consumer.RunBatches].
+// TransformBatches is like [Session.Transform], but for handlers that process many records at once, for example with
+// one query to a database. Its batches, options and errors are the same as for [consumer.Consumer.RunBatches].
 //
-// handle returns one list for each record of the batch, and nil for a record without output. It may sort the batch: list
-// i belongs to the record that is at index i when handle returns. With [consumer.BatchErrors], all lists are still
-// required, and those of the failed records are ignored. Any other number of lists ends TransformBatches with an error.
+// handle returns one list of output records for each record of the batch, and nil for a record without output. It may
+// sort the batch: list i belongs to the record that is at index i when handle returns. With [consumer.BatchErrors], all
+// lists are still required, and those of the failed records are ignored. Any other number of lists ends
+// TransformBatches with an error.
 //
-// BatchErrors for a sorted batch costs further calls. If handle sorts a copy instead, its lists must keep the order of
-// batch, or they count for the wrong records.
+// Returning BatchErrors for a batch that handle has sorted causes extra calls. If handle sorts a copy instead, its
+// lists must keep the order of the original batch. Otherwise they are attributed to the wrong records.
 func (s *Session) TransformBatches(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, batch []consumer.Record) ([][]producer.Record, error), opts ...consumer.RunOption) error {
 	if handle == nil {
@@ -75,7 +83,7 @@ func (s *Session) TransformBatches(ctx context.Context, c *consumer.Consumer,
 	return intake.Transform(ctx, c, t, handle, opts...)
 }
 
-// TransformTyped is Session.Transform with decoded records. To return Go values, too, encode them with
+// TransformTyped is like [Session.Transform], but with decoded records. To return Go values too, encode them with
 // [producer.Typed.Record], which needs no producer:
 //
 //	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])

@@ -61,23 +61,6 @@ func TestTransformFollowsALimitAndDropsTheOutputOfRefusedCalls(t *testing.T) {
 	})
 }
 
-func TestADeadLetterThatIsTooLargeEndsTransform(t *testing.T) {
-	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
-		p.write(2)
-		w := p.pod("a", producer.MaxRequestSize(200), producer.BatchSize(200))
-		w.transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
-			if r.Offset == 1 {
-				return nil, consumer.Permanent(errCall)
-			}
-			return copyOf(r), nil
-		}, consumer.DeadLetter("dead"))
-		require.ErrorIs(t, w.wait(), producer.ErrRecordTooLarge)
-		require.ErrorAs(t, w.err, new(*consumer.RecordError))
-		require.Equal(t, []string{"0"}, p.outcome())
-		require.EqualValues(t, 1, p.lag())
-	})
-}
-
 func TestRetriesAndDeadLettersAreOutputOfTransform(t *testing.T) {
 	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
 		w := p.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
@@ -230,29 +213,6 @@ func TestInterceptorsDoNotChangeTheRetriesAndDeadLettersOfTransform(t *testing.T
 	})
 }
 
-func TestTheRemedyForARetryThatIsTooLargeWorks(t *testing.T) {
-	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
-		large := []producer.Option{producer.MaxRequestSize(2 << 20), producer.Compression(producer.Gzip)}
-		input, err := producer.New(p.cl, large...)
-		require.NoError(t, err)
-		_, err = input.Send(t.Context(), producer.Record{Topic: "in", Value: make([]byte, 1500_000)})
-		require.NoError(t, err)
-		handle := func(ctx context.Context, _ consumer.Record) ([]producer.Record, error) {
-			if consumer.Attempt(ctx) == 1 {
-				return nil, errCall
-			}
-			return []producer.Record{text("out", "done")}, nil
-		}
-
-		retry := consumer.RetryTopic("retry", time.Second)
-		w := p.pod("a").transform(handle, retry)
-		require.ErrorContains(t, w.wait(), "txn.Producer")
-		require.NoError(t, w.c.Close())
-		p.pod("a", txn.Producer(large...)).transform(handle, retry)
-		p.await(1)
-	})
-}
-
 func copiesOf(batch []consumer.Record) (lists [][]producer.Record) {
 	for _, r := range batch {
 		lists = append(lists, copyOf(r))
@@ -326,7 +286,7 @@ func TestAWrongNumberOfListsEndsTransformBatches(t *testing.T) {
 	}
 }
 
-func TestTheWarningAboutAFailingRecordOfTransformDoesNotAdviseSetAside(t *testing.T) {
+func TestTheWarningAboutAFailingRecordOfTransformAdvisesSetAside(t *testing.T) {
 	inTransformPlant(t, 2, func(t *testing.T, p *plant) {
 		p.write(1)
 		w := p.pod("a")
@@ -335,7 +295,6 @@ func TestTheWarningAboutAFailingRecordOfTransformDoesNotAdviseSetAside(t *testin
 		}, consumer.RetryBackoff(10*time.Minute))
 
 		time.Sleep(40 * time.Second)
-		require.Contains(t, w.log.String(), "it waits for attempt 2; for long waits use RetryTopic")
-		require.NotContains(t, w.log.String(), "SetAside")
+		require.Contains(t, w.log.String(), "it waits for attempt 2; for long waits use SetAside with more Attempts, or RetryTopic")
 	})
 }

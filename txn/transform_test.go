@@ -230,7 +230,7 @@ func TestTransformDropsTheOutputOfAReplacedTopic(t *testing.T) {
 	})
 }
 
-func TestTransformIgnoresAListOfSetAside(t *testing.T) {
+func TestTransformIgnoresAListOfRun(t *testing.T) {
 	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
 		p.write(10)
 		old := p.pod("old")
@@ -265,7 +265,6 @@ func TestTransformRefusesWhatCouldLoseOutput(t *testing.T) {
 		require.ErrorContains(t, err, "TransformCommitEvery")
 		require.ErrorContains(t, w.s.Transform(ctx, w.c, nil), "the handler is nil")
 		require.ErrorContains(t, w.s.Transform(ctx, nil, copyRecord), "the consumer is nil")
-		require.ErrorContains(t, w.s.Transform(ctx, w.c, copyRecord, consumer.SetAside(1<<20)), "SetAside")
 		require.ErrorContains(t, w.s.Transform(ctx, w.c, copyRecord, func(o *consumer.RunOptions) { o.Producer = own }), "Producer")
 		require.ErrorIs(t, w.s.Transform(ctx, shared, copyRecord), consumer.ErrSharing)
 		require.ErrorIs(t, w.s.Transform(ctx, ungrouped, copyRecord), consumer.ErrNoGroup)

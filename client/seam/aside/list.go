@@ -89,3 +89,13 @@ func (l *List) From(offset int64) *List {
 	})
 	return rest
 }
+
+// Before returns the list without the records from an offset on. It is nil if none is left.
+func (l *List) Before(offset int64) *List {
+	if l == nil {
+		return nil
+	}
+	shorter := *l
+	shorter.End = min(shorter.End, offset)
+	return shorter.From(shorter.Start)
+}

@@ -16,7 +16,7 @@ const MaxText = 4096
 const (
 	prefix    = "aside1="
 	marked    = prefix + "!" // see List.Transactional
-	maxOffset = 1 << 60 // so that no sum overflows
+	maxOffset = 1 << 60      // so that no sum overflows
 	crcBytes  = 4
 )
 

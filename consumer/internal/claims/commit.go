@@ -83,7 +83,7 @@ func (g *Group) Committed(ctx context.Context, list []TopicPartition) (map[Topic
 	}
 	// Whoever goes back to an undone offset after an abort would repeat committed transactions.
 	g.eachClaim(out, func(cl *Claim, o Offset) {
-		if last := cl.commits().UndoneBy(time.Now(), o.At); last != nil && cl.owned() {
+		if last := cl.commits().UndoneBy(time.Now(), o); last != nil && cl.owned() {
 			out[cl.TopicPartition] = last.WithTopicID(o.TopicID())
 		}
 	})

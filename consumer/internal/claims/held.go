@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
@@ -24,14 +25,28 @@ type Held struct {
 	counted output.Use // its part of the sums of output.Limit
 	charged int64      // its part of the client's memory budget
 
+	rejections   map[int64]Rejection // by offset
+	anyRejection atomic.Bool         // spares each call the lock; false for rejections that only the next claim needs
+
 	// Group.mu protects these.
 	servedIn uint64 // the number of the last transaction that has taken its output
 	sent     int64  // the offset of the last transaction, whatever its outcome; -1 if none
 }
 
-func newHeld(s *sender) *Held {
+// newHeld begins the output of a claim. g.mu is held.
+func newHeld(s *sender, cl *Claim) *Held {
+	if list := cl.inherited.List(); list != nil && !list.Transactional {
+		cl.ignoreList(0, errWithoutOutput)
+	}
 	s.partitions.Add(1)
-	return &Held{sender: s, sent: -1}
+	h := &Held{sender: s, sent: -1, rejections: map[int64]Rejection{}}
+	start := output.Start{List: cl.inherited.List(), Seals: s.SetsAside}
+	if r := cl.restarted; r != nil && r.sender == s {
+		h.rejections, start.Refused = r.rejections, r.listRefused
+		h.anyRejection.Store(len(h.rejections) > 0)
+	}
+	h.state.Begin(start)
+	return h
 }
 
 // Finished takes the output of a record, which may be nil. unfinished is as for output.Partition.Advance. The caller
@@ -51,7 +66,7 @@ func (h *Held) Finished(now time.Time, seq uint64, o *output.Output, unfinished 
 func (h *Held) FinishInStreak(o *output.Output, next func() bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.state.StartsBefore(h.sender.limit()) != output.All || !next() {
+	if h.state.StartsBefore(h.sender.limit()) != output.All || h.state.Refused() || !next() {
 		return false
 	}
 	if o != nil {
@@ -83,7 +98,29 @@ func (h *Held) DropAhead() {
 }
 
 func (h *Held) dropAll() {
-	h.update(func(p *output.Partition) { Discard(p.DropAll()...) })
+	h.update(func(p *output.Partition) {
+		Discard(p.DropAll()...)
+		h.rejections = map[int64]Rejection{}
+	})
+}
+
+// committed frees the output of the open transaction, and returns its memory.
+func (h *Held) committed(taken []*output.Output) (freed int64) {
+	h.update(func(p *output.Partition) {
+		freed = p.Committed()
+		for _, o := range taken {
+			if o.Letter {
+				delete(h.rejections, o.Input())
+			}
+		}
+	})
+	return freed
+}
+
+func (h *Held) blocked() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.Blocked()
 }
 
 // update calls f under the lock.
@@ -110,8 +147,8 @@ func (h *Held) awaitsCommit() bool {
 // changed accounts for the memory, and wakes the sender. h.mu is held.
 func (h *Held) changed() {
 	s, use := h.sender, h.state.Use()
-	grown := use.Ready > h.counted.Ready
-	s.ready.Add(use.Ready - h.counted.Ready)
+	grown := use.Due > h.counted.Due || (s.SetsAside && use.Ahead > h.counted.Ahead)
+	s.ready.Add(use.Due - h.counted.Due)
 	s.held.Add(use.Total() - h.counted.Total())
 	h.counted = use
 

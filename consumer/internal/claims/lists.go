@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+	"github.com/ottla-kafka/ottla/consumer/internal/output"
 )
 
 // This file carries the lists of package aside: from the group's offset to a claim, from one tracker to the next, and into
@@ -64,12 +65,15 @@ func (cl *Claim) inheritCommitted(o Offset) {
 	list, err := aside.Parse(o.At, o.Metadata)
 	cl.inherit(list)
 	if err != nil {
-		cl.ignoreList(err)
+		cl.ignoreList(0, err)
 	}
 }
 
 // list returns what is known of the records after done. While that offset is unknown, it is the inherited list.
 func (cl *Claim) list(done position) *aside.List {
+	if cl.Held != nil { // the tracker also calls records finished whose output may yet be dropped
+		return cl.Held.List()
+	}
 	if t, lists := cl.tracker.(Lister); lists && done.Offset >= 0 {
 		return t.List(done.Offset)
 	}
@@ -77,13 +81,19 @@ func (cl *Claim) list(done position) *aside.List {
 }
 
 var (
-	errOtherLog  = errors.New("the list was written for another cluster, topic or partition")
-	errOtherWay  = errors.New("only Run and RunBatches read such a list")
-	errTruncated = errors.New("the log was truncated after the list was written")
+	errOtherLog      = errors.New("the list was written for another cluster, topic or partition")
+	errOtherWay      = errors.New("only Run and RunBatches read such a list")
+	errWithoutOutput = fmt.Errorf("its records were finished outside a transaction: %w", errOtherWay)
+	errOfTransform   = errors.New("it is a list of Transform, which only Transform, Pipe, Consume, Run and their batch forms read")
+	errTruncated     = errors.New("the log was truncated after the list was written")
 )
 
-func (cl *Claim) ignoreList(why error) {
-	cl.inherited = nil
+// ignoreList drops the inherited list from an offset on, and warns of that.
+func (cl *Claim) ignoreList(from int64, why error) {
+	cl.inherited = ledger.NewFilter(cl.inherited.List().Before(from))
+	if cl.Held != nil {
+		cl.Held.update(func(p *output.Partition) { p.SetList(p.List().Before(from)) })
+	}
 	cl.Warn("the list of SetAside beside an offset is ignored, so finished records may be processed again", "error", why)
 }
 
@@ -97,12 +107,19 @@ func (cl *Claim) Warn(message string, attrs ...any) {
 
 // dropUnusedList is called before records are delivered.
 func (cl *Claim) dropUnusedList(from int64) {
-	if from >= cl.inherited.End() {
-		return
+	switch {
+	case from >= cl.inherited.End() || cl.skipsFinished():
+	case cl.inherited.List().Transactional:
+		cl.ignoreList(0, errOfTransform)
+	default:
+		cl.ignoreList(0, errOtherWay)
 	}
-	if _, lists := cl.tracker.(Lister); !lists {
-		cl.ignoreList(errOtherWay)
-	}
+}
+
+// skipsFinished reports whether the claim's way of reading honours the inherited list.
+func (cl *Claim) skipsFinished() bool {
+	_, lists := cl.tracker.(Lister)
+	return lists || cl.outputList() != nil
 }
 
 // Filter returns the filter for the records of a batch from the offset first on, or nil if all of them are unfinished.
@@ -118,14 +135,16 @@ func (g *Group) Filter(batch *fetch.Reading, first int64) *ledger.Filter {
 	}
 
 	cl.followTopic()
-	_, lists := cl.tracker.(Lister)
+	return cl.filter(batch, first)
+}
+
+func (cl *Claim) filter(batch *fetch.Reading, first int64) *ledger.Filter {
 	switch f := cl.inherited; {
-	case first >= f.End() || !lists:
+	case first >= f.End() || !cl.skipsFinished():
 	case f.List().Log != cl.LogID():
-		cl.ignoreList(errOtherLog)
+		cl.ignoreList(0, errOtherLog)
 	case batch.Header.PartitionLeaderEpoch > f.List().Epoch:
-		cl.ignoreList(fmt.Errorf("from offset %d on: %w", first, errTruncated))
-		cl.inherited = f.Before(first)
+		cl.ignoreList(first, fmt.Errorf("from offset %d on: %w", first, errTruncated))
 	default:
 		return f
 	}
@@ -137,19 +156,27 @@ func (g *Group) ListRoom(partitions int) int {
 	return commits.ListRoom(partitions, int(g.refusedList.Load()))
 }
 
-// refusesLists reports whether a commit has failed for the size of its lists. If so, it lowers ListRoom below that size.
+// refusesLists reports whether a commit has failed for the size of lists that may be shortened. If so, it lowers ListRoom
+// below that size.
 func refusesLists(g *Group, offsets map[TopicPartition]Offset, err error) bool {
 	longest := 0
 	for _, o := range offsets {
-		longest = max(longest, commits.RefusedList(o, err))
+		if !aside.IsTransactional(o.Metadata) {
+			longest = max(longest, commits.RefusedList(o, err))
+		}
 	}
+	lowerListRoom(g, longest)
+	return longest > 0
+}
+
+// lowerListRoom takes the length of a list that the broker has refused, or zero.
+func lowerListRoom(g *Group, longest int) {
 	if longest > 0 && longest <= g.ListRoom(1) {
 		g.refusedList.Store(int64(longest))
-		g.Config.Client.Logger().Warn("kafka consumer: the broker refuses the lists of SetAside as too large, so they are "+
-			"shortened and fewer keys can wait; raise offset.metadata.max.bytes", "group", g.Config.ID,
+		g.Config.Client.Logger().Warn("kafka consumer: the broker refuses the lists of SetAside as too large, so "+
+			"fewer keys can wait; raise offset.metadata.max.bytes", "group", g.Config.ID,
 			"refused_bytes", longest, "new_limit", g.ListRoom(1))
 	}
-	return longest > 0
 }
 
 // shortened returns the offsets with lists of at most room bytes.

@@ -189,6 +189,7 @@ func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, 
 		if cl.alive() && s.Busy {
 			ev = machine.ClaimOverdue
 			cl.overdue = true
+			cl.seal()
 			cl.freeze(cl.done(), cause)
 		}
 		cl.step(ev, cause)

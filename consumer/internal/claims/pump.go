@@ -63,10 +63,7 @@ func (g *Group) attach(cl *Claim) {
 		return
 	}
 	if g.sender != nil {
-		cl.Held = newHeld(g.sender)
-		if cl.inherited.List() != nil { // it names records that were finished without their output
-			cl.ignoreList(errOtherWay)
-		}
+		cl.Held = newHeld(g.sender, cl)
 	}
 	if t := g.pump.Attach(cl, cl.done()); t != nil {
 		cl.track(t, nil)

@@ -15,7 +15,7 @@ import (
 // While transactions commit the offsets, all of them do, until their transaction ends.
 func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *TopicGeneration {
 	keep := g.inTxn.Load()
-	batch.Holds = how
+	batch.Holds, batch.Skips = how, nil
 	if keep {
 		batch.Holds = fetch.HoldAll
 		batch.Keep()
@@ -35,7 +35,9 @@ func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *TopicGener
 
 	if cl.Cell == batch.Cell {
 		cl.followTopic()
-		cl.noteDelivered(max(batch.From, batch.Header.BaseOffset), batch.Header.LastOffset())
+		first := max(batch.From, batch.Header.BaseOffset)
+		cl.noteDelivered(first, batch.Header.LastOffset())
+		batch.Skips = cl.filter(batch, first)
 	}
 	return cl.topicGeneration
 }

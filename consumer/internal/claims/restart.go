@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
@@ -18,10 +19,16 @@ import (
 type restart struct {
 	commits.Restart
 	undecided func() bool // see Transactor
+
+	// These are set if the Transform continues, and are for its sender alone.
+	sender      *sender
+	rejections  map[int64]Rejection
+	listRefused bool // see output.Start
 }
 
 var (
-	errRestarted = errors.New("the partition has gone back to its committed offset, because a Transform has begun or ended")
+	errRestarted = errors.New("the partition has gone back to its committed offset, because a Transform has begun or ended, " +
+		"or cannot commit its output")
 	errUndecided = errors.New("the last transaction of Transform has no known outcome yet")
 )
 
@@ -36,7 +43,7 @@ func (g *Group) restartAssigned() {
 		}
 		// An earlier loop may have finished records without a commit.
 		r := commits.Restart{From: cl.done(), Sent: -1, Chosen: cl.wasMoved() || cl.deliveredEnd >= 0}
-		next := &restart{r, g.sender.Session.Undecided}
+		next := &restart{Restart: r, undecided: g.sender.Session.Undecided}
 		if cl.starting() && cl.restarted != nil {
 			next = cl.restarted
 		}
@@ -52,11 +59,9 @@ func (g *Group) dropOutput() {
 		if cl.Held == nil {
 			continue
 		}
-		done := cl.done()
-		r := commits.Restart{Sent: cl.Held.sent, Chosen: cl.wasMoved()}
-		cl.Held.update(func(p *output.Partition) { r.From = p.Uncommitted(done) })
-		// After a fence, another owner may have committed since.
-		uncertain := cl.Held.awaitsCommit() || cl.owesTransaction() || g.sender.Failed.Err() != nil
+		r := cl.restartForOutput()
+		uncommitted := cl.Held.awaitsCommit() || cl.Held.Refused() || cl.owesTransaction()
+		uncertain := uncommitted || g.sender.Failed.Err() != nil // after a fence, another owner may have committed since
 		cl.releaseHeld()
 
 		switch {
@@ -64,13 +69,45 @@ func (g *Group) dropOutput() {
 			cl.limit = nil
 			cl.freeze(nowhere, context.Canceled) // its final commit would be a plain one
 		case uncertain && cl.owned(): // no plain commit succeeds for a lost partition or a replaced topic
-			next := cl.replace(&restart{r, g.sender.Session.Undecided})
+			next := cl.replace(r)
 			next.commits().Queued() // no plain Repeat: without a membership, another owner may be committing by now
 			successors = append(successors, next)
 		}
 	}
 	g.startInBackground(successors)
 	g.sender = nil
+}
+
+// restartForOutput returns the restart that follows if the claim's output is dropped. g.mu is held.
+func (cl *Claim) restartForOutput() *restart {
+	done := cl.done()
+	r := &restart{undecided: cl.Held.sender.Session.Undecided}
+	r.Sent, r.Chosen = cl.Held.sent, cl.wasMoved()
+	cl.Held.update(func(p *output.Partition) { r.From = p.Uncommitted(done) })
+	return r
+}
+
+// goBack drops the claim's output, and lets the Transform read its input again. If the partition is being revoked, that is
+// left to the next owner. g.mu is held, and no transaction is open.
+func (cl *Claim) goBack(listRefused bool) {
+	g, h := cl.Group, cl.Held
+	if !cl.owned() { // no transaction takes its output, which is dropped soon
+		return
+	}
+	defer g.changed.Notify()
+	if !cl.reading() {
+		cl.limit = nil
+		cl.freeze(nowhere, errRestarted) // its final commit would be a plain one
+		cl.releaseHeld()
+		return
+	}
+
+	r := cl.restartForOutput()
+	r.sender, r.listRefused = h.sender, listRefused
+	h.update(func(*output.Partition) { r.rejections = maps.Clone(h.rejections) })
+	maps.DeleteFunc(r.rejections, func(offset int64, _ Rejection) bool { return offset < min(cl.committed(), r.From.Offset) })
+	next := cl.replace(r)
+	g.startInBackground([]*Claim{next})
 }
 
 // wasMoved reports whether the application has set the position of the claim, or of one that it has replaced. g.mu is held.
@@ -109,14 +146,16 @@ func (cl *Claim) unreadSinceRestart() bool {
 	return cl.restarted != nil && !moved && !cl.pumped()
 }
 
-// restartAt returns the start of a successor, if that is not the offset which the lookup has found. g.mu is held.
+// restartAt returns the start of a successor, if that is not what the lookup has found. g.mu is held.
 func (cl *Claim) restartAt(found Offset) (at start, differs bool) {
 	if cl.restarted == nil {
 		return at, false
 	}
-	from := cl.commits().RestartAt(time.Now(), cl.restarted.Restart, found)
-	at = start{from: machine.AtPosition(from), committed: commits.PositionOf(found)}
-	return at, from.Offset >= 0 && from.Offset != found.At
+	now := time.Now()
+	from, list := cl.commits().RestartAt(now, cl.restarted.Restart, found)
+	at = start{from: machine.AtPosition(from), committed: commits.PositionOf(found), list: list}
+	undone := cl.commits().UndoneBy(now, found) != nil // perhaps only in its list
+	return at, from.Offset >= 0 && (from.Offset != found.At || undone)
 }
 
 // InTransaction reports whether the application may not commit, because transactions do.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
@@ -38,6 +39,7 @@ func (cl *Claim) steer(ev machine.Event) {
 	if g.txn != nil && cl.Cell != nil && cl.Cell.InProgress() {
 		cl.loop.beforeSeek = new(cl.txnSpan())
 	}
+	kept := cl.listAfterSeek(seek.To)
 	switch cl.machine.State() {
 	case machine.ClaimReading:
 		g.Config.Driver.Step(seek)
@@ -45,7 +47,23 @@ func (cl *Claim) steer(ev machine.Event) {
 		cl.limitCommits(seek.To)
 	}
 	cl.forgetRecords()
+	cl.keepOutputList(kept)
 	g.Wake()
+}
+
+// listAfterSeek returns the outputList, unless the seek may be meant to replay its records. Otherwise skipping a waiting
+// record would repeat the output of all later ones. In a drain, a seek without an offset commits no less than before; see
+// limitCommits. g.mu is held.
+func (cl *Claim) listAfterSeek(to where) *aside.List {
+	if cl.outputList() == nil {
+		return nil
+	}
+	done := cl.done() // first, because it may find that the topic was replaced
+	target, exact := positionIn(to)
+	if (exact && target.Offset >= done.Offset) || (!exact && cl.revoked()) {
+		return cl.outputList()
+	}
+	return nil
 }
 
 // An abort waits up to seekWait for the place of a Seek, and looks for it every seekPoll.
@@ -177,8 +195,10 @@ func (cl *Claim) readAgain(to position) bool {
 		if g.txn != nil {
 			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
 		}
+		kept := cl.outputList()
 		cl.rewind(to)
 		cl.forgetRecords()
+		cl.keepOutputList(kept)
 	}
 	return true
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	producerseam "github.com/ottla-kafka/ottla/producer/seam"
 )
 
 // A sender makes the commits of a group as transactions, one at a time, while the pump of a Transform is installed.
@@ -32,6 +33,10 @@ type sender struct {
 	window  atomic.Pointer[output.Window]     // never nil; only run changes it
 	count   uint64                            // of the transactions so far; protected by Group.mu
 	backlog atomic.Pointer[progress.Obstacle] // see noteBacklog
+
+	// Only run uses these.
+	rejectedInARow map[string]int // for each topic, the inputs whose output it has rejected since it has accepted any
+	unexplained    int            // rejected transactions in a row in which no input was found to be the cause
 }
 
 // offsetsEvery is the least interval in which a sender looks for offsets that have moved without output.
@@ -53,7 +58,7 @@ func forget(c chan struct{}) {
 
 // startSender starts the group's sender. g.order is held, so all plain commits that were chosen are queued.
 func startSender(g *Group, t Transactions) *sender {
-	s := &sender{Transactions: t, g: g, ended: make(chan struct{}),
+	s := &sender{Transactions: t, g: g, ended: make(chan struct{}), rejectedInARow: map[string]int{},
 		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
 	s.window.Store(&output.Window{})
 	s.ctx, s.cancel = context.WithCancel(t.Failed)
@@ -100,6 +105,7 @@ func (s *sender) run() {
 	for s.ctx.Err() == nil {
 		forget(s.wake)
 		forget(s.urgent)
+		s.restartBlocked()
 		began := time.Now()
 		x := s.choose(min(s.Session.Room(), s.window.Load().Room()))
 		err := s.send(x)
@@ -136,18 +142,28 @@ func (s *sender) send(x *transaction) error {
 		s.g.changed.Notify() // a claim that was left out owes nothing
 		return nil
 	}
-	began := time.Now()
-	again, err := s.Session.Transact(s.ctx, x.topics, x.records, s.g.Config.ID, x.offsets, x.owner)
+	timing, again, err := s.Session.Transact(s.ctx, x.topics, x.records, s.g.Config.ID, x.offsets, x.owner)
 	if err == nil {
-		freed := x.committed()
-		window := *s.window.Load()
-		window.Committed(freed, time.Since(began), s.Session.CommitTime())
-		s.window.Store(&window)
+		s.noteAccepted(x)
+		if freed := x.committed(); freed > 0 {
+			window := *s.window.Load()
+			window.Committed(freed, timing, s.Session.CommitTime())
+			s.window.Store(&window)
+		}
 		return nil
 	}
 
+	if again && producerseam.IsRejection(err) {
+		if final := s.findRejected(x, err); final != nil {
+			s.g.Config.Client.Logger().Error("kafka transactions: stopped, because a retry cannot help",
+				"transactional.id", s.ID, "error", final)
+			again, err = false, final
+		}
+	}
 	x.failed()
-	if !again && s.ctx.Err() == nil {
+	if again {
+		s.lowerRoom(x, err)
+	} else if s.ctx.Err() == nil {
 		s.Fail(err)
 	}
 	return err

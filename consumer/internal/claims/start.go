@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
@@ -24,6 +25,7 @@ type start struct {
 	from      where
 	committed position        // the group's offset, or nowhere
 	metadata  string          // of committed
+	list      *aside.List     // what to skip after from, if that is not committed; may be nil
 	current   bool            // from is meant for the present topic of that name, whichever was read before
 	notice    *machine.Notice // explains a start that differs from Config.From; may be nil
 }
@@ -292,6 +294,9 @@ func (cl *Claim) startReading(at start) {
 
 	if cl.start.IsZero() {
 		cl.inheritCommitted(committed)
+	}
+	if at.list != nil {
+		cl.inherit(at.list)
 	}
 	// If retention has passed the first waiting record, From could skip all the others.
 	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.paused, TopicID: g.lastRead[tp].id,

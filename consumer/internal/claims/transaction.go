@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/output"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -28,6 +29,7 @@ type transactionPart struct {
 	of     *TopicGeneration
 	held   *Held
 	commit commits.Commit
+	list   *aside.List // of which commit has the remainder
 	output []*output.Output
 }
 
@@ -42,6 +44,7 @@ func (s *sender) choose(room int64) *transaction {
 	slices.SortStableFunc(claims, func(a, b *Claim) int { return cmp.Compare(a.rank(), b.rank()) })
 
 	for _, cl := range claims {
+		cl.seal()
 		// Handlers go on meanwhile. The frontier fits the output only if none was added while it was read.
 		before := cl.Held.readied()
 		now := cl.progress()
@@ -53,11 +56,13 @@ func (s *sender) choose(room int64) *transaction {
 		taken := commits.Taken{Next: nowhere}
 		cl.Held.update(func(p *output.Partition) {
 			part.output, room = p.Take(room)
-			taken.UpToDone = !p.Ready() && p.Readied() == before
+			taken.UpToDone = !p.Ready() && p.Readied() == before && !p.Refused()
 			x.cut = x.cut || p.Ready()
+			now.List, part.list = p.List(), p.List()
 		})
 		if n := len(part.output); n > 0 {
-			taken.Next = part.output[n-1].Next
+			taken.Next, taken.List = part.output[n-1].Next, part.output[n-1].List
+			part.list = taken.List
 			cl.Held.servedIn = s.count
 		}
 		part.commit = cl.commits().InTransaction(now, taken)
@@ -114,29 +119,41 @@ func (cl *Claim) owesTransaction() bool {
 	if cl.Held == nil {
 		return false
 	}
-	next := cl.commits().InTransaction(cl.progress(), commits.Taken{Next: nowhere, UpToDone: true})
+	cl.seal()
+	now := cl.progress()
+	now.List = cl.Held.List()
+	next := cl.commits().InTransaction(now, commits.Taken{Next: nowhere, UpToDone: !cl.Held.Refused()})
 	return cl.transactionErr() == nil && (next.Reason != commits.None || cl.Held.awaitsCommit())
 }
 
 func (x *transaction) hasOutput() bool { return len(x.topics) > 0 }
 
-// records yields the output of each partition in the order of its input; see Transactor.Transact.
-func (x *transaction) records(yield func(*producer.Record, *producer.Ack) bool) {
+// visit calls f for the output of each partition, in the order in which it became ready, until f returns false. index
+// counts the records of one Output.
+func (x *transaction) visit(f func(in input, r *producer.Record, index int) bool) {
 	var reader output.Reader
-	for _, part := range x.parts {
+	for i := range x.parts {
+		part := &x.parts[i]
 		for _, o := range part.output {
 			reader.Open(o)
-			for i := 0; reader.Next(); i++ {
-				var ack *producer.Ack
-				if o.Observers != nil && i < len(o.Observers.Acks) {
-					ack = &o.Observers.Acks[i]
-				}
-				if !yield(&reader.Record, ack) {
+			for index := 0; reader.Next(); index++ {
+				if !f(input{part, o, reader.Input}, &reader.Record, index) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// records implements Records.
+func (x *transaction) records(yield func(r *producer.Record, ack *producer.Ack, large bool) bool) {
+	x.visit(func(in input, r *producer.Record, index int) bool {
+		var ack *producer.Ack
+		if observers := in.out.Observers; observers != nil && index < len(observers.Acks) {
+			ack = &observers.Acks[index]
+		}
+		return yield(r, ack, in.out.Large)
+	})
 }
 
 // owner returns the generation that fences the transaction, or an error if one of its claims is gone.
@@ -172,7 +189,7 @@ func (x *transaction) committed() (freed int64) {
 	x.g.mu.Lock()
 	defer x.g.mu.Unlock()
 	for _, part := range x.parts {
-		part.held.update(func(p *output.Partition) { freed += p.Committed() })
+		freed += part.held.committed(part.output)
 		if cl := part.of.Claim; cl.topicGeneration == part.of && cl.alive() {
 			cl.commits().StoredInTransaction(part.commit, cl.progress)
 		}

@@ -161,7 +161,7 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 		case cl.outdated():
 		case at.Offset >= 0 && !nothingNew:
 			cl.loop.txnOffset = at
-			p.Offsets[tp] = cl.topicGeneration.Offset(at)
+			p.Offsets[tp] = commits.WithRemainder(at, cl.outputList()).WithTopicID(cl.topicGeneration.TopicID)
 		case cl.commits().RepeatInTransaction() != nil:
 			p.Offsets[tp] = *cl.commits().RepeatInTransaction()
 		}
@@ -245,7 +245,7 @@ func (x *TxnOffsets) Settle(p Portion) {
 		}
 		cl.commits().TransactionCommitted()
 		if cl.loop.txnOffset.Offset == o.At {
-			cl.commits().Stored(commits.OffsetOf(cl.loop.txnOffset), cl.progress)
+			cl.commits().Stored(o, cl.progress)
 			cl.commits().StoredByTransaction(o)
 		}
 	}

@@ -2,6 +2,7 @@ package commits
 
 import (
 	"errors"
+	"math"
 
 	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -28,9 +29,20 @@ func RefusedList(o Offset, err error) int {
 	return 0
 }
 
-// Shortened returns the offset with a list of at most room bytes. Other metadata stays as it is.
+// WithRemainder returns the offset for a position, with all that a transactional list says from there on. It leaves out
+// any other list, whose finished records have no output.
+func WithRemainder(at Position, list *aside.List) Offset {
+	o := OffsetOf(at)
+	if list != nil && list.Transactional {
+		o.Metadata, _ = list.From(at.Offset).Text(math.MaxInt16) // the protocol's limit, so no stored list is longer
+	}
+	return o
+}
+
+// Shortened returns the offset with a list of at most room bytes. Other metadata stays as it is, and so does a
+// transactional list.
 func Shortened(o Offset, room int) Offset {
-	if len(listOf(o)) > room {
+	if len(listOf(o)) > room && !aside.IsTransactional(o.Metadata) {
 		list, _ := aside.Parse(o.At, o.Metadata) // one that is damaged is dropped
 		o.Metadata, _ = list.Text(room)
 	}

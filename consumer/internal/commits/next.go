@@ -106,7 +106,9 @@ func (p *Partition) Automatic(now Progress) Commit {
 	if confirmed := p.confirmedUpTo(now); confirmed.Offset > to.Offset {
 		to = confirmed
 	}
-	if to.Offset < 0 && now.List == nil { // a seek has dropped the list, and its own offset is not known yet
+	// A seek has dropped the list, and its own offset is not known yet. A transactional list stays until then: a crash
+	// would undo the seek, and repeat output.
+	if to.Offset < 0 && now.List == nil && !aside.IsTransactional(p.list) {
 		to = p.committed
 	}
 	return p.moveTo(Automatic, now.listed(to), p.replays || now.Read.Offset < p.committed.Offset)
@@ -131,8 +133,9 @@ func (p *Partition) Final(now Progress) Commit {
 
 // Taken describes the output of a partition that a transaction of Transform has taken.
 type Taken struct {
-	Next     Position // after the input record of the last output; its offset is -1 if there is none
-	UpToDone bool     // it is all output of the records below Progress.Done, and no other
+	Next     Position    // of the last output; its offset is -1 if there is none
+	List     *aside.List // of the last output; may be nil
+	UpToDone bool        // it is all output that Progress.Done and Progress.List call committed, and no other
 }
 
 // InTransaction returns the offset for a transaction of Transform. Those make the commits for Automatic, Final, Repeat
@@ -144,9 +147,9 @@ type Taken struct {
 func (p *Partition) InTransaction(now Progress, t Taken) Commit {
 	switch {
 	case t.Next.Offset >= 0 && t.UpToDone && now.Done.Offset > t.Next.Offset:
-		return Commit{Automatic, OffsetOf(now.Done)}
+		return Commit{Automatic, WithRemainder(now.Done, now.List)}
 	case t.Next.Offset >= 0:
-		return Commit{Automatic, OffsetOf(t.Next)}
+		return Commit{Automatic, WithRemainder(t.Next, t.List)}
 	case !t.UpToDone:
 		return Commit{}
 	}
@@ -162,6 +165,9 @@ func (p *Partition) InTransaction(now Progress, t Taken) Commit {
 // listed returns the offset to commit for a position, with its list.
 func (now Progress) listed(at Position) Offset {
 	list := now.List
+	if list != nil && list.Transactional {
+		return WithRemainder(at, list)
+	}
 	if list != nil && list.Start == now.Done.Offset && 0 <= at.Offset {
 		longer := *list
 		longer.Start = min(at.Offset, list.Start) // a confirmed offset can be lower, and the records between are done
@@ -198,7 +204,7 @@ func (p *Partition) AfterLookup(now time.Time, l Lookup) Commit {
 	if p.active {
 		return Commit{}
 	}
-	if last := p.UndoneBy(now, l.Found.At); last != nil && l.Owned {
+	if last := p.UndoneBy(now, l.Found); last != nil && l.Owned {
 		p.seen, p.repeat = last.At, nil
 		return Commit{Restore, *last}
 	}

@@ -85,7 +85,7 @@ func (p *player) command(t *testing.T, words []string) string {
 	case "without-output?":
 		return show(p.InTransaction(p.progress, Taken{Next: nowhere, UpToDone: has("whole")}))
 	case "restart?":
-		from := p.RestartAt(p.now, Restart{From: p.progress.Done, Sent: -1, Chosen: has("chosen")}, OffsetOf(at))
+		from, _ := p.RestartAt(p.now, Restart{From: p.progress.Done, Sent: -1, Chosen: has("chosen")}, OffsetOf(at))
 		return fmt.Sprintf("    %d\n", from.Offset)
 	case "replaced?":
 		c, _ := p.Replaced(wire.UUID{1})

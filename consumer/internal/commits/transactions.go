@@ -3,6 +3,8 @@ package commits
 import (
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 )
 
 // The coordinator keeps the commit that it receives last. So a request that has had no response can arrive after its
@@ -34,20 +36,25 @@ func (p *Partition) isLate(now time.Time, offset int64) bool {
 	return slices.Contains(p.doubts.offsets, offset) && (p.settings.Member || now.Sub(p.doubts.latest) < lateFor)
 }
 
-// UndoneBy returns the offset of the last transaction, if the given one is of a late commit that undoes it. Otherwise it
-// returns nil.
-func (p *Partition) UndoneBy(now time.Time, offset int64) *Offset {
-	if p.ofTransaction == nil || p.ofTransaction.At <= offset || !p.isLate(now, offset) {
+// UndoneBy returns the offset of the last transaction, if the one found is of a late commit that undoes it. Otherwise it
+// returns nil. While a key waits, transactions change only the list.
+func (p *Partition) UndoneBy(now time.Time, found Offset) *Offset {
+	last := p.ofTransaction
+	if last == nil || !p.isLate(now, found.At) {
 		return nil
 	}
-	return p.ofTransaction
+	otherList := last.At == found.At && last.Metadata != found.Metadata && aside.IsTransactional(last.Metadata)
+	if last.At > found.At || otherList {
+		return last
+	}
+	return nil
 }
 
 // MayBeUndone reports whether a partition that is given up needs a last lookup, for a late commit that the regular
 // lookups may have missed.
 func (p *Partition) MayBeUndone(now time.Time) bool {
 	recent := now.Sub(p.doubts.latest) < lateFor+2*RepeatEvery
-	return recent && slices.ContainsFunc(p.doubts.offsets, func(offset int64) bool { return p.UndoneBy(now, offset) != nil })
+	return recent && slices.ContainsFunc(p.doubts.offsets, func(offset int64) bool { return p.UndoneBy(now, Offset{At: offset}) != nil })
 }
 
 // StoredByTransaction takes an offset that a transaction has committed.
@@ -66,7 +73,7 @@ func (p *Partition) TransactionAborted() { p.repeat = nil }
 // reports whether the transaction has committed after all, as when only its response was lost.
 func (p *Partition) FoundAfterAbort(found Offset, sent int64) (committed bool) {
 	before := p.committed.Offset
-	p.committed = PositionOf(found)
+	p.committed, p.list = PositionOf(found), listOf(found)
 	if found.At == before || (before < 0 && found.At != sent) {
 		return false
 	}

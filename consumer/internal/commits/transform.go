@@ -1,6 +1,10 @@
 package commits
 
-import "time"
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/aside"
+)
 
 // This file has the events of a partition whose commits are the transactions of Transform; see InTransaction.
 
@@ -10,7 +14,7 @@ func (p *Partition) LeaveToTransaction(c Commit, found Offset) {
 	case Repeat:
 		p.repeat = &c.Offset
 	case Restore:
-		p.committed = PositionOf(found) // below Done, so Automatic moves it forward again
+		p.committed, p.list = PositionOf(found), listOf(found) // so Automatic sees a change
 	}
 }
 
@@ -40,15 +44,22 @@ func (p *Partition) Successor() Partition {
 }
 
 // RestartAt returns where the partition goes on, given the group's stable offset. That is the start, unless the group
-// has none, or the application has chosen a position and nothing was committed since.
-func (p *Partition) RestartAt(now time.Time, r Restart, found Offset) Position {
-	if last := p.UndoneBy(now, found.At); last != nil {
+// has none, or the application has chosen a position and nothing was committed since. The list is what a transactional one
+// says from there on, or nil.
+func (p *Partition) RestartAt(now time.Time, r Restart, found Offset) (Position, *aside.List) {
+	if last := p.UndoneBy(now, found); last != nil {
 		found = *last
 	}
+	from := PositionOf(found)
 	neverLookedUp := p.committed.Offset < 0 && found.At != r.Sent
 	unchanged := found.At == p.committed.Offset || neverLookedUp
 	if found.At < 0 || (r.Chosen && unchanged) {
-		return r.From
+		from = r.From
 	}
-	return PositionOf(found)
+
+	if !aside.IsTransactional(found.Metadata) {
+		return from, nil
+	}
+	list, _ := aside.Parse(found.At, found.Metadata)
+	return from, list.From(from.Offset)
 }

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -13,6 +14,8 @@ type Reading struct {
 	Chunk  *machine.Chunk
 	From   int64 // records below this offset are skipped: a batch may begin with older ones
 	Holds  Holds // which records of Take count as in progress
+	// Skips has the records that Take passes over, because a former owner has committed their output. It may be nil.
+	Skips *ledger.Filter
 
 	item   *item  // its entry of the queue, for giveBack
 	expect uint64 // the value of Cell.state in which this chunk is valid
@@ -42,6 +45,11 @@ func (rd *Reading) Take() bool {
 		switch {
 		case offset < rd.From:
 			continue
+		case rd.Skips != nil && rd.finished(offset):
+			if !rd.pass(offset) {
+				return false
+			}
+			continue
 		case rd.Holds != HoldNothing:
 			return rd.hold(offset, offset+1)
 		}
@@ -49,6 +57,22 @@ func (rd *Reading) Take() bool {
 		return true
 	}
 	return false
+}
+
+func (rd *Reading) finished(offset int64) bool {
+	key, _ := rd.It.KeyValue()
+	return rd.Skips.Finished(offset, key)
+}
+
+// pass moves the position past a record that is not delivered. Like a transaction marker, it is not in progress, or a
+// rebalance would wait for a transaction that the application has no reason to begin. It returns false after a seek.
+func (rd *Reading) pass(offset int64) bool {
+	before := rd.Cell.offset.Load()
+	if rd.Void() {
+		return false
+	}
+	rd.From = offset + 1
+	return rd.Cell.offset.CompareAndSwap(before, offset+1)
 }
 
 // TakeAll is like Take, but delivers the whole rest of the open batch.

@@ -45,13 +45,6 @@ func (f *Filter) End() int64 {
 	return f.list.End
 }
 
-// Before returns the filter without the records from an offset on.
-func (f *Filter) Before(offset int64) *Filter {
-	shorter := *f.list
-	shorter.End = min(shorter.End, offset)
-	return NewFilter(shorter.From(shorter.Start))
-}
-
 // Finished reports whether a former owner has finished a record. key is as Kafka has it.
 func (f *Filter) Finished(offset int64, key []byte) bool {
 	if offset >= f.End() || offset < f.list.Start {

@@ -15,11 +15,13 @@ import (
 //	record  timestamp (8 bytes), partition (4), number of headers (4), topic, key, value, headers
 //	header  key, value
 //	field   its length plus one (4), or zero for null; its bytes
+//	input   offset (8), zero (4), inputMark (4); it precedes the records of each input that was merged
 
 const (
 	fixedBytes  = 8 + 4 + 4
 	lengthBytes = 4
 	noTimestamp = math.MinInt64
+	inputMark   = math.MaxUint32
 )
 
 var order = binary.LittleEndian
@@ -54,6 +56,12 @@ func (o *Output) Add(r *producer.Record) {
 	o.addTopic(r.Topic)
 }
 
+func appendInput(b []byte, offset int64) []byte {
+	b = order.AppendUint64(b, uint64(offset))
+	b = order.AppendUint32(b, 0)
+	return order.AppendUint32(b, inputMark)
+}
+
 func appendString(b []byte, field string) []byte {
 	return append(order.AppendUint32(b, uint32(len(field)+1)), field...)
 }
@@ -67,19 +75,25 @@ func appendBytes(b, field []byte) []byte {
 
 // A Reader decodes the records of one Output after the other.
 type Reader struct {
-	// Record is the result of Next, and is valid until its next call.
+	// Record is the result of Next, and is valid until its next call. Input is the offset of the record that has led to it.
 	Record producer.Record
+	Input  int64
 	rest   []byte
 }
 
 // Open begins with the first record of o.
-func (d *Reader) Open(o *Output) { d.rest = o.data }
+func (d *Reader) Open(o *Output) { d.rest, d.Input = o.data, o.first }
 
 // Next decodes a record. It returns false if none is left.
 func (d *Reader) Next() bool {
 	if len(d.rest) == 0 {
 		return false
 	}
+	if order.Uint32(d.rest[12:]) == inputMark { // an input without records is never merged
+		d.Input = int64(order.Uint64(d.rest))
+		d.rest = d.rest[fixedBytes:]
+	}
+
 	r := &d.Record
 	timestamp := int64(order.Uint64(d.rest))
 	partition := int32(order.Uint32(d.rest[8:]))

@@ -6,7 +6,7 @@ type Limit struct {
 	Bytes      int64
 	Partitions int64
 	Held       int64 // the sum of their Use.Total
-	Ready      int64 // the sum of Use.Ready in the partition's own group
+	Ready      int64 // the sum of Use.Due in the partition's own group
 	Window     int64 // Window.Bytes of that group
 }
 
@@ -30,11 +30,14 @@ func (l Limit) mostReady() int64 { return max(min(l.Window, l.Bytes/2), 1) }
 // the oldest record is among them, and releases it. If it is ready, there are none, and the next commit makes room.
 //
 // Nothing starts while the group has too much ready output. That also keeps one large output of each of many partitions
-// from exceeding the limit many times.
+// from exceeding the limit many times. Nor does anything start after a rejection, because all of it would be repeated.
+//
+// What Seal takes becomes one piece, so it must fit into one transaction.
 func (p *Partition) StartsBefore(l Limit) uint64 {
 	switch {
-	case l.Ready >= l.mostReady():
+	case l.Ready >= l.mostReady() || p.hasRejected:
 		return 0
+	case p.use.Total() < l.share() && p.seals && 2*p.use.Ahead >= l.mostReady():
 	case p.use.Total() < l.share():
 		return All
 	case p.use.Ready > 0:
@@ -46,5 +49,9 @@ func (p *Partition) StartsBefore(l Limit) uint64 {
 // Urgent reports whether the next commit should not wait for its interval. That begins at half of a limit, so that
 // the handler can go on during the commit.
 func (p *Partition) Urgent(l Limit) bool {
-	return len(p.ready) > 0 && (2*p.use.Total() >= l.share() || 2*l.Ready >= l.mostReady())
+	sealable := p.Use().Due - p.use.Ready
+	if len(p.ready) == 0 && sealable == 0 {
+		return false
+	}
+	return 2*p.use.Total() >= l.share() || 2*l.Ready >= l.mostReady() || 4*sealable >= l.mostReady()
 }

@@ -3,6 +3,7 @@ package output
 import (
 	"slices"
 
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -10,12 +11,19 @@ import (
 // Output is the records that one input record has led to. An input record without any has a nil *Output. Once it is
 // ready, the output of several quick calls may be merged into one.
 type Output struct {
-	// Next is the position after the last input record.
+	// Next is the position after the last input record. Once the Output is ready, Next and List are what a transaction
+	// commits if it ends here. List may be nil.
 	Next machine.Position
+	List *aside.List
 	// Topics has each topic of the records once.
 	Topics []string
 	// Observers is nil unless someone has to learn the outcome.
 	Observers *Observers
+	// Letter says that it is a dead letter or a retry record. With Large, only its topic limits its size.
+	Letter, Large bool
+
+	joined   bool // no transaction may end between it and the next Output; see Partition.Seal
+	rejected bool // see Partition.Reject
 
 	data    []byte // see Add
 	payload int64  // the bytes that count for the size of a transaction
@@ -30,6 +38,9 @@ type Observers struct {
 	// Committed reports a dead letter or a retry record. It may be nil.
 	Committed func()
 }
+
+// Input returns the offset of the first input record.
+func (o *Output) Input() int64 { return o.first }
 
 // Observed returns o.Observers, and creates them if necessary.
 func (o *Output) Observed() *Observers {
@@ -64,12 +75,16 @@ func (o *Output) memory() int64 {
 
 // absorbs reports whether o has room for the output of the next input record, and nothing keeps the two apart.
 func (o *Output) absorbs(next *Output) bool {
-	observed := o.Observers != nil || next.Observers != nil
-	return !observed && len(o.data)+len(next.data) <= cap(o.data) && next.Next.Offset > o.Next.Offset
+	apart := o.Observers != nil || next.Observers != nil || o.Letter
+	return !apart && len(o.data)+next.mergedSize() <= cap(o.data) && next.Next.Offset > o.Next.Offset
 }
+
+// mergedSize returns the bytes that merge appends for o.
+func (o *Output) mergedSize() int { return fixedBytes + len(o.data) }
 
 // merge copies the output of the next input record into o.
 func (o *Output) merge(next *Output) {
+	o.data = appendInput(o.data, next.Next.Offset-1)
 	o.data = append(o.data, next.data...)
 	o.payload += next.payload
 	o.Next = next.Next

@@ -16,7 +16,9 @@ type Partition struct {
 	taken []*Output // by the open transaction
 	use   Use
 
-	readied uint64 // see Readied
+	readied     uint64 // see Readied
+	hasRejected bool   // see Reject
+	listState
 }
 
 // ahead is an Output that waits for an earlier record.
@@ -30,13 +32,22 @@ type ahead struct {
 type Use struct {
 	Ahead int64
 	Ready int64 // includes the output in the open transaction
+	// Due is what the next transactions have to write: Ready, and Ahead if Seal is likely to make that ready.
+	Due int64
 }
 
 // Total returns all bytes.
 func (u Use) Total() int64 { return u.Ahead + u.Ready }
 
 // Use returns the partition's memory.
-func (p *Partition) Use() Use { return p.use }
+func (p *Partition) Use() Use {
+	use := p.use
+	use.Due = use.Ready
+	if p.seals && !p.unsealable {
+		use.Due += use.Ahead
+	}
+	return use
+}
 
 // Add takes the output of a finished record with that sequence number. Advance must follow.
 func (p *Partition) Add(now time.Time, seq uint64, o *Output) {
@@ -55,8 +66,15 @@ const All = math.MaxUint64
 
 // Advance takes the sequence number of the first unfinished record, or All if there is none.
 func (p *Partition) Advance(unfinished uint64) {
-	n := p.countBefore(unfinished)
+	if !p.refused {
+		p.makeReady(p.countBefore(unfinished))
+	}
+}
+
+// makeReady moves the first n Outputs that are ahead.
+func (p *Partition) makeReady(n int) {
 	for _, a := range p.ahead[:n] {
+		a.List = p.list
 		p.use.Ahead -= a.memory()
 		p.use.Ready += a.memory()
 		p.ready = append(p.ready, a.Output)
@@ -71,20 +89,20 @@ func (p *Partition) Advance(unfinished uint64) {
 }
 
 // Append is Add and Advance for a record that no unfinished one precedes, and no finished one follows. It is for
-// quick calls: it copies o, which the caller may use again, and allocates once for many of them.
+// quick calls: it copies o, which the caller may use again, and allocates once for many of them. Refused must be false.
 func (p *Partition) Append(o *Output) {
 	p.readied++
-	size := len(o.data)
+	size := o.mergedSize()
 	if n := len(p.ready); n > 0 && o.Observers == nil {
 		last := p.ready[n-1]
-		if last.absorbs(o) {
+		if last.List == p.list && last.absorbs(o) {
 			last.merge(o)
 			return
 		}
 		size = max(size, min(2*len(last.data), mergedBytes)/size*size)
 	}
 
-	own := &Output{Observers: o.Observers, data: make([]byte, 0, size), first: o.Next.Offset - 1}
+	own := &Output{List: p.list, Observers: o.Observers, data: make([]byte, 0, size), first: o.Next.Offset - 1}
 	own.merge(o)
 	p.use.Ready += own.memory()
 	p.ready = append(p.ready, own)
@@ -96,14 +114,14 @@ func (p *Partition) Ready() bool { return len(p.ready) > 0 }
 // Readied counts the input records whose output has become ready.
 func (p *Partition) Readied() uint64 { return p.readied }
 
-// Take returns the oldest ready output for a transaction, and how many bytes of room are left. The last Output may
-// exceed the room, because it cannot be split. Committed or Aborted must follow.
+// Take returns the oldest ready output for a transaction, and how many bytes of room are left. The last Output, or the
+// last piece of Seal, may exceed the room, because it cannot be split. Committed or Aborted must follow.
 func (p *Partition) Take(room int64) (taken []*Output, left int64) {
-	n := 0
-	for ; n < len(p.ready) && room > 0; n++ {
-		room -= p.ready[n].payload
-	}
+	n := p.takeable(room)
 	p.taken = slices.Clone(p.ready[:n])
+	for _, o := range p.taken {
+		room -= o.payload
+	}
 	p.ready = slices.Delete(p.ready, 0, n)
 	return p.taken, room
 }
@@ -132,23 +150,30 @@ func (p *Partition) DropAhead() (dropped []*Output) {
 		dropped = append(dropped, a.Output)
 	}
 	p.ahead, p.use.Ahead = nil, 0
+	p.SetList(nil)
 	return dropped
 }
 
 // DropAll empties the partition. It returns all output but that of the open transaction, which may yet commit.
 func (p *Partition) DropAll() (dropped []*Output) {
 	dropped = append(p.DropAhead(), p.ready...)
-	*p = Partition{readied: p.readied}
+	*p = Partition{readied: p.readied, listState: listState{seals: p.seals}}
 	return dropped
 }
 
-// Uncommitted returns the position from which the input has to be read again if the ready output is dropped. done is
+// Uncommitted returns the position from which the input has to be read again if all output is dropped. done is
 // the position below which all records are finished; its offset is -1 if it is unknown.
 func (p *Partition) Uncommitted(done machine.Position) machine.Position {
-	for _, o := range p.ready {
+	lower := func(o *Output) {
 		if done.Offset < 0 || o.first < done.Offset {
 			done = machine.Position{Offset: o.first, Epoch: -1}
 		}
+	}
+	for _, o := range p.ready {
+		lower(o)
+	}
+	for _, a := range p.ahead {
+		lower(a.Output)
 	}
 	return done
 }

@@ -2,11 +2,13 @@ package output
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -18,6 +20,8 @@ type player struct {
 	Partition
 	limit  Limit
 	window Window
+
+	unfinished uint64
 }
 
 func TestScripts(t *testing.T) {
@@ -39,9 +43,31 @@ func TestScripts(t *testing.T) {
 	})
 }
 
+func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func listOf(n []int64) *aside.List {
+	list := &aside.List{Start: n[0], End: n[1]}
+	for _, offset := range n[2:] {
+		list.Entries = append(list.Entries, aside.Entry{Offset: offset})
+	}
+	return list
+}
+
+// describe names the inputs whose output is not committed, according to an offset and its list.
+func describe(offset int64, list *aside.List) string {
+	if list == nil {
+		return fmt.Sprintf("uncommitted: all from %d", offset)
+	}
+	var unfinished []int64
+	for _, e := range list.Entries {
+		unfinished = append(unfinished, e.Offset)
+	}
+	return fmt.Sprintf("uncommitted: %v and all from %d; marked: %t", unfinished, list.End, list.Transactional)
+}
+
 func offsetsOf(list []*Output) (offsets []int64) {
 	for _, o := range list {
-		offsets = append(offsets, o.Next.Offset-1)
+		offsets = append(offsets, o.Input())
 	}
 	return offsets
 }
@@ -61,11 +87,28 @@ func (p *player) command(t *testing.T, words []string) any {
 		o.Next.Offset = n[len(n)-1] + 1
 		p.Add(time.Time{}, uint64(n[0]), o)
 	case "first-unfinished":
-		p.Advance(uint64(n[0]))
+		p.unfinished = uint64(n[0])
+		p.Advance(p.unfinished)
+	case "sets-aside":
+		p.Begin(Start{Seals: true})
+	case "inherits": // a list as for seal
+		list := listOf(n)
+		list.Transactional = true
+		p.Begin(Start{List: list, Refused: slices.Contains(words, "refused")})
+	case "seal": // the room; the start and the end of the list, and its unfinished records
+		now := Progress{Done: machine.Position{Offset: int64(p.unfinished)}, Unfinished: p.unfinished}
+		if len(n) > 1 {
+			now.List = listOf(n[1:])
+		}
+		p.Seal(now, int(n[0]))
+	case "rejected":
+		p.Reject(p.taken[slices.Index(offsetsOf(p.taken), n[0])])
 	case "limit":
 		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3], Window: p.window.Bytes()}
 	case "wrote":
-		p.window.Committed(n[0], time.Duration(n[1])*time.Millisecond, 3*time.Second)
+		n = append(n, 0, 0) // the time of the end, and the throttle
+		took := Timing{Writing: millis(n[1]), Ending: millis(n[2]), Throttle: millis(n[3])}
+		p.window.Committed(n[0], took, 3*time.Second)
 		return fmt.Sprint("room: ", p.window.Room())
 	case "take":
 		taken, _ := p.Take(n[0])
@@ -79,6 +122,11 @@ func (p *player) command(t *testing.T, words []string) any {
 	case "lost":
 		return fmt.Sprint("dropped: ", offsetsOf(p.DropAll()))
 
+	case "offset?":
+		last := p.taken[len(p.taken)-1]
+		return describe(last.Next.Offset, last.List.From(last.Next.Offset))
+	case "blocked?":
+		return p.Blocked()
 	case "memory?":
 		return fmt.Sprintf("%+v", p.Use())
 	case "uncommitted?":

@@ -14,6 +14,15 @@ func (p Permanent) Error() string { return p.Err.Error() }
 // Unwrap returns the marked error.
 func (p Permanent) Unwrap() error { return p.Err }
 
+// Rejected is the error of a Permanent that a broker has caused, by rejecting the record's output. A wrong config of a topic
+// can do that to all records, so it counts against DeadLettersPerMinute.
+type Rejected struct{ Err error }
+
+func (r Rejected) Error() string { return "Kafka rejects its output: " + r.Err.Error() }
+
+// Unwrap returns the broker's error.
+func (r Rejected) Unwrap() error { return r.Err }
+
 // Down marks an error of a system that is down.
 type Down struct{ Err error }
 
@@ -74,6 +83,7 @@ type Failure struct {
 	Misfit    bool          // only with Down; see IsMisfit
 	Busy      bool          // only with Down, and never with Misfit
 	Permanent bool          // wins over Delay
+	Rejected  bool          // only with Permanent
 	Delay     time.Duration // zero if the error has none
 	Unsure    bool          // the error may be that of another record; see Realign
 }
@@ -83,7 +93,8 @@ func Classify(err error) Failure {
 	f := Failure{Err: err, Down: IsDown(err), Misfit: IsMisfit(err)}
 	f.Busy = f.Down && !f.Misfit && IsBusy(err)
 	if p, ok := errors.AsType[Permanent](err); ok && !f.Down {
-		return Failure{Err: p.Err, Permanent: true}
+		_, rejected := p.Err.(Rejected)
+		return Failure{Err: p.Err, Permanent: true, Rejected: rejected}
 	}
 	if l, ok := errors.AsType[Later](err); ok {
 		f.Delay = max(l.Delay, 0)

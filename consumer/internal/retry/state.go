@@ -148,7 +148,8 @@ func (s *State) decideOne(now time.Time, p *Policy, f Failure, r Record, own boo
 // countAttempt counts a failure against its record, and applies the limit if that gives the record up.
 func (s *State) countAttempt(now time.Time, p *Policy, f Failure, r Record) Decision {
 	d := p.route(f, r)
-	limited := d.Action == ToDeadLetter && !f.Permanent && s.limiter.exhausted(now)
+	limitApplies := !f.Permanent || (f.Rejected && !p.Limit.Outage)
+	limited := d.Action == ToDeadLetter && limitApplies && s.limiter.exhausted(now)
 	if limited {
 		d.Action, d.Wait = RetryAt, f.Delay
 		d.Limited = true
@@ -169,7 +170,7 @@ func (s *State) countAttempt(now time.Time, p *Policy, f Failure, r Record) Deci
 		if p.Limit.Outage {
 			counts = !r.AtFault
 		}
-		if counts && !f.Permanent {
+		if counts && limitApplies {
 			s.limiter.take(now)
 		}
 	}

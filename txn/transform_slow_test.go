@@ -1,0 +1,91 @@
+package txn_test
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+func writeFlowOutput(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+	time.Sleep(20 * time.Millisecond)
+	return []producer.Record{flowOutput(r)}, nil
+}
+
+// settledRate is the rate of the second and third minute. The quick run looks at a part of that.
+func (x *flow) settledRate() float64 {
+	time.Sleep(wiretest.Effort(x.t, 20*time.Second, time.Minute))
+	return x.rate(wiretest.Effort(x.t, 32*time.Second, 2*time.Minute))
+}
+
+func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
+	writes := fault.On(wire.KeyProduce, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn, wire.KeyTxnOffsetCommit, wire.KeyEndTxn)
+	for name, c := range map[string]struct {
+		level      int16
+		slow       fault.Rule
+		retryEvery int
+	}{
+		"a slow coordinator":               {level: 2, slow: fault.On(wire.KeyEndTxn).Delay(3200 * time.Millisecond)},
+		"slow writes beside a retry topic": {level: 1, slow: writes.Delay(400 * time.Millisecond), retryEvery: 25},
+		"only Produce is slow":             {level: 2, slow: fault.Produce().Delay(3200 * time.Millisecond)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFlow(t, c.level, strconv.Itoa, func(t *testing.T, x *flow) {
+				x.k.Inject(c.slow.Client("a"))
+				x.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+					if c.retryEvery > 0 && numberOf(r)%c.retryEvery == 0 && consumer.Attempt(ctx) == 1 {
+						return nil, errCall
+					}
+					return writeFlowOutput(ctx, r)
+				}, consumer.Concurrency(64), consumer.RetryTopic("retry", time.Second))
+				rate := x.settledRate()
+				t.Logf("%.0f records a second", rate)
+				require.GreaterOrEqual(t, rate, 95.0)
+			})
+		})
+	}
+}
+
+func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
+	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
+		// Before transaction.version 2, a session begins with small transactions, which take minutes to grow here.
+		warmUp := 5 * time.Minute
+		if level == 2 {
+			warmUp = time.Minute
+		}
+		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
+			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
+				measure := func(start func(*pod)) (rate float64) {
+					inFlow(t, level, strconv.Itoa, func(t *testing.T, x *flow) {
+						w := x.pod("a")
+						x.k.Net().Delay(700*time.Millisecond, broker)
+						start(w)
+						time.Sleep(warmUp)
+						rate = x.rate(2 * time.Minute)
+					})
+					return rate
+				}
+				pipe := measure(func(w *pod) {
+					w.start(func(ctx context.Context) error {
+						return w.s.Pipe(ctx, w.c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+							return tx.Submit(ctx, flowOutput(r), nil)
+						})
+					})
+				})
+				transform := measure(func(w *pod) { w.transform(writeFlowOutput, consumer.Concurrency(64)) })
+				t.Logf("Transform writes %.0f records a second, and Pipe %.0f", transform, pipe)
+				require.GreaterOrEqual(t, transform, 0.8*pipe)
+			})
+		}
+	}
+}
