@@ -14,7 +14,7 @@ var consumer = []mutant{
 				p.Aborted()
 				p.DropAhead()
 				cl.Held.sender.orphans.Store(cl.TopicPartition, *p) }) }`),
-		after(`cl.Held = newHeld(g.sender)`, `; if $on { cl.adoptOrphan() }`).with(`
+		after(`cl.Held = newHeld(g.sender, cl)`, `; if $on { cl.adoptOrphan() }`).with(`
 		import "github.com/ottla-kafka/ottla/consumer/internal/output"
 		func (cl *Claim) adoptOrphan() {
 			if old, ok := cl.Held.sender.orphans.LoadAndDelete(cl.TopicPartition); ok {
@@ -26,4 +26,15 @@ var consumer = []mutant{
 	// The reader of the retry topics gets the records of aborted transactions.
 	define("transform: aborted retries are read",
 		after(`c.configureRetries(cfg, p.run)`, `; if $on { return }`)),
+	// A list of SetAside that does not fit is shortened, as under Run, and all output is committed with it.
+	define("transform: list is cut", before(`if list := p.covering(now.List);`,
+		`if l := p.covering(now.List); $on && l != nil && !Fits(l, room) {
+			text, _ := l.Text(room - spareBytes)
+			p.list, _ = aside.Parse(l.Start, text)
+			p.makePiece(len(p.ahead), now.Done)
+			return }`)),
+	// Transform skips the records that a list of Run calls finished.
+	define("transform: list of Run is honoured", after(`list != nil && !list.Transactional`, ` && !$on`)),
+	// A transaction ends inside the output that was sealed with one list.
+	define("transform: half a piece is committed", after(`if !o.joined`, ` || $on`)),
 }

@@ -44,12 +44,17 @@
 // repeats or overrules their calls. Each trouble begins at a request of a transaction: that is lost or late, or its pod
 // is killed, fenced, expelled or cancelled. A pod whose call has ended restarts, or calls again with the same consumer.
 //
+// It also draws output that the broker rejects, Busy, and keys that are down or slow. Each pod of each release may have
+// SetAside, whose lists may have little room. Interceptors may add headers, and Run may have left its lists in the group.
+//
 // Its invariants, for a reader with read_committed:
 //
 //   - Each output, dead letter and retry record is there exactly once.
 //   - The output of a record is that of one call, which has succeeded and was the last of its attempt.
-//   - Output has the order of its input partition, unless its record has been in a retry topic.
-//   - A call ends only for a fence, a missing right or the end of its ctx. In the end the lag is zero.
+//   - Output and dead letters have the order of their key, unless their record has been in a retry topic.
+//   - Apart from such records, only the output of a pod with SetAside overtakes other output of its input partition.
+//   - A call ends only for a fence, a missing right or the end of its ctx. Pipe also ends for rejected output, and
+//     Transform for ten such rejections. In the end the lag is zero.
 //
 // TestMutantsAreFound shows that these checks find the bugs that package mutants plants in the SDK.
 package deploys

@@ -30,6 +30,7 @@ type output struct {
 	call      int
 	index     int // among those of its call
 	void      bool
+	setsAside bool // the process of its call has SetAside
 }
 
 // resultCounts has the number of an input record's results in each topic.
@@ -77,15 +78,22 @@ func (w *pipelineWorld) checkResults(cl *client.Client) {
 	for i := range counts {
 		counts[i] = resultCounts{}
 	}
-	var outputs []output
+	var outputs, letters []output
 	for r, err := range c.Records(w.t.Context()) {
 		require.NoError(w.t, err)
+		if r.Topic == deadTopic {
+			in := w.inputOf(r)
+			if !in.isDead() {
+				w.fail("a good record becomes a dead letter", "input %d is %s: %s", in.id, in.fate, r.Headers)
+			}
+			letters = append(letters, output{partition: r.Partition, input: in.id})
+		}
 		if r.Topic != outputTopic {
 			counts[w.inputOf(r).id][r.Topic]++
 			continue
 		}
 		o := output{partition: r.Partition}
-		_, err = fmt.Sscan(string(r.Value), &o.input, &o.call, &o.index, &o.void)
+		_, err = fmt.Sscan(string(r.Value), &o.input, &o.call, &o.index, &o.void, &o.setsAside)
 		require.NoError(w.t, err)
 		if o.void {
 			w.fail(voidOutput, "%+v, which is %s", o, w.inputs[o.input].fate)
@@ -98,7 +106,13 @@ func (w *pipelineWorld) checkResults(cl *client.Client) {
 	for _, in := range w.inputs {
 		w.checkCounts(in, counts[in.id])
 	}
-	w.checkOrder(outputs, counts)
+	w.checkCalls(outputs)
+
+	wasRetried := func(o output) bool { return counts[o.input][retryTopics[0]] > 0 } // so it has lost its place
+	outputs = slices.DeleteFunc(outputs, wasRetried)
+	w.checkKeyOrder(outputs)
+	w.checkKeyOrder(slices.DeleteFunc(letters, wasRetried))
+	w.checkPartitionOrder(outputs)
 }
 
 func (w *pipelineWorld) checkCounts(in *input, got resultCounts) {
@@ -115,7 +129,8 @@ func (w *pipelineWorld) checkCounts(in *input, got resultCounts) {
 		default:
 			finding = "a record goes to the wrong topic"
 		}
-		w.fail(finding, "input %d of partition %d is %s: got %v, want %v", in.id, in.partition, in.fate, got, want)
+		w.fail(finding, "input %d of partition %d with key %q is %s %s: got %v, want %v",
+			in.id, in.partition, in.key, in.fate, in.rejection, got, want)
 	}
 }
 
@@ -124,9 +139,11 @@ func (w *pipelineWorld) checkCounts(in *input, got resultCounts) {
 func (w *pipelineWorld) expected(in *input, retried bool) resultCounts {
 	want := resultCounts{}
 	switch {
-	case in.fate.hasOutput():
+	case in.passed:
+		return want
+	case in.hasOutput():
 		want[outputTopic] = in.outputs
-	case in.fate.isDead():
+	case in.isDead():
 		want[deadTopic] = 1
 	}
 	switch {
@@ -140,25 +157,56 @@ func (w *pipelineWorld) expected(in *input, retried bool) resultCounts {
 	return want
 }
 
-// checkOrder checks that the output of each input partition, and so of each key, has the order of its input. A record
-// that has been in a retry topic has lost its place.
-func (w *pipelineWorld) checkOrder(outputs []output, counts []resultCounts) {
-	type route struct{ from, to int32 }
-	latest, ofInput := map[route]int{}, map[int][]output{}
+// checkCalls checks that the output of each record is that of one call, in its order.
+func (w *pipelineWorld) checkCalls(outputs []output) {
+	ofInput := map[int][]output{}
 	for _, o := range outputs {
 		earlier := ofInput[o.input]
 		if o.index != len(earlier) || (len(earlier) > 0 && earlier[0].call != o.call) {
 			w.fail("the output of a record is not that of one call", "%+v follows %+v", o, earlier)
 		}
 		ofInput[o.input] = append(earlier, o)
+	}
+}
 
-		if counts[o.input][retryTopics[0]] > 0 {
-			continue
-		}
-		r := route{w.inputs[o.input].partition, o.partition}
-		if o.input < latest[r] {
-			w.fail("output is out of order", "%+v follows that of input %d", o, latest[r])
+// checkKeyOrder takes the records of one topic.
+func (w *pipelineWorld) checkKeyOrder(results []output) {
+	type route struct {
+		key string
+		to  int32
+	}
+	latest := map[route]int{}
+	for _, o := range results {
+		r := route{string(w.inputs[o.input].key), o.partition}
+		if r.key != "" && o.input < latest[r] {
+			w.fail("the results of a key are out of order", "%+v of key %s follows that of input %d", o, r.key, latest[r])
 		}
 		latest[r] = o.input
+	}
+}
+
+// overtaken is in the trace of a run in which SetAside has had an effect.
+const overtaken = "outputs were overtaken"
+
+// checkPartitionOrder checks that only the output of a process with SetAside overtakes that of its input partition.
+func (w *pipelineWorld) checkPartitionOrder(outputs []output) {
+	type route struct{ from, to int32 }
+	latest, latestInOrder := map[route]int{}, map[route]int{}
+	late := 0
+	for _, o := range outputs {
+		r := route{w.inputs[o.input].partition, o.partition}
+		if o.input < latestInOrder[r] {
+			w.fail("output is out of order", "%+v follows that of input %d", o, latestInOrder[r])
+		}
+		if o.input < latest[r] {
+			late++
+		}
+		latest[r] = max(latest[r], o.input)
+		if !o.setsAside {
+			latestInOrder[r] = o.input
+		}
+	}
+	if late > 0 {
+		w.log("%d %s", late, overtaken)
 	}
 }

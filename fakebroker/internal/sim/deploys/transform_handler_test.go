@@ -43,10 +43,17 @@ type input struct {
 	outputs   int // of each call
 	padding   int // of each output, in bytes
 	slow      bool
+	key       []byte
+	passed    bool // the group's offset was beyond it before the pipeline began
+	obstacles
 
 	called atomic.Bool
 	piped  atomic.Bool // a Pipe has had it, which uses no retry topic
 }
+
+func (in *input) isRejected() bool { return in.rejection != "" && in.outputs > 0 }
+func (in *input) hasOutput() bool  { return in.fate.hasOutput() && !in.isRejected() }
+func (in *input) isDead() bool     { return in.fate.isDead() || (in.fate.hasOutput() && in.isRejected()) }
 
 func (d dice) input(middleware bool) *input {
 	in := &input{partition: d.Int32N(inputPartitions), fate: good, outputs: pick(d, 0, 1, 1, 1, 1, 3),
@@ -69,7 +76,10 @@ var (
 type secondCall struct{}
 
 // outcome returns the error of a call.
-func (in *input) outcome(ctx context.Context) error {
+func (p *process) outcome(ctx context.Context, in *input) error {
+	if err := p.obstacle(in); err != nil {
+		return err
+	}
 	first := !in.called.Swap(true)
 	switch {
 	case in.fate == hopeless, in.fate == flaky && first:
@@ -83,13 +93,21 @@ func (in *input) outcome(ctx context.Context) error {
 }
 
 // outputOf returns the records of a call that ends with err. A failed call returns some too, which are marked as void.
-func (w *pipelineWorld) outputOf(ctx context.Context, r consumer.Record, err error) (list []producer.Record) {
-	in, call := w.inputOf(r), w.calls.Add(1)
+func (p *process) outputOf(ctx context.Context, r consumer.Record, err error) (list []producer.Record) {
+	in, call := p.w.inputOf(r), p.w.calls.Add(1)
 	superseded := in.fate == repeated && ctx.Value(secondCall{}) == nil
-	void := err != nil || superseded || !in.fate.hasOutput()
+	void := err != nil || superseded || !in.hasOutput()
+	key := r.Key
+	if key == nil { // a compacted topic needs one
+		key = []byte("none")
+	}
 	for index := range in.outputs {
-		value := fmt.Appendf(nil, "%d %d %d %t %*s", in.id, call, index, void, in.padding, "")
-		list = append(list, producer.Record{Topic: outputTopic, Key: r.Key, Value: value})
+		value := fmt.Appendf(nil, "%d %d %d %t %t %*s", in.id, call, index, void, p.setsAside(), in.padding, "")
+		list = append(list, producer.Record{Topic: outputTopic, Key: key, Value: value})
+	}
+	if in.isRejected() {
+		rejections[in.rejection](&list[in.id%len(list)])
+		p.rejected.Add(1)
 	}
 	if in.fate == oversized {
 		list = append(list, producer.Record{Topic: outputTopic, Value: make([]byte, 2*maxRequestSize)})
@@ -103,6 +121,9 @@ func (p *process) delay(ctx context.Context, in *input) error {
 	if in.slow {
 		d *= 10
 	}
+	if p.way() != "Pipe" { // its transaction would time out
+		d += in.takes
+	}
 	if d > 0 {
 		sleep(ctx, d)
 	}
@@ -113,9 +134,9 @@ func (p *process) transform(ctx context.Context, r consumer.Record) ([]producer.
 	in := p.w.inputOf(r)
 	err := p.delay(ctx, in)
 	if err == nil {
-		err = in.outcome(ctx)
+		err = p.outcome(ctx, in)
 	}
-	return p.w.outputOf(ctx, r, err), err
+	return p.outputOf(ctx, r, err), err
 }
 
 func (p *process) transformTyped(ctx context.Context, r consumer.TypedRecord[string, string]) ([]producer.Record, error) {
@@ -126,7 +147,7 @@ func (p *process) transformBatch(ctx context.Context, batch []consumer.Record) (
 	whole := p.delay(ctx, p.w.inputOf(batch[0]))
 	failed := consumer.BatchErrors{}
 	for i, r := range batch {
-		switch err := p.w.inputOf(r).outcome(ctx); {
+		switch err := p.outcome(ctx, p.w.inputOf(r)); {
 		case errors.Is(err, errHandler) && p.release.Batches == "whole":
 			whole = cmp.Or(whole, err)
 		case err != nil:
@@ -135,7 +156,7 @@ func (p *process) transformBatch(ctx context.Context, batch []consumer.Record) (
 	}
 
 	for i, r := range batch {
-		lists = append(lists, p.w.outputOf(ctx, r, cmp.Or(whole, failed[i])))
+		lists = append(lists, p.outputOf(ctx, r, cmp.Or(whole, failed[i])))
 	}
 	if p.release.Batches == "sorted" {
 		slices.Reverse(batch)
@@ -150,11 +171,14 @@ func (p *process) transformBatch(ctx context.Context, batch []consumer.Record) (
 // pipe has the results that transform has with the middleware.
 func (p *process) pipe(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 	in := p.w.inputOf(r)
-	in.piped.Store(true)
+	again := in.piped.Swap(true)
 	switch in.fate {
 	case skipped, swallowed, retracted:
 		return nil
 	case oversized, vetoed:
+		return consumer.Permanent(errHandler)
+	}
+	if again && in.fate.hasOutput() && in.isRejected() { // the first rejection ends Pipe, and then its handler is mended
 		return consumer.Permanent(errHandler)
 	}
 

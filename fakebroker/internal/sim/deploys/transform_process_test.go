@@ -34,6 +34,7 @@ type process struct {
 
 	replaced atomic.Bool // it makes no further call
 	killed   atomic.Bool
+	rejected atomic.Int64 // calls of the handler whose output the broker would reject, since the last end
 
 	// Only serve sets these. They are nil at first.
 	session  atomic.Pointer[txn.Session]
@@ -94,16 +95,33 @@ func (p *process) checkEnd(err error, cancelled bool) {
 	graceful := p.release.Grace && (err == nil || errors.Is(err, context.DeadlineExceeded)) // see GracePeriod
 	stopped := cancelled && (graceful || errors.Is(err, context.Canceled))
 	denied := errors.Is(err, errcode.TopicAuthorizationFailed)
+	if p.mayEndFor(err) {
+		return
+	}
 	if !p.w.disturbed[p.pod].Load() || !(fenced || stopped || denied) {
 		p.w.fail("a call ends without a reason", "%s, %s: %v", p.name, p.way(), err)
 	}
 }
 
+// mayEndFor reports whether err is a rejection that ends a call. Pipe ends at the first. Transform ends at the tenth in a
+// row, unless DeadLettersPerMinute protects its input.
+func (p *process) mayEndFor(err error) bool {
+	calls := p.rejected.Swap(0)
+	rejected := errors.Is(err, errcode.MessageTooLarge) || errors.Is(err, errcode.InvalidRecord) || errors.Is(err, errcode.InvalidTimestamp)
+	if p.way() == "Pipe" {
+		return rejected && calls > 0
+	}
+	return rejected && calls >= 10 && p.release.LetterLimit == 0
+}
+
 // open makes the session and the consumer, if they are missing. It returns false if ctx has ended.
 func (p *process) open(ctx context.Context) bool {
 	if p.session.Load() == nil {
-		s, err := txn.New(ctx, p.cl, p.id, txn.TransactionTimeout(p.w.Timeout), txn.TransformCommitEvery(p.release.Every),
-			txn.Producer(producer.BufferMemory(p.release.Memory), producer.MaxRequestSize(maxRequestSize), producer.BatchSize(1024)))
+		writes := []producer.Option{producer.BufferMemory(p.release.Memory), producer.MaxRequestSize(maxRequestSize), producer.BatchSize(1024)}
+		if p.w.Traced {
+			writes = append(writes, producer.Intercept(outputTracer{}))
+		}
+		s, err := txn.New(ctx, p.cl, p.id, txn.TransactionTimeout(p.w.Timeout), txn.TransformCommitEvery(p.release.Every), txn.Producer(writes...))
 		if err != nil && ctx.Err() == nil {
 			p.w.fail("a session does not start", "%s: %v", p.name, err)
 		}
@@ -128,6 +146,7 @@ func (p *process) options() []consumer.Option {
 	}
 	// Pipe requests no records while it waits for its coordinator, so its limit has to outlast the troubles.
 	with(p.way() == "Pipe", consumer.MaxPollInterval(5*maxPollInterval))
+	with(w.Traced, consumer.Intercept(traceInput))
 	with(w.Static, consumer.InstanceID(podName(p.pod)))
 	with(w.Removes, consumer.RemoveFormerMembers())
 	with(w.Group == "classic", consumer.Assignors("range"))
@@ -153,7 +172,7 @@ func (p *process) runOptions(more ...consumer.RunOption) []consumer.RunOption {
 	if p.release.Grace {
 		list = append(list, consumer.GracePeriod(sec))
 	}
-	return list
+	return append(list, p.waitOptions()...)
 }
 
 func (p *process) call(ctx context.Context) error {

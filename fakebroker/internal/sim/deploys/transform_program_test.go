@@ -22,7 +22,8 @@ type pipeline struct {
 	Latency    time.Duration
 	Retries    []string // the retry topics
 	Middleware bool
-	Releases   []pipelineRelease
+	waits
+	Releases []pipelineRelease
 }
 
 // pipelineRelease is one version of the pipeline, how it replaces the one before, and what happens to it.
@@ -36,7 +37,8 @@ type pipelineRelease struct {
 	Takes       time.Duration // for one call; some take ten times as long
 	Grace       bool          // GracePeriod
 	AfterEnd    string        // restart the process, call again with the same consumer, or commit and then call again
-	Troubles    []trouble
+	releaseWaits
+	Troubles []trouble
 }
 
 // trouble is a fault that begins at one request of one pod.

@@ -32,19 +32,21 @@ type pipelineWorld struct {
 	scene
 	calls     atomic.Int64  // of all handlers
 	disturbed []atomic.Bool // for each pod: something has happened that can end its session
+	recovered atomic.Bool   // no key is down any more
 
 	// Only the goroutine of runPipeline uses these.
-	dice    dice
-	writer  *producer.Producer
-	pods    []*process
-	started int
+	dice     dice
+	waitDice dice
+	writer   *producer.Producer
+	pods     []*process
+	started  int
 
 	inputs []*input // mu protects the slice
 }
 
 // runPipeline carries out a pipeline, and returns its first finding, or "".
 func runPipeline(t *testing.T, p pipeline) (finding, trace string) {
-	w := &pipelineWorld{pipeline: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 3))},
+	w := &pipelineWorld{pipeline: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 3))}, waitDice: dice{rand.New(rand.NewPCG(p.Seed, 5))},
 		pods: make([]*process, p.Pods), disturbed: make([]atomic.Bool, p.Pods)}
 	synctest.Test(t, func(t *testing.T) {
 		w.begin(t)
@@ -56,6 +58,9 @@ func runPipeline(t *testing.T, p pipeline) (finding, trace string) {
 		w.writer, err = producer.New(cl)
 		require.NoError(t, err)
 
+		if p.AfterRun {
+			w.runFirst()
+		}
 		for i, r := range p.Releases {
 			w.log("release %d", i)
 			w.rollOut(r)
@@ -64,6 +69,7 @@ func runPipeline(t *testing.T, p pipeline) (finding, trace string) {
 			}
 		}
 		w.write()
+		w.recovered.Store(true)
 		w.checkCommitted("the lag stays")
 		w.stopAll(false)
 		w.checkCommitted("a stop moves an offset back")
@@ -76,7 +82,14 @@ func (w *pipelineWorld) startCluster() {
 	opts := []fakebroker.Option{brokerProperties(), fakebroker.Feature("transaction.version", w.Version),
 		fakebroker.Config("transaction.state.log.num.partitions", "1"), fakebroker.Topic(inputTopic, inputPartitions)}
 	for _, topic := range w.resultTopics() {
-		opts = append(opts, fakebroker.Topic(topic, resultPartitions))
+		spec := fakebroker.TopicSpec{Name: topic, Partitions: resultPartitions}
+		if topic == outputTopic && w.Rejects {
+			spec.Configs = strictConfigs
+		}
+		opts = append(opts, fakebroker.TopicWith(spec))
+	}
+	if w.ListRoom > 0 {
+		opts = append(opts, fakebroker.Config("offset.metadata.max.bytes", strconv.Itoa(w.ListRoom)))
 	}
 	w.k = fakebroker.Start(w.t, opts...)
 	if w.Latency > 0 {
@@ -88,16 +101,17 @@ func (p pipeline) resultTopics() []string {
 	return slices.Concat([]string{outputTopic, deadTopic}, p.Retries)
 }
 
-// write adds some input. Each partition has three keys.
+// write adds some input.
 func (w *pipelineWorld) write() {
 	for range pick(w.dice, 6, 12, 30) {
 		in := w.dice.input(w.Middleware)
+		in.key = fmt.Appendf(nil, "%d-%d", in.partition, w.dice.IntN(3))
+		w.drawObstacles(in)
 		w.locked(func() {
 			in.id = len(w.inputs)
 			w.inputs = append(w.inputs, in)
 		})
-		key := fmt.Appendf(nil, "%d-%d", in.partition, w.dice.IntN(3))
-		r := producer.Record{Topic: inputTopic, Key: key, Value: []byte(strconv.Itoa(in.id))}
+		r := producer.Record{Topic: inputTopic, Key: in.key, Value: []byte(strconv.Itoa(in.id))}
 		require.NoError(w.t, w.writer.Submit(w.t.Context(), r.To(in.partition), nil))
 	}
 	require.NoError(w.t, w.writer.Flush(w.t.Context()))
