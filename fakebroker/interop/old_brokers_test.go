@@ -55,6 +55,8 @@ func TestOldBrokers(t *testing.T) {
 			}
 			if version == "3.9.1" { // the newest here without transaction.version 2
 				t.Run("transform", func(t *testing.T) { transformSurvives(t, broker.addr, "classic") })
+				t.Run("aside", func(t *testing.T) { asideSurvives(t, broker.addr, "classic") })
+				t.Run("rejected", func(t *testing.T) { rejectedOutputMakesOneLetter(t, broker.addr) })
 			}
 			if version == "2.6.3" { // the oldest here with what package stream needs
 				t.Run("shop", func(t *testing.T) { shopSurvives(t, broker.addr, "classic") })

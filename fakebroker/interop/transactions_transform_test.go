@@ -48,40 +48,57 @@ func TestTransformSurvivesKillsAndFreezes(t *testing.T) {
 }
 
 func transformSurvives(t *testing.T, addr, protocol string) {
-	cl := newClient(t, addr)
-	name := "transform-" + protocol
-	j := job{Kind: "transform", Addr: addr, Group: name, In: name + "-in", Out: name + "-out", Protocol: protocol}
-	if protocol == "consumer" {
-		lively(t, cl, name, transformSession)
-	}
-	for _, topic := range []string{j.In, j.Out, j.deadLetters()} {
-		createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: fleetPartitions, Replicas: 1})
-	}
-	p, err := producer.New(cl, producer.DeliveryTimeout(testTimeout))
-	require.NoError(t, err)
-	defer p.Close()
-	franz, err := kgo.NewClient(kgo.SeedBrokers(addr))
-	require.NoError(t, err)
-	defer franz.Close()
-	workers := startCrew(t, &pipeline{workers: 3, command: goPipe}, j)
-	r := &transformRun{t: t, job: j, admin: admin.New(cl), producer: p, franz: franz, crew: workers}
+	r := newTransformRun(t, addr, "transform-"+protocol, nil)
+	r.hire(protocol)
 
 	chance := rand.New(rand.NewPCG(1, 2))
 	for wave := range transformWaves - 1 {
 		eventually(t, "each process owns partitions", r.isBalanced)
 		goal := r.written + 1 + chance.IntN(transformRecords/transformWaves/2)
-		r.writeWave()
+		r.write(transformRecords / transformWaves)
 		eventually(t, "a part of the wave is committed", func() bool { return r.committed() >= goal })
 		time.Sleep(time.Duration(chance.IntN(100)) * time.Millisecond) // any moment between two commits
-		r.strike(wave, chance.IntN(3))
+		r.strike(wave, chance.IntN(3), r.isCaughtUp)
 	}
 	eventually(t, "each process owns partitions", r.isBalanced)
-	r.writeWave()
+	r.write(transformRecords / transformWaves)
 	eventually(t, "all input is committed", r.isCaughtUp)
-	workers.stop()
+	r.requireExact()
+}
 
-	fenced := strings.Count(workers.log.String(), "ends: "+transformFenced)
-	require.LessOrEqual(t, workers.endings(), fenced, "only a fence may end Transform")
+// newTransformRun creates the topics of a group. configs are those of its output.
+func newTransformRun(t *testing.T, addr, name string, configs map[string]string) *transformRun {
+	cl := newClient(t, addr)
+	j := job{Kind: "transform", Addr: addr, Group: name, In: name + "-in", Out: name + "-out"}
+	createTopic(t, cl, admin.NewTopic{Name: j.In, Partitions: fleetPartitions, Replicas: 1})
+	createTopic(t, cl, admin.NewTopic{Name: j.Out, Partitions: fleetPartitions, Replicas: 1, Configs: configs})
+	createTopic(t, cl, admin.NewTopic{Name: j.deadLetters(), Partitions: fleetPartitions, Replicas: 1})
+
+	p, err := producer.New(cl, producer.DeliveryTimeout(testTimeout))
+	require.NoError(t, err)
+	t.Cleanup(func() { p.Close() })
+	franz, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	require.NoError(t, err)
+	t.Cleanup(franz.Close)
+	return &transformRun{t: t, job: j, admin: admin.New(cl), producer: p, franz: franz, keyOf: transformKey}
+}
+
+// hire starts three processes.
+func (r *transformRun) hire(protocol string) {
+	r.job.Protocol = protocol
+	if protocol == "consumer" {
+		lively(r.t, r.admin.Client(), r.job.Group, transformSession)
+	}
+	r.crew = startCrew(r.t, &pipeline{workers: 3, command: goPipe}, r.job)
+}
+
+// requireExact stops the processes, and checks their results.
+func (r *transformRun) requireExact() {
+	t, j := r.t, r.job
+	r.crew.stop()
+	fenced := strings.Count(r.crew.log.String(), "ends: "+transformFenced)
+	require.LessOrEqual(t, r.crew.endings(), fenced, "only a fence may end Transform")
+
 	outputs := r.requireOnce(j.Out, func(n int) bool { return !alwaysFails(n) })
 	dead := r.requireOnce(j.deadLetters(), alwaysFails)
 	t.Logf("%d outputs and %d dead letters, each once and in order; %d sessions were fenced", outputs, dead, fenced)
@@ -95,6 +112,7 @@ type transformRun struct {
 	producer *producer.Producer
 	franz    *kgo.Client
 	crew     *crew
+	keyOf    func(n int) string
 	written  int
 }
 
@@ -106,9 +124,9 @@ func alwaysFails(n int) bool      { return n%2000 == 13 }
 // clientOfProcess is a client id that tells a member from that of the killed process before it.
 func clientOfProcess(pid int) string { return fmt.Sprint("process-", pid) }
 
-func (r *transformRun) writeWave() {
-	for range transformRecords / transformWaves {
-		record := producer.Record{Topic: r.job.In, Key: []byte(transformKey(r.written)), Value: fmt.Append(nil, r.written)}
+func (r *transformRun) write(records int) {
+	for range records {
+		record := producer.Record{Topic: r.job.In, Key: []byte(r.keyOf(r.written)), Value: fmt.Append(nil, r.written)}
 		require.NoError(r.t, r.producer.Submit(r.t.Context(), record, nil))
 		r.written++
 	}
@@ -116,7 +134,7 @@ func (r *transformRun) writeWave() {
 }
 
 // strike gives a worker the fault of a wave.
-func (r *transformRun) strike(wave, worker int) {
+func (r *transformRun) strike(wave, worker int, isCaughtUp func() bool) {
 	switch wave % 3 {
 	case 0:
 		r.crew.kill(worker)
@@ -124,7 +142,7 @@ func (r *transformRun) strike(wave, worker int) {
 	case 1: // it continues during the rebalance
 		r.freeze(worker, func() bool { return true })
 	case 2: // it continues with output that the others have committed
-		r.freeze(worker, r.isCaughtUp)
+		r.freeze(worker, isCaughtUp)
 	}
 }
 
@@ -170,19 +188,25 @@ func (r *transformRun) isBalanced() bool {
 	})
 }
 
-// committed returns the sum of the group's offsets, or -1 if the request fails. ListGroupOffsets would wait for the
-// transaction of a frozen process to time out.
-func (r *transformRun) committed() (sum int) {
+// offsets returns those of the group, or nil if the request fails. ListGroupOffsets would wait for the transaction of a
+// frozen process to time out.
+func (r *transformRun) offsets() (all []kmsg.OffsetFetchResponseTopicPartition) {
 	request := kmsg.NewPtrOffsetFetchRequest()
 	request.Group = r.job.Group
 	response, err := request.RequestWith(r.t.Context(), r.franz)
 	if err != nil || response.ErrorCode != 0 {
-		return -1
+		return nil
 	}
 	for _, topic := range response.Topics {
-		for _, p := range topic.Partitions {
-			sum += int(max(p.Offset, 0))
-		}
+		all = append(all, topic.Partitions...)
+	}
+	return all
+}
+
+// committed returns the sum of the group's offsets.
+func (r *transformRun) committed() (sum int) {
+	for _, p := range r.offsets() {
+		sum += int(max(p.Offset, 0))
 	}
 	return sum
 }
@@ -192,9 +216,9 @@ func (r *transformRun) isCaughtUp() bool { return r.committed() == r.written }
 // requireOnce checks that a topic has exactly the input that belongs there, in the order of each key.
 func (r *transformRun) requireOnce(topic string, belongs func(n int) bool) (records int) {
 	want := map[string][]string{}
-	for n := range transformRecords {
+	for n := range r.written {
 		if belongs(n) {
-			key := transformKey(n)
+			key := r.keyOf(n)
 			want[key] = append(want[key], strconv.Itoa(n))
 			records++
 		}
@@ -208,12 +232,12 @@ func (r *transformRun) requireOnce(topic string, belongs func(n int) bool) (reco
 }
 
 // readCommitted returns the values of each key, as franz-go reads them. It first ends each partition with a record
-// without a key, which becomes visible when all transactions before it have ended.
+// of the key "end", which becomes visible when all transactions before it have ended.
 func (r *transformRun) readCommitted(topic string) map[string][]string {
 	ctx, cancel := context.WithTimeout(r.t.Context(), testTimeout)
 	defer cancel()
 	for p := range int32(fleetPartitions) {
-		_, err := r.producer.Send(ctx, producer.Record{Topic: topic, Value: []byte("end")}.To(p))
+		_, err := r.producer.Send(ctx, producer.Record{Topic: topic, Key: []byte("end"), Value: []byte("end")}.To(p))
 		require.NoError(r.t, err)
 	}
 	reader, err := kgo.NewClient(kgo.SeedBrokers(r.job.Addr), kgo.ConsumeTopics(topic),
@@ -222,7 +246,7 @@ func (r *transformRun) readCommitted(topic string) map[string][]string {
 	defer reader.Close()
 
 	values := map[string][]string{}
-	for len(values[""]) < fleetPartitions {
+	for len(values["end"]) < fleetPartitions {
 		fetches := reader.PollFetches(ctx)
 		require.NoError(r.t, fetches.Err())
 		for _, record := range fetches.Records() {
@@ -230,12 +254,13 @@ func (r *transformRun) readCommitted(topic string) map[string][]string {
 			values[key] = append(values[key], string(record.Value))
 		}
 	}
-	require.Equal(r.t, slices.Repeat([]string{"end"}, fleetPartitions), values[""])
-	delete(values, "")
+	require.Equal(r.t, slices.Repeat([]string{"end"}, fleetPartitions), values["end"])
+	delete(values, "end")
 	return values
 }
 
-// copyWithTransform is the worker. Its failed calls return output too, which must never be written.
+// copyWithTransform is the worker. Its failed calls return output too, which must never be written. With a State,
+// which says what keys are down, it sets those aside.
 func copyWithTransform(ctx context.Context, j job) error {
 	cl, err := client.New(client.Seeds(j.Addr), client.ClientID(clientOfProcess(os.Getpid())))
 	if err != nil {
@@ -253,11 +278,18 @@ func copyWithTransform(ctx context.Context, j job) error {
 		return err
 	}
 
+	opts := []consumer.RunOption{consumer.Concurrency(8), consumer.DeadLetter(j.deadLetters())}
+	if j.State != "" {
+		opts = append(opts, consumer.SetAside(8<<20), consumer.Buffer(100), endlessAttempts)
+	}
 	var failed sync.Map
 	err = s.Transform(ctx, c, func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
 		n := int(number(string(r.Value)))
 		time.Sleep(time.Duration(n%9) * pace) // calls end out of order
 		output := []producer.Record{{Topic: j.Out, Key: r.Key, Value: r.Value}}
+		if j.isDown(n) {
+			return output, errors.New("this key is down")
+		}
 		if alwaysFails(n) {
 			return output, consumer.Permanent(errors.New("this record always fails"))
 		}
@@ -267,7 +299,7 @@ func copyWithTransform(ctx context.Context, j job) error {
 			}
 		}
 		return output, nil
-	}, consumer.Concurrency(8), consumer.DeadLetter(j.deadLetters()))
+	}, opts...)
 	if txn.Class(err) == txn.Fenced {
 		return fmt.Errorf("%s: %w", transformFenced, err)
 	}
