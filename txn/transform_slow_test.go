@@ -58,10 +58,11 @@ func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 
 func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
-		// Before transaction.version 2, a session begins with small transactions, which take minutes to grow here.
-		warmUp := 5 * time.Minute
-		if level == 2 {
-			warmUp = time.Minute
+		warmUp, share := time.Minute, 0.8
+		if level < 2 {
+			// A timeout would end the session. So its transactions begin small, and stop growing once their records take a
+			// third of the timeout. Pipe gets further, because it writes a part of its records while it still reads.
+			warmUp, share = 5*time.Minute, 0.4
 		}
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
@@ -84,7 +85,7 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 				})
 				transform := measure(func(w *pod) { w.transform(writeFlowOutput, consumer.Concurrency(64)) })
 				t.Logf("Transform writes %.0f records a second, and Pipe %.0f", transform, pipe)
-				require.GreaterOrEqual(t, transform, 0.8*pipe)
+				require.GreaterOrEqual(t, transform, share*pipe)
 			})
 		}
 	}
