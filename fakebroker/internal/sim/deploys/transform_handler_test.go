@@ -178,7 +178,7 @@ func (p *process) pipe(ctx context.Context, tx *txn.Tx, r consumer.Record) error
 	case oversized, vetoed:
 		return consumer.Permanent(errHandler)
 	}
-	if again && in.fate.hasOutput() && in.isRejected() { // the first rejection ends Pipe, and then its handler is mended
+	if again && in.isRejected() { // the first rejection ends Pipe, and then its handler is mended
 		return consumer.Permanent(errHandler)
 	}
 
