@@ -226,3 +226,32 @@ func TestTransformLosesNoOutputAfterAPanicOfAnInterceptor(t *testing.T) {
 		p.once()
 	})
 }
+
+// The old owner has finished no record, and has no transaction open that would notice its fence.
+func TestAReplacedOwnerOfAssignedPartitionsDoesNotCommitItsStart(t *testing.T) {
+	down := consumer.RetryAfter(consumer.Unavailable(errCall), time.Minute)
+	for name, run := range map[string]func(context.Context, *pod) error{
+		"Pipe": func(ctx context.Context, w *pod) error {
+			return w.s.Pipe(ctx, w.c, func(context.Context, *txn.Tx, consumer.Record) error { return down })
+		},
+		"Transform": func(ctx context.Context, w *pod) error {
+			return w.s.Transform(ctx, w.c, func(context.Context, consumer.Record) ([]producer.Record, error) { return nil, down })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+				p.write(3)
+				old := p.pod("a", assigned{})
+				old.start(func(ctx context.Context) error { return run(ctx, old) })
+				time.Sleep(20 * time.Second)
+				next := p.pod("a", assigned{}).transform(copyRecord)
+				p.once()
+				_ = next.stop()
+
+				_ = old.stop()
+				_ = old.c.Close()
+				require.Zero(t, p.lag())
+			})
+		})
+	}
+}

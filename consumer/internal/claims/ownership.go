@@ -211,7 +211,10 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, cl := range claims {
-		if cl.step(machine.ClaimReleased, cause).Commit && g.txn == nil {
+		// Without a membership, only a transaction notices that another consumer has taken over. A plain commit of the
+		// position at which the transactions have stopped would undo that consumer's work.
+		leftByTransactions := g.transacted && g.Manual() && cl.start.IsZero()
+		if cl.step(machine.ClaimReleased, cause).Commit && g.txn == nil && !leftByTransactions {
 			cl.addCommit(offsets, (*commits.Partition).Final)
 		}
 	}
