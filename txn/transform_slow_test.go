@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
@@ -72,7 +73,7 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 						x.k.Net().Delay(700*time.Millisecond, broker)
 						start(w)
 						time.Sleep(warmUp)
-						rate = x.rate(2 * time.Minute)
+						rate = x.rate(5 * time.Minute) // about 17 transactions
 					})
 					return rate
 				}
@@ -88,5 +89,27 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 				require.GreaterOrEqual(t, transform, share*pipe)
 			})
 		}
+	}
+}
+
+func TestASlowCoordinatorDoesNotHideASlowLinkOrAQuota(t *testing.T) {
+	for name, quota := range map[string]float64{"a slow link": 1e9, "a quota": 50_000} {
+		t.Run(name, func(t *testing.T) {
+			inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+				p.write(3000)
+				p.k.Inject(fault.On(wire.KeyEndTxn).Delay(3200 * time.Millisecond))
+				if name == "a slow link" {
+					p.k.Net().Bandwidth(100_000, fakebroker.Clients)
+				}
+				w := p.pod("a").transform(func(context.Context, consumer.Record) ([]producer.Record, error) {
+					time.Sleep(100 * time.Millisecond)
+					return []producer.Record{{Topic: "out", Value: padding[:4000]}}, nil
+				}, consumer.GracePeriod(20*time.Second))
+				time.Sleep(time.Minute)
+				require.NoError(t, w.stop())
+				p.k.Net().Heal()
+				require.Len(t, p.outcome(), int(w.calls.Load()))
+			}, fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "a", ProducerByteRate: quota}))
+		})
 	}
 }

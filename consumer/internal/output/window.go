@@ -1,9 +1,6 @@
 package output
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 // Window limits the ready output of one group to what its transactions can write in a few seconds. Under a quota or on a
 // slow link, the handler would otherwise run minutes ahead of the commits, and no stop or rebalance could wait for those.
@@ -13,9 +10,10 @@ import (
 //
 // It has room for two transactions: the open one, and the next. The zero value is that of a new group.
 type Window struct {
-	bytes int64
-	last  Timing
-	slow  slowWrites
+	bytes        int64
+	last         Timing
+	leastWriting time.Duration // of the last transaction in the least window, or of any quicker one since
+	slow         slowWrites
 }
 
 // slowWrites describes the slow transactions since the last quick or throttled one.
@@ -42,8 +40,10 @@ const (
 	leastWindow = 128 << 10
 	// maxGrowth is low because a transaction may be quick only while a quota allows a burst.
 	maxGrowth = 1.5
-	// slowGrowth replaces it if brokers are slow whatever the size. With so few transactions, growing would take minutes.
-	slowGrowth = 16
+	// A stop has 30 s for up to three transactions: the open one, the next, and that of the calls that were running. From a
+	// latency of tooSlowForAStop on, no window makes that work. So it leaves the size to the session, with slowGrowth.
+	tooSlowForAStop = 10 * time.Second
+	slowGrowth      = 16
 	// writingSteps is how many times as long as Timing.Ending the requests for a single record may take. They wait for the
 	// markers of the last transaction, for the coordinator, and for the followers.
 	writingSteps = 3
@@ -55,41 +55,48 @@ func (w Window) Bytes() int64 { return max(w.bytes, leastWindow) }
 // Room returns the limit for one transaction.
 func (w Window) Room() int64 { return w.Bytes() / 2 }
 
-// Committed notes a transaction with so many bytes of Use.Ready. Those bytes should have cost commitTime at most, or as
-// much as the latency if that is more.
+// Committed notes a transaction with so many bytes of Use.Ready. It should have taken commitTime at most. If the latency
+// alone takes much of that, the bytes still get a third.
 func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration) {
-	if throttled := t.Throttle > 0 || w.last.Throttle > 0; throttled || t.Writing <= commitTime {
-		w.slow = slowWrites{} // after a throttle, even the smallest transaction begins with a wait
-	} else {
-		w.slow.compare(sample{bytes, t.Writing})
-	}
-	ending := t.Ending
-	if w.bytes > 0 {
-		ending = min(ending, w.last.Ending) // a single long one may be the failover of a coordinator
-	}
-	w.last = t
-
-	latency := min(t.Writing, max(w.slow.latency, writingSteps*ending))
-	cost, allowed := t.Writing-latency, max(commitTime, latency)
-	most := maxGrowth
+	latency, ending := w.latencies(bytes, t, commitTime)
+	cost, allowed := t.Writing-max(latency, w.slow.latency), max(commitTime-latency-ending, commitTime/3)
+	growth := min(maxGrowth, float64(allowed)/float64(max(cost, 1)))
 	switch {
 	case t.Throttle > 0:
-		cost, allowed = max(t.Writing, t.Throttle), commitTime
-	case latency+ending >= commitTime:
-		most = slowGrowth
+		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
+	case latency+ending >= tooSlowForAStop:
+		growth = slowGrowth
+	case w.slow.reference.bytes > 0 && !w.slow.compared && w.bytes <= leastWindow:
+		growth = 2 // there is no smaller transaction to compare with, so try a larger one
 	}
 
-	growth := min(most, float64(allowed)/float64(max(cost, 1)))
-	if w.slow.reference.bytes > 0 && !w.slow.compared && w.bytes <= leastWindow {
-		growth = max(growth, 2) // there is no smaller transaction to compare with, so try a larger one
-	}
-	if fits := int64(2 * growth * float64(bytes)); fits > w.bytes || cost > allowed {
+	if fits := int64(2 * growth * float64(bytes)); fits > w.bytes || growth < 1 {
 		w.bytes = max(fits, 1)
 	}
 }
 
+// latencies returns how long writing the records and ending the transaction would have taken for any size.
+func (w *Window) latencies(bytes int64, t Timing, commitTime time.Duration) (writing, ending time.Duration) {
+	throttled := t.Throttle > 0 || w.last.Throttle > 0 // after a throttle, even the smallest transaction begins with a wait
+	if throttled || t.Writing <= commitTime {
+		w.slow = slowWrites{}
+	} else {
+		w.slow.compare(sample{bytes, t.Writing})
+	}
+	if (w.bytes <= leastWindow && !throttled) || t.Writing < w.leastWriting {
+		w.leastWriting = t.Writing
+	}
+
+	ending = t.Ending
+	if w.bytes > 0 {
+		ending = min(ending, w.last.Ending) // a single long one may be the failover of a coordinator
+	}
+	w.last = t
+	return min(w.leastWriting, writingSteps*ending), ending
+}
+
 // compare finds the latency of a broker that is slow only for records, as one on object storage or with a slow follower
-// is. If the time has changed much less than the size, the quicker transaction shows it.
+// is. Two transactions of different sizes show what one without bytes would take.
 func (s *slowWrites) compare(now sample) {
 	s.latency = min(s.latency, now.writing)
 	if s.reference.bytes == 0 {
@@ -106,7 +113,6 @@ func (s *slowWrites) compare(now sample) {
 		return
 	}
 	s.reference, s.compared = now, true
-	if float64(large.writing)/float64(small.writing) < math.Sqrt(sizes) {
-		s.latency = min(small.writing, large.writing)
-	}
+	ofSmall := time.Duration(float64(large.writing-small.writing) / (sizes - 1)) // what its bytes have cost
+	s.latency = max(min(small.writing-ofSmall, large.writing), 0)
 }
