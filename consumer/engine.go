@@ -74,7 +74,7 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	}
 	if e.transform != nil {
 		e.invoke, e.deliverLetters = e.invokeTransform, e.holdLetters
-		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit, SetsAside: setsAside}
+		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit, Reject: e.rejectOutput, SetsAside: setsAside}
 	}
 	if e.delayed {
 		// The owner's group never takes a mutex of the retry topics while it holds its own.

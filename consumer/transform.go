@@ -110,7 +110,7 @@ func (e *engine) holdLetters(ctx context.Context, jobs []*job, letters []produce
 	errs := make([]error, len(jobs))
 	for i, j := range jobs {
 		large, err := e.transform.Session.CheckLetter(ctx, &letters[i])
-		errs[i] = cmp.Or(err, trackerOf(j).held.Rejection(j.Offset).Letter)
+		errs[i] = err
 		claims.Discard(outputOf(j))
 		out := &output.Output{Letter: true, Large: large}
 		out.Add(&letters[i])

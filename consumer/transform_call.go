@@ -1,12 +1,10 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/output"
-	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -82,9 +80,8 @@ func (e *engine) invokeTransform(ctx context.Context, u *unit, call []job) (left
 	case u.Streak != nil:
 		return nil, e.transformStreak(ctx, u.Streak, j)
 	case t.each != nil:
-		out, err := t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
-		j.Result = out
-		return nil, cmp.Or(err, rejectionOf(trackerOf(j).held, j.Offset, out))
+		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
+		return nil, err
 	}
 
 	ctx, a := t.begin(ctx, len(call))
@@ -93,19 +90,11 @@ func (e *engine) invokeTransform(ctx context.Context, u *unit, call []job) (left
 	rejected := BatchErrors{}
 	for i, result := range a.end() {
 		call[i].Result = result.out
-		if why := cmp.Or(result.rejected, rejectionOf(trackerOf(&call[i]).held, call[i].Offset, result.out)); why != nil {
-			rejected[i] = why
+		if result.rejected != nil {
+			rejected[i] = result.rejected
 		}
 	}
 	return left, withRejected(err, rejected, len(call))
-}
-
-// rejectionOf returns the error of a call whose record has led to output before that a broker has rejected, or nil.
-func rejectionOf(held *claims.Held, offset int64, out *output.Output) error {
-	if err := held.Rejection(offset).Output; err != nil && out != nil {
-		return Permanent(retry.Rejected{Err: err})
-	}
-	return nil
 }
 
 // transformStreak is runStreak. The output of each record but the last goes straight to the claim.
@@ -119,9 +108,6 @@ func (e *engine) transformStreak(ctx context.Context, records *streak.Streak[Rec
 		out, err := t.each(ctx, r, spare)
 		if out != nil {
 			_, _, out.Next = describeRecord(r)
-		}
-		if err == nil {
-			err = rejectionOf(tracker.held, r.Offset, out)
 		}
 		ended := ctx.Err() != nil || e.live.Err() != nil || tracker.Ownership.Err() != nil
 		failed := err != nil || t.Failed.Err() != nil

@@ -25,7 +25,7 @@ import (
 // One short transaction then commits the output with the offsets; see [TransformCommitEvery]. So a record that keeps
 // failing holds back the output of its partition, until it moves to a retry topic or the dead-letter topic. The writes
 // to those topics are part of the transaction too. With [consumer.SetAside], output waits only for earlier records with the
-// same key. A crash, a rebalance or a rejected output can repeat a call, but never duplicates its output.
+// same key. A crash or a rebalance can repeat a call, but never duplicates its output.
 //
 // A call that returns an error has no output. handle must not change bytes that it has returned. Middleware must pass on
 // its ctx, or a context derived from it.

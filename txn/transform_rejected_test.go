@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // inStrictPlant is inTransformPlant with the compacted topic "table", which rejects records without a key.
@@ -78,7 +79,7 @@ func TestOutputThatABrokerRejectsFailsItsCall(t *testing.T) {
 					return withBad(bad, c.extra)(ctx, r)
 				}, append(c.opts, consumer.DeadLetter("dead"))...)
 				p.requireSplit(bad)
-				require.Less(t, w.calls.Load(), int64(3*600))
+				require.EqualValues(t, 600, w.calls.Load())
 			})
 		})
 	}
@@ -199,20 +200,109 @@ func TestRejectionsCountAgainstTheLimitOfDeadLetters(t *testing.T) {
 	})
 }
 
+func TestOutputContinuesWhenTheConfigOfItsTopicIsCorrected(t *testing.T) {
+	for _, opts := range [][]consumer.RunOption{patient, withAside} {
+		inStrictPlant(t, 2, 3, func(t *testing.T, p *plant) {
+			p.write(300)
+			w := p.pod("a").transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+				time.Sleep(time.Duration(numberOf(r)%7) * time.Millisecond)
+				return append(copyOf(r), producer.Record{Topic: "small", Value: padding[:2000]}), nil
+			}, append(opts, consumer.DeadLetter("dead"), consumer.DeadLettersPerMinute(10))...)
+			time.Sleep(100 * time.Second)
+			require.Contains(t, w.log.String(), "DeadLettersPerMinute is 10")
+			require.Less(t, w.c.Health().Stuck, 20*time.Second)
+
+			p.limitTopics(1<<20, "small")
+			began := time.Now()
+			p.idle()
+			require.Less(t, time.Since(began), 6*time.Second)
+			require.Len(t, committed(t, p.cl, "dead"), 20)
+			require.Len(t, p.outcome(), 280)
+			require.EqualValues(t, 300, w.calls.Load())
+		})
+	}
+}
+
+func TestARejectionDoesNotInterruptOtherCalls(t *testing.T) {
+	inStrictPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(50)
+		release := make(chan struct{})
+		w := p.pod("a").transform(stuckAt(0, release, withBad(among(20), keyless)), append(withAside, consumer.DeadLetter("dead"))...)
+		time.Sleep(5 * time.Second)
+		require.Equal(t, []string{"20"}, committed(t, p.cl, "dead"))
+		close(release)
+		p.requireSplit(among(20))
+		require.EqualValues(t, 50, w.calls.Load())
+	})
+}
+
+func TestTheDeadLetterOfARejectedRetryNamesTheOriginalRecord(t *testing.T) {
+	inStrictPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(10)
+		p.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+			if r.Offset == 7 && consumer.Attempt(ctx) == 1 {
+				return nil, errCall
+			}
+			return withBad(among(7), keyless)(ctx, r)
+		}, consumer.Attempts(1), consumer.RetryTopic("retry", time.Second), consumer.DeadLetter("dead"))
+		time.Sleep(20 * time.Second)
+		p.requireSplit(among(7))
+
+		c, err := consumer.New(p.cl, consumer.Assign("dead", 0), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+		require.NoError(t, err)
+		letters, err := c.Poll(t.Context(), 1)
+		require.NoError(t, err)
+		for name, want := range map[string]string{consumer.HeaderDeadTopic: "in", consumer.HeaderDeadOffset: "7", consumer.HeaderDeadCount: "2"} {
+			require.Equal(t, want, string(letters[0].Headers.Get(name)))
+		}
+	})
+}
+
+func TestRejectedOutputWaitsUntilItsInputCanBeFetched(t *testing.T) {
+	for name, c := range map[string]struct {
+		code errcode.Code
+		dead int
+		logs string
+	}{
+		"its leader is away": {errcode.NotLeaderOrFollower, 1, "fetching that record for its dead letter has failed"},
+		"it is deleted":      {errcode.OffsetOutOfRange, 0, "gets no dead letter"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inStrictPlant(t, 2, 1, func(t *testing.T, p *plant) {
+				p.write(10)
+				atInput := func(at fault.Point) bool {
+					list := at.Request().(*message.FetchRequest).Topics
+					return len(list) > 0 && list[0].Partitions[0].FetchOffset == 4
+				}
+				rule := p.k.Inject(fault.Fetch().Client("a").When(atInput).Error(c.code))
+				w := p.pod("a").transform(withBad(among(4), keyless), consumer.DeadLetter("dead"))
+				time.Sleep(40 * time.Second)
+				require.Contains(t, w.log.String(), c.logs)
+
+				rule.Remove()
+				p.idle()
+				require.Len(t, p.outcome(), 9)
+				require.Len(t, committed(t, p.cl, "dead"), c.dead)
+			})
+		})
+	}
+}
+
 func TestARejectedPartitionIsGivenUpInARebalance(t *testing.T) {
 	inStrictPlant(t, 2, 1, func(t *testing.T, p *plant) {
 		p.write(10)
 		release := make(chan struct{})
-		w := p.pod("a").transform(stuckAt(0, release, withBad(among(5), keyless)), consumer.DeadLetter("dead"))
+		w := p.pod("a").transform(stuckAt(0, release, withBad(among(3, 5), keyless)), consumer.DeadLetter("dead"),
+			consumer.DeadLettersPerMinute(1))
 		time.Sleep(5 * time.Second)
 		time.AfterFunc(time.Second, func() { close(release) })
 		began := time.Now()
 		require.NoError(t, w.c.Close())
 		require.Less(t, time.Since(began), 5*time.Second)
-		require.Equal(t, numbers(0, 5), p.outcome())
+		require.Equal(t, []string{"0", "1", "2", "4"}, p.outcome())
 
-		p.pod("b").transform(withBad(among(5), keyless), consumer.DeadLetter("dead"))
-		p.requireSplit(among(5))
+		p.pod("b").transform(withBad(among(3, 5), keyless), consumer.DeadLetter("dead"))
+		p.requireSplit(among(3, 5))
 	})
 }
 

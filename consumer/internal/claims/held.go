@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
@@ -24,9 +23,7 @@ type Held struct {
 	state   output.Partition
 	counted output.Use // its part of the sums of output.Limit
 	charged int64      // its part of the client's memory budget
-
-	rejections   map[int64]Rejection // by offset
-	anyRejection atomic.Bool         // spares each call the lock; false for rejections that only the next claim needs
+	wait    rejectedWait
 
 	// Group.mu protects these.
 	servedIn uint64 // the number of the last transaction that has taken its output
@@ -39,12 +36,9 @@ func newHeld(s *sender, cl *Claim) *Held {
 		cl.ignoreList(0, errWithoutOutput)
 	}
 	s.partitions.Add(1)
-	h := &Held{sender: s, sent: -1, rejections: map[int64]Rejection{}}
+	h := &Held{sender: s, sent: -1}
 	start := output.Start{List: cl.inherited.List(), Seals: s.SetsAside}
-	if r := cl.restarted; r != nil && r.sender == s {
-		h.rejections, start.Refused = r.rejections, r.listRefused
-		h.anyRejection.Store(len(h.rejections) > 0)
-	}
+	start.Refused = cl.restarted != nil && cl.restarted.listRefusedFor == s
 	h.state.Begin(start)
 	return h
 }
@@ -100,27 +94,8 @@ func (h *Held) DropAhead() {
 func (h *Held) dropAll() {
 	h.update(func(p *output.Partition) {
 		Discard(p.DropAll()...)
-		h.rejections = map[int64]Rejection{}
+		h.wait = rejectedWait{}
 	})
-}
-
-// committed frees the output of the open transaction, and returns its memory.
-func (h *Held) committed(taken []*output.Output) (freed int64) {
-	h.update(func(p *output.Partition) {
-		freed = p.Committed()
-		for _, o := range taken {
-			if o.Letter {
-				delete(h.rejections, o.Input())
-			}
-		}
-	})
-	return freed
-}
-
-func (h *Held) blocked() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.state.Blocked()
 }
 
 // update calls f under the lock.
@@ -173,9 +148,11 @@ var errDropped = fmt.Errorf("%w: the output of a handler call was dropped before
 	producer.ErrNotWritten)
 
 // Discard notifies the observers of output that will not be committed. It does not block.
-func Discard(list ...*output.Output) {
+func Discard(list ...*output.Output) { discard(errDropped, list...) }
+
+func discard(why error, list ...*output.Output) {
 	if slices.ContainsFunc(list, isObserved) {
-		go notify(slices.Clone(list), errDropped) // ends with the interceptors, which must not block
+		go notify(slices.Clone(list), why) // ends with the interceptors, which must not block
 	}
 }
 

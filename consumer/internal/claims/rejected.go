@@ -13,15 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A broker may reject one record of a transaction, for its size or its content. The input of that record is finished by
-// then, and no longer in memory. So the sender finds that input, and commits the output before it. The partition then
-// goes back to its committed offset, and the input's next call fails.
-
-// A Rejection has the broker's errors for one input record. Each may be nil.
-type Rejection struct {
-	Output error
-	Letter error // for its dead letter or retry record
-}
+// A broker may reject one record of a transaction, for its size or its content. This file finds the input of that record.
 
 // mostRejections is how many rejections in a row suggest that a topic's config is wrong, and not the records.
 const mostRejections = 10
@@ -114,7 +106,7 @@ func (s *sender) reject(in input, cause error, accepting map[string]bool) error 
 		return nil
 	}
 
-	in.part.held.reject(in.out, in.offset, cause)
+	in.part.held.update(func(p *output.Partition) { p.Reject(in.offset, cause) })
 	op, _ := errors.AsType[*client.OpError](cause)
 	if in.out.Letter || op == nil {
 		return nil
@@ -138,42 +130,5 @@ func (s *sender) noteAccepted(x *transaction) {
 	}
 	for _, topic := range x.topics {
 		delete(s.rejectedInARow, topic)
-	}
-}
-
-// Rejection returns what a broker has rejected for the record at an offset.
-func (h *Held) Rejection(offset int64) Rejection {
-	if !h.anyRejection.Load() {
-		return Rejection{}
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.rejections[offset]
-}
-
-func (h *Held) reject(o *output.Output, offset int64, cause error) {
-	h.update(func(p *output.Partition) {
-		if !p.Reject(o) {
-			return // its topic was replaced meanwhile
-		}
-		r := h.rejections[offset]
-		if o.Letter {
-			r.Letter = cause
-		} else {
-			r.Output = cause
-		}
-		h.rejections[offset] = r
-	})
-}
-
-// restartBlocked makes the partitions go back whose next output is rejected.
-func (s *sender) restartBlocked() {
-	g := s.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, cl := range g.sorted() {
-		if cl.Held != nil && cl.Held.blocked() {
-			cl.goBack(false)
-		}
 	}
 }

@@ -3,7 +3,6 @@ package claims
 import (
 	"context"
 	"errors"
-	"maps"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
@@ -20,15 +19,12 @@ type restart struct {
 	commits.Restart
 	undecided func() bool // see Transactor
 
-	// These are set if the Transform continues, and are for its sender alone.
-	sender      *sender
-	rejections  map[int64]Rejection
-	listRefused bool // see output.Start
+	listRefusedFor *sender // the one whose broker has refused the committed list, or nil; see output.Start
 }
 
 var (
 	errRestarted = errors.New("the partition has gone back to its committed offset, because a Transform has begun or ended, " +
-		"or cannot commit its output")
+		"or its list is too large")
 	errUndecided = errors.New("the last transaction of Transform has no known outcome yet")
 )
 
@@ -90,7 +86,7 @@ func (cl *Claim) restartForOutput() *restart {
 // goBack drops the claim's output, and lets the Transform read its input again. If the partition is being revoked, that is
 // left to the next owner. g.mu is held, and no transaction is open.
 func (cl *Claim) goBack(listRefused bool) {
-	g, h := cl.Group, cl.Held
+	g := cl.Group
 	if !cl.owned() { // no transaction takes its output, which is dropped soon
 		return
 	}
@@ -103,9 +99,9 @@ func (cl *Claim) goBack(listRefused bool) {
 	}
 
 	r := cl.restartForOutput()
-	r.sender, r.listRefused = h.sender, listRefused
-	h.update(func(*output.Partition) { r.rejections = maps.Clone(h.rejections) })
-	maps.DeleteFunc(r.rejections, func(offset int64, _ Rejection) bool { return offset < min(cl.committed(), r.From.Offset) })
+	if listRefused {
+		r.listRefusedFor = cl.Held.sender
+	}
 	next := cl.replace(r)
 	g.startInBackground([]*Claim{next})
 }

@@ -105,7 +105,7 @@ func (s *sender) run() {
 	for s.ctx.Err() == nil {
 		forget(s.wake)
 		forget(s.urgent)
-		s.restartBlocked()
+		idle := s.replaceRejected()
 		began := time.Now()
 		x := s.choose(min(s.Session.Room(), s.window.Load().Room()))
 		err := s.send(x)
@@ -119,7 +119,7 @@ func (s *sender) run() {
 		if x.hasOutput() && !s.sleep(s.every-time.Since(began), nil) {
 			continue
 		}
-		s.sleep(max(s.every, offsetsEvery)-time.Since(began), s.wake)
+		s.sleep(idle-time.Since(began), s.wake)
 	}
 }
 

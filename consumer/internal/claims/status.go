@@ -56,6 +56,11 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 	}
 	for _, cl := range claims {
 		tp, s := cl.TopicPartition, cl.tracker.Status()
+		if cl.Held != nil {
+			if o := cl.Held.rejectedObstacle(tp); o.Err != nil {
+				list = append(list, o)
+			}
+		}
 		if cl.startErr != nil && cl.starting() {
 			o := progress.At(tp, cl.assignedAt, "", fmt.Errorf("%s cannot start: %w", tp, cl.startErr))
 			if cl.startReported {

@@ -56,7 +56,7 @@ func (s *sender) choose(room int64) *transaction {
 		taken := commits.Taken{Next: nowhere}
 		cl.Held.update(func(p *output.Partition) {
 			part.output, room = p.Take(room)
-			taken.UpToDone = !p.Ready() && p.Readied() == before && !p.Refused()
+			taken.UpToDone = p.AllTaken() && p.Readied() == before
 			x.cut = x.cut || p.Ready()
 			now.List, part.list = p.List(), p.List()
 		})
@@ -120,9 +120,12 @@ func (cl *Claim) owesTransaction() bool {
 		return false
 	}
 	cl.seal()
+	if cl.Held.stands() {
+		return false
+	}
 	now := cl.progress()
 	now.List = cl.Held.List()
-	next := cl.commits().InTransaction(now, commits.Taken{Next: nowhere, UpToDone: !cl.Held.Refused()})
+	next := cl.commits().InTransaction(now, commits.Taken{Next: nowhere, UpToDone: true})
 	return cl.transactionErr() == nil && (next.Reason != commits.None || cl.Held.awaitsCommit())
 }
 
@@ -189,7 +192,7 @@ func (x *transaction) committed() (freed int64) {
 	x.g.mu.Lock()
 	defer x.g.mu.Unlock()
 	for _, part := range x.parts {
-		freed += part.held.committed(part.output)
+		part.held.update(func(p *output.Partition) { freed += p.Committed() })
 		if cl := part.of.Claim; cl.topicGeneration == part.of && cl.alive() {
 			cl.commits().StoredInTransaction(part.commit, cl.progress)
 		}

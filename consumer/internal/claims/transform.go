@@ -72,6 +72,8 @@ type Transactions struct {
 	*Transform
 	// Readmit is called without a lock when Held.StartsBefore may have risen.
 	Readmit func()
+	// Reject is called without a lock. It returns the output that replaces a rejected one, or why there is none yet.
+	Reject func(context.Context, Rejected) (*output.Output, Postponed)
 	// SetsAside says that the trackers pass lists of their own to Held.Seal.
 	SetsAside bool
 }

@@ -30,7 +30,7 @@ func (l Limit) mostReady() int64 { return max(min(l.Window, l.Bytes/2), 1) }
 // the oldest record is among them, and releases it. If it is ready, there are none, and the next commit makes room.
 //
 // Nothing starts while the group has too much ready output. That also keeps one large output of each of many partitions
-// from exceeding the limit many times. Nor does anything start after a rejection, because all of it would be repeated.
+// from exceeding the limit many times. Nor does anything start while rejected output waits.
 //
 // What Seal takes becomes one piece, so it must fit into one transaction.
 func (p *Partition) StartsBefore(l Limit) uint64 {
@@ -50,7 +50,7 @@ func (p *Partition) StartsBefore(l Limit) uint64 {
 // the handler can go on during the commit.
 func (p *Partition) Urgent(l Limit) bool {
 	sealable := p.Use().Due - p.use.Ready
-	if len(p.ready) == 0 && sealable == 0 {
+	if p.hasRejected || (len(p.ready) == 0 && sealable == 0) {
 		return false
 	}
 	return 2*p.use.Total() >= l.share() || 2*l.Ready >= l.mostReady() || 4*sealable >= l.mostReady()

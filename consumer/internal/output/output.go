@@ -21,9 +21,11 @@ type Output struct {
 	Observers *Observers
 	// Letter says that it is a dead letter or a retry record. With Large, only its topic limits its size.
 	Letter, Large bool
+	// Rejection is the broker's error; see Partition.Reject.
+	Rejection error
 
-	joined   bool // no transaction may end between it and the next Output; see Partition.Seal
-	rejected bool // see Partition.Reject
+	joined bool // no transaction may end between it and the next Output; see Partition.Seal
+	merged bool // it may have several inputs, in order; see Partition.Append
 
 	data    []byte // see Add
 	payload int64  // the bytes that count for the size of a transaction
@@ -75,7 +77,7 @@ func (o *Output) memory() int64 {
 
 // absorbs reports whether o has room for the output of the next input record, and nothing keeps the two apart.
 func (o *Output) absorbs(next *Output) bool {
-	apart := o.Observers != nil || next.Observers != nil || o.Letter
+	apart := o.Observers != nil || next.Observers != nil || !o.merged
 	return !apart && len(o.data)+next.mergedSize() <= cap(o.data) && next.Next.Offset > o.Next.Offset
 }
 

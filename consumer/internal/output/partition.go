@@ -42,9 +42,12 @@ func (u Use) Total() int64 { return u.Ahead + u.Ready }
 // Use returns the partition's memory.
 func (p *Partition) Use() Use {
 	use := p.use
-	use.Due = use.Ready
-	if p.seals && !p.unsealable {
-		use.Due += use.Ahead
+	switch {
+	case p.hasRejected: // it may wait for long, and must not stop the other partitions
+	case p.seals && !p.unsealable:
+		use.Due = use.Total()
+	default:
+		use.Due = use.Ready
 	}
 	return use
 }
@@ -102,14 +105,20 @@ func (p *Partition) Append(o *Output) {
 		size = max(size, min(2*len(last.data), mergedBytes)/size*size)
 	}
 
-	own := &Output{List: p.list, Observers: o.Observers, data: make([]byte, 0, size), first: o.Next.Offset - 1}
+	own := &Output{List: p.list, Observers: o.Observers, data: make([]byte, 0, size), first: o.Next.Offset - 1, merged: true}
 	own.merge(o)
 	p.use.Ready += own.memory()
 	p.ready = append(p.ready, own)
 }
 
 // Ready reports whether there is output for Take.
-func (p *Partition) Ready() bool { return len(p.ready) > 0 }
+func (p *Partition) Ready() bool { return p.takeable(1) > 0 }
+
+// AllTaken reports whether the offset may pass all finished records, as far as their output is concerned.
+func (p *Partition) AllTaken() bool { return len(p.ready) == 0 && !p.refused }
+
+// InTransaction reports whether the open transaction has output of the partition.
+func (p *Partition) InTransaction() bool { return len(p.taken) > 0 }
 
 // Readied counts the input records whose output has become ready.
 func (p *Partition) Readied() uint64 { return p.readied }

@@ -102,7 +102,17 @@ func (p *player) command(t *testing.T, words []string) any {
 		}
 		p.Seal(now, int(n[0]))
 	case "rejected":
-		p.Reject(p.taken[slices.Index(offsetsOf(p.taken), n[0])])
+		p.Reject(n[0], errRejected)
+	case "dead-letter":
+		p.Replace(p.Rejected(), &Output{Letter: true})
+	case "accepted":
+		p.Accepted()
+	case "quick": // the offsets of calls whose output is merged
+		for _, offset := range n {
+			o := &Output{Next: machine.Position{Offset: offset + 1}}
+			o.Add(&producer.Record{Value: make([]byte, 1000)})
+			p.Append(o)
+		}
 	case "limit":
 		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3], Window: p.window.Bytes()}
 	case "wrote":
@@ -125,8 +135,6 @@ func (p *player) command(t *testing.T, words []string) any {
 	case "offset?":
 		last := p.taken[len(p.taken)-1]
 		return describe(last.Next.Offset, last.List.From(last.Next.Offset))
-	case "blocked?":
-		return p.Blocked()
 	case "memory?":
 		return fmt.Sprintf("%+v", p.Use())
 	case "uncommitted?":

@@ -113,22 +113,10 @@ func Fits(l *aside.List, room int) bool {
 	return whole
 }
 
-// Reject marks an Output of the open transaction that a broker has rejected. No transaction takes its piece, or anything
-// after it. It returns false if DropAll has come since Take.
-func (p *Partition) Reject(o *Output) (kept bool) {
-	if len(p.taken) > 0 {
-		o.rejected, p.hasRejected = true, true
-	}
-	return o.rejected
-}
-
-// Blocked reports whether the next piece is rejected. The input then has to be read again, from the committed offset.
-func (p *Partition) Blocked() bool { return p.hasRejected && p.takeable(1) == 0 }
-
 // takeable returns how many ready Outputs a transaction with that room can take.
 func (p *Partition) takeable(room int64) (n int) {
 	for i, o := range p.ready {
-		if o.rejected || (i == n && room <= 0) {
+		if isRejected(o) || (i == n && room <= 0) {
 			break
 		}
 		room -= o.payload

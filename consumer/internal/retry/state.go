@@ -158,6 +158,10 @@ func (s *State) countAttempt(now time.Time, p *Policy, f Failure, r Record) Deci
 		exact := p.Backoff.Exact(d.Attempts)
 		d.Wait = exact - time.Duration(float64(exact)*jitter*s.Rand.Float64())
 	}
+	if limited && f.Rejected { // all output of its partition waits, so it goes before the records that only retry
+		d.Wait = s.limiter.returns[0].Sub(now)
+		return d
+	}
 	if limited {
 		d.Wait = max(d.Wait, time.Second) // its attempts have no end, so even a backoff of zero must not spin
 		return d
