@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log"
@@ -11,18 +12,38 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second)) // it applies to each Close
+	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}
-
-	err = capitals(ctx, cl)
-	if err := errors.Join(err, cl.Close()); err != nil {
+	if err := errors.Join(capitals(ctx, cl), cl.Close()); err != nil {
 		log.Fatal(err)
 	}
+}
+
+func capitals(ctx context.Context, cl *client.Client) error {
+	c, err := consumer.New(cl, consumer.Group("capitals"), consumer.Topics("in"), consumer.From(consumer.Earliest),
+		consumer.Isolation(consumer.ReadCommitted))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	s, err := txn.New(ctx, cl, "capitals-1") // one id per instance, stable across restarts
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+		out := r.Forward("out") // copies key, value and headers
+		out.Value = bytes.ToUpper(r.Value)
+		return []producer.Record{out}, nil
+	}, consumer.GracePeriod(10*time.Second))
 }
