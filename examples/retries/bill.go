@@ -48,11 +48,12 @@ func (p payments) charge(ctx context.Context, r consumer.Record) error {
 	case http.StatusOK, http.StatusCreated:
 		return nil
 	case http.StatusTooManyRequests:
-		return consumer.Busy(err) // one worker rests, and the others continue
+		return consumer.Busy(err) // one worker pauses, and the others continue
 	case http.StatusUnauthorized, http.StatusServiceUnavailable:
 		return consumer.Unavailable(err) // all orders wait
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		return consumer.Permanent(err) // a dead letter at once
 	}
-	return err // this order waits in the next retry topic
+	// This order waits in the next retry topic. Without a health check, that is also the choice for 502 and 504.
+	return err
 }

@@ -107,6 +107,21 @@ func TestNoFailureOfOneOrderPausesTheOthers(t *testing.T) {
 	}
 }
 
+func TestAGatewayErrorPausesOnlyIfTheHealthCheckFails(t *testing.T) {
+	for _, status := range []int{http.StatusBadGateway, http.StatusGatewayTimeout} {
+		for health, pauses := range map[int]bool{
+			http.StatusOK: false, http.StatusMethodNotAllowed: false,
+			http.StatusBadGateway: true, http.StatusServiceUnavailable: true, http.StatusGatewayTimeout: true,
+		} {
+			statusOf := map[string]int{http.MethodPost: status, http.MethodHead: health}
+			api := fakeQuotes(nil, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(statusOf[r.Method]) })
+			_, err := api.price(t.Context(), order{"1", "book", 2})
+			require.ErrorContains(t, err, fmt.Sprint(status))
+			require.Equal(t, pauses, consumer.IsUnavailable(err), statusOf)
+		}
+	}
+}
+
 func TestTheStatusDecidesAboutARetry(t *testing.T) {
 	keys := map[string]bool{}
 	for status, want := range map[int]struct{ unavailable, busy, permanent bool }{

@@ -41,7 +41,7 @@ func (q quotes) price(ctx context.Context, o order) (cents int64, err error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return 0, errorOf(resp)
+		return 0, q.errorOfStatus(ctx, resp)
 	}
 	var result quote
 	err = json.NewDecoder(resp.Body).Decode(&result)
@@ -53,37 +53,46 @@ func (q quotes) price(ctx context.Context, o order) (cents int64, err error) {
 func (q quotes) errorOfCall(ctx context.Context, err error) error {
 	op, ok := errors.AsType[*net.OpError](err)
 	noConnection := ok && op.Op == "dial"
-	if noConnection || (errors.Is(err, context.DeadlineExceeded) && !q.responds(ctx)) {
+	if noConnection || (errors.Is(err, context.DeadlineExceeded) && !q.isUp(ctx)) {
 		return consumer.Unavailable(err) // all orders wait
 	}
 	return err
 }
 
-// responds is a health check. Any status will do.
-func (q quotes) responds(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the handler's time is up
+// isUp is a health check. Any status will do, except those that a load balancer sends for an API that is down.
+func (q quotes) isUp(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the handler's time may be up
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodHead, q.url, http.NoBody)
 	if err != nil {
 		return false
 	}
 	resp, err := q.http.Do(req)
-	if err == nil {
-		_ = resp.Body.Close()
+	if err != nil {
+		return false
 	}
-	return err == nil
+	defer resp.Body.Close()
+	switch resp.StatusCode {
+	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return false
+	}
+	return true
 }
 
-// errorOf tells Session.Transform what to do about a failed request.
-func errorOf(resp *http.Response) error {
+// errorOfStatus tells Session.Transform what to do about a failed request.
+func (q quotes) errorOfStatus(ctx context.Context, resp *http.Response) error {
 	err := fmt.Errorf("the quote API responds with %s", resp.Status)
 	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // without it, the usual delay applies
 	err = consumer.RetryAfter(err, time.Duration(seconds)*time.Second)
 	switch resp.StatusCode {
 	case http.StatusTooManyRequests:
-		return consumer.Busy(err) // one worker rests, and the others continue
+		return consumer.Busy(err) // one worker pauses, and the others continue
 	case http.StatusUnauthorized, http.StatusServiceUnavailable:
 		return consumer.Unavailable(err) // all orders wait
+	case http.StatusBadGateway, http.StatusGatewayTimeout: // the cause is this order, or an API that is down
+		if !q.isUp(ctx) {
+			return consumer.Unavailable(err)
+		}
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		return consumer.Permanent(err) // a dead letter at once
 	}
