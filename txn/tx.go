@@ -14,8 +14,10 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Tx is one transaction. Its methods may be called from any goroutine. After [Tx.Commit] or [Tx.Abort] they fail with
-// [ErrEnded].
+// Tx is one transaction. Its methods may be called from any goroutine. Once it is committed or aborted, it
+// accepts no more records or offsets: [Tx.Submit], [Tx.Send], [Tx.SendAll] and [Tx.SendOffsets] fail, usually with
+// [ErrEnded]. [Tx.Committed] still reports the outcome, and a second [Tx.Commit] of a committed transaction returns
+// nil.
 type Tx struct {
 	s      *Session
 	serial uint64
