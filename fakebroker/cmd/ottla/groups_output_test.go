@@ -130,3 +130,14 @@ func TestKafkasCommandsSayThatOutputRepeats(t *testing.T) {
 		}
 	})
 }
+
+// That is the state after a reset has skipped the last waiting record.
+func TestDescribeShowsAMarkedListWithoutWaitingRecords(t *testing.T) {
+	withWaitingRecords(t, func(t *testing.T, v virtual) {
+		require.NotContains(t, v.must("", "groups describe billing").errs, "a list is in use")
+		list := v.list()
+		list.Entries, list.Waiting = nil, 0
+		v.commitMarked(list)
+		require.Contains(t, v.must("", "groups describe billing").errs, "a list is in use")
+	})
+}

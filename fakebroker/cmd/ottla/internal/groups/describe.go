@@ -37,6 +37,7 @@ func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	}
 	err = s.Show(t, err)
 	noteCauses(&c.Connection, s, groups)
+	noteTransactionalLists(s.Streams, groups)
 	if waits && asText {
 		return cmp.Or(err, printWaitingRecords(s.Streams, groups))
 	}

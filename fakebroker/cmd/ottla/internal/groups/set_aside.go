@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // waitingRecords returns the unfinished records that consumer.SetAside has listed.
@@ -18,6 +20,20 @@ func (g groupLag) waitingRecords() (all []facts.WaitingRecord) {
 }
 
 func (g groupLag) hasWaitingRecords() bool { return len(g.waitingRecords()) > 0 }
+
+// noteTransactionalLists says which groups must keep the metadata of their offsets. The waiting records do not show that:
+// after a reset has skipped the last of them, the list stays until a member has passed the finished ones.
+func noteTransactionalLists(io cli.Streams, groups []groupLag) {
+	for _, g := range groups {
+		var offsets []admin.GroupOffset
+		for _, p := range g.partitions {
+			offsets = append(offsets, admin.GroupOffset{TopicPartition: p.TopicPartition, Metadata: p.Metadata})
+		}
+		if needed := loss.OfLists(g.ID, offsets); needed != "" {
+			io.Notef("a list is in use: %s", needed)
+		}
+	}
+}
 
 // printWaitingRecords prints a second table, and how to skip one of its records.
 func printWaitingRecords(io cli.Streams, groups []groupLag) error {
