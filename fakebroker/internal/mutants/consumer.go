@@ -35,6 +35,6 @@ var consumer = []mutant{
 			return }`)),
 	// Transform skips the records that a list of Run calls finished.
 	define("transform: list of Run is honoured", after(`list != nil && !list.Transactional`, ` && !$on`)),
-	// A transaction ends inside the output that was sealed with one list.
-	define("transform: half a piece is committed", after(`if !o.joined`, ` || $on`)),
+	// A transaction ends in the middle of the output that was sealed with one list.
+	define("transform: half a piece is committed", before(`if !o.joined`, `if $on && o.joined && 2*(i+1) >= len(p.ready) { return i + 1 }`)),
 }

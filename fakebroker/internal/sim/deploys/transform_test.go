@@ -46,7 +46,7 @@ var planted = map[string]plant{
 var plantedInLists = map[string]plant{
 	"transform: list is cut":               {resultRepeated, 0},
 	"transform: list of Run is honoured":   {resultLost, 1},
-	"transform: half a piece is committed": {resultLost, 23},
+	"transform: half a piece is committed": {resultLost, 19},
 }
 
 func TestEachMutantOfTheSDKHasASeed(t *testing.T) {
