@@ -32,7 +32,9 @@ func (t *transactor) Transact(ctx context.Context, topics []string, records outp
 		return took, false, nil
 	case Class(err) != Abortable || ctx.Err() != nil:
 		return took, false, err
-	case seam.IsRejection(err), refusesList(err, offsets): // the consumer leaves the cause out of its next transaction
+	case seam.IsRejection(err): // the consumer leaves the cause out of its next transaction, so a backoff would gain nothing
+		return took, true, err
+	case refusesList(err, offsets): // the consumer lowers the size of its lists
 	case len(topics) > 0 && (isPermanent(err) || errors.Is(err, errRejected)): // offsets alone wait, as those of a consumer do
 		s.logPermanent(err)
 		return took, false, err

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -83,6 +84,19 @@ func TestOutputThatABrokerRejectsFailsItsCall(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRejectionsCostNoBackoff(t *testing.T) {
+	inStrictPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(400)
+		began, bad := time.Now(), func(n int) bool { return n%5 == 0 }
+		p.pod("a", client.RetryBackoff(time.Minute, time.Minute)).
+			transform(withBad(bad, producer.Record{Topic: "small", Value: padding[:2000]}), consumer.DeadLetter("dead"),
+				consumer.DeadLettersPerMinute(1000))
+		p.idle()
+		require.Less(t, time.Since(began), time.Minute)
+		p.requireSplit(bad)
+	})
 }
 
 func TestRecordsThatAreQueuedBehindARejectedOneAreNoDeadLetters(t *testing.T) {

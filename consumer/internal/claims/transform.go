@@ -34,7 +34,7 @@ type Transactor interface {
 	// Transact writes prepared records and offsets in one transaction. topics are those of the records. owner returns
 	// the member's generation, or an error if a partition is gone.
 	//
-	// again means that the transaction is certainly not committed, and that the backoff before the next one has passed.
+	// again means that the transaction is certainly not committed, and that any backoff before the next one has passed.
 	// After any other error the outcome may be unknown, and the group must send no further transaction.
 	Transact(ctx context.Context, topics []string, records Records, group string, offsets map[TopicPartition]Offset,
 		owner func() (groupmember.Generation, error)) (_ output.Timing, again bool, err error)
