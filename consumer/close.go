@@ -31,7 +31,7 @@ func (c *Consumer) Close() error {
 }
 
 // Shutdown is like [Consumer.Close], but ctx sets the time limit. If ctx is already done, Shutdown does not wait for
-// anything, and the group notices only after [SessionTimeout] that the member is gone.
+// anything, and the group notices only after the session timeout that the member is gone.
 func (c *Consumer) Shutdown(ctx context.Context) error { return c.close(ctx, false) }
 
 // Leave is like [Consumer.Shutdown], except that a member with an [InstanceID] leaves the group too. Other members get
@@ -39,7 +39,7 @@ func (c *Consumer) Shutdown(ctx context.Context) error { return c.close(ctx, fal
 func (c *Consumer) Leave(ctx context.Context) error { return c.close(ctx, true) }
 
 // Abandon stops the consumer at once, as if the process had been killed. It commits nothing, and the group notices only
-// after [SessionTimeout] that the member is gone.
+// after the session timeout that the member is gone.
 func (c *Consumer) Abandon() {
 	c.abandon()
 	_ = c.close(c.killed, false)

@@ -146,7 +146,8 @@ type attemptKey struct{}
 // Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch, it is the
 // highest attempt number among the batch's records. The count continues through retry topics. It restarts when the
 // partition moves to another member, except for the records that [SetAside] has listed in the committed offset's
-// metadata: their count continues. In a share group it is the delivery count.
+// metadata: their count continues. In a share group it starts at the record's delivery count, and also counts the retries
+// that Run makes within one delivery, as it does with [DeadLettersPerMinute].
 func Attempt(ctx context.Context) int {
 	n, _ := ctx.Value(attemptKey{}).(int)
 	return max(n, 1)

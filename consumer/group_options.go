@@ -21,7 +21,7 @@ func Group(id string) Option { return func(c *Config) { c.Group.ID, c.groupSet =
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
 // RemoveFormerMembers lets a process that restarts after a crash resume reading within seconds. Without it, the group
-// reserves the partitions for the dead process until [SessionTimeout] (45 s) has passed.
+// reserves the partitions for the dead process until the session timeout (45 s) has passed.
 //
 // Give each process a [client.ClientID] that stays the same after a restart, such as the name of its pod. New rejects
 // the default client id. When it first joins, the consumer removes the members that an earlier process with that id has
@@ -46,7 +46,9 @@ func GroupProtocol(name string) Option { return func(c *Config) { c.Group.Protoc
 // sticky and cooperative-sticky.
 func Assignors(names ...string) Option { return func(c *Config) { c.Group.Assignors = names } }
 
-// SessionTimeout sets how long a member may be silent before the group drops it (session.timeout.ms).
+// SessionTimeout sets how long a member may be silent before the group drops it (session.timeout.ms). With the consumer
+// protocol (KIP-848), which is the default if the cluster supports it, the broker's group.consumer.session.timeout.ms
+// applies instead.
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.Group.SessionTimeout = d } }
 
 // HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less

@@ -67,7 +67,7 @@ var keys = seam.Table[Config]{
 			"set, it means classic unless group.protocol says otherwise",
 		Option: "Assignors", Apply: applyAssignors},
 	{Key: "session.timeout.ms", Default: "45000", Field: func(c *Config) any { return &c.Group.SessionTimeout },
-		Doc: "a silent member is dropped after it"},
+		Doc: "a silent member is dropped after it; with KIP-848, the broker's setting applies"},
 	{Key: "heartbeat.interval.ms", Default: "3000",
 		Field: func(c *Config) any { return &c.Group.HeartbeatInterval },
 		Doc:   "between heartbeats"},

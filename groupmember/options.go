@@ -47,7 +47,8 @@ func Assignors(list ...Assignor) Option {
 // RemoteAssignor names the broker's assignor, for ProtocolConsumer (group.remote.assignor): "uniform" or "range".
 func RemoteAssignor(name string) Option { return func(c *Config) { c.RemoteAssignor = name } }
 
-// SessionTimeout sets how long a member may send no heartbeat before the group drops it (session.timeout.ms, 45 s).
+// SessionTimeout sets how long a member may send no heartbeat before the group drops it (session.timeout.ms, 45 s). With
+// the consumer protocol (KIP-848), the broker's group.consumer.session.timeout.ms applies instead.
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.SessionTimeout = d } }
 
 // HeartbeatInterval sets the time between heartbeats of the classic protocol (heartbeat.interval.ms). The member then

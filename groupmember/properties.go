@@ -31,7 +31,7 @@ var keys = seam.Table[Config]{
 		Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
 		Doc:     "how the members distribute partitions, for group.protocol=classic: names or Kafka's classes", Option: "Assignors",
 		Apply: applyAssignors, Differs: "the same two, but setting it makes group.protocol=auto choose classic"},
-	{Key: "session.timeout.ms", Default: "45000", Doc: "the group drops a member after this time without a heartbeat",
+	{Key: "session.timeout.ms", Default: "45000", Doc: "a member without a heartbeat is dropped after it; with KIP-848, the broker's setting applies",
 		Field: func(c *Config) any { return &c.SessionTimeout }},
 	{Key: "heartbeat.interval.ms", Default: "3000", Doc: "time between heartbeats", Field: func(c *Config) any { return &c.HeartbeatInterval }},
 	{Key: "max.poll.interval.ms", Default: "300000", Doc: "how long giving up partitions may take", Field: func(c *Config) any { return &c.RebalanceTimeout }},

@@ -49,7 +49,8 @@ type Config struct {
 	// can reorder records in that case.
 	MaxInFlight int
 
-	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait for that.
+	// Linger is how long a batch waits for more records (linger.ms, 5 ms). Send skips that wait if the partition's
+	// leader has no request in flight.
 	Linger time.Duration
 	// BatchSize is the size in bytes at which a batch is full, before compression (batch.size, 16384). A larger record
 	// gets a batch of its own. By default the size adapts to the connection; see the option BatchSize.
