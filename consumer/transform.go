@@ -109,7 +109,7 @@ func (e *engine) readmit() {
 func (e *engine) holdLetters(ctx context.Context, jobs []*job, letters []producer.Record, _ *worker) []error {
 	errs := make([]error, len(jobs))
 	for i, j := range jobs {
-		large, err := e.transform.Session.CheckLetter(ctx, &letters[i])
+		large, err := e.transform.Writer.CheckCopy(ctx, &letters[i])
 		errs[i] = err
 		claims.Discard(outputOf(j))
 		out := &output.Output{Letter: true, Large: large}

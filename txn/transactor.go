@@ -18,7 +18,7 @@ import (
 )
 
 // A transactor makes the transactions of one call of Transform. The consumer chooses what they contain, and its
-// interface claims.Transactor describes the exported methods.
+// interfaces claims.Transactor and claims.Writer describe the exported methods.
 type transactor struct {
 	s  *Session
 	p  stepwise
@@ -48,7 +48,7 @@ type aborts struct {
 	rand  clientmachine.Rand
 }
 
-// These are the types of claims.Transactor.
+// These are the types of those interfaces.
 type (
 	outputRecords = func(yield func(r *producer.Record, ack *producer.Ack, large bool) bool)
 	timing        = struct{ Writing, Ending, Throttle time.Duration }
@@ -121,7 +121,11 @@ func (t *transactor) Prepare(ctx context.Context, r *producer.Record) (_ *produc
 	return r, end, err
 }
 
-func (t *transactor) CheckLetter(ctx context.Context, r *producer.Record) (large bool, err error) {
+func (t *transactor) CheckLetter(ctx context.Context, r *producer.Record) error {
+	return t.p.Check(ctx, r)
+}
+
+func (t *transactor) CheckCopy(ctx context.Context, r *producer.Record) (large bool, err error) {
 	return t.p.CheckCopy(ctx, r)
 }
 

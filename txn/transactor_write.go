@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"sync"
 	"time"
 
@@ -18,7 +19,16 @@ import (
 
 // This file has the methods of a transactor that make transactions.
 
-func (t *transactor) Transact(ctx context.Context, topics []string, records outputRecords, group string,
+func (t *transactor) Transact(ctx context.Context, topics []string, records iter.Seq2[*producer.Record, *producer.Ack],
+	group string, offsets groupOffsets, owner func() (groupmember.Generation, error)) (again bool, err error) {
+	noneLarge := func(yield func(*producer.Record, *producer.Ack, bool) bool) {
+		records(func(r *producer.Record, ack *producer.Ack) bool { return yield(r, ack, false) })
+	}
+	_, again, err = t.Write(ctx, topics, noneLarge, group, offsets, owner)
+	return again && !seam.IsRejection(err), err // its caller does not leave the record out
+}
+
+func (t *transactor) Write(ctx context.Context, topics []string, records outputRecords, group string,
 	offsets groupOffsets, owner func() (groupmember.Generation, error)) (took timing, again bool, err error) {
 	s := t.s
 	err = t.awaitTopics(ctx, topics)

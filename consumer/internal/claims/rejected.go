@@ -77,7 +77,7 @@ func (s *sender) try(x *transaction, inputs []input, group []int, accepting map[
 			return !wanted || f(i, r)
 		})
 	}
-	accepted, named, err := s.Session.Try(s.ctx, func(yield func(*producer.Record, *producer.Ack, bool) bool) {
+	accepted, named, err := s.Writer.Try(s.ctx, func(yield func(*producer.Record, *producer.Ack, bool) bool) {
 		visit(func(i int, r *producer.Record) bool { return yield(r, nil, inputs[i].out.Large) })
 	})
 

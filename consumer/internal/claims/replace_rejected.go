@@ -81,7 +81,7 @@ func (s *sender) replaceRejectedOf(tp TopicPartition, h *Held, waited bool) (unt
 	defer s.g.changed.Notify() // a flush does not wait for output that is postponed
 	for o, _ := h.rejected(); o != nil; o, _ = h.rejected() {
 		if waited {
-			_, _, err := s.Session.Try(s.ctx, o.Records)
+			_, _, err := s.Writer.Try(s.ctx, o.Records)
 			if err == nil {
 				h.update(func(p *output.Partition) { p.Accepted() })
 				break

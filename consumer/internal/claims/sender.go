@@ -142,7 +142,7 @@ func (s *sender) send(x *transaction) error {
 		s.g.changed.Notify() // a claim that was left out owes nothing
 		return nil
 	}
-	timing, again, err := s.Session.Transact(s.ctx, x.topics, x.records, s.g.Config.ID, x.offsets, x.owner)
+	timing, again, err := s.Writer.Write(s.ctx, x.topics, x.records, s.g.Config.ID, x.offsets, x.owner)
 	if err == nil {
 		s.noteAccepted(x)
 		if freed := x.committed(); freed > 0 {

@@ -2,6 +2,7 @@ package claims
 
 import (
 	"context"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -12,10 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Records yields prepared records, each with the place for its acknowledgement or nil. large says that only its topic limits
-// the size of the record.
-type Records = func(yield func(r *producer.Record, ack *producer.Ack, large bool) bool)
-
 // A Transactor is the transactional session that commits for txn.Session.Transform. It is safe for concurrent use.
 type Transactor interface {
 	// Settings returns the transactional id, the interval of the commits, and the bytes that output may take in memory.
@@ -25,22 +22,20 @@ type Transactor interface {
 	// Prepare returns what the producer's interceptors make of a record, and fails if the producer would reject that.
 	// Unless end is nil, it has to get the record's outcome, once.
 	Prepare(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error)
-	// CheckLetter fails if the producer would reject a dead letter or a retry record. large is as for Records.
-	CheckLetter(ctx context.Context, r *producer.Record) (large bool, err error)
+	// CheckLetter fails if the producer would reject a dead letter or a retry record.
+	CheckLetter(ctx context.Context, r *producer.Record) error
 	// Room returns how many bytes the next transaction may take.
 	Room() int64
 	// CommitTime returns how long a transaction should take at most.
 	CommitTime() time.Duration
-	// Transact writes prepared records and offsets in one transaction. topics are those of the records. owner returns
-	// the member's generation, or an error if a partition is gone.
+	// Transact writes prepared records and offsets in one transaction. topics are those of the records. Each record
+	// comes with the place for its acknowledgement, or nil. owner returns the member's generation, or an error if a
+	// partition is gone.
 	//
-	// again means that the transaction is certainly not committed, and that any backoff before the next one has passed.
+	// again means that the transaction is certainly not committed, and that the backoff before the next one has passed.
 	// After any other error the outcome may be unknown, and the group must send no further transaction.
-	Transact(ctx context.Context, topics []string, records Records, group string, offsets map[TopicPartition]Offset,
-		owner func() (groupmember.Generation, error)) (_ output.Timing, again bool, err error)
-	// Try writes records in a transaction, and aborts it. By their indexes, it returns those that the brokers have accepted,
-	// and the errors of those that a broker has rejected by name. err is nil if all were accepted.
-	Try(ctx context.Context, records Records) (accepted map[int]bool, named map[int]error, err error)
+	Transact(ctx context.Context, topics []string, records iter.Seq2[*producer.Record, *producer.Ack], group string,
+		offsets map[TopicPartition]Offset, owner func() (groupmember.Generation, error)) (again bool, err error)
 	// Idle says that the group has nothing to commit, so an aborted transaction is no longer a wait.
 	Idle(group string)
 	// Undecided reports whether the session is still finding out whether the last transaction has committed.
@@ -52,6 +47,7 @@ type Transactor interface {
 // Transform is what one call of txn.Session.Transform shares between its group and that of its retry topics.
 type Transform struct {
 	Session Transactor
+	Writer  Writer // of Session
 	ID      string // the transactional id
 	// Failed ends with an error after which nothing more may be committed. Fail ends it.
 	Failed context.Context
@@ -83,7 +79,7 @@ type transformCount struct{ atomic.Int64 }
 
 // NewTransform begins a call. end ends it.
 func NewTransform(cl *client.Client, session Transactor) (t *Transform, end func()) {
-	t = &Transform{Session: session, budget: cl.Config().MemoryBudget, ofClient: seam.SharedOf[transformCount](cl)}
+	t = &Transform{Session: session, Writer: writerOf(session), budget: cl.Config().MemoryBudget, ofClient: seam.SharedOf[transformCount](cl)}
 	t.ID, t.every, t.memory = session.Settings()
 	t.Failed, t.Fail = context.WithCancelCause(context.Background())
 	t.ofClient.Add(1)
