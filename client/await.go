@@ -14,14 +14,16 @@ import (
 )
 
 // AwaitTopics waits until the client has metadata for the topics, with a leader for each partition, and returns the
-// topology. Without names it waits only for the list of brokers. If only some partitions have no leader, it returns
-// after retry.backoff.max.ms, so that work on the others can start.
+// topology. If you pass no names, it waits only for the list of brokers. If some partitions of a topic have a leader
+// and others do not, it waits only for retry.backoff.max.ms. It then returns without an error, so that you can use the
+// available partitions.
 //
 // The wait ends when ctx is done. If ctx has no deadline, it lasts at most default.api.timeout.ms. The error is an
-// [*OpError] that names one of the missing topics and the reason. AwaitTopics returns at once if waiting cannot help: a
-// name is invalid, or authorization or authentication failed. If ctx is already done, nothing is sent.
+// [*OpError] that names one of the missing topics and the reason. AwaitTopics fails immediately if a name is invalid or
+// access to a topic is denied. It also fails immediately if the credentials are rejected and this client has never
+// authenticated successfully. If ctx is already done, nothing is sent.
 //
-// The client keeps the topics in its [Topology] for five minutes.
+// After the call, the client keeps these topics in its [Topology] for five minutes.
 func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, error) {
 	if err := c.checkUsable(ctx); err != nil {
 		return nil, &OpError{Op: "Metadata", Partition: -1, Err: err}

@@ -117,8 +117,9 @@ func (c *Client) Close() error {
 }
 
 // Shutdown closes the producers, consumers, group members and transactional sessions that use the client, and then its
-// connections. Consumers and members come first, then sessions, then producers, so that a consumer's handlers can still
-// send. Each of these stages gets an equal share of the time left until the deadline of ctx.
+// connections. It closes them in three stages: consumers and group members, then sessions, then producers. A consumer's
+// handlers can therefore still send records while they finish. If ctx has a deadline, the time that is left is divided
+// equally among the remaining stages.
 //
 // Shutdown returns when every goroutine of the client has exited. If ctx is done first, Shutdown closes the connections
 // and returns context.Cause(ctx). The error includes the errors of the producers and consumers, which say what was

@@ -23,8 +23,8 @@ type Config struct {
 	Rack string
 	// DNSLookup says how the names of bootstrap servers are resolved (client.dns.lookup).
 	DNSLookup DNSLookup
-	// BootstrapResolveTimeout is how long the client retries bootstrap servers whose names do not resolve. Zero means
-	// one attempt for each (bootstrap.resolve.timeout.ms).
+	// BootstrapResolveTimeout is how long the client retries bootstrap servers whose names do not resolve. With zero,
+	// it tries each name once (bootstrap.resolve.timeout.ms).
 	BootstrapResolveTimeout time.Duration
 
 	// Dialer opens connections. If it is nil, the client opens TCP connections with net.Dialer. It must honour ctx.
@@ -72,14 +72,15 @@ type Config struct {
 	// Rebootstrap makes the client return to the bootstrap servers when no known broker responds
 	// (metadata.recovery.strategy=rebootstrap, on).
 	Rebootstrap bool
-	// RebootstrapTrigger is how long metadata requests may fail before the client uses only the bootstrap servers
-	// (metadata.recovery.rebootstrap.trigger.ms, 300 s).
+	// RebootstrapTrigger is how long metadata requests may keep failing before the client gives up on the brokers that
+	// it knows, and starts again from the bootstrap servers (metadata.recovery.rebootstrap.trigger.ms, 300 s).
 	RebootstrapTrigger time.Duration
 	// CheckCluster makes the client remember the first cluster id that it sees, and reject brokers of any other cluster
 	// (metadata.cluster.check.enable, true).
 	CheckCluster bool
 	// AutoCreateTopics lets metadata requests create topics that do not exist, if the broker allows it too
-	// (allow.auto.create.topics in a consumer, true; a Java producer always requests this).
+	// (allow.auto.create.topics, true). It applies to producers and consumers. In Java, only the consumer has this
+	// property, and a producer always requests creation.
 	AutoCreateTopics bool
 
 	// SendBuffer and ReceiveBuffer are socket buffer sizes in bytes. -1 selects the system's default
@@ -91,11 +92,11 @@ type Config struct {
 	// MaxQueued is how many requests may be queued or in flight on one connection (4096). Further requests fail with
 	// ErrQueueFull.
 	MaxQueued int
-	// MaxVersions has the highest version that the client may use for each kind of request. See the option MaxVersion.
+	// MaxVersions maps a request type to the highest version of it that the client may use. See the option MaxVersion.
 	MaxVersions map[wire.Key]int16
 	// MemoryBudget limits the bytes that all producers and consumers of this client hold together. With zero, the
-	// default, only buffer.memory and the fetch sizes apply. Consumers leave a quarter of the budget to producers, so
-	// that handlers can always send.
+	// default, only buffer.memory and the fetch sizes apply. Consumers use at most three quarters of the budget, so
+	// that their handlers still have memory to send records.
 	MemoryBudget int64
 
 	// PushMetrics lets the client push the metrics that the cluster subscribes to (KIP-714; enable.metrics.push, true).

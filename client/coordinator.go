@@ -84,8 +84,8 @@ func (c *Client) coordinator(ctx context.Context, kind CoordinatorKind, key stri
 // request. nodes maps each key to its coordinator, and errs has the error for each key whose coordinator was not found.
 // err is set if the request as a whole failed.
 //
-// Coordinators retries during an election, until ctx is done or default.api.timeout.ms has passed. If ctx is already
-// done, nothing is sent.
+// While a coordinator is unavailable, for example during an election, Coordinators retries until ctx is done or
+// default.api.timeout.ms has passed. If ctx is already done, nothing is sent.
 func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ...string) (nodes map[string]Node, errs map[string]error, err error) {
 	if err := c.checkUsable(ctx); err != nil {
 		return nil, nil, &OpError{Op: "FindCoordinator", Partition: -1, Err: err}

@@ -17,7 +17,7 @@
 //	client.New(client.Seeds("broker:9093"), client.TLS(nil), client.SASL(sasl.SCRAM512(sasl.User(name, password))))
 //
 // Package sasl has the authentication mechanisms. [Properties] takes the configuration of a Java client instead.
-// KEYS.md in this package's directory lists the keys.
+// KEYS.md in this package's directory lists the supported properties.
 //
 // # Closing
 //
@@ -26,21 +26,21 @@
 //
 // # Errors and warnings
 //
-// New reports all errors in the configuration at once. A call that fails returns an [*OpError]. It has the operation,
-// the broker, the number of attempts, the elapsed time, the cause, and often a hint about what to do. Use errors.Is
-// with the Err variables of this package or with a code of package errcode. [Retriable] reports whether the same call
-// may succeed later.
+// New reports all errors in the configuration at once. If a request to the cluster fails, the error is an [*OpError].
+// It has the operation, the broker, the number of attempts, the elapsed time, the cause, and often a hint about what to
+// do. Use errors.Is with the Err variables of this package or with a code of package errcode. [Retriable] reports
+// whether the same call may succeed later.
 //
 // The client logs warnings to slog.Default, for example when no broker can be reached, authentication fails, or a topic
 // does not exist. The option [Logger] sets another logger, and client.Logger(nil) turns logging off.
 //
 // # Monitoring
 //
-// [Client.Metrics] returns the metrics of all producers and consumers that use the client. Both that method and
-// [Client.Health] list the work that is making no progress. Each entry is a [Wait], which includes the last error. The
-// client's warnings are based on the same list. [Client.Ready] and [Client.Live] are the readiness and liveness probes.
-// An [Observer] is notified of every connection and request. [Client.Diagnose] shows each step of connecting to a
-// broker, as does the command "ottla doctor".
+// [Client.Metrics] returns the metrics of all producers and consumers that use the client. Its result and that of
+// [Client.Health] also list any work that is stuck, such as records that cannot be sent. Each entry is a [Wait], which
+// includes the last error. The client logs warnings about the same entries. [Client.Ready] and [Client.Live] are the
+// readiness and liveness probes. An [Observer] is notified of every connection and request. [Client.Diagnose] shows
+// each step of connecting to a broker, as does the command "ottla doctor".
 //
 // The operator of a cluster can subscribe to client metrics by name, and the client then pushes them to a broker
 // (KIP-714). [Client.RegisterMetric] adds your program's own metrics, and PushMetrics(false) turns pushing off. The

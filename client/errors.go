@@ -32,24 +32,26 @@ var (
 	// ErrUnknownTopic means that a topic does not exist.
 	ErrUnknownTopic = errors.New("unknown topic")
 	// ErrWrongCluster means that a broker has a different cluster id than the first broker that the client reached. The
-	// client does not use that broker. If the client can reach no broker of its original cluster, calls fail with this
-	// error: immediately if they need new metadata, and otherwise when they time out. Buffered records and consumers
-	// wait for the original cluster to return.
+	// client does not use that broker. If the client can reach no broker of its original cluster, a call that needs new
+	// metadata fails immediately with this error. Other calls fail with it when they time out. Consumers, and records
+	// that a producer has buffered, wait for the original cluster to return.
 	ErrWrongCluster = errors.New("broker belongs to another cluster")
 	// ErrUnknownBroker means that the cluster has no broker with this id.
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
 	// ErrTLS means that the TLS handshake failed because a certificate, a host name or a TLS version was rejected. If
-	// this client has never been connected to a broker, calls fail with it immediately. Otherwise they retry, until no
-	// handshake with any broker has succeeded for two minutes. Even after that, producers keep retrying their records,
-	// and transactional sessions without a consumer keep retrying too.
+	// this client has never been connected to a broker, calls fail with it immediately.
+	//
+	// Once the client has been connected, calls retry instead, because the cluster may be replacing its certificates.
+	// They fail with ErrTLS only after handshakes with all brokers have failed for two minutes. Two kinds of work keep
+	// retrying even then: the records of a producer, and a transactional session that has no consumer.
 	//
 	// Connecting with TLS to a Kafka port that has no TLS does not cause ErrTLS. Such a port closes the connection,
 	// just as a restarting broker does, so calls retry until they time out with another error.
 	ErrTLS = errors.New("TLS handshake failed")
 	// ErrAuth means that SASL authentication failed: the credentials are wrong, or the broker does not offer the
 	// mechanism. If this client has never authenticated successfully, calls fail with it at once. Otherwise they retry
-	// until their timeout, and the client logs a warning. Calls always retry if the broker is merely limiting the rate
-	// of new connections.
+	// until their timeout, and the client logs a warning. If the broker rejects the login only because it limits the
+	// rate of new connections, even a new client retries.
 	ErrAuth = errors.New("login failed")
 	// ErrProtocol means that a response is not valid in the Kafka protocol.
 	ErrProtocol = errors.New("not the Kafka protocol")
@@ -120,8 +122,9 @@ func isAny(err error, targets ...error) bool {
 }
 
 // Retriable reports whether the same request may succeed later. It is true for a lost connection, the timeout of one
-// attempt, and Kafka's retriable error codes. It is false if the client is closed or your ctx is done. It is also false
-// for a rejected login or certificate, if the client has never been connected (see [ErrAuth] and [ErrTLS]).
+// attempt, and Kafka's retriable error codes. It is false if the client is closed or your ctx was canceled. If the
+// deadline of ctx has passed, the result depends on the error of the last attempt. Rejected credentials or certificates
+// are not retriable if the client has never been connected; see [ErrAuth] and [ErrTLS].
 func Retriable(err error) bool {
 	if err == nil {
 		return false

@@ -4,7 +4,8 @@ import "github.com/ottla-kafka/ottla/client/machine"
 
 // Feature returns the level of a feature of the cluster, such as "transaction.version" (KIP-584). Level 0 means that
 // the feature is off or unknown. The epoch increases whenever any feature changes. ok is false before the first
-// connection, and with brokers older than 2.7. [MaxVersion] can lower the level of transaction.version.
+// connection, and with brokers older than 2.7. If [MaxVersion] rules out the request versions that level 2 of
+// transaction.version needs, Feature reports at most level 1.
 func (c *Client) Feature(name string) (level int16, epoch int64, ok bool) {
 	f := c.features.Load()
 	if f == nil {

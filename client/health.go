@@ -12,7 +12,7 @@ import (
 // Health is the state of a client. Use the field Waits for alerts. For readiness and liveness probes, call
 // [Client.Ready] and [Client.Live].
 type Health struct {
-	OK          bool          // a broker has responded, and there are no Problems; otherwise Err or Problems say why
+	OK          bool          // true if a broker has responded and Problems is empty; if false, see Err and Problems
 	ClusterID   string        // empty until the first metadata arrives
 	Brokers     int           // number of brokers in the metadata
 	Connected   []int32       // ids of brokers with at least one connection, sorted

@@ -12,8 +12,9 @@ import (
 )
 
 // Ready is a readiness probe. It returns nil if the client's producers, consumers and sessions can work. Otherwise the
-// error says why: no broker responds, a consumer cannot read, or calls fail on a transactional session that has ended.
-// Rebalances, failing handlers and dead letters do not make the probe fail.
+// error says why. Typical reasons are that no broker responds, that a consumer cannot read, or that the program is
+// still using a transactional session that has ended. Rebalances, failing handlers and dead letters do not make the
+// probe fail.
 //
 // Ready sends one request, and connects if necessary. While no broker responds, it waits until ctx is done, for at most
 // [APITimeout] (60 s). You can therefore also use it to wait for Kafka when a program starts.
@@ -32,10 +33,10 @@ func (c *Client) Ready(ctx context.Context) error {
 
 // Live is a liveness probe. It sends no request, and returns an error only if a restart of the program may help:
 //
-//   - A handler hangs. Either it is still running a minute after its consumer.HandlerTimeout, or records have waited
-//     for consumer.MaxPollInterval (5 minutes) while no handler returned. For a function of a stream application, the
-//     limit is 5 minutes.
-//   - For [APITimeout] (60 s), the brokers' addresses have led only to another cluster; see [ErrWrongCluster].
+//   - A handler is still running a minute after its consumer.HandlerTimeout.
+//   - Records have been waiting for consumer.MaxPollInterval (5 minutes), and no handler has returned in that time.
+//   - A function of a stream application has been running for 5 minutes.
+//   - The client has reached only brokers of a different cluster for [APITimeout] (60 s); see [ErrWrongCluster].
 //   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor created a new one.
 //   - A producer has stopped because of producer.StopOnFailure, and the program has not closed it.
 //

@@ -40,8 +40,8 @@ func (c *Config) Lint() []string {
 	return out
 }
 
-// String returns the configuration with one key on each line, and with secrets redacted. A setting for which Kafka has
-// no key appears under the name of its field.
+// String returns the main settings, one on each line, with secrets redacted. Each appears under its Kafka property
+// name, or under its field name if Kafka has no such property.
 func (c Config) String() string {
 	var b strings.Builder
 	line := func(key string, value any) { fmt.Fprintf(&b, "%s=%v\n", key, value) }

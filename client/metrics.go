@@ -10,8 +10,8 @@ import (
 )
 
 // Metrics has the metrics of a client and of its producers and consumers. The fields up to ThrottledBy are totals since
-// the client was created. Connections and the fields after it are current values. Latencies cover the whole life of the
-// client.
+// the client was created. Connections and the fields after it are current values. The latency statistics also cover the
+// whole time since the client was created.
 //
 // This package depends on no metrics library. The modules client/promkafka and client/otelkafka are adapters for
 // Prometheus and OpenTelemetry. With another library, call [Client.Metrics] whenever that library collects its values.
@@ -80,12 +80,11 @@ type TopicMetrics struct {
 	HandlerTime  time.Duration // total duration of those calls
 	Assigned     int64         // partitions that are being read; may be up to 5 s out of date
 
-	// SkippedRecords counts the offsets that the group skipped without reading them, because retention had deleted the
-	// records at its position. A jump of a single offset is not counted, because that offset may be a transaction
-	// marker.
+	// SkippedRecords counts the offsets that the group had to skip, because retention deleted their records before the
+	// group read them. A jump of a single offset is not counted, because that offset may be a transaction marker.
 	SkippedRecords int64
-	// RefusedCalls counts the handler calls that returned consumer.Busy. They are included in HandlerCalls. It is 0 for
-	// pipes and Consumer.Wrap, which treat Busy as an outage.
+	// RefusedCalls counts the handler calls that returned consumer.Busy. They are included in HandlerCalls. Pipes (such
+	// as txn.Session.Pipe) and Consumer.Wrap treat Busy as an outage, so their calls are not counted here.
 	RefusedCalls int64
 }
 
@@ -93,12 +92,12 @@ type TopicMetrics struct {
 type StreamTask struct {
 	Application string
 	Task        int32
-	Restoring   int64 // changelog offsets that are still to be read; at least 1 until the task runs
+	Restoring   int64 // changelog offsets left to read before the state is restored; at least 1 until the task runs
 	Lag         int64 // offsets of input and repartition topics that are not yet processed
-	Dropped     int64 // records that arrived late, had no key, or failed; a total for this process
+	Dropped     int64 // records that arrived late, had no key, or failed; counted only in this process
 	Rows        int64 // rows in the task's state, including timers
 	Bytes       int64 // size of the keys and values of those rows
-	OutOfOrder  int64 // records whose results may be wrong, or may differ in a replay; a total for this process
+	OutOfOrder  int64 // out-of-order records, whose results may be wrong or differ in a replay; counted only in this process
 }
 
 // PartitionLag is how far a consumer is behind the end of a partition, in offsets.
@@ -111,8 +110,8 @@ type PartitionLag struct {
 	// may be older.
 	Age time.Duration
 
-	// SetAside is how many of the unprocessed records consumer.SetAside keeps in memory. SetAsideAge is like Age, but
-	// covers only the records that are set aside. Age excludes them.
+	// SetAside is the number of unprocessed records that the option consumer.SetAside is holding in memory. SetAsideAge
+	// is how long the consumer has known about the oldest of them. Age does not include these records.
 	SetAside    int64
 	SetAsideAge time.Duration
 }

@@ -67,8 +67,8 @@ type ThrottleEvent struct {
 	Purpose  string
 	Key      wire.Key
 	Duration time.Duration
-	// Quota is the quota for this kind of request, such as "producer_byte_rate". Brokers do not report which quota was
-	// exceeded, so the cause may instead be request_percentage, which limits all requests.
+	// Quota is the quota that was probably exceeded, such as "producer_byte_rate". Brokers do not report the quota, so
+	// the client infers it from the request type. The real cause may be request_percentage, which limits all requests.
 	Quota string
 }
 

@@ -33,7 +33,8 @@ func Seeds(addrs ...string) Option {
 	}
 }
 
-// ClusterSource is a cluster with its own way to connect: a broker in the same process, a proxy, a tunnel.
+// ClusterSource provides the bootstrap servers of a cluster and a function to connect to them. Examples are a test
+// broker in the same process, a proxy and a tunnel.
 type ClusterSource interface {
 	// Addrs returns the bootstrap servers, as host:port.
 	Addrs() []string
@@ -84,8 +85,8 @@ func SASL(mechanism sasl.Mechanism) Option {
 	}
 }
 
-// RequestTimeout limits one attempt of one request (request.timeout.ms). The attempt ends sooner if its broker does not
-// respond and the cluster has replaced that broker.
+// RequestTimeout limits one attempt of one request (request.timeout.ms). The client gives up on the attempt sooner if
+// the broker is not responding and another broker has taken over, for example as the partition's leader.
 func RequestTimeout(d time.Duration) Option { return func(c *Config) { c.RequestTimeout = d } }
 
 // APITimeout limits the total time of a call, including retries (default.api.timeout.ms). See [Config.APITimeout].
@@ -111,8 +112,9 @@ func ReconnectBackoff(first, most time.Duration) Option {
 	return func(c *Config) { c.ReconnectBackoff, c.ReconnectBackoffMax = first, most }
 }
 
-// SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. An argument of zero
-// leaves that setting unchanged, with one exception: a maximum that is lower than first is raised to first.
+// SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. If an argument is
+// zero, its setting keeps its current value. The exception is a current maximum that is below the new initial timeout:
+// it is raised to that timeout.
 func SetupTimeout(first, most time.Duration) Option {
 	return func(c *Config) {
 		c.SetupTimeout = cmp.Or(first, c.SetupTimeout)
@@ -150,9 +152,10 @@ func OnBatch(f func(BatchEvent)) Option {
 	}
 }
 
-// MaxVersion limits the version of one kind of request, for a broker that advertises versions which it does not
-// implement. The client then acts as if the brokers supported no later version. With -1, it acts as if they did not
-// support the request at all. Groups and transactions fall back to their older protocols if the limit requires that.
+// MaxVersion sets the highest version that the client uses for one request type. Use it if a broker advertises versions
+// that it does not implement. The client then acts as if the brokers supported no later version. With -1, it acts as if
+// they did not support the request at all. Groups and transactions fall back to their older protocols if the limit
+// requires that.
 func MaxVersion(key wire.Key, version int16) Option {
 	return func(c *Config) {
 		limits := map[wire.Key]int16{}

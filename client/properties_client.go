@@ -11,8 +11,9 @@ import (
 )
 
 // Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers". It also takes librdkafka's keys for
-// authentication and TLS, such as "sasl.username". [ReadProperties] reads them from a file. Keys of producers,
-// consumers and the schema registry (package serde) are skipped here, so you can pass the same map to all of them.
+// authentication and TLS, such as "sasl.username". [ReadProperties] reads them from a file. This option skips the keys
+// for producers, consumers and the schema registry (package serde). You can therefore pass the same map to the
+// Properties option of each package.
 //
 // Keys that belong to other software are ignored with a warning. New rejects invalid values, unknown security settings,
 // and keys that look mistyped. KEYS.md in this package's directory lists Java's keys, and docs/properties.md lists the

@@ -26,8 +26,9 @@ import (
 // If a key occurs more than once, its last value is used. The file may be UTF-8, ISO-8859-1 or UTF-16, and up to 16 MiB
 // long.
 //
-// Unlike Java, ReadProperties rejects lines that cannot be properties, such as the rest of a private key whose lines do
-// not end with a backslash. Errors give line numbers but never quote the file, because it may contain secrets.
+// Unlike Java, ReadProperties rejects a line that cannot be a property. For example, it rejects a private key that was
+// pasted over several lines without a backslash at the end of each. Errors give line numbers but never quote the file,
+// because it may contain secrets.
 func ReadProperties(r io.Reader) (map[string]string, error) {
 	data, err := text.Read(r)
 	if err != nil {

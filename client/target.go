@@ -78,13 +78,13 @@ func Coordinator(kind CoordinatorKind, key string) Target {
 	return Target{kind: toCoordinator, purpose: purpose, coord: kind, key: key}
 }
 
-// Within returns the target with a timeout for each attempt of a request, instead of request.timeout.ms. Use it for
-// requests that a broker may take a long time to complete, such as JoinGroup or CreateTopics. If d is longer than
-// default.api.timeout.ms, it is also the timeout for all attempts together.
+// Within returns a copy of the target on which each attempt of a request times out after d, instead of after
+// request.timeout.ms. Use it for requests that a broker may take a long time to complete, such as JoinGroup or
+// CreateTopics. If d is longer than default.api.timeout.ms, it is also the timeout for all attempts together.
 func (t Target) Within(d time.Duration) Target { t.timeout = d; return t }
 
-// Versions returns the target with limits for the version of the request. If most is zero, the upper limit is the
-// latest stable version.
+// Versions returns a copy of the target that allows only request versions in the given range, inclusive. If most is
+// zero, the upper limit is the latest stable version.
 func (t Target) Versions(least, most int16) Target {
 	t.minVersion, t.maxVersion = least, most
 	return t

@@ -16,9 +16,10 @@ import (
 
 // Wait describes work that has made no progress for 3 s or more. [Health] and [Metrics] list the waits of a client.
 //
-// The client logs a warning when a cause has lasted for 15 s, again once a minute, and once more when it ends. A
-// failure to connect, a missing topic and a missing ACL are logged immediately. Failed records are also logged
-// immediately, but only once a minute for each cause.
+// The client logs a warning when a wait has lasted for 15 s. It repeats the warning once a minute, and logs again when
+// the wait is over. Waits with the same Cause share one warning. A failure to connect, a missing topic and a missing
+// ACL on a topic are logged without the 15 s delay. Failed records are logged immediately, but only once a minute for
+// each cause.
 type Wait struct {
 	// Role is the component that is waiting: "connection", "request", "producer", "member", "consumer", "transaction",
 	// "stream" or "journal".
@@ -35,16 +36,16 @@ type Wait struct {
 	//	no-response              a broker does not respond in time
 	//	quota                    a broker throttles the client
 	//	slow                     work progresses, but too slowly, and nothing has failed
-	//	rebalance                a member waits for the other members, or for its own work to end
+	//	rebalance                a member waits for the other members, or for its own handlers to finish
 	//	open-transaction         another producer's transaction blocks a partition
 	//	session-ended            a call has failed within the last minute on a txn.Session that has ended and is not closed
-	//	processing               the program has not finished a record: its handler hangs, it is not reading, or a fetch waits for memory
+	//	processing               a handler hangs, the program is not reading records, or a fetch is waiting for memory
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry
-	//	busy                     records are processed only as fast as the limit of another system allows; see consumer.Busy
+	//	busy                     the rate limit of another system slows processing down; see consumer.Busy
 	//	schema                   the schema of a record does not fit the program's type
-	//	key                      a record is unfinished, and consumer.SetAside lets the other keys continue
-	//	chosen                   the program has requested the wait, as with Pause or a retry topic; it is never logged
+	//	key                      an unfinished record blocks its key, while consumer.SetAside lets other keys continue
+	//	chosen                   the program is waiting on purpose, as with Pause or a retry topic; this is never logged
 	//	other                    see Err
 	Cause string
 	Err   error  // the error of the last attempt, or a description of what the work is waiting for; never nil

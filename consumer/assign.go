@@ -13,9 +13,9 @@ import (
 
 var errGroupAssigns = errors.New("consumer: the group assigns the partitions of this consumer: change its topics with Subscribe")
 
-// Add starts reading more partitions. Each partition starts at the Start of its [Assignment], if that is set. Otherwise
-// it starts at the group's committed offset or, without one, where [From] says. A partition that is already being read
-// is not changed. Add does not block.
+// Add starts reading more partitions. A partition starts at [Assignment.Start], if that is set. Otherwise it starts at
+// the group's committed offset. If there is no committed offset either, [From] applies. A partition that is already
+// being read is not changed. Add does not block.
 func (c *Consumer) Add(list ...Assignment) error {
 	err := mayAssign(c, list)
 	if err == nil {
@@ -80,8 +80,9 @@ type PartitionState struct {
 	Halted        error // the error that has stopped the partition until the next Seek, or nil
 	BufferedBytes int   // bytes that are fetched but not yet delivered to the application
 
-	// HighWatermark is the offset after the last replicated record, or -1 if unknown. With ReadCommitted it is above
-	// End while an open transaction hides records. Those can include committed records of other producers.
+	// HighWatermark is the offset after the last replicated record, or -1 if unknown. With ReadCommitted, an open
+	// transaction keeps End below HighWatermark. The consumer cannot read the records between the two yet, even those
+	// that other producers have committed.
 	HighWatermark int64
 	// HighWatermarkAt is when HighWatermark was last requested from the leader. All records that were acknowledged with
 	// acks=all before this time are below HighWatermark. The time does not advance while the partition is paused or is

@@ -79,7 +79,7 @@ func (b Batch) Records() iter.Seq[Record] {
 }
 
 // Err returns why [Batch.Records] ended early, or nil. The consumer fetches a damaged batch once more. If the batch is
-// damaged again, the loop over batches yields an error, and the partition is halted.
+// still damaged, [Consumer.Batches] yields an error, and the partition is not read until you call [Consumer.Seek].
 func (b Batch) Err() error {
 	if b.state == nil {
 		return nil

@@ -21,8 +21,8 @@ const recheckEndsEvery = 10 * time.Second
 //
 // With [ReadCommitted] it also waits for transactions that are open at the time of the call, because committed records
 // may follow them. A member of a group waits only for its own partitions. A paused partition blocks CaughtUp until it
-// is resumed, and a halted partition causes an error. If ctx is done first, the error names a partition that still
-// lags.
+// is resumed, and a halted partition (see [Health.Halted]) makes it return an error. If ctx is done first, the error
+// names a partition that still lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
 	if c.shares() {
 		return ErrSharing

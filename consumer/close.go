@@ -13,9 +13,9 @@ import (
 var errAbandoned = errors.New("the consumer was abandoned")
 
 // Close stops the consumer. Loops and calls in progress end with [ErrClosed]. A group member stops reading, waits for
-// the records that are being processed, and commits the finished ones. It then leaves the group, so that other members
-// get its partitions immediately. Close works even if all contexts of the program have been canceled, and takes at most
-// [client.CloseTimeout] (30 s). Closing the client closes the consumer first.
+// the records that are being processed, and commits the finished ones unless [ManualCommit] is set. It then leaves the
+// group, so that other members get its partitions immediately. Close works even if all contexts of the program have
+// been canceled, and takes at most [client.CloseTimeout] (30 s). Closing the client closes the consumer first.
 //
 // Close does not commit the record at which you broke out of a loop, or the records that the last [Consumer.Poll]
 // returned. If you have processed them, call [Consumer.Commit] first. A member with an [InstanceID] stays in the group,
@@ -30,16 +30,17 @@ func (c *Consumer) Close() error {
 	return c.Shutdown(ctx)
 }
 
-// Shutdown is like [Consumer.Close], but ctx sets the time limit. If ctx is already done, Shutdown does not wait for
-// anything, and the group notices only after the session timeout that the member is gone.
+// Shutdown is like [Consumer.Close], but ctx sets the time limit. Records in progress get at most 30 s to finish, even
+// if ctx allows more. If ctx is already done, Shutdown does not wait for anything. The group then reassigns the
+// member's partitions only after the session timeout.
 func (c *Consumer) Shutdown(ctx context.Context) error { return c.close(ctx, false) }
 
 // Leave is like [Consumer.Shutdown], except that a member with an [InstanceID] leaves the group too. Other members get
 // its partitions at once.
 func (c *Consumer) Leave(ctx context.Context) error { return c.close(ctx, true) }
 
-// Abandon stops the consumer at once, as if the process had been killed. It commits nothing, and the group notices only
-// after the session timeout that the member is gone.
+// Abandon stops the consumer at once, as if the process had been killed. It commits nothing, and the group reassigns
+// the member's partitions only after the session timeout.
 func (c *Consumer) Abandon() {
 	c.abandon()
 	_ = c.close(c.killed, false)

@@ -35,7 +35,7 @@ func (c *Consumer) Commit(ctx context.Context) error {
 }
 
 // CommitAsync is like [Consumer.Commit], but does not wait. It calls done, which may be nil, with the result. done must
-// not block, and may run before CommitAsync returns, if there is nothing to commit or no group.
+// not block. If there is nothing to commit, or the consumer has no group, done may run before CommitAsync returns.
 func (c *Consumer) CommitAsync(done func(error)) {
 	if done == nil {
 		done = func(error) {}
@@ -61,18 +61,18 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	return g.CommitOffsets(ctx, offsets)
 }
 
-// CommitRecords commits the offsets that follow these records. If a partition has been lost since the consumer returned
-// its record, the error matches [ErrLost] or [ErrRevoked], and nothing is committed. For a record of a deleted topic,
-// the error matches [ErrTopicReplaced].
+// CommitRecords commits the given records: for each partition, it commits the offset after the last of them. If the
+// member has lost or given up a record's partition since it read the record, the error matches [ErrLost] or
+// [ErrRevoked], and nothing is committed. For a record of a deleted topic, the error matches [ErrTopicReplaced].
 //
-// With [Consumer.Run] and [Consumer.RunBatches], a commit never goes past an earlier record that is unfinished, even
-// after they have returned. CommitRecords does not wait for such a record. It commits up to that record, and the
-// remaining offsets are committed when that record is finished. If a handler commits its record and then returns an
-// error, the record is retried as usual.
+// With [Consumer.Run] and [Consumer.RunBatches], a commit never goes past an earlier record that is unfinished. That
+// still holds after Run or RunBatches has returned. CommitRecords does not wait for the unfinished record. It commits
+// up to that record, and the consumer commits the remaining offsets once that record is finished. If a handler commits
+// its record and then returns an error, the record is retried as usual.
 //
-// Set [ManualCommit] if you process records after the loop has requested more. Otherwise automatic commits run ahead of
-// yours, and the consumer logs a warning. A record from a retry topic needs no commit, and passing it here changes no
-// offset.
+// If your loop collects records and processes them later, set [ManualCommit]. Otherwise the automatic commits include
+// records that you have not processed yet, and the consumer logs a warning. A record from a retry topic needs no
+// commit, and passing it here changes no offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
@@ -110,8 +110,8 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 }
 
 // Committed returns the committed offsets of the given partitions, or of all this consumer's partitions if you name
-// none. Partitions without a committed offset are omitted from the result. Committed retries, and waits for open
-// transactions that may change an offset, until ctx is done or default.api.timeout.ms has passed.
+// none. Partitions without a committed offset are omitted from the result. If an open transaction may change an offset,
+// Committed waits for it to end. It waits and retries until ctx is done, for at most default.api.timeout.ms.
 func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[TopicPartition]Offset, error) {
 	g, err := c.joinedFor(ctx, "committed offsets")
 	if err != nil {

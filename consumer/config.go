@@ -32,7 +32,8 @@ type Config struct {
 	// ShareGroup.
 	ShareGroup string
 	// From is where to start without a committed offset, and where to continue if the position is out of range
-	// (auto.offset.reset, latest). If From is an offset, the consumer continues at the nearest end of the log.
+	// (auto.offset.reset, latest). If From is a fixed offset, it applies only to the start: a position that is out of
+	// range is then reset as with Nearest.
 	From Where
 	// UntilEnd makes each loop stop at the offsets that were the end of the log when the loop began (false).
 	UntilEnd bool
@@ -44,9 +45,9 @@ type Config struct {
 	// MaxWait is how long a broker waits for MinBytes (fetch.max.wait.ms, 500 ms).
 	MaxWait time.Duration
 	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch is still fetched whole.
-	// Over all partitions, the consumer prefetches at most about four times MaxBytes. It exceeds that only if a loop or
-	// handler would otherwise be idle. Unless you set MaxBytes, responses are smaller on a connection with low
-	// bandwidth; see the option MaxBytes.
+	// Over all partitions, the consumer prefetches at most about four times MaxBytes. It prefetches more only if a loop
+	// or handler would otherwise have no records to process. Unless you set MaxBytes, responses are smaller on a
+	// connection with low bandwidth; see the option MaxBytes.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
 	// consumer fetches more of a partition when less than this amount is buffered. Unless you set it, the limit adapts
@@ -62,15 +63,16 @@ type Config struct {
 	// read_uncommitted).
 	Isolation IsolationLevel
 	// Standstill is how long an open transaction may block a ReadCommitted consumer before it reports EventStandstill
-	// and logs a warning (60 s). With the default, it also logs a warning after 20 s. Zero turns off the event and the
-	// warnings.
+	// and logs a warning (60 s). If you keep the default, the client also logs an earlier warning, after about 20 s.
+	// Zero turns off the event and the warnings.
 	Standstill time.Duration
 	// CheckCRC verifies the checksum of each batch (check.crcs, true).
 	CheckCRC bool
 	// MaxDecompressed limits the size of a batch after decompression (max.decompressed.batch.bytes, 64 MiB). Without a
 	// limit, a batch of 1 MiB could fill 32 GiB.
 	MaxDecompressed int
-	// ReuseMemory reduces the cost of reading by up to half (false). See the option of that name.
+	// ReuseMemory reduces the cost of reading by up to half (false). A record from a loop is then valid only until the
+	// loop requests the next one. See the option of that name.
 	ReuseMemory bool
 	// APITimeout limits calls whose ctx has no deadline. If a partition keeps failing for this long, the loop yields an
 	// error (default.api.timeout.ms, 60 s). Zero selects the client's APITimeout.
@@ -122,8 +124,8 @@ type Config struct {
 	Group GroupConfig
 }
 
-// GroupConfig has the settings for a group. With [Assign], only ID, AutoCommit, DrainTimeout, MaxPollInterval and
-// OnStall have an effect.
+// GroupConfig has the settings for a group. With [Assign], the consumer does not join the group, so only these fields
+// have an effect: ID, AutoCommit, AutoCommitInterval, DrainTimeout, MaxPollInterval, StallPolicy and OnStall.
 type GroupConfig struct {
 	// ID names the group (group.id).
 	ID string
@@ -133,8 +135,9 @@ type GroupConfig struct {
 	// RemoveFormerMembers removes the members that a crashed process with the same client id has left in the group; see
 	// the option of that name.
 	RemoveFormerMembers bool
-	// Protocol is classic, consumer (KIP-848), or auto. auto selects consumer if the cluster supports it and Assignors
-	// is empty, and classic otherwise (group.protocol, auto).
+	// Protocol is classic, consumer (KIP-848), or auto. With auto, the member uses the consumer protocol if the cluster
+	// supports it and you have set no Assignors or CustomAssignors. Otherwise it uses the classic protocol
+	// (group.protocol, auto).
 	Protocol string
 	// Assignors lists the assignors for the classic protocol, in order of preference. The names are range, roundrobin,
 	// sticky, cooperative-sticky (partition.assignment.strategy). Empty means range and cooperative-sticky.
@@ -148,9 +151,12 @@ type GroupConfig struct {
 	// consumer protocol, the broker's setting applies instead.
 	SessionTimeout time.Duration
 	// HeartbeatInterval is how often a member reports to the group that it is alive (heartbeat.interval.ms, 3 s). With
-	// the consumer protocol, the broker's setting applies instead. The broker's setting and the default are only upper
-	// limits. To learn of a rebalance sooner, a member sends one heartbeat a second, and five a second just after a
-	// rebalance. In a stable group it sends at most five heartbeats per interval.
+	// the consumer protocol, the broker's setting applies instead.
+	//
+	// A member also sends extra heartbeats, to learn of a rebalance sooner. It sends up to five a second just after a
+	// rebalance, and then slows down to one a second. If the interval is longer than 5 s, it slows down to five
+	// heartbeats per interval instead. With the classic protocol, setting the interval yourself turns the extra
+	// heartbeats off.
 	HeartbeatInterval time.Duration
 
 	// MaxPollInterval is how long the application may take to process one record in Run or Serve, or the records that a
@@ -177,14 +183,16 @@ type GroupConfig struct {
 	// OnLost is called after partitions were lost. Their offsets cannot be committed any more.
 	OnLost func(ctx context.Context, parts []TopicPartition, cause error)
 
-	// AcquireMode says how many records a member of a share group gets (share.acquire.mode, auto). With record_limit it
-	// gets no more than it requests. With batch_optimized it gets whole batches, which costs less. With auto it gets
-	// whole batches only while the application processes thousands of records a second. At that rate it also requests
-	// more than 500 at a time, unless you change MaxPollRecords.
+	// AcquireMode says how many records a member of a share group gets from one fetch (share.acquire.mode, auto):
+	//   - record_limit: no more records than the member has requested.
+	//   - batch_optimized: whole batches, even if that is more than requested. This is more efficient.
+	//   - auto: whole batches only while the application processes thousands of records a second. At that rate the
+	//     member also requests more than 500 records at a time, unless you have changed MaxPollRecords.
 	AcquireMode string
 	// AcknowledgementMode says whether the loops of a share group acknowledge records automatically
-	// (share.acknowledgement.mode, auto). With auto, Records accepts each record and Deliveries does not. With
-	// implicit, both do. With explicit, Records fails with an error.
+	// (share.acknowledgement.mode, auto). With auto, Records accepts a record when the loop requests the next one, but
+	// Deliveries leaves that to you. With implicit, both accept records automatically. With explicit, you must use
+	// Deliveries, and Records fails with an error.
 	AcknowledgementMode string
 }
 
@@ -247,7 +255,7 @@ func (a Assignment) String() string {
 	return a.TopicPartition.String() + " from " + a.Start.String()
 }
 
-// DefaultConfig returns the defaults, which are those of Apache Kafka 4.
+// DefaultConfig returns the defaults, most of which are those of the Java consumer of Apache Kafka 4.
 func DefaultConfig() Config {
 	return Config{
 		From:              Latest,
@@ -290,9 +298,10 @@ func (i IsolationLevel) String() string {
 	return "read_uncommitted"
 }
 
-// ReplacedPolicy says what to do when a topic was deleted and created again. A consumer that starts afterwards cannot
-// detect the replacement. It starts where [From] says, unless its group has committed an offset in the new topic. Set
-// From(Earliest) so that no record is skipped in that case.
+// ReplacedPolicy says what to do when a topic was deleted and created again. It applies only to a consumer that is
+// running at that time. A consumer that starts afterwards cannot detect the replacement, so it starts where [From]
+// says, unless its group has committed an offset in the new topic. Set From(Earliest) so that it skips no record of the
+// new topic.
 type ReplacedPolicy int8
 
 const (

@@ -21,8 +21,8 @@ import (
 )
 
 // Consumer reads records. Only one goroutine at a time may read, with [Consumer.Records], [Consumer.Batches],
-// [Consumer.Poll], [Consumer.Run] or [Consumer.Serve]. All other methods are safe for concurrent use, even inside a
-// loop.
+// [Consumer.Poll], [Consumer.Run], [Consumer.RunBatches] or [Consumer.Serve]. The exception is [Consumer.Deliveries],
+// which allows several loops at once. All other methods are safe for concurrent use, even inside a loop.
 type Consumer struct {
 	cfg       Config
 	cl        *client.Client

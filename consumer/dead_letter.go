@@ -16,8 +16,8 @@ const (
 )
 
 // HeaderDeadTimestamp has the timestamp of the failed record, in milliseconds since 1970. The dead letter's own
-// timestamp is the time of the failure, so that its retention period starts then. Dead letters of share groups lack
-// this header.
+// timestamp is the time of the failure, so that its retention period starts then. The dead letters that brokers write
+// for share groups lack this header.
 const HeaderDeadTimestamp = "__dlq.errors.timestamp"
 
 // forLetter converts a record for package letter. It undoes the interceptors.

@@ -16,9 +16,9 @@ var errNoDeliveries = errors.New("consumer: Deliveries and Confirm need a group:
 // from any goroutine and in any order. Only the first of these calls has an effect. They do not wait for the broker;
 // [Consumer.Confirm] does.
 //
-// In a share group, this member has acquired the record until its lock expires (30 s, share.record.lock.duration.ms). A
-// failed acknowledgement is reported as an [*AnswerError]: it is logged, sent as an [EventCommitFailed], and returned
-// by Confirm.
+// In a share group, the record is locked for this member until the lock expires (share.record.lock.duration.ms, 30 s).
+// If an acknowledgement fails, the consumer logs an [*AnswerError] and reports it as an [EventCommitFailed]. Confirm
+// returns that error too.
 type Delivery struct {
 	Record
 	// Count is the delivery count of the record, including this delivery. A share group stops delivering a record after
@@ -72,9 +72,9 @@ func (d Delivery) Context() context.Context {
 const defaultUnacknowledged = 1000
 
 // MaxUnacknowledged limits how far [Consumer.Deliveries] may get ahead of a partition's oldest unacknowledged delivery.
-// The default is 1000 records. Memory is limited too: over all partitions, the keys and values of these records stay
-// below twice [MaxBytes]. One partition may use half of the memory that the other partitions leave free. The option
-// applies to consumers with a [Group].
+// The default is 1000 records. Deliveries also limits the memory of these records: over all partitions, their keys and
+// values stay below about twice [MaxBytes]. So that a stuck partition cannot use up that memory, each partition gets at
+// most half of what the others leave free. The option applies to consumers with a [Group].
 func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnacknowledged = records } }
 
 // Deliveries yields records that you acknowledge later, for example in a pool of workers. When ctx is done or the
@@ -85,10 +85,11 @@ func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnack
 // With Group:
 //   - Commits stop at the first record of a partition that is not accepted or rejected.
 //   - A partition is paused while it is [MaxUnacknowledged] records ahead of that record.
-//   - Partitions take turns, and so do new and released records.
-//   - A rebalance waits for the open deliveries of its partitions, up to [DrainTimeout]; see [Delivery.Context]. Close
-//     does the same while a loop is still running.
-//   - A delivery that stays open for [MaxPollInterval] is a stall; see [StallPolicy].
+//   - The loop alternates between partitions, and between new records and released ones.
+//   - A rebalance waits up to [DrainTimeout] for the open deliveries of the partitions that it takes away; see
+//     [Delivery.Context]. Close waits for open deliveries only while a loop is still running.
+//   - If a delivery stays open for [MaxPollInterval], the [StallPolicy] applies. By default, the member then leaves the
+//     group.
 //   - Partition errors are yielded as in [Consumer.Records]. With [UntilEnd], the loop ends when all records are
 //     accepted or rejected.
 //   - Calling [Consumer.Seek], or reading with another method, invalidates the open deliveries. Their acknowledgements

@@ -41,8 +41,8 @@
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when
 //     the record has moved to a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the
 //     next record. With Deliveries, it is done when you accept it.
-//   - So do not collect records over several calls of Poll: they could be committed before you have processed them.
-//     Use RunBatches instead.
+//   - Each call of Poll marks the records of the previous call as done. So do not collect records over several calls:
+//     they could be committed before you have processed them. Use RunBatches instead.
 //   - When you break out of a loop, call [Consumer.Commit] if you have finished the last record.
 //   - Delivery is at least once: after a crash, uncommitted records are read again.
 //   - In a rebalance, the consumer finishes the records in progress before it gives up a partition, and commits them
@@ -57,11 +57,11 @@
 //
 // # Errors
 //
-// If an error affects only one partition, a loop yields it with a Record that names the partition, and can continue with
-// the other partitions; see [FailFast]. Retriable errors are returned only after a minute (default.api.timeout.ms).
-// After [ErrTruncated], [ErrTopicReplaced], [ErrCorrupt] or [ErrOutOfRange], the partition is not read until you call
-// [Consumer.Seek]. A handler wraps its own error in [Permanent], [RetryAfter], [Busy] or [Unavailable] to choose how
-// the record is retried.
+// If an error affects only one partition, a loop yields it with a Record that names the partition, and can continue
+// with the other partitions; see [FailFast]. The consumer retries temporary failures itself, and a loop gets the error
+// only if the failure lasts for a minute (default.api.timeout.ms). After [ErrTruncated], [ErrTopicReplaced],
+// [ErrCorrupt] or [ErrOutOfRange], the partition is not read until you call [Consumer.Seek]. A handler wraps its own
+// error in [Permanent], [RetryAfter], [Busy] or [Unavailable] to choose how the record is retried.
 //
 // # Manual
 //

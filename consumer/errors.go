@@ -24,13 +24,15 @@ var (
 	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if the consumer
 	// was created with Assign.
 	ErrNoGroup = claims.ErrNoGroup
-	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of
-	// the consumer, and by commits during Transform. If the outcome of the last transaction is unknown, these calls
-	// keep failing until the session learns the outcome or is closed.
+	// ErrInTransaction means that a transactional session is in charge of the consumer's offsets. Commits, Run and
+	// Serve return it while txn.Session.Pipe or txn.Session.Consume uses the consumer. Commits also return it while
+	// txn.Session.Transform does. If the outcome of the last transaction is unknown, these calls keep failing until the
+	// session learns the outcome or is closed.
 	ErrInTransaction = claims.ErrInTransaction
-	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
+	// ErrGroupInUse means that a consumer with Assign cannot commit, because its group has active members
+	// (UNKNOWN_MEMBER_ID).
 	ErrGroupInUse = claims.ErrGroupInUse
-	// ErrRevoked is the cause when a rebalance or Remove took a partition away.
+	// ErrRevoked means that a rebalance or Remove has taken a partition away from the consumer.
 	ErrRevoked = groupmember.ErrRevoked
 	// ErrLost means that a partition was lost before the member could give it up. Another member may already be reading
 	// it.

@@ -51,9 +51,9 @@ func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
 // record is not at fault, so the call does not count as an attempt, and never sends the record to the dead-letter
 // topic.
 //
-// [Consumer.Run] then stops starting handler calls. It probes the other system by retrying one record that has failed,
-// with a backoff from 100 ms to 10 s. When a probe no longer reports the outage, Run continues. It logs a warning after
-// 15 s, and then once a minute.
+// [Consumer.Run] then stops starting handler calls. To find out when the other system is back, it keeps retrying one
+// failed record, with a backoff from 100 ms to 10 s. These retries are called probes. When a probe no longer returns
+// Unavailable, Run continues. The client logs a warning when the outage has lasted for 15 s, and then once a minute.
 //
 // Do not use Unavailable for an error that a single record or key can cause: that record would stop all others, perhaps
 // forever. For a rate limit, use [Busy].
@@ -69,15 +69,17 @@ func Unavailable(err error) error {
 // pauses the worker that made the call, and its other workers continue. So Run makes as many calls as the other system
 // accepts, and [Concurrency] is only an upper limit.
 //
-// A worker pauses for at least the delay given with [RetryAfter], or for 100 ms without one. Paused workers resume one
-// at a time, up to a second apart while calls keep being refused. If all workers are paused, one of them tries a
-// different record after a minute. If later calls are accepted, earlier pauses end within 10 s. The refused record is
-// retried when a worker resumes, or as soon as a later call has succeeded. Stopping Run or a rebalance does not wait
-// for a pause to end.
+// A worker pauses for the delay given with [RetryAfter], and for at least 100 ms. Paused workers resume one at a time,
+// up to a second apart while calls keep returning Busy. The rejected record is retried when a worker resumes, or as
+// soon as a later call has succeeded. Neither a shutdown nor a rebalance waits for a pause to end.
 //
-// Use Busy for a limit that all records share. If one record keeps being refused while later records succeed, it waits
-// on its own, without pausing a worker. Many such records still slow the others down. So for a limit on one tenant, use
-// RetryAfter without Busy.
+// Run cuts a long pause short in two cases. If a later call succeeds, the limit may have been raised, so the pause ends
+// after at most 10 s. If all workers are paused, the delay may apply only to some records, so one worker tries a
+// different record after a minute.
+//
+// Use Busy for a limit that all records share. For a limit on one tenant, use RetryAfter without Busy. If one record
+// keeps returning Busy while later records succeed, Run stops pausing workers for it, and retries it with a backoff
+// instead. But many such records still slow the others down.
 //
 // Busy works with Run, [Consumer.RunBatches] and txn.Session.Transform. Pipes (such as txn.Session.Pipe) and stream
 // applications have no workers, and treat it as [Unavailable]. [IsUnavailable] reports true for an error marked with
@@ -94,15 +96,16 @@ func IsBusy(err error) bool { return retry.Classify(err).Busy }
 
 // IsUnavailable reports whether err means that another system is down. That is the case if any error in its chain has a
 // method "Unavailable() bool" that returns true. The errors that [Unavailable] and [Busy] return have this method, and
-// your own error types may implement it. If an error is also marked with [Permanent], the outage takes precedence.
+// your own error types may implement it. If such an error is also marked with [Permanent], that mark is ignored.
 func IsUnavailable(err error) bool { return retry.IsDown(err) }
 
 // RetryAfter marks a handler's error with the delay before the next attempt, as HTTP's Retry-After header does. Unless
-// it is zero, this delay replaces [RetryBackoff] and the delay of a [RetryTopic]. If it is longer than
-// [RetryBackoffMax] and there is a RetryTopic, the record waits in that topic.
+// it is zero, this delay replaces [RetryBackoff] and the delay of a [RetryTopic]. If the delay is longer than
+// [RetryBackoffMax] and Run has retry topics, the record skips its remaining [Attempts] in memory and waits in a retry
+// topic.
 //
-// Combined with [Unavailable], the delay sets the time of the next probe, so all records wait. Combined with [Busy], it
-// sets how long the worker pauses.
+// Combined with [Unavailable], the delay sets how long all records wait before Run tries the other system again.
+// Combined with [Busy], it sets how long the worker pauses.
 func RetryAfter(err error, delay time.Duration) error {
 	if err == nil {
 		return nil
@@ -115,8 +118,8 @@ func RetryAfter(err error, delay time.Duration) error {
 func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
 
 // ErrNotTried marks a record in a [BatchErrors] that the handler has skipped, for example because an earlier record
-// with the same key has failed. The record is delivered again, and the call does not count as an attempt for it. A call
-// that skips every record counts as a failure.
+// with the same key has failed. The record is delivered again, and the call does not count as an attempt for it. If the
+// handler marks every record of the batch with ErrNotTried, the call counts as a failed attempt for all of them.
 var ErrNotTried = retry.ErrNotTried
 
 // BatchErrors is the error that a handler of [Consumer.RunBatches] returns to report which records have failed. Its
@@ -124,10 +127,12 @@ var ErrNotTried = retry.ErrNotTried
 // BatchErrors means success. Each error may be [ErrNotTried], or may be marked with [Permanent], [RetryAfter], [Busy]
 // or [Unavailable].
 //
-// If the handler has sorted the slice, an index is ambiguous: it may mean the record that was there before sorting, or
-// the one that is there now. Both records are then delivered again, each in a separate call, and no attempt is counted.
-// If the handler has also filtered the slice, this applies to all records of the batch. To avoid it, sort a copy. A
-// handler of txn.Session.TransformBatches that sorts a copy must still return its lists in the order of the original
+// If the handler needs the records in another order, it should sort a copy of the slice. If it sorts the slice itself,
+// an index is ambiguous: it may mean the record that was there before sorting, or the one that is there now. Both
+// records are then delivered again, each in a separate call, and no attempt is counted. If the handler has both sorted
+// and filtered the slice, all records of the batch are delivered again in that way.
+//
+// A handler of txn.Session.TransformBatches that sorts a copy must still return its output in the order of the original
 // batch.
 type BatchErrors map[int]error
 
@@ -145,9 +150,10 @@ type attemptKey struct{}
 
 // Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch, it is the
 // highest attempt number among the batch's records. The count continues through retry topics. It restarts when the
-// partition moves to another member, except for the records that [SetAside] has listed in the committed offset's
-// metadata: their count continues. In a share group it starts at the record's delivery count, and also counts the retries
-// that Run makes within one delivery, as it does with [DeadLettersPerMinute].
+// partition moves to another member, unless [SetAside] has stored the record's count with the committed offset.
+//
+// In a share group, the count starts at the record's delivery count. With [DeadLettersPerMinute], Run can retry a
+// record without releasing it, and those retries count too.
 func Attempt(ctx context.Context) int {
 	n, _ := ctx.Value(attemptKey{}).(int)
 	return max(n, 1)

@@ -16,22 +16,23 @@ func Group(id string) Option { return func(c *Config) { c.Group.ID, c.groupSet =
 //
 // With the consumer protocol (KIP-848), this works only if the process has called [Consumer.Close]. After a crash, the
 // restarted process waits until the old session has expired, and then joins as a new member. [RemoveFormerMembers]
-// avoids that wait. The wait fails with [ErrFenced] after twice SessionTimeout or 60 s, whichever is longer. If the
-// brokers are configured with a longer session timeout, set SessionTimeout to match it.
+// avoids that wait. If the old session still exists after twice SessionTimeout or 60 s, whichever is longer, the
+// consumer fails with [ErrFenced]. So if the brokers are configured with a longer session timeout, set SessionTimeout
+// to match it.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
 // RemoveFormerMembers lets a process that restarts after a crash resume reading within seconds. Without it, the group
 // reserves the partitions for the dead process until the session timeout (45 s) has passed.
 //
 // Give each process a [client.ClientID] that stays the same after a restart, such as the name of its pod. New rejects
-// the default client id. When it first joins, the consumer removes the members that an earlier process with that id has
-// left in its group, and in the group that reads its retry topics.
+// the default client id. When the consumer first joins its group, it removes the members that an earlier process with
+// the same client id has left behind. It does the same in the group that reads its retry topics.
 //
 // The consumer never removes a member of its own process, or a static member that may have shut down cleanly. If the
 // members with that client id come from several hosts, it removes none of them, and logs a warning. If the broker
-// rejects the removal or takes more than 5 s, the consumer also logs a warning, and joins as usual. When the broker is
-// only slow, the consumer keeps trying until SessionTimeout has passed. The option needs Apache Kafka 2.4 or later, and
-// no additional ACL.
+// rejects the removal or takes more than 5 s, the consumer also logs a warning, and joins as usual. After a timeout or
+// another temporary failure, it keeps trying in the background for up to [SessionTimeout]. The option needs Apache
+// Kafka 2.4 or later, and no additional ACL.
 //
 // If two running processes share a client id, the newer one may remove the older one's members once, and those members
 // then rejoin. No record is lost, and transactions still take effect exactly once. But [Consumer.Run] and the other
@@ -53,14 +54,14 @@ func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.Group.S
 
 // HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less
 // than a third of [SessionTimeout]. It applies only to the classic protocol. Setting it also turns off the extra
-// heartbeats that a member sends to learn of a rebalance sooner; see [GroupConfig.HeartbeatInterval].
+// heartbeats that a classic member sends to learn of a rebalance sooner; see [GroupConfig.HeartbeatInterval].
 func HeartbeatInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.HeartbeatInterval, c.heartbeatSet = d, true }
 }
 
 // MaxPollInterval sets how long the application may take to process the records that it has received
-// (max.poll.interval.ms). [StallPolicy] sets what happens if it takes longer. If you raise the interval, a record is
-// not reported as slow until it has taken that long.
+// (max.poll.interval.ms). [StallPolicy] sets what happens if it takes longer. The default is 5 minutes. Raising it also
+// delays the warning about a hanging handler until a call has taken that long.
 func MaxPollInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.MaxPollInterval = d }
 }
@@ -75,11 +76,12 @@ func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = 
 // that are still unfinished after that are processed again by another member. The default is nine tenths of
 // [MaxPollInterval].
 //
-// Before it gives up the partition, [Consumer.Run] also processes buffered records that precede finished ones, so that
-// the next owner does not repeat the finished ones. One key can have a long backlog of such records, if it keeps
-// failing or has over a fifth of the partition's buffered records. Unless you set DrainTimeout, Run does not delay the
-// rebalance for that whole backlog: it stops starting calls after 5 to 20 s, or later if single calls take several
-// seconds.
+// [Consumer.Run] finishes records out of order, but the next owner starts at the first unfinished record. To keep that
+// owner from repeating finished records, Run first processes the unfinished records that precede them.
+//
+// That can take long if one key is far behind, because it keeps failing or has over a fifth of the partition's buffered
+// records. By default, Run then stops starting calls after 5 to 20 s, or later if single calls take several seconds. If
+// you set DrainTimeout, Run may use all of that time instead.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits
@@ -88,10 +90,10 @@ func AutoCommit(every time.Duration) Option {
 	return func(c *Config) { c.Group.AutoCommit, c.Group.AutoCommitInterval = true, every }
 }
 
-// ManualCommit switches automatic commits off (enable.auto.commit=false). Only [Consumer.Commit],
-// [Consumer.CommitAsync], [Consumer.CommitOffsets] and [Consumer.CommitRecords] commit progress. The consumer still
-// recommits the unchanged offsets of idle partitions, so that they do not expire. A group member that starts a
-// partition at [Latest] or at a timestamp also commits that start offset.
+// ManualCommit switches automatic commits off (enable.auto.commit=false). Only your own calls, such as
+// [Consumer.Commit], [Consumer.CommitAsync], [Consumer.CommitOffsets] and [Consumer.CommitRecords], then commit
+// processed records. The consumer still recommits the unchanged offsets of idle partitions, so that they do not expire.
+// A group member that starts a partition at [Latest] or at a timestamp also commits that start offset.
 func ManualCommit() Option { return func(c *Config) { c.Group.AutoCommit = false } }
 
 // OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call

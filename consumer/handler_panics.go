@@ -11,9 +11,9 @@ import (
 )
 
 // RecoverPanics turns a panic in a handler, a decoder or a middleware into an ordinary error, and logs the stack trace.
-// [Consumer.Run] retries the record. If the record then goes to the dead-letter topic, it counts toward
-// [DeadLettersPerMinute]. A pipe (such as txn.Session.Pipe) without a dead-letter topic stops, as it does after any
-// ordinary error. Without this option, a record that causes a panic crashes every process that reads it.
+// [Consumer.Run] retries the record, and [DeadLettersPerMinute] applies to it as to any other failed record. A pipe
+// (such as txn.Session.Pipe) without a dead-letter topic stops, as it does after any ordinary error. Without this
+// option, a record that causes a panic crashes every process that reads it.
 //
 // The option applies to the same calls as [HandlerTimeout]. It cannot recover a panic in a goroutine that the handler
 // has started.

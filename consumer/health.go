@@ -20,15 +20,16 @@ type Health struct {
 	Joined bool
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
-	// Stuck is how long records have been waiting while the application made no progress: no handler returned, no loop
-	// requested a record, and no delivery was acknowledged or renewed. Delays that the application has requested do not
-	// count, and neither does time that the consumer spends waiting for the cluster. The value is accurate to 5 s.
+	// Stuck is how long records have been waiting while the application made no progress. Progress means that a handler
+	// returns, a loop requests a record, or a delivery is acknowledged or renewed. Delays that the application has
+	// requested, for example with RetryAfter, do not count. Neither does time that the consumer spends waiting for the
+	// cluster. The value is accurate to 5 s.
 	//
 	// A member of a share group cannot know whether records are waiting. For such a member, Stuck is the duration of a
 	// call that has exceeded MaxPollInterval, or zero if there is none.
 	//
-	// Stuck also grows while the client can reach only a different cluster (client.ErrWrongCluster), which a restart
-	// may fix.
+	// Stuck also grows while the broker addresses lead to a different cluster than before (client.ErrWrongCluster),
+	// because a restart may fix that too.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Busy counts
 	// as an outage too, once all calls have returned it for 10 s. Stuck may grow meanwhile, but a restart does not
@@ -40,10 +41,11 @@ type Health struct {
 	// also appear in the client's Health:
 	//   - The group has rejected the member, or Run or Serve has failed.
 	//   - The member has been unable to join for a minute, or has left the group because of a stall.
-	//   - A topic or the dead-letter topic does not exist or the client is not authorized to use it, or no topic
-	//     matches the Pattern.
+	//   - An input topic or the dead-letter topic does not exist, or the client is not authorized to use it.
+	//   - No topic matches the Pattern.
 	//   - A partition is halted, or its Serve handler has returned.
-	//   - No partition has been fetched for default.api.timeout.ms, or no partition's start offset can be found.
+	//   - Every partition has failed to be fetched for default.api.timeout.ms, or none of the partitions' start offsets
+	//     can be found.
 	//   - Stuck has reached MaxPollInterval. If the consumer is not a group member, the time between two read calls
 	//     does not count.
 	//

@@ -17,18 +17,19 @@ import (
 // logs a warning, and Close still succeeds. A hosted service may ignore the retention. Any later commit cancels the
 // retention, so the option does not help after a crash.
 //
-// With the classic protocol, a member makes the extra commit whenever it gives up partitions, and the group's
-// generation fences that commit. With [Assign] or the consumer protocol (KIP-848), nothing fences it: if the request is
-// delayed until after the job's next run, it moves the offsets back. Transactions therefore reject such a consumer. To
-// use KeepOffsets with transactions, set GroupProtocol("classic").
+// Prefer GroupProtocol("classic"), because it protects against a delayed extra commit. A classic member makes that
+// commit whenever it gives up partitions, and the broker rejects it if it arrives after the group has rebalanced. With
+// [Assign] or the consumer protocol (KIP-848), the broker cannot tell that the commit is late. If it is delayed until
+// after the job's next run, it moves the offsets back. Transactions therefore accept KeepOffsets only with the classic
+// protocol.
 //
-// The extra commit is not fenced either for partitions that a member has lost, for example after exceeding
-// [MaxPollInterval] or in an outage. For those partitions, Close sends the commit only if the group is empty. If the
-// consumer was used with transactions, Close logs a warning instead.
+// Even the classic protocol gives no such protection for partitions that a member has lost, for example after exceeding
+// [MaxPollInterval] or in an outage. For those partitions, Close sends the extra commit only if the group is empty. If
+// the consumer was used with transactions, Close skips that commit and logs a warning.
 //
-// Also prefer the classic protocol if the group has several members, or if you set [InstanceID]. With the consumer
-// protocol, a member can make the extra commit only after it has left, and only while the group is empty. Close waits
-// up to five seconds for the other members to leave.
+// The classic protocol is also more reliable if the group has several members, or if you set [InstanceID]. With the
+// consumer protocol, a member can make the extra commit only after it has left, and only while the group is empty.
+// Close waits up to five seconds for the other members to leave.
 func KeepOffsets(d time.Duration) Option { return func(c *Config) { c.keepOffsets = &d } }
 
 func (c *Config) validateKeepOffsets(v *validator) {

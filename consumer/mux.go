@@ -52,9 +52,10 @@ func (m *Mux) add(topic string, complete bool, handle Handler) {
 	}
 }
 
-// Run is like [Consumer.Run], but passes each record to the handler of its topic. It fails immediately if the consumer
-// was given a topic by name that has no handler. If a topic without a handler matches a [Pattern], or is added later
-// with [Consumer.Subscribe], its records fail with an ordinary error.
+// Run is like [Consumer.Run], but passes each record to the handler of its topic. It fails immediately if a topic named
+// in [Topics] or [Assign] has no handler. Other topics can lack a handler too, if they match a [Pattern] or are added
+// later with [Consumer.Subscribe]. Their records fail with an ordinary error, and are retried like any other failed
+// record.
 func (m *Mux) Run(ctx context.Context, opts ...RunOption) error {
 	if m.mistake != nil {
 		return m.mistake

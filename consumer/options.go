@@ -44,30 +44,35 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // From sets where to start when there is no committed offset, and where to continue when the position is out of range
 // (auto.offset.reset). The default is [Latest], as in Kafka.
 //
-// New partitions are read from their first record. A partition counts as new if it was created after the consumer or
-// its group. It also counts as new if it has no committed offset while other partitions of its topic have one. There is
-// one exception: if one member's subscription auto-creates a topic, the other members cannot tell that the topic is
-// new. To avoid skipping its records, create topics in advance, or use [Earliest].
+// Even if From is Latest or a time, the consumer reads a new partition from its first record, so that it misses
+// nothing. A partition counts as new in these cases:
+//   - It was created after the consumer had subscribed to its topic.
+//   - The group has committed offsets for other partitions of the topic, but none for this one.
+//
+// If one member's subscription auto-creates a topic, the other members cannot tell that the topic is new, and may skip
+// its first records. To avoid that, create topics in advance, or use [Earliest].
 //
 // If you do not set From and the group has no committed offset, the consumer logs a warning about the records that it
-// skips. The group's offsets may have expired; see [KeepOffsets].
+// skips. If the group is not new, its offsets may have expired; see [KeepOffsets].
 func From(w Where) Option { return func(c *Config) { c.From, c.fromSet = w, true } }
 
 // UntilEnd makes reading stop at the end of the log. [Consumer.Records], [Consumer.Batches], [Consumer.Run] and
-// [Consumer.Serve] stop at the offsets that were the end when they began, and [Consumer.Poll] returns io.EOF there. The
-// next call reads the records that have been written since. Consecutive calls that find nothing take up to half a
+// [Consumer.Serve] look up the end offsets when they begin, and stop there. [Consumer.Poll] returns io.EOF at the end.
+// The next call reads the records that have been written since. Consecutive calls that find nothing take up to half a
 // second each, so calling them in a loop does not flood the brokers.
 //
 // A loop skips the records of aborted transactions, and offsets that compaction has removed. With [ReadCommitted] it
-// stops before the first transaction that is open when the loop begins. A transaction can still count as open for a few
-// milliseconds after its commit. If a topic has no records, the loop ends immediately. If a topic does not exist, the
-// loop returns an error.
+// stops before the first transaction that is open when the loop begins. A broker may still report a transaction as open
+// for a few milliseconds after its commit. If a topic has no records, the loop ends immediately. If a topic does not
+// exist, the loop returns an error.
 //
-// A partition whose leader does not respond delays the other partitions by about a second. Its end offset is then taken
-// when the leader responds. If that takes longer than [Consumer.EndOffsets] would wait, the loop ends with an error.
+// If a partition's leader does not respond, the consumer starts reading the other partitions after about a second. It
+// keeps requesting that partition's end offset, and uses the one that the leader eventually returns. If the leader does
+// not respond within the time limit of [Consumer.EndOffsets], the loop ends with an error.
 //
 // In a group, a loop ends when this member has read its own partitions. The loop also waits until the group is stable,
-// because the partitions of a member that has died are reassigned only after its session timeout.
+// because this member may still get the partitions of a member that has died. That can take until the dead member's
+// session timeout.
 //
 // The option also applies to txn.Session.Transform and the Pipe of package journal. The pipes of package txn
 // (Session.Pipe and its variants) and txn.Session.Consume reject it.
@@ -84,8 +89,9 @@ func MaxWait(d time.Duration) Option { return func(c *Config) { c.MaxWait = d } 
 
 // MaxBytes limits the size of one fetch response (fetch.max.bytes).
 //
-// By default the limit is 50 MiB, or less if the connection could not deliver that much well within request.timeout.ms.
-// Setting any value, even 50 MiB, disables that adjustment. So does changing the field [Config.MaxBytes].
+// By default the limit is 50 MiB, but the consumer lowers it on a slow connection, so that a response arrives well
+// within request.timeout.ms. Setting any value, even 50 MiB, disables that adjustment. So does changing the field
+// [Config.MaxBytes].
 func MaxBytes(n int) Option { return func(c *Config) { c.MaxBytes, c.maxBytesSet = n, true } }
 
 // MaxPartitionBytes limits the data of one partition in one fetch response (max.partition.fetch.bytes).
@@ -102,7 +108,8 @@ func MaxPartitionBytes(n int) Option {
 func Isolation(i IsolationLevel) Option { return func(c *Config) { c.Isolation = i } }
 
 // Standstill sets how long an open transaction may block a [ReadCommitted] consumer before the consumer logs a warning.
-// The default is 60 s. Zero turns the warning off.
+// The default is 60 s. If you keep the default, the client also logs an earlier warning, after about 20 s. Zero turns
+// the warnings off.
 func Standstill(d time.Duration) Option { return func(c *Config) { c.Standstill = d } }
 
 // ReuseMemory reduces the cost of reading by up to half. A record from [Consumer.Records] or [Consumer.Batches] is then

@@ -8,10 +8,12 @@ import (
 )
 
 // Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. You may keep or
-// modify the slice. No record is lost if ctx is canceled. An error for one partition is returned without records, after
-// the records that precede it have been returned. The next call continues with the other partitions. With [UntilEnd]
-// Poll returns io.EOF at the end. In a group, each call marks the records of the previous call as processed. To collect
-// larger batches, use [Consumer.RunBatches].
+// modify the slice. No record is lost if ctx is canceled. If one partition has an error, Poll first returns the records
+// that precede the error. It then returns the error, without records, and the next call continues with the other
+// partitions.
+//
+// With [UntilEnd], Poll returns io.EOF at the end. In a group, each call marks the records of the previous call as
+// processed. To collect larger batches, use [Consumer.RunBatches].
 func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords

@@ -32,8 +32,8 @@ type Headers = producer.Headers
 // long as you keep them, unless [ReuseMemory] is set. A null key or a null value (a tombstone) is nil. An empty key or
 // value is not nil.
 //
-// Key and Value are parts of a larger fetch response, which stays in memory while you keep either of them. To keep a
-// small value for a long time, copy it.
+// Key and Value are usually parts of a larger fetch response, which stays in memory while you keep either of them. To
+// keep a small value for a long time, copy it.
 type Record struct {
 	Topic         string
 	Partition     int32

@@ -9,13 +9,13 @@ import (
 )
 
 // Records yields records until ctx is done or the consumer is closed. It then yields the cause as an error, once, and
-// ends. Records of one partition come in order, and partitions take turns.
+// ends. Records of one partition come in order, and the loop alternates between partitions.
 //
 // An error for one partition is yielded with a [Record] that identifies the partition. If the loop continues, it gets
 // the records of the other partitions; see [FailFast].
 //
-// With [ShareGroup], a record is accepted when the loop requests the next one. The record at which the loop ends is
-// released.
+// With [ShareGroup], a record is accepted when the loop requests the next one. If you break out of the loop, the
+// current record is released, so it is delivered again.
 //
 // You may break out of the loop. The next loop, [Consumer.Batches] or [Consumer.Poll] continues after the last record
 // that was yielded.
@@ -36,10 +36,10 @@ func (c *Consumer) yieldAll(ctx context.Context, yield func(Record, error) bool)
 }
 
 // RecordsUntil is like [Consumer.Records], but yields only the records below the given offsets. The loop ends when each
-// of these partitions has been read up to its offset, even if the last offsets before it belong to transaction markers,
-// aborted records or records removed by compaction. It waits for records that are yet to be written, and with
-// [ReadCommitted] for open transactions. Other partitions deliver nothing meanwhile. A later loop continues where this
-// one has ended.
+// partition in offsets has been read up to its offset. It also ends if the remaining offsets hold nothing to deliver,
+// such as transaction markers, aborted records or records removed by compaction. It waits for records that are yet to
+// be written, and with [ReadCommitted] for open transactions. It yields no records of partitions that are not in
+// offsets. A later loop continues where this one has ended.
 //
 //	ends, err := c.HighWatermarks(ctx, partitions...)
 //	...

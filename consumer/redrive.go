@@ -24,9 +24,9 @@ type Redriven struct {
 // RedriveOption configures one call of [Redrive].
 type RedriveOption func(*redrive)
 
-// RedriveTo sends the records to a [RetryTopic] of the group in which they have failed. Other groups that read the
-// original topic then do not get them again. The records wait only for the retries that are ahead of them in the retry
-// topic, so choose the topic with the shortest delay.
+// RedriveTo sends the dead letters to a [RetryTopic] instead of their original topic, so that other groups do not get
+// them again. Name a retry topic of the group in which they failed. They are due immediately, but must wait for the
+// earlier records in that topic, so choose the topic with the shortest delay.
 //
 // Only one group reads a retry topic, so [Redrive] fails if the dead letters come from several groups. In that case,
 // use [RedriveIf] to select the dead letters of one group by their HeaderDeadGroup header.
@@ -40,8 +40,8 @@ func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to
 // would send.
 func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
 
-// RedriveIf sends only the dead letters for which f returns true. The group's offsets also move past the other dead
-// letters, so RedriveIf needs a [RedriveGroup] of its own.
+// RedriveIf sends only the dead letters for which f returns true. The stored position also moves past the other dead
+// letters, so a later call with the same group would miss them. RedriveIf therefore needs a [RedriveGroup] of its own.
 func RedriveIf(f func(deadLetter Record) bool) RedriveOption {
 	return func(r *redrive) { r.wanted = f }
 }
@@ -73,9 +73,10 @@ type redrive struct {
 // twice. The next call continues from there; see [RedriveGroup]. After an error or a crash, the next call may repeat up
 // to 500 records. Do not run two calls with the same group at the same time.
 //
-// Redrive deletes nothing. It skips the following records, and logs a warning: records whose headers name no original
-// topic, records whose topic or partition no longer exists, and dead letters of share groups that contain no copy of
-// the record.
+// Redrive deletes nothing. It skips these dead letters, and logs a warning:
+//   - those whose headers name no original topic
+//   - those whose original topic or partition no longer exists
+//   - those that a broker wrote for a share group without a copy of the record
 func Redrive(ctx context.Context, cl *client.Client, deadLetterTopic string, opts ...RedriveOption) (Redriven, error) {
 	r := &redrive{result: Redriven{Sent: map[string]int{}}}
 	r.partitions, r.gone = map[string]int32{}, map[TopicPartition]bool{}

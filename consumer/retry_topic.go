@@ -28,9 +28,10 @@ import (
 // partitions until a record is due, so a wait needs no goroutine and delays no rebalance. With [UntilEnd], Run
 // processes the retries that are due and leaves the others for a later call.
 //
-// Members of one group may read different topics but share retry topics. A member that gets a retry from a topic that
-// it does not read passes it on to another member, which delays the retry. If no running member reads that topic, the
-// member's own handler gets the retry. To avoid this, give each consumer its own retry topics, or use a [Mux].
+// Give each service its own group and retry topics, or use one consumer with a [Mux]. If the members of one group read
+// different topics, a member can get a retry from a topic that it does not read. It then passes the retry on to another
+// member, which takes extra time. If no running member reads that topic, the member calls its own handler with the
+// retry.
 //
 // If you rename or remove a retry topic, keep its option until the topic has no lag. Otherwise its remaining records
 // are never retried. Run logs a warning about such records, as long as it has at least one RetryTopic.

@@ -14,29 +14,37 @@ import (
 // A record is done when handle returns nil. Run commits finished records every auto.commit.interval.ms, before it gives
 // up a partition, and when it stops. When handle returns an error, Run retries the record, up to the limit of
 // [Attempts]. Then the record goes through the retry topics, if there are any ([RetryTopic]), and finally to the
-// dead-letter topic. Without a dead-letter topic, Run returns a [*RecordError]. Wrap the error to change that:
+// dead-letter topic. Without a dead-letter topic, Run returns a [*RecordError] instead. To choose how a record is
+// retried, wrap the handler's error:
 //
 //	Permanent(err)        no retry can help
 //	RetryAfter(err, d)    the next attempt is after d
 //	Busy(err)             the other system is at its limit: one worker pauses, and Run counts no attempt
 //	Unavailable(err)      the other system is down: Run pauses until it is back, and counts no attempt
 //
-// The ctx of handle is canceled when Run's ctx is, and when the member loses the partition or must give it up.
-// context.Cause says why: [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. Results for partitions that this member
-// no longer owns are ignored. If handle returns nil after Run's ctx was canceled, the record still counts as done. With
-// [GracePeriod], the running calls get time to finish before their ctx is canceled.
+// The ctx of handle is canceled when Run's ctx is canceled, or when the member loses the partition. If the member has
+// to give up the partition, as in a rebalance, the call first gets up to [DrainTimeout] to finish. When the partition
+// is gone, context.Cause says why: [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. Run ignores the result of a
+// call whose partition this member no longer owns. If handle returns nil after Run's ctx was canceled, the record still
+// counts as done. With [GracePeriod], the running calls get time to finish before their ctx is canceled.
 //
-// With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. Any other error releases it
-// after [RetryBackoff], so that it is delivered again, to any member. The lock of the record is renewed while handle
-// runs, up to [MaxPollInterval]. If the lock is lost, the ctx of handle is canceled with ErrLost. The share group's own
-// configs apply instead of Attempts and [DeadLetter].
+// With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. An ordinary error releases
+// the record after [RetryBackoff], so that it is delivered again, to any member. After [Busy] or [Unavailable], the
+// member keeps the record and retries it itself. The lock of the record is renewed while handle runs, up to
+// [MaxPollInterval]. If the lock is lost, the ctx of handle is canceled with ErrLost. Run rejects Attempts and
+// [DeadLetter] in a share group; set the group's configs on the brokers instead.
 //
-// Run returns when ctx is done, when the consumer is closed (ErrClosed), when a record or a partition fails
-// permanently, when the member is fenced (ErrFenced), or when a record takes longer than MaxPollInterval
-// ([*StallError]). Before it returns, it waits for running handlers and commits the finished records. You may call Run
-// again. After a failed authentication or a rejection by the group, that call rejoins the group. Only ErrFenced and
-// ErrClosed are final, and a halted partition needs a [Consumer.Seek]. Run recovers a panic in handle only with
-// [RecoverPanics].
+// Run returns in these cases:
+//   - ctx is done, or the consumer is closed (ErrClosed).
+//   - A record or a partition fails permanently.
+//   - The member is fenced (ErrFenced).
+//   - A record takes longer than MaxPollInterval ([*StallError]), with the default [StallPolicy].
+//
+// Before it returns, Run waits for the running handlers and commits the finished records. After a StallError it waits
+// for at most 5 s. Run recovers a panic in handle only with [RecoverPanics].
+//
+// You may call Run again, except after ErrFenced or ErrClosed. If authentication had failed or the group had rejected
+// the member, the new call rejoins the group. If an error has halted a partition, call [Consumer.Seek] first.
 //
 // While calls take only a few microseconds, a single goroutine makes all calls for a partition one after another, which
 // is much cheaper. If one of those calls then blocks, records with other keys wait about 2 ms before other goroutines

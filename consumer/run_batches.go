@@ -17,20 +17,24 @@ import (
 //	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
 //
 // handle is called when [BatchRecords] or [BatchBytes] are reached, or when a record has waited for [BatchWait]. It is
-// also called before a partition is given up, at [Consumer.Close], when [UntilEnd] reaches the end of the log, and when
-// [client.MemoryBudget] has no room for more records. If ctx is canceled and there is no [GracePeriod], records that
-// are still waiting for a batch are not committed, so they are delivered again.
+// also called with a smaller batch when [UntilEnd] reaches the end of the log, or when [client.MemoryBudget] has no
+// room for more records.
+//
+// Before a partition is given up, and at [Consumer.Close], RunBatches processes the waiting records if they fit into
+// one batch. It leaves a larger backlog to the partition's next owner. If ctx is canceled and there is no
+// [GracePeriod], records that are still waiting for a batch are not committed, so they are delivered again.
 //
 // A batch may mix records from several partitions. The records of each partition are in order. handle may keep or sort
-// the slice. One batch is processed at a time, unless you set [Concurrency]. A key is never in two batches at once.
+// the slice. One batch is processed at a time, unless you set [Concurrency]. Records with the same key and partition
+// are never in two running batches at once.
 //
 // The records are done when handle returns nil. Otherwise the error decides:
 //
 //   - With [BatchErrors], only the records that it names have failed. When one of them is retried, later records with
 //     the same key are delivered again too, to keep their order.
-//   - With any other error, the same batch is tried up to [Attempts] times. After that, or immediately if the error is
-//     [Permanent], RunBatches splits the batch in half, tries each half, and keeps splitting the halves that fail. Only
-//     a record that fails alone goes to a retry topic or the dead-letter topic.
+//   - With an ordinary error, the same batch is tried up to [Attempts] times. After that, or immediately if the error
+//     is [Permanent], RunBatches splits the batch in half, tries each half, and keeps splitting the halves that fail.
+//     Only a record that fails alone goes to a retry topic or the dead-letter topic.
 //   - [Unavailable], [Busy] and [RetryAfter] apply to all records of the batch.
 //
 // So handle should write all records or none, or tolerate getting some records twice. Its ctx is canceled when one of

@@ -9,16 +9,17 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/closing"
 )
 
-// GracePeriod makes [Consumer.Run] or [Consumer.RunBatches] stop gracefully when ctx is canceled. As ctx, pass a
-// context from signal.NotifyContext or from an errgroup. Handler calls that are running at that moment have up to d
-// before their own ctx is canceled. The finished records are committed, the consumer is closed, and Run returns nil
-// unless something has failed. A record whose call was canceled is delivered again. Without [SetAside], so are the
-// later records of its partition. With [UntilEnd], stopping before the end of the log returns an error that wraps the
-// cause of ctx.
+// GracePeriod makes [Consumer.Run] or [Consumer.RunBatches] stop gracefully when ctx is canceled. Typically, ctx comes
+// from signal.NotifyContext or from an errgroup. Handler calls that are running when ctx is canceled get up to d to
+// finish, and are then canceled too. Run then commits the finished records and closes the consumer. It returns nil
+// unless something has failed.
+//
+// A record whose call was canceled is delivered again. So are the later records of its partition, unless you use
+// [SetAside]. With [UntilEnd], stopping before the end of the log returns an error that wraps the cause of ctx.
 //
 // Run returns at most 5 s after the grace period, even if Kafka is down or a handler ignores its ctx. The error then
-// says what was not committed. A shorter [DrainTimeout] shortens the grace period. A member with an [InstanceID] stays
-// in its group, unless you call [Consumer.Leave] afterwards.
+// says what was not committed. If [DrainTimeout] is shorter than d, the handlers get only that long. A member with an
+// [InstanceID] stays in its group, unless you call [Consumer.Leave] afterwards.
 //
 // A program with GracePeriod(20*time.Second) and client.CloseTimeout(4*time.Second) therefore exits within the 30 s
 // that Kubernetes allows by default.

@@ -58,8 +58,9 @@ func DefaultRunOptions() RunOptions {
 func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
 
 // Buffer sets how far [Consumer.Run] may get ahead of the oldest unfinished record of a partition (1000 records by
-// default). Finished records after the unfinished one count toward the limit too. When the buffer is full, Run stops
-// fetching that partition (backpressure).
+// default). Finished records after the unfinished one count toward the limit too. With large records the buffer can be
+// full sooner, because it also has a limit in bytes, which is usually [MaxPartitionBytes]. When the buffer is full, Run
+// stops fetching that partition (backpressure).
 func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
 
 // Attempts sets how many times [Consumer.Run] tries a record, including the first attempt. The default is 10, or 1 with
@@ -84,10 +85,10 @@ func RetryBackoffMax(d time.Duration) RunOption {
 // [*RecordError].
 func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
 
-// DeadLettersPerMinute lets at most n records in any minute go to the dead-letter topic, or be given up by a share
-// group. It keeps an outage that the handler does not recognize from draining the whole topic into the dead-letter
-// topic. A record that would exceed the limit keeps being retried with its backoff. Errors marked with [Permanent] do
-// not count toward the limit. Zero means no limit.
+// DeadLettersPerMinute lets this consumer write at most n dead letters in any minute. In a share group, it limits the
+// records that the consumer lets the broker give up on. Without a limit, an outage that the handler does not recognize
+// can move the whole topic to the dead-letter topic. A record that would exceed the limit keeps being retried with its
+// backoff. Errors marked with [Permanent] do not count toward the limit. Zero means no limit.
 //
 // A record that is being retried blocks its key, and after [Buffer] more records it blocks its whole partition. So more
 // than n bad records a minute delay the good records. [RetryTopic] and [SetAside] let the good records continue.
@@ -95,10 +96,12 @@ func DeadLettersPerMinute(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
 }
 
-// OutageAfter treats every error as [Unavailable] once n records in a row have gone to a retry topic or the dead-letter
-// topic, or have been released to a share group. That lasts until a record succeeds. Meanwhile [Consumer.Run] gives up
-// on the oldest record every 30 s. So an outage makes Run give up on n records plus two a minute, and a bad record
-// delays a good one by at most a minute.
+// OutageAfter makes [Consumer.Run] assume an outage once it has given up on n records in a row. Giving up means moving
+// a record to a retry topic or the dead-letter topic, or releasing it to a share group. Run then treats every error
+// except [Permanent] as [Unavailable], until a record succeeds.
+//
+// In case the records themselves are bad, Run still gives up on the oldest one every 30 s. So an outage makes Run give
+// up on n records plus two a minute, and a bad record delays a good one by at most a minute.
 //
 // Deprecated: any success ends the assumed outage, even that of a record which the handler merely ignores. Use
 // [DeadLettersPerMinute].

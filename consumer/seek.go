@@ -13,12 +13,12 @@ import (
 // before the Seek are dropped, and the partition continues when its running calls have returned.
 //
 // Seek does not block. If the target is [Earliest] or a time, for example, the consumer looks up the offset later. If
-// the consumer does not read the partition, the error matches [ErrNotAssigned]. While a rebalance is waiting for the
-// partition's records, Seek only keeps commits from going past the target offset, so that the next owner reads the
-// records from there again.
+// the consumer does not read the partition, the error matches [ErrNotAssigned]. If a rebalance is already taking the
+// partition away, this member reads no more of it. Seek then only keeps the commit from going past the target, so that
+// the next owner reads the records from there again.
 //
-// After an aborted transaction, the partition continues at the transaction's first record, or at the target of a Seek
-// if that is lower.
+// If you call Seek during a transaction that is then aborted, the partition continues at the transaction's first record
+// or at the target of the Seek, whichever is lower.
 func (c *Consumer) Seek(tp TopicPartition, to Where) error {
 	if to.IsZero() {
 		return fmt.Errorf("consumer: seek %s: no place given", tp)
@@ -46,8 +46,8 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 // Pause stops reading partitions, and keeps their positions. If you call it inside a loop, it takes effect immediately.
 // If you call it from another goroutine, one more record may be delivered. Handlers of [Consumer.Run] and
 // [Consumer.Serve] still get the records that are already buffered for them, including retries that do not go through a
-// retry topic. This member also holds back the partition's records in retry topics, and continues with them at most 5 s
-// after [Consumer.Resume].
+// retry topic. If this member reads one of the partition's records from a retry topic, that retry waits too. It
+// continues at most 5 s after [Consumer.Resume].
 //
 // If the consumer does not read one of the partitions, the error matches [ErrNotAssigned], and nothing changes. If the
 // group revokes a partition and later assigns it again, it is no longer paused; see [Consumer.PauseAll].

@@ -34,9 +34,10 @@ func (cl *Claim) Ending() context.Context { return cl.claim.Ending }
 // Records yields the records of the partition in order. The loop ends by itself when the member must give up the
 // partition or has lost it, and when ctx is done. After an error the loop may continue.
 //
-// A record counts as processed when the loop requests the next one. If you break out of the loop, the current record
-// counts as processed when the handler returns nil. The exception is when ctx, the handler's ctx or the context from
-// [Claim.Ending] is already done. The record is then delivered again, so call [Claim.Commit] if you have processed it.
+// A record counts as processed when the loop requests the next one. If you break out of the loop and the handler
+// returns nil, the current record counts as processed too. That does not apply if ctx, the handler's ctx or the context
+// from [Claim.Ending] is already done. The current record is then delivered again, so call [Claim.Commit] if you have
+// processed it.
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) { cl.p.loop(ctx, yield) }
 }
@@ -63,12 +64,12 @@ func (cl *Claim) Commit(ctx context.Context) error {
 //
 // When the member must give up the partition, the loop over claim.Records ends by itself. Serve commits the processed
 // records when handle has returned, and then the partition goes to its next owner. The ctx of handle is canceled if
-// that takes longer than [DrainTimeout], when the partition is lost, and when Serve's ctx is canceled. context.Cause
-// says why: [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed].
+// handle has not returned within [DrainTimeout]. It is canceled immediately if the partition is lost or Serve's ctx is
+// canceled. context.Cause says why: [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed].
 //
-// If handle returns an error while the member owns the partition, Serve returns. If handle returns nil, the member
-// stops reading the partition, logs that, and reports it in [Consumer.Health]. Serve also returns for the same reasons
-// as [Consumer.Run].
+// handle should not return while the member still owns the partition. If it returns an error, Serve stops and returns
+// that error. If it returns nil, the member stops reading the partition, logs a warning, and reports the problem in
+// [Consumer.Health]. Serve also returns for the same reasons as [Consumer.Run].
 func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Claim) error) error {
 	if err := c.checkReadContext(ctx); err != nil {
 		return err

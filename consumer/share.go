@@ -31,9 +31,9 @@ var errExplicit = errors.New("consumer: share.acknowledgement.mode is explicit, 
 // individual records from any partition, and acknowledge each of them. A record that is released, or not acknowledged
 // in time, goes to another member. The order of records is not preserved. Share groups need Apache Kafka 4.2.
 //
-// A new share group starts at the end of the log. That start offset is not stored until the group has acknowledged a
-// record, so after a restart the group may start at the new end. To start elsewhere, set the group's config
-// share.auto.offset.reset.
+// A new share group starts at the end of the log. The broker does not store that start offset until the group has
+// acknowledged a record. If a restart comes before that, the group may start at the new end, and skip the records that
+// were written in between. To start elsewhere, set the group's config share.auto.offset.reset.
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup, c.groupSet = id, true } }
 
 func newShareConsumer(c *Consumer) *share.Consumer {

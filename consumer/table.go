@@ -17,10 +17,10 @@ import (
 // All methods are safe for concurrent use. Readers share the values, so do not change what a value points to.
 //
 // The table is reloaded in the background if the topic is replaced or truncated, or if retention removes unread
-// records. It is also reloaded if it has lagged for longer than delete.retention.ms (and for at least 10 s), because
-// compaction may have removed a tombstone. Until the reload is complete, the table keeps its old rows, and Err reports
-// that they may be outdated. Without the DescribeConfigs permission on the topic, the table assumes that tombstones are
-// kept for a day.
+// records. It is also reloaded if it has lagged for longer than the topic's delete.retention.ms, because compaction may
+// have removed a tombstone that it has not read. A lag of less than 10 s never causes that reload. Without the
+// DescribeConfigs permission on the topic, the table assumes that tombstones are kept for a day. Until a reload is
+// complete, the table keeps its old rows, and Err reports that they may be outdated.
 //
 // New partitions are found within 30 s, or when you call [Table.CaughtUp]. If a key has records in several partitions,
 // the record with the latest timestamp wins.
@@ -38,9 +38,9 @@ type Table[K comparable, V any] struct {
 //	price, ok := prices.Get("book")
 //
 // Records without a key are skipped, with a warning. If the newest record of a key cannot be decoded, NewTable fails
-// with a [*DecodeError]. If such a record arrives later, the key's row is removed, and Err reports it until the key
-// gets another record. The same applies to a record whose schema does not fit K or V. While a system that a decoder
-// needs is down, such as a schema registry, the table waits.
+// with a [*DecodeError]. If such a record arrives after NewTable has returned, the table removes the key's row.
+// [Table.Err] then reports the problem until the key gets another record. A record whose schema does not fit K or V is
+// treated in the same way. While a system that a decoder needs is down, such as a schema registry, the table waits.
 //
 // opts are consumer options, as for [New]. They cannot set a group, topics, a start position or an isolation level.
 func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string,

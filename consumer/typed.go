@@ -39,7 +39,8 @@ func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K,
 
 // Run is like [Consumer.Run], but with decoded records. A record that cannot be decoded is not retried: it goes to the
 // dead-letter topic. Without one, Run returns a [*RecordError]. If the decoder reports an outage (see [Unavailable]),
-// Run waits until it is over. A record whose schema does not fit the program's type blocks only its own partition.
+// Run waits until it is over. If a record's schema does not fit K or V, its partition waits for a corrected program,
+// while the other partitions continue.
 func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)
@@ -99,8 +100,8 @@ func (e *DecodeError) Unwrap() error { return e.Err }
 
 // Records yields decoded records. It yields the same errors as [Consumer.Records]. For a record that cannot be decoded,
 // it yields a [*DecodeError], and the record's bytes are in Raw. While a decoder reports an outage (see [Unavailable]),
-// the loop waits and tries the record again. A record whose schema does not fit the program's type blocks only its own
-// partition.
+// the loop waits and tries the record again. If a record's schema does not fit K or V, its partition waits for a
+// corrected program, while the other partitions continue.
 func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], error] {
 	return func(yield func(TypedRecord[K, V], error) bool) {
 		if t.shares() && t.cfg.Group.AcknowledgementMode != "explicit" {
@@ -147,9 +148,9 @@ func (t *Typed[K, V]) yieldTypedShared(ctx context.Context, yield func(TypedReco
 // Decode decodes one record, for example one from a [Batch] or from [Consumer.Poll]. The error is a [*DecodeError].
 //
 // If a decoder reports an outage (see [Unavailable]), Decode retries for about 10 s. It then returns the error, and
-// rewinds the partition to the record. The loop can therefore continue: the record and those after it are delivered
-// again, and are not committed meanwhile. If the record's schema does not fit the program's type, Decode returns the
-// error and rewinds immediately.
+// moves the partition's position back to the record. Your loop can therefore continue without losing it: the record and
+// those after it are not committed, and are delivered again. If the record's schema does not fit K or V, Decode does
+// the same without retrying first.
 //
 // In a share group, call [Delivery.Renew] after such an error and decode the record again. Do not release the record,
 // because each release uses up one of its few deliveries. In a handler of [Typed.Run] or of a pipe (such as

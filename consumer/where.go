@@ -17,10 +17,11 @@ var (
 	Earliest = Where{machine.Earliest}
 	// Latest is the end of the log: only records written from now on.
 	Latest = Where{machine.Latest}
-	// Nearest is the start or the end of the log, whichever is nearer to the position that is out of range. If there is
-	// no position yet, it means Earliest. It is valid only with From.
+	// Nearest resets a position that is out of range to the nearer end of the log: to Earliest if the position is too
+	// low, and to Latest if it is too high. Without a committed offset, it means Earliest. It is valid only with From.
 	Nearest = Where{machine.Nearest}
-	// Fail halts the partition with an error (auto.offset.reset=none). It is valid only with From.
+	// Fail reports an error if a partition has no committed offset, or its position is out of range
+	// (auto.offset.reset=none). The partition is then not read until you call Seek. It is valid only with From.
 	Fail = Where{machine.Fail}
 )
 

@@ -13,8 +13,8 @@ import (
 var errAbandoned = errors.New("the producer was abandoned")
 
 // Close sends every record that was submitted, waits for the acknowledgements and callbacks, and stops the producer. It
-// does so even if all contexts of the program have been canceled. It takes at most [client.CloseTimeout] (30 s).
-// Closing the client closes the producer first.
+// sends the records even if the contexts that they were submitted with have been canceled. It takes at most
+// [client.CloseTimeout] (30 s). Closing the client also closes the producer in this way.
 //
 // If records were lost, the error is a [*LostError] that counts them. Close may be called again, and from several
 // goroutines: every call waits for the first one to finish, and returns the same error. A callback must not call Close.

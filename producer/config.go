@@ -30,9 +30,9 @@ func (a RequiredAcks) String() string {
 	return "invalid"
 }
 
-// Config has the settings of a producer. The defaults are those of Apache Kafka 4. Most programs use the options
-// instead, such as [Linger]. A custom option, func(c *producer.Config), can set any field. The parentheses in each
-// field's comment give the Java property and the default.
+// Config has the settings of a producer. The defaults are those of Apache Kafka 4, except where a field's comment says
+// otherwise. Most programs use the options instead, such as [Linger]. A custom option, func(c *producer.Config), can
+// set any field. The parentheses in each field's comment give the Java property and the default.
 type Config struct {
 	// Acks is how many replicas must have a record (acks, all).
 	Acks RequiredAcks
@@ -43,8 +43,12 @@ type Config struct {
 	// Retries limits how often a record is sent again (retries, no limit). Prefer DeliveryTimeout for limiting retries.
 	Retries int
 	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
-	// 5). Unless you change this field or set the property, the producer may exceed the limit when it has full requests
-	// to send. It then sends as many as are needed to keep a distant broker, or a broker on object storage, busy.
+	// 5).
+	//
+	// With the default, the producer may exceed 5 when it has full requests to send, up to 32. That keeps up the
+	// throughput to a broker with high latency, such as a distant one or one on object storage. If you change this
+	// field or set the property, the limit is strict.
+	//
 	// Without Idempotence, each partition has only one batch in flight, so retries keep the order. The Java producer
 	// can reorder records in that case.
 	MaxInFlight int
@@ -64,11 +68,11 @@ type Config struct {
 	// MaxBlock is how long Send and Submit wait for buffer space and for the topic's metadata (max.block.ms, 60 s). The
 	// wait also ends when ctx is done.
 	MaxBlock time.Duration
-	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). The default is
-	// raised to Linger + RequestTimeout if that is more.
+	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). If Linger +
+	// RequestTimeout is longer than 120 s, the default is that sum.
 	DeliveryTimeout time.Duration
-	// RequestTimeout limits one request (request.timeout.ms). The default is the client's RequestTimeout. A value of
-	// 30 s is lowered if necessary to fit into DeliveryTimeout.
+	// RequestTimeout limits one request (request.timeout.ms). The default is the client's RequestTimeout. If it is 30 s
+	// and you set a DeliveryTimeout that is too short for that, it is lowered to DeliveryTimeout - Linger.
 	RequestTimeout time.Duration
 	// RetryBackoff is the wait before the first retry. It doubles with each retry, up to RetryBackoffMax (retry.backoff.ms,
 	// retry.backoff.max.ms). The defaults are the client's.
@@ -76,9 +80,9 @@ type Config struct {
 
 	// Compression is the codec for batches (compression.type, none).
 	Compression Codec
-	// CompressionLevel is the level of that codec. Zero selects the default: compression.gzip.level -1,
-	// compression.lz4.level 9 and compression.zstd.level 1. For batches below 32 KiB, zero selects zstd level 3, which
-	// is Java's default.
+	// CompressionLevel is the level of that codec. Zero selects the default, which is -1 for gzip, 9 for lz4 and 1 for
+	// zstd (compression.gzip.level, compression.lz4.level, compression.zstd.level). For zstd batches below 32 KiB the
+	// default is level 3, which Java uses for all batches.
 	CompressionLevel int
 
 	// Partitioner chooses the partition of a record (partitioner.class, partition.Default).
@@ -89,7 +93,8 @@ type Config struct {
 	// (partitioner.adaptive.partitioning.enable, true).
 	Adaptive bool
 	// AvailabilityTimeout keeps keyless records away from a partition whose broker has accepted nothing for this long
-	// (partitioner.availability.timeout.ms, 0). With Adaptive, zero means 3 s. Without Adaptive, zero turns this off.
+	// (partitioner.availability.timeout.ms, 0). Zero means 3 s if Adaptive is on. If Adaptive is off, zero means that
+	// no partition is avoided.
 	AvailabilityTimeout time.Duration
 	// RackAware sends keyless records preferably to partitions whose leader is in the client's rack
 	// (partitioner.rack.aware, false).

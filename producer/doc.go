@@ -26,8 +26,8 @@
 // [ErrOutcomeUnknown] means that it may be, so sending it again may duplicate it. Test for them with errors.Is. After a
 // record has failed, the producer continues with later records, unless you set [StopOnFailure].
 //
-// [Producer.Close] sends everything that was submitted, even if all contexts of the program have been canceled. Its
-// error counts the records that were lost.
+// [Producer.Close] sends everything that was submitted, even if the contexts that you passed to Submit have been
+// canceled. Its error counts the records that were lost.
 //
 // # See also
 //

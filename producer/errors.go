@@ -41,11 +41,11 @@ func failed(o machine.Outcome, cause error) error {
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 }
 
-// RecordError is the cause of the failure when the broker rejects a record, for example because of its timestamp.
-// Normally only that record fails. In a transaction, or with [StopOnFailure], the other records of its batch fail too.
+// RecordError reports that the broker has rejected a record, for example because of its timestamp. Normally only that
+// record fails. In a transaction, or with [StopOnFailure], the other records of its batch fail too.
 type RecordError struct {
 	Message string // from the broker; may be empty
-	Other   bool   // the broker rejected another record of the batch; send this one again
+	Other   bool   // true if the broker rejected a different record of the same batch; this one may be sent again
 	Err     error  // the error code
 }
 

@@ -12,8 +12,8 @@ import (
 // The default for both is bytes.
 //
 // The properties accept the class names of Kafka's serializers, or one of these: bytes, string, int16, int32, int64,
-// float32, float64, bool, uuid, json, void. A value must have the matching Go type. An int is also accepted for int32
-// and int64. nil is encoded as null.
+// float32, float64, bool, uuid, json, void. A value must have the matching Go type. An int is also accepted for int64,
+// and for int32 if its value fits. nil is encoded as null.
 func Any(p *Producer, topic string) *Typed[any, any] {
 	return NewTyped(p, topic, p.cfg.keyFormat.encoder(), p.cfg.valueFormat.encoder())
 }

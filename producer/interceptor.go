@@ -10,18 +10,19 @@ import (
 // interceptor to a producer. An interceptor's methods are called from several goroutines at once. The module
 // client/otelkafka has an interceptor for OpenTelemetry.
 type Interceptor interface {
-	// OnSend runs in Send, Submit and TrySubmit, before the partition is chosen. It may change the record. It returns ctx, or a
-	// context with more values, such as a span. The next interceptor gets that context.
+	// OnSend runs for each record that you send or submit, before its partition is chosen. It may change the record. It
+	// returns ctx, or a context derived from ctx, for example one with a tracing span. The next interceptor gets that
+	// context.
 	//
 	// If it returns an error, the record is not sent, and the caller gets the error. OnSend does not run if ctx is
 	// already done.
 	OnSend(ctx context.Context, r *Record) (context.Context, error)
-	// OnEnd runs once for each OnSend, with the context that OnSend has returned. It runs before the callback of the record and must
-	// not block. A nil error means that the record was acknowledged. Otherwise ack has only the topic and the partition, which is -1
-	// if none was chosen yet.
+	// OnEnd runs once for each OnSend, with the context that OnSend has returned. It runs before the record's callback
+	// and must not block. If err is nil, the record was acknowledged. Otherwise ack has no offset, and its partition is
+	// -1 if none was chosen yet.
 	//
-	// By the time OnEnd runs, the caller of Submit may already be reusing the bytes and the headers of r. If your
-	// program does that, read them in OnSend instead.
+	// The key, value and headers of r still point to the caller's memory, which the caller may reuse once Submit has
+	// returned. If your program reuses that memory, read them in OnSend instead of OnEnd.
 	OnEnd(ctx context.Context, r *Record, ack Ack, err error)
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// LostError is the error that [Producer.Close] returns when records were lost. It counts all records that Close could
-// not deliver, and earlier records that failed and had no callback.
+// LostError is the error that [Producer.Close] returns when records were lost. It counts the records that Close could
+// not deliver. It also counts records that failed before Close, if they were submitted without a callback.
 type LostError struct {
 	NotWritten int      // records that are certainly not in the log
 	Unknown    int      // records that may be in the log

@@ -35,10 +35,12 @@ func Linger(d time.Duration) Option { return func(c *Config) { c.Linger = d } }
 
 // BatchSize sets the size in bytes at which a batch is full (batch.size).
 //
-// By default the size adapts to the connection. A batch is ready to send at 16384 bytes. Except with [AcksNone], it
-// keeps growing while its broker is busy: up to 240 KiB, or up to 960 KiB if the broker is far away. On a connection
-// with low bandwidth, it is sent in smaller pieces. Setting any size, even 16384, disables these adjustments. So does
-// changing the field [Config.BatchSize].
+// Without this option, the batch size adapts to the connection. A batch is ready to send at 16384 bytes, but keeps
+// growing while its broker is busy. It can reach 240 KiB, or 960 KiB if the round trip to the broker is long. If the
+// connection has low bandwidth, a large batch is split before it is sent.
+//
+// The size does not adapt if you set this option, even to 16384, or change the field [Config.BatchSize]. It does not
+// adapt with [AcksNone] either.
 func BatchSize(bytes int) Option {
 	return func(c *Config) { c.BatchSize, c.batchSizeSet = bytes, true }
 }
@@ -96,12 +98,14 @@ func HighThroughput() Option {
 }
 
 // ObjectStorage is for brokers that have a high write latency but process many requests at once, such as those of
-// WarpStream and AutoMQ. The producer then sends full batches from the start, without measuring the connection first.
-// The option also sets [MaxRequestSize] to 16 MiB and [BufferMemory] to 128 MiB. If the client's MemoryBudget is
-// smaller, it still applies. The size limit for a single record is unchanged, unless you set MaxRequestSize yourself.
+// WarpStream and AutoMQ. Normally, a new producer sends little data at a time until it has measured the connection's
+// bandwidth. With this option, it sends full batches from the start.
 //
-// Do not use this option with Apache Kafka, which processes one request per connection at a time. If such a broker
-// becomes slow, or a backlog saturates the connection, new records wait much longer than with the defaults.
+// The option also sets [MaxRequestSize] to 16 MiB and [BufferMemory] to 128 MiB. A smaller MemoryBudget of the client
+// still applies. The size limit for a single record does not change, unless you set MaxRequestSize yourself.
+//
+// Do not use this option with Apache Kafka, which processes one request per connection at a time. When a Kafka broker
+// becomes slow, or a backlog saturates the connection, this option makes new records wait much longer.
 func ObjectStorage() Option {
 	return func(c *Config) {
 		c.concurrentBrokers = true
@@ -121,8 +125,8 @@ func (c *Config) expectedRecordSize() int {
 	return c.MaxRequestSize
 }
 
-// Durable is for records that must survive long outages. All in-sync replicas must have a record, and the producer tries for ten
-// minutes to send it. The topic's min.insync.replicas sets how many replicas must be in sync.
+// Durable is for records that must survive long outages. It sets [AcksAll], Idempotent(true), unlimited retries, and a
+// [DeliveryTimeout] of ten minutes. The topic's min.insync.replicas sets how many replicas must be in sync.
 func Durable() Option {
 	return func(c *Config) {
 		c.Acks = AcksAll

@@ -10,9 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
-// Properties takes the settings of a Java producer, such as "linger.ms". It ignores keys of the client and of other
-// packages, so you can pass the same map to all of them. [client.ReadProperties] reads the map from a file. New reports
-// invalid values and unknown keys. KEYS.md in this package's directory lists all keys.
+// Properties takes the settings of a Java producer, such as "linger.ms". It skips the keys for the client and for other
+// packages, so you can pass the same map to the Properties option of each package. [client.ReadProperties] reads the
+// map from a file. New rejects invalid values and keys that look mistyped. Keys that belong to other software are
+// ignored with a warning. KEYS.md in this package's directory lists all keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		c.problems = append(c.problems, seam.Apply(allKeys, c, properties)...)

@@ -27,8 +27,9 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
-// Set replaces all headers with that key with a single header at the end. It allocates a new slice, so it is safe on
-// the headers of a record that was read, and on headers that several records share.
+// Set replaces all headers with that key with a single header at the end. It allocates a new slice and leaves the old
+// one unchanged. You can therefore call it on the headers of a consumed record, or on headers that several records
+// share.
 func (h *Headers) Set(key string, value []byte) {
 	out := make(Headers, 0, len(*h)+1)
 	for _, header := range *h {
@@ -51,8 +52,8 @@ type Record struct {
 	Key, Value []byte
 	// Headers are optional.
 	Headers Headers
-	// Timestamp has a precision of milliseconds. The zero value means the current time. When records are sent in quick
-	// succession, that time may be up to 2 ms old.
+	// Timestamp has a precision of milliseconds. The zero value means the current time. Records that are sent in quick
+	// succession share one reading of the clock, so their timestamps may be up to 2 ms early.
 	Timestamp time.Time
 
 	partition int32 // the partition from To, plus one; zero if none was set

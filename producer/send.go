@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// Submit puts a record into the buffer and returns. Later it calls done with the result, exactly once. done may be nil.
-// A lost record is then logged, and counted in the error that [Producer.Close] returns.
+// Submit puts a record into the buffer and returns. Later it calls done with the result, exactly once. If done is nil
+// and the record fails, the producer logs a warning, and counts the record in the error that [Producer.Close] returns.
 //
 // Submit waits if the buffer is full or if the topic is new to the producer, until ctx is done or max.block.ms has
 // passed. If it returns an error, the record was not written ([ErrNotWritten]), and done is not called. Once Submit has
@@ -80,8 +80,9 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 // Send sends a record and waits until it is acknowledged. Like [Producer.Submit], it may first wait for buffer space
 // and for the topic's metadata. The records of concurrent calls are sent together in the same requests.
 //
-// If ctx is done while the record is still in the buffer, Send removes it and returns [ErrNotWritten]. If the record is
-// already in flight, Send returns [ErrOutcomeUnknown].
+// If ctx is done before the record has been sent, Send removes it from the buffer and returns [ErrNotWritten]. If the
+// record may already have reached a broker, Send returns [ErrOutcomeUnknown]. With [StopOnFailure], a buffered record
+// is never removed, so its error is also ErrOutcomeUnknown.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {
@@ -113,7 +114,8 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 
 // SendAll sends every record of the sequence, waits for the results, and returns how many records were acknowledged.
 // The error says how many failed and gives the first ten reasons. SendAll stops reading the sequence when a record
-// cannot be submitted. If ctx is done first, records that are still in flight are not counted.
+// cannot be submitted. If ctx is done before all results have arrived, acked counts only the records that were
+// acknowledged by then.
 func (p *Producer) SendAll(ctx context.Context, records iter.Seq[Record]) (acked int, err error) {
 	return p.sendAll(ctx, records, 0)
 }

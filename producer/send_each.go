@@ -18,8 +18,9 @@ type Result struct {
 }
 
 // SendEach sends the records together, and waits for their results. results[i] belongs to records[i]. A record that
-// fails does not stop the others, and neither does a record that is waiting for its topic's metadata. err is nil if all
-// records were acknowledged. Otherwise it counts the failed records, and wraps the error of the first.
+// fails does not stop the others, unless you set [StopOnFailure]. A record that is waiting for its topic's metadata
+// does not delay the records for other topics. err is nil if all records were acknowledged. Otherwise it counts the
+// failed records, and wraps the error of the first.
 //
 // If ctx is done first, records that are buffered or in flight are still sent, and their error is [ErrOutcomeUnknown].
 func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {

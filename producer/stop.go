@@ -10,23 +10,26 @@ import (
 )
 
 // StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then contains its
-// records up to some point, with no gaps. Use it for a change feed or a copy, where no record may overtake a failed
-// one.
+// records up to some point, with no gaps. Use it when no record may overtake a failed one, for example for a change
+// feed or to copy a topic.
 //
 // Later records fail with [ErrStopped], and [Producer.Flush] returns that error too. Client.Live fails until the
 // producer is closed. Close the producer, and resume from your own checkpoint with a new one. The records since that
 // checkpoint may then be written twice.
 //
 // An error that [Producer.Send] or [Producer.Submit] returns directly also stops the producer, for example if a record
-// is too large or ctx is done. The records that were buffered earlier are still sent. Only [ErrBufferFull] and
-// [ErrTopicPending] from [Producer.TrySubmit] do not stop the producer. After those errors, retry the same record
-// before you submit the next one. If the ctx of a Send is done while its record is buffered, the record stays in the
-// buffer.
+// is too large or ctx is done. The records that were buffered earlier are still sent. If the ctx of a Send is done
+// while its record is buffered, that record also stays in the buffer.
 //
-// Each partition has one batch in flight instead of five, because a broker that has lost the producer's state accepts
-// batches in any order. This lowers the throughput of each partition if the broker is far away. New rejects this option
-// together with [AcksNone], and a transactional session always rejects it. With [AcksLeader], a broker crash can still
-// lose acknowledged records.
+// Only two errors do not stop the producer: [ErrBufferFull] and [ErrTopicPending], if [Producer.TrySubmit] returns
+// them. After those errors, retry the same record before you submit the next one.
+//
+// With this option, each partition has one batch in flight instead of five, which lowers its throughput if the broker
+// is far away. The limit is needed because a broker that has lost the producer's sequence numbers would accept a later
+// batch after a failed one.
+//
+// The option cannot be combined with [AcksNone] or with transactions. With [AcksLeader], a broker crash can still lose
+// acknowledged records.
 func StopOnFailure() Option { return func(c *Config) { c.stopOnFailure = true } }
 
 var errStopInTransaction = errors.New("producer.StopOnFailure does not work with transactions: leave it out, " +

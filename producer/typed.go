@@ -8,7 +8,7 @@ import (
 )
 
 // Encoder is a serializer: it turns a Go value into the key or value of a record. It appends the bytes to dst and
-// returns the result. For a null key or value, it sets the result null to true.
+// returns the result. To make the key or value null, it returns true as its second result.
 type Encoder[T any] func(dst []byte, v T) (b []byte, null bool, err error)
 
 // String encodes text as UTF-8 (Java's StringSerializer).

@@ -9,9 +9,14 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// Validate returns all errors in the settings, each as a [*client.FieldError]. New calls it. As in Kafka, it turns
-// Idempotence off if another setting conflicts with it, and raises the default [DeliveryTimeout] if it is too short. It
-// also lowers a RequestTimeout of 30 s, the default, if necessary to fit into a DeliveryTimeout that you have set.
+// Validate returns all errors in the settings, each as a [*client.FieldError]. New calls it.
+//
+// Validate also adjusts defaults that conflict with your settings:
+//
+//   - As in Kafka, it turns Idempotence off if another setting conflicts with it, unless you have enabled it
+//     explicitly.
+//   - It raises the default [DeliveryTimeout] if that is shorter than Linger + RequestTimeout.
+//   - It lowers the default RequestTimeout of 30 s if you have set a DeliveryTimeout that is too short for it.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key string, value any, format string, args ...any) {

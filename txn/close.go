@@ -12,8 +12,8 @@ import (
 )
 
 // Close ends the session. It aborts an open transaction, and waits for a commit that has not had a response yet. Close
-// also works when all contexts of the program have been canceled. It takes at most [client.CloseTimeout] (30 s).
-// Closing the client closes its sessions first.
+// needs no context, so it also works after your program's contexts have been canceled. It takes at most
+// [client.CloseTimeout] (30 s). Closing the client closes its sessions first.
 //
 // If the error is of class [Abortable], the broker has not confirmed the abort. The broker then aborts the transaction
 // after transaction.timeout.ms. If the error is of class [OutcomeUnknown], the last commit still has no response.

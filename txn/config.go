@@ -15,8 +15,8 @@ type Config struct {
 	// allows at most its transaction.max.timeout.ms (15 minutes).
 	Timeout time.Duration
 	// Producer is the configuration of the session's producer. Acks must be all, and Idempotence must be on. BatchSize
-	// (batch.size) is 256 KiB by default, not 16 KiB: transactions send their records in bursts, and large batches take
-	// a third less CPU. Unless you set a size, the batch size adapts to the connection, as it does for any producer.
+	// (batch.size) is 256 KiB by default instead of Kafka's 16 KiB. Transactions send their records in bursts, for
+	// which large batches take a third less CPU. Unless you set BatchSize, the producer adapts it to the connection.
 	// MaxBlock (max.block.ms) also limits how long New waits.
 	Producer producer.Config
 

@@ -7,19 +7,24 @@ import (
 )
 
 // Do runs f in a transaction. It commits if f returns nil. It aborts if f returns an error or panics; the panic then
-// continues. The ctx of f is also canceled as soon as the transaction can only be aborted.
+// continues. The ctx of f is canceled when Do's ctx is, and as soon as the transaction can only be aborted.
 //
-// Do never retries f. [Class] tells you whether you may: after an [Abortable] error, call Do again with the same work.
-// If f fails, Do returns the error of f, joined with any error from the abort. Otherwise it returns the error from the
-// commit. If f calls [Tx.Commit] or [Tx.Abort] itself, Do returns what f returns.
+// Do never retries f. [Class] tells you whether a retry is safe: after an [Abortable] error, call Do again with the
+// same work. If f fails, Do returns the error of f, joined with any error from the abort. Otherwise it returns the
+// error from the commit. If f calls [Tx.Commit] or [Tx.Abort] itself, Do returns what f returns.
 //
-// Concurrent calls run one at a time, in the order of their arrival, and each waits only until its ctx is done. A call
-// that would otherwise miss its deadline may overtake calls that have time to spare. While calls are missing their
-// deadlines, a call with too little time left for a transaction lets later calls go first.
+// Concurrent calls run one at a time, in the order of their arrival, and each waits only until its ctx is done.
+// Deadlines can change that order. A call that is about to miss its deadline may overtake calls that have time to
+// spare. In an overload, a call that has too little time left to finish a transaction lets later calls go first.
 //
-// Do fails immediately with [ErrOpen] if it is called with the ctx of a running f, if [Session.Begin] or [Session.Pipe]
-// has a transaction open, or while [Session.Transform] is running. It also fails with ErrOpen after waiting a third of
-// [TransactionTimeout] for a single transaction. This keeps a nested call from hanging if f passes it a different ctx.
+// Do fails immediately with [ErrOpen] in these cases:
+//
+//   - It is nested in another Do on this session, and gets the ctx that the outer Do has passed to f.
+//   - [Session.Begin] or [Session.Pipe] has a transaction open.
+//   - [Session.Transform] is running.
+//
+// Do also fails with ErrOpen if a single other transaction keeps it waiting for a third of [TransactionTimeout]. So a
+// nested Do does not hang, even if it gets an unrelated ctx.
 func (s *Session) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) error) error {
 	tx, err := s.beginInTurn(ctx)
 	if err != nil {

@@ -15,8 +15,8 @@
 //			tx.Submit(ctx, producer.Record{Topic: "audit", Value: entry}, nil))
 //	})
 //
-// [Session.Transform] reads records and writes the results. Each record that it reads takes effect exactly once, even
-// after a crash. As with [consumer.Consumer.Run], its handler runs for many records at the same time:
+// [Session.Transform] reads records and writes the results. The output of each input record is written exactly once,
+// even after a crash. As with [consumer.Consumer.Run], its handler runs for many records at the same time:
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 //		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
@@ -28,8 +28,8 @@
 //		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}}, nil
 //	})
 //
-// [Session.Pipe] calls its handler inside the transaction, one record at a time. That needs less CPU, and suits a handler
-// that only computes.
+// [Session.Pipe] calls its handler inside the transaction, one record at a time. That needs less CPU than Transform,
+// and suits a handler that waits for no other system.
 //
 // # What to know
 //
@@ -38,7 +38,8 @@
 //   - Readers of the output need isolation.level=read_committed. Other readers also see records of aborted
 //     transactions.
 //   - A transaction covers only Kafka. A handler can get the same record again, for example after a crash, so its calls
-//     to other systems must be idempotent. Package journal includes a database in the commit.
+//     to other systems must be idempotent. To commit a database transaction together with Kafka records, use package
+//     txn/journal.
 //   - For a pipeline with state, such as counts, windows, joins or timers, use package txn/stream.
 //   - A record that keeps failing stops Transform, unless you set [consumer.DeadLetter]. For Pipe, set [DeadLetter].
 //   - [TransformTyped] and [PipeTyped] decode the records for the handler. [Session.TransformBatches] and
@@ -57,7 +58,7 @@
 //
 // # When a context is canceled
 //
-// Every call returns when its ctx is done. Later calls continue from the state in which it leaves the transaction:
+// A call returns early if its ctx is done. What happens to the transaction then depends on the call:
 //
 //   - [Tx.Commit]: if the request may have reached the broker, the error is of class [OutcomeUnknown], and the session
 //     keeps retrying the commit. Otherwise the transaction stays open.
@@ -65,8 +66,9 @@
 //   - [Tx.SendOffsets]: the transaction can only be aborted.
 //   - [Tx.Send]: the record is part of the transaction, unless the error matches [producer.ErrNotWritten].
 //
-// If ctx is already done before the call, the call does nothing. The exceptions are that Abort and [Session.Shutdown]
-// still do their work, and SendOffsets still leaves a transaction that can only be aborted.
+// If ctx is already done before the call, the call does nothing, with three exceptions. Abort still aborts the
+// transaction, and [Session.Shutdown] still ends the session. SendOffsets still leaves a transaction that can only be
+// aborted.
 //
 // # Manual
 //

@@ -50,23 +50,24 @@ var (
 	// ErrOutcomeUnknown matches every error of class OutcomeUnknown.
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
 
-	// ErrOpen means that a transaction is still open. Begin and Tx.Committed return it in that case. Do returns it if
-	// it cannot wait for that transaction. While Transform is running, all other uses of its session return it.
+	// ErrOpen means that a transaction is still open. Begin and Tx.Committed return it in that case. Do normally waits
+	// for the open transaction; see Session.Do for the exceptions. While Transform is running, Begin, Do, Pipe, Consume
+	// and a second Transform on its session all return ErrOpen.
 	ErrOpen = errors.New("a transaction is open")
 	// ErrEnded means that the transaction has ended and accepts no more records or offsets.
 	ErrEnded = errors.New("transaction has ended")
 	// ErrAborted means that a record or an offset was not sent because the transaction was aborted.
 	ErrAborted = errors.New("transaction was aborted")
 	// ErrTimedOut means that the transaction was open for longer than transaction.timeout.ms, so the broker aborted it.
-	// With brokers of version 4.0 or later (transaction.version 2), the session is still usable. With older brokers, it
-	// has ended.
+	// The session is still usable if the cluster has transaction.version 2 (Apache Kafka 4.0 or later). Otherwise the
+	// session has ended.
 	ErrTimedOut = machine.ErrTimedOut
 	// ErrClosed means that the session was closed.
 	ErrClosed = errors.New("transactional session is closed")
 )
 
-// Error is the type of the errors that this package's functions return. errors.Is and errors.As also find its cause,
-// such as an [errcode.Code] or a [*client.OpError] if a broker rejected a request.
+// Error is the type of most errors that this package's functions return. It wraps its cause, so errors.Is and errors.As
+// can find that. If a broker rejected a request, the cause is an [errcode.Code] or a [*client.OpError].
 type Error struct {
 	Class ErrorClass
 	Op    string // the call that failed, such as "New", "Begin" or "Commit"

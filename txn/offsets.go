@@ -22,10 +22,13 @@ import (
 // offset must be the offset of the next record to read. [Session.Pipe] and [Session.Consume] call SendOffsets for you.
 //
 // g identifies the group membership under which the records were read. Get it from [consumer.Consumer.Generation]
-// before you read more records. If the member has lost partitions since, the transaction can only be aborted (KIP-447,
-// brokers 2.5 or later). The zero Generation is for consumers that join no group, and skips this check. SendOffsets
-// first waits for the consumer's own commits. With the zero Generation, it can do so only if the consumer and the
-// session share a client.
+// before you read more records. If the member has lost partitions since then, the transaction can only be aborted
+// (KIP-447, brokers 2.5 or later). For a consumer that joins no group, pass the zero Generation, which skips this
+// check.
+//
+// SendOffsets first waits for any commits that the consumer itself has in flight, so that they cannot overwrite the
+// transaction's offsets. With the zero Generation, it finds that consumer only if the consumer and the session share a
+// client.
 //
 // Create the consumer with [consumer.ManualCommit]. After an abort, seek each partition back to its committed offset,
 // or to the transaction's first record if the partition has no committed offset. Otherwise the consumer skips the

@@ -14,8 +14,8 @@ func TransactionTimeout(d time.Duration) Option { return func(c *Config) { c.Tim
 
 // TransformCommitEvery sets how often [Session.Transform] commits a transaction. The default is 100 ms. Readers see the
 // output up to that much later, and a shorter interval costs the brokers more writes. The first output after an idle
-// period is committed immediately. So is output that has filled the memory for waiting output, or that a rebalance is
-// waiting for. For [Session.Pipe], see [CommitEvery].
+// period is committed immediately. Transform also commits early if its output buffer is full, or if a rebalance is
+// waiting for the commit. For [Session.Pipe], see [CommitEvery].
 func TransformCommitEvery(d time.Duration) Option { return func(c *Config) { c.transformEvery = &d } }
 
 // Producer passes options to the session's producer, such as [producer.Compression].

@@ -34,21 +34,21 @@ import (
 //     instances, also reload a partition's state after [consumer.OnAssigned].
 //   - Does handle call a database or another system? Make sure that repeating the call for the same record is harmless.
 //
-// With [DeadLetter], a record that handle fails on is tried again, and then written to a dead-letter topic in the
-// transaction. If handle returns [consumer.Unavailable], Pipe aborts, waits for the other system, and does not count
-// the call as an attempt. [PipeTyped] decodes records.
+// With [DeadLetter], Pipe retries a record for which handle fails. If all attempts fail, it writes the record to the
+// dead-letter topic, as part of a transaction. If handle returns [consumer.Unavailable], Pipe aborts, waits for the
+// other system, and does not count the call as an attempt. [PipeTyped] decodes records.
 //
-// The consumer needs a group and should use [consumer.ReadCommitted]. Nothing else may read from it meanwhile. Pipe
-// commits after [CommitEvery] or [CommitRecords], and when the group revokes a partition. With a backlog, it also
-// limits each transaction to a size that fits into transaction.timeout.ms, judging by its earlier transactions. Pipe
-// rejects a consumer with UntilEnd; [Session.Transform] accepts one.
+// The consumer needs a group and should use [consumer.ReadCommitted]. Nothing else may read from it while Pipe runs.
+// Pipe commits after [CommitEvery] or [CommitRecords], and when the group revokes a partition. It also limits the size
+// of each transaction, so that a backlog cannot make it exceed transaction.timeout.ms. That limit is based on the speed
+// of earlier transactions. Pipe rejects a consumer with UntilEnd; [Session.Transform] accepts one.
 //
 // Pipe retries temporary failures, such as a rebalance or the restart of a broker. It logs warnings about aborted
 // transactions. It returns
 //
 //   - when ctx is done, with the cause of ctx. Pipe first commits the records that handle has finished, within [Grace].
-//     If the running call returns the error of its ctx, Pipe aborts the transaction instead. To prevent that, do the
-//     handler's work with context.WithoutCancel(ctx), with a timeout below Grace;
+//     If the cancellation makes the running call of handle fail, Pipe aborts the transaction instead. To prevent that,
+//     have handle work with context.WithoutCancel(ctx) and a timeout that is shorter than Grace;
 //   - when handle fails permanently and there is no DeadLetter, with a [*HandlerError]. The transaction is aborted;
 //   - when the session has ended, with an error of class [Fenced]; see [FencedError];
 //   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, or
@@ -56,11 +56,12 @@ import (
 //   - when the consumer is closed or fenced, or cannot read a partition any more, with its error.
 //
 // If handle panics, Pipe aborts the transaction, and the panic continues. If handle waits for another system, Transform
-// is much faster. Several pipes each need a session with its own id, and their own consumer.
+// is much faster. To run several pipes, give each its own consumer and its own session, with a different transactional
+// id.
 //
 // A process that dies leaves a transaction open. Readers of its output wait until the process has restarted with the
-// same id, or until transaction.timeout.ms (60 s) has passed. [TransactionTimeout] makes that shorter. Kafka Streams
-// uses 10 s.
+// same id, or until transaction.timeout.ms (60 s) has passed. To shorten that wait, lower [TransactionTimeout]; Kafka
+// Streams uses 10 s.
 func (s *Session) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {
 		return s.fail("Pipe", Abortable, errors.New("the handler is nil"))
@@ -86,8 +87,9 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 
 // PipeBatches is like [Session.Pipe], but for handlers that process many records at once, for example with one query to
 // a database. handle gets the records that have arrived from all partitions, up to max.poll.records. The records of
-// each partition are in order. handle may keep or sort the slice. After a call that has exceeded
-// transaction.timeout.ms, handle gets fewer records. Before transaction.version 2, such a call ends the session.
+// each partition are in order. handle may keep or sort the slice. If a call takes longer than transaction.timeout.ms,
+// its transaction is aborted, and the next calls get fewer records. On a cluster without transaction.version 2, the
+// timeout ends the session instead.
 //
 // With [DeadLetter], handle may name the failed records in a [consumer.BatchErrors]. Otherwise PipeBatches finds them
 // by repeatedly splitting the batch in half. Each failure aborts the transaction, so handle gets the other records

@@ -16,7 +16,7 @@ import (
 
 // Consume makes the offsets of a consumer part of the session's transactions, until stop is called. Use it for your own
 // loop if [Session.Pipe] does not fit your needs. Each commit of the session then includes the offsets of the records
-// that the consumer has returned:
+// that you have read from the consumer:
 //
 //	stop, err := s.Consume(c)
 //	defer stop()

@@ -39,16 +39,17 @@ func Grace(d time.Duration) PipeOption { return func(o *pipeOptions) { o.grace =
 
 // DeadLetter sets the dead-letter topic (DLQ) for records that the handler keeps failing on, or marks with
 // [consumer.Permanent]. The dead letter (the copy in that topic) is part of the transaction that commits the offset of
-// its record, so it is written exactly once. It has the same headers as with [consumer.DeadLetter].
+// its record, so it is written exactly once. It has the same headers as a dead letter of [consumer.DeadLetter].
 //
-// Each failure aborts the transaction, which discards what the handler has written. Records before the failed one are
-// then processed again. Without a dead-letter topic, [Session.Pipe] returns a [*HandlerError]. Pipe also stops if a
-// dead letter is too large, so give the session's producer a MaxRequestSize that fits the largest input record.
+// Each failure aborts the transaction, which discards what the handler has written. The earlier records of that
+// transaction are then processed again. Without a dead-letter topic, [Session.Pipe] returns a [*HandlerError]. Pipe
+// also stops if a dead letter is too large, so give the session's producer a MaxRequestSize that fits the largest input
+// record.
 func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadLetter = topic } }
 
-// Attempts sets how many times the handler gets a record that it fails on, including the first attempt. The default is
-// 10 with [DeadLetter], and for errors marked with [consumer.RetryAfter]. Otherwise it is 1. The wait between attempts
-// doubles from 100 ms to 10 s. All other records wait meanwhile, so they keep their order.
+// Attempts sets how many times [Session.Pipe] tries a record, including the first attempt. With [DeadLetter], the
+// default is 10. Without it, the default is 1, or 10 for errors marked with [consumer.RetryAfter]. The wait between
+// attempts doubles from 100 ms to 10 s. All other records wait meanwhile, so they keep their order.
 func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n } }
 
 // DeadLettersPerMinute lets at most n records in any minute go to the dead-letter topic. It keeps an outage that the

@@ -16,8 +16,8 @@ import (
 //
 // A record that cannot be decoded goes to the dead-letter topic, without aborting the transaction. Without
 // [DeadLetter], PipeTyped returns a [*HandlerError] that wraps the [*consumer.DecodeError]. If the decoder reports an
-// outage, PipeTyped waits until the outage is over. A record whose schema does not fit the program's type blocks only
-// its own partition.
+// outage, PipeTyped waits until the outage is over. If a record's schema is incompatible with your Go type, that
+// record's partition waits, while the other partitions continue.
 func PipeTyped[K, V any](ctx context.Context, s *Session, c *consumer.Typed[K, V],
 	handle func(ctx context.Context, tx *Tx, r consumer.TypedRecord[K, V]) error, opts ...PipeOption) error {
 	switch {

@@ -8,10 +8,11 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// Properties takes the keys of Kafka's Java producer, such as "transactional.id" and "linger.ms". Keys of the client
-// and of other packages are ignored here, so you can pass the same map to all of them. [client.ReadProperties] reads
-// the map from a file. New reports invalid values and unknown keys, and suggests the closest known key. KEYS.md in this
-// package's directory lists the keys whose meaning here goes beyond that in package producer.
+// Properties configures the session with the keys of Kafka's Java producer, such as "transactional.id" and "linger.ms".
+// Keys of the client and of other packages are ignored here, so you can pass the same map to all of them.
+// [client.ReadProperties] reads the map from a file. New reports invalid values and unknown keys, and suggests the
+// closest known key. KEYS.md in this package's directory lists the keys that are specific to transactions, or that work
+// differently than in package producer.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		own, rest := map[string]string{}, map[string]string{}

@@ -56,8 +56,7 @@ type Session struct {
 }
 
 // New creates a session. id is the transactional.id. Give each running instance an id of its own, and the same id again
-// after a restart: New then ends the transaction that the previous session with that id has left open, and fences that
-// session.
+// after a restart. New fences the previous session with that id, and ends any transaction that it has left open.
 //
 // New waits for the broker for as long as ctx and max.block.ms (60 s) allow. The error lists everything that is wrong
 // with the configuration, or says which broker rejected the request or did not respond.

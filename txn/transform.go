@@ -24,29 +24,33 @@ import (
 // handle runs outside any transaction. Its output waits in memory until all earlier records of its partition are done.
 // One short transaction then commits the output with the offsets; see [TransformCommitEvery]. So a record that keeps
 // failing holds back the output of its partition, until it moves to a retry topic or the dead-letter topic. The writes
-// to those topics are part of the transaction too. With [consumer.SetAside], output waits only for earlier records with the
-// same key. A crash or a rebalance can repeat a call, but never duplicates its output.
+// to those topics are part of the transaction too. With [consumer.SetAside], output waits only for earlier records with
+// the same key. A crash or a rebalance can repeat a call, but the output of only one call is committed.
 //
-// A call that returns an error has no output. handle must not change bytes that it has returned. Middleware must pass on
-// its ctx, or a context derived from it.
+// If handle returns an error, the records that it returns with it are discarded. handle must not modify the keys,
+// values or headers of records that it has returned. A middleware must call the handler with the ctx that it was given,
+// or with a context derived from that.
 //
-// If the producer or a broker rejects an output record for its size or its content, the call fails as with
-// [consumer.Permanent]. A wrong topic config can make a broker reject all output, so its rejections count against
-// [consumer.DeadLettersPerMinute]. Without that limit, Transform returns an error when a topic has rejected the output of
-// ten records and accepted none in between.
+// If the producer or a broker rejects an output record for its size or its content, the input record fails as if handle
+// had returned [consumer.Permanent]. A wrong topic config can make a broker reject all output, so a broker's rejections
+// count toward [consumer.DeadLettersPerMinute]. If you have not set that limit, Transform returns an error when a topic
+// has rejected the output of ten input records in a row.
 //
-// Waiting output takes up to buffer.memory of the session's producer, or a quarter of [client.MemoryBudget] if that is
-// less. The calls that are running may exceed that limit. No partition may use all of this memory, so a stuck record
-// does not stop the other partitions.
+// Uncommitted output is buffered in memory. The buffer's limit is buffer.memory of the session's producer, or a quarter
+// of [client.MemoryBudget] if that is less. Calls that are already running still add their output, so the limit can be
+// exceeded. Each partition may use only part of the buffer, so a stuck record does not stop the other partitions.
 //
-// The consumer needs a group and should use [consumer.ReadCommitted]. With [consumer.Assign], only the transactional id
-// can fence a partition's former owner, so every owner of a partition must use the same id. While Transform runs, the
-// consumer's own commits fail, ManualCommit is ignored, and the session rejects other transactions with [ErrOpen].
-// Transform rejects RunOptions.Producer.
+// The consumer needs a group and should use [consumer.ReadCommitted]. With [consumer.Assign], a process that takes over
+// a partition must use the same transactional id as the partition's former owner. Nothing else can fence the former
+// owner.
 //
-// Transform waits while Kafka is unreachable or an output topic is missing. It returns when Run would, when the session
-// has ended (an error of class [Fenced]), and when the session may not write to a topic. It first commits the finished
-// records, if it can. Otherwise the consumer goes back to the committed offsets, so nothing is lost.
+// While Transform runs, calls such as [consumer.Consumer.Commit] fail, and ManualCommit is ignored. The session rejects
+// other transactions with [ErrOpen]. Transform returns an error if you set RunOptions.Producer.
+//
+// Transform waits while Kafka is unreachable or an output topic is missing. It returns for the same reasons as Run. It
+// also returns if the session has ended (an error of class [Fenced]), or is not authorized to write to a topic. Before
+// it returns, Transform tries to commit the finished records. If that fails, the consumer goes back to the committed
+// offsets, so nothing is lost.
 func (s *Session) Transform(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, r consumer.Record) ([]producer.Record, error), opts ...consumer.RunOption) error {
 	if handle == nil {
@@ -63,13 +67,14 @@ func (s *Session) Transform(ctx context.Context, c *consumer.Consumer,
 // TransformBatches is like [Session.Transform], but for handlers that process many records at once, for example with
 // one query to a database. Its batches, options and errors are the same as for [consumer.Consumer.RunBatches].
 //
-// handle returns one list of output records for each record of the batch, and nil for a record without output. It may
-// sort the batch: list i belongs to the record that is at index i when handle returns. With [consumer.BatchErrors], all
-// lists are still required, and those of the failed records are ignored. Any other number of lists ends
-// TransformBatches with an error.
+// handle returns one list of output records for each record of the batch. Use a nil list for a record without output.
+// If the number of lists differs from the number of records, TransformBatches returns an error. This also applies if
+// handle returns [consumer.BatchErrors], although the lists of the failed records are then ignored. With any other
+// error, handle need not return lists.
 //
-// Returning BatchErrors for a batch that handle has sorted causes extra calls. If handle sorts a copy instead, its
-// lists must keep the order of the original batch. Otherwise they are attributed to the wrong records.
+// handle may sort the batch in place. List i then belongs to the record that is at index i when handle returns. If
+// handle also returns BatchErrors, sorting causes extra calls of handle. If handle sorts a copy of the batch instead,
+// it must return the lists in the order of the original batch. Otherwise the output is attributed to the wrong records.
 func (s *Session) TransformBatches(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, batch []consumer.Record) ([][]producer.Record, error), opts ...consumer.RunOption) error {
 	if handle == nil {

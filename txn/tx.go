@@ -69,9 +69,9 @@ func (tx *Tx) step(e machine.Event) {
 // Submit adds a record to the transaction and does not wait for the broker. done may be nil. See
 // [producer.Producer.Submit].
 //
-// If Submit returns an error, the record is not in the transaction, which can continue without it. A warning is then
-// logged when the transaction commits. If done gets an error, the transaction can only be aborted: [Tx.Commit] will
-// fail.
+// If Submit returns an error, the record is not in the transaction. You may still be able to commit the transaction
+// without that record, and the session then logs a warning. If done gets an error, the transaction can only be aborted:
+// [Tx.Commit] will fail.
 func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
 	if ctx.Err() != nil {
 		if tx.late == nil || tx.late.ctx.Err() == nil {
@@ -352,7 +352,7 @@ func (tx *Tx) Context() context.Context { return tx.life }
 //		...
 //
 // The error matches [ErrOpen] if neither [Tx.Commit] nor [Tx.Abort] was called. It is of class OutcomeUnknown if ctx is
-// done first. It matches [ErrFenced] as well if the session was fenced before the response arrived. In that case, only
+// done first. It also matches [ErrFenced] if the session was fenced before the response arrived. In that case, only
 // reading the output topics shows whether the transaction is committed.
 func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	s := tx.s

@@ -48,8 +48,8 @@ const (
 	shortTimeout      = 5 * time.Second
 )
 
-// Lint reports settings that are valid but probably mistakes. New logs each line as a warning, unless the line concerns
-// only brokers that are older than those of the cluster.
+// Lint reports settings that are valid but probably mistakes. New logs each line as a warning, but omits warnings about
+// old brokers if your cluster is not affected.
 func (c *Config) Lint() []string { return c.lint(true) }
 
 // lint is Lint. timeoutFences says that a transaction that times out may end its session, as before KIP-890.
