@@ -15,13 +15,13 @@ import (
 
 // AwaitTopics waits until the client has metadata for the topics, with a leader for each partition, and returns the
 // topology. If you pass no names, it waits only for the list of brokers. If some partitions of a topic have a leader
-// and others do not, it waits only for retry.backoff.max.ms. It then returns without an error, so that you can use the
-// available partitions.
+// and others do not, it waits no longer than retry.backoff.max.ms for the missing leaders. It then returns without an
+// error, so that you can use the available partitions.
 //
-// The wait ends when ctx is done. If ctx has no deadline, it lasts at most default.api.timeout.ms. The error is an
-// [*OpError] that names one of the missing topics and the reason. AwaitTopics fails immediately if a name is invalid or
-// access to a topic is denied. It also fails immediately if the credentials are rejected and this client has never
-// authenticated successfully. If ctx is already done, nothing is sent.
+// The wait ends when ctx is done. If ctx has no deadline, the wait lasts at most default.api.timeout.ms. If a topic is
+// still missing, the error is an [*OpError] that names the topic and says why it is missing. AwaitTopics fails
+// immediately if a name is invalid or access to a topic is denied. It also fails immediately if the credentials are
+// rejected and this client has never authenticated successfully. If ctx is already done, nothing is sent.
 //
 // After the call, the client keeps these topics in its [Topology] for five minutes.
 func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, error) {

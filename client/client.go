@@ -118,12 +118,13 @@ func (c *Client) Close() error {
 
 // Shutdown closes the producers, consumers, group members and transactional sessions that use the client, and then its
 // connections. It closes them in three stages: consumers and group members, then sessions, then producers. A consumer's
-// handlers can therefore still send records while they finish. If ctx has a deadline, the time that is left is divided
-// equally among the remaining stages.
+// handlers can therefore still send records while they finish. If ctx has a deadline, each stage gets an equal share of
+// the time that is left when it starts.
 //
 // Shutdown returns when every goroutine of the client has exited. If ctx is done first, Shutdown closes the connections
-// and returns context.Cause(ctx). The error includes the errors of the producers and consumers, which say what was
-// lost. Calls in progress fail with [ErrClosed]. Shutdown may be called more than once, even concurrently.
+// and returns context.Cause(ctx). The returned error also includes any errors from closing the producers and consumers,
+// such as a count of lost records. Calls in progress fail with [ErrClosed]. Shutdown may be called more than once, even
+// concurrently.
 func (c *Client) Shutdown(ctx context.Context) error {
 	lost := c.roles.shutDown(ctx)
 	c.telemetry.pushLast(ctx)

@@ -27,14 +27,14 @@ type Config struct {
 	// it tries each name once (bootstrap.resolve.timeout.ms).
 	BootstrapResolveTimeout time.Duration
 
-	// Dialer opens connections. If it is nil, the client opens TCP connections with net.Dialer. It must honour ctx.
+	// Dialer opens connections. If it is nil, the client opens TCP connections with net.Dialer. A custom Dialer must
+	// honour ctx.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// Security says whether connections use TLS and SASL (security.protocol). The options TLS and SASL set it.
 	Security Security
-	// TLS is the TLS configuration, used if Security includes SSL. If it is nil, the configuration is built from the
-	// field SSL. If that field is empty too, the client trusts the system's root certificates and verifies the host
-	// name.
+	// TLS is the TLS configuration, used if Security includes SSL. If TLS is nil, the configuration is built from the
+	// SSL field. If SSL is empty too, the client trusts the system's root certificates and verifies the host name.
 	TLS *tls.Config
 	// SSL holds the values of the ssl.* properties. If TLS is nil, New builds the TLS configuration from them.
 	SSL SSLConfig
@@ -92,16 +92,16 @@ type Config struct {
 	// MaxQueued is how many requests may be queued or in flight on one connection (4096). Further requests fail with
 	// ErrQueueFull.
 	MaxQueued int
-	// MaxVersions maps a request type to the highest version of it that the client may use. See the option MaxVersion.
+	// MaxVersions maps a request type to the highest version that the client may use. See the option MaxVersion.
 	MaxVersions map[wire.Key]int16
-	// MemoryBudget limits the bytes that all producers and consumers of this client hold together. With zero, the
-	// default, only buffer.memory and the fetch sizes apply. Consumers use at most three quarters of the budget, so
-	// that their handlers still have memory to send records.
+	// MemoryBudget limits the bytes that all producers and consumers of this client hold together. The default is zero,
+	// which means that only buffer.memory and the fetch sizes limit memory use. Consumers use at most three quarters of
+	// the budget, so that their handlers still have memory to send records.
 	MemoryBudget int64
 
 	// PushMetrics lets the client push the metrics that the cluster subscribes to (KIP-714; enable.metrics.push, true).
 	PushMetrics bool
-	// Logger receives the client's log messages, filtered by the logger's own level. If it is nil, warnings go to
+	// Logger receives the client's log messages, filtered by the logger's own level. If Logger is nil, warnings go to
 	// slog.Default.
 	Logger *slog.Logger
 	// Observers are notified of connections, requests and metadata.

@@ -12,35 +12,36 @@
 //
 // # Encryption and authentication
 //
-// [TLS] and [SASL] are options:
+// Use the options [TLS] and [SASL]:
 //
 //	client.New(client.Seeds("broker:9093"), client.TLS(nil), client.SASL(sasl.SCRAM512(sasl.User(name, password))))
 //
-// Package sasl has the authentication mechanisms. [Properties] takes the configuration of a Java client instead.
-// KEYS.md in this package's directory lists the supported properties.
+// Package sasl has the authentication mechanisms. Alternatively, pass the configuration of a Java client to
+// [Properties]. KEYS.md in this package's directory lists the supported properties.
 //
 // # Closing
 //
 // [Client.Close] first closes everything that uses the client: consumers finish their work and commit, and producers
-// send their records. That takes at most [CloseTimeout] (30 s). The error says what was lost.
+// send their records. That takes at most [CloseTimeout] (30 s). If any work was lost, such as unsent records, the error
+// reports it.
 //
 // # Errors and warnings
 //
 // New reports all errors in the configuration at once. If a request to the cluster fails, the error is an [*OpError].
-// It has the operation, the broker, the number of attempts, the elapsed time, the cause, and often a hint about what to
-// do. Use errors.Is with the Err variables of this package or with a code of package errcode. [Retriable] reports
-// whether the same call may succeed later.
+// It contains the operation, the broker, the number of attempts, the elapsed time, the cause, and often a hint about
+// what to do. Use errors.Is with the Err variables of this package or with a code of package errcode. [Retriable]
+// reports whether the same call may succeed later.
 //
 // The client logs warnings to slog.Default, for example when no broker can be reached, authentication fails, or a topic
 // does not exist. The option [Logger] sets another logger, and client.Logger(nil) turns logging off.
 //
 // # Monitoring
 //
-// [Client.Metrics] returns the metrics of all producers and consumers that use the client. Its result and that of
-// [Client.Health] also list any work that is stuck, such as records that cannot be sent. Each entry is a [Wait], which
-// includes the last error. The client logs warnings about the same entries. [Client.Ready] and [Client.Live] are the
-// readiness and liveness probes. An [Observer] is notified of every connection and request. [Client.Diagnose] shows
-// each step of connecting to a broker, as does the command "ottla doctor".
+// [Client.Metrics] returns the metrics of all producers and consumers that use the client. To find work that is stuck,
+// such as records that cannot be sent, read the Waits field of [Metrics] or [Health]. Each entry is a [Wait], which
+// includes the last error. The client also logs warnings about stuck work. [Client.Ready] and [Client.Live] are the
+// readiness and liveness probes. An [Observer] is notified of every connection and request. [Client.Diagnose] and the
+// command "ottla doctor" show each step of connecting to a broker.
 //
 // The operator of a cluster can subscribe to client metrics by name, and the client then pushes them to a broker
 // (KIP-714). [Client.RegisterMetric] adds your program's own metrics, and PushMetrics(false) turns pushing off. The

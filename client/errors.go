@@ -33,8 +33,8 @@ var (
 	ErrUnknownTopic = errors.New("unknown topic")
 	// ErrWrongCluster means that a broker has a different cluster id than the first broker that the client reached. The
 	// client does not use that broker. If the client can reach no broker of its original cluster, a call that needs new
-	// metadata fails immediately with this error. Other calls fail with it when they time out. Consumers, and records
-	// that a producer has buffered, wait for the original cluster to return.
+	// metadata fails immediately with this error. Other calls fail with it when they time out. Consumers wait for the
+	// original cluster to return, and so do the records in a producer's buffer.
 	ErrWrongCluster = errors.New("broker belongs to another cluster")
 	// ErrUnknownBroker means that the cluster has no broker with this id.
 	ErrUnknownBroker = errors.New("broker is not in the metadata")
@@ -42,16 +42,17 @@ var (
 	// this client has never been connected to a broker, calls fail with it immediately.
 	//
 	// Once the client has been connected, calls retry instead, because the cluster may be replacing its certificates.
-	// They fail with ErrTLS only after handshakes with all brokers have failed for two minutes. Two kinds of work keep
-	// retrying even then: the records of a producer, and a transactional session that has no consumer.
+	// They fail with ErrTLS only after handshakes with all brokers have failed for two minutes. Even then, a producer
+	// keeps retrying its buffered records, and a transactional session that has no consumer keeps retrying its
+	// requests.
 	//
-	// Connecting with TLS to a Kafka port that has no TLS does not cause ErrTLS. Such a port closes the connection,
-	// just as a restarting broker does, so calls retry until they time out with another error.
+	// Connecting with TLS to a plaintext listener does not cause ErrTLS. The broker just closes the connection, which
+	// looks like a restart. Calls therefore retry until they time out, and fail with a different error.
 	ErrTLS = errors.New("TLS handshake failed")
 	// ErrAuth means that SASL authentication failed: the credentials are wrong, or the broker does not offer the
-	// mechanism. If this client has never authenticated successfully, calls fail with it at once. Otherwise they retry
-	// until their timeout, and the client logs a warning. If the broker rejects the login only because it limits the
-	// rate of new connections, even a new client retries.
+	// mechanism. If this client has never authenticated successfully, calls fail with it immediately. Otherwise they
+	// retry until their timeout, and the client logs a warning. If the broker rejects the login only because it limits
+	// the rate of new connections, calls retry even if the client has never authenticated.
 	ErrAuth = errors.New("login failed")
 	// ErrProtocol means that a response is not valid in the Kafka protocol.
 	ErrProtocol = errors.New("not the Kafka protocol")

@@ -4,8 +4,10 @@ import "github.com/ottla-kafka/ottla/client/machine"
 
 // Feature returns the level of a feature of the cluster, such as "transaction.version" (KIP-584). Level 0 means that
 // the feature is off or unknown. The epoch increases whenever any feature changes. ok is false before the first
-// connection, and with brokers older than 2.7. If [MaxVersion] rules out the request versions that level 2 of
-// transaction.version needs, Feature reports at most level 1.
+// connection, and with brokers older than 2.7.
+//
+// Level 2 of transaction.version needs recent versions of some requests. If you exclude those versions with
+// [MaxVersion], Feature reports at most level 1 for that feature.
 func (c *Client) Feature(name string) (level int16, epoch int64, ok bool) {
 	f := c.features.Load()
 	if f == nil {

@@ -28,8 +28,8 @@ type Health struct {
 	Waits       []Wait        // work that is making no progress, oldest first
 }
 
-// Health sends a request to one broker and returns the state of the client. It returns no later than when ctx is done.
-// Errors are reported in the fields of the result.
+// Health sends a request to one broker and returns the state of the client. It stops waiting for the response when ctx
+// is done. Errors are reported in the fields of the result.
 func (c *Client) Health(ctx context.Context) Health {
 	began := time.Now()
 	req := message.NewMetadataRequest()

@@ -16,8 +16,8 @@ import (
 // still using a transactional session that has ended. Rebalances, failing handlers and dead letters do not make the
 // probe fail.
 //
-// Ready sends one request, and connects if necessary. While no broker responds, it waits until ctx is done, for at most
-// [APITimeout] (60 s). You can therefore also use it to wait for Kafka when a program starts.
+// Ready sends one request, and connects if necessary. While no broker responds, it waits until ctx is done or
+// [APITimeout] (60 s) has passed. You can therefore also use it to wait for Kafka when a program starts.
 func (c *Client) Ready(ctx context.Context) error {
 	h := c.Health(ctx)
 	switch {
@@ -33,11 +33,13 @@ func (c *Client) Ready(ctx context.Context) error {
 
 // Live is a liveness probe. It sends no request, and returns an error only if a restart of the program may help:
 //
-//   - A handler is still running a minute after its consumer.HandlerTimeout.
+//   - A handler is still running a minute after consumer.HandlerTimeout has expired.
 //   - Records have been waiting for consumer.MaxPollInterval (5 minutes), and no handler has returned in that time.
 //   - A function of a stream application has been running for 5 minutes.
-//   - The client has reached only brokers of a different cluster for [APITimeout] (60 s); see [ErrWrongCluster].
-//   - A call has failed on a txn.Session that has ended, and the program has neither closed it nor created a new one.
+//   - For [APITimeout] (60 s), every broker that the client could reach has belonged to a different cluster; see
+//     [ErrWrongCluster].
+//   - A call has failed because its txn.Session has ended, and the program has neither closed that session nor created
+//     a new one.
 //   - A producer has stopped because of producer.StopOnFailure, and the program has not closed it.
 //
 // A Kafka outage alone does not make Live fail. Neither does an outage that handlers report with consumer.Unavailable.

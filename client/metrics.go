@@ -9,22 +9,22 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 )
 
-// Metrics has the metrics of a client and of its producers and consumers. The fields up to ThrottledBy are totals since
-// the client was created. Connections and the fields after it are current values. The latency statistics also cover the
-// whole time since the client was created.
+// Metrics has the metrics of a client and of its producers and consumers. Counters and latency statistics cover the
+// whole time since the client was created, except for RebalancesLastHour. The fields from Connections to Waits are
+// current values.
 //
 // This package depends on no metrics library. The modules client/promkafka and client/otelkafka are adapters for
 // Prometheus and OpenTelemetry. With another library, call [Client.Metrics] whenever that library collects its values.
 // OpenTelemetry's metric names correspond to these fields:
 //
-//	messaging.client.sent.messages       SentRecords + SendErrors, the latter with error.type
+//	messaging.client.sent.messages       SentRecords + SendErrors (SendErrors with the attribute error.type)
 //	messaging.client.consumed.messages   FetchedRecords
 //	messaging.client.operation.duration  SendLatency, FetchLatency, CommitLatency
 type Metrics struct {
 	SentRecords int64        // acknowledged records
 	SentBytes   int64        // bytes of acknowledged batches, after compression
 	SendErrors  int64        // records that have failed, for whatever reason
-	SendRetries int64        // records sent again, counted for each retry
+	SendRetries int64        // records sent again; a record counts once for each retry
 	SendLatency LatencyStats // latency of Produce requests, from the write to the response
 
 	FetchedRecords int64
@@ -68,7 +68,8 @@ type Metrics struct {
 	Topics []TopicMetrics
 }
 
-// TopicMetrics has the metrics of one topic and one group. A field that [Metrics] also has means the same here.
+// TopicMetrics has the metrics of one topic and one group. Fields with the same name as in [Metrics] have the same
+// meaning.
 type TopicMetrics struct {
 	Topic string
 	Group string // the consumer group or stream application; empty for producers
@@ -111,7 +112,7 @@ type PartitionLag struct {
 	Age time.Duration
 
 	// SetAside is the number of unprocessed records that the option consumer.SetAside is holding in memory. SetAsideAge
-	// is how long the consumer has known about the oldest of them. Age does not include these records.
+	// is how long the consumer has known about the oldest of them. These records are ignored when Age is computed.
 	SetAside    int64
 	SetAsideAge time.Duration
 }

@@ -84,7 +84,7 @@ type NoteEvent struct {
 	Role string // "producer", "consumer", "groupmember", "txn"
 	// Kind names the event. A producer reports epoch-bump and batch-failed. A consumer reports offset-start,
 	// offset-reset, truncation, topic-replaced, partition-halted, fetch-retry, partition-assigned, partition-revoked,
-	// partition-lost, commit-failed, and others that consumer.Event lists.
+	// partition-lost, commit-failed, and the other kinds listed under consumer.Event.
 	Kind      string
 	Topic     string
 	Partition int32

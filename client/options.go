@@ -56,13 +56,13 @@ func ClientID(id string) Option { return func(c *Config) { c.ClientID = id } }
 // Rack sets client.rack.
 func Rack(rack string) Option { return func(c *Config) { c.Rack = rack } }
 
-// Dialer sets the function that opens connections. It must honour ctx. The client adds TLS and SASL on top of those
-// connections.
+// Dialer sets the function that opens connections. The function must honour ctx. The client adds TLS and SASL on top of
+// those connections.
 func Dialer(dial func(ctx context.Context, network, addr string) (net.Conn, error)) Option {
 	return func(c *Config) { c.Dialer = dial }
 }
 
-// TLS encrypts connections. If config is nil, the client uses the ssl.* properties. Without those, it trusts the
+// TLS encrypts connections. If config is nil, the client uses the ssl.* properties. If none are set, it trusts the
 // system's root certificates and verifies the host name. The configuration is cloned for each connection, and an empty
 // ServerName is set to the broker's host.
 func TLS(config *tls.Config) Option {
@@ -113,8 +113,8 @@ func ReconnectBackoff(first, most time.Duration) Option {
 }
 
 // SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. If an argument is
-// zero, its setting keeps its current value. The exception is a current maximum that is below the new initial timeout:
-// it is raised to that timeout.
+// zero, its setting keeps its current value. However, if most is zero and the current maximum is less than first, the
+// maximum is raised to first.
 func SetupTimeout(first, most time.Duration) Option {
 	return func(c *Config) {
 		c.SetupTimeout = cmp.Or(first, c.SetupTimeout)
@@ -142,8 +142,8 @@ func Logger(l *slog.Logger) Option {
 }
 
 // OnBatch adds a function that is called for each record batch that a broker has acknowledged, and for each batch that
-// a consumer begins to read. Use it for metrics by topic. Several goroutines may call f at once. It must not block, and
-// must not call the client or anything that uses the client.
+// a consumer begins to read. Use it for metrics by topic. Several goroutines may call f concurrently. f must not block,
+// and must not call the client or anything that uses the client.
 func OnBatch(f func(BatchEvent)) Option {
 	return func(c *Config) {
 		if f != nil {
@@ -154,8 +154,8 @@ func OnBatch(f func(BatchEvent)) Option {
 
 // MaxVersion sets the highest version that the client uses for one request type. Use it if a broker advertises versions
 // that it does not implement. The client then acts as if the brokers supported no later version. With -1, it acts as if
-// they did not support the request at all. Groups and transactions fall back to their older protocols if the limit
-// requires that.
+// they did not support the request at all. Groups and transactions fall back to their older protocols if the newer ones
+// need a version above the limit.
 func MaxVersion(key wire.Key, version int16) Option {
 	return func(c *Config) {
 		limits := map[wire.Key]int16{}
@@ -174,6 +174,6 @@ func Observe(o Observer) Option {
 	}
 }
 
-// Jitter sets the random seed for back-offs. Two clients with the same seed wait for the same times, which makes tests
+// Jitter sets the random seed for back-offs. Two clients with the same seed use the same delays, which makes tests
 // repeatable.
 func Jitter(seed uint64) Option { return func(c *Config) { c.Seed = seed } }

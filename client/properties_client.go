@@ -17,7 +17,7 @@ import (
 //
 // Keys that belong to other software are ignored with a warning. New rejects invalid values, unknown security settings,
 // and keys that look mistyped. KEYS.md in this package's directory lists Java's keys, and docs/properties.md lists the
-// others.
+// other accepted keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		for _, p := range allKeys.Apply(c, properties) {

@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// ReadProperties reads a Java properties file, for the option [Properties] of this package and of producer, consumer,
-// groupmember, txn and serde. The format is that of java.util.Properties:
+// ReadProperties reads a Java properties file. Pass the result to [Properties], or to the option of the same name in
+// the packages producer, consumer, groupmember, txn and serde. The format is that of java.util.Properties:
 //
 //	# or ! begins a comment
 //	key = value      or key: value, or key value; spaces around the separator are ignored

@@ -58,7 +58,7 @@ type Target struct {
 func AnyBroker() Target { return Target{kind: toAny} }
 
 // Controller targets the active controller. With KRaft, it targets the broker that the metadata names as the
-// controller, which forwards the request.
+// controller. That broker forwards the request to the actual controller.
 func Controller() Target { return Target{kind: toController} }
 
 // Broker targets the broker with this id.
@@ -80,7 +80,7 @@ func Coordinator(kind CoordinatorKind, key string) Target {
 
 // Within returns a copy of the target on which each attempt of a request times out after d, instead of after
 // request.timeout.ms. Use it for requests that a broker may take a long time to complete, such as JoinGroup or
-// CreateTopics. If d is longer than default.api.timeout.ms, it is also the timeout for all attempts together.
+// CreateTopics. The total time of all attempts is limited to default.api.timeout.ms or d, whichever is longer.
 func (t Target) Within(d time.Duration) Target { t.timeout = d; return t }
 
 // Versions returns a copy of the target that allows only request versions in the given range, inclusive. If most is

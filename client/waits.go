@@ -18,8 +18,8 @@ import (
 //
 // The client logs a warning when a wait has lasted for 15 s. It repeats the warning once a minute, and logs again when
 // the wait is over. Waits with the same Cause share one warning. A failure to connect, a missing topic and a missing
-// ACL on a topic are logged without the 15 s delay. Failed records are logged immediately, but only once a minute for
-// each cause.
+// ACL on a topic are logged without the 15 s delay. Failed records are also logged without a delay, but at most once a
+// minute for each cause.
 type Wait struct {
 	// Role is the component that is waiting: "connection", "request", "producer", "member", "consumer", "transaction",
 	// "stream" or "journal".
@@ -32,13 +32,13 @@ type Wait struct {
 	// Cause classifies Err, for use as a metric label. It is the name of the error code that a broker has sent, such as
 	// "NOT_ENOUGH_REPLICAS", or one of the following values. More values may be added.
 	//
-	//	connection, tls, login   no connection to a broker can be made, or it has ended
+	//	connection, tls, login   the client cannot connect to a broker, or has lost the connection
 	//	no-response              a broker does not respond in time
 	//	quota                    a broker throttles the client
 	//	slow                     work progresses, but too slowly, and nothing has failed
 	//	rebalance                a member waits for the other members, or for its own handlers to finish
 	//	open-transaction         another producer's transaction blocks a partition
-	//	session-ended            a call has failed within the last minute on a txn.Session that has ended and is not closed
+	//	session-ended            a txn.Session has ended but is not closed, and a call on it failed in the last minute
 	//	processing               a handler hangs, the program is not reading records, or a fetch is waiting for memory
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry
