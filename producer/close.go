@@ -24,8 +24,9 @@ func (p *Producer) Close() error {
 	return p.Shutdown(ctx)
 }
 
-// Shutdown is like [Producer.Close], but ctx sets the time limit. Records that are not acknowledged by the time ctx is
-// done are lost. If ctx is already done, Shutdown does not wait for any record.
+// Shutdown is like [Producer.Close], but ctx sets the time limit. When ctx is done, the records that are not yet
+// acknowledged fail. Those that were already sent may still have been written; [LostError] counts them separately. If
+// ctx is already done, Shutdown does not wait for any record.
 func (p *Producer) Shutdown(ctx context.Context) error {
 	if p.closed.Swap(true) {
 		select {
@@ -45,7 +46,7 @@ func (p *Producer) Shutdown(ctx context.Context) error {
 	return p.closeErr
 }
 
-// Abandon stops the producer at once, as if the process had been killed. It sends nothing more. Records without an
+// Abandon stops the producer immediately, as if the process had been killed. It sends nothing more. Records without an
 // acknowledgement fail, and their callbacks run. Abandon also interrupts a [Producer.Close] that is still waiting.
 func (p *Producer) Abandon() {
 	p.abandon(errAbandoned)

@@ -40,14 +40,15 @@ type Config struct {
 	// true). As in Kafka, it is turned off if Acks, Retries or MaxInFlight conflict with it. With Idempotent(true),
 	// such a conflict is an error instead.
 	Idempotence bool
-	// Retries limits how often a record is sent again (retries, no limit). Prefer DeliveryTimeout for limiting retries.
+	// Retries limits how many times a record is sent again (retries, no limit). Prefer DeliveryTimeout for limiting
+	// retries.
 	Retries int
 	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
 	// 5).
 	//
-	// With the default, the producer may exceed 5 when it has full requests to send, up to 32. That keeps up the
-	// throughput to a broker with high latency, such as a distant one or one on object storage. If you change this
-	// field or set the property, the limit is strict.
+	// If you keep the default, the producer may have up to 32 requests in flight when it has full requests to send.
+	// That maintains throughput to a broker with high latency, such as a distant one or one on object storage. If you
+	// change this field or set the property, the limit is strict.
 	//
 	// Without Idempotence, each partition has only one batch in flight, so retries keep the order. The Java producer
 	// can reorder records in that case.
@@ -61,8 +62,8 @@ type Config struct {
 	BatchSize int
 	// MaxRequestSize is the largest request in bytes, and the largest record before compression (max.request.size, 1 MiB).
 	MaxRequestSize int
-	// BufferMemory is how many bytes of records may wait for their acknowledgement (buffer.memory, 32 MiB). The client's
-	// MemoryBudget limits them too.
+	// BufferMemory is how many bytes of records may wait for their acknowledgement (buffer.memory, 32 MiB). If
+	// client.MemoryBudget is set, these bytes also count toward that budget.
 	BufferMemory int64
 
 	// MaxBlock is how long Send and Submit wait for buffer space and for the topic's metadata (max.block.ms, 60 s). The
@@ -71,8 +72,9 @@ type Config struct {
 	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). If Linger +
 	// RequestTimeout is longer than 120 s, the default is that sum.
 	DeliveryTimeout time.Duration
-	// RequestTimeout limits one request (request.timeout.ms). The default is the client's RequestTimeout. If it is 30 s
-	// and you set a DeliveryTimeout that is too short for that, it is lowered to DeliveryTimeout - Linger.
+	// RequestTimeout limits one request (request.timeout.ms). The default is the client's RequestTimeout. If
+	// RequestTimeout is 30 s and you set DeliveryTimeout to less than Linger + 30 s, RequestTimeout is lowered to
+	// DeliveryTimeout - Linger.
 	RequestTimeout time.Duration
 	// RetryBackoff is the wait before the first retry. It doubles with each retry, up to RetryBackoffMax (retry.backoff.ms,
 	// retry.backoff.max.ms). The defaults are the client's.
@@ -81,8 +83,8 @@ type Config struct {
 	// Compression is the codec for batches (compression.type, none).
 	Compression Codec
 	// CompressionLevel is the level of that codec. Zero selects the default, which is -1 for gzip, 9 for lz4 and 1 for
-	// zstd (compression.gzip.level, compression.lz4.level, compression.zstd.level). For zstd batches below 32 KiB the
-	// default is level 3, which Java uses for all batches.
+	// zstd (compression.gzip.level, compression.lz4.level, compression.zstd.level). For zstd batches smaller than
+	// 32 KiB, the default is 3 instead. Java uses level 3 for all zstd batches.
 	CompressionLevel int
 
 	// Partitioner chooses the partition of a record (partitioner.class, partition.Default).
@@ -96,11 +98,11 @@ type Config struct {
 	// (partitioner.availability.timeout.ms, 0). Zero means 3 s if Adaptive is on. If Adaptive is off, zero means that
 	// no partition is avoided.
 	AvailabilityTimeout time.Duration
-	// RackAware sends keyless records preferably to partitions whose leader is in the client's rack
-	// (partitioner.rack.aware, false).
+	// RackAware makes keyless records prefer partitions whose leader is in the client's rack (partitioner.rack.aware,
+	// false).
 	RackAware bool
 
-	// Interceptors see each record before it is sent, and its result.
+	// Interceptors see each record before it is sent, and later see its result.
 	Interceptors []Interceptor
 
 	keyFormat, valueFormat format // of Any (key.serializer, value.serializer)

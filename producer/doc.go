@@ -12,9 +12,9 @@
 //	defer p.Close() // sends what is still buffered
 //	ack, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("42"), Value: []byte("book")})
 //
-// [Producer.Send] waits until the [Record] is in Kafka. [Producer.Submit] is asynchronous: it calls a function with the
-// result later. [Producer.SendAll] sends a sequence of records. One producer from [New] is enough for the whole
-// program, and all its methods are safe for concurrent use.
+// [Producer.Send] waits until the [Record] is in Kafka. [Producer.Submit] is asynchronous: it buffers the record, and
+// later passes the result to your callback. [Producer.SendAll] sends a sequence of records. One producer from [New] is
+// enough for the whole program, and all its methods are safe for concurrent use.
 //
 // # Guarantees
 //
@@ -22,9 +22,10 @@
 // retries neither duplicate nor reorder records. Records with the same key go to the same partition. When the buffer is
 // full, Send and Submit wait (backpressure).
 //
-// An error says whether the record is in Kafka. [ErrNotWritten] means that it is not, so sending it again is safe.
-// [ErrOutcomeUnknown] means that it may be, so sending it again may duplicate it. Test for them with errors.Is. After a
-// record has failed, the producer continues with later records, unless you set [StopOnFailure].
+// An error says whether the record is in Kafka. [ErrNotWritten] means that the record was not written, so sending it
+// again is safe. [ErrOutcomeUnknown] means that it may have been written, so sending it again may duplicate it. Test
+// for them with errors.Is. After a record has failed, the producer continues with later records, unless you set
+// [StopOnFailure].
 //
 // [Producer.Close] sends everything that was submitted, even if the contexts that you passed to Submit have been
 // canceled. Its error counts the records that were lost.

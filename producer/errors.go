@@ -14,10 +14,10 @@ var (
 	ErrNotWritten = errors.New("not written")
 	// ErrOutcomeUnknown means that the record may be in the log. Sending it again may duplicate it.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrBufferFull means that the buffer had no space for the record. TrySubmit returns it at once. Send and Submit
-	// return it after max.block.ms or when ctx is done.
+	// ErrBufferFull means that the buffer had no space for the record. TrySubmit returns it immediately. Send and
+	// Submit return it after max.block.ms or when ctx is done.
 	ErrBufferFull = errors.New("producer buffer is full")
-	// ErrTopicPending means that TrySubmit has no metadata for the topic yet. Call Warm first to wait for it.
+	// ErrTopicPending means that TrySubmit has no metadata for the topic yet. Call Warm first to wait for the metadata.
 	ErrTopicPending = errors.New("metadata of the topic is being fetched")
 	// ErrRecordTooLarge means that the record is larger than max.request.size or buffer.memory.
 	ErrRecordTooLarge = errors.New("record is too large")

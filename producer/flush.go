@@ -9,9 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// Flush sends all buffered records at once, and waits until each has its result and its callback has run. By default,
-// Flush does not report failed records; their callbacks do. If ctx is done first, Flush returns an error that wraps
-// context.Cause(ctx), and the records are still sent. If ctx is already done, Flush does nothing.
+// Flush sends all buffered records immediately. It waits until each record has been acknowledged or has failed, and its
+// callback has run. By default, Flush does not report failed records; their callbacks do. If ctx is done first, Flush
+// returns an error that wraps context.Cause(ctx), and the records are still sent. If ctx is already done, Flush does
+// nothing.
 //
 // With [StopOnFailure], Flush returns [ErrStopped] if any record has failed. A nil error then means that all earlier
 // records were acknowledged.

@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// Interceptor sees every record before it is sent, and its result. It may add headers. The option [Intercept] adds an
-// interceptor to a producer. An interceptor's methods are called from several goroutines at once. The module
-// client/otelkafka has an interceptor for OpenTelemetry.
+// Interceptor sees every record before it is sent, and later sees its result. It may add headers. The option
+// [Intercept] adds an interceptor to a producer. An interceptor's methods are called from several goroutines at once.
+// The module client/otelkafka has an interceptor for OpenTelemetry.
 type Interceptor interface {
 	// OnSend runs for each record that you send or submit, before its partition is chosen. It may change the record. It
 	// returns ctx, or a context derived from ctx, for example one with a tracing span. The next interceptor gets that
 	// context.
 	//
-	// If it returns an error, the record is not sent, and the caller gets the error. OnSend does not run if ctx is
+	// If OnSend returns an error, the record is not sent, and the caller gets the error. OnSend does not run if ctx is
 	// already done.
 	OnSend(ctx context.Context, r *Record) (context.Context, error)
 	// OnEnd runs once for each OnSend, with the context that OnSend has returned. It runs before the record's callback
@@ -22,7 +22,7 @@ type Interceptor interface {
 	// -1 if none was chosen yet.
 	//
 	// The key, value and headers of r still point to the caller's memory, which the caller may reuse once Submit has
-	// returned. If your program reuses that memory, read them in OnSend instead of OnEnd.
+	// returned. If your program reuses that memory, read those fields in OnSend instead of OnEnd.
 	OnEnd(ctx context.Context, r *Record, ack Ack, err error)
 }
 

@@ -82,7 +82,7 @@ func Intercept(i Interceptor) Option {
 	return func(c *Config) { c.Interceptors = append(c.Interceptors, i) }
 }
 
-// LowLatency sends each record at once (linger 0).
+// LowLatency sends each record immediately (linger 0).
 func LowLatency() Option {
 	return func(c *Config) { c.Linger = 0 }
 }
@@ -101,8 +101,9 @@ func HighThroughput() Option {
 // WarpStream and AutoMQ. Normally, a new producer sends little data at a time until it has measured the connection's
 // bandwidth. With this option, it sends full batches from the start.
 //
-// The option also sets [MaxRequestSize] to 16 MiB and [BufferMemory] to 128 MiB. A smaller MemoryBudget of the client
-// still applies. The size limit for a single record does not change, unless you set MaxRequestSize yourself.
+// The option also sets [MaxRequestSize] to 16 MiB and [BufferMemory] to 128 MiB. If [client.MemoryBudget] is less than
+// 128 MiB, it still limits the buffer. The 16 MiB applies only to requests: a single record keeps its previous size
+// limit, 1 MiB by default. To allow larger records, set MaxRequestSize yourself.
 //
 // Do not use this option with Apache Kafka, which processes one request per connection at a time. When a Kafka broker
 // becomes slow, or a backlog saturates the connection, this option makes new records wait much longer.

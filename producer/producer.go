@@ -197,7 +197,7 @@ func (p *Producer) Config() Config { return p.cfg }
 func (p *Producer) Client() *client.Client { return p.cl }
 
 // Warm fetches the metadata of topics in advance. Send and [Producer.Submit] then do not have to wait for metadata, and
-// [Producer.TrySubmit] works at once.
+// [Producer.TrySubmit] does not fail with [ErrTopicPending].
 func (p *Producer) Warm(ctx context.Context, topics ...string) error {
 	if err := context.Cause(ctx); err != nil {
 		return notWritten(fmt.Errorf("warm: %w", err))

@@ -27,9 +27,9 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
-// Set replaces all headers with that key with a single header at the end. It allocates a new slice and leaves the old
-// one unchanged. You can therefore call it on the headers of a consumed record, or on headers that several records
-// share.
+// Set removes all headers that have the given key, and appends one header with the new value. It allocates a new slice
+// and leaves the old one unchanged. You can therefore call it on the headers of a consumed record, or on headers that
+// several records share.
 func (h *Headers) Set(key string, value []byte) {
 	out := make(Headers, 0, len(*h)+1)
 	for _, header := range *h {
@@ -59,8 +59,8 @@ type Record struct {
 	partition int32 // the partition from To, plus one; zero if none was set
 }
 
-// To returns the record with its partition set. Without To, the partitioner chooses the partition, by default from the
-// key.
+// To returns a copy of the record with its partition set. Without To, the partitioner chooses the partition, by default
+// from the key.
 func (r Record) To(partition int32) Record {
 	r.partition = partition + 1
 	return r

@@ -20,9 +20,9 @@ import (
 // Submit puts a record into the buffer and returns. Later it calls done with the result, exactly once. If done is nil
 // and the record fails, the producer logs a warning, and counts the record in the error that [Producer.Close] returns.
 //
-// Submit waits if the buffer is full or if the topic is new to the producer, until ctx is done or max.block.ms has
-// passed. If it returns an error, the record was not written ([ErrNotWritten]), and done is not called. Once Submit has
-// returned nil, canceling ctx has no effect on the record.
+// Submit waits if the buffer is full, or if the producer has no metadata for the topic yet. It gives up when ctx is
+// done or max.block.ms has passed. If Submit returns an error, the record was not written ([ErrNotWritten]), and done
+// is not called. Once Submit has returned nil, canceling ctx has no effect on the record.
 //
 // Callbacks run one at a time, and in record order within each partition. They must be quick. They may call Submit, but
 // not [Producer.Send], [Producer.Flush] or Close.
@@ -80,9 +80,10 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 // Send sends a record and waits until it is acknowledged. Like [Producer.Submit], it may first wait for buffer space
 // and for the topic's metadata. The records of concurrent calls are sent together in the same requests.
 //
-// If ctx is done before the record has been sent, Send removes it from the buffer and returns [ErrNotWritten]. If the
-// record may already have reached a broker, Send returns [ErrOutcomeUnknown]. With [StopOnFailure], a buffered record
-// is never removed, so its error is also ErrOutcomeUnknown.
+// If ctx is done before the record has been sent, Send removes it from the buffer and returns [ErrNotWritten]. If ctx
+// is done when the record may already have reached a broker, Send returns [ErrOutcomeUnknown]. With [StopOnFailure],
+// Send never removes a record from the buffer, so it also returns ErrOutcomeUnknown for a record that is still
+// buffered.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {

@@ -17,12 +17,13 @@ type Result struct {
 	Err error
 }
 
-// SendEach sends the records together, and waits for their results. results[i] belongs to records[i]. A record that
-// fails does not stop the others, unless you set [StopOnFailure]. A record that is waiting for its topic's metadata
-// does not delay the records for other topics. err is nil if all records were acknowledged. Otherwise it counts the
-// failed records, and wraps the error of the first.
+// SendEach sends the records together, and waits for their results. results[i] is the result for records[i]. A record
+// that fails does not stop the others, unless you set [StopOnFailure]. A record that is waiting for its topic's
+// metadata does not delay the records for other topics. err is nil if all records were acknowledged. Otherwise err says
+// how many records failed, and wraps the first one's error.
 //
-// If ctx is done first, records that are buffered or in flight are still sent, and their error is [ErrOutcomeUnknown].
+// If ctx is done before all results have arrived, records that are buffered or in flight are still sent, and their
+// error is [ErrOutcomeUnknown].
 func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {
 	c := p.newCollector(records)
 	waiting := map[string][]func(topicErr error){} // the records of each topic without a current view

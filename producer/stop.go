@@ -9,20 +9,20 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then contains its
-// records up to some point, with no gaps. Use it when no record may overtake a failed one, for example for a change
-// feed or to copy a topic.
+// StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then contains the
+// records that you sent to it up to some point, with no gaps. Use it when no record may overtake a failed one, for
+// example for a change feed or to copy a topic.
 //
-// Later records fail with [ErrStopped], and [Producer.Flush] returns that error too. Client.Live fails until the
-// producer is closed. Close the producer, and resume from your own checkpoint with a new one. The records since that
-// checkpoint may then be written twice.
+// Once the producer has stopped, later records fail with [ErrStopped], and [Producer.Flush] returns that error too. The
+// liveness probe, Client.Live, fails until the producer is closed. Close the producer, and resume from your own
+// checkpoint with a new one. The records since that checkpoint may then be written twice.
 //
 // An error that [Producer.Send] or [Producer.Submit] returns directly also stops the producer, for example if a record
-// is too large or ctx is done. The records that were buffered earlier are still sent. If the ctx of a Send is done
-// while its record is buffered, that record also stays in the buffer.
+// is too large or ctx is done. The records that were buffered earlier are still sent. If the ctx of a Send call is done
+// while its record is in the buffer, that record is not removed, and may still be written.
 //
-// Only two errors do not stop the producer: [ErrBufferFull] and [ErrTopicPending], if [Producer.TrySubmit] returns
-// them. After those errors, retry the same record before you submit the next one.
+// The only errors that do not stop the producer are [ErrBufferFull] and [ErrTopicPending] from [Producer.TrySubmit].
+// After either of them, retry the same record before you submit the next one.
 //
 // With this option, each partition has one batch in flight instead of five, which lowers its throughput if the broker
 // is far away. The limit is needed because a broker that has lost the producer's sequence numbers would accept a later

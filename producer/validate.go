@@ -16,7 +16,7 @@ import (
 //   - As in Kafka, it turns Idempotence off if another setting conflicts with it, unless you have enabled it
 //     explicitly.
 //   - It raises the default [DeliveryTimeout] if that is shorter than Linger + RequestTimeout.
-//   - It lowers the default RequestTimeout of 30 s if you have set a DeliveryTimeout that is too short for it.
+//   - It lowers the default RequestTimeout of 30 s if you have set DeliveryTimeout to less than Linger + 30 s.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key string, value any, format string, args ...any) {
