@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Close ends the session. It aborts an open transaction, and waits for a commit that has not had a response yet. Close
-// needs no context, so it also works after your program's contexts have been canceled. It takes at most
+// Close ends the session. It aborts an open transaction. If a commit is in progress, Close waits for the broker's
+// response. Close needs no context, so it also works after your program's contexts have been canceled. It takes at most
 // [client.CloseTimeout] (30 s). Closing the client closes its sessions first.
 //
 // If the error is of class [Abortable], the broker has not confirmed the abort. The broker then aborts the transaction
@@ -24,8 +24,8 @@ func (s *Session) Close() error {
 }
 
 // Shutdown is like [Session.Close], but ctx sets the time limit. If ctx is already done, Shutdown does not wait. Close
-// and Shutdown may be called several times, even concurrently. The shortest limit then applies, and all calls return
-// the same error.
+// and Shutdown may be called several times, even concurrently. The earliest of their deadlines then applies to all of
+// them, and they return the same error.
 func (s *Session) Shutdown(ctx context.Context) error {
 	if ctx.Err() != nil {
 		s.cancelClose(context.Cause(ctx))
@@ -40,8 +40,8 @@ func (s *Session) Shutdown(ctx context.Context) error {
 	return s.closeErr
 }
 
-// Abandon ends the session at once, as if the process had been killed. It sends nothing to the broker, which aborts an
-// open transaction after transaction.timeout.ms, or when a new session starts with the same transactional id.
+// Abandon ends the session immediately, as if the process had been killed. It sends nothing to the broker. The broker
+// aborts an open transaction after transaction.timeout.ms, or when a new session starts with the same transactional id.
 func (s *Session) Abandon() {
 	first := !s.closing.Swap(true)
 	s.step(machine.Ended{}) // releases a Shutdown that is waiting

@@ -11,13 +11,13 @@ import (
 type Config struct {
 	// ID identifies the session across restarts (transactional.id). New sets it.
 	ID string
-	// Timeout is how long a transaction may be open before the broker aborts it (transaction.timeout.ms, 60 s). The broker
-	// allows at most its transaction.max.timeout.ms (15 minutes).
+	// Timeout is how long a transaction may be open before the broker aborts it (transaction.timeout.ms, 60 s). It must
+	// not exceed the broker's transaction.max.timeout.ms (15 minutes).
 	Timeout time.Duration
 	// Producer is the configuration of the session's producer. Acks must be all, and Idempotence must be on. BatchSize
-	// (batch.size) is 256 KiB by default instead of Kafka's 16 KiB. Transactions send their records in bursts, for
-	// which large batches take a third less CPU. Unless you set BatchSize, the producer adapts it to the connection.
-	// MaxBlock (max.block.ms) also limits how long New waits.
+	// (batch.size) is 256 KiB by default instead of Kafka's 16 KiB. Transactions send their records in bursts, and
+	// sending a burst in large batches takes a third less CPU. Unless you set BatchSize, the producer adapts it to the
+	// connection. MaxBlock (max.block.ms) also limits how long New waits.
 	Producer producer.Config
 
 	transformEvery *time.Duration // see TransformCommitEvery; nil for the default

@@ -7,7 +7,8 @@ import (
 )
 
 // Do runs f in a transaction. It commits if f returns nil. It aborts if f returns an error or panics; the panic then
-// continues. The ctx of f is canceled when Do's ctx is, and as soon as the transaction can only be aborted.
+// continues. The ctx that f receives is canceled when Do's ctx is canceled, or as soon as the transaction can no longer
+// be committed.
 //
 // Do never retries f. [Class] tells you whether a retry is safe: after an [Abortable] error, call Do again with the
 // same work. If f fails, Do returns the error of f, joined with any error from the abort. Otherwise it returns the
@@ -15,7 +16,8 @@ import (
 //
 // Concurrent calls run one at a time, in the order of their arrival, and each waits only until its ctx is done.
 // Deadlines can change that order. A call that is about to miss its deadline may overtake calls that have time to
-// spare. In an overload, a call that has too little time left to finish a transaction lets later calls go first.
+// spare. When the session is overloaded, a call that has too little time left to finish a transaction lets later calls
+// go first.
 //
 // Do fails immediately with [ErrOpen] in these cases:
 //
@@ -23,8 +25,8 @@ import (
 //   - [Session.Begin] or [Session.Pipe] has a transaction open.
 //   - [Session.Transform] is running.
 //
-// Do also fails with ErrOpen if a single other transaction keeps it waiting for a third of [TransactionTimeout]. So a
-// nested Do does not hang, even if it gets an unrelated ctx.
+// Do also fails with ErrOpen if a single other transaction keeps it waiting for a third of [TransactionTimeout]. This
+// limit keeps a nested Do from hanging if you pass it an unrelated ctx.
 func (s *Session) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) error) error {
 	tx, err := s.beginInTurn(ctx)
 	if err != nil {

@@ -1,8 +1,8 @@
 // Package txn writes records and consumer offsets in transactions, for exactly-once semantics. Readers with
 // isolation.level=read_committed see either all records of a transaction or none.
 //
-// [New] creates a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction, a
-// [Tx], to which [Tx.Submit] adds records:
+// [New] creates a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction. The
+// function gets a [Tx], and adds records with [Tx.Submit]:
 //
 //	s, err := txn.New(ctx, cl, "billing-1")
 //	if err != nil {
@@ -41,7 +41,8 @@
 //     to other systems must be idempotent. To commit a database transaction together with Kafka records, use package
 //     txn/journal.
 //   - For a pipeline with state, such as counts, windows, joins or timers, use package txn/stream.
-//   - A record that keeps failing stops Transform, unless you set [consumer.DeadLetter]. For Pipe, set [DeadLetter].
+//   - A record that keeps failing stops Transform, unless you set [consumer.DeadLetter]. For Pipe, use this package's
+//     [DeadLetter] instead.
 //   - [TransformTyped] and [PipeTyped] decode the records for the handler. [Session.TransformBatches] and
 //     [Session.PipeBatches] pass it many records at once.
 //
@@ -50,11 +51,12 @@
 // [Class] tells you what to do about an error. There are three classes:
 //
 //	class           the transaction       the session   what to do
-//	Abortable       is not committed      continues     call Abort (Do and Pipe do that for you), then repeat all of it
+//	Abortable       is not committed      continues     call Abort (Do and Pipe call it), then redo the transaction
 //	Fenced          is not committed      has ended     stop, or create a new session
 //	OutcomeUnknown  may be committed      continues     call Tx.Committed, which waits for the response
 //
-// Temporary failures are retried for as long as ctx allows: lost connections, broker restarts and leader changes.
+// Temporary failures, such as lost connections, broker restarts and leader changes, are retried for as long as ctx
+// allows.
 //
 // # When a context is canceled
 //
@@ -67,8 +69,8 @@
 //   - [Tx.Send]: the record is part of the transaction, unless the error matches [producer.ErrNotWritten].
 //
 // If ctx is already done before the call, the call does nothing, with three exceptions. Abort still aborts the
-// transaction, and [Session.Shutdown] still ends the session. SendOffsets still leaves a transaction that can only be
-// aborted.
+// transaction, and [Session.Shutdown] still ends the session. SendOffsets fails, after which the transaction can only
+// be aborted.
 //
 // # Manual
 //

@@ -18,10 +18,10 @@ type ErrorClass uint8
 const none ErrorClass = 0
 
 const (
-	// Abortable means that nothing of the transaction is committed, and that the session is still usable. Call Abort
+	// Abortable means that no part of the transaction is committed, and that the session is still usable. Call Abort
 	// (Do and Pipe do that for you), then run the whole transaction again.
 	Abortable ErrorClass = iota + 1
-	// Fenced means that the session has ended, and that nothing of its open transaction is committed. FencedError says
+	// Fenced means that the session has ended, and that no part of its open transaction is committed. FencedError says
 	// why. Close the session, and create a new one to continue.
 	Fenced
 	// OutcomeUnknown means that the broker's response to the commit did not arrive. Do not repeat the work yet. Call
@@ -50,9 +50,10 @@ var (
 	// ErrOutcomeUnknown matches every error of class OutcomeUnknown.
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
 
-	// ErrOpen means that a transaction is still open. Begin and Tx.Committed return it in that case. Do normally waits
-	// for the open transaction; see Session.Do for the exceptions. While Transform is running, Begin, Do, Pipe, Consume
-	// and a second Transform on its session all return ErrOpen.
+	// ErrOpen means that a transaction is still open. Begin returns it if you have not ended the previous transaction.
+	// Tx.Committed returns it if you have called neither Commit nor Abort. Do normally waits for the open transaction;
+	// see Session.Do for the exceptions. While Transform is running, Begin, Do, Pipe, Consume and a second Transform on
+	// its session all return ErrOpen.
 	ErrOpen = errors.New("a transaction is open")
 	// ErrEnded means that the transaction has ended and accepts no more records or offsets.
 	ErrEnded = errors.New("transaction has ended")
@@ -67,12 +68,12 @@ var (
 )
 
 // Error is the type of most errors that this package's functions return. It wraps its cause, so errors.Is and errors.As
-// can find that. If a broker rejected a request, the cause is an [errcode.Code] or a [*client.OpError].
+// can find the cause. If a broker rejected a request, the cause is an [errcode.Code] or a [*client.OpError].
 type Error struct {
 	Class ErrorClass
 	Op    string // the call that failed, such as "New", "Begin" or "Commit"
 	ID    string // the transactional id
-	Hint  string // what to do, if there is more to say than the class implies
+	Hint  string // advice beyond what the class implies; may be empty
 	Err   error
 
 	over bool // the outcome will never be known, because the session has ended
@@ -98,7 +99,7 @@ func (e *Error) misconfigured() bool {
 }
 
 // Unwrap returns the cause. For the classes [Fenced] and [OutcomeUnknown], it also returns [ErrFenced] or
-// [ErrOutcomeUnknown].
+// [ErrOutcomeUnknown], respectively.
 func (e *Error) Unwrap() []error {
 	switch e.Class {
 	case Fenced:

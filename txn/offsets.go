@@ -21,18 +21,18 @@ import (
 // SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. Each
 // offset must be the offset of the next record to read. [Session.Pipe] and [Session.Consume] call SendOffsets for you.
 //
-// g identifies the group membership under which the records were read. Get it from [consumer.Consumer.Generation]
-// before you read more records. If the member has lost partitions since then, the transaction can only be aborted
-// (KIP-447, brokers 2.5 or later). For a consumer that joins no group, pass the zero Generation, which skips this
-// check.
+// g identifies the group membership under which the records were read. Get it from [consumer.Consumer.Generation] after
+// you have read those records, and before you read any more. If the member has lost partitions since then, the
+// transaction can only be aborted (KIP-447, brokers 2.5 or later). For a consumer that joins no group, pass the zero
+// Generation, which skips this check.
 //
 // SendOffsets first waits for any commits that the consumer itself has in flight, so that they cannot overwrite the
-// transaction's offsets. With the zero Generation, it finds that consumer only if the consumer and the session share a
-// client.
+// transaction's offsets. If you pass the zero Generation, SendOffsets can wait for those commits only if the consumer
+// and the session share a client.
 //
-// Create the consumer with [consumer.ManualCommit]. After an abort, seek each partition back to its committed offset,
-// or to the transaction's first record if the partition has no committed offset. Otherwise the consumer skips the
-// records of that transaction.
+// Create the consumer with [consumer.ManualCommit]. After an abort, seek each partition back to its committed offset.
+// If a partition has none, seek to the first of its records that you processed in the transaction. Without these seeks,
+// the consumer skips the records of the aborted transaction.
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {

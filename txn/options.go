@@ -12,8 +12,8 @@ type Option func(*Config)
 // TransactionTimeout sets how long a transaction may be open before the broker aborts it (transaction.timeout.ms, 60 s).
 func TransactionTimeout(d time.Duration) Option { return func(c *Config) { c.Timeout = d } }
 
-// TransformCommitEvery sets how often [Session.Transform] commits a transaction. The default is 100 ms. Readers see the
-// output up to that much later, and a shorter interval costs the brokers more writes. The first output after an idle
+// TransformCommitEvery sets how often [Session.Transform] commits a transaction. The default is 100 ms. Output can be
+// delayed by up to this interval. A shorter interval causes more writes on the brokers. The first output after an idle
 // period is committed immediately. Transform also commits early if its output buffer is full, or if a rebalance is
 // waiting for the commit. For [Session.Pipe], see [CommitEvery].
 func TransformCommitEvery(d time.Duration) Option { return func(c *Config) { c.transformEvery = &d } }

@@ -16,52 +16,53 @@ import (
 )
 
 // Pipe reads records, passes each to handle, and commits what handle writes together with the offsets of the input
-// records. So each input record takes effect in the output exactly once, even if a process or a broker dies.
+// records. The output for each input record is therefore committed exactly once, even if a process or a broker dies.
 //
 //	err := s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 //		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}, nil)
 //	})
 //
-// Pipe calls handle for one record at a time, in the order of each partition. Use [Tx.Submit] in handle, because
-// [Tx.Send] would wait for the broker for each record. The ctx of handle is canceled when Pipe's ctx is, and when the
-// transaction can only be aborted.
+// Pipe calls handle for one record at a time, in offset order within each partition. Use [Tx.Submit] in handle, because
+// [Tx.Send] would wait for the broker for each record. The ctx that handle receives is canceled when Pipe's ctx is
+// canceled, or when the transaction can no longer be committed.
 //
-// After an abort, handle gets the same records again. The transaction undoes what handle has written to Kafka, and
-// nothing else:
+// After an abort, handle gets the same records again. An abort undoes only what handle has written to Kafka:
 //
 //   - Does handle keep state, such as a sum? Use package txn/stream, which has tables, windows, joins and timers. To
-//     manage the state yourself, save the state in [OnCommit], and restore that copy in [OnAbort]. With several
-//     instances, also reload a partition's state after [consumer.OnAssigned].
+//     manage the state yourself, save the state in [OnCommit], and restore that copy in [OnAbort]. If you run several
+//     instances, also reload a partition's state whenever [consumer.OnAssigned] reports that partition.
 //   - Does handle call a database or another system? Make sure that repeating the call for the same record is harmless.
 //
 // With [DeadLetter], Pipe retries a record for which handle fails. If all attempts fail, it writes the record to the
-// dead-letter topic, as part of a transaction. If handle returns [consumer.Unavailable], Pipe aborts, waits for the
-// other system, and does not count the call as an attempt. [PipeTyped] decodes records.
+// dead-letter topic, as part of a transaction. If handle returns [consumer.Unavailable], which reports an outage of
+// another system, Pipe aborts and waits for that system to recover. The call does not count as an attempt. To get
+// decoded records, use [PipeTyped].
 //
 // The consumer needs a group and should use [consumer.ReadCommitted]. Nothing else may read from it while Pipe runs.
 // Pipe commits after [CommitEvery] or [CommitRecords], and when the group revokes a partition. It also limits the size
-// of each transaction, so that a backlog cannot make it exceed transaction.timeout.ms. That limit is based on the speed
-// of earlier transactions. Pipe rejects a consumer with UntilEnd; [Session.Transform] accepts one.
+// of each transaction, so that a backlog does not make a transaction outlast transaction.timeout.ms. The size limit is
+// based on the speed of earlier transactions. Pipe rejects a consumer with UntilEnd; [Session.Transform] accepts one.
 //
 // Pipe retries temporary failures, such as a rebalance or the restart of a broker. It logs warnings about aborted
-// transactions. It returns
+// transactions. Pipe returns in these cases:
 //
-//   - when ctx is done, with the cause of ctx. Pipe first commits the records that handle has finished, within [Grace].
-//     If the cancellation makes the running call of handle fail, Pipe aborts the transaction instead. To prevent that,
-//     have handle work with context.WithoutCancel(ctx) and a timeout that is shorter than Grace;
-//   - when handle fails permanently and there is no DeadLetter, with a [*HandlerError]. The transaction is aborted;
-//   - when the session has ended, with an error of class [Fenced]; see [FencedError];
-//   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, or
-//     a broker is too old (a consumer that subscribes needs 2.5);
-//   - when the consumer is closed or fenced, or cannot read a partition any more, with its error.
+//   - ctx is done. Pipe commits the records that handle has finished, within the time that [Grace] allows, and returns
+//     the cause of ctx. If the cancellation makes the running call of handle fail, Pipe aborts the transaction instead.
+//     To prevent that, have handle work with context.WithoutCancel(ctx) and a timeout that is shorter than Grace.
+//   - handle returns an error that is not retried (see [Attempts]), and there is no DeadLetter. Pipe aborts the
+//     transaction and returns a [*HandlerError].
+//   - The session has ended. The error is of class [Fenced]; see [FencedError].
+//   - A retry cannot help, because a record is too large, an operation is not authorized, or a broker is too old. (A
+//     consumer that subscribes to topics needs Kafka 2.5 or later.) Pipe returns the broker's error.
+//   - The consumer is closed or fenced, or cannot read a partition any more. Pipe returns the consumer's error.
 //
 // If handle panics, Pipe aborts the transaction, and the panic continues. If handle waits for another system, Transform
-// is much faster. To run several pipes, give each its own consumer and its own session, with a different transactional
-// id.
+// is much faster, because it runs calls concurrently. To run several pipes, give each its own consumer and its own
+// session, with a different transactional id.
 //
-// A process that dies leaves a transaction open. Readers of its output wait until the process has restarted with the
-// same id, or until transaction.timeout.ms (60 s) has passed. To shorten that wait, lower [TransactionTimeout]; Kafka
-// Streams uses 10 s.
+// A process that dies during a transaction leaves the transaction open. Consumers that read its output with
+// read_committed then wait until the process has restarted with the same id, or until transaction.timeout.ms (60 s) has
+// passed. To shorten that wait, lower [TransactionTimeout]; Kafka Streams uses 10 s.
 func (s *Session) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {
 		return s.fail("Pipe", Abortable, errors.New("the handler is nil"))
@@ -92,8 +93,8 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 // timeout ends the session instead.
 //
 // With [DeadLetter], handle may name the failed records in a [consumer.BatchErrors]. Otherwise PipeBatches finds them
-// by repeatedly splitting the batch in half. Each failure aborts the transaction, so handle gets the other records
-// again in both cases.
+// by repeatedly splitting the batch in half. In both cases, each failure aborts the transaction, so even the records
+// that did not fail are passed to handle again.
 func (s *Session) PipeBatches(ctx context.Context, c *consumer.Consumer,
 	handle func(ctx context.Context, tx *Tx, rs []consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {

@@ -34,13 +34,13 @@ import (
 // from [Session.Begin], [Session.Do] or [Tx.Commit], read from the consumer again instead of reprocessing the records
 // that you already have. Do not read while Commit runs.
 //
-// The consumer needs a group. Until stop is called, it commits no offsets itself. It gives up a revoked partition only
-// when the transaction with that partition's records has ended, or after [consumer.DrainTimeout] at the latest. A
-// session may have several consumers, but a consumer can have only one session.
+// The consumer needs a group. Until stop is called, it commits no offsets itself. When a partition is revoked, the
+// consumer keeps it until the transaction with that partition's records has ended, but for no longer than
+// [consumer.DrainTimeout]. A session may have several consumers, but a consumer can have only one session.
 //
 // Consume fails after the consumer is closed, while consumer.Run or consumer.Serve is running, and while another
 // session is using the consumer. It also fails for a consumer that subscribes to topics if the brokers are older than
-// 2.5, because those cannot fence commits by generation (KIP-447).
+// 2.5, because such brokers cannot fence commits by generation (KIP-447).
 func (s *Session) Consume(c *consumer.Consumer) (stop func(), err error) {
 	_, stop, err = s.consume(s.life, "Consume", c)
 	return stop, err

@@ -25,8 +25,8 @@ type pipeOptions struct {
 	deadPerMinute int
 }
 
-// CommitEvery sets how long after its first record a transaction is committed (100 ms, as in Kafka Streams). Readers see the
-// output up to that much later. Shorter transactions cost the brokers more writes.
+// CommitEvery sets how long after its first record a transaction is committed. The default is 100 ms, as in Kafka
+// Streams. Output can be delayed by up to this interval. Shorter transactions cause more writes on the brokers.
 func CommitEvery(d time.Duration) PipeOption { return func(o *pipeOptions) { o.commitEvery = d } }
 
 // CommitRecords makes [Session.Pipe] commit a transaction as soon as it has n input records. The default, 0, means no
@@ -48,20 +48,22 @@ func Grace(d time.Duration) PipeOption { return func(o *pipeOptions) { o.grace =
 func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadLetter = topic } }
 
 // Attempts sets how many times [Session.Pipe] tries a record, including the first attempt. With [DeadLetter], the
-// default is 10. Without it, the default is 1, or 10 for errors marked with [consumer.RetryAfter]. The wait between
-// attempts doubles from 100 ms to 10 s. All other records wait meanwhile, so they keep their order.
+// default is 10. Without DeadLetter, the default is 1, or 10 for errors marked with [consumer.RetryAfter]. The wait
+// between attempts starts at 100 ms and doubles up to 10 s. Jitter shortens each wait by up to a fifth. All other
+// records wait during the retries, so they keep their order.
 func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n } }
 
-// DeadLettersPerMinute lets at most n records in any minute go to the dead-letter topic. It keeps an outage that the
-// handler does not recognize from draining the whole topic into the dead-letter topic. A record that would exceed the
-// limit keeps being retried with its backoff, and all other records wait for it. Errors marked with
-// [consumer.Permanent] do not count toward the limit. Zero means no limit.
+// DeadLettersPerMinute lets at most n records in any minute go to the dead-letter topic. Without a limit, an outage
+// that the handler does not recognize could send the whole input to that topic. A record that would exceed the limit
+// keeps being retried with its backoff, and all other records wait for it. Errors marked with [consumer.Permanent] do
+// not count toward the limit. Zero means no limit.
 func DeadLettersPerMinute(n int) PipeOption { return func(o *pipeOptions) { o.deadPerMinute = n } }
 
-// OutageAfter treats every error as [consumer.Unavailable] after n dead letters in a row, until a record succeeds.
-// Meanwhile [Session.Pipe] sends one record to the dead-letter topic every 30 s, and continues with the next.
+// OutageAfter makes [Session.Pipe] assume an outage after n dead letters in a row. Pipe then treats every error as
+// [consumer.Unavailable] until a record succeeds. Every 30 s during the outage, it sends one record to the dead-letter
+// topic and tries the next record.
 //
-// Deprecated: any success ends the assumed outage, even that of a record which the handler merely ignores. Use
+// Deprecated: any successful call ends the assumed outage, even if the handler merely ignored the record. Use
 // [DeadLettersPerMinute].
 func OutageAfter(n int) PipeOption { return func(o *pipeOptions) { o.outageAfter = n } }
 

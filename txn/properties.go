@@ -9,9 +9,10 @@ import (
 )
 
 // Properties configures the session with the keys of Kafka's Java producer, such as "transactional.id" and "linger.ms".
-// Keys of the client and of other packages are ignored here, so you can pass the same map to all of them.
-// [client.ReadProperties] reads the map from a file. New reports invalid values and unknown keys, and suggests the
-// closest known key. KEYS.md in this package's directory lists the keys that are specific to transactions, or that work
+// Keys of the client and of other packages are ignored here, so you can pass the same map to the Properties option of
+// each package. [client.ReadProperties] reads the map from a file. New rejects invalid values. It also rejects a key
+// that looks mistyped, and suggests the closest known key. Keys that belong to other software are ignored with a
+// warning. KEYS.md in this package's directory lists the keys that are specific to transactions, or that work
 // differently than in package producer.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {

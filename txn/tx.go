@@ -69,9 +69,11 @@ func (tx *Tx) step(e machine.Event) {
 // Submit adds a record to the transaction and does not wait for the broker. done may be nil. See
 // [producer.Producer.Submit].
 //
-// If Submit returns an error, the record is not in the transaction. You may still be able to commit the transaction
-// without that record, and the session then logs a warning. If done gets an error, the transaction can only be aborted:
-// [Tx.Commit] will fail.
+// If Submit returns an error, the record is not in the transaction. After some errors, you can still commit the
+// transaction without that record. If you do, the session logs a warning.
+//
+// If the record fails after Submit has returned nil, done gets the error. The transaction can then only be aborted, and
+// [Tx.Commit] fails.
 func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
 	if ctx.Err() != nil {
 		if tx.late == nil || tx.late.ctx.Err() == nil {
@@ -86,8 +88,8 @@ func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.
 	return nil
 }
 
-// Send adds a record to the transaction and waits until the broker has it. If ctx is done first, the record may be part
-// of the transaction, unless the error matches [producer.ErrNotWritten].
+// Send adds a record to the transaction and waits until the broker has it. If ctx is done first, Send returns an error.
+// The record may still be part of the transaction, unless that error matches [producer.ErrNotWritten].
 func (tx *Tx) Send(ctx context.Context, r producer.Record) (producer.Ack, error) {
 	if ctx.Err() != nil {
 		return producer.Ack{}, tx.notSubmitted("Send", ctx)
@@ -112,7 +114,8 @@ func (tx *Tx) SendAll(ctx context.Context, records iter.Seq[producer.Record]) (a
 	return acked, nil
 }
 
-// Flush waits until the brokers have acknowledged or rejected all submitted records. Commit does the same.
+// Flush waits until the brokers have acknowledged or rejected all submitted records. You need not call it before
+// [Tx.Commit], which also waits for them.
 func (tx *Tx) Flush(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return tx.s.fail("Flush", Abortable, context.Cause(ctx))
@@ -258,8 +261,8 @@ func (tx *Tx) uncommitted(cause error) error {
 // Abort ends the transaction, and read_committed readers see none of its records. If ctx is done first, the abort
 // continues in the background, and the next [Session.Begin] waits for it.
 //
-// A transaction whose commit has not had a response yet cannot be aborted. Abort then waits for the response, and fails
-// if the transaction is committed.
+// A transaction cannot be aborted while its commit request is waiting for a response. In that case, Abort waits for the
+// response, and fails if the commit has succeeded.
 func (tx *Tx) Abort(ctx context.Context) error { return tx.s.noteResult(tx.abort(ctx, ErrAborted)) }
 
 func (tx *Tx) abort(ctx context.Context, cause error) error {
@@ -345,15 +348,15 @@ func (tx *Tx) Err() error {
 func (tx *Tx) Context() context.Context { return tx.life }
 
 // Committed reports whether the transaction is committed. Use it after an error of class [OutcomeUnknown]: it waits for
-// the broker's response for as long as ctx allows. It also works when other transactions have begun since.
+// the broker's response for as long as ctx allows. It works even if the session has since begun other transactions.
 //
 //	if err := tx.Commit(ctx); txn.Class(err) == txn.OutcomeUnknown {
 //		committed, err := tx.Committed(context.Background())
 //		...
 //
 // The error matches [ErrOpen] if neither [Tx.Commit] nor [Tx.Abort] was called. It is of class OutcomeUnknown if ctx is
-// done first. It also matches [ErrFenced] if the session was fenced before the response arrived. In that case, only
-// reading the output topics shows whether the transaction is committed.
+// done first. If the session was fenced before the response arrived, the error is of class OutcomeUnknown and also
+// matches [ErrFenced]. In that case, only reading the output topics shows whether the transaction is committed.
 func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	s := tx.s
 	waited := s.await(ctx, func() bool {
