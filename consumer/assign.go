@@ -24,9 +24,9 @@ func (c *Consumer) Add(list ...Assignment) error {
 	return err
 }
 
-// Remove stops reading partitions and forgets their positions. It does not block. With [Group], records in progress
-// have up to [DrainTimeout] to finish, and are then committed. If a handler takes longer, its context is canceled with
-// a cause that matches [ErrRevoked].
+// Remove stops reading the given partitions and forgets their positions. It does not block. With [Group], records in
+// progress have up to [DrainTimeout] to finish, and are then committed. If a handler takes longer, its context is
+// canceled with a cause that matches [ErrRevoked].
 func (c *Consumer) Remove(list ...TopicPartition) error {
 	err := mayAssign(c, nil)
 	if err == nil {
@@ -81,8 +81,8 @@ type PartitionState struct {
 	BufferedBytes int   // bytes that are fetched but not yet delivered to the application
 
 	// HighWatermark is the offset after the last replicated record, or -1 if unknown. With ReadCommitted, an open
-	// transaction keeps End below HighWatermark. The consumer cannot read the records between the two yet, even those
-	// that other producers have committed.
+	// transaction keeps End below HighWatermark. Until that transaction ends, the consumer cannot read the records
+	// between End and HighWatermark, even those that other producers have committed.
 	HighWatermark int64
 	// HighWatermarkAt is when HighWatermark was last requested from the leader. All records that were acknowledged with
 	// acks=all before this time are below HighWatermark. The time does not advance while the partition is paused or is

@@ -87,8 +87,9 @@ func (b Batch) Err() error {
 	return b.state.err
 }
 
-// Batches yields whole batches, in order within each partition. It yields the same errors as [Consumer.Records]. If
-// Records or [Consumer.Poll] has read only part of a batch, the rest of that batch comes first.
+// Batches yields whole batches, in order within each partition. It yields the same errors as [Consumer.Records]. If an
+// earlier call of Records or [Consumer.Poll] has read only part of a batch, Batches yields the rest of that batch
+// first.
 func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		leave, err := c.enter(ctx, readMode{})

@@ -15,9 +15,10 @@ import (
 // recheckEndsEvery is how often CaughtUp looks up the end offsets again: a log may be truncated, or its topic replaced.
 const recheckEndsEvery = 10 * time.Second
 
-// CaughtUp waits until all records that were written before the call have been processed. Another goroutine must be
-// reading meanwhile, with a loop, [Consumer.Poll], [Consumer.Run] or [Consumer.Serve]. Reading continues afterwards.
-// Use CaughtUp to report that a service is ready, or to read your own writes.
+// CaughtUp waits until all records that were written before the call have been processed. It does not read records
+// itself, so another goroutine must be running a loop, [Consumer.Poll], [Consumer.Run] or [Consumer.Serve]. That
+// goroutine keeps reading after CaughtUp returns. Use CaughtUp to report that a service is ready, or to read your own
+// writes.
 //
 // With [ReadCommitted] it also waits for transactions that are open at the time of the call, because committed records
 // may follow them. A member of a group waits only for its own partitions. A paused partition blocks CaughtUp until it

@@ -12,14 +12,17 @@ import (
 // errAbandoned is the cause of the contexts that Abandon ends.
 var errAbandoned = errors.New("the consumer was abandoned")
 
-// Close stops the consumer. Loops and calls in progress end with [ErrClosed]. A group member stops reading, waits for
-// the records that are being processed, and commits the finished ones unless [ManualCommit] is set. It then leaves the
-// group, so that other members get its partitions immediately. Close works even if all contexts of the program have
-// been canceled, and takes at most [client.CloseTimeout] (30 s). Closing the client closes the consumer first.
+// Close stops the consumer. A running loop, or a call that is reading records, ends with [ErrClosed]. A group member
+// stops reading, waits for the records that are being processed, and commits the finished ones unless [ManualCommit] is
+// set. It then leaves the group, so that other members get its partitions immediately. Close works even if all contexts
+// of the program have been canceled, and takes at most [client.CloseTimeout] (30 s). Closing the client closes the
+// consumer first.
 //
 // Close does not commit the record at which you broke out of a loop, or the records that the last [Consumer.Poll]
-// returned. If you have processed them, call [Consumer.Commit] first. A member with an [InstanceID] stays in the group,
-// which reserves its partitions for it; see [Consumer.Leave].
+// returned. If you have processed them, call [Consumer.Commit] first.
+//
+// A member with an [InstanceID] stays in the group after Close, and its partitions remain reserved. To release them,
+// call [Consumer.Leave] instead.
 //
 // The error says which offsets could not be committed. You may call Close more than once, and from several goroutines.
 // Do not call it from a handler of [Consumer.Run] or [Consumer.Serve], or from a callback such as [OnRevoked], because
@@ -30,13 +33,13 @@ func (c *Consumer) Close() error {
 	return c.Shutdown(ctx)
 }
 
-// Shutdown is like [Consumer.Close], but ctx sets the time limit. Records in progress get at most 30 s to finish, even
-// if ctx allows more. If ctx is already done, Shutdown does not wait for anything. The group then reassigns the
-// member's partitions only after the session timeout.
+// Shutdown is like [Consumer.Close], but ctx sets the time limit. With [Group], records in progress get at most 30 s to
+// finish, even if ctx allows more. If ctx is already done, Shutdown does not wait for anything. In that case, the group
+// reassigns the member's partitions only after the session timeout.
 func (c *Consumer) Shutdown(ctx context.Context) error { return c.close(ctx, false) }
 
-// Leave is like [Consumer.Shutdown], except that a member with an [InstanceID] leaves the group too. Other members get
-// its partitions at once.
+// Leave is like [Consumer.Shutdown], but leaves the group even if the member has an [InstanceID]. Other members get its
+// partitions at once.
 func (c *Consumer) Leave(ctx context.Context) error { return c.close(ctx, true) }
 
 // Abandon stops the consumer at once, as if the process had been killed. It commits nothing, and the group reassigns

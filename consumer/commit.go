@@ -18,11 +18,12 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 // processed, including the loop's current record, and commits their offsets. With [Consumer.Run] and [Consumer.Serve]
 // it commits the records that their handlers have finished.
 //
-// It retries until ctx is done, or for default.api.timeout.ms if ctx has no deadline. If the commit fails, the next one
+// It retries until ctx is done, for at most default.api.timeout.ms. If the commit fails, the next one
 // (or [Consumer.Close]) includes the same records.
 //
 // If a partition was lost before its records were committed, the error matches [ErrLost], [ErrFenced], [ErrRevoked] or
-// [ErrClosed]. Another member reads these records again. The other partitions are committed, and the loop can continue.
+// [ErrClosed]. The partition's next owner reads those records again. The other partitions are committed, and the loop
+// can continue.
 func (c *Consumer) Commit(ctx context.Context) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err == nil {
@@ -48,8 +49,8 @@ func (c *Consumer) CommitAsync(done func(error)) {
 }
 
 // CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits and retries as
-// [Consumer.Commit] does. A member can commit only for its own partitions. Otherwise the error matches [ErrNotOwned],
-// and nothing is committed.
+// [Consumer.Commit] does. If you name a partition that the member does not own, the error matches [ErrNotOwned], and
+// nothing is committed.
 func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
@@ -65,10 +66,10 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 // member has lost or given up a record's partition since it read the record, the error matches [ErrLost] or
 // [ErrRevoked], and nothing is committed. For a record of a deleted topic, the error matches [ErrTopicReplaced].
 //
-// With [Consumer.Run] and [Consumer.RunBatches], a commit never goes past an earlier record that is unfinished. That
-// still holds after Run or RunBatches has returned. CommitRecords does not wait for the unfinished record. It commits
-// up to that record, and the consumer commits the remaining offsets once that record is finished. If a handler commits
-// its record and then returns an error, the record is retried as usual.
+// With [Consumer.Run] and [Consumer.RunBatches], a commit never goes past an unfinished record, even after Run or
+// RunBatches has returned. If an unfinished record precedes one that you pass, CommitRecords does not wait for it. It
+// commits up to the unfinished record, and the consumer commits the remaining offsets once that record is finished. If
+// a handler commits its record and then returns an error, the record is retried as usual.
 //
 // If your loop collects records and processes them later, set [ManualCommit]. Otherwise the automatic commits include
 // records that you have not processed yet, and the consumer logs a warning. A record from a retry topic needs no

@@ -32,8 +32,8 @@ type Config struct {
 	// ShareGroup.
 	ShareGroup string
 	// From is where to start without a committed offset, and where to continue if the position is out of range
-	// (auto.offset.reset, latest). If From is a fixed offset, it applies only to the start: a position that is out of
-	// range is then reset as with Nearest.
+	// (auto.offset.reset, latest). If From is a fixed offset, it sets only where to start. A position that is out of
+	// range is then reset as if From were Nearest.
 	From Where
 	// UntilEnd makes each loop stop at the offsets that were the end of the log when the loop began (false).
 	UntilEnd bool
@@ -44,10 +44,10 @@ type Config struct {
 	MinBytes int
 	// MaxWait is how long a broker waits for MinBytes (fetch.max.wait.ms, 500 ms).
 	MaxWait time.Duration
-	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch is still fetched whole.
-	// Over all partitions, the consumer prefetches at most about four times MaxBytes. It prefetches more only if a loop
-	// or handler would otherwise have no records to process. Unless you set MaxBytes, responses are smaller on a
-	// connection with low bandwidth; see the option MaxBytes.
+	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A batch that exceeds the limit is still
+	// fetched whole. Across all partitions, the consumer normally prefetches up to about four times MaxBytes. It
+	// exceeds that amount only if a loop or handler would otherwise have no records to process. Unless you set
+	// MaxBytes, responses are smaller on a connection with low bandwidth; see the option MaxBytes.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
 	// consumer fetches more of a partition when less than this amount is buffered. Unless you set it, the limit adapts
@@ -62,14 +62,14 @@ type Config struct {
 	// Isolation says whether the consumer reads records of transactions that are not committed (isolation.level,
 	// read_uncommitted).
 	Isolation IsolationLevel
-	// Standstill is how long an open transaction may block a ReadCommitted consumer before it reports EventStandstill
-	// and logs a warning (60 s). If you keep the default, the client also logs an earlier warning, after about 20 s.
-	// Zero turns off the event and the warnings.
+	// Standstill is how long an open transaction may block a ReadCommitted consumer before the consumer reports
+	// EventStandstill and logs a warning (60 s). If you keep the default, the client also logs an earlier warning,
+	// after about 20 s. Zero turns off the event and the warnings.
 	Standstill time.Duration
 	// CheckCRC verifies the checksum of each batch (check.crcs, true).
 	CheckCRC bool
 	// MaxDecompressed limits the size of a batch after decompression (max.decompressed.batch.bytes, 64 MiB). Without a
-	// limit, a batch of 1 MiB could fill 32 GiB.
+	// limit, a compressed batch of 1 MiB could expand to 32 GiB.
 	MaxDecompressed int
 	// ReuseMemory reduces the cost of reading by up to half (false). A record from a loop is then valid only until the
 	// loop requests the next one. See the option of that name.
@@ -81,16 +81,16 @@ type Config struct {
 	// empty, the client's rack applies.
 	Rack string
 
-	// FailFast ends loops and Run at the first error of a partition. Otherwise they continue with the other partitions
-	// (false).
+	// FailFast ends loops and Run as soon as any partition has an error (false). Otherwise they continue with the
+	// other partitions.
 	FailFast bool
-	// Interceptors see each record before the program does, in this order.
+	// Interceptors see each record before the program does. They are called in the order of the slice.
 	Interceptors []Interceptor
 	// Middleware wraps handlers; see Use.
 	Middleware []Middleware
 	// BatchMiddleware wraps each call of the handlers of RunBatches, txn.Session.TransformBatches and PipeBatches. The
 	// first middleware is the outermost. Middleware must pass on the batch and the error unchanged, because the indexes
-	// in a BatchErrors refer to that slice.
+	// in a BatchErrors refer to the original batch.
 	BatchMiddleware []func(next func(context.Context, []Record) error) func(context.Context, []Record) error
 	// OnCommit holds functions that are called with the result of each commit. They must not block.
 	OnCommit []func(CommitEvent)
@@ -130,7 +130,8 @@ type GroupConfig struct {
 	// ID names the group (group.id).
 	ID string
 	// InstanceID makes the member static: if it restarts within SessionTimeout, it keeps its partitions
-	// (group.instance.id). With the consumer protocol (KIP-848), that holds only after Close, not after a crash.
+	// (group.instance.id). With the consumer protocol (KIP-848), it keeps them only if it stopped with Close, not if it
+	// crashed.
 	InstanceID string
 	// RemoveFormerMembers removes the members that a crashed process with the same client id has left in the group; see
 	// the option of that name.
@@ -142,7 +143,7 @@ type GroupConfig struct {
 	// Assignors lists the assignors for the classic protocol, in order of preference. The names are range, roundrobin,
 	// sticky, cooperative-sticky (partition.assignment.strategy). Empty means range and cooperative-sticky.
 	Assignors []string
-	// CustomAssignors are your own assignors. They are preferred to those in Assignors.
+	// CustomAssignors are your own assignors. They come before those in Assignors in the order of preference.
 	CustomAssignors []groupmember.Assignor
 	// RemoteAssignor is the broker's assignor for the consumer protocol: uniform or range (group.remote.assignor).
 	// Empty lets the broker choose.
@@ -154,17 +155,19 @@ type GroupConfig struct {
 	// the consumer protocol, the broker's setting applies instead.
 	//
 	// A member also sends extra heartbeats, to learn of a rebalance sooner. It sends up to five a second just after a
-	// rebalance, and then slows down to one a second. If the interval is longer than 5 s, it slows down to five
-	// heartbeats per interval instead. With the classic protocol, setting the interval yourself turns the extra
-	// heartbeats off.
+	// rebalance, and then slows down to one a second. If the heartbeat interval is longer than 5 s, the member slows
+	// down to five heartbeats per interval instead. With the classic protocol, setting the interval yourself turns the
+	// extra heartbeats off.
 	HeartbeatInterval time.Duration
 
-	// MaxPollInterval is how long the application may take to process one record in Run or Serve, or the records that a
-	// loop or Poll has returned (max.poll.interval.ms, 5 minutes). It is also the member's rebalance timeout.
+	// MaxPollInterval limits the application's processing time (max.poll.interval.ms, 5 minutes). In Run and Serve, it
+	// applies to each record. With a loop or Poll, it applies to the records that were last returned. It is also the
+	// member's rebalance timeout.
 	MaxPollInterval time.Duration
 	// StallPolicy says what happens when MaxPollInterval is exceeded (StallLeave).
 	StallPolicy StallAction
-	// OnStall is called before StallPolicy applies, with the record and the stack of its goroutine. It must not block.
+	// OnStall is called before StallPolicy applies. Its argument identifies the slow record, and has the stack trace of
+	// the goroutine that is processing it. OnStall must not block.
 	OnStall func(Stall)
 	// DrainTimeout is how long records in progress may take to finish when the member must give up partitions; see the
 	// option of that name.
@@ -185,14 +188,15 @@ type GroupConfig struct {
 
 	// AcquireMode says how many records a member of a share group gets from one fetch (share.acquire.mode, auto):
 	//   - record_limit: no more records than the member has requested.
-	//   - batch_optimized: whole batches, even if that is more than requested. This is more efficient.
-	//   - auto: whole batches only while the application processes thousands of records a second. At that rate the
-	//     member also requests more than 500 records at a time, unless you have changed MaxPollRecords.
+	//   - batch_optimized: whole batches, even if they have more records than requested. This mode is more efficient.
+	//   - auto: like batch_optimized while the application processes thousands of records a second, and otherwise like
+	//     record_limit. At that high rate, the member also requests more than 500 records at a time, unless you have
+	//     changed MaxPollRecords.
 	AcquireMode string
 	// AcknowledgementMode says whether the loops of a share group acknowledge records automatically
 	// (share.acknowledgement.mode, auto). With auto, Records accepts a record when the loop requests the next one, but
-	// Deliveries leaves that to you. With implicit, both accept records automatically. With explicit, you must use
-	// Deliveries, and Records fails with an error.
+	// Deliveries leaves acknowledgements to you. With implicit, both Records and Deliveries accept records
+	// automatically. With explicit, Records fails with an error, so use Deliveries or Run.
 	AcknowledgementMode string
 }
 
@@ -299,9 +303,9 @@ func (i IsolationLevel) String() string {
 }
 
 // ReplacedPolicy says what to do when a topic was deleted and created again. It applies only to a consumer that is
-// running at that time. A consumer that starts afterwards cannot detect the replacement, so it starts where [From]
-// says, unless its group has committed an offset in the new topic. Set From(Earliest) so that it skips no record of the
-// new topic.
+// running when the topic is replaced. A consumer that starts afterwards cannot detect the replacement. It starts where
+// [From] says, unless its group has committed an offset in the new topic. Set From(Earliest) so that such a consumer
+// skips no record of the new topic.
 type ReplacedPolicy int8
 
 const (

@@ -59,7 +59,7 @@ func (c *Consumer) joinedFor(ctx context.Context, op string) (*claims.Group, err
 // Generation returns the consumer's current group membership, for txn.Tx.SendOffsets. Its ID is -1 while the consumer
 // is not a member.
 //
-// If the member loses a partition while you are processing its records, the ID becomes -1 too. It stays -1 until you
+// If the member loses a partition while you are processing its records, the ID becomes -1. It stays -1 until you
 // request more records, even if the member has rejoined. SendOffsets therefore rejects the offsets of records that
 // another member may be processing by now.
 func (c *Consumer) Generation() groupmember.Generation {

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Decoder converts a key or value to a T (a deserializer). data is nil for null. A Decoder must not write to data. The
-// result may point into data.
+// Decoder converts a key or value to a T (a deserializer). If the key or value is null, data is nil. A Decoder must not
+// write to data. The result may point into data.
 //
 // An error means that the record is invalid. If a system that the Decoder needs is down, such as a schema registry,
 // wrap the error with [Unavailable]. The record is then decoded again later.

@@ -13,8 +13,8 @@ import (
 var errNoDeliveries = errors.New("consumer: Deliveries and Confirm need a group: set Group or ShareGroup")
 
 // Delivery is a record that you acknowledge later: with [Delivery.Accept], [Delivery.Release] or [Delivery.Reject],
-// from any goroutine and in any order. Only the first of these calls has an effect. They do not wait for the broker;
-// [Consumer.Confirm] does.
+// from any goroutine and in any order. Only your first acknowledgement has an effect. These methods do not wait for the
+// broker; to wait, call [Consumer.Confirm].
 //
 // In a share group, the record is locked for this member until the lock expires (share.record.lock.duration.ms, 30 s).
 // If an acknowledgement fails, the consumer logs an [*AnswerError] and reports it as an [EventCommitFailed]. Confirm
@@ -45,18 +45,19 @@ func (d *Delivery) acknowledge(kind machine.AnswerKind) {
 // Accept acknowledges the record as processed.
 func (d Delivery) Accept() { d.acknowledge(machine.Accept) }
 
-// Release has the record delivered again, after a backoff of 100 ms to 10 s. In a share group any member may get it.
-// With [Group], this member gets it. Later records overtake it, even those with the same key.
+// Release causes the record to be delivered again after a backoff. The backoff starts at about 100 ms, and grows with
+// each release up to 10 s. In a share group, any member may get the record. With [Group], this member gets it. Later
+// records overtake it, even those with the same key.
 func (d Delivery) Release() { d.acknowledge(machine.Release) }
 
-// Reject marks the record as unprocessable, so that it is never delivered again. In a share group it goes to the
-// group's dead-letter topic, if there is one (errors.deadletterqueue.topic.name). With [Group] it is skipped, and the
-// consumer logs a warning.
+// Reject marks the record as unprocessable, so that it is not retried. In a share group it goes to the group's
+// dead-letter topic, if there is one (errors.deadletterqueue.topic.name). With [Group] it is skipped, and the consumer
+// logs a warning.
 func (d Delivery) Reject() { d.acknowledge(machine.Reject) }
 
-// Renew restarts the time limit for processing the record. In a share group, that limit is the acquisition lock: call
-// Renew before half of the lock's duration has passed. [Consumer.Run] and [Consumer.Records] renew locks automatically.
-// With [Group], the limit is [MaxPollInterval].
+// Renew restarts the time limit for processing the record. In a share group, that limit is the duration of the
+// acquisition lock. Call Renew before half of that time has passed. [Consumer.Run] and [Consumer.Records] renew locks
+// automatically. With [Group], the limit is [MaxPollInterval].
 func (d Delivery) Renew() { d.acknowledge(machine.Renew) }
 
 // Context returns a context that is canceled as soon as the member must give up the record's partition. Its cause is
@@ -72,19 +73,23 @@ func (d Delivery) Context() context.Context {
 const defaultUnacknowledged = 1000
 
 // MaxUnacknowledged limits how far [Consumer.Deliveries] may get ahead of a partition's oldest unacknowledged delivery.
-// The default is 1000 records. Deliveries also limits the memory of these records: over all partitions, their keys and
-// values stay below about twice [MaxBytes]. So that a stuck partition cannot use up that memory, each partition gets at
-// most half of what the others leave free. The option applies to consumers with a [Group].
+// The default is 1000 records. The option applies to consumers with a [Group].
+//
+// Deliveries also limits the total size of the records that it has yielded since the oldest unacknowledged one. Across
+// all partitions, their keys and values stay below about twice [MaxBytes]. Each partition may use at most half of the
+// memory that the other partitions are not using, so a stuck partition cannot take all of it.
 func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnacknowledged = records } }
 
 // Deliveries yields records that you acknowledge later, for example in a pool of workers. When ctx is done or the
-// consumer is closed, it yields the cause as an error, once, and ends. It needs [Group] or [ShareGroup]. Several loops
-// may run at the same time. A delivery is open until you acknowledge it, even after its loop has ended, so wait for
-// your workers before you call [Consumer.Close]. Records that are unacknowledged at Close are delivered again.
+// consumer is closed, it yields one final error with the cause. It needs [Group] or [ShareGroup]. Several loops may run
+// at the same time.
+//
+// A delivery is open until you acknowledge it, even after its loop has ended. Wait for your workers before you call
+// [Consumer.Close]. Records that are unacknowledged at Close are delivered again.
 //
 // With Group:
 //   - Commits stop at the first record of a partition that is not accepted or rejected.
-//   - A partition is paused while it is [MaxUnacknowledged] records ahead of that record.
+//   - A partition is paused when the loop is [MaxUnacknowledged] records ahead of that record.
 //   - The loop alternates between partitions, and between new records and released ones.
 //   - A rebalance waits up to [DrainTimeout] for the open deliveries of the partitions that it takes away; see
 //     [Delivery.Context]. Close waits for open deliveries only while a loop is still running.
@@ -164,6 +169,6 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 
 // Confirm waits until the brokers have the acknowledgements that were made before the call. With [Group] it is the same
 // as [Consumer.Commit], which stops at the first unacknowledged delivery of each partition. If accepted records were
-// not committed because their partition was lost, the next Confirm returns an error, as Commit describes. In a share
+// not committed because their partition was lost, the next Confirm returns the same error as Commit would. In a share
 // group, the error has an [*AnswerError] for each acknowledgement that has failed since the last Confirm, up to 1,000.
 func (c *Consumer) Confirm(ctx context.Context) error { return c.source.confirm(ctx) }

@@ -30,9 +30,9 @@
 //   - [NewTable] keeps a compacted topic in memory, as a map.
 //   - [ShareGroup] turns a topic into a queue, whose consumers acknowledge individual records (Apache Kafka 4.2).
 //
-// Without [Group], the consumer reads all partitions of its topics. [UntilEnd] stops reading at the end of each
-// partition. [NewTyped] decodes keys and values, and a [Mux] has a typed handler for each topic. For exactly once, pass
-// the consumer to [github.com/ottla-kafka/ottla/txn.Session.Transform].
+// Without [Group], the consumer reads all partitions of its topics. With [UntilEnd], it stops at the end of each
+// partition. [NewTyped] decodes keys and values, and a [Mux] has a typed handler for each topic. For exactly-once
+// processing, pass the consumer to [github.com/ottla-kafka/ottla/txn.Session.Transform].
 //
 // # What to know
 //
@@ -40,7 +40,7 @@
 //     [Earliest].
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when
 //     the record has moved to a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the
-//     next record. With Deliveries, it is done when you accept it.
+//     next record. With Deliveries, it is done when you accept or reject it.
 //   - Each call of Poll marks the records of the previous call as done. So do not collect records over several calls:
 //     they could be committed before you have processed them. Use RunBatches instead.
 //   - When you break out of a loop, call [Consumer.Commit] if you have finished the last record.

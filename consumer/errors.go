@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	// ErrClosed ends every loop and call of a consumer that was closed.
+	// ErrClosed means that the consumer was closed. Loops yield it, and calls such as Run, Poll and Seek return it.
 	ErrClosed = fetch.ErrClosed
 	// ErrBusy means that another goroutine is already reading from this consumer.
 	ErrBusy = claims.ErrBusy
@@ -26,8 +26,8 @@ var (
 	ErrNoGroup = claims.ErrNoGroup
 	// ErrInTransaction means that a transactional session is in charge of the consumer's offsets. Commits, Run and
 	// Serve return it while txn.Session.Pipe or txn.Session.Consume uses the consumer. Commits also return it while
-	// txn.Session.Transform does. If the outcome of the last transaction is unknown, these calls keep failing until the
-	// session learns the outcome or is closed.
+	// txn.Session.Transform uses the consumer. If the outcome of the last transaction is unknown, these calls keep
+	// failing until the session learns the outcome or is closed.
 	ErrInTransaction = claims.ErrInTransaction
 	// ErrGroupInUse means that a consumer with Assign cannot commit, because its group has active members
 	// (UNKNOWN_MEMBER_ID).
@@ -59,12 +59,12 @@ var (
 	ErrNoLeader = machine.ErrNoLeader
 )
 
-// TruncatedError says that records which this consumer has read are not in the log any more. That happens when a broker
-// that does not have them becomes the leader (an unclean leader election). It matches [ErrTruncated].
+// TruncatedError says that records which this consumer has read are not in the log any more. That happens in an unclean
+// leader election, when the new leader does not have those records. It matches [ErrTruncated].
 type TruncatedError struct {
 	TopicPartition
 	From Position // the consumer's position
-	To   Position // the first offset at which the logs differ; Offset is -1 if the broker does not know
+	To   Position // the first offset at which the old and new logs differ; Offset is -1 if the broker does not know
 	text string
 }
 
@@ -118,7 +118,7 @@ func publicError(err error) error {
 }
 
 // CorruptError says which records cannot be read because their batch is damaged. It matches [ErrCorrupt]. To skip them,
-// [Consumer.Seek] to AtOffset(Next).
+// call [Consumer.Seek] with AtOffset(Next).
 type CorruptError struct {
 	TopicPartition
 	Offset int64 // the first offset that cannot be read

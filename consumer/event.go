@@ -21,7 +21,7 @@ type Event struct {
 	TopicPartition
 	Broker   int32            // -1 if the event concerns no broker
 	Old, New Position         // the positions before and after the event; Offset is -1 if there is none
-	Where    Where            // how the new position was found
+	Where    Where            // how the new position was chosen, for example Earliest or At(t)
 	Reason   string           // a human-readable description
 	Err      error            // what went wrong
 	Open     *OpenTransaction // only with EventStandstill
@@ -38,7 +38,7 @@ const (
 	EventReplaced                       // the topic was deleted and created again
 	EventHalted                         // the consumer has stopped reading the partition until the next Seek
 	EventRetrying                       // a request failed and is sent again
-	EventReplica                        // records now come from Event.Broker, a nearer replica; -1 means from the leader again
+	EventReplica                        // records now come from a nearer replica (Event.Broker), or the leader (-1)
 	EventSession                        // the fetch session with Event.Broker was lost and is created again
 
 	EventAssigned     // the group gave this member the partition
@@ -49,8 +49,8 @@ const (
 
 	EventStandstill // an open transaction has blocked the partition for Config.Standstill
 
-	EventFailed     // the handler of Run or a pipe failed, and gets the record again, perhaps from a retry topic
-	EventDeadLetter // a record was written to the dead-letter topic; a pipe reports it after the commit
+	EventFailed     // a handler of Run or a pipe failed; the record is retried, perhaps through a retry topic
+	EventDeadLetter // a dead letter was written; a pipe reports it once its transaction has committed
 
 	EventOutage      // another system is down (see Unavailable); repeated once a minute
 	EventOutageEnded // the system that was down is available again

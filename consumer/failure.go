@@ -64,22 +64,23 @@ func Unavailable(err error) error {
 	return retry.Down{Err: err}
 }
 
-// Busy marks a handler's error to say that another system is working but has no spare capacity, as HTTP status 429
-// does. The call does not count as an attempt, and never sends the record to the dead-letter topic. [Consumer.Run]
-// pauses the worker that made the call, and its other workers continue. So Run makes as many calls as the other system
+// Busy marks a handler's error to say that another system is up but has no spare capacity, like HTTP status 429. The
+// call does not count as an attempt, and never sends the record to the dead-letter topic. [Consumer.Run] pauses the
+// worker that made the call, and its other workers continue. Run thus slows down to the rate that the other system
 // accepts, and [Concurrency] is only an upper limit.
 //
-// A worker pauses for the delay given with [RetryAfter], and for at least 100 ms. Paused workers resume one at a time,
-// up to a second apart while calls keep returning Busy. The rejected record is retried when a worker resumes, or as
-// soon as a later call has succeeded. Neither a shutdown nor a rebalance waits for a pause to end.
+// A worker pauses for the delay given with [RetryAfter], and for at least 100 ms. Paused workers resume one at a time.
+// While calls keep returning Busy, Run waits longer before it resumes the next worker, up to a second. The rejected
+// record is retried when a worker resumes, or as soon as a later call has succeeded. Neither a shutdown nor a rebalance
+// waits for a pause to end.
 //
-// Run cuts a long pause short in two cases. If a later call succeeds, the limit may have been raised, so the pause ends
-// after at most 10 s. If all workers are paused, the delay may apply only to some records, so one worker tries a
-// different record after a minute.
+// Run cuts a long pause short in two cases. If a later call succeeds, the pause ends after at most 10 s, because the
+// other system may have raised its limit. If all workers are paused, one of them tries a different record after a
+// minute, because the requested delay may apply only to some records.
 //
 // Use Busy for a limit that all records share. For a limit on one tenant, use RetryAfter without Busy. If one record
 // keeps returning Busy while later records succeed, Run stops pausing workers for it, and retries it with a backoff
-// instead. But many such records still slow the others down.
+// instead. Even so, a large number of such records slows down the other records.
 //
 // Busy works with Run, [Consumer.RunBatches] and txn.Session.Transform. Pipes (such as txn.Session.Pipe) and stream
 // applications have no workers, and treat it as [Unavailable]. [IsUnavailable] reports true for an error marked with
@@ -99,8 +100,8 @@ func IsBusy(err error) bool { return retry.Classify(err).Busy }
 // your own error types may implement it. If such an error is also marked with [Permanent], that mark is ignored.
 func IsUnavailable(err error) bool { return retry.IsDown(err) }
 
-// RetryAfter marks a handler's error with the delay before the next attempt, as HTTP's Retry-After header does. Unless
-// it is zero, this delay replaces [RetryBackoff] and the delay of a [RetryTopic]. If the delay is longer than
+// RetryAfter marks a handler's error with the delay before the next attempt, as HTTP's Retry-After header does. A
+// nonzero delay overrides both [RetryBackoff] and the delay of a [RetryTopic]. If the delay is longer than
 // [RetryBackoffMax] and Run has retry topics, the record skips its remaining [Attempts] in memory and waits in a retry
 // topic.
 //
@@ -118,8 +119,9 @@ func RetryAfter(err error, delay time.Duration) error {
 func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
 
 // ErrNotTried marks a record in a [BatchErrors] that the handler has skipped, for example because an earlier record
-// with the same key has failed. The record is delivered again, and the call does not count as an attempt for it. If the
-// handler marks every record of the batch with ErrNotTried, the call counts as a failed attempt for all of them.
+// with the same key has failed. The record is delivered again, and the call does not count as an attempt for it.
+// However, if the handler marks every record of the batch with ErrNotTried, the call counts as a failed attempt for all
+// of them.
 var ErrNotTried = retry.ErrNotTried
 
 // BatchErrors is the error that a handler of [Consumer.RunBatches] returns to report which records have failed. Its
@@ -130,7 +132,7 @@ var ErrNotTried = retry.ErrNotTried
 // If the handler needs the records in another order, it should sort a copy of the slice. If it sorts the slice itself,
 // an index is ambiguous: it may mean the record that was there before sorting, or the one that is there now. Both
 // records are then delivered again, each in a separate call, and no attempt is counted. If the handler has both sorted
-// and filtered the slice, all records of the batch are delivered again in that way.
+// and filtered the slice, all records of the batch are delivered again, each in a separate call.
 //
 // A handler of txn.Session.TransformBatches that sorts a copy must still return its output in the order of the original
 // batch.
@@ -149,8 +151,8 @@ func (b BatchErrors) Error() string {
 type attemptKey struct{}
 
 // Attempt returns the number of the current attempt, starting at 1. Pass the handler's ctx. For a batch, it is the
-// highest attempt number among the batch's records. The count continues through retry topics. It restarts when the
-// partition moves to another member, unless [SetAside] has stored the record's count with the committed offset.
+// highest attempt number among the batch's records. Attempts from retry topics are included. The count restarts when
+// the partition moves to another member, unless [SetAside] has stored the record's count with the committed offset.
 //
 // In a share group, the count starts at the record's delivery count. With [DeadLettersPerMinute], Run can retry a
 // record without releasing it, and those retries count too.

@@ -16,9 +16,9 @@ func Group(id string) Option { return func(c *Config) { c.Group.ID, c.groupSet =
 //
 // With the consumer protocol (KIP-848), this works only if the process has called [Consumer.Close]. After a crash, the
 // restarted process waits until the old session has expired, and then joins as a new member. [RemoveFormerMembers]
-// avoids that wait. If the old session still exists after twice SessionTimeout or 60 s, whichever is longer, the
-// consumer fails with [ErrFenced]. So if the brokers are configured with a longer session timeout, set SessionTimeout
-// to match it.
+// avoids that wait. Without that option, the process waits for at most twice SessionTimeout or 60 s, whichever is
+// longer. If the old session still exists then, the consumer fails with [ErrFenced]. So if the brokers' session timeout
+// is longer than SessionTimeout, raise SessionTimeout to match it.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
 // RemoveFormerMembers lets a process that restarts after a crash resume reading within seconds. Without it, the group
@@ -26,7 +26,7 @@ func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID 
 //
 // Give each process a [client.ClientID] that stays the same after a restart, such as the name of its pod. New rejects
 // the default client id. When the consumer first joins its group, it removes the members that an earlier process with
-// the same client id has left behind. It does the same in the group that reads its retry topics.
+// the same client id has left behind. It also removes such members from the group that reads its retry topics.
 //
 // The consumer never removes a member of its own process, or a static member that may have shut down cleanly. If the
 // members with that client id come from several hosts, it removes none of them, and logs a warning. If the broker
@@ -34,10 +34,10 @@ func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID 
 // another temporary failure, it keeps trying in the background for up to [SessionTimeout]. The option needs Apache
 // Kafka 2.4 or later, and no additional ACL.
 //
-// If two running processes share a client id, the newer one may remove the older one's members once, and those members
-// then rejoin. No record is lost, and transactions still take effect exactly once. But [Consumer.Run] and the other
-// read methods may then deliver records again, and for a moment both processes may handle the same records. If they
-// also share an [InstanceID], the older process fails with [ErrFenced].
+// If two running processes share a client id, the newer one may remove the older one's members when it first joins.
+// Those members then rejoin. No record is lost, and transactions still take effect exactly once. But [Consumer.Run] and
+// the other read methods may then deliver records again, and for a moment both processes may handle the same records.
+// If the processes also share an [InstanceID], the older process fails with [ErrFenced].
 func RemoveFormerMembers() Option { return func(c *Config) { c.Group.RemoveFormerMembers = true } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.
@@ -60,8 +60,8 @@ func HeartbeatInterval(d time.Duration) Option {
 }
 
 // MaxPollInterval sets how long the application may take to process the records that it has received
-// (max.poll.interval.ms). [StallPolicy] sets what happens if it takes longer. The default is 5 minutes. Raising it also
-// delays the warning about a hanging handler until a call has taken that long.
+// (max.poll.interval.ms). [StallPolicy] sets what happens if it takes longer. The default is 5 minutes. If you set more
+// than 5 minutes, the client does not warn about a hanging handler until a call has run for d.
 func MaxPollInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.MaxPollInterval = d }
 }
@@ -76,12 +76,14 @@ func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = 
 // that are still unfinished after that are processed again by another member. The default is nine tenths of
 // [MaxPollInterval].
 //
-// [Consumer.Run] finishes records out of order, but the next owner starts at the first unfinished record. To keep that
-// owner from repeating finished records, Run first processes the unfinished records that precede them.
+// [Consumer.Run] finishes records out of order, but the next owner starts at the first unfinished record. So before it
+// gives up the partition, Run processes the unfinished records that precede the finished ones. The next owner then has
+// no finished records to repeat.
 //
-// That can take long if one key is far behind, because it keeps failing or has over a fifth of the partition's buffered
-// records. By default, Run then stops starting calls after 5 to 20 s, or later if single calls take several seconds. If
-// you set DrainTimeout, Run may use all of that time instead.
+// Processing those records can take a long time if one key is far behind the others. A key counts as far behind if it
+// keeps failing, or has over a fifth of the partition's buffered records. In that case, Run by default stops starting
+// handler calls after 5 to 20 s, or later if individual calls take several seconds. If you set DrainTimeout, Run may
+// instead keep trying for all of d.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits

@@ -13,8 +13,8 @@ import (
 //
 // An error that the handler returns after the deadline is treated like any other error. Unless the handler has marked
 // the error, for example with [Permanent], [Consumer.Run] retries the record, and [DeadLettersPerMinute] applies to it.
-// A pipe (such as txn.Session.Pipe) instead stops with that error, unless it has a dead-letter topic. If the call
-// returns nil despite the deadline, its record counts as processed.
+// A pipe (such as txn.Session.Pipe) that has no dead-letter topic stops with the error. If the call returns nil despite
+// the deadline, its record counts as processed.
 //
 // The timeout applies to Run, [Consumer.RunBatches], txn.Session.Transform, the pipes of packages txn and journal, and
 // the handler that [Consumer.Wrap] returns. For a batch, it covers the whole batch.

@@ -12,11 +12,11 @@ import (
 // Health is the state of a consumer. For readiness and liveness probes, call [client.Client.Ready] and
 // [client.Client.Live], which take this state into account.
 type Health struct {
-	// OK means that the consumer can read. It stays true if the consumer is slow or waits for a rebalance, if its
-	// handler fails, and if only some of its partitions cannot be fetched.
+	// OK means that the consumer can read. It stays true while the consumer is slow or is waiting for a rebalance. It
+	// also stays true if the handler fails, or if some of the partitions, but not all, cannot be fetched.
 	OK bool
-	// Joined means that the consumer is in its group. In a share group it means that it has partitions. It is true for
-	// a consumer that joins no group.
+	// Joined means that the consumer is in its group. In a share group, it means that the member has been assigned
+	// partitions. It is true for a consumer that joins no group.
 	Joined bool
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
@@ -28,12 +28,12 @@ type Health struct {
 	// A member of a share group cannot know whether records are waiting. For such a member, Stuck is the duration of a
 	// call that has exceeded MaxPollInterval, or zero if there is none.
 	//
-	// Stuck also grows while the broker addresses lead to a different cluster than before (client.ErrWrongCluster),
-	// because a restart may fix that too.
+	// Stuck also grows while the broker addresses lead to a different cluster than the one that the client first
+	// connected to (client.ErrWrongCluster). This counts as stuck because a restart may fix it.
 	Stuck time.Duration
-	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Busy counts
-	// as an outage too, once all calls have returned it for 10 s. Stuck may grow meanwhile, but a restart does not
-	// help. So a liveness probe should pass while Outage is positive.
+	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. It also
+	// counts as an outage if all handler calls have returned Busy for 10 s. Stuck may grow during an outage, but a
+	// restart would not help, so a liveness probe should pass while Outage is positive.
 	Outage time.Duration
 	// Halted lists the partitions that the consumer has stopped reading until the next Seek.
 	Halted []TopicPartition
@@ -44,13 +44,14 @@ type Health struct {
 	//   - An input topic or the dead-letter topic does not exist, or the client is not authorized to use it.
 	//   - No topic matches the Pattern.
 	//   - A partition is halted, or its Serve handler has returned.
-	//   - Every partition has failed to be fetched for default.api.timeout.ms, or none of the partitions' start offsets
+	//   - Fetching has failed on every partition for default.api.timeout.ms, or none of the partitions' start offsets
 	//     can be found.
 	//   - Stuck has reached MaxPollInterval. If the consumer is not a group member, the time between two read calls
 	//     does not count.
 	//
 	// Other problems, such as one partition that cannot be fetched or 50 failed records in a row, leave OK true. They
-	// are meant for alerts. The client's Health lists all work that is making no progress; see client.Wait.
+	// are meant for alerts. To see everything that is stalled, including waits that are not listed here, read the Waits
+	// field of [client.Health].
 	Problems []string
 }
 

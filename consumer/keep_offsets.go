@@ -14,18 +14,17 @@ import (
 //
 // To set the retention, the consumer commits the offsets of its own partitions once more, with their metadata. This
 // extra commit uses OffsetCommit version 2 to 4, and so carries no leader epoch. If the broker rejects it, the consumer
-// logs a warning, and Close still succeeds. A hosted service may ignore the retention. Any later commit cancels the
-// retention, so the option does not help after a crash.
+// logs a warning, and Close still succeeds. A hosted service may ignore the retention. Any later commit restores the
+// brokers' usual retention, so the option does not help if a run ends in a crash.
 //
-// Prefer GroupProtocol("classic"), because it protects against a delayed extra commit. A classic member makes that
-// commit whenever it gives up partitions, and the broker rejects it if it arrives after the group has rebalanced. With
-// [Assign] or the consumer protocol (KIP-848), the broker cannot tell that the commit is late. If it is delayed until
-// after the job's next run, it moves the offsets back. Transactions therefore accept KeepOffsets only with the classic
-// protocol.
+// If the extra commit is delayed until after the job's next run, it can move the offsets back. To prevent that, set
+// GroupProtocol("classic"). A classic member makes the extra commit whenever it gives up partitions, and the broker
+// rejects a commit that arrives after the group has rebalanced. With [Assign] or the consumer protocol (KIP-848), the
+// broker cannot tell that the commit is late. Transactions therefore accept KeepOffsets only with the classic protocol.
 //
-// Even the classic protocol gives no such protection for partitions that a member has lost, for example after exceeding
-// [MaxPollInterval] or in an outage. For those partitions, Close sends the extra commit only if the group is empty. If
-// the consumer was used with transactions, Close skips that commit and logs a warning.
+// Even with the classic protocol, the broker cannot detect a late commit for partitions that a member has lost, for
+// example after exceeding [MaxPollInterval] or in an outage. For those partitions, Close sends the extra commit only if
+// the group is empty. If the consumer was used with transactions, Close skips that commit and logs a warning.
 //
 // The classic protocol is also more reliable if the group has several members, or if you set [InstanceID]. With the
 // consumer protocol, a member can make the extra commit only after it has left, and only while the group is empty.

@@ -21,8 +21,8 @@ func Use(list ...Middleware) Option {
 }
 
 // Wrap returns handle wrapped in the consumer's middleware. Call the result for each record in a loop, a worker pool or
-// [Consumer.Serve]. If processing then gets stuck, the client's warnings and metrics include the handler's last error.
-// [Consumer.Run] wraps its handler automatically.
+// [Consumer.Serve]. The consumer then sees the handler's errors, so if processing gets stuck, the client's warnings and
+// metrics include the last one. [Consumer.Run] wraps its handler automatically.
 func (c *Consumer) Wrap(handle Handler) Handler {
 	handle = c.wrap(handle)
 	return func(ctx context.Context, r Record) error {

@@ -53,9 +53,9 @@ func (m *Mux) add(topic string, complete bool, handle Handler) {
 }
 
 // Run is like [Consumer.Run], but passes each record to the handler of its topic. It fails immediately if a topic named
-// in [Topics] or [Assign] has no handler. Other topics can lack a handler too, if they match a [Pattern] or are added
-// later with [Consumer.Subscribe]. Their records fail with an ordinary error, and are retried like any other failed
-// record.
+// in [Topics] or [Assign] has no handler. That check does not cover topics that match a [Pattern] or are added later
+// with [Consumer.Subscribe]. If such a topic has no handler, its records fail with an ordinary error, and are retried
+// like any other failed record.
 func (m *Mux) Run(ctx context.Context, opts ...RunOption) error {
 	if m.mistake != nil {
 		return m.mistake

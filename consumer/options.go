@@ -53,26 +53,26 @@ func AssignAt(topic string, partition int32, start Where) Option {
 // its first records. To avoid that, create topics in advance, or use [Earliest].
 //
 // If you do not set From and the group has no committed offset, the consumer logs a warning about the records that it
-// skips. If the group is not new, its offsets may have expired; see [KeepOffsets].
+// skips. If you see that warning for a group that has run before, its offsets may have expired; see [KeepOffsets].
 func From(w Where) Option { return func(c *Config) { c.From, c.fromSet = w, true } }
 
 // UntilEnd makes reading stop at the end of the log. [Consumer.Records], [Consumer.Batches], [Consumer.Run] and
 // [Consumer.Serve] look up the end offsets when they begin, and stop there. [Consumer.Poll] returns io.EOF at the end.
-// The next call reads the records that have been written since. Consecutive calls that find nothing take up to half a
-// second each, so calling them in a loop does not flood the brokers.
+// If you call one of these methods again, it reads the records that were written in the meantime. Consecutive calls
+// that find no records take up to half a second each, so repeating the call does not flood the brokers.
 //
 // A loop skips the records of aborted transactions, and offsets that compaction has removed. With [ReadCommitted] it
-// stops before the first transaction that is open when the loop begins. A broker may still report a transaction as open
-// for a few milliseconds after its commit. If a topic has no records, the loop ends immediately. If a topic does not
-// exist, the loop returns an error.
+// stops before the first transaction that is open when the loop begins. That can include a transaction that has just
+// committed, because a broker may report it as open for a few more milliseconds. If a topic has no records, the loop
+// ends immediately. If a topic does not exist, the loop returns an error.
 //
 // If a partition's leader does not respond, the consumer starts reading the other partitions after about a second. It
 // keeps requesting that partition's end offset, and uses the one that the leader eventually returns. If the leader does
 // not respond within the time limit of [Consumer.EndOffsets], the loop ends with an error.
 //
 // In a group, a loop ends when this member has read its own partitions. The loop also waits until the group is stable,
-// because this member may still get the partitions of a member that has died. That can take until the dead member's
-// session timeout.
+// because this member may still get the partitions of a member that has died. That wait can last until the dead
+// member's session times out.
 //
 // The option also applies to txn.Session.Transform and the Pipe of package journal. The pipes of package txn
 // (Session.Pipe and its variants) and txn.Session.Consume reject it.
@@ -98,7 +98,8 @@ func MaxBytes(n int) Option { return func(c *Config) { c.MaxBytes, c.maxBytesSet
 //
 // By default the limit starts at 1 MiB and adapts to latency and bandwidth. It grows up to [MaxBytes] while the
 // application is waiting for a distant broker, and shrinks on a connection with low bandwidth. Setting any value, even
-// 1 MiB, disables that. So do [LowLatency], [HighThroughput], and changing the field [Config.MaxPartitionBytes].
+// 1 MiB, makes the limit fixed. It is also fixed if you use [LowLatency] or [HighThroughput], or change the field
+// [Config.MaxPartitionBytes].
 func MaxPartitionBytes(n int) Option {
 	return func(c *Config) { c.MaxPartitionBytes, c.partitionBytesSet = n, true }
 }
@@ -121,8 +122,8 @@ func ReuseMemory() Option { return func(c *Config) { c.ReuseMemory = true } }
 // default is the client's rack.
 func Rack(rack string) Option { return func(c *Config) { c.Rack = rack } }
 
-// FailFast ends loops and [Consumer.Run] at the first error of a partition. Otherwise they continue with the other
-// partitions.
+// FailFast ends loops and [Consumer.Run] as soon as any partition has an error. By default, they continue with the
+// other partitions.
 func FailFast() Option { return func(c *Config) { c.FailFast = true } }
 
 // Intercept adds functions that see each record before the program does.
@@ -131,7 +132,7 @@ func Intercept(list ...Interceptor) Option {
 }
 
 // OnEvent sets a function that is called for every event. It must not block or close the consumer. During
-// [Consumer.Close], two calls can overlap.
+// [Consumer.Close], two calls of f can run concurrently.
 func OnEvent(f func(Event)) Option { return func(c *Config) { c.OnEvent = f } }
 
 // LowLatency prefers quick fetch responses to large ones. Brokers respond as soon as they have a record, with up to 256

@@ -9,8 +9,8 @@ import (
 
 // Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. You may keep or
 // modify the slice. No record is lost if ctx is canceled. If one partition has an error, Poll first returns the records
-// that precede the error. It then returns the error, without records, and the next call continues with the other
-// partitions.
+// that precede the error. A later call returns the error, without records, and the call after that continues with the
+// other partitions.
 //
 // With [UntilEnd], Poll returns io.EOF at the end. In a group, each call marks the records of the previous call as
 // processed. To collect larger batches, use [Consumer.RunBatches].

@@ -11,9 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/configs"
 )
 
-// Properties takes the settings of a Java consumer, such as "fetch.min.bytes". It ignores keys of the client and of
-// other packages, so you can pass the same map to all of them. [client.ReadProperties] reads the map from a file. New
-// reports invalid values and unknown keys. KEYS.md in this package's directory lists all keys.
+// Properties configures the consumer with the properties of Kafka's Java consumer, such as "fetch.min.bytes". It
+// ignores keys that belong to the client or to Ottla's other packages, so you can pass the same map to all of them.
+// [client.ReadProperties] reads the map from a file. New reports invalid values and unknown keys. KEYS.md in this
+// package's directory lists all keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		c.problems = append(c.problems, seam.Apply(keys, c, properties)...)

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// Records yields records until ctx is done or the consumer is closed. It then yields the cause as an error, once, and
-// ends. Records of one partition come in order, and the loop alternates between partitions.
+// Records yields records until ctx is done or the consumer is closed. It then yields one final error with the cause.
+// Records of one partition come in order, and the loop alternates between partitions.
 //
 // An error for one partition is yielded with a [Record] that identifies the partition. If the loop continues, it gets
 // the records of the other partitions; see [FailFast].
@@ -36,17 +36,17 @@ func (c *Consumer) yieldAll(ctx context.Context, yield func(Record, error) bool)
 }
 
 // RecordsUntil is like [Consumer.Records], but yields only the records below the given offsets. The loop ends when each
-// partition in offsets has been read up to its offset. It also ends if the remaining offsets hold nothing to deliver,
-// such as transaction markers, aborted records or records removed by compaction. It waits for records that are yet to
-// be written, and with [ReadCommitted] for open transactions. It yields no records of partitions that are not in
+// partition in offsets has been read up to its offset. It also ends if only offsets with nothing to deliver remain,
+// such as those of transaction markers, aborted records or records removed by compaction. It waits for records that are
+// yet to be written, and with [ReadCommitted] for open transactions. It yields no records of partitions that are not in
 // offsets. A later loop continues where this one has ended.
 //
 //	ends, err := c.HighWatermarks(ctx, partitions...)
 //	...
 //	for r, err := range c.RecordsUntil(ctx, ends) {
 //
-// The error matches [ErrNotAssigned] for a partition that the consumer cannot read. A member of a group reads only the
-// partitions that it owns.
+// If offsets names a partition that the consumer cannot read, the loop yields an error that matches [ErrNotAssigned]. A
+// member of a group reads only the partitions that it owns.
 func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		c.yieldRecords(ctx, yield, func() (func(), error) { return c.enterUntil(ctx, offsets) })

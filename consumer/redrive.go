@@ -25,8 +25,8 @@ type Redriven struct {
 type RedriveOption func(*redrive)
 
 // RedriveTo sends the dead letters to a [RetryTopic] instead of their original topic, so that other groups do not get
-// them again. Name a retry topic of the group in which they failed. They are due immediately, but must wait for the
-// earlier records in that topic, so choose the topic with the shortest delay.
+// them again. Name a retry topic of the group in which they failed. The topic's delay does not apply to them, but they
+// have to wait behind the records that are already in the topic. So choose the topic with the shortest delay.
 //
 // Only one group reads a retry topic, so [Redrive] fails if the dead letters come from several groups. In that case,
 // use [RedriveIf] to select the dead letters of one group by their HeaderDeadGroup header.
@@ -35,9 +35,9 @@ func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to
 // RedriveGroup names the consumer group whose offsets record which dead letters have been sent back. The default is the
 // name of the dead-letter topic followed by "-redrive". A new group starts with the oldest dead letter.
 //
-// [Redrive] asks the brokers to keep the group's offsets until you delete the group; see [KeepOffsets]. If Redrive
-// crashes, the offsets expire after offsets.retention.minutes (7 days). [RedriveDryRun] shows how many records a call
-// would send.
+// [Redrive] asks the brokers to keep the group's offsets until you delete the group; see [KeepOffsets]. If the process
+// crashes during Redrive, the offsets expire after offsets.retention.minutes (7 days). [RedriveDryRun] shows how many
+// records a call would send.
 func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
 
 // RedriveIf sends only the dead letters for which f returns true. The stored position also moves past the other dead
@@ -65,15 +65,15 @@ type redrive struct {
 	gone       map[TopicPartition]bool
 }
 
-// Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep their key,
-// value and headers, lose the headers about their failure, and get a new timestamp. Call it when the cause of the
-// failures is fixed.
+// Redrive sends the records of a dead-letter topic back to the partitions that they came from. Each record keeps its
+// key, value and original headers. It loses the headers that describe its failure, and gets a new timestamp. Call
+// Redrive when the cause of the failures is fixed.
 //
 // Redrive stops at the offsets that were the end of the topic when it began, so a record that fails again is not sent
 // twice. The next call continues from there; see [RedriveGroup]. After an error or a crash, the next call may repeat up
 // to 500 records. Do not run two calls with the same group at the same time.
 //
-// Redrive deletes nothing. It skips these dead letters, and logs a warning:
+// Redrive deletes nothing. It skips the following dead letters, and logs a warning:
 //   - those whose headers name no original topic
 //   - those whose original topic or partition no longer exists
 //   - those that a broker wrote for a share group without a copy of the record

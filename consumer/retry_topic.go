@@ -13,15 +13,16 @@ import (
 )
 
 // RetryTopic adds one more attempt for a failed record, after a delay that can range from seconds to days. A record
-// that has used up its [Attempts] is written to the topic, and its partition continues. After the delay the handler
-// gets it again, with its original topic, partition, offset and timestamp. Use the option once for each attempt:
+// that has used up its [Attempts] is written to the retry topic, and Run continues with the rest of its partition.
+// After the delay, the handler gets the record again, with its original topic, partition, offset and timestamp. Use the
+// option once for each attempt:
 //
 //	err := c.Run(ctx, handle,
 //		consumer.RetryTopic("billing-retry-1m", time.Minute),
 //		consumer.RetryTopic("billing-retry-1h", time.Hour),
 //		consumer.DeadLetter("billing-dead"))
 //
-// A retried record loses its order: later records with the same key overtake it.
+// A retry topic does not preserve order: later records with the same key overtake the failed one.
 //
 // Each delay needs a topic of its own, with a longer retention than the delay. Create the topics first. [Consumer.Run]
 // reads them in a second group, whose name is that of the consumer's group followed by "-retry". It pauses their
@@ -33,8 +34,8 @@ import (
 // member, which takes extra time. If no running member reads that topic, the member calls its own handler with the
 // retry.
 //
-// If you rename or remove a retry topic, keep its option until the topic has no lag. Otherwise its remaining records
-// are never retried. Run logs a warning about such records, as long as it has at least one RetryTopic.
+// Before you rename or remove a retry topic, wait until the second group has no lag on it. Otherwise the records left
+// in the topic are never retried. Run logs a warning about such records, as long as it has at least one RetryTopic.
 //
 // With RetryTopic, the default of Attempts is 1.
 func RetryTopic(topic string, delay time.Duration) RunOption {

@@ -30,9 +30,9 @@ import (
 //
 // With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. An ordinary error releases
 // the record after [RetryBackoff], so that it is delivered again, to any member. After [Busy] or [Unavailable], the
-// member keeps the record and retries it itself. The lock of the record is renewed while handle runs, up to
-// [MaxPollInterval]. If the lock is lost, the ctx of handle is canceled with ErrLost. Run rejects Attempts and
-// [DeadLetter] in a share group; set the group's configs on the brokers instead.
+// member keeps the record and retries it itself. Run renews the record's lock while handle runs, for at most
+// [MaxPollInterval]. If the lock is lost, the ctx of handle is canceled with ErrLost. In a share group, Run returns an
+// error if you pass Attempts or [DeadLetter]; set the corresponding group configs on the brokers instead.
 //
 // Run returns in these cases:
 //   - ctx is done, or the consumer is closed (ErrClosed).
@@ -46,9 +46,9 @@ import (
 // You may call Run again, except after ErrFenced or ErrClosed. If authentication had failed or the group had rejected
 // the member, the new call rejoins the group. If an error has halted a partition, call [Consumer.Seek] first.
 //
-// While calls take only a few microseconds, a single goroutine makes all calls for a partition one after another, which
-// is much cheaper. If one of those calls then blocks, records with other keys wait about 2 ms before other goroutines
-// take them over.
+// As long as handler calls take only a few microseconds, a single goroutine makes all calls for a partition one after
+// another. That is much cheaper than spreading them over several goroutines. If one of those calls then blocks, records
+// with other keys wait about 2 ms before other goroutines take them over.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error, opts ...RunOption) (err error) {
 	o := DefaultRunOptions()
 	if err := c.applyRunOptions(ctx, &o, opts); err != nil {

@@ -17,8 +17,8 @@ import (
 // SetAside lets the other keys of a partition continue while one key is failing, is slow, or has more records than one
 // worker can process. The order of each key is preserved. When the records of such keys fill the partition's [Buffer],
 // [Consumer.Run] or [Consumer.RunBatches] moves them to separate memory and continues reading. The argument bytes
-// limits that memory, for all partitions together. Zero turns the option off. With the option, retries get at most half
-// of the workers, rounded up.
+// limits that memory, for all partitions together. Zero turns the option off. With SetAside, retries may use at most
+// half of the workers, rounded up.
 //
 // The committed offset stays at the first unfinished record, and its metadata lists the unfinished records. The next
 // owner of the partition therefore skips the finished records, and continues the attempt counts of the unfinished ones.
@@ -29,9 +29,9 @@ import (
 // each output is still written exactly once. The output keeps the order of each input key, but not the order of the
 // input partition.
 //
-// When the memory or the list is full, the partition stops as it does without the option. A list holds about 350 keys.
-// SetAside needs a [Group]. Run and RunBatches reject it together with [ManualCommit]. All consumers of a client
-// together may set aside at most a quarter of [client.MemoryBudget].
+// When the memory or the list is full, Run stops fetching the partition, as it would without SetAside. A partition's
+// list holds about 350 keys. SetAside needs a [Group]. Run and RunBatches reject it together with [ManualCommit]. All
+// consumers of a client together may set aside at most a quarter of [client.MemoryBudget].
 func SetAside(bytes int) RunOption { return func(o *RunOptions) { o.aside = bytes } }
 
 // recordOverhead is the memory of a record that is set aside, without its key, value and headers.

@@ -16,19 +16,19 @@ import (
 //		return insert(ctx, batch)
 //	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
 //
-// handle is called when [BatchRecords] or [BatchBytes] are reached, or when a record has waited for [BatchWait]. It is
-// also called with a smaller batch when [UntilEnd] reaches the end of the log, or when [client.MemoryBudget] has no
+// handle is called when a batch reaches [BatchRecords] or [BatchBytes], or when a record has waited for [BatchWait]. It
+// is also called with a smaller batch when [UntilEnd] reaches the end of the log, or when [client.MemoryBudget] has no
 // room for more records.
 //
 // Before a partition is given up, and at [Consumer.Close], RunBatches processes the waiting records if they fit into
-// one batch. It leaves a larger backlog to the partition's next owner. If ctx is canceled and there is no
+// one batch. If they do not fit, it leaves them to the partition's next owner. If ctx is canceled and there is no
 // [GracePeriod], records that are still waiting for a batch are not committed, so they are delivered again.
 //
 // A batch may mix records from several partitions. The records of each partition are in order. handle may keep or sort
 // the slice. One batch is processed at a time, unless you set [Concurrency]. Records with the same key and partition
 // are never in two running batches at once.
 //
-// The records are done when handle returns nil. Otherwise the error decides:
+// The records are done when handle returns nil. Otherwise, what happens depends on the error that it returns:
 //
 //   - With [BatchErrors], only the records that it names have failed. When one of them is retried, later records with
 //     the same key are delivered again too, to keep their order.
@@ -37,9 +37,9 @@ import (
 //     Only a record that fails alone goes to a retry topic or the dead-letter topic.
 //   - [Unavailable], [Busy] and [RetryAfter] apply to all records of the batch.
 //
-// So handle should write all records or none, or tolerate getting some records twice. Its ctx is canceled when one of
-// the batch's partitions is lost. [Config.BatchMiddleware] wraps handle, but middleware added with [Use] does not.
-// RunBatches needs [Group]; it does not work with [ShareGroup].
+// Because batches are retried, handle should either write each batch atomically, or tolerate getting some records
+// twice. Its ctx is canceled when one of the batch's partitions is lost. [Config.BatchMiddleware] wraps handle, but
+// middleware added with [Use] does not. RunBatches needs [Group]; it does not work with [ShareGroup].
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
 	o := DefaultRunOptions()
 	if err := c.applyBatchOptions(ctx, &o, opts); err != nil {

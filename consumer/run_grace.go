@@ -17,12 +17,12 @@ import (
 // A record whose call was canceled is delivered again. So are the later records of its partition, unless you use
 // [SetAside]. With [UntilEnd], stopping before the end of the log returns an error that wraps the cause of ctx.
 //
-// Run returns at most 5 s after the grace period, even if Kafka is down or a handler ignores its ctx. The error then
-// says what was not committed. If [DrainTimeout] is shorter than d, the handlers get only that long. A member with an
-// [InstanceID] stays in its group, unless you call [Consumer.Leave] afterwards.
+// Run returns at most 5 s after the grace period, even if Kafka is down or a handler ignores its ctx. In those cases,
+// its error says what was not committed. If [DrainTimeout] is shorter than d, the handlers get only DrainTimeout to
+// finish. A member with an [InstanceID] stays in its group, unless you call [Consumer.Leave] afterwards.
 //
-// A program with GracePeriod(20*time.Second) and client.CloseTimeout(4*time.Second) therefore exits within the 30 s
-// that Kubernetes allows by default.
+// A program with GracePeriod(20*time.Second) and client.CloseTimeout(4*time.Second) exits within the 30 s that
+// Kubernetes allows by default.
 func GracePeriod(d time.Duration) RunOption {
 	return func(o *RunOptions) { o.grace, o.graceful = d, true }
 }

@@ -15,7 +15,7 @@ type RunOptions struct {
 	// counts batches (1).
 	Concurrency int
 	// Buffer is how far Run may get ahead of the oldest unfinished record of a partition (1000 records). At that limit,
-	// Run stops fetching the partition. RunBatches raises the limit if its batches need more.
+	// Run stops fetching the partition. RunBatches raises the limit if it is too low to fill the batches.
 	Buffer int
 	// Attempts is how many times a record is tried before it goes to a retry topic or the dead-letter topic, including
 	// the first attempt (10, or 1 with RetryTopic).
@@ -54,13 +54,14 @@ func DefaultRunOptions() RunOptions {
 }
 
 // Concurrency sets how many records [Consumer.Run] processes at the same time (16 by default), or how many batches
-// [Consumer.RunBatches] does (1 by default). For a handler that returns [Busy], it is only an upper limit.
+// [Consumer.RunBatches] processes at the same time (1 by default). For a handler that returns [Busy], it is only an
+// upper limit.
 func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency = n } }
 
 // Buffer sets how far [Consumer.Run] may get ahead of the oldest unfinished record of a partition (1000 records by
-// default). Finished records after the unfinished one count toward the limit too. With large records the buffer can be
-// full sooner, because it also has a limit in bytes, which is usually [MaxPartitionBytes]. When the buffer is full, Run
-// stops fetching that partition (backpressure).
+// default). Finished records after the unfinished one count toward the limit too. The buffer also has a limit in bytes,
+// usually [MaxPartitionBytes], so it may hold fewer records if they are large. When the buffer is full, Run stops
+// fetching that partition (backpressure).
 func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
 
 // Attempts sets how many times [Consumer.Run] tries a record, including the first attempt. The default is 10, or 1 with
@@ -90,8 +91,9 @@ func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLet
 // can move the whole topic to the dead-letter topic. A record that would exceed the limit keeps being retried with its
 // backoff. Errors marked with [Permanent] do not count toward the limit. Zero means no limit.
 //
-// A record that is being retried blocks its key, and after [Buffer] more records it blocks its whole partition. So more
-// than n bad records a minute delay the good records. [RetryTopic] and [SetAside] let the good records continue.
+// A record that is being retried blocks its key, and after [Buffer] more records it blocks its whole partition. So if
+// more than n bad records arrive per minute, they delay the good records. [RetryTopic] and [SetAside] let the good
+// records continue.
 func DeadLettersPerMinute(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
 }
@@ -100,10 +102,11 @@ func DeadLettersPerMinute(n int) RunOption {
 // a record to a retry topic or the dead-letter topic, or releasing it to a share group. Run then treats every error
 // except [Permanent] as [Unavailable], until a record succeeds.
 //
-// In case the records themselves are bad, Run still gives up on the oldest one every 30 s. So an outage makes Run give
-// up on n records plus two a minute, and a bad record delays a good one by at most a minute.
+// The records themselves might be bad, so Run still gives up on the oldest one every 30 s. In a real outage, Run
+// therefore gives up on n records at first, and then on two more each minute. A bad record delays a good one by at most
+// a minute.
 //
-// Deprecated: any success ends the assumed outage, even that of a record which the handler merely ignores. Use
+// Deprecated: any successful call ends the assumed outage, even if the handler has merely ignored its record. Use
 // [DeadLettersPerMinute].
 func OutageAfter(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n, Outage: n != 0} }
@@ -113,7 +116,7 @@ func OutageAfter(n int) RunOption {
 func BatchRecords(n int) RunOption { return func(o *RunOptions) { o.BatchRecords = n } }
 
 // BatchBytes sets the maximum total size of the keys and values in a batch of [Consumer.RunBatches]. The default is
-// 4 MiB. A larger record gets a batch of its own.
+// 4 MiB. A record that exceeds the limit gets a batch of its own.
 func BatchBytes(n int) RunOption { return func(o *RunOptions) { o.BatchBytes = n } }
 
 // BatchWait sets how long a record waits for its batch to fill (1 s by default). With zero, a batch consists of the

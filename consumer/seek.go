@@ -12,10 +12,10 @@ import (
 // delivered. Seek also restarts a halted partition. With [Consumer.Run] and [Consumer.Serve], unfinished records from
 // before the Seek are dropped, and the partition continues when its running calls have returned.
 //
-// Seek does not block. If the target is [Earliest] or a time, for example, the consumer looks up the offset later. If
-// the consumer does not read the partition, the error matches [ErrNotAssigned]. If a rebalance is already taking the
-// partition away, this member reads no more of it. Seek then only keeps the commit from going past the target, so that
-// the next owner reads the records from there again.
+// Seek does not block. For a target such as [Earliest] or a time, the consumer looks up the offset in the background.
+// If the consumer does not read the partition, the error matches [ErrNotAssigned]. If a rebalance is already taking the
+// partition away, this member reads no more of it. The only effect of Seek is then that the member does not commit past
+// the target, so the next owner reads the records from the target onward again.
 //
 // If you call Seek during a transaction that is then aborted, the partition continues at the transaction's first record
 // or at the target of the Seek, whichever is lower.
@@ -46,11 +46,12 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 // Pause stops reading partitions, and keeps their positions. If you call it inside a loop, it takes effect immediately.
 // If you call it from another goroutine, one more record may be delivered. Handlers of [Consumer.Run] and
 // [Consumer.Serve] still get the records that are already buffered for them, including retries that do not go through a
-// retry topic. If this member reads one of the partition's records from a retry topic, that retry waits too. It
-// continues at most 5 s after [Consumer.Resume].
+// retry topic. A record in a retry topic waits if the member that reads it has paused the record's original partition.
+// That record is retried at most 5 s after [Consumer.Resume].
 //
 // If the consumer does not read one of the partitions, the error matches [ErrNotAssigned], and nothing changes. If the
-// group revokes a partition and later assigns it again, it is no longer paused; see [Consumer.PauseAll].
+// group revokes a partition and later assigns it again, the partition is no longer paused. For a pause that survives
+// rebalances, use [Consumer.PauseAll].
 func (c *Consumer) Pause(list ...TopicPartition) error {
 	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
 }

@@ -27,17 +27,17 @@ type servedPartition interface {
 func (cl *Claim) TopicPartition() TopicPartition { return cl.claim.TopicPartition }
 
 // Ending returns a context that is canceled as soon as the member must give up the partition. Its cause is
-// [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. Unless the partition is lost, the handler's own ctx is canceled
-// only later, so that the handler can finish. Any goroutine may call Ending.
+// [ErrRevoked], [ErrLost], [ErrFenced] or [ErrClosed]. The handler's own ctx is canceled later, so that the handler has
+// time to finish. If the partition is lost, both contexts are canceled at once. Any goroutine may call Ending.
 func (cl *Claim) Ending() context.Context { return cl.claim.Ending }
 
 // Records yields the records of the partition in order. The loop ends by itself when the member must give up the
 // partition or has lost it, and when ctx is done. After an error the loop may continue.
 //
 // A record counts as processed when the loop requests the next one. If you break out of the loop and the handler
-// returns nil, the current record counts as processed too. That does not apply if ctx, the handler's ctx or the context
-// from [Claim.Ending] is already done. The current record is then delivered again, so call [Claim.Commit] if you have
-// processed it.
+// returns nil, the current record counts as processed too. But if you break out after ctx, the handler's ctx or the
+// context from [Claim.Ending] is done, the current record is delivered again. In that case, call [Claim.Commit] if you
+// have processed it.
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) { cl.p.loop(ctx, yield) }
 }

@@ -29,11 +29,13 @@ var errExplicit = errors.New("consumer: share.acknowledgement.mode is explicit, 
 
 // ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get
 // individual records from any partition, and acknowledge each of them. A record that is released, or not acknowledged
-// in time, goes to another member. The order of records is not preserved. Share groups need Apache Kafka 4.2.
+// in time, is delivered again, to any member. The order of records is not preserved. Share groups need Apache Kafka 4.2
+// or later.
 //
 // A new share group starts at the end of the log. The broker does not store that start offset until the group has
-// acknowledged a record. If a restart comes before that, the group may start at the new end, and skip the records that
-// were written in between. To start elsewhere, set the group's config share.auto.offset.reset.
+// acknowledged a record. If a restart happens before the first acknowledgement, the group may start at the end of the
+// log again, and skip the records that were written in between. To start elsewhere, set the group's config
+// share.auto.offset.reset.
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup, c.groupSet = id, true } }
 
 func newShareConsumer(c *Consumer) *share.Consumer {

@@ -17,7 +17,7 @@ type AnswerError struct {
 	First, Last int64         // the range of offsets, inclusive
 	Answer      string        // "accept", "release", "reject" or "renew"
 	Late        time.Duration // how long after the lock expired the acknowledgement was made; zero if it was in time
-	Err         error         // ErrLost, ErrAnswered, the broker's code with its text, or the error of the connection
+	Err         error         // ErrLost, ErrAnswered, the broker's error code and message, or a connection error
 }
 
 // Error returns a message that identifies the records and says what happened.

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// Subscribe changes the topics that the consumer reads, and drops its pattern. In a group, a rebalance follows.
+// Subscribe changes the topics that the consumer reads, and removes any [Pattern]. In a group, a rebalance follows.
 // Subscribe does not block. If the consumer was created with [Assign], the error matches [ErrNoGroup].
 func (c *Consumer) Subscribe(topics ...string) error {
 	return c.source.subscribe(listing(topics))
@@ -61,7 +61,7 @@ type ClaimInfo struct {
 	Committed int64     // the group's committed offset, as far as this consumer knows; -1 if there is none
 	Waiting   int       // records that wait for a handler of Run or Serve, or are being processed
 	Paused    bool      // paused by the application
-	Throttled bool      // not fetched for now, because its handlers do not keep up
+	Throttled bool      // fetching is suspended, because the handlers cannot keep up
 	InHand    time.Time // when the handler of Serve got its current record; zero if it has none
 }
 

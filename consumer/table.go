@@ -10,17 +10,17 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
-// Table holds a compacted topic in memory, with the newest value of each key. It follows the topic until [Table.Close].
-// A tombstone (a record with a null value) deletes its key. The records of a transaction are applied only after it has
-// committed, and they appear one by one, not atomically.
+// Table holds a compacted topic in memory, with the newest value of each key. It applies new records until you call
+// [Table.Close]. A tombstone (a record with a null value) deletes its key. The records of a transaction are applied
+// only after it has committed, and they appear one by one, not atomically.
 //
-// All methods are safe for concurrent use. Readers share the values, so do not change what a value points to.
+// All methods are safe for concurrent use. All callers get the same values, so do not change what a value points to.
 //
 // The table is reloaded in the background if the topic is replaced or truncated, or if retention removes unread
 // records. It is also reloaded if it has lagged for longer than the topic's delete.retention.ms, because compaction may
-// have removed a tombstone that it has not read. A lag of less than 10 s never causes that reload. Without the
-// DescribeConfigs permission on the topic, the table assumes that tombstones are kept for a day. Until a reload is
-// complete, the table keeps its old rows, and Err reports that they may be outdated.
+// have removed a tombstone that the table has not read. A lag of less than 10 s does not count, however low
+// delete.retention.ms is. Without the DescribeConfigs permission on the topic, the table assumes that tombstones are
+// kept for a day. Until a reload is complete, the table keeps its old rows, and Err reports that they may be outdated.
 //
 // New partitions are found within 30 s, or when you call [Table.CaughtUp]. If a key has records in several partitions,
 // the record with the latest timestamp wins.
@@ -38,9 +38,10 @@ type Table[K comparable, V any] struct {
 //	price, ok := prices.Get("book")
 //
 // Records without a key are skipped, with a warning. If the newest record of a key cannot be decoded, NewTable fails
-// with a [*DecodeError]. If such a record arrives after NewTable has returned, the table removes the key's row.
-// [Table.Err] then reports the problem until the key gets another record. A record whose schema does not fit K or V is
-// treated in the same way. While a system that a decoder needs is down, such as a schema registry, the table waits.
+// with a [*DecodeError]. If a record that cannot be decoded arrives after NewTable has returned, the table removes the
+// key's row. [Table.Err] then reports the problem until the key gets another record. A record whose schema does not fit
+// K or V is treated like one that cannot be decoded. While a system that a decoder needs is down, such as a schema
+// registry, the table waits.
 //
 // opts are consumer options, as for [New]. They cannot set a group, topics, a start position or an isolation level.
 func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string,

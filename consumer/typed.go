@@ -19,7 +19,7 @@ type Typed[K, V any] struct {
 	ahead *decoding.Ahead
 }
 
-// TypedRecord is a [Record] with its key and value decoded. The bytes are still available in Raw, where you can
+// TypedRecord is a [Record] with its key and value decoded. The original bytes are available in Raw, where you can
 // distinguish null from empty.
 type TypedRecord[K, V any] struct {
 	Raw   Record
@@ -39,8 +39,8 @@ func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K,
 
 // Run is like [Consumer.Run], but with decoded records. A record that cannot be decoded is not retried: it goes to the
 // dead-letter topic. Without one, Run returns a [*RecordError]. If the decoder reports an outage (see [Unavailable]),
-// Run waits until it is over. If a record's schema does not fit K or V, its partition waits for a corrected program,
-// while the other partitions continue.
+// Run waits until it is over. If a record's schema does not fit K or V, its partition waits until you deploy a
+// corrected program. The other partitions continue.
 func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)
@@ -100,8 +100,8 @@ func (e *DecodeError) Unwrap() error { return e.Err }
 
 // Records yields decoded records. It yields the same errors as [Consumer.Records]. For a record that cannot be decoded,
 // it yields a [*DecodeError], and the record's bytes are in Raw. While a decoder reports an outage (see [Unavailable]),
-// the loop waits and tries the record again. If a record's schema does not fit K or V, its partition waits for a
-// corrected program, while the other partitions continue.
+// the loop waits and tries the record again. If a record's schema does not fit K or V, its partition waits until you
+// deploy a corrected program. The other partitions continue.
 func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], error] {
 	return func(yield func(TypedRecord[K, V], error) bool) {
 		if t.shares() && t.cfg.Group.AcknowledgementMode != "explicit" {
@@ -149,12 +149,12 @@ func (t *Typed[K, V]) yieldTypedShared(ctx context.Context, yield func(TypedReco
 //
 // If a decoder reports an outage (see [Unavailable]), Decode retries for about 10 s. It then returns the error, and
 // moves the partition's position back to the record. Your loop can therefore continue without losing it: the record and
-// those after it are not committed, and are delivered again. If the record's schema does not fit K or V, Decode does
-// the same without retrying first.
+// those after it are not committed, and are delivered again. If the record's schema does not fit K or V, Decode returns
+// the error and moves the position back immediately, without retrying.
 //
-// In a share group, call [Delivery.Renew] after such an error and decode the record again. Do not release the record,
-// because each release uses up one of its few deliveries. In a handler of [Typed.Run] or of a pipe (such as
-// txn.Session.Pipe), Decode does not wait. Return its error from the handler.
+// In a share group, the position cannot move back, so call [Delivery.Renew] after either error and decode the record
+// again. Do not release the record, because each release uses up one of its few deliveries. In a handler of [Typed.Run]
+// or of a pipe (such as txn.Session.Pipe), Decode does not retry. Return its error from the handler.
 func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 	return t.decodeWaiting(context.Background(), r, true)
 }

@@ -37,5 +37,6 @@ func AtPosition(p Position) Where { return Where{machine.AtPosition(position(p))
 // At returns the position of the first record whose timestamp is t or later, or the end of the log if there is none.
 func At(t time.Time) Where { return Where{machine.At(t)} }
 
-// ByDuration returns the position of the first record that is at most d old. It is like [At] with a time d in the past.
+// ByDuration returns the position of the first record that is at most d old. It is like calling [At] with the current
+// time minus d.
 func ByDuration(d time.Duration) Where { return Where{machine.ByDuration(d)} }
