@@ -30,6 +30,7 @@ var checks = []string{
 	"TestReleasedTypedStreamsContinue",
 	"TestReleasedPendingStartsContinue",
 	"TestReleasedAsideListsContinue",
+	"TestReleasedTransactionalListsContinue",
 	"TestReleasedProfilesOpen",
 }
 
@@ -53,6 +54,7 @@ var writers = []string{
 	"TestWriteReleasedTypedStreams",
 	"TestWriteReleasedPendingStarts",
 	"TestWriteReleasedAsideLists",
+	"TestWriteReleasedTransactionalLists",
 	"TestWriteReleasedProfiles",
 }
 
