@@ -140,7 +140,7 @@ func TestSixteenCoresReadTwelveTimesAsFastAsOne(t *testing.T) {
 		"ReuseMemory": {size: 128 << 10, opts: []consumer.Option{consumer.ReuseMemory()}},
 		"budget":      {size: 128 << 10, client: []client.Option{client.MemoryBudget(128 << 20)}},
 	}
-	for name, s := range sample(t, shapes, "128 KiB", "ReuseMemory", "budget") {
+	for name, s := range wiretest.QuickCases(t, shapes, "128 KiB", "ReuseMemory", "budget") {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 3, func(t *testing.T, k *logpeer.Cluster) {
 				k.Topic("t", slices.Repeat([]int32{1, 2, 3}, 8)...)
@@ -255,7 +255,7 @@ func TestASeekALostPartitionAndCloseFreeWhatWasOpenedAhead(t *testing.T) {
 // Real batches have any size, some compress far better than others, and the reader often runs out of responses.
 func TestWithReuseMemoryUnevenBatchesTakeLittleNewMemory(t *testing.T) {
 	codecs := map[string]compress.Codec{"zstd": compress.Zstd, "lz4": compress.Lz4, "gzip": compress.Gzip, "snappy": compress.Snappy}
-	for name, codec := range sample(t, codecs, "lz4") {
+	for name, codec := range wiretest.QuickCases(t, codecs, "lz4") {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 				k.Topic("t", 1, 1)
@@ -427,7 +427,7 @@ func TestAShareGroupDecompressesAResponseOnAllCores(t *testing.T) {
 func TestHugeBatchesAreLeftToTheReader(t *testing.T) {
 	size := wiretest.Effort(t, 24<<20, 64<<20-1024)
 	codecs := map[string]compress.Codec{"zstd": compress.Zstd, "lz4": compress.Lz4, "gzip": compress.Gzip, "snappy": compress.Snappy}
-	for name, codec := range sample(t, codecs, "zstd") {
+	for name, codec := range wiretest.QuickCases(t, codecs, "zstd") {
 		t.Run(name, func(t *testing.T) {
 			b := record.NewBuilder(nil)
 			value := make([]byte, size)

@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // endings are the ways in which a program ends its consumer.
@@ -100,7 +101,7 @@ var uses = map[string]func(ctx context.Context, c *consumer.Consumer, enough fun
 // TestNextMemberGoesOnAtOnce ends the context of a program, as a signal does, and its consumer after that. The next process reads
 // what comes after the records that were processed, within a second.
 func TestNextMemberGoesOnAtOnce(t *testing.T) {
-	for end, closes := range sample(t, endings, "Close", "the client's Close") {
+	for end, closes := range wiretest.QuickCases(t, endings, "Close", "the client's Close") {
 		for use, reads := range uses {
 			for _, protocol := range []string{"classic", "consumer"} {
 				t.Run(end+", "+use+", "+protocol, func(t *testing.T) {

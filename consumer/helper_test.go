@@ -13,7 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
-	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // bubble runs a test in virtual time with a cluster of n brokers. The bubble itself fails the test if a goroutine
@@ -40,16 +39,6 @@ func consumeWith(t testing.TB, k *logpeer.Cluster, clientOpts []client.Option, o
 		require.NoError(t, cl.Shutdown(context.Background()))
 	})
 	return c
-}
-
-// sample returns the named cases of a slow test, or all of them with OTTLA_EFFORT=full.
-func sample[V any](t *testing.T, all map[string]V, quick ...string) map[string]V {
-	some := map[string]V{}
-	for _, name := range quick {
-		require.Contains(t, all, name)
-		some[name] = all[name]
-	}
-	return wiretest.Effort(t, some, all)
 }
 
 // within is a ctx that ends after d of the test's time.

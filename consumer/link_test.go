@@ -185,7 +185,7 @@ func TestABacklogUsesTheBandwidth(t *testing.T) {
 		"100 MB/s":                     {100 * mB, 300 * mB, 12, batchesOf(250 * kB)},
 	}
 	quick := []string{"8 kB/s, large batches", "8 kB/s, batches of any size", "1 MB/s, batches just too big"}
-	for name, c := range sample(t, links, quick...) {
+	for name, c := range wiretest.QuickCases(t, links, quick...) {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, c.partitions, func(t *testing.T, fl *fleet) {
 				fl.createOffsetsTopic()
@@ -210,7 +210,7 @@ func TestAHugeBacklogOnAThinLinkComesSteadilyFromAllPartitions(t *testing.T) {
 		"MaxBytes":          {consumer.MaxBytes(10 * mB)},
 		"MaxPartitionBytes": {consumer.MaxPartitionBytes(mB)},
 	}
-	for name, opts := range sample(t, limits, "defaults") {
+	for name, opts := range wiretest.QuickCases(t, limits, "defaults") {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, partitions, func(t *testing.T, fl *fleet) {
 				fl.fill(partitions, 6*mB, batchesOf(2*kB))
@@ -240,7 +240,7 @@ func TestSizesThatAreSetDoNotFollowTheLink(t *testing.T) {
 			"properties": {[]consumer.Option{consumer.Properties(properties)}, 1 << 20},
 			"fields":     {[]consumer.Option{fields}, 300 * kB},
 		}
-		for name, c := range sample(t, cases, "options") {
+		for name, c := range wiretest.QuickCases(t, cases, "options") {
 			for _, rate := range []int{0, 8 * kB} {
 				fl.link(20*time.Millisecond, rate)
 				r := fl.remote()
@@ -275,7 +275,7 @@ func TestFetchesGrowOnlyAsFarAsTheyMay(t *testing.T) {
 			"MaxResponseBytes": {roundTrip: time.Second, most: 2 * mB,
 				client: []client.Option{func(c *client.Config) { c.MaxResponseBytes = 4 * mB }}},
 		}
-		for name, c := range sample(t, cases, "near", "MaxBytes", "a budget") {
+		for name, c := range wiretest.QuickCases(t, cases, "near", "MaxBytes", "a budget") {
 			fl.link(c.roundTrip, 0)
 			r := fl.remote(c.client...)
 			budget := r.Config().MemoryBudget

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestBadRecordsAreNoOutage(t *testing.T) {
@@ -35,7 +36,7 @@ func TestBadRecordsAreNoOutage(t *testing.T) {
 		"scattered":              {bad: scattered, dead: 40, limit: 15 * time.Minute},
 		"scattered, retry topic": {bad: scattered, opt: topic, dead: 40, limit: 80 * time.Second},
 	}
-	for name, of := range sample(t, cases, "one key, one attempt", "burst, batches", "scattered, retry topic") {
+	for name, of := range wiretest.QuickCases(t, cases, "one key, one attempt", "burst, batches", "scattered, retry topic") {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 2000)

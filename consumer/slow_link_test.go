@@ -23,7 +23,7 @@ func TestAGrownFetchIsDroppedWhenItsLinkBecomesThin(t *testing.T) {
 		"MaxBytes":          {consumer.MaxBytes(20 * mB)},
 		"MaxPartitionBytes": {consumer.MaxPartitionBytes(10 * mB)},
 	}
-	for name, opts := range sample(t, limits, "defaults") {
+	for name, opts := range wiretest.QuickCases(t, limits, "defaults") {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				n := fl.fill(1, 30*mB, batchesOf(16*kB))

@@ -28,6 +28,21 @@ func Effort[T any](tb testing.TB, quick, full T) T {
 	return quick
 }
 
+// QuickCases returns the cases of a slow table test that are named in quick. If OTTLA_EFFORT is "full", it returns all
+// cases. A name that is not in the table fails the test.
+func QuickCases[V any](tb testing.TB, all map[string]V, quick ...string) map[string]V {
+	tb.Helper()
+	some := map[string]V{}
+	for _, name := range quick {
+		c, ok := all[name]
+		if !ok {
+			tb.Fatalf("the table has no case %q", name)
+		}
+		some[name] = c
+	}
+	return Effort(tb, some, all)
+}
+
 // Amount returns the number in OTTLA_EFFORT, or usual if the variable holds no number. The test defines the unit.
 func Amount(tb testing.TB, usual int) int {
 	tb.Helper()

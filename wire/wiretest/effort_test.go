@@ -31,6 +31,16 @@ func TestEffortFollowsItsVariable(t *testing.T) {
 	}
 }
 
+func TestQuickCasesAreTheNamedOnesUnlessTheEffortIsFull(t *testing.T) {
+	all := map[string]int{"small": 1, "large": 2}
+	t.Setenv("OTTLA_EFFORT", "")
+	require.Equal(t, map[string]int{"small": 1}, wiretest.QuickCases(t, all, "small"))
+
+	t.Setenv("OTTLA_EFFORT", "full")
+	require.Equal(t, all, wiretest.QuickCases(t, all, "small"))
+	require.Equal(t, `the table has no case "tiny"`, fatalOf(func(tb testing.TB) { wiretest.QuickCases(tb, all, "tiny") }))
+}
+
 func TestABadEffortFailsTheTest(t *testing.T) {
 	const want = "want full, a number from 1 to 2147483647, seed=17 or seed=100-199"
 	for value, problem := range map[string]string{

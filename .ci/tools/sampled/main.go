@@ -1,5 +1,6 @@
 // Sampled prints the tests that a plain go test leaves out, or runs with only a sample: those with the build tag
-// explore, and those that reach wiretest.Effort. Each line has the directory of a package and the name of a test.
+// explore, and those that reach wiretest.Effort or wiretest.QuickCases. Each line has the directory of a package and
+// the name of a test.
 //
 //	sampled FILE...
 //
@@ -48,6 +49,9 @@ type users map[string][]string
 // effort is the name of wiretest.Effort. A declaration with the tag explore counts as its user.
 const effort = "Effort"
 
+// quickCases is the name of wiretest.QuickCases, which calls wiretest.Effort.
+const quickCases = "QuickCases"
+
 var (
 	exploreTag = regexp.MustCompile(`(?m)^//go:build explore\b`)
 	testName   = regexp.MustCompile(`^(Test|Fuzz)`)
@@ -93,9 +97,9 @@ func namesOf(decl ast.Decl) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "_" })
 }
 
-// sampledTests returns the tests from which a chain of names leads to effort.
+// sampledTests returns the tests from which a chain of names leads to effort or quickCases.
 func (u users) sampledTests() []string {
-	reached := []string{effort}
+	reached := []string{effort, quickCases}
 	for i := 0; i < len(reached); i++ {
 		for _, user := range u[reached[i]] {
 			if !slices.Contains(reached, user) {

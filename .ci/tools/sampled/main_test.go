@@ -12,6 +12,7 @@ func TestATestIsSampledIfAnyPathLeadsToEffort(t *testing.T) {
 			func TestDirectly(t *T)  { wiretest.Effort[int](t, 1, 2) }
 			func TestByMethod(t *T)  { newFlood(t).pour() }
 			func TestByTable(t *T)   { cases["large"](t) }
+			func TestByCases(t *T)   { wiretest.QuickCases(t, table, "small") }
 			func TestAlwaysWhole(t *T) { newFlood(t); _ = wiretest.Seeds(t, 3) }`,
 		"help_test.go": `package p
 			var cases = map[string]func(*T) int{"large": size}
@@ -26,7 +27,7 @@ func TestATestIsSampledIfAnyPathLeadsToEffort(t *testing.T) {
 		}
 	}
 
-	want := []string{"FuzzTagged", "TestByMethod", "TestByTable", "TestDirectly"}
+	want := []string{"FuzzTagged", "TestByCases", "TestByMethod", "TestByTable", "TestDirectly"}
 	if got := u.sampledTests(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
