@@ -108,8 +108,7 @@ type Config struct {
 	Observers []Observer
 	// OnBatch holds functions that are called for each record batch that is written or read.
 	OnBatch []func(BatchEvent)
-	// Seed is the random seed for back-off jitter, to make tests repeatable. Zero means a random seed. For the
-	// bootstrap servers, see Seeds.
+	// Seed is the random seed for back-offs; see [Jitter]. For the bootstrap servers, see Seeds.
 	Seed uint64
 
 	problems []error // errors of options, for Validate to report

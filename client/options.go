@@ -174,6 +174,7 @@ func Observe(o Observer) Option {
 	}
 }
 
-// Jitter sets the random seed for back-offs. Two clients with the same seed use the same delays, which makes tests
-// repeatable.
+// Jitter sets the random seed for the back-offs of connecting, producing, fetching and group membership, so that those
+// delays repeat in tests. The seed does not affect the retries of a handler, the pauses of Pipe and Transform, or admin
+// calls. Zero means a random seed.
 func Jitter(seed uint64) Option { return func(c *Config) { c.Seed = seed } }

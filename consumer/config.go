@@ -45,9 +45,10 @@ type Config struct {
 	// MaxWait is how long a broker waits for MinBytes (fetch.max.wait.ms, 500 ms).
 	MaxWait time.Duration
 	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A batch that exceeds the limit is still
-	// fetched whole. Across all partitions, the consumer normally prefetches up to about four times MaxBytes. It
-	// exceeds that amount only if a loop or handler would otherwise have no records to process. Unless you set
-	// MaxBytes, responses are smaller on a connection with low bandwidth; see the option MaxBytes.
+	// fetched whole. Across all partitions, the consumer normally prefetches up to about four times MaxBytes, or four
+	// times MaxPartitionBytes if that is larger. It exceeds that amount only if a loop or handler would otherwise have
+	// no records to process. Unless you set MaxBytes, responses are smaller on a connection with low bandwidth; see the
+	// option MaxBytes.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
 	// consumer fetches more of a partition when less than this amount is buffered. Unless you set it, the limit adapts

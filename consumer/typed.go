@@ -82,7 +82,8 @@ func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Contex
 	}, opts...)
 }
 
-// DecodeError says which record could not be decoded. A loop may continue after it.
+// DecodeError says which record could not be decoded. If [Typed.Records] yields a DecodeError, you can continue
+// the loop with the next record.
 type DecodeError struct {
 	Record Record
 	Part   string // "key" or "value"

@@ -117,7 +117,8 @@ func (a *App) Status() (list []Status) {
 }
 
 // Ready reports whether Run has joined the group, and has restored its tasks. It may have none. In a rolling upgrade,
-// stop an old process only when the new one is ready, so make it part of the readiness probe.
+// stop an old process only when the new one is ready, so make Ready part of the readiness probe. If the process serves
+// queries, use Ready as the startup probe instead, because it can be false in all processes at once.
 func (a *App) Ready() bool { return a.statuses.Ready() }
 
 // add adds a node to the graph.
