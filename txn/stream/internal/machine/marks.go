@@ -3,6 +3,7 @@ package machine
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
@@ -70,6 +71,23 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 			"reset the application with 'ottla streams reset'", m.task, tasks)
 	}
 	return m, nil
+}
+
+// DescribeMark puts the value of a time mark into words, for package scripts.
+func DescribeMark(b []byte) string {
+	m, err := decodeMark(b, math.MaxInt32)
+	if err != nil {
+		return err.Error()
+	}
+
+	text := fmt.Sprintf("task %d is caught up at %d", m.task, m.CaughtUp)
+	if m.Time >= 0 {
+		text += fmt.Sprintf(", promises the time %d", m.Time)
+	}
+	if m.wanted > 0 {
+		text += fmt.Sprintf(", and requests all to catch up at %d", m.wanted)
+	}
+	return text
 }
 
 // marks is what the reader of a partition knows about the upstream tasks. It is not stored: a new reader asks again.
