@@ -162,7 +162,7 @@ func TestAnOutageCostsTwoRecordsAMinute(t *testing.T) {
 }
 
 func TestNoMinuteHasMoreDeadLettersThanTheLimit(t *testing.T) {
-	for _, ignored := range []float64{0, 0.1, 0.5, 0.9} {
+	for _, ignored := range wiretest.Effort(t, []float64{0, 0.9}, []float64{0, 0.1, 0.5, 0.9}) {
 		r := rand.New(rand.NewPCG(1, 1))
 		log := make([]entry, 2000)
 		for i := range log {

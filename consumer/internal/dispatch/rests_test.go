@@ -2,6 +2,8 @@ package dispatch_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const ms = time.Millisecond
@@ -24,12 +27,21 @@ var apis = map[string]api{
 	"slots":           {slots: 8, latency: 100 * ms},
 }
 
+// eachAPI runs a test for each API, with and without Retry-After, and with few and many workers. The quick sample gives
+// each API one of these four settings, in turn.
 func eachAPI(t *testing.T, f func(t *testing.T, s *simulation, workers int)) {
-	for name, a := range apis {
-		for _, a.retryAfter = range []time.Duration{0, time.Second} {
-			for _, workers := range []int{16, 128} {
-				t.Run(fmt.Sprint(name, "/", a.retryAfter, "/", workers), func(t *testing.T) { f(t, simulate(a, 1), workers) })
-			}
+	settings := []struct {
+		retryAfter time.Duration
+		workers    int
+	}{{0, 16}, {time.Second, 128}, {time.Second, 16}, {0, 128}}
+	for i, name := range slices.Sorted(maps.Keys(apis)) {
+		turn := i % len(settings)
+		for _, set := range wiretest.Effort(t, settings[turn:turn+1], settings) {
+			a := apis[name]
+			a.retryAfter = set.retryAfter
+			t.Run(fmt.Sprint(name, "/", a.retryAfter, "/", set.workers), func(t *testing.T) {
+				f(t, simulate(a, 1), set.workers)
+			})
 		}
 	}
 }
@@ -76,7 +88,7 @@ func TestMembersThatComeLaterGetAPartOfTheLimit(t *testing.T) {
 
 func TestNoMemberKeepsAllSlots(t *testing.T) {
 	for _, a := range []api{{slots: 2, latency: 200 * ms}, {slots: 5, latency: 200 * ms}, {slots: 10, latency: 2 * time.Second}} {
-		for seed := range uint64(4) {
+		for seed := range wiretest.Effort[uint64](t, 1, 4) {
 			s := simulate(a, seed)
 			for range 3 {
 				s.join(128)
