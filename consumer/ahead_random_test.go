@@ -33,7 +33,7 @@ import (
 // get the same records, errors and callbacks. The order between partitions depends on timing, and is not compared.
 func TestDecompressionAheadChangesNothing(t *testing.T) {
 	var openedAhead int64
-	seeds := wiretest.Seeds(t, wiretest.Effort(t, 12, 200))
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 6, 200))
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))

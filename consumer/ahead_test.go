@@ -140,7 +140,7 @@ func TestSixteenCoresReadTwelveTimesAsFastAsOne(t *testing.T) {
 		"ReuseMemory": {size: 128 << 10, opts: []consumer.Option{consumer.ReuseMemory()}},
 		"budget":      {size: 128 << 10, client: []client.Option{client.MemoryBudget(128 << 20)}},
 	}
-	for name, s := range wiretest.QuickCases(t, shapes, "128 KiB", "ReuseMemory", "budget") {
+	for name, s := range wiretest.QuickCases(t, shapes, "ReuseMemory", "budget") {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 3, func(t *testing.T, k *logpeer.Cluster) {
 				k.Topic("t", slices.Repeat([]int32{1, 2, 3}, 8)...)

@@ -112,34 +112,34 @@ func TestAWaitingKeyHoldsUpNoOtherThroughDeploys(t *testing.T) {
 			}, asideOptions(consumer.BatchRecords(20))...)
 		},
 	}
-	for way, run := range ways {
-		for keys, key := range map[string]func(int) string{"one key": oneKeyIsDown, "many keys": ownKeys} {
-			t.Run(way+"/"+keys, func(t *testing.T) {
-				withFleet(t, 1, func(t *testing.T, fl *fleet) {
-					e := &endpoint{t: t}
-					fl.writeKeys(allRecords, key)
-					for _, kill := range []bool{false, true, false} {
-						c := fl.member()
-						stop := run(t, c, e)
-						time.Sleep(20 * time.Second)
-						e.once(t, goodRecords)
-						require.ErrorIs(t, stop(), context.Canceled)
-						run(t, c, e)
-						time.Sleep(10 * time.Second)
-						if kill {
-							c.Abandon()
-						}
-						require.NoError(t, c.Close())
+	keyings := map[string]func(int) string{"one key": oneKeyIsDown, "many keys": ownKeys}
+	for way, keys := range pairs(t, namesOf(ways), namesOf(keyings)) {
+		run, key := ways[way], keyings[keys]
+		t.Run(way+"/"+keys, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				e := &endpoint{t: t}
+				fl.writeKeys(allRecords, key)
+				for _, kill := range []bool{false, true, false} {
+					c := fl.member()
+					stop := run(t, c, e)
+					time.Sleep(20 * time.Second)
+					e.once(t, goodRecords)
+					require.ErrorIs(t, stop(), context.Canceled)
+					run(t, c, e)
+					time.Sleep(10 * time.Second)
+					if kill {
+						c.Abandon()
 					}
+					require.NoError(t, c.Close())
+				}
 
-					e.back.Store(true)
-					run(t, fl.member(), e)
-					fl.awaitOrders()
-					e.once(t, allRecords)
-					require.Empty(t, fl.metadata())
-				})
+				e.back.Store(true)
+				run(t, fl.member(), e)
+				fl.awaitOrders()
+				e.once(t, allRecords)
+				require.Empty(t, fl.metadata())
 			})
-		}
+		})
 	}
 }
 

@@ -72,7 +72,7 @@ func (a *moodyAPI) handleBatch(ctx context.Context, batch []consumer.Record) err
 }
 
 func TestRefusalsAmongOtherTroublesLoseNothingAndKeepTheOrder(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, 30) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 30)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withFleet(t, 2, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 300)

@@ -108,26 +108,29 @@ func TestBusyIsUnavailableAndNeverPermanent(t *testing.T) {
 	}
 }
 
-func TestBusyFollowsALimit(t *testing.T) {
-	for _, workers := range []int{16, 128} {
-		for name, api := range map[string]*limitedAPI{"rate": {}, "Retry-After": {retryAfter: time.Second}, "slots": {hasSlots: true}} {
-			t.Run(fmt.Sprint(name, "/", workers), func(t *testing.T) {
-				withFleet(t, 3, func(t *testing.T, fl *fleet) {
-					write(t, fl.cl, "orders", 0, 4500)
-					c, cl, log := fl.watched(consumer.From(consumer.Earliest))
-					running(t, c, api.handle, consumer.Concurrency(workers), consumer.Attempts(1))
-					time.AfterFunc(30*time.Second, func() {
-						assert.Len(t, log.Lines("work waits", "cause=busy", errTooMany.Error()), 1, log.String())
-					})
+func limitedAPIs() map[string]*limitedAPI {
+	return map[string]*limitedAPI{"rate": {}, "Retry-After": {retryAfter: time.Second}, "slots": {hasSlots: true}}
+}
 
-					assert.Less(t, api.keepsUp(t, 4500), 20*time.Second)
-					assert.EqualValues(t, api.refusals, refusedCalls(cl))
-					assert.Zero(t, cl.Metrics().RecordRetries)
-					assert.Len(t, log.Lines("the wait is over"), 1)
-					assert.Len(t, log.Lines("WARN"), 2, log.String())
+func TestBusyFollowsALimit(t *testing.T) {
+	for name, workers := range pairs(t, namesOf(limitedAPIs()), []int{16, 128}) {
+		api := limitedAPIs()[name]
+		t.Run(fmt.Sprint(name, "/", workers), func(t *testing.T) {
+			withFleet(t, 3, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 4500)
+				c, cl, log := fl.watched(consumer.From(consumer.Earliest))
+				running(t, c, api.handle, consumer.Concurrency(workers), consumer.Attempts(1))
+				time.AfterFunc(30*time.Second, func() {
+					assert.Len(t, log.Lines("work waits", "cause=busy", errTooMany.Error()), 1, log.String())
 				})
+
+				assert.Less(t, api.keepsUp(t, 4500), 20*time.Second)
+				assert.EqualValues(t, api.refusals, refusedCalls(cl))
+				assert.Zero(t, cl.Metrics().RecordRetries)
+				assert.Len(t, log.Lines("the wait is over"), 1)
+				assert.Len(t, log.Lines("WARN"), 2, log.String())
 			})
-		}
+		})
 	}
 }
 
@@ -378,21 +381,20 @@ func TestARebalanceWaitsForNoRest(t *testing.T) {
 }
 
 func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
-	for _, workers := range []int{16, 128} {
-		for _, api := range []*limitedAPI{{retryAfter: time.Second}, {hasSlots: true}} {
-			share(t, 5000, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {
-				own, log := logging(t, k, slog.LevelWarn)
-				defer own.Close()
-				running(t, sharer(t, own), func(ctx context.Context, r consumer.Record) error {
-					assert.Equal(t, 1, consumer.Attempt(ctx))
-					return api.handle(ctx, r)
-				}, consumer.Concurrency(workers))
-				time.Sleep(6 * time.Second)
-				assert.Less(t, api.keepsUp(t, 5000), 20*time.Second)
-				assert.NotEmpty(t, log.Lines("cause=busy", errTooMany.Error()))
-				assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=busy")), log.String())
-			})
-		}
+	for name, workers := range pairs(t, []string{"slots", "Retry-After"}, []int{16, 128}) {
+		api := limitedAPIs()[name]
+		share(t, 5000, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {
+			own, log := logging(t, k, slog.LevelWarn)
+			defer own.Close()
+			running(t, sharer(t, own), func(ctx context.Context, r consumer.Record) error {
+				assert.Equal(t, 1, consumer.Attempt(ctx))
+				return api.handle(ctx, r)
+			}, consumer.Concurrency(workers))
+			time.Sleep(6 * time.Second)
+			assert.Less(t, api.keepsUp(t, 5000), 20*time.Second)
+			assert.NotEmpty(t, log.Lines("cause=busy", errTooMany.Error()))
+			assert.Len(t, log.Lines("WARN"), len(log.Lines("cause=busy")), log.String())
+		})
 	}
 }
 

@@ -102,35 +102,34 @@ var uses = map[string]func(ctx context.Context, c *consumer.Consumer, enough fun
 // what comes after the records that were processed, within a second.
 func TestNextMemberGoesOnAtOnce(t *testing.T) {
 	for end, closes := range wiretest.QuickCases(t, endings, "Close", "the client's Close") {
-		for use, reads := range uses {
-			for _, protocol := range []string{"classic", "consumer"} {
-				t.Run(end+", "+use+", "+protocol, func(t *testing.T) {
-					onBroker(t, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
-						write(t, cl, "orders", 0, 100)
-						start := func() (*client.Client, *consumer.Consumer) {
-							own, err := client.New(client.Cluster(k))
-							require.NoError(t, err)
-							c, err := consumer.New(own, consumer.Group("g"), consumer.Topics("orders"), consumer.GroupProtocol(protocol), consumer.From(consumer.Earliest))
-							require.NoError(t, err)
-							return own, c
-						}
-						own, c := start()
-						ctx, cancel := context.WithCancel(t.Context())
-						done := reads(ctx, c, cancel)
-						require.Less(t, done, 100)
-						began := time.Now()
-						require.NoError(t, closes(own, c))
-						require.NoError(t, own.Close())
-						own, next := start()
-						rs, err := next.Poll(within(t, time.Minute), 1)
+		for use, protocol := range pairs(t, namesOf(uses), groupProtocols) {
+			reads := uses[use]
+			t.Run(end+", "+use+", "+protocol, func(t *testing.T) {
+				onBroker(t, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+					write(t, cl, "orders", 0, 100)
+					start := func() (*client.Client, *consumer.Consumer) {
+						own, err := client.New(client.Cluster(k))
 						require.NoError(t, err)
-						require.EqualValues(t, done, rs[0].Offset)
-						require.LessOrEqual(t, time.Since(began), time.Second)
-						require.NoError(t, next.Close())
-						require.NoError(t, own.Close())
-					}, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
-				})
-			}
+						c, err := consumer.New(own, consumer.Group("g"), consumer.Topics("orders"), consumer.GroupProtocol(protocol), consumer.From(consumer.Earliest))
+						require.NoError(t, err)
+						return own, c
+					}
+					own, c := start()
+					ctx, cancel := context.WithCancel(t.Context())
+					done := reads(ctx, c, cancel)
+					require.Less(t, done, 100)
+					began := time.Now()
+					require.NoError(t, closes(own, c))
+					require.NoError(t, own.Close())
+					own, next := start()
+					rs, err := next.Poll(within(t, time.Minute), 1)
+					require.NoError(t, err)
+					require.EqualValues(t, done, rs[0].Offset)
+					require.LessOrEqual(t, time.Since(began), time.Second)
+					require.NoError(t, next.Close())
+					require.NoError(t, own.Close())
+				}, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			})
 		}
 	}
 }

@@ -37,27 +37,25 @@ func (l *tally) failingOnce(t *testing.T, topic string) consumer.Handler {
 }
 
 func TestARetryGoesToAConsumerOfItsTopic(t *testing.T) {
-	for _, protocol := range []string{"classic", "consumer"} {
-		for _, partitions := range []int{1, 4} {
-			t.Run(fmt.Sprint(protocol, "/", partitions), func(t *testing.T) {
-				withFleet(t, 1, func(t *testing.T, fl *fleet) {
-					tallies := map[string]*tally{"orders": {}, "refunds": {}}
-					for topic, l := range tallies {
-						running(t, fl.member(quiet, only(topic), consumer.GroupProtocol(protocol)), l.failingOnce(t, topic),
-							consumer.RetryTopic("retry", 10*time.Second), consumer.DeadLetter("dead"))
-					}
-					for i := range 20 { // the retries of both topics keep coming
-						write(t, fl.cl, "orders", 2*i, 2)
-						write(t, fl.cl, "refunds", 2*i, 2)
-						time.Sleep(3 * time.Second)
-					}
-					time.Sleep(time.Minute)
-					for _, l := range tallies {
-						l.once(t, 40)
-					}
-				}, fakebroker.Topic("refunds", 1), fakebroker.Topic("retry", partitions), fakebroker.Topic("dead", 1))
-			})
-		}
+	for protocol, partitions := range pairs(t, groupProtocols, []int{1, 4}) {
+		t.Run(fmt.Sprint(protocol, "/", partitions), func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				tallies := map[string]*tally{"orders": {}, "refunds": {}}
+				for topic, l := range tallies {
+					running(t, fl.member(quiet, only(topic), consumer.GroupProtocol(protocol)), l.failingOnce(t, topic),
+						consumer.RetryTopic("retry", 10*time.Second), consumer.DeadLetter("dead"))
+				}
+				for i := range 20 { // the retries of both topics keep coming
+					write(t, fl.cl, "orders", 2*i, 2)
+					write(t, fl.cl, "refunds", 2*i, 2)
+					time.Sleep(3 * time.Second)
+				}
+				time.Sleep(time.Minute)
+				for _, l := range tallies {
+					l.once(t, 40)
+				}
+			}, fakebroker.Topic("refunds", 1), fakebroker.Topic("retry", partitions), fakebroker.Topic("dead", 1))
+		})
 	}
 }
 

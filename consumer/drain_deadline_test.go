@@ -29,13 +29,13 @@ func (fl *fleet) drifting(call time.Duration, opts ...consumer.Option) *consumer
 }
 
 func TestAShutdownStartsNoCallThatItWouldCancel(t *testing.T) {
-	for _, limit := range []time.Duration{3 * time.Second, 10 * time.Second, 25 * time.Second} {
-		for _, call := range []time.Duration{510 * time.Millisecond, 640 * time.Millisecond, 770 * time.Millisecond} {
-			withFleet(t, 1, func(t *testing.T, fl *fleet) {
-				c := fl.drifting(call)
-				require.NoError(t, c.Shutdown(within(t, limit)))
-			})
-		}
+	limits := []time.Duration{3 * time.Second, 10 * time.Second, 25 * time.Second}
+	calls := []time.Duration{510 * time.Millisecond, 640 * time.Millisecond, 770 * time.Millisecond}
+	for limit, call := range pairs(t, limits, calls) {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			c := fl.drifting(call)
+			require.NoError(t, c.Shutdown(within(t, limit)))
+		})
 	}
 }
 

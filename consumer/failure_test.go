@@ -61,29 +61,28 @@ func habits[T any](bad func(T) bool) map[string]func([]T) error {
 func TestBatchErrorsFindTheirRecordsInABatchThatTheHandlerHasChanged(t *testing.T) {
 	type typed = consumer.TypedRecord[string, string]
 	bad := func(r consumer.Record) bool { return r.Offset == 1 || r.Offset == 2 }
-	for name, handle := range habits(bad) {
-		for _, decodes := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, ", typed ", decodes), func(t *testing.T) {
-				withFleet(t, 1, func(t *testing.T, fl *fleet) {
-					write(t, fl.cl, "orders", 0, 6)
-					c, log := fl.observed(consumer.Topics("orders"))
-					ctx, dead := within(t, time.Minute), consumer.DeadLetter("dead")
-					var err error
-					if decodes {
-						handle := habits(func(r typed) bool { return bad(r.Raw) })[name]
-						err = consumer.NewTyped(c, consumer.String, consumer.String).RunBatches(ctx,
-							func(_ context.Context, b []typed) error { return handle(b) }, dead)
-					} else {
-						err = c.RunBatches(ctx,
-							func(_ context.Context, b []consumer.Record) error { return handle(b) }, dead)
-					}
-					require.ErrorIs(t, err, context.DeadlineExceeded)
-					require.Equal(t, []string{"1", "2"}, valuesOf(fl.all("dead")))
-					require.EqualValues(t, 6, fl.committed(0)[0])
-					require.Equal(t, strings.HasPrefix(name, "sorts"), len(log.Lines("sort a copy")) == 1)
-				}, fakebroker.Topic("dead", 1))
-			})
-		}
+	for name, decodes := range pairs(t, namesOf(habits(bad)), []bool{false, true}) {
+		handle := habits(bad)[name]
+		t.Run(fmt.Sprint(name, ", typed ", decodes), func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 6)
+				c, log := fl.observed(consumer.Topics("orders"))
+				ctx, dead := within(t, time.Minute), consumer.DeadLetter("dead")
+				var err error
+				if decodes {
+					handle := habits(func(r typed) bool { return bad(r.Raw) })[name]
+					err = consumer.NewTyped(c, consumer.String, consumer.String).RunBatches(ctx,
+						func(_ context.Context, b []typed) error { return handle(b) }, dead)
+				} else {
+					err = c.RunBatches(ctx,
+						func(_ context.Context, b []consumer.Record) error { return handle(b) }, dead)
+				}
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				require.Equal(t, []string{"1", "2"}, valuesOf(fl.all("dead")))
+				require.EqualValues(t, 6, fl.committed(0)[0])
+				require.Equal(t, strings.HasPrefix(name, "sorts"), len(log.Lines("sort a copy")) == 1)
+			}, fakebroker.Topic("dead", 1))
+		})
 	}
 }
 

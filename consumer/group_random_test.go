@@ -99,7 +99,7 @@ func readRound(t *testing.T, rnd *rand.Rand, ctx context.Context, a *consumer.Co
 // TestRandomFleetProcessesEverythingOnce lets members of all kinds come and go in good order while records are written: each
 // is processed exactly once, and no partition is in two hands.
 func TestRandomFleetProcessesEverythingOnce(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 12)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 12)) {
 		withFleet(t, 5, func(t *testing.T, fl *fleet) {
 			rnd := rand.New(rand.NewPCG(seed, 3))
 			var l tally

@@ -3,6 +3,9 @@ package consumer_test
 import (
 	"context"
 	"fmt"
+	"iter"
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // bubble runs a test in virtual time with a cluster of n brokers. The bubble itself fails the test if a goroutine
@@ -80,6 +84,26 @@ func requireRuns(t testing.TB, rs []consumer.Record, from map[int32]int64) {
 		next[r.Partition]++
 	}
 }
+
+// pairs yields each pair of a cross product. Its quick sample is a diagonal, which has each value of both lists.
+func pairs[A, B any](t testing.TB, as []A, bs []B) iter.Seq2[A, B] {
+	all := wiretest.Effort(t, false, true)
+	shorter := min(len(as), len(bs))
+	return func(yield func(A, B) bool) {
+		for i, a := range as {
+			for j, b := range bs {
+				isSampled := all || i%shorter == j%shorter
+				if isSampled && !yield(a, b) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func namesOf[V any](table map[string]V) []string { return slices.Sorted(maps.Keys(table)) }
+
+var groupProtocols = []string{"classic", "consumer"}
 
 func tp(topic string, partition int32) consumer.TopicPartition {
 	return consumer.TopicPartition{Topic: topic, Partition: partition}

@@ -61,25 +61,24 @@ func TestKeptOffsetsOutliveALongStop(t *testing.T) {
 }
 
 func TestMembersThatStopTogetherKeepAllOffsets(t *testing.T) {
-	for _, protocol := range []string{"classic", "consumer"} {
-		for _, apart := range []time.Duration{0, 50 * time.Millisecond, time.Second, 20 * time.Second} {
-			withShortWeeks(t, 3, func(t *testing.T, fl *fleet) {
-				write(t, fl.cl, "orders", 0, 300)
-				var closing sync.WaitGroup
-				for i := range 3 {
-					c, _, w := fl.watched(consumer.GroupProtocol(protocol), forAMonth, consumer.From(consumer.Earliest))
-					running(t, c, nop)
-					closing.Go(func() {
-						time.Sleep(time.Minute + time.Duration(i)*apart)
-						assert.NoError(t, c.Close())
-						assert.Empty(t, w.Lines("WARN"))
-					})
-				}
-				closing.Wait()
-				time.Sleep(2 * week)
-				require.Len(t, fl.offsetsOf("g"), 3, "%s, %s apart", protocol, apart)
-			})
-		}
+	gaps := []time.Duration{0, 50 * time.Millisecond, time.Second, 20 * time.Second}
+	for protocol, apart := range pairs(t, groupProtocols, gaps) {
+		withShortWeeks(t, 3, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 300)
+			var closing sync.WaitGroup
+			for i := range 3 {
+				c, _, w := fl.watched(consumer.GroupProtocol(protocol), forAMonth, consumer.From(consumer.Earliest))
+				running(t, c, nop)
+				closing.Go(func() {
+					time.Sleep(time.Minute + time.Duration(i)*apart)
+					assert.NoError(t, c.Close())
+					assert.Empty(t, w.Lines("WARN"))
+				})
+			}
+			closing.Wait()
+			time.Sleep(2 * week)
+			require.Len(t, fl.offsetsOf("g"), 3, "%s, %s apart", protocol, apart)
+		})
 	}
 }
 

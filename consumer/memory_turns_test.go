@@ -17,6 +17,7 @@ import (
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // These tests read a backlog that is several times the memory budget.
@@ -106,30 +107,29 @@ func (o *keyOrder) add(r consumer.Record) {
 func TestABacklogStaysWithinTheBudgetAndKeepsTheWorkersBusy(t *testing.T) {
 	const each = 200 * time.Millisecond
 	const needed = turnsPartitions * turnsEach * each / turnsWorkers
-	for _, codec := range []producer.Codec{producer.None, producer.LZ4} {
-		for way, read := range pumpedWays {
-			t.Run(fmt.Sprint(way, " ", codec), func(t *testing.T) {
-				withFleet(t, turnsPartitions, func(t *testing.T, fl *fleet) {
-					fl.largeBacklog(codec)
-					before, order := liveHeap(), keyOrder{t: t}
-					r := fl.remote(client.MemoryBudget(turnsBudget)) // a warning fails the test
-					c := r.reader()
-					go read(t.Context(), c, each, order.add)
+	for way, codec := range pairs(t, namesOf(pumpedWays), []producer.Codec{producer.None, producer.LZ4}) {
+		read := pumpedWays[way]
+		t.Run(fmt.Sprint(way, " ", codec), func(t *testing.T) {
+			withFleet(t, turnsPartitions, func(t *testing.T, fl *fleet) {
+				fl.largeBacklog(codec)
+				before, order := liveHeap(), keyOrder{t: t}
+				r := fl.remote(client.MemoryBudget(turnsBudget)) // a warning fails the test
+				c := r.reader()
+				go read(t.Context(), c, each, order.add)
 
-					for range 4 {
-						time.Sleep(needed / 4)
-						assert.Less(t, liveHeap()-before, int64(turnsBudget))
-						for _, w := range r.Metrics().Waits { // a sample may meet a batch that is filling, which fires no alert
-							assert.True(t, way == "RunBatches" && w.Cause == "chosen", "%+v", w)
-						}
-						assert.True(t, c.Health().OK)
+				for range 4 {
+					time.Sleep(needed / 4)
+					assert.Less(t, liveHeap()-before, int64(turnsBudget))
+					for _, w := range r.Metrics().Waits { // a sample may meet a batch that is filling, which fires no alert
+						assert.True(t, way == "RunBatches" && w.Cause == "chosen", "%+v", w)
 					}
-					time.Sleep(needed / 50)
-					assert.EqualValues(t, turnsPartitions*turnsEach, order.count.Load())
-					assert.NoError(t, c.Close())
-				}, threeLeaders)
-			})
-		}
+					assert.True(t, c.Health().OK)
+				}
+				time.Sleep(needed / 50)
+				assert.EqualValues(t, turnsPartitions*turnsEach, order.count.Load())
+				assert.NoError(t, c.Close())
+			}, threeLeaders)
+		})
 	}
 }
 
@@ -154,7 +154,8 @@ func TestABacklogStaysWithinTheBudgetInAnOutage(t *testing.T) {
 }
 
 func TestAQuietPartitionDoesNotWaitForTheTurnsOfBacklogs(t *testing.T) {
-	for _, codec := range []producer.Codec{producer.None, producer.LZ4} {
+	codecs := []producer.Codec{producer.None, producer.LZ4}
+	for _, codec := range wiretest.Effort(t, codecs[1:], codecs) {
 		withFleet(t, turnsPartitions+1, func(t *testing.T, fl *fleet) {
 			fl.largeBacklog(codec)
 			c, handled := fl.budgeted(turnsBudget), make(chan struct{}, 1)

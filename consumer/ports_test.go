@@ -166,17 +166,16 @@ func runPort(ctx context.Context, t *testing.T, p port, from client.ClusterSourc
 }
 
 // The process is killed, or asked to stop, at its first request, its second, and so on, until it gets through. The
-// quick sample takes every sixth request.
+// quick sample takes every sixth request, and ends each port in one of the two ways.
 func TestNoPortLosesARecord(t *testing.T) {
 	stride := wiretest.Effort(t, 6, 1)
-	for name, p := range ports {
-		for _, kill := range []bool{true, false} {
-			last := 0
-			for !t.Failed() && endPortAt(t, p, last+stride, kill) {
-				last += stride
-			}
-			require.GreaterOrEqual(t, last, 12, name)
+	for name, kill := range pairs(t, namesOf(ports), []bool{true, false}) {
+		p := ports[name]
+		last := 0
+		for !t.Failed() && endPortAt(t, p, last+stride, kill) {
+			last += stride
 		}
+		require.GreaterOrEqual(t, last, 12, name)
 	}
 }
 

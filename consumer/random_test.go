@@ -23,7 +23,7 @@ import (
 // TestEveryRecordOnceInOrderUnderFaults reads while leaders move, brokers stop, sessions and responses get lost and
 // brokers are slow. A seed decides the faults; the order of goroutines is the runtime's.
 func TestEveryRecordOnceInOrderUnderFaults(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 12)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 12)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble(t, 3, func(t *testing.T, k *logpeer.Cluster) { readUnderFaults(t, k, seed) })
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const strandedWarning = "records wait in a retry topic that no member reads"
@@ -19,8 +20,10 @@ var (
 )
 
 // withWaitingRetries runs a test while a member has 37 records waiting in "retry-old".
-func withWaitingRetries(t *testing.T, f func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer)) {
-	for _, name := range []string{"classic", "consumer"} {
+func withWaitingRetries(t *testing.T, protocols []string,
+	f func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer),
+) {
+	for _, name := range protocols {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 37)
@@ -34,7 +37,8 @@ func withWaitingRetries(t *testing.T, f func(t *testing.T, fl *fleet, protocol c
 }
 
 func TestARenamedRetryTopicIsAWarningAfterTheDeploy(t *testing.T) {
-	withWaitingRetries(t, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
+	protocols := wiretest.Effort(t, []string{"consumer"}, groupProtocols)
+	withWaitingRetries(t, protocols, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
 		c, cl, w := fl.watched(protocol)
 		running(t, c, nop, newRetries)
 		time.Sleep(12 * time.Minute)
@@ -57,7 +61,7 @@ func TestARenamedRetryTopicIsAWarningAfterTheDeploy(t *testing.T) {
 }
 
 func TestAJobWarnsOfARenamedRetryTopic(t *testing.T) {
-	withWaitingRetries(t, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
+	withWaitingRetries(t, groupProtocols, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
 		require.NoError(t, old.Close())
 		c, _, w := fl.watched(protocol, consumer.UntilEnd())
 		job(t, c, newRetries)
@@ -66,7 +70,8 @@ func TestAJobWarnsOfARenamedRetryTopic(t *testing.T) {
 }
 
 func TestARetryTopicWhoseReaderRestartsIsNotStranded(t *testing.T) {
-	withWaitingRetries(t, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
+	protocols := wiretest.Effort(t, []string{"classic"}, groupProtocols)
+	withWaitingRetries(t, protocols, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
 		require.NoError(t, old.Close())
 		c, _, w := fl.watched(protocol)
 		running(t, c, nop, newRetries)

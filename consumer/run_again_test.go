@@ -78,28 +78,26 @@ func readAll(t *testing.T, way string, c *consumer.Consumer, l *tally, n int) er
 func TestEachWayToReadGoesOnWhereHandlersEndedUnderABacklog(t *testing.T) {
 	const n = 300
 	for _, first := range []string{"Run", "Serve"} {
-		for _, ending := range []string{"fails", "is cancelled"} {
-			for second := range waysToRead {
-				t.Run(first+" "+ending+", then "+second, func(t *testing.T) {
-					withFleet(t, 1, func(t *testing.T, fl *fleet) {
-						write(t, fl.cl, "orders", 0, n)
-						c, l := fl.member(), &tally{}
-						ctx, cancel := context.WithCancel(within(t, time.Hour))
-						require.Error(t, waysToRead[first](ctx, c, func(_ context.Context, r consumer.Record) error {
-							time.Sleep(100 * time.Millisecond)
-							if r.Offset == 100 && ending == "fails" {
-								return consumer.Permanent(errors.New("no"))
-							} else if r.Offset == 100 {
-								cancel()
-							}
-							l.add(r)
-							return nil
-						}))
-						cancel()
-						require.NoError(t, readAll(t, second, c, l, n))
-					})
+		for ending, second := range pairs(t, []string{"fails", "is cancelled"}, namesOf(waysToRead)) {
+			t.Run(first+" "+ending+", then "+second, func(t *testing.T) {
+				withFleet(t, 1, func(t *testing.T, fl *fleet) {
+					write(t, fl.cl, "orders", 0, n)
+					c, l := fl.member(), &tally{}
+					ctx, cancel := context.WithCancel(within(t, time.Hour))
+					require.Error(t, waysToRead[first](ctx, c, func(_ context.Context, r consumer.Record) error {
+						time.Sleep(100 * time.Millisecond)
+						if r.Offset == 100 && ending == "fails" {
+							return consumer.Permanent(errors.New("no"))
+						} else if r.Offset == 100 {
+							cancel()
+						}
+						l.add(r)
+						return nil
+					}))
+					cancel()
+					require.NoError(t, readAll(t, second, c, l, n))
 				})
-			}
+			})
 		}
 	}
 }
@@ -140,7 +138,7 @@ func TestSeekLiftsThePauseOfSlowHandlers(t *testing.T) {
 }
 
 func TestTheCallAfterARefusalAsksTheClusterAgain(t *testing.T) {
-	for name, of := range map[string]struct {
+	groups := map[string]struct {
 		refused wire.Key
 		opts    []consumer.Option
 	}{
@@ -148,30 +146,30 @@ func TestTheCallAfterARefusalAsksTheClusterAgain(t *testing.T) {
 		"consumer":         {wire.KeyConsumerGroupHeartbeat, []consumer.Option{consumer.Group("g"), consumer.GroupProtocol("consumer")}},
 		"queue, heartbeat": {wire.KeyShareGroupHeartbeat, []consumer.Option{consumer.ShareGroup("g")}},
 		"queue, fetch":     {wire.KeyShareFetch, []consumer.Option{consumer.ShareGroup("g")}},
-	} {
-		for _, way := range []string{"Run", "Records"} {
-			t.Run(name+", "+way, func(t *testing.T) {
-				withFleet(t, 2, func(t *testing.T, fl *fleet) {
-					c, err := consumer.New(fl.cl, append(of.opts, consumer.Topics("other"))...)
-					require.NoError(t, err)
-					defer c.Close()
-					require.NoError(t, c.Subscribe("orders"), "the next member must have this")
-					l := &tally{}
-					var world sync.WaitGroup
-					defer world.Wait()
-					world.Go(func() {
-						time.Sleep(20 * time.Second)
-						write(t, fl.cl, "orders", 0, 20)
-						time.Sleep(20 * time.Second)
-						fl.k.Inject(fault.On(of.refused).Error(errcode.GroupAuthorizationFailed).Times(1))
-					})
-					require.ErrorIs(t, readAll(t, way, c, l, 200), errcode.GroupAuthorizationFailed)
-					require.Equal(t, 20, l.len())
-					write(t, fl.cl, "orders", 20, 180)
-					require.NoError(t, readAll(t, way, c, l, 200))
-				}, fakebroker.Topic("other", 1))
-			})
-		}
+	}
+	for name, way := range pairs(t, namesOf(groups), []string{"Run", "Records"}) {
+		of := groups[name]
+		t.Run(name+", "+way, func(t *testing.T) {
+			withFleet(t, 2, func(t *testing.T, fl *fleet) {
+				c, err := consumer.New(fl.cl, append(of.opts, consumer.Topics("other"))...)
+				require.NoError(t, err)
+				defer c.Close()
+				require.NoError(t, c.Subscribe("orders"), "the next member must have this")
+				l := &tally{}
+				var world sync.WaitGroup
+				defer world.Wait()
+				world.Go(func() {
+					time.Sleep(20 * time.Second)
+					write(t, fl.cl, "orders", 0, 20)
+					time.Sleep(20 * time.Second)
+					fl.k.Inject(fault.On(of.refused).Error(errcode.GroupAuthorizationFailed).Times(1))
+				})
+				require.ErrorIs(t, readAll(t, way, c, l, 200), errcode.GroupAuthorizationFailed)
+				require.Equal(t, 20, l.len())
+				write(t, fl.cl, "orders", 20, 180)
+				require.NoError(t, readAll(t, way, c, l, 200))
+			}, fakebroker.Topic("other", 1))
+		})
 	}
 }
 

@@ -332,7 +332,7 @@ func TestAssignedConsumerClosesWhilePartitionsComeAndGo(t *testing.T) {
 // ways by turns: whatever the moment, the next claim of a partition begins where the one before was done.
 func TestSteeredAssignmentLosesAndRepeatsNothing(t *testing.T) {
 	const n, parts = 600, 4
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 5, 20)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 20)) {
 		withFleet(t, parts, func(t *testing.T, fl *fleet) {
 			rnd, steers := rand.New(rand.NewPCG(seed, 5)), rand.New(rand.NewPCG(seed, 6))
 			write(t, fl.cl, "orders", 0, n)

@@ -373,21 +373,21 @@ var (
 )
 
 func TestEachWayToReadGetsRecordsOfAQuickTopic(t *testing.T) {
-	for _, way := range []string{"Mux", "Serve", "RunBatches", "Deliveries"} {
-		for limit, budget := range map[string]int64{"budget": smallBudget, "ahead": 0} {
-			t.Run(way+" "+limit, func(t *testing.T) {
-				withFleet(t, 3, func(t *testing.T, fl *fleet) {
-					fl.load(smallBacklog)
-					s := fl.service(budget)
-					s.read(way, s.consumer(bothTopics, consumer.MaxBytes(256<<10), consumer.MaxPartitionBytes(128<<10)))
-					time.Sleep(5 * time.Second)
+	budgets := map[string]int64{"budget": smallBudget, "ahead": 0}
+	for way, limit := range pairs(t, []string{"Mux", "Serve", "RunBatches", "Deliveries"}, namesOf(budgets)) {
+		budget := budgets[limit]
+		t.Run(way+" "+limit, func(t *testing.T) {
+			withFleet(t, 3, func(t *testing.T, fl *fleet) {
+				fl.load(smallBacklog)
+				s := fl.service(budget)
+				s.read(way, s.consumer(bothTopics, consumer.MaxBytes(256<<10), consumer.MaxPartitionBytes(128<<10)))
+				time.Sleep(5 * time.Second)
 
-					written := fl.traffic(largeOrders, 0, 12*time.Second)
-					time.Sleep(4 * time.Second)
-					s.orders.isBelow(t, 4*time.Second, written)
-				}, fakebroker.Topic("mails", 6))
-			})
-		}
+				written := fl.traffic(largeOrders, 0, 12*time.Second)
+				time.Sleep(4 * time.Second)
+				s.orders.isBelow(t, 4*time.Second, written)
+			}, fakebroker.Topic("mails", 6))
+		})
 	}
 }
 

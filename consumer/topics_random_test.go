@@ -134,7 +134,7 @@ func (m mixedTopics) run(t *testing.T, fl *fleet) {
 }
 
 func TestNoTopicWaitsForTheBacklogOfAnother(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 6, 100)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 100)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			m := drawMixedTopics(seed)
 			t.Logf("%+v", m)

@@ -118,23 +118,23 @@ func TestAPartitionBornUnderAGroupIsReadFromItsStart(t *testing.T) {
 }
 
 func TestATopicBornUnderAGroupIsReadFromItsStart(t *testing.T) {
-	for _, protocol := range []string{"classic", "consumer"} {
-		for name, opt := range map[string]consumer.Option{
-			"names":   consumer.Topics("orders", "late"),
-			"pattern": func(c *consumer.Config) { c.Topics, c.Pattern = nil, "orders|late" },
-		} {
-			t.Run(protocol+"/"+name, func(t *testing.T) {
-				withFleet(t, 1, func(t *testing.T, fl *fleet) {
-					fl.writeTo("orders", 0, 10)
-					_, seen := fl.fresh(protocol, opt, quiet)
-					require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "late", Partitions: 1}))
-					fl.writeTo("late", 0, 100)
-					time.Sleep(10 * time.Minute)
-					require.EqualValues(t, 100, seen.of("late", 0).Load())
-					require.Zero(t, seen.of("orders", 0).Load())
-				}, fakebroker.Config("auto.create.topics.enable", "false"))
-			})
-		}
+	subscriptions := map[string]consumer.Option{
+		"names":   consumer.Topics("orders", "late"),
+		"pattern": func(c *consumer.Config) { c.Topics, c.Pattern = nil, "orders|late" },
+	}
+	for protocol, name := range pairs(t, groupProtocols, namesOf(subscriptions)) {
+		opt := subscriptions[name]
+		t.Run(protocol+"/"+name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				_, seen := fl.fresh(protocol, opt, quiet)
+				require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "late", Partitions: 1}))
+				fl.writeTo("late", 0, 100)
+				time.Sleep(10 * time.Minute)
+				require.EqualValues(t, 100, seen.of("late", 0).Load())
+				require.Zero(t, seen.of("orders", 0).Load())
+			}, fakebroker.Config("auto.create.topics.enable", "false"))
+		})
 	}
 }
 
