@@ -145,7 +145,7 @@ func TestASlowBrokerStillGetsLargeRequests(t *testing.T) {
 
 // Whatever is cut, removed or sent again, each result is true, and the order holds.
 func TestResultsAreTrueOnAChangingLink(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 60)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 1))

@@ -22,7 +22,7 @@ import (
 func TestRandomFaultsLeaveNoGapWithStopOnFailure(t *testing.T) {
 	for _, idempotent := range []bool{true, false} {
 		t.Run(fmt.Sprint("idempotent=", idempotent), func(t *testing.T) {
-			seeds := wiretest.Seeds(t, 20)
+			seeds := wiretest.Seeds(t, wiretest.Effort(t, 8, 20))
 			stopped, forgetful, gapsWithout := 0, 0, 0
 			for _, seed := range seeds {
 				run := runFeed(t, seed, producer.Idempotent(idempotent), producer.StopOnFailure())

@@ -96,9 +96,10 @@ func TestSendEachLooksUpTheTopicThatAnInterceptorSets(t *testing.T) {
 }
 
 func TestIdleTopicsAreRefreshedTogether(t *testing.T) {
+	idle := wiretest.Effort(t, 15*time.Minute, time.Hour) // longer than metadata and idle connections last
 	withTopics(t, 40, func(t *testing.T, s *stream, names []string) {
 		require.NoError(t, s.p.Warm(t.Context(), names...))
-		time.Sleep(time.Hour)
+		time.Sleep(idle)
 		began := time.Now()
 		var keyed []producer.Record
 		for _, name := range names {
@@ -108,7 +109,7 @@ func TestIdleTopicsAreRefreshedTogether(t *testing.T) {
 		require.NoError(t, s.p.Flush(t.Context()))
 		require.LessOrEqual(t, time.Since(began), 8*topicsRoundTrip)
 
-		time.Sleep(time.Hour)
+		time.Sleep(idle)
 		began = time.Now()
 		_, err := s.p.SendEach(t.Context(), keyed)
 		require.NoError(t, err)
