@@ -63,6 +63,7 @@ func newSite(t testing.TB) *site {
 	s := &site{k: fakebroker.Start(t, fakebroker.Topic("orders", 2), fakebroker.Topic("dead", 1),
 		fakebroker.GroupConfig("queue", "share.auto.offset.reset", "earliest"),
 		fakebroker.Config("offsets.topic.num.partitions", "3"), // Kafka's 50 cost more than most tests
+		fakebroker.Config("share.coordinator.state.topic.num.partitions", "3"),
 		fakebroker.Config("transaction.state.log.num.partitions", "3"))}
 	s.cl = must(client.New(client.Cluster(s.k), client.Logger(slog.New(slog.DiscardHandler))))
 	s.server = must(registry.New(t.Context(), s.cl, registry.Logger(slog.New(slog.DiscardHandler))))

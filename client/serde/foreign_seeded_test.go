@@ -118,7 +118,7 @@ func TestOnlyForeignRecordsAreBlamedWhicheverComesFirst(t *testing.T) {
 	captureLog(t)
 	withSite(t, func(t *testing.T, s *site) {
 		require.NoError(t, s.Request(t.Context(), "PUT", "/config", map[string]string{"compatibility": "NONE"}, nil))
-		for seed := range wiretest.Effort(t, 200, 2000) {
+		for seed := range wiretest.Effort(t, 80, 2000) {
 			drawStory(seed).check(t, s)
 		}
 	})

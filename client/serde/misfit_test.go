@@ -121,7 +121,7 @@ func (s *site) runForAWhile(t *testing.T, decode consumer.Decoder[any], values .
 func TestAFaultThatHitsEveryRecordMakesNoDeadLetter(t *testing.T) {
 	avro := func(schema string) *serde.Registry { return numbered(serde.Avro, schema) }
 	const prodOrder = `syntax = "proto3"; package prod.orders; message Order { int64 id = 1; }`
-	for problem, c := range map[string]struct {
+	faults := map[string]struct {
 		decoder func() consumer.Decoder[any]
 		payload string
 	}{
@@ -141,7 +141,13 @@ func TestAFaultThatHitsEveryRecordMakesNoDeadLetter(t *testing.T) {
 			r := numbered(serde.JSON, `{"properties":{"id":{"type":"integer"}}}`)
 			return anyDecoder(jsonserde.New[idAs[string]](r, "", serde.ValidateReads(false)))
 		}, `{"id":7}`},
-	} {
+	}
+	quick := []string{ // one of each format
+		`the field "item" of Order is missing`,
+		"the data is a prod.orders.Order, and the Serde is for stage.orders.Order",
+		"cannot unmarshal number",
+	}
+	for problem, c := range wiretest.QuickCases(t, faults, quick...) {
 		withSite(t, func(t *testing.T, s *site) {
 			decode := c.decoder()
 			var records [][]byte

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,6 +23,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 type anyRecord = consumer.TypedRecord[string, any]
@@ -172,7 +174,8 @@ func (s *site) waitsNow() (list []string) {
 
 // As with Debezium's recipe and the topic of its transaction metadata.
 func TestAMisfitHoldsBackOnlyItsPartition(t *testing.T) {
-	for name, run := range programs {
+	quick := []string{"Run", "RunBatches", "Records", "Run, share", "Poll", "Serve", "PipeTyped"}
+	for name, run := range wiretest.QuickCases(t, programs, quick...) {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, func(t *testing.T, s *site) { holdsBackOnlyItsPartition(t, s, name, run) })
 		})
@@ -221,7 +224,9 @@ func holdsBackOnlyItsPartition(t *testing.T, s *site, name string, run func(prog
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	running.Go(func() { done.follow(ctx, s) })
+	if strings.HasPrefix(name, "Pipe") { // no other program writes to "out"
+		running.Go(func() { done.follow(ctx, s) })
+	}
 	running.Go(func() {
 		if err := run(program{s, ctx, consumer.NewTyped(c, consumer.String, decode), done.add}); ctx.Err() == nil {
 			t.Errorf("the program has ended: %v", err)
