@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"sort"
 	"testing"
 	"time"
 
@@ -107,10 +108,17 @@ func TestAFullMarkedListIsCutOnlyAsALastResort(t *testing.T) {
 			list := g.transactional()
 			list.Start, list.End, list.Waiting = 127, 4000, 3500
 			list.Entries = []aside.Entry{{Offset: 127, Keyed: true}, {Offset: 129, Attempts: attempts}}
-			for whole := true; whole; _, whole = list.Text(aside.MaxText) {
-				list.Entries = append(list.Entries, aside.Entry{Offset: int64(128 + len(list.Entries))})
+			entries := list.Entries
+			for len(entries) < int(list.Waiting) {
+				entries = append(entries, aside.Entry{Offset: int64(128 + len(entries))})
 			}
-			list.Entries = list.Entries[:len(list.Entries)-1]
+			tooMany := sort.Search(len(entries), func(n int) bool {
+				list.Entries = entries[:n]
+				_, whole := list.Text(aside.MaxText)
+				return !whole
+			})
+			require.Less(g, tooMany, len(entries))
+			list.Entries = entries[:tooMany-1]
 			g.commit(127, list)
 
 			plan, err := g.adm.ResetGroupOffsets(g.Context(), "billing", admin.ShiftBy(1))
