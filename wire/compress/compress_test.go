@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var codecs = []compress.Codec{compress.None, compress.Gzip, compress.Snappy, compress.Lz4, compress.Zstd}
@@ -377,7 +378,7 @@ func TestResultsAreSeparateAndSurviveACollection(t *testing.T) {
 	for _, c := range codecs[1:] {
 		packer := compressor(t, c, compress.DefaultLevel)
 		var kept [][]byte
-		for i := range 20 {
+		for i := range wiretest.Effort(t, 6, 20) {
 			out, err := d.Append(nil, c, packer.Append(nil, bytes.Repeat([]byte{byte(i % 10)}, 100_000)), 0)
 			require.NoError(t, err)
 			if i%2 == 0 {

@@ -113,6 +113,10 @@ func TestStreamsOfBombsTakeLittleMemory(t *testing.T) {
 	copy(bomb, noise(64<<10)) // zstd would be refused for its ratio
 	d := compress.NewDecompressor()
 	for name, packed := range forms(t, bomb) {
+		isHeldWhole := name == "snappy block" || name == "zstd stream 64"
+		if isHeldWhole && wiretest.Effort(t, true, false) {
+			continue
+		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		var all sync.WaitGroup
@@ -135,7 +139,7 @@ func TestStreamsOfBombsTakeLittleMemory(t *testing.T) {
 		}
 		all.Wait()
 		runtime.ReadMemStats(&after)
-		if name != "snappy block" && name != "zstd stream 64" {
+		if !isHeldWhole {
 			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(readers*size/2), name)
 		}
 	}
