@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // levels are the values of transaction.version that brokers have.
@@ -152,9 +153,9 @@ func bothKinds(t *testing.T, f func(t *testing.T, level int16)) {
 	}
 }
 
-// everyLevel runs a test for each transaction.version.
+// everyLevel runs a test for each transaction.version. The quick sample is that of bothKinds.
 func everyLevel(t *testing.T, f func(t *testing.T, level int16)) {
-	for _, level := range levels {
+	for _, level := range wiretest.Effort(t, levels[1:], levels) {
 		t.Run(fmt.Sprintf("transaction.version %d", level), func(t *testing.T) { f(t, level) })
 	}
 }

@@ -12,12 +12,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// eachService runs a test for each way to read, group protocol and kind of member. The quick sample is half of
-// those cases, and has each pair of two such values.
+// eachService runs a test for each way to read, group protocol and kind of member. The quick sample has each
+// way once, and each pair of a protocol and a kind of member once.
 func eachService(t *testing.T, f func(*service)) {
+	protocols := []string{"classic", "consumer"}
 	for i, way := range []string{"Run", "Pipe", "Transform", "stream"} {
-		for j, protocol := range []string{"classic", "consumer"} {
-			for _, static := range wiretest.Effort(t, []bool{(i+j)%2 == 0}, []bool{false, true}) {
+		for _, protocol := range wiretest.Effort(t, []string{protocols[i%2]}, protocols) {
+			for _, static := range wiretest.Effort(t, []bool{i >= 2}, []bool{false, true}) {
 				t.Run(fmt.Sprint(way, " ", protocol, " static=", static), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) { f(&service{T: t, way: way, protocol: protocol, static: static}) })
 				})

@@ -104,7 +104,7 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 		}
 	}
 	// Under a quota the least time is the backlog divided by three times the quota.
-	for name, b := range map[string]backlog{
+	backlogs := map[string]backlog{
 		"quota, short timeout": {records: megabytes * 100, size: 10_000, quota: 250_000, timeout: 10 * time.Second,
 			within: time.Duration(megabytes) * 4 * time.Second, aborts: 4},
 		"small quota": {records: megabytes * 50, size: 10_000, quota: 50_000, timeout: time.Minute,
@@ -129,7 +129,11 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 			batches: true, perCall: 5 * time.Second, perRecord: 15 * time.Millisecond, within: 3 * time.Minute, aborts: 2},
 		"handler with time for one record only": {records: 20, size: 20, quota: unlimited, timeout: 10 * time.Second,
 			batches: true, perRecord: 6 * time.Second, within: 5 * time.Minute, aborts: 2},
-	} {
+	}
+	quick := []string{"quota, short timeout", "thin link to Kafka 3.9", "slow brokers", "large batches",
+		"slow handler with small results", "handler that is as slow for one record", "the same after an outage",
+		"handler with time for one record only"}
+	for name, b := range wiretest.QuickCases(t, backlogs, quick...) {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, b.run) })
 	}
 }

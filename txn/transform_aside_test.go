@@ -35,7 +35,7 @@ func TestWithSetAsideNoKeyDelaysTheOutputOfOthers(t *testing.T) {
 	ofTenant := func(n int) bool { return n%100 == 7 }
 	fails := func(context.Context) error { return errCall }
 	dawdles := func(ctx context.Context) error { return wait.Sleep(ctx, 30*time.Second) }
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		key      func(int) string
 		troubled func(int) bool
 		trouble  func(context.Context) error
@@ -43,10 +43,12 @@ func TestWithSetAsideNoKeyDelaysTheOutputOfOthers(t *testing.T) {
 		"a tenant is down, and is the key":        {tenant, ofTenant, fails},
 		"a tenant is down, and orders are keys":   {strconv.Itoa, ofTenant, fails},
 		"one call in a thousand takes 30 seconds": {strconv.Itoa, func(n int) bool { return n%1000 == 7 }, dawdles},
-	} {
+	}
+	quick := []string{"a tenant is down, and is the key", "one call in a thousand takes 30 seconds"}
+	for name, c := range wiretest.QuickCases(t, cases, quick...) {
 		t.Run(name, func(t *testing.T) {
 			seconds := wiretest.Effort(t, 20, 600)
-			inFlow(t, 2, c.key, func(t *testing.T, x *flow) {
+			inFlow(t, 2, wiretest.Effort[int32](t, 3, 12), c.key, func(t *testing.T, x *flow) {
 				x.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
 					if c.troubled(numberOf(r)) {
 						if err := c.trouble(ctx); err != nil {

@@ -30,9 +30,9 @@ type flow struct {
 
 const flowInterval = 10 * time.Millisecond
 
-// inFlow calls f when the input has begun. key returns the key of a number.
-func inFlow(t *testing.T, level int16, key func(n int) string, f func(*testing.T, *flow)) {
-	inPlant(t, level, 12, func(t *testing.T, p *plant) {
+// inFlow calls f when the input has begun. "in" and "wide" have parts partitions. key returns the key of a number.
+func inFlow(t *testing.T, level int16, parts int32, key func(n int) string, f func(*testing.T, *flow)) {
+	inPlant(t, level, parts, func(t *testing.T, p *plant) {
 		x := &flow{plant: p, began: time.Now(), delays: map[int]time.Duration{}, last: map[string]int{}}
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -53,7 +53,8 @@ func inFlow(t *testing.T, level int16, key func(n int) string, f func(*testing.T
 		require.NoError(t, err)
 		running.Go(func() { x.read(ctx, reader) })
 		f(t, x)
-	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Topic("retry", 3), fakebroker.Topic("dead", 1),
+	}, fakebroker.Brokers(3), fakebroker.Topic("wide", int(parts)), fakebroker.Topic("retry", 3),
+		fakebroker.Topic("dead", 1),
 		fakebroker.Config("replica.fetch.wait.max.ms", "5000")) // spares empty fetches, which no client sees
 }
 

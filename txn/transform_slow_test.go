@@ -31,7 +31,7 @@ func (x *flow) settledRate() float64 {
 
 func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 	writes := fault.On(wire.KeyProduce, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn, wire.KeyTxnOffsetCommit, wire.KeyEndTxn)
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		level      int16
 		slow       fault.Rule
 		retryEvery int
@@ -39,9 +39,10 @@ func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 		"a slow coordinator":               {level: 2, slow: fault.On(wire.KeyEndTxn).Delay(3200 * time.Millisecond)},
 		"slow writes beside a retry topic": {level: 1, slow: writes.Delay(400 * time.Millisecond), retryEvery: 25},
 		"only Produce is slow":             {level: 2, slow: fault.Produce().Delay(3200 * time.Millisecond)},
-	} {
+	}
+	for name, c := range wiretest.QuickCases(t, cases, "slow writes beside a retry topic", "only Produce is slow") {
 		t.Run(name, func(t *testing.T) {
-			inFlow(t, c.level, strconv.Itoa, func(t *testing.T, x *flow) {
+			inFlow(t, c.level, 12, strconv.Itoa, func(t *testing.T, x *flow) {
 				x.k.Inject(c.slow.Client("a"))
 				x.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
 					if c.retryEvery > 0 && numberOf(r)%c.retryEvery == 0 && consumer.Attempt(ctx) == 1 {
@@ -68,7 +69,7 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
 				measure := func(start func(*pod)) (rate float64) {
-					inFlow(t, level, strconv.Itoa, func(t *testing.T, x *flow) {
+					inFlow(t, level, 12, strconv.Itoa, func(t *testing.T, x *flow) {
 						w := x.pod("a")
 						x.k.Net().Delay(700*time.Millisecond, broker)
 						start(w)

@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestTransformCallsSideBySideAndWritesInOrder(t *testing.T) {
@@ -126,7 +127,8 @@ func TestTransformCommitsRecordsWithoutOutput(t *testing.T) {
 func TestARollingDeployOfTransformRepeatsNoCall(t *testing.T) {
 	sampledWays(t, func(t *testing.T, level int16, protocol string) {
 		inPlant(t, level, 6, func(t *testing.T, p *plant) {
-			const records = 1500
+			const perPod = 750 // records that come while one pod is replaced
+			records := perPod * wiretest.Effort(t, 1, 2)
 			var pods []*pod
 			deploy := func() {
 				w := p.pod(fmt.Sprint("pod-", len(pods)), consumer.GroupProtocol(protocol))
@@ -153,7 +155,7 @@ func TestARollingDeployOfTransformRepeatsNoCall(t *testing.T) {
 				r := producer.Record{Topic: "in", Key: fmt.Append(nil, p.wrote%100), Value: fmt.Append(nil, p.wrote)}
 				require.NoError(t, input.Submit(t.Context(), r, nil))
 				time.Sleep(30 * time.Millisecond)
-				switch p.wrote % (records / 2) {
+				switch p.wrote % perPod {
 				case 100:
 					deploy()
 				case 450:
