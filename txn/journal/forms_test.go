@@ -23,6 +23,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // This file runs every form of handler against every kind of error. It is in this package because only its tests have a
@@ -350,7 +351,12 @@ func TestAPipeReportsADeadLetterOnlyAfterItsCommit(t *testing.T) {
 func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
 	page, err := os.ReadFile("../../client/docs/handler-errors.md")
 	require.NoError(t, err)
+	oneOfEachRow := []string{"Run", "share group", "PipeTyped", "Journal.Pipe", "stream that has written",
+		"decoder of TransformTyped", "decoder of PipeTyped", "decoder of a table"}
 	for _, form := range forms {
+		if !wiretest.Effort(t, slices.Contains(oneOfEachRow, form.name), true) {
+			continue
+		}
 		t.Run(form.name, func(t *testing.T) {
 			row := func(deadLetter string) (cells string) {
 				for _, failure := range kinds {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 	"github.com/stretchr/testify/require"
 )
 
@@ -44,7 +45,8 @@ func TestABusyPoolCostsNoLease(t *testing.T) {
 }
 
 func TestAHostWithABusyPoolGivesWay(t *testing.T) {
-	for _, poolWait := range []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second} {
+	const short, long = 500 * time.Millisecond, 2 * time.Second
+	for _, poolWait := range wiretest.Effort(t, []time.Duration{short, long}, []time.Duration{short, time.Second, long}) {
 		t.Run(fmt.Sprint(poolWait), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFleet(t, 0, OneSender())
