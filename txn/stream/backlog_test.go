@@ -108,8 +108,9 @@ func TestABacklogWaitsOnceForSlowMarks(t *testing.T) {
 			return "", false
 		}).To("out")
 		c.send("rows", "k", "row")
+		pad := strings.Repeat("x", 50_000)
 		for range records {
-			c.sendAt("in", "k", strings.Repeat("x", 50_000), time.Now())
+			c.sendAt("in", "k", pad, time.Now())
 		}
 		c.run(app)
 		time.Sleep(20 * time.Second)

@@ -41,7 +41,11 @@ func protocolOf(classic bool) stream.Option {
 }
 
 func TestEveryCrashOfTheShop(t *testing.T) {
-	for name, classic := range map[string]bool{"KIP-848": false, "classic": true} {
+	setups := map[string]bool{"KIP-848": false, "classic": true}
+	if *points < 0 {
+		setups = wiretest.QuickCases(t, setups, "classic") // the quick sample of TestChurn has KIP-848
+	}
+	for name, classic := range setups {
 		t.Run(name, func(t *testing.T) {
 			version := fakebroker.Feature("transaction.version", map[bool]int16{false: 2, true: 1}[classic])
 			c := newClusterWith(t, []fakebroker.Option{fakebroker.Brokers(3), shortSessions, version}, 3, "orders", "customers", "results", "shop-dead")

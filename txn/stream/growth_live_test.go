@@ -9,12 +9,13 @@ import (
 
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Two producers share the keys, and one of them has old metadata.
 func TestARepartitionSortsAKeysOldAndNewPartition(t *testing.T) {
 	type lines = *stream.Stream[string, string]
-	for name, route := range map[string]func(lines) lines{
+	routes := map[string]func(lines) lines{
 		"Repartition": func(in lines) lines { return in.Repartition("r") },
 		"KeyBy": func(in lines) lines {
 			pairs := stream.MapValues(in, func(k, v string) ([2]string, bool) { return [2]string{k, v}, true })
@@ -26,7 +27,8 @@ func TestARepartitionSortsAKeysOldAndNewPartition(t *testing.T) {
 			return in.Repartition("r")
 		},
 		"after a Table": func(in lines) lines { return in.Table("rows").Changes().Repartition("r") },
-	} {
+	}
+	for name, route := range wiretest.QuickCases(t, routes, "KeyBy", "beside a Count", "after a Table") {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 3, func(t *testing.T, c *cluster) {
 				c.run(describe(func(in lines) { stream.Fold(route(in), "all", appendText).Changes().To("out") },

@@ -129,7 +129,7 @@ func TestGrowthChangesNoResult(t *testing.T) {
 		}
 	})
 
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 30)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 30)) {
 		synctest.Test(t, func(t *testing.T) {
 			c, random := newCluster(t, 3, topics...), rand.New(rand.NewPCG(seed, 3))
 			start := func() *process { return c.run(eachKindOfState(stream.AllowGrowth())) }

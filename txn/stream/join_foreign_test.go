@@ -90,7 +90,7 @@ func (r *rig) storedRows(store string) int {
 
 // Tasks run at very different speeds, and times are equal or go back, so that no order hides a stale response.
 func TestJoinForeignEqualsASQLJoinAndNeverGoesBack(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 12, 200)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 6, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random, a, other := rand.New(rand.NewPCG(seed, 2)), stream.New("app"), "g"
 			rows := tableOf(a, "t")

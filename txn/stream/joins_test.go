@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 type textTable = *stream.Table[string, string]
@@ -306,7 +307,8 @@ func TestStreamtestSendsToAGlobalTableInOrder(t *testing.T) {
 }
 
 func TestATableLoadsFirstOnlyOnce(t *testing.T) {
-	for _, repartitioned := range []string{"", "orders", "customers", "orders customers"} {
+	quick := []string{"", "orders customers"}
+	for _, repartitioned := range wiretest.Effort(t, quick, append(quick, "orders", "customers")) {
 		synctest.Test(t, func(t *testing.T) {
 			build := func() *stream.App {
 				app := stream.New("app")

@@ -155,7 +155,7 @@ func lateCases() []lateCase {
 }
 
 func TestTheAdviceOfEachWarningAboutLateRecordsHelps(t *testing.T) {
-	oneOfEachWarning := []string{"tumbling", "hopping", "sessions", "outer join", "last value of own keys",
+	oneOfEachWarning := []string{"tumbling", "sessions", "outer join", "last value of own keys",
 		"last value of a shared key", "timer of shared keys", "join of shared keys"}
 	for _, c := range lateCases() {
 		if !wiretest.Effort(t, slices.Contains(oneOfEachWarning, c.name), true) {
@@ -194,10 +194,11 @@ func TestTheAdviceOfEachWarningAboutLateRecordsHelps(t *testing.T) {
 }
 
 func TestGraceKeepsWindowsOpenForASlowProducerThatSharesKeys(t *testing.T) {
-	for name, build := range map[string]func(*stream.App, time.Duration){
+	builds := map[string]func(*stream.App, time.Duration){
 		"tumbling": countInWindows(0), "hopping": countInWindows(time.Second), "sliding": countInSliding,
 		"sessions": countInSessions, "outer join": joinWithinASecond,
-	} {
+	}
+	for name, build := range wiretest.QuickCases(t, builds, "hopping", "sliding", "sessions", "outer join") {
 		t.Run(name, func(t *testing.T) {
 			run := func(slow time.Duration) []string {
 				app := stream.New("app", stream.Grace(2*time.Second))

@@ -407,7 +407,7 @@ func (x *trial) check() {
 
 func TestOrderedInputGivesTheResultsOfAPlainLoopAfterRepartitions(t *testing.T) {
 	withEmptyInput := []uint64{138, 147, 150, 258} // a task that is behind has yet to fetch from one of its partitions
-	for _, seed := range append(wiretest.Seeds(t, wiretest.Effort(t, 8, 400)), withEmptyInput...) {
+	for _, seed := range append(wiretest.Seeds(t, wiretest.Effort(t, 4, 400)), withEmptyInput...) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := faults{abort: 30, restore: 150, longTransaction: 3, fetch: 4, disk: seed%5 == 0}
 			if seed%4 == 0 {

@@ -10,12 +10,14 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const haveMoved = "the keys of an input have moved"
 
 func TestANewApplicationWarnsOfMovedKeys(t *testing.T) {
 	type flow = *stream.Stream[string, string]
+	quickCounts := map[string]int{"Fold": 4, "Count": 6, "reminders": 4, "Join": 6}
 	for name, tc := range map[string]struct {
 		build func(in, rows flow) flow
 		want  string // of each key; empty for no results
@@ -29,7 +31,7 @@ func TestANewApplicationWarnsOfMovedKeys(t *testing.T) {
 			return stream.Join(in, rows.Table("rows"), func(v string, row *string) (string, bool) { return v, row != nil })
 		}, "paid"},
 	} {
-		for _, count := range []int{4, 6} {
+		for _, count := range wiretest.Effort(t, []int{quickCounts[name]}, []int{4, 6}) {
 			t.Run(fmt.Sprint(name, " with ", count), func(t *testing.T) {
 				inCluster(t, 3, func(t *testing.T, c *cluster) {
 					c.sendRound(partition.Default, 3, "rows", "row")

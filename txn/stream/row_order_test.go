@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 type textStream = *stream.Stream[string, string]
@@ -53,8 +54,9 @@ func TestTheChangesOfARowWithTwoInputsKeepTheirOrder(t *testing.T) {
 			return stream.Regroup(both, "copy", firstWord, add, remove).Changes()
 		},
 	}
+	quickChildren := map[string][]string{"JoinTables": {"KeyBy", "Regroup"}, "Merge and Fold": {"JoinForeign"}}
 	for parentName, parent := range parents {
-		for childName, child := range children {
+		for childName, child := range wiretest.QuickCases(t, children, quickChildren[parentName]...) {
 			t.Run(parentName+"/"+childName, func(t *testing.T) {
 				inCluster(t, 2, func(t *testing.T, c *cluster) {
 					app := stream.New("app")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var skipRecipe = regexp.MustCompile(`'ottla groups reset-offsets app --topic (\S+):(\d+) --to-offset (\d+) --execute'`)
@@ -72,7 +73,7 @@ func refuse() error { return errors.New("bad") }
 
 func TestAResetPastAFailedRecordSkipsOnlyThatOne(t *testing.T) {
 	unwind := func() error { runtime.Goexit(); return nil } // a panic would end the test
-	for name, test := range map[string]struct {
+	cases := map[string]struct {
 		before  func(*stream.App, textStream) textStream
 		fail    func() error
 		shifted bool
@@ -83,7 +84,9 @@ func TestAResetPastAFailedRecordSkipsOnlyThatOne(t *testing.T) {
 		"KeyBy, shifted":     {before: behindKeyBy, fail: refuse, shifted: true},
 		"KeyBy, and a panic": {before: behindKeyBy, fail: unwind},
 		"the first commit":   {before: func(_ *stream.App, in textStream) textStream { return in.Table("seen").Changes() }, fail: refuse},
-	} {
+	}
+	quick := []string{"Join", "KeyBy, shifted", "KeyBy, and a panic", "the first commit"}
+	for name, test := range wiretest.QuickCases(t, cases, quick...) {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 2, func(t *testing.T, c *cluster) {
 				c.sendScattered()

@@ -28,7 +28,7 @@ func versionAt(versions map[int64]string, at int64) string {
 func TestVersionedIsRightOrLate(t *testing.T) {
 	const keep = 30
 	late := int64(0)
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 10, 100)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 100)) {
 		random, a := rand.New(rand.NewPCG(seed, 3)), stream.New("app", stream.DeadLetter("dead"))
 		table := texts(a, "t").Versioned("t", keep*time.Millisecond)
 		table.Changes().To("newest")
