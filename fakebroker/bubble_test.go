@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func sendAt(t *testing.T, k *fakebroker.Cluster, at time.Time) error {
@@ -132,7 +133,7 @@ func TestABubbleForksAClusterThatIsWrittenTo(t *testing.T) {
 
 	_, err = k.TopicRecords(ctx, "orders", 1)
 	require.NoError(t, err)
-	for range 5 {
+	for range wiretest.Effort(t, 3, 5) {
 		synctest.Test(t, func(t *testing.T) {
 			_, err := k.Fork(t).TopicRecords(t.Context(), "orders", 1)
 			require.NoError(t, err)

@@ -20,11 +20,19 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
+
+// releasesBetween are left out of the quick sample. Each lies between two releases that are in it.
+var releasesBetween = []string{"2.2", "2.3", "2.6", "2.7", "3.0", "3.2", "3.3", "3.4", "3.6", "3.8", "4.1", "4.3"}
 
 // underEveryProfile runs a test in virtual time on brokers with a login, once for each profile.
 func underEveryProfile(t *testing.T, brokers int, test func(t *testing.T, name string, k *fakebroker.Cluster, cl *client.Client)) {
+	leftOut := wiretest.Effort(t, releasesBetween, nil)
 	for _, name := range append(profile.Names(), profile.NamesWithQuirks()...) {
+		if slices.Contains(leftOut, name) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k := fakebroker.Start(t, fakebroker.Profile(name), fakebroker.Brokers(brokers), fakebroker.User("alice", "wonder"),

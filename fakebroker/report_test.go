@@ -295,6 +295,7 @@ func TestTheReportNeedsNoMoreThanTheMethodsOfTB(t *testing.T) {
 const hangEnv = "OTTLA_TEST_HANGS"
 
 func TestHangsUntilTheTimeout(t *testing.T) {
+	realTicks := time.Tick(20 * time.Millisecond) // a wait for it stops virtual time
 	hang := func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 		require.NoError(t, k.Stop(t.Context()))
@@ -302,6 +303,13 @@ func TestHangsUntilTheTimeout(t *testing.T) {
 			time.Sleep(time.Hour) // ends the polls
 		}
 		require.NoError(t, k.Restart(t.Context()))
+		if os.Getenv(hangEnv) == "virtual" {
+			go func() { // without this brake, virtual time would keep a processor busy until the timeout
+				for range realTicks {
+					time.Sleep(3 * time.Second)
+				}
+			}()
+		}
 		if os.Getenv(hangEnv) == "frozen" {
 			var mu sync.Mutex
 			mu.Lock()
