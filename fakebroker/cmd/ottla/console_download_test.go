@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestADownloadedSearchIsProducedUnchanged(t *testing.T) {
@@ -23,8 +24,13 @@ func TestADownloadedSearchIsProducedUnchanged(t *testing.T) {
 		[]byte(`\ud800`), {0, 0, 0, 0, 1, 2}, []byte(strings.Repeat("x", 100_000))}
 	p, err := producer.New(b.cl)
 	require.NoError(t, err)
-	for _, key := range sides {
-		for _, value := range sides {
+	large := len(sides) - 1
+	mixesSizes := wiretest.Effort(t, false, true)
+	for i, key := range sides {
+		for j, value := range sides {
+			if !mixesSizes && (i == large) != (j == large) {
+				continue
+			}
 			headers := []producer.Header{{Key: "wanted"}, {Key: string(key), Value: value}, {Key: "wanted", Value: []byte{}}}
 			require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: "orders", Key: key, Value: value, Headers: headers}, nil))
 		}

@@ -14,9 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -62,7 +64,10 @@ func (h *history) write(n int) {
 
 func TestACopyOfACompactedTopicIsItsTable(t *testing.T) {
 	interrupted := 0
-	seeds := wiretest.Seeds(t, 16) // they have each combination of flags
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 0, 16)) // 16 have each combination of flags
+	if len(seeds) == 0 {
+		seeds = []uint64{0b0000, 0b0111, 0b1011, 0b1101, 0b1110} // each combination of two flags
+	}
 	for _, seed := range seeds {
 		inBubble(t, func(t *testing.T, v virtual) {
 			repartition, filter, create, compress := seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0
@@ -232,12 +237,20 @@ func testMergeOfManyPartitions(t *testing.T, codec string) {
 	inBubble(t, func(t *testing.T, v virtual) {
 		// Each partition has more than its share of the merge's memory.
 		const records, size = 350, 50_000
-		var input strings.Builder
+		cl, err := client.New(client.Cluster(v.k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl, producer.Compression(producer.Codec(codec)))
+		require.NoError(t, err)
+		value := []byte(strings.Repeat("0", size))
 		first := time.Now().UnixMilli() - records
 		for i := range int64(records) {
-			fmt.Fprintf(&input, `{"key":"%d","value":"%0*d","partition":%d,"timestamp":%d}`+"\n", i, size, 0, i%14, first+i)
+			r := producer.Record{Topic: "source", Key: fmt.Append(nil, i), Value: value}
+			r.Timestamp = time.UnixMilli(first + i)
+			require.NoError(t, p.Submit(t.Context(), r.To(int32(i%14)), nil))
 		}
-		v.must(input.String(), "produce source --input jsonl -z "+codec)
+		require.NoError(t, p.Close())
+
 		var patient atomic.Int32 // whether such a fetch does wait depends on the order of goroutines
 		v.k.Inject(fault.Fetch().OnArrival(func(p fault.Point) {
 			if p.Request().(*message.FetchRequest).MaxWaitMs > 20 {
