@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestQueuesSurviveFailover: three workers share a queue while the brokers that lend its records, remember what is done, and coordinate
@@ -48,6 +49,7 @@ func TestQueuesSurviveFailover(t *testing.T) {
 				_, err := admin.New(r.cl).AlterConfigs(t.Context(), admin.ConfigChange{Resource: admin.Resource{Type: admin.GroupResource, Name: "workers"},
 					Name: "share.auto.offset.reset", Value: "earliest"})
 				require.NoError(t, err)
+				r.every = wiretest.Effort(t, 3*r.every, r.every)
 				w := r.work("jobs")
 				q := r.share("jobs", "workers")
 				time.Sleep(time.Second)

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A partitioned broker still claims to be leader and coordinator. A client that has only contacted it must find the
@@ -135,7 +136,8 @@ func commitZero(ctx context.Context, cl *client.Client) error {
 
 // A broker is cut off at any moment of its start, for longer than its session. Afterwards the start comes to its end.
 func TestAStartOutlastsASplit(t *testing.T) {
-	for step := range time.Duration(30) {
+	stride := wiretest.Effort[time.Duration](t, 3, 1)
+	for step := time.Duration(0); step < 30; step += stride {
 		synctest.Test(t, func(t *testing.T) {
 			k := fakebroker.Start(t, fakebroker.Brokers(3))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
