@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 type clusterData struct {
@@ -19,7 +20,8 @@ type clusterData struct {
 
 // Each fault hits the controller, which is also the broker that the console polls.
 func TestPagesFollowEachFault(t *testing.T) {
-	for fault, cure := range map[string]string{"Stop": "Start", "Kill": "Start", "Pause": "Resume", "Split": "Heal"} {
+	cures := map[string]string{"Stop": "Start", "Kill": "Start", "Pause": "Resume", "Split": "Heal"}
+	for fault, cure := range wiretest.QuickCases(t, cures, "Kill", "Pause", "Split") {
 		t.Run(fault, func(t *testing.T) {
 			bubble(t, func(s *site) {
 				s.write(orders(3)...)

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // imitation is the group billing as the console sees it: members that stay, and offsets that the test commits.
@@ -106,14 +107,15 @@ func (g *imitation) keepUp(commits, seconds int) map[string]bool {
 }
 
 func TestAGroupThatCommitsSeldomIsHealthyUntilItStops(t *testing.T) {
+	seconds := wiretest.Effort(t, 90, 180) // more than the 70 that any group may take
 	for want, hasMember := range map[string]bool{"stalled_partition": true, "no_members": false} {
 		imitate(t, hasMember, func(g *imitation) {
-			g.keepUp(3, 180)
-			require.Empty(g, g.keepUp(1, 180))
-			require.Empty(g, g.run(200, 1), "a little later than usual")
+			g.keepUp(3, seconds)
+			require.Empty(g, g.keepUp(1, seconds))
+			require.Empty(g, g.run(seconds+20, 1), "a little later than usual")
 			require.InDelta(g, 3, g.c.watcher.Look().Group("billing").Rate, 0.2, "it is not idle")
 			require.NotRegexp(g, `class="[^"]*(late|bad)[^"]*">[^<]`, g.get("/groups"), "a lag without a cause has no colour")
-			require.Equal(g, map[string]bool{want: true}, g.run(90, 1))
+			require.Equal(g, map[string]bool{want: true}, g.run(seconds/2, 1))
 		})
 	}
 }
@@ -150,7 +152,8 @@ func TestOneStallDoesNotExcuseTheNext(t *testing.T) {
 }
 
 func TestACrashLoopIsAStall(t *testing.T) {
-	for _, c := range []struct{ commits, secondsDown int }{{3, 0}, {3, 3}, {0, 0}, {0, 3}} {
+	cases := []struct{ commits, secondsDown int }{{3, 0}, {0, 3}, {3, 3}, {0, 0}}
+	for _, c := range wiretest.Effort(t, cases[:2], cases) {
 		imitate(t, true, func(g *imitation) {
 			g.keepUp(c.commits, 5)
 			for crash := range 16 {
@@ -168,7 +171,8 @@ func TestACrashLoopIsAStall(t *testing.T) {
 func TestADeployIsNoStall(t *testing.T) {
 	imitate(t, true, func(g *imitation) {
 		g.keepUp(3, 5)
-		for range 5 { // each new member needs most of a minute for its first commit
+		deploys := wiretest.Effort(t, 4, 5) // more than the three owners in a row that are excused
+		for range deploys {                 // each new member needs most of a minute for its first commit
 			g.run(40, 1)
 			g.restart(3)
 			require.Empty(g, g.keepUp(1, 50))
@@ -185,7 +189,8 @@ func TestADeployIsNoStall(t *testing.T) {
 
 // Java's consumer hands over 500 records of one partition, and commits with its next poll.
 func TestASlowGroupThatDrainsOnePartitionAtATime(t *testing.T) {
-	for _, c := range []struct{ secondsPerPoll, input, backlog int }{{12, 20, 0}, {25, 10, 3000}, {12, 10, 3000}} {
+	cases := []struct{ secondsPerPoll, input, backlog int }{{25, 10, 3000}, {12, 10, 3000}, {12, 20, 0}}
+	for _, c := range wiretest.Effort(t, cases[:2], cases) {
 		imitate(t, true, func(g *imitation) {
 			var done [3]int64
 			for p := range int32(3) {
