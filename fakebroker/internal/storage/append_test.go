@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestAppendGivesOffsetsAndEpochWithoutTouchingTheChecksum(t *testing.T) {
@@ -232,11 +233,12 @@ func TestRecompressedBatchesCanBeRead(t *testing.T) {
 	cfg := DefaultLogConfig()
 	cfg.CompressionType, cfg.Compression = CompressionFixed, compress.Zstd
 	l := openTest(t, vfs.NewMem(), cfg)
-	appendOK(t, l, produced{values: []string{strings.Repeat("b", 24<<20)}, codec: compress.Gzip}.bytes())
+	size := wiretest.Effort(t, compress.FreeSize+1<<20, 24<<20)
+	appendOK(t, l, produced{values: []string{strings.Repeat("b", size)}, codec: compress.Gzip}.bytes())
 	it, err := record.Open(readBatches(t, l, 0, 1<<20, BoundLogEnd), record.ReadOptions{Decompressor: compress.NewDecompressor()})
 	require.NoError(t, err)
 	for r := range it.All() {
-		require.Len(t, r.Value, 24<<20)
+		require.Len(t, r.Value, size)
 	}
 	require.NoError(t, it.Err())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestReadsKeepToBatchesAndBytes(t *testing.T) {
@@ -21,8 +22,9 @@ func TestReadsKeepToBatchesAndBytes(t *testing.T) {
 		l := openTest(t, fs, cfg)
 		fill(t, l, 100)
 		whole := readBatches(t, l, 0, 1<<20, BoundLogEnd)
-		for _, maxBytes := range []int{0, 1, 100, 333, 1000, 4999, 1 << 30} {
-			for from := range int64(300) {
+		step := wiretest.Effort[int64](t, 7, 1) // each offset with one of the sizes
+		for i, maxBytes := range []int{0, 1, 100, 333, 1000, 4999, 1 << 30} {
+			for from := int64(i) % step; from < 300; from += step {
 				d, err := l.Read(from, maxBytes, BoundHighWatermark, true)
 				require.NoError(t, err)
 				b, err := d.Records.AppendTo(nil)

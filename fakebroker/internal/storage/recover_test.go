@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // validPrefix is what recovery is to find, said in the plainest way: take
@@ -282,7 +283,7 @@ func TestLogStartBehindTheLogEndStartsOver(t *testing.T) {
 // After a power cut what was flushed is there, and what is there besides is a
 // prefix of what was appended.
 func TestPowerCutKeepsWhatWasFlushed(t *testing.T) {
-	for seed := range uint64(300) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 60, 300)) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		fs := vfs.NewCrash()
 		m := crashManager(t, fs)

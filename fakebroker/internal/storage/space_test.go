@@ -77,7 +77,7 @@ func TestFullDiskRefusesWritesAndSaysSoOnce(t *testing.T) {
 // A disk that is full now and then, under everything that writes: what was acknowledged is there, in order, however the log
 // is stopped in between, and no log is given up.
 func TestNothingAcknowledgedIsLostOnADiskThatIsFullNowAndThen(t *testing.T) {
-	for seed := range uint64(50) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 10, 50)) {
 		rnd := rand.New(rand.NewPCG(seed, 9))
 		calm := false
 		mem := vfs.NewMem()
