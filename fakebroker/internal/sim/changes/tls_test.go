@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // withTLS runs a test on three brokers. Those for whose host untrusted is true show a certificate of another authority.
@@ -46,6 +47,13 @@ func trusting(ca *fakebroker.Authority) client.Option {
 	return client.TLS(config)
 }
 
+// tlsClient returns a client that trusts ca. In the quick sample it repeats a failed handshake less often.
+func (w *world) tlsClient(ca *fakebroker.Authority) *client.Client {
+	seldom := client.ReconnectBackoff(50*time.Millisecond, 4*time.Second)
+	opts := wiretest.Effort(w, []client.Option{seldom}, nil)
+	return w.client(append(opts, trusting(ca))...)
+}
+
 func all(string) bool  { return true }
 func none(string) bool { return false }
 
@@ -66,7 +74,7 @@ func (w *world) pipe(cl *client.Client) <-chan error {
 
 func TestNewAuthorityIsAWaitForTwoMinutes(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(trusting(ca))
+		cl := w.tlsClient(ca)
 		p := w.producer(cl)
 		_, run := w.run(cl)
 		pipe := w.pipe(cl)
@@ -96,12 +104,12 @@ func TestNewAuthorityIsAWaitForTwoMinutes(t *testing.T) {
 
 func TestOneBadCertificateEndsNothing(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(trusting(ca))
+		cl := w.tlsClient(ca)
 		_, run := w.run(cl)
 		time.Sleep(10 * time.Second)
 		require.NoError(w, w.k.MoveLeader(w.ctx, "__consumer_offsets", 0, 2))
 		distrust(func(host string) bool { return host == cl.Topology().Brokers[2].Host })
-		time.Sleep(5 * time.Minute)
+		time.Sleep(wiretest.Effort(w, 3*time.Minute, 5*time.Minute)) // a client gives up after two
 		require.Empty(w, run)
 		require.Contains(w, w.log(), "cause=tls")
 	})
@@ -110,7 +118,7 @@ func TestOneBadCertificateEndsNothing(t *testing.T) {
 func TestUntrustedCertificateFailsANewClientAtOnce(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
 		distrust(all)
-		p := w.producer(w.client(trusting(ca)))
+		p := w.producer(w.tlsClient(ca))
 		require.Less(w, timed(func() { require.ErrorIs(w, w.send(p, 0, "", time.Minute), client.ErrTLS) }), time.Second)
 	})
 }
@@ -128,7 +136,7 @@ func TestTLSWithoutAConfigUsesTheProperties(t *testing.T) {
 
 func TestRecordsAndSessionsOutlastTwoMinutes(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(trusting(ca))
+		cl := w.tlsClient(ca)
 		p := w.producer(cl, producer.DeliveryTimeout(10*time.Minute))
 		s, err := txn.New(w.ctx, cl, "web")
 		require.NoError(w, err)
@@ -151,7 +159,7 @@ func TestRecordsAndSessionsOutlastTwoMinutes(t *testing.T) {
 
 func TestAPipeThatIsInATransactionEndsToo(t *testing.T) {
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
-		cl := w.client(trusting(ca))
+		cl := w.tlsClient(ca)
 		pipe := w.pipe(cl)
 		time.Sleep(10 * time.Second)
 		w.k.Inject(fault.Produce().Topic("out").Delay(10 * time.Second))
