@@ -22,6 +22,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // recording is what Confluent's Java serializers did with a case. testdata/java/README.md says how it was made.
@@ -153,10 +154,15 @@ func TestJavasRecordsAreRead(t *testing.T) {
 			require.Equal(t, w.Data, hexBytes(again))
 		})
 	}
-	for _, c := range javaCases() {
+	both := wiretest.Effort(t, false, true) // the quick sample reads with one registry, and writes with the other
+	for i, c := range javaCases() {
 		r := all[c.Name]
-		t.Run(c.Name+"/our registry", read(c, nil, slices.Concat(c.Setup, r.Sent), r.Ours.Java))
-		t.Run(c.Name+"/Confluent's texts", read(c, r.Stored, nil, r.Theirs.Java))
+		if both || i%2 == 0 {
+			t.Run(c.Name+"/our registry", read(c, nil, slices.Concat(c.Setup, r.Sent), r.Ours.Java))
+		}
+		if both || i%2 == 1 {
+			t.Run(c.Name+"/Confluent's texts", read(c, r.Stored, nil, r.Theirs.Java))
+		}
 	}
 }
 
@@ -175,10 +181,15 @@ func TestOttlaWritesWhatJavaHasRead(t *testing.T) {
 			sameJSON(t, c.Value, string(seen.Value))
 		})
 	}
-	for _, c := range javaCases() {
+	both := wiretest.Effort(t, false, true)
+	for i, c := range javaCases() {
 		r := all[c.Name]
-		t.Run(c.Name+"/our registry", write(c, nil, c.beforeOttla(r), r.Ours))
-		t.Run(c.Name+"/Confluent's texts", write(c, r.Stored, nil, r.Theirs))
+		if both || i%2 == 1 {
+			t.Run(c.Name+"/our registry", write(c, nil, c.beforeOttla(r), r.Ours))
+		}
+		if both || i%2 == 0 {
+			t.Run(c.Name+"/Confluent's texts", write(c, r.Stored, nil, r.Theirs))
+		}
 	}
 }
 

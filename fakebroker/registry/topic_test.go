@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Two registries write to one subject at once. Each schema gets an id and a version of its own, and a registry that starts later knows
@@ -122,7 +123,8 @@ func TestCloseEndsAWriteThatWaitsForTheCluster(t *testing.T) {
 }
 
 func TestARegistryWorksAgainAfterALongOutage(t *testing.T) {
-	for fault, brokers := range map[string][]int32{"kill all": nil, "pause all": nil, "kill two": {1, 2}} {
+	faults := map[string][]int32{"kill all": nil, "pause all": nil, "kill two": {1, 2}}
+	for fault, brokers := range wiretest.QuickCases(t, faults, "pause all", "kill two") {
 		t.Run(fault, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k, quiet := fakebroker.Start(t, fakebroker.Brokers(3), cheap), slog.New(slog.DiscardHandler)
