@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const outOfOrder = errcode.OutOfOrderSequenceNumber
@@ -86,9 +89,12 @@ func (s *sender) ends(values ...string) {
 	require.Equal(s, values, all[max(0, len(all)-len(values)):])
 }
 
-// acrossResets runs a test for each form of reset. Its producer has written the sequences 0 to 2.
-func acrossResets(t *testing.T, test func(s *sender, reset func())) {
-	for name, body := range map[string]string{"empty": "{}", "snapshot": `{"snapshot":"s"}`} {
+var resetForms = map[string]string{"empty": "{}", "snapshot": `{"snapshot":"s"}`}
+
+// acrossResets runs a test for each form of reset, or in the quick sample for one. Its producer has written the
+// sequences 0 to 2.
+func acrossResets(t *testing.T, quickForm string, test func(s *sender, reset func())) {
+	for name, body := range wiretest.QuickCases(t, resetForms, quickForm) {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, 3, func(l *lab) {
 				s := &sender{lab: l, id: l.numbers().producer}
@@ -102,7 +108,7 @@ func acrossResets(t *testing.T, test func(s *sender, reset func())) {
 }
 
 func TestNoBatchOvertakesTheFirstAfterAReset(t *testing.T) {
-	for name, lose := range map[string]func(s *sender, reset func()){
+	losses := map[string]func(s *sender, reset func()){
 		"error":     func(s *sender, _ func()) { s.refuse(3) },
 		"never met": func(*sender, func()) {},
 		"dropped connection": func(s *sender, _ func()) {
@@ -128,11 +134,12 @@ func TestNoBatchOvertakesTheFirstAfterAReset(t *testing.T) {
 			reset()
 			reset()
 		},
-	} {
+	}
+	for i, name := range slices.Sorted(maps.Keys(losses)) {
 		t.Run(name, func(t *testing.T) {
-			acrossResets(t, func(s *sender, reset func()) {
+			acrossResets(t, []string{"empty", "snapshot"}[i%2], func(s *sender, reset func()) {
 				reset()
-				lose(s, reset)
+				losses[name](s, reset)
 				s.expect(outOfOrder, 4, 5)
 				s.expect(errcode.None, 3, 4, 5)
 				s.ends("3", "4", "5")
@@ -142,7 +149,7 @@ func TestNoBatchOvertakesTheFirstAfterAReset(t *testing.T) {
 }
 
 func TestNoBatchOvertakesARetryFromBeforeAReset(t *testing.T) {
-	acrossResets(t, func(s *sender, reset func()) {
+	acrossResets(t, "snapshot", func(s *sender, reset func()) {
 		s.failOnce(`"action":"lose_response"`)
 		s.expect(errcode.NetworkException, 3)
 		reset()
@@ -179,7 +186,7 @@ func TestNoBatchOvertakesOneWithAnOldTopicID(t *testing.T) {
 
 func TestAProducerThatGivesUpABatchGoesOnAfterAReset(t *testing.T) {
 	t.Run("with a new epoch", func(t *testing.T) {
-		acrossResets(t, func(s *sender, reset func()) {
+		acrossResets(t, "snapshot", func(s *sender, reset func()) {
 			reset()
 			s.refuse(3)
 			s.epoch++
@@ -188,7 +195,7 @@ func TestAProducerThatGivesUpABatchGoesOnAfterAReset(t *testing.T) {
 		})
 	})
 	t.Run("with the same epoch", func(t *testing.T) {
-		acrossResets(t, func(s *sender, reset func()) {
+		acrossResets(t, "empty", func(s *sender, reset func()) {
 			reset()
 			for range 3 {
 				s.refuse(3)

@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // run handles orders in the background, until stop is called or the test ends.
@@ -47,12 +48,16 @@ func (l *lab) expect(values <-chan string, want string) {
 
 // Each consumer has the same client id, and needs two seconds to learn where the log ends.
 func TestARecordThatIsWrittenAfterTheWaitArrives(t *testing.T) {
-	for _, protocol := range []string{"classic", "consumer"} {
-		inEachLab(t, func(l *lab) {
+	cases := []struct {
+		protocol string
+		brokers  int
+	}{{"classic", 1}, {"consumer", 3}, {"classic", 3}, {"consumer", 1}}
+	for _, c := range wiretest.Effort(t, cases[:2], cases) {
+		inLab(t, c.brokers, func(l *lab) {
 			p := l.producer()
 			join := func(group, value string) (stop func()) {
 				l.post("/rules/add", `{"apis":["ListOffsets"],"delay_ms":2000}`)
-				values, stop := l.run(consumer.Group(group), consumer.GroupProtocol(protocol),
+				values, stop := l.run(consumer.Group(group), consumer.GroupProtocol(c.protocol),
 					consumer.From(consumer.Latest))
 				require.Less(l, timed(func() { l.post("/wait/group", `{"group":%q}`, group) }), 5*time.Second)
 				l.send(p, value)
