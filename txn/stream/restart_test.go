@@ -1,4 +1,4 @@
-package txn_test
+package stream_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package txn_test
+package stream_test
 
 import (
 	"context"
@@ -22,7 +22,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// service is a deployment whose containers copy the topic in to the topic out, with default settings.
+// service is a deployment whose containers copy the topic in to the topic out, with default settings. Its tests also
+// cover package txn, whose own tests cannot import stream without compiling it a second time.
 type service struct {
 	*testing.T
 	way, protocol string
@@ -39,11 +40,17 @@ type service struct {
 }
 
 func (s *service) open(opts ...fakebroker.Option) {
+	fewInternalPartitions := fakebroker.Properties(map[string]string{
+		"offsets.topic.num.partitions":         "3",
+		"transaction.state.log.num.partitions": "3",
+	})
 	s.k = fakebroker.Start(s, append(opts, fewInternalPartitions, fakebroker.Topic("in", 6), fakebroker.Topic("out", 1),
 		fakebroker.Topic("retry", 2))...)
 	s.copies = map[int]int{}
-	cl := connect(s.T, s.k)
-	var err error
+
+	cl, err := client.New(client.Cluster(s.k), client.Jitter(1), client.RequestTimeout(3*time.Second))
+	require.NoError(s, err)
+	s.Cleanup(func() { require.NoError(s, cl.Shutdown(context.Background())) })
 	s.p, err = producer.New(cl)
 	require.NoError(s, err)
 
