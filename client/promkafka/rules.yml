@@ -93,7 +93,8 @@ groups:
           summary: "A key of {{ $labels.topic }} has waited for {{ $value | humanizeDuration }} in {{ $labels.group }}"
           description: >-
             Run 'ottla groups describe {{ $labels.group }}', which lists the records that wait.
-            If they have failed attempts, the log's line "work waits" has the error. Otherwise the key is hot or slow.
+            If they have failed attempts, the log's line "work waits" has the error. Otherwise the key is hot or slow,
+            or the handler's API is at its limit, which the log shows with the cause "busy".
 
       # Set 60 to the delay that you accept. The new owner of a partition counts its lag from zero.
       - alert: KafkaConsumerLags
