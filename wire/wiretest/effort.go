@@ -2,6 +2,7 @@ package wiretest
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"strconv"
@@ -41,6 +42,16 @@ func QuickCases[V any](tb testing.TB, all map[string]V, quick ...string) map[str
 		some[name] = c
 	}
 	return Effort(tb, some, all)
+}
+
+// LongTest skips a test that takes long even with its smallest sample, if go test runs all tests of the package. The
+// test does run if the flag -run or OTTLA_EFFORT is set, so "go test -run ." includes it. Call LongTest first in a test.
+func LongTest(tb testing.TB) {
+	tb.Helper()
+	isChosen := flag.Lookup("test.run").Value.String() != ""
+	if !isChosen && readEffort(tb) == (effort{}) {
+		tb.Skip("a long test: it runs with the flag -run, as in go test -run .")
+	}
 }
 
 // Amount returns the number in OTTLA_EFFORT, or usual if the variable holds no number. The test defines the unit.

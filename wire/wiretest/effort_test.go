@@ -1,6 +1,7 @@
 package wiretest_test
 
 import (
+	"flag"
 	"fmt"
 	"math"
 	"runtime"
@@ -40,6 +41,31 @@ func TestQuickCasesAreTheNamedOnesUnlessTheEffortIsFull(t *testing.T) {
 	require.Equal(t, all, wiretest.QuickCases(t, all, "small"))
 	require.Equal(t, `the table has no case "tiny"`, fatalOf(func(tb testing.TB) { wiretest.QuickCases(tb, all, "tiny") }))
 }
+
+func TestALongTestRunsOnlyIfItIsAskedFor(t *testing.T) {
+	run := flag.Lookup("test.run").Value
+	defer run.Set(run.String())
+	skips := func(pattern, effort string) bool {
+		t.Setenv("OTTLA_EFFORT", effort)
+		require.NoError(t, run.Set(pattern))
+		s := &skipping{TB: t}
+		wiretest.LongTest(s)
+		return s.skipped
+	}
+
+	require.True(t, skips("", ""))
+	require.False(t, skips(".", ""))
+	for _, effort := range []string{"full", "3", "seed=0"} {
+		require.False(t, skips("", effort), effort)
+	}
+}
+
+type skipping struct {
+	testing.TB
+	skipped bool
+}
+
+func (s *skipping) Skip(...any) { s.skipped = true }
 
 func TestABadEffortFailsTheTest(t *testing.T) {
 	const want = "want full, a number from 1 to 2147483647, seed=17 or seed=100-199"

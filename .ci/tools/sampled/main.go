@@ -1,6 +1,6 @@
 // Sampled prints the tests that a plain go test leaves out, or runs with only a sample: those with the build tag
-// explore, and those that reach wiretest.Effort or wiretest.QuickCases. Each line has the directory of a package and
-// the name of a test.
+// explore, and those that reach Effort, QuickCases or LongTest of package wiretest. Each line has the directory of a
+// package and the name of a test.
 //
 //	sampled FILE...
 //
@@ -49,8 +49,8 @@ type users map[string][]string
 // effort is the name of wiretest.Effort. A declaration with the tag explore counts as its user.
 const effort = "Effort"
 
-// quickCases is the name of wiretest.QuickCases, which calls wiretest.Effort.
-const quickCases = "QuickCases"
+// samplers are the functions of package wiretest that shorten or skip a test.
+var samplers = []string{effort, "QuickCases", "LongTest"}
 
 var (
 	exploreTag = regexp.MustCompile(`(?m)^//go:build explore\b`)
@@ -97,9 +97,9 @@ func namesOf(decl ast.Decl) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "_" })
 }
 
-// sampledTests returns the tests from which a chain of names leads to effort or quickCases.
+// sampledTests returns the tests from which a chain of names leads to one of the samplers.
 func (u users) sampledTests() []string {
-	reached := []string{effort, quickCases}
+	reached := slices.Clone(samplers)
 	for i := 0; i < len(reached); i++ {
 		for _, user := range u[reached[i]] {
 			if !slices.Contains(reached, user) {

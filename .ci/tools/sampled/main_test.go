@@ -13,6 +13,7 @@ func TestATestIsSampledIfAnyPathLeadsToEffort(t *testing.T) {
 			func TestByMethod(t *T)  { newFlood(t).pour() }
 			func TestByTable(t *T)   { cases["large"](t) }
 			func TestByCases(t *T)   { wiretest.QuickCases(t, table, "small") }
+			func TestLong(t *T)      { wiretest.LongTest(t) }
 			func TestAlwaysWhole(t *T) { newFlood(t); _ = wiretest.Seeds(t, 3) }`,
 		"help_test.go": `package p
 			var cases = map[string]func(*T) int{"large": size}
@@ -27,7 +28,7 @@ func TestATestIsSampledIfAnyPathLeadsToEffort(t *testing.T) {
 		}
 	}
 
-	want := []string{"FuzzTagged", "TestByCases", "TestByMethod", "TestByTable", "TestDirectly"}
+	want := []string{"FuzzTagged", "TestByCases", "TestByMethod", "TestByTable", "TestDirectly", "TestLong"}
 	if got := u.sampledTests(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
