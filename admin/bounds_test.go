@@ -20,6 +20,7 @@ import (
 
 // If a cluster does not respond, every method ends with ctx, or after default.api.timeout.ms.
 func TestEveryMethodEndsOnASilentCluster(t *testing.T) {
+	wiretest.LongTest(t)
 	discovery := []wire.Key{wire.KeyApiVersions, wire.KeyMetadata, wire.KeyFindCoordinator}
 	for name, responded := range map[string][]wire.Key{"nothing is answered": {wire.KeyApiVersions}, "who is asked is found": discovery} {
 		t.Run(name, func(t *testing.T) {

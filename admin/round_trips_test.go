@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // The counts are for 100 things of each kind on three brokers, with open connections.
@@ -279,6 +280,7 @@ func (e *estate) securityTrips(t *testing.T) []trip {
 }
 
 func TestRoundTripsOfEachMethod(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		e := newEstate(t, "4.4")
 		counted := map[string]bool{}

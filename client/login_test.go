@@ -243,6 +243,7 @@ func TestCredentialsThatComeLate(t *testing.T) {
 // TestNoRequestFailsWhenSessionsEnd sends without pause for a minute. Sessions end after 3 s, tokens after 10 s, and the second
 // time no token is to be had.
 func TestNoRequestFailsWhenSessionsEnd(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		var tokens atomic.Int64
 		source := func(context.Context) (sasl.Token, error) {

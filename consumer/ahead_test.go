@@ -127,6 +127,7 @@ func budgetUsed(c *consumer.Consumer) int64 {
 }
 
 func TestSixteenCoresReadTwelveTimesAsFastAsOne(t *testing.T) {
+	wiretest.LongTest(t)
 	const batches = 600
 	type shape struct {
 		size   int
@@ -311,6 +312,7 @@ func TestWithReuseMemoryAWindowAtItsLimitTakesLittleNewMemory(t *testing.T) {
 }
 
 func TestAProgramThatSeeksAllTheTimeWastesLittle(t *testing.T) {
+	wiretest.LongTest(t)
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("t", 1)
 		appendBacklog(t, k, compress.Snappy, 1, 40, 64<<10)
@@ -370,6 +372,7 @@ func (fl *fleet) runBacklog(p *processor, partitions, batches int32, call time.D
 
 // Run pauses a partition whenever its buffer is full, and then reads another.
 func TestTheShortPausesOfRunWasteLittle(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, budget := range map[string]int64{"no budget": 0, "budget": 32 << 20} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 6, func(t *testing.T, fl *fleet) {
@@ -385,6 +388,7 @@ func TestTheShortPausesOfRunWasteLittle(t *testing.T) {
 
 // No partition's worker keeps up with the cores, so the reader goes back and forth between most of the partitions.
 func TestRunScalesWhileItsPartitionsTakeTurns(t *testing.T) {
+	wiretest.LongTest(t)
 	withFleet(t, 12, func(t *testing.T, fl *fleet) {
 		const batches = 2400
 		p := newProcessor(16, time.Millisecond)
@@ -425,6 +429,7 @@ func TestAShareGroupDecompressesAResponseOnAllCores(t *testing.T) {
 
 // Among ordinary batches are some that expand a thousandfold. With OTTLA_EFFORT=full they have the 64 MiB of the limit.
 func TestHugeBatchesAreLeftToTheReader(t *testing.T) {
+	wiretest.LongTest(t)
 	size := wiretest.Effort(t, 24<<20, 64<<20-1024)
 	codecs := map[string]compress.Codec{"zstd": compress.Zstd, "lz4": compress.Lz4, "gzip": compress.Gzip, "snappy": compress.Snappy}
 	for name, codec := range wiretest.QuickCases(t, codecs, "zstd") {

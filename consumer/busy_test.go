@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var errTooMany = errors.New("429 Too Many Requests")
@@ -324,6 +325,7 @@ func outlastsRefusals(t *testing.T, c *consumer.Consumer, records int, retryAfte
 }
 
 func TestRefusalsOfAllCallsAreAnOutage(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, retryAfter := range []time.Duration{0, 10 * time.Minute} {
 		withFleet(t, 2, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 400)
@@ -381,6 +383,7 @@ func TestARebalanceWaitsForNoRest(t *testing.T) {
 }
 
 func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, workers := range pairs(t, []string{"slots", "Retry-After"}, []int{16, 128}) {
 		api := limitedAPIs()[name]
 		share(t, 5000, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {

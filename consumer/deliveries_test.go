@@ -9,12 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // opened polls until it has n deliveries.
@@ -199,6 +200,7 @@ func TestPollDeliveriesOfAShareGroupReturnsWhatIsReady(t *testing.T) {
 
 // Members come, leave and are killed, and a tenth of the calls fails.
 func TestThePoolLosesNothingThroughRebalancesAndKills(t *testing.T) {
+	wiretest.LongTest(t)
 	const records = 3000
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 3)) {
 		withFleet(t, 6, func(t *testing.T, fl *fleet) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // drifting reads a backlog on twelve keys until they have drifted apart. A call that is cancelled fails the test.
@@ -40,6 +41,7 @@ func TestAShutdownStartsNoCallThatItWouldCancel(t *testing.T) {
 }
 
 func TestOnlyAnEagerRebalanceLeavesTheGapsOfEvenKeys(t *testing.T) {
+	wiretest.LongTest(t)
 	revocation := func(opts ...consumer.Option) (took time.Duration) {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			revoked := make(chan struct{}, 1)

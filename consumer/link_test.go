@@ -154,6 +154,7 @@ func readBy(t *testing.T, way string, c *consumer.Consumer, n int, each func(int
 }
 
 func TestALongLinkTakesFewRoundTrips(t *testing.T) {
+	wiretest.LongTest(t)
 	const roundTrip, toFirstRecord = 20 * time.Millisecond, 11
 	for _, partitions := range wiretest.Effort(t, []int{1}, []int{1, 12}) {
 		withFleet(t, partitions, func(t *testing.T, fl *fleet) {
@@ -172,6 +173,7 @@ func TestALongLinkTakesFewRoundTrips(t *testing.T) {
 }
 
 func TestABacklogUsesTheBandwidth(t *testing.T) {
+	wiretest.LongTest(t)
 	links := map[string]struct {
 		rate, bytes, partitions int
 		batch                   func() int
@@ -204,6 +206,7 @@ func TestABacklogUsesTheBandwidth(t *testing.T) {
 }
 
 func TestAHugeBacklogOnAThinLinkComesSteadilyFromAllPartitions(t *testing.T) {
+	wiretest.LongTest(t)
 	const partitions = 60
 	limits := map[string][]consumer.Option{
 		"defaults":          nil,

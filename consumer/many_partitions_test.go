@@ -85,6 +85,7 @@ func costOfChanges(t *testing.T, n, perCall int) map[string]float64 {
 }
 
 func TestChangingPartitionsCostsTheSameForEach(t *testing.T) {
+	wiretest.LongTest(t)
 	const slack = 4000 // an idle fetch more or less costs about half of this for each partition
 	n := wiretest.Effort(t, 250, 1000)
 	for name, perCall := range map[string]int{"in one call": 8 * n, "one at a time": 1} {
@@ -122,6 +123,7 @@ func TestARebalanceCostsTheSameForEachPartition(t *testing.T) {
 
 // From(Latest) makes a consumer with a group check the age of each new partition, in the metadata of its whole topic.
 func TestAddingPartitionsToAGroupOneByOneCostsTheSameForEach(t *testing.T) {
+	wiretest.LongTest(t)
 	cost := func(n int) (bytes float64) {
 		withFleet(t, n, func(t *testing.T, fl *fleet) {
 			c := fl.alone(nil, consumer.From(consumer.Latest))

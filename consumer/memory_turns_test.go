@@ -105,6 +105,7 @@ func (o *keyOrder) add(r consumer.Record) {
 }
 
 func TestABacklogStaysWithinTheBudgetAndKeepsTheWorkersBusy(t *testing.T) {
+	wiretest.LongTest(t)
 	const each = 200 * time.Millisecond
 	const needed = turnsPartitions * turnsEach * each / turnsWorkers
 	for way, codec := range pairs(t, namesOf(pumpedWays), []producer.Codec{producer.None, producer.LZ4}) {
@@ -256,6 +257,7 @@ func burstBesideBacklog(t *testing.T, partitions int32, budget int64) (waited ti
 }
 
 func TestABurstBesideABacklogWaitsNoLongerUnderABudget(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, partitions := range []int32{9, 24} { // full buffers of the first would just fit
 		roomy := burstBesideBacklog(t, partitions, 1<<30)
 		assert.Less(t, burstBesideBacklog(t, partitions, turnsBudget), roomy*11/10, "%d partitions", partitions)

@@ -168,6 +168,7 @@ func runPort(ctx context.Context, t *testing.T, p port, from client.ClusterSourc
 // The process is killed, or asked to stop, at its first request, its second, and so on, until it gets through. The
 // quick sample takes every sixth request, and ends each port in one of the two ways.
 func TestNoPortLosesARecord(t *testing.T) {
+	wiretest.LongTest(t)
 	stride := wiretest.Effort(t, 6, 1)
 	for name, kill := range pairs(t, namesOf(ports), []bool{true, false}) {
 		p := ports[name]

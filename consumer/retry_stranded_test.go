@@ -37,6 +37,7 @@ func withWaitingRetries(t *testing.T, protocols []string,
 }
 
 func TestARenamedRetryTopicIsAWarningAfterTheDeploy(t *testing.T) {
+	wiretest.LongTest(t)
 	protocols := wiretest.Effort(t, []string{"consumer"}, groupProtocols)
 	withWaitingRetries(t, protocols, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
 		c, cl, w := fl.watched(protocol)

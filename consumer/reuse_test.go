@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
 	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const reuseParts = 4
@@ -151,6 +152,7 @@ func allocated(t *testing.T, opts ...consumer.Option) float64 {
 }
 
 func TestReusedMemoryIsNotAllocated(t *testing.T) {
+	wiretest.LongTest(t)
 	fresh, reused := allocated(t), allocated(t, consumer.ReuseMemory())
 	// The peer allocates its responses in this process too, some KiB for each record and not always as many. So the
 	// test requires only a third of what is saved; BenchmarkRecords1024Reuse measures.

@@ -134,6 +134,7 @@ func TestABatchEndsAtItsRecordsItsBytesOrItsWait(t *testing.T) {
 }
 
 func TestABatchDoesNotWaitForRecordsThatTheBudgetHasNoRoomFor(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, of := range map[string]struct {
 		consumers int
 		within    time.Duration
@@ -176,6 +177,7 @@ func TestABatchDoesNotWaitForRecordsThatTheBudgetHasNoRoomFor(t *testing.T) {
 
 // Each long poll reserves a quarter of the budget, so a fetch waits for seconds although hardly any memory is in use.
 func TestABatchWaitsWhileFetchesOnlyTakeTurns(t *testing.T) {
+	wiretest.LongTest(t)
 	withFleet(t, 3, func(t *testing.T, fl *fleet) {
 		p, err := producer.New(fl.cl)
 		require.NoError(t, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // acceptUnless is a pool of one worker, which releases the records for which fails returns true.
@@ -168,6 +169,7 @@ func TestAHandlerThatOutlivesItsLockStaysAWait(t *testing.T) {
 }
 
 func TestALongRetryAfterIsHonouredAndReported(t *testing.T) {
+	wiretest.LongTest(t)
 	share(t, 1500, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
 		var l tally
 		var first sync.Once

@@ -479,6 +479,7 @@ func TestStuckRecordsGetNoSmallFetches(t *testing.T) {
 
 // The unit of OTTLA_EFFORT is the KiB of a batch. The budget is 64 batches, and each topic has four.
 func TestTheBudgetHoldsWithTwoHundredTopics(t *testing.T) {
+	wiretest.LongTest(t)
 	names, topics := manyTopics(200)
 	for _, codec := range wiretest.Effort(t, []producer.Codec{producer.LZ4}, []producer.Codec{producer.None, producer.LZ4}) {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {

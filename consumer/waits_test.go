@@ -113,6 +113,7 @@ func TestALoopThatHasLeftItsGroupStaysStuck(t *testing.T) {
 }
 
 func TestOnePartitionThatCannotBeFetchedIsAnAlarm(t *testing.T) {
+	wiretest.LongTest(t)
 	withFleet(t, wiretest.Effort(t, 8, 48), func(t *testing.T, fl *fleet) {
 		c, log := fl.logged()
 		go c.Run(t.Context(), nop)

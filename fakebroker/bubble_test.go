@@ -31,6 +31,7 @@ func sendAt(t *testing.T, k *fakebroker.Cluster, at time.Time) error {
 }
 
 func TestACopyInABubbleTakesTheTimestampsOfItsData(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, opt := range map[string]fakebroker.Option{"memory": fakebroker.Brokers(1), "three": fakebroker.Brokers(3),
 		"disk": fakebroker.Dir(t.TempDir()), "TCP": fakebroker.Listen("127.0.0.1:0")} {
 		t.Run(name, func(t *testing.T) {
@@ -118,6 +119,7 @@ func argumentsFor(f reflect.Type, samples []any) (args []reflect.Value) {
 
 // A fork pauses the disks of its original, whose writers then wait outside of the bubble.
 func TestABubbleForksAClusterThatIsWrittenTo(t *testing.T) {
+	wiretest.LongTest(t)
 	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 3), fakebroker.Dir(t.TempDir()))
 	p, err := producer.New(quietClient(t, k))
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // toLeader writes a record with acks=all.
@@ -65,6 +66,7 @@ func TestAForkOfThreeBrokersHasTheirLeaders(t *testing.T) {
 }
 
 func TestAForkDuringAnOutageHasAllRecords(t *testing.T) {
+	wiretest.LongTest(t)
 	for is := fakebroker.Killed; is <= fakebroker.WrongClock; is++ {
 		t.Run(is.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

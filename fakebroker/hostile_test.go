@@ -77,6 +77,7 @@ func TestThousandSlowSendersDisturbNobody(t *testing.T) {
 }
 
 func TestThousandHalfRequestsOverTCP(t *testing.T) {
+	wiretest.LongTest(t)
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Listen("127.0.0.1:0"))
 	before, goroutines := heap(), runtime.NumGoroutine()
 	half := append(header(wire.KeyProduce, 9, 1<<20), make([]byte, 20)...)
@@ -198,6 +199,7 @@ func TestPeerThatNeverReadsLosesItsConnection(t *testing.T) {
 }
 
 func TestManyPartitionsInOneFetch(t *testing.T) {
+	wiretest.LongTest(t)
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 	c := connect(t, k)
 	req := fetchRequest("orders", 0, 0)
@@ -341,6 +343,7 @@ func TestTLSListener(t *testing.T) {
 // Many producers send batches of some KiB that become 16 MiB. None of that is in memory as a whole, neither when they are
 // appended or brought into another codec, nor when they are searched.
 func TestBombsAreNotUnpackedIntoMemory(t *testing.T) {
+	wiretest.LongTest(t)
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "packed", Partitions: 1, Configs: map[string]string{"compression.type": "zstd"}}))
 	packed := bomb(t, 16<<20)

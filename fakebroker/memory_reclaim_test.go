@@ -79,6 +79,7 @@ func (f *flood) coordinator(topic string, kind int8, key string) *rawClient {
 }
 
 func TestOnlyLiveRecordsFillTheMemory(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, configs := range map[string]map[string]string{
 		"compact":         {"cleanup.policy": "compact"},
 		"compact,delete":  {"cleanup.policy": "compact,delete"},
@@ -114,6 +115,7 @@ func TestOnlyLiveRecordsFillTheMemory(t *testing.T) {
 }
 
 func TestOnlyLiveStateFillsTheMemory(t *testing.T) {
+	wiretest.LongTest(t)
 	withFlood(t, "__consumer_offsets", nil, func(f *flood) {
 		c, note := f.coordinator("__consumer_offsets", 0, "g"), strings.Repeat("x", 4000)
 		req := &message.OffsetCommitRequest{GroupId: "g", GenerationIdOrMemberEpoch: -1,

@@ -207,6 +207,7 @@ func (x scenario) run(t *testing.T) {
 }
 
 func TestLiveRecordsBesideABacklog(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, x := range scenarios {
 		if wiretest.Effort(t, x.quick, true) {
 			t.Run(x.name, func(t *testing.T) { synctest.Test(t, x.run) })

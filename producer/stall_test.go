@@ -72,6 +72,7 @@ func (l *keyless) run(t *testing.T, d time.Duration, write func(*keyless, contex
 var keylessWrites = map[string]func(*keyless, context.Context){"Submit": (*keyless).submit, "Send": (*keyless).send}
 
 func TestRecordsWithoutAKeyAvoidABrokerThatCannotBeReached(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, write := range keylessWrites {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -165,6 +165,7 @@ func TestAPartitionThatTheViewLacksCausesARefresh(t *testing.T) {
 }
 
 func TestRecordsWithoutAKeyAvoidTheOfflinePartitionOfAnIdleTopic(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		k, p := start(t, []fakebroker.Option{fakebroker.Brokers(3),
 			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 6, Replicas: 1})})

@@ -58,6 +58,7 @@ var apis = []wire.Key{wire.KeyFindCoordinator, wire.KeyInitProducerId, wire.KeyA
 // After any lost request or response, and any retriable error code, no call fails, nothing is committed twice and
 // nothing is lost.
 func TestWhatPassesNeverSurfaces(t *testing.T) {
+	wiretest.LongTest(t)
 	codes := []errcode.Code{errcode.CoordinatorNotAvailable, errcode.ConcurrentTransactions, errcode.NotCoordinator,
 		errcode.CoordinatorLoadInProgress, errcode.RequestTimedOut}
 	codes = wiretest.Effort(t, codes[:2], codes)

@@ -37,6 +37,7 @@ func (p *plant) batching(check func([]consumer.Record) error, opts ...txn.PipeOp
 }
 
 func TestPipeBatchesHalvesAboutAsFastAsRunBatches(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, parts := range wiretest.Effort(t, []int32{3}, []int32{1, 3}) {
 		inPlant(t, 2, parts, func(t *testing.T, p *plant) {
 			p.write(500)

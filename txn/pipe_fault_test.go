@@ -21,6 +21,7 @@ import (
 
 // Every single fault of every request that a pipe sends: the output is what it is without.
 func TestPipeRidesOutSingleFaults(t *testing.T) {
+	wiretest.LongTest(t)
 	keys := []wire.Key{wire.KeyProduce, wire.KeyEndTxn, wire.KeyTxnOffsetCommit, wire.KeyAddOffsetsToTxn, wire.KeyAddPartitionsToTxn, wire.KeyInitProducerId,
 		wire.KeyFetch, wire.KeyOffsetFetch, wire.KeyHeartbeat, wire.KeyFindCoordinator}
 	ways := map[string]func(fault.Rule) fault.Rule{

@@ -81,6 +81,7 @@ var apartCalls = map[string]func(*apart, context.Context, *txn.Tx) error{
 }
 
 func TestASilentCoordinatorCostsOnlyItsFailover(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, call := range apartCalls {
 		for _, after := range wiretest.Effort(t, []time.Duration{0}, []time.Duration{0, 2 * time.Second, 7 * time.Second}) {
 			t.Run(fmt.Sprint(name, " after ", after), func(t *testing.T) {
@@ -163,6 +164,7 @@ func TestACoordinatorMovesAndThenGoesSilent(t *testing.T) {
 }
 
 func TestASlowBrokerGetsATransactionsRequestOnce(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, key := range map[string]wire.Key{"records": wire.KeyProduce, "offsets": wire.KeyTxnOffsetCommit} {
 		for _, coordinator := range []string{"stays", "has moved", "moves", "has stopped"} {
 			t.Run(name+", the coordinator "+coordinator, func(t *testing.T) {

@@ -95,6 +95,7 @@ func (b backlog) run(t *testing.T) {
 }
 
 func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
+	wiretest.LongTest(t)
 	const unlimited = 1e12
 	megabytes := wiretest.Effort(t, 20, 60)
 	thin := func(k *fakebroker.Cluster) { k.Net().Bandwidth(100_000, fakebroker.Clients) }

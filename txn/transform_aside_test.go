@@ -31,6 +31,7 @@ var (
 )
 
 func TestWithSetAsideNoKeyDelaysTheOutputOfOthers(t *testing.T) {
+	wiretest.LongTest(t)
 	tenant := func(n int) string { return strconv.Itoa(n % 100) }
 	ofTenant := func(n int) bool { return n%100 == 7 }
 	fails := func(context.Context) error { return errCall }
@@ -258,6 +259,7 @@ func TestAPlainLoopIgnoresTheListOfTransformWithAWarning(t *testing.T) {
 }
 
 func TestOutputWaitsIfItsListDoesNotFit(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, limit := range []string{"4096", "256", "20"} {
 		t.Run("offset.metadata.max.bytes="+limit, func(t *testing.T) {
 			inKeyOutage(t, 1_000_000, func(key int) bool { return key%2 == 0 }, func(t *testing.T, o *keyOutage) {

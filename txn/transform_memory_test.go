@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const largeOutput = 150_000
@@ -26,6 +27,7 @@ func enlarge(_ context.Context, r consumer.Record) ([]producer.Record, error) {
 }
 
 func TestOutputBehindAStuckRecordIsBounded(t *testing.T) {
+	wiretest.LongTest(t)
 	const memory, workers, each = 4 << 20, 4, 50
 	for name, c := range map[string]struct {
 		limit     any
@@ -63,6 +65,7 @@ func TestOutputBehindAStuckRecordIsBounded(t *testing.T) {
 }
 
 func TestAllOutputOfTransformCrossesASlowLink(t *testing.T) {
+	wiretest.LongTest(t)
 	bothKinds(t, func(t *testing.T, level int16) {
 		inPlant(t, level, 2, func(t *testing.T, p *plant) {
 			p.write(80) // two minutes

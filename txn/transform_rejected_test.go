@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // inStrictPlant is inTransformPlant with the compacted topic "table", which rejects records without a key.
@@ -359,6 +360,7 @@ func randomBytes(n int) []byte {
 }
 
 func TestOnlyItsTopicLimitsTheSizeOfALetter(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, c := range map[string]struct {
 		limit int
 		value []byte

@@ -30,6 +30,7 @@ func (x *flow) settledRate() float64 {
 }
 
 func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
+	wiretest.LongTest(t)
 	writes := fault.On(wire.KeyProduce, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn, wire.KeyTxnOffsetCommit, wire.KeyEndTxn)
 	cases := map[string]struct {
 		level      int16
@@ -59,6 +60,7 @@ func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 }
 
 func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
 		warmUp, share := time.Minute, 0.8
 		if level < 2 {

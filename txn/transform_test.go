@@ -125,6 +125,7 @@ func TestTransformCommitsRecordsWithoutOutput(t *testing.T) {
 }
 
 func TestARollingDeployOfTransformRepeatsNoCall(t *testing.T) {
+	wiretest.LongTest(t)
 	sampledWays(t, func(t *testing.T, level int16, protocol string) {
 		inPlant(t, level, 6, func(t *testing.T, p *plant) {
 			const perPod = 750 // records that come while one pod is replaced

@@ -109,6 +109,7 @@ func (s *site) sendIDs(ctx context.Context, partitions [2][]int) {
 }
 
 func TestGarbageThatComesFirstIsGivenUpIfOtherRecordsDecode(t *testing.T) {
+	wiretest.LongTest(t)
 	group := consumer.Group("billing")
 	forms := map[string]func(*reading) error{
 		"Run":                   func(r *reading) error { return r.typed(group, r.run) },

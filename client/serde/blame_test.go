@@ -157,6 +157,7 @@ func TestGarbageDoesNotKeepAnotherIDAtTheNodeThatLags(t *testing.T) {
 }
 
 func TestATypedConsumerGivesUpOnlyTheRecordsThatAreAtFault(t *testing.T) {
+	wiretest.LongTest(t)
 	type event struct {
 		Status string `avro:"status"`
 	}

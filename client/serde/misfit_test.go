@@ -119,6 +119,7 @@ func (s *site) runForAWhile(t *testing.T, decode consumer.Decoder[any], values .
 }
 
 func TestAFaultThatHitsEveryRecordMakesNoDeadLetter(t *testing.T) {
+	wiretest.LongTest(t)
 	avro := func(schema string) *serde.Registry { return numbered(serde.Avro, schema) }
 	const prodOrder = `syntax = "proto3"; package prod.orders; message Order { int64 id = 1; }`
 	faults := map[string]struct {

@@ -174,6 +174,7 @@ func (s *site) waitsNow() (list []string) {
 
 // As with Debezium's recipe and the topic of its transaction metadata.
 func TestAMisfitHoldsBackOnlyItsPartition(t *testing.T) {
+	wiretest.LongTest(t)
 	quick := []string{"Run", "RunBatches", "Records", "Run, share", "Poll", "Serve", "PipeTyped"}
 	for name, run := range wiretest.QuickCases(t, programs, quick...) {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 // Two fetchers get the same events. One of them keeps all partitions active, so each of its plans visits them all.
 func TestQuietPartitionsChangeNoDecision(t *testing.T) {
+	wiretest.LongTest(t)
 	led, followed := 0, 0
 	seeds := wiretest.Seeds(t, 40)
 	for _, seed := range seeds {

@@ -20,6 +20,7 @@ type clusterData struct {
 
 // Each fault hits the controller, which is also the broker that the console polls.
 func TestPagesFollowEachFault(t *testing.T) {
+	wiretest.LongTest(t)
 	cures := map[string]string{"Stop": "Start", "Kill": "Start", "Pause": "Resume", "Split": "Heal"}
 	for fault, cure := range wiretest.QuickCases(t, cures, "Kill", "Pause", "Split") {
 		t.Run(fault, func(t *testing.T) {

@@ -107,6 +107,7 @@ func (g *imitation) keepUp(commits, seconds int) map[string]bool {
 }
 
 func TestAGroupThatCommitsSeldomIsHealthyUntilItStops(t *testing.T) {
+	wiretest.LongTest(t)
 	seconds := wiretest.Effort(t, 90, 180) // more than the 70 that any group may take
 	for want, hasMember := range map[string]bool{"stalled_partition": true, "no_members": false} {
 		imitate(t, hasMember, func(g *imitation) {
@@ -143,6 +144,7 @@ func TestAQuietTopicNeedsNoMembers(t *testing.T) {
 }
 
 func TestOneStallDoesNotExcuseTheNext(t *testing.T) {
+	wiretest.LongTest(t)
 	imitate(t, true, func(g *imitation) {
 		require.Empty(g, g.keepUp(3, 5))
 		for _, seconds := range []int{200, 80} {
@@ -152,6 +154,7 @@ func TestOneStallDoesNotExcuseTheNext(t *testing.T) {
 }
 
 func TestACrashLoopIsAStall(t *testing.T) {
+	wiretest.LongTest(t)
 	cases := []struct{ commits, secondsDown int }{{3, 0}, {0, 3}, {3, 3}, {0, 0}}
 	for _, c := range wiretest.Effort(t, cases[:2], cases) {
 		imitate(t, true, func(g *imitation) {
@@ -169,6 +172,7 @@ func TestACrashLoopIsAStall(t *testing.T) {
 }
 
 func TestADeployIsNoStall(t *testing.T) {
+	wiretest.LongTest(t)
 	imitate(t, true, func(g *imitation) {
 		g.keepUp(3, 5)
 		deploys := wiretest.Effort(t, 4, 5) // more than the three owners in a row that are excused
@@ -189,6 +193,7 @@ func TestADeployIsNoStall(t *testing.T) {
 
 // Java's consumer hands over 500 records of one partition, and commits with its next poll.
 func TestASlowGroupThatDrainsOnePartitionAtATime(t *testing.T) {
+	wiretest.LongTest(t)
 	cases := []struct{ secondsPerPoll, input, backlog int }{{25, 10, 3000}, {12, 10, 3000}, {12, 20, 0}}
 	for _, c := range wiretest.Effort(t, cases[:2], cases) {
 		imitate(t, true, func(g *imitation) {
@@ -224,6 +229,7 @@ func TestASlowGroupThatDrainsOnePartitionAtATime(t *testing.T) {
 
 // The sizes are those of Java's consumer with KIP-848, which finished 1,000 records between two commits.
 func TestUnevenCommitsDoNotHideFastInput(t *testing.T) {
+	wiretest.LongTest(t)
 	imitate(t, true, func(g *imitation) {
 		var done [3]int64
 		g.commitAt(done)
@@ -261,6 +267,7 @@ func TestAStuckPartitionIsNoFastInput(t *testing.T) {
 }
 
 func TestATransactionIsACauseOnlyIfItIsLongerThanUsual(t *testing.T) {
+	wiretest.LongTest(t)
 	imitate(t, true, func(g *imitation) {
 		session, err := txn.New(g.Context(), g.cl, "sink", txn.TransactionTimeout(15*time.Minute))
 		require.NoError(g, err)

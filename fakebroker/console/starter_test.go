@@ -53,6 +53,7 @@ func (s *site) healthy(records int) {
 }
 
 func TestBrokersStartInAnyOrder(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, fault := range []string{"Stop", "Kill"} {
 		for _, order := range []string{"3 1 2", "1 2 3", "2 3 1"}[:wiretest.Effort(t, 1, 3)] {
 			bubble(t, func(s *site) {
@@ -112,6 +113,7 @@ func TestABrokerThatIsCutOffDoesNotHoldUpTheOthers(t *testing.T) {
 }
 
 func TestEveryStateOfTheButtonsHasAWayBack(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))

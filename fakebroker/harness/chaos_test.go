@@ -66,6 +66,7 @@ func ottlaConsumer(opts ...consumer.Option) consuming {
 }
 
 func TestOttlaInChaos(t *testing.T) {
+	wiretest.LongTest(t)
 	group := ottlaConsumer(consumer.Group("billing"), consumer.Topics("orders"))
 	assigned := ottlaConsumer(consumer.Group("billing"), consumer.Assign("orders", 0, 1, 2))
 	impatient := ottlaProducer(producer.DeliveryTimeout(3 * time.Second))

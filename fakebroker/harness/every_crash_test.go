@@ -66,6 +66,7 @@ func copying(ctx context.Context, k *fakebroker.Cluster) error {
 // EveryCrash with both group protocols, both kinds of transactions, and both ways to write a pipeline, and with three
 // brokers. -points and -mutant are for this test, too.
 func TestEveryCrashOfEachSetup(t *testing.T) {
+	wiretest.LongTest(t)
 	enableChosenMutant(t)
 	for i := range len(setups) + 1 {
 		if i < len(setups) && !sampled(t, i) {
@@ -115,6 +116,7 @@ func TestEveryCrashSaysThatNoFaultWasNeeded(t *testing.T) {
 }
 
 func TestEveryCrashNamesTheFirstOneThatRepeatsARecord(t *testing.T) {
+	wiretest.LongTest(t)
 	failure := regexp.MustCompile(`(?s)the worker was killed before the broker applied Produce request 2 \(topic out\): not exactly once: in 3 · out 4 · duplicates 1 .*` +
 		`duplicate: "a" .*repeat it: [^\n]*-run '(\^TestACarelessPipeline\$/[^']+)'`)
 	out := runCareless(t, "^TestACarelessPipeline$")

@@ -71,6 +71,7 @@ func TestAServiceThatCommitsFirst(t *testing.T) {
 }
 
 func TestEveryDayFindsALoss(t *testing.T) {
+	wiretest.LongTest(t)
 	failure := regexp.MustCompile(`(?s)lost [1-9]\d* · stalled 0 .*first lost: id \d+ .*repeat it: [^\n]*-run '([^']+)'`)
 	out := runCareless(t, "^TestAServiceThatCommitsFirst$/^(good_day|service_killed)$")
 	require.Regexp(t, failure, out)
@@ -96,6 +97,7 @@ func TestAServiceThatHandsRecordsOn(t *testing.T) {
 }
 
 func TestEveryDayFindsACommitThatPassesWorkInProgress(t *testing.T) {
+	wiretest.LongTest(t)
 	require.Regexp(t, `lost 1 · stalled 0 `, runCareless(t, "^TestAServiceThatHandsRecordsOn$/^service_killed$"))
 }
 
@@ -116,6 +118,7 @@ func TestAServiceThatHangsAfterAnError(t *testing.T) {
 }
 
 func TestEveryDayFindsAStall(t *testing.T) {
+	wiretest.LongTest(t)
 	require.Regexp(t, `lost 0 · stalled \d{3} `, runCareless(t, "^TestAServiceThatHangsAfterAnError$/^lost_right$"))
 }
 
@@ -135,6 +138,7 @@ func TestAServiceThatDoesNothing(t *testing.T) {
 }
 
 func TestAFailedDayShowsItsLogAndItsCommand(t *testing.T) {
+	wiretest.LongTest(t)
 	out := runCareless(t, "^TestAServiceThatDoesNothing$")
 	require.Regexp(t, `(?s)no record was done.*done got "order-1".*process 1 starts.*a line of the test.*a line of the service`, out)
 	require.Equal(t, 1, strings.Count(out, "repeat it: "), "no day runs after the good one")

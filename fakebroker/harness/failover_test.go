@@ -68,6 +68,7 @@ func TestFailover(t *testing.T) {
 // TestTransactionsSurviveFailover: a pipeline reads, processes and writes while one broker after the other is killed, among them the
 // coordinators of its group and its transactions. Each record is processed exactly once.
 func TestTransactionsSurviveFailover(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplicated(t)
 		r.create("in", "out")

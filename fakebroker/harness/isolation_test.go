@@ -83,6 +83,7 @@ func TestAClientThatMisbehaves(t *testing.T) {
 
 // Any number in OTTLA_EFFORT adds the slow cases.
 func TestAClientThatMisbehavesGetsAReport(t *testing.T) {
+	wiretest.LongTest(t)
 	const (
 		place  = `goroutines:\s+1 \[chan receive\] harness_test\.\S+ at isolation_test.go:\d+\s+`
 		faults = `These faults are enough:\n.*On\(wire.KeyProduce\)`
@@ -116,6 +117,7 @@ func TestAClientThatMisbehavesGetsAReport(t *testing.T) {
 
 // Without the guard, the runtime ends the process when the second run takes the channel.
 func TestRandomFaultsTakesAClientThatPoolsChannels(t *testing.T) {
+	wiretest.LongTest(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
 	pool := sync.Pool{New: func() any { return make(chan error, 1) }}
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))

@@ -136,6 +136,7 @@ func pipeWithShortLogins(t *testing.T, login sasl.Mechanism, span time.Duration,
 // TestADayWithoutTokensForHours: tokens last for an hour, and from 6 to 10 o'clock the identity provider gives none. What has a token goes on
 // until that ends; then the producer says why it cannot go on, and it does so again when there are tokens.
 func TestADayWithoutTokensForHours(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := []fakebroker.Option{days.IdleCheaply, fakebroker.Topic("orders", 1)}
 		k := fakebroker.Start(t, append(opts, tokenListener...)...)

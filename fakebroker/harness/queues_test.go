@@ -24,6 +24,7 @@ import (
 // TestQueuesSurviveFailover: three workers share a queue while the brokers that lend its records, remember what is done, and coordinate
 // the group end or are cut off. Every record is done, and only few are done again: those that a worker had when its broker ended.
 func TestQueuesSurviveFailover(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, trace := range []struct {
 		name string
 		note func(r *replicated)

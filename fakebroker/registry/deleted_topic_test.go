@@ -127,6 +127,7 @@ func (s *site) unnoticed(change func()) {
 }
 
 func TestTheStateIsWrittenBackToADeletedTopic(t *testing.T) {
+	wiretest.LongTest(t)
 	stride := wiretest.Effort(t, 2, 1) // the quick sample has each pair of values, but not each triple
 	for i, auto := range []string{"true", "false"} {
 		for j, partitions := range []int{0, 1, 3} { // of the topic that is created by hand; 0: none
@@ -210,6 +211,7 @@ func TestCloseWritesBackToATopicThatAnotherHasJustCreated(t *testing.T) {
 }
 
 func TestRegistriesThatWriteAtOnceSurviveDeletions(t *testing.T) {
+	wiretest.LongTest(t)
 	for seed := range wiretest.Amount(t, wiretest.Effort(t, 4, 40)) {
 		withSite(t, func(s *site) { s.writeBesideDeletions(uint64(seed), 1+seed/2%2) }, fakebroker.Brokers(1+2*(seed%2)))
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // body is a request with a schema.
@@ -63,6 +64,7 @@ func TestHostileSchemas(t *testing.T) {
 
 // A request that is too large gets its response over a real connection, too, and is not kept in memory.
 func TestTooLarge(t *testing.T) {
+	wiretest.LongTest(t)
 	r := registry.Start(t, fakebroker.Start(t, cheap))
 	var before, after runtime.MemStats
 	large := strings.Repeat("x", 20<<20)

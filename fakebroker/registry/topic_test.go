@@ -123,6 +123,7 @@ func TestCloseEndsAWriteThatWaitsForTheCluster(t *testing.T) {
 }
 
 func TestARegistryWorksAgainAfterALongOutage(t *testing.T) {
+	wiretest.LongTest(t)
 	faults := map[string][]int32{"kill all": nil, "pause all": nil, "kill two": {1, 2}}
 	for fault, brokers := range wiretest.QuickCases(t, faults, "pause all", "kill two") {
 		t.Run(fault, func(t *testing.T) {

@@ -41,6 +41,7 @@ func TestDatabaseAndTopicAreEqualWithOneSender(t *testing.T) {
 }
 
 func TestEveryGuardOfOneSenderIsNeeded(t *testing.T) {
+	wiretest.LongTest(t)
 	for safeguard, c := range map[string]struct {
 		way
 		first uint64 // the first seed that needs it

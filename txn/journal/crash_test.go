@@ -57,6 +57,7 @@ var safeguards = map[string]uint64{"generation": 30, "second look": 18, "witness
 
 // Without any one of its safeguards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
+	wiretest.LongTest(t)
 	for safeguard, first := range safeguards {
 		t.Run(safeguard, func(t *testing.T) {
 			for seed := first; seed < first+1000; seed++ {

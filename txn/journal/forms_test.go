@@ -349,6 +349,7 @@ func TestAPipeReportsADeadLetterOnlyAfterItsCommit(t *testing.T) {
 }
 
 func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
+	wiretest.LongTest(t)
 	page, err := os.ReadFile("../../client/docs/handler-errors.md")
 	require.NoError(t, err)
 	oneOfEachRow := []string{"Run", "share group", "PipeTyped", "Journal.Pipe", "stream that has written",

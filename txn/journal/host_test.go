@@ -124,6 +124,7 @@ func hostOf(t *testing.T, all ...*Journal) int {
 
 // OTTLA_EFFORT sets the seconds.
 func TestOneSenderKeepsUpWithBusyKeys(t *testing.T) {
+	wiretest.LongTest(t)
 	var random *rand.Rand
 	skewed := func() int { // the largest of 1,000 customers has a tenth
 		if random.IntN(10) == 0 {

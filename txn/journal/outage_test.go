@@ -143,6 +143,7 @@ func TestOpenNeedsKafkaWithoutTheOptionOrForANewName(t *testing.T) {
 }
 
 func TestOthersSendTheRowsOfAPodThatIsCutOff(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, fromStart := range map[string]bool{"from its start": true, "later": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -168,6 +169,7 @@ func TestOthersSendTheRowsOfAPodThatIsCutOff(t *testing.T) {
 }
 
 func TestPodsThatCannotReachOneBrokerLeaveTheRowsToTheOthers(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t, fakebroker.Brokers(3))
 		var pods []*pod
@@ -284,6 +286,7 @@ func (b bottomless) insert(_ context.Context, e entry) (row, bool, error) {
 
 // OTTLA_EFFORT=full makes it an hour at 200 orders a second.
 func TestAnOutageKeepsTheBoundOfMemory(t *testing.T) {
+	wiretest.LongTest(t)
 	heap := func() int64 {
 		var m runtime.MemStats
 		runtime.GC()

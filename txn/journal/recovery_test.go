@@ -196,6 +196,7 @@ func TestAProcessThatCannotJoinSaysSo(t *testing.T) {
 }
 
 func TestSharedKeysAreAWarningOnlyIfRecordsAreLate(t *testing.T) {
+	wiretest.LongTest(t)
 	for orders, warns := range map[int]bool{30: false, 1000: true} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t, way{})

@@ -18,6 +18,7 @@ import (
 // A task that writes no rows says only once a second that it is caught up. The stream must not wait for that each time
 // its queue is refilled.
 func TestAQuietRepartitionTopicDoesNotSlowAnotherInput(t *testing.T) {
+	wiretest.LongTest(t)
 	const records, each = 1000, 10
 	pad := strings.Repeat("x", 50_000)
 	for _, live := range []bool{false, true} {
@@ -53,6 +54,7 @@ func TestAQuietRepartitionTopicDoesNotSlowAnotherInput(t *testing.T) {
 
 // Prices are loaded while the task works on a backlog of orders, long before an order needs one.
 func TestABacklogWaitsForAnInputThatFillsLater(t *testing.T) {
+	wiretest.LongTest(t)
 	const priced = 3000
 	for name, way := range map[string]struct {
 		unpriced      int
@@ -120,6 +122,7 @@ func TestABacklogWaitsOnceForSlowMarks(t *testing.T) {
 
 // Each row is older than all payments, and goes first. That delays them, but must neither stop them nor limit their rate.
 func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
+	wiretest.LongTest(t)
 	type text = *stream.Stream[string, string]
 	toOneKey := func(s text, name string) text { return stream.KeyBy(s, name, func(string) string { return "k" }) }
 	join := func(payments, rows text) text {

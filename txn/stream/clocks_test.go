@@ -104,6 +104,7 @@ func TestEventsOfOnePartitionKeepTheirOrderBehindKeyBy(t *testing.T) {
 }
 
 func TestNoPaidOrderStaysUnpaid(t *testing.T) {
+	wiretest.LongTest(t)
 	orders := wiretest.Effort(t, 60, 400)
 	lives := map[string]func(c *cluster, s till){
 		"live": func(c *cluster, s till) {
@@ -176,6 +177,7 @@ func TestEachOrderThatASlowProducerSpoilsIsCounted(t *testing.T) {
 
 // The orders come within Grace, but behind more payments than a commit can tell of, or than a queue can hold.
 func TestRecordsBeyondTheLimitsOfSortingAreCountedWithTheirCause(t *testing.T) {
+	wiretest.LongTest(t)
 	for orders, padding := range map[int]string{4000: "", 300: strings.Repeat("x", 40_000)} {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {
 			app := till{options: []stream.Option{stream.Grace(time.Minute)}}.app()
@@ -216,6 +218,7 @@ func foldAfterEach(repartitions int, opts ...stream.Option) *stream.App {
 }
 
 func TestAHostWithAWrongClockDelaysTheOthersLittle(t *testing.T) {
+	wiretest.LongTest(t)
 	hosts := map[string]struct {
 		repartitions      int
 		off, every, grace time.Duration
@@ -251,6 +254,7 @@ func TestAHostWithAWrongClockDelaysTheOthersLittle(t *testing.T) {
 }
 
 func TestTheDelayBehindRepartitions(t *testing.T) {
+	wiretest.LongTest(t)
 	for hops, limit := range map[int]time.Duration{1: 350 * ms, 3: 1200 * ms} {
 		for _, workers := range wiretest.Effort(t, []int{1}, []int{1, 6}) {
 			inCluster(t, wiretest.Effort(t, 3, 6), func(t *testing.T, c *cluster) {

@@ -24,6 +24,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/hash"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // inCluster runs a test in virtual time. Its cluster has the topics in, rows, out and dead.
@@ -288,6 +289,7 @@ func TestOnlyUnchangedBytesKeepTheirSchemaHeader(t *testing.T) {
 }
 
 func TestTwoProgramsWithOneNameAreAWarning(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		for _, out := range []string{"out", "rows"} {
 			c.run(describe(func(in *stream.Stream[string, string]) { in.To(out) }))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // traffic writes ten records a second to "in", until stop.
@@ -153,6 +154,7 @@ func branches(names ...[2]string) *stream.App {
 }
 
 func TestABranchIsRemovedUnderTraffic(t *testing.T) {
+	wiretest.LongTest(t)
 	const leftBehind = "its last records stay unprocessed"
 	old := [2]string{"by-value", "sums"}
 	inCluster(t, 2, func(t *testing.T, c *cluster) {

@@ -14,6 +14,7 @@ import (
 
 // Two producers share the keys, and one of them has old metadata.
 func TestARepartitionSortsAKeysOldAndNewPartition(t *testing.T) {
+	wiretest.LongTest(t)
 	type lines = *stream.Stream[string, string]
 	routes := map[string]func(lines) lines{
 		"Repartition": func(in lines) lines { return in.Repartition("r") },

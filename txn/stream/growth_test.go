@@ -117,6 +117,7 @@ func (c *cluster) resultsUnderTraffic(place partition.Partitioner, event func(st
 }
 
 func TestGrowthChangesNoResult(t *testing.T) {
+	wiretest.LongTest(t)
 	topics := slices.Concat(resultTopics, []string{"in", "rows"})
 	var want [][]string
 	synctest.Test(t, func(t *testing.T) {
@@ -285,6 +286,7 @@ func TestGetFindsRowsAfterGrowth(t *testing.T) {
 
 // The old partitions have more records than a task can hold, and the first of the new ones are fetched long before their turn.
 func TestABacklogKeepsTheOrderOfKeysThatHaveMoved(t *testing.T) {
+	wiretest.LongTest(t)
 	rounds := wiretest.Effort(t, 400, 2000)
 	for _, option := range []stream.Option{nil, stream.Grace(time.Second), stream.ArrivalOrder()} {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {

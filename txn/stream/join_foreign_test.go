@@ -144,6 +144,7 @@ func TestJoinForeignEqualsASQLJoinAndNeverGoesBack(t *testing.T) {
 }
 
 func TestJoinForeignSpreadsManyRowsOfOneKeyOverTransactions(t *testing.T) {
+	wiretest.LongTest(t)
 	const orders = 950
 	for _, disk := range []bool{false, true} {
 		a := stream.New("app")

@@ -90,6 +90,7 @@ func TestAPanicInJoinForeignFailsOnlyItsPair(t *testing.T) {
 
 // The pair comes among the first responses to the change, or among those of a later transaction.
 func TestAPairThatIsTooLargeFailsOnlyItself(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, small := range []int{3, 350} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 2, "orders", "customers", "out", "dead")
@@ -121,6 +122,7 @@ func TestAPairThatIsTooLargeFailsOnlyItself(t *testing.T) {
 
 // The result feeds Regroup, a second JoinForeign, and a join with its own first table, which makes a cycle of stages.
 func TestJoinForeignFeedsOtherOperators(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		app := stream.New("app", decimal)
 		orders, customers := textsOf(app, "orders").Table("orders"), textsOf(app, "customers").Table("customers")
@@ -307,6 +309,7 @@ func TestStreamtestSendsToAGlobalTableInOrder(t *testing.T) {
 }
 
 func TestATableLoadsFirstOnlyOnce(t *testing.T) {
+	wiretest.LongTest(t)
 	quick := []string{"", "orders customers"}
 	for _, repartitioned := range wiretest.Effort(t, quick, append(quick, "orders", "customers")) {
 		synctest.Test(t, func(t *testing.T) {

@@ -155,6 +155,7 @@ func lateCases() []lateCase {
 }
 
 func TestTheAdviceOfEachWarningAboutLateRecordsHelps(t *testing.T) {
+	wiretest.LongTest(t)
 	oneOfEachWarning := []string{"tumbling", "sessions", "outer join", "last value of own keys",
 		"last value of a shared key", "timer of shared keys", "join of shared keys"}
 	for _, c := range lateCases() {
@@ -194,6 +195,7 @@ func TestTheAdviceOfEachWarningAboutLateRecordsHelps(t *testing.T) {
 }
 
 func TestGraceKeepsWindowsOpenForASlowProducerThatSharesKeys(t *testing.T) {
+	wiretest.LongTest(t)
 	builds := map[string]func(*stream.App, time.Duration){
 		"tumbling": countInWindows(0), "hopping": countInWindows(time.Second), "sliding": countInSliding,
 		"sessions": countInSessions, "outer join": joinWithinASecond,
@@ -320,6 +322,7 @@ func (c *cluster) sell(seconds int, quiet func(second int) bool) (records int) {
 }
 
 func TestASecondWindowGetsTheGraceThatItNeeds(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, grace := range []time.Duration{0, 6 * time.Second} {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {
 			app := describe(func(in textStream) {
@@ -453,6 +456,7 @@ func TestAWindowOnAnotherBranchExcusesNoLateRecord(t *testing.T) {
 }
 
 func TestALatePairIsCountedBeforeAWindow(t *testing.T) {
+	wiretest.LongTest(t)
 	results := func(h hosts, options ...stream.Option) ([]string, int64) {
 		app := stream.New("app", options...)
 		pairs := stream.JoinWithin(textsOf(app, "in"), textsOf(app, "rows"), "pairs", windowsWith(100*ms, 0, 3*time.Second),

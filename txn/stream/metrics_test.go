@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestTheClientHasTheMetricsOfEachTask(t *testing.T) {
@@ -102,6 +103,7 @@ func TestATaskThatWaitsForTheClusterIsHealthy(t *testing.T) {
 
 // The group notices the kill only after 45 s.
 func TestTheWaitForAKilledTaskIsReported(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		killed, survivor := c.run(foldAfterEach(1)), c.run(foldAfterEach(1))
 		time.Sleep(20 * time.Second)

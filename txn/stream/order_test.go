@@ -53,6 +53,7 @@ func (c *cluster) shopFor(half func()) (want []string) {
 }
 
 func TestTheReminderIsTheSameLiveAfterAnOutageAndInAReplay(t *testing.T) {
+	wiretest.LongTest(t)
 	lives := map[string]func(c *cluster) []string{
 		"live": func(c *cluster) []string {
 			c.run(reminders())
@@ -143,6 +144,7 @@ func TestAQuietInputDelaysARecordByOneMarkAtMost(t *testing.T) {
 
 // One partition has most records, so the tasks of the others run far ahead. Their records do not fit into memory.
 func TestASkewedBacklogIsSortedInLittleMemoryThroughCrashes(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		count := wiretest.Effort(t, 6000, 30_000)
 		for n := range count {
@@ -178,6 +180,7 @@ func (c *cluster) commitVersions() (versions string) {
 
 // With ArrivalOrder a program writes what the first release does: no turns, no marks for this topic, and format 1.
 func TestSortingBeginsAndEndsInARollingUpgrade(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 4, func(t *testing.T, c *cluster) {
 		sums := func(opts ...stream.Option) *stream.App {
 			return describe(func(in *stream.Stream[string, string]) {

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestARefusedResultIsTracedToItsRecord(t *testing.T) {
@@ -50,6 +51,7 @@ func tooLarge() string {
 }
 
 func TestARefusedResultIsFoundWhileOtherRecordsCome(t *testing.T) {
+	wiretest.LongTest(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := withSmallOutput(t, 8)
 		c.run(describe(func(in *stream.Stream[string, string]) {

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // These tests do what an error advises, and check the results.
@@ -130,6 +131,7 @@ func TestExpiredOffsetsAlsoStopTasksWithoutRows(t *testing.T) {
 }
 
 func TestEachRemedyForAChangeGivesWhatItPromises(t *testing.T) {
+	wiretest.LongTest(t)
 	const changelog, repartition = "app-all-changelog", "app-moved-repartition"
 	named := func(through, store string) *stream.App {
 		return describe(func(in *stream.Stream[string, string]) {

@@ -241,6 +241,7 @@ func (c *cluster) numbers() (list []int) {
 }
 
 func TestResultsFlowBehindASlowFunctionInABacklog(t *testing.T) {
+	wiretest.LongTest(t)
 	all := func(int) bool { return true }
 	for name, test := range map[string]struct {
 		apart   time.Duration
@@ -309,6 +310,7 @@ func TestASlowTaskPromisesNoTimeOfAFastClock(t *testing.T) {
 
 // A tenth of the records comes in a batch every 5 s, hundreds of offsets after the others of its time.
 func TestASlowTaskWaitsForTheBatchesOfASlowProducer(t *testing.T) {
+	wiretest.LongTest(t)
 	const records, batch = 1000, 330
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		start := time.Now().Add(-time.Hour)
@@ -331,6 +333,7 @@ func TestASlowTaskWaitsForTheBatchesOfASlowProducer(t *testing.T) {
 
 // With new partitions, a producer moves most keys at once.
 func TestAddedPartitionsAreReadBeforeWindowsClose(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		c.run(sumByValue(stream.Windows{Size: 10 * time.Second, Grace: 2 * time.Second}, stream.DeadLetter("dead")))
 		partitions := 3

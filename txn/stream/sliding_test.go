@@ -36,6 +36,7 @@ func fraudRule(name string, updates bool) *stream.App {
 }
 
 func TestAFraudRuleGivesTheSameAlertsLiveAfterAnOutageAndInAReplay(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, updates := range wiretest.Effort(t, []bool{false}, []bool{false, true}) {
 		t.Run(fmt.Sprint("Updates ", updates), func(t *testing.T) { compareFraudRuns(t, updates) })
 	}

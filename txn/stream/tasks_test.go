@@ -14,6 +14,7 @@ import (
 
 // The size of this test is the number of tasks.
 func TestMoreTasksMakeMoreSlowCallsAtOnce(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, tasks := range []int{3, wiretest.Effort(t, 8, 24)} {
 		inCluster(t, 3, func(t *testing.T, c *cluster) {
 			var calls atomic.Int64

@@ -92,6 +92,7 @@ const rebalance = 5 * time.Second
 
 // OTTLA_EFFORT is the megabytes of state.
 func TestARollingUpgradeWithWarmHoldsNoRecordUp(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 4, func(t *testing.T, c *cluster) {
 		b, old := startBulky(c, wiretest.Amount(t, 10))
 		began := time.Now()

@@ -70,6 +70,7 @@ func codecOf(name string) compress.Codec {
 
 // A Stream has the same bytes and the same errors as Append, whatever the size and wherever the batch is damaged.
 func TestStreamsReadWhatAppendReads(t *testing.T) {
+	wiretest.LongTest(t)
 	d := compress.NewDecompressor()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int{0, 1, 100, 70_000, 300_000, 5 << 20} {
@@ -108,6 +109,7 @@ func TestStreamsReadWhatAppendReads(t *testing.T) {
 
 // Many batches that become 32 MiB are read at the same time. Only where the codec demands it is one of them in memory.
 func TestStreamsOfBombsTakeLittleMemory(t *testing.T) {
+	wiretest.LongTest(t)
 	const size, readers = 16 << 20, 4
 	bomb := make([]byte, size)
 	copy(bomb, noise(64<<10)) // zstd would be refused for its ratio

@@ -23,6 +23,7 @@ func repack(t *testing.T, batch []byte, codec compress.Codec) []byte {
 
 // A batch in another codec is what a producer with that codec would have sent.
 func TestRecompressedBatchesAreThoseOfAProducer(t *testing.T) {
+	wiretest.LongTest(t)
 	small := record.NewBuilder(nil)
 	small.Append(2000, nil, []byte("value"), []record.Header{{Key: "a"}, {Key: "b", Value: []byte("c")}})
 	small.Append(1000, []byte("key"), nil, nil)

@@ -115,6 +115,7 @@ func TestWithoutAnOutageEachBadRecordCostsAtMostAMinute(t *testing.T) {
 }
 
 func TestABurstOfAThousandBadRecordsPasses(t *testing.T) {
+	wiretest.LongTest(t)
 	log := make([]entry, 3000)
 	for i := range log {
 		log[i] = entry{key: i % 97, bad: i >= 500 && i < 1500}

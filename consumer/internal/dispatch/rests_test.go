@@ -60,6 +60,7 @@ func (s *simulation) keepsUp(t *testing.T, workers int, d time.Duration) {
 }
 
 func TestTheRateFollowsALimitThatRisesAndFalls(t *testing.T) {
+	wiretest.LongTest(t)
 	eachAPI(t, func(t *testing.T, s *simulation, workers int) {
 		m, low := s.join(workers), s.api
 		s.keepsUp(t, workers, time.Minute)
@@ -74,6 +75,7 @@ func TestTheRateFollowsALimitThatRisesAndFalls(t *testing.T) {
 }
 
 func TestMembersThatComeLaterGetAPartOfTheLimit(t *testing.T) {
+	wiretest.LongTest(t)
 	eachAPI(t, func(t *testing.T, s *simulation, workers int) {
 		for range 3 {
 			s.join(workers)

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestANewTargetKeepsRecordsAsLongAsTheSource(t *testing.T) {
@@ -97,6 +98,7 @@ func TestAnUnknownCleanupPolicyCountsAsCompacted(t *testing.T) {
 }
 
 func TestRegisterMovesATopicWithTheTypesOfOtherTopics(t *testing.T) {
+	wiretest.LongTest(t)
 	to, at := twoClusters(t)
 	target := to[strings.LastIndexByte(to, ' ')+1:]
 	line(t, "", "topics create events:1 named:1 dead:1")

@@ -63,6 +63,7 @@ func (h *history) write(n int) {
 }
 
 func TestACopyOfACompactedTopicIsItsTable(t *testing.T) {
+	wiretest.LongTest(t)
 	interrupted := 0
 	seeds := wiretest.Seeds(t, wiretest.Effort(t, 0, 16)) // 16 have each combination of flags
 	if len(seeds) == 0 {
@@ -228,6 +229,7 @@ func TestACopyDoesNotAdviseToMoveTheKeysOfLibrdkafka(t *testing.T) {
 }
 
 func TestAMergeOfManyPartitionsKeepsTheOrderOfTimes(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, codec := range []string{"none", "zstd"} {
 		t.Run(codec, func(t *testing.T) { testMergeOfManyPartitions(t, codec) })
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // transact writes values to partition 0 of a topic in one transaction. end is commit, abort or open.
@@ -148,6 +149,7 @@ func twoClusters(t *testing.T) (to, at string) {
 }
 
 func TestACopyTranslatesSchemaIDs(t *testing.T) {
+	wiretest.LongTest(t)
 	to, at := twoClusters(t)
 	const sale = `{"id":1,"city":"Köln"}` + "\n"
 	line(t, `syntax = "proto3"; message City { string name = 1; }`, "registry register - -s city --type protobuf")

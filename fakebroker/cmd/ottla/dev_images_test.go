@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const (
@@ -45,6 +46,7 @@ func mountedSecrets(t *testing.T) string {
 
 // Each image has its own variables for logins and TLS. The listener for clients on this machine is HOST.
 func TestDevStartsWithTheSecurityOfEachImage(t *testing.T) {
+	wiretest.LongTest(t)
 	t.Parallel()
 	secrets := mountedSecrets(t)
 	const (

@@ -117,6 +117,7 @@ func startFilledCluster(t *testing.T) (contents func() string) {
 }
 
 func TestEveryEmptyValueIsRefusedOrListed(t *testing.T) {
+	wiretest.LongTest(t)
 	contents := startFilledCluster(t)
 	before, tried := contents(), 0
 	step := wiretest.Effort(t, 11, 1) // each line takes a new parser
@@ -205,6 +206,7 @@ func TestAnEmptyValueThatIsHarmlessStays(t *testing.T) {
 }
 
 func TestEveryPlanAndChangeNamesItsClusterAndProfile(t *testing.T) {
+	wiretest.LongTest(t)
 	startFilledCluster(t)
 	address, registry := os.Getenv("OTTLA_BOOTSTRAP"), os.Getenv("SCHEMA_REGISTRY_URL")
 	succeeds(t, "profiles", "set", "prod", "-b", address, "-r", strings.Replace(registry, "//", "//ann:sesame@", 1))

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // withTroubledPartition runs a test with partition 1 of "orders" offline, and with a leader that fails. Partition 0
@@ -84,6 +85,7 @@ func TestTheOtherRowsComeWithTheirLeader(t *testing.T) {
 }
 
 func TestACopyGoesOnWithAPartitionThatItHasNotBegun(t *testing.T) {
+	wiretest.LongTest(t)
 	for flags, want := range map[string][]string{"": {"a0 b0", "a0 a1 b0 b1"}, "-o -1": {"b0", "b0 b1"},
 		"-o @-10m": {"b0", "b0 b1"}, "-o 0:0 -o 1:1": {"a0 b0", "a0 b0 b1"}} {
 		withTroubledPartition(t, func(t *testing.T, v virtual, trouble func() func()) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // soon repeats a command until it succeeds and prints something that matches.
@@ -125,6 +126,7 @@ func TestProcsSayWhichNodeDidNotStart(t *testing.T) {
 
 // The commands of the documentation are run as they stand there, on other ports.
 func TestFromAStaticToADynamicQuorum(t *testing.T) {
+	wiretest.LongTest(t)
 	t.Parallel()
 	doc, err := os.ReadFile("doc.go")
 	require.NoError(t, err)

@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Each cause of a long start has its own line, which is repeated.
 func TestAWaitingNodeRepeatsItsReason(t *testing.T) {
+	wiretest.LongTest(t)
 	killAll := func(c *hosts) {
 		c.found()
 		for _, h := range c.all {

@@ -84,6 +84,7 @@ func sameLines(t *testing.T, want, have, what string) {
 // or the end missing, reads return the same results. Two cases that Apache Kafka cannot detect either are left out: a
 // changed last entry of a .timeindex, which selects the segment of a search, and a deleted .txnindex.
 func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
+	wiretest.LongTest(t)
 	files, cfg := settledLog(t)
 	want := readResults(t, openTest(t, plant(t, files), cfg, cleanly), "")
 	rnd := rand.New(rand.NewPCG(5, 6))

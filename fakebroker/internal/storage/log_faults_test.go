@@ -113,6 +113,7 @@ func TestSlowDiskHoldsUpWritersOnly(t *testing.T) {
 
 // Readers, a writer, retention, truncation of the log start and flushes at once.
 func TestReadersSeeWholeBatchesWhileTheLogChanges(t *testing.T) {
+	wiretest.LongTest(t)
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
 		cfg := sampleConfig()
 		cfg.SegmentBytes, cfg.RetentionBytes, cfg.FileDeleteDelayMs = 2000, 6000, 0

@@ -171,6 +171,7 @@ func TestNobodyWaitsForCompaction(t *testing.T) {
 
 // Readers, a writer and retention go on while segments are replaced below them; what they get is whole and rising.
 func TestReadersSeeWholeBatchesDuringCompaction(t *testing.T) {
+	wiretest.LongTest(t)
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
 		cfg := compactConfig()
 		cfg.SegmentBytes, cfg.IndexIntervalBytes, cfg.FileDeleteDelayMs = 2000, 300, 0

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestMissingTopicLeavesTheOthersFresh(t *testing.T) {
@@ -111,6 +112,7 @@ func TestRestoredClusterIsFollowedWithinAMinute(t *testing.T) {
 }
 
 func TestAnotherClusterAtTheOldAddresses(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, profile := range []string{"3.9", "4.4"} {
 		t.Run(profile, func(t *testing.T) {
 			opts := append(threeBrokers, fakebroker.Profile(profile))
@@ -186,6 +188,7 @@ func TestAnotherClusterIsUsedWithoutTheCheck(t *testing.T) {
 
 // The old leader or coordinator still responds to clients, so no request is late.
 func TestConsumerLeavesALeaderThatIsCutOffFromItsCluster(t *testing.T) {
+	wiretest.LongTest(t)
 	var others []string // the client of Run knows too many topics to refresh all at each check
 	opts := append(threeBrokers, fakebroker.Topic("out", 1))
 	for i := range 20 {

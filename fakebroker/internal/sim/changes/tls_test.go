@@ -73,6 +73,7 @@ func (w *world) pipe(cl *client.Client) <-chan error {
 }
 
 func TestNewAuthorityIsAWaitForTwoMinutes(t *testing.T) {
+	wiretest.LongTest(t)
 	withTLS(t, func(w *world, ca *fakebroker.Authority, distrust func(func(string) bool)) {
 		cl := w.tlsClient(ca)
 		p := w.producer(cl)

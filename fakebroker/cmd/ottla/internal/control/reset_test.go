@@ -203,6 +203,7 @@ func TestAResetDeletesDataOnDiskOnlyWithLeave(t *testing.T) {
 
 // The part control runs this test with 1,000 resets, and prints the times.
 func TestResetsLeaveMemoryAndGoroutinesFlat(t *testing.T) {
+	wiretest.LongTest(t)
 	l := newLab(t, false, fakebroker.Brokers(3), fakebroker.Listen("127.0.0.1:0"))
 	l.post("/snapshots/save", `{"snapshot":"s"}`)
 	var times []time.Duration
