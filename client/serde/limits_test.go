@@ -38,7 +38,6 @@ func decodeErr[T any](s *serde.Serde[T], err error) func(payload string) error {
 }
 
 func TestMillionsOfValuesAreRefusedWhereTheyWouldTakeMuchMemory(t *testing.T) {
-	wiretest.LongTest(t)
 	const n = 2_000_001
 	avro := serving("AVRO", `{"type":"array","items":"int"}`)
 	avroList := string(binary.AppendVarint(nil, n)) + strings.Repeat("\x02", n) + "\x00"

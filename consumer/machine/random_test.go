@@ -20,7 +20,6 @@ import (
 // or carry errors; leaders move with or without new metadata; sessions are dropped; buffers fill. What is delivered
 // must be each partition's offsets, in order, once. OTTLA_SEED runs one seed and prints its steps.
 func TestEveryRecordOnceInOrderUnderRandomSchedules(t *testing.T) {
-	wiretest.LongTest(t)
 	sample := 150
 	if testing.Short() {
 		sample = 30

@@ -14,7 +14,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const odd, next = "record-0007", "record-0008"
@@ -92,7 +91,6 @@ func resultOf(t *testing.T, workload func(context.Context, *fakebroker.Cluster) 
 }
 
 func TestWorkloadsFindEachMistake(t *testing.T) {
-	wiretest.LongTest(t)
 	soon := harness.Within(10 * time.Second)
 	producing := func(m mistake, o harness.Option) error {
 		return resultOf(t, harness.ProducerWorkload("orders", m.producer, soon, o))

@@ -70,7 +70,6 @@ func codecOf(name string) compress.Codec {
 
 // A Stream has the same bytes and the same errors as Append, whatever the size and wherever the batch is damaged.
 func TestStreamsReadWhatAppendReads(t *testing.T) {
-	wiretest.LongTest(t)
 	d := compress.NewDecompressor()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int{0, 1, 100, 70_000, 300_000, 5 << 20} {

@@ -14,7 +14,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func twoDirs(o *ManagerOptions) { o.Dirs = []string{"d1", "d2"} }
@@ -144,7 +143,6 @@ func TestWhatCannotBeMoved(t *testing.T) {
 // The power is cut, or the process is killed, before each call that the move makes. The next start has all records, once, and
 // finishes the move.
 func TestAMoveSurvivesACrashAtEachStep(t *testing.T) {
-	wiretest.LongTest(t)
 	for _, power := range []bool{false, true} {
 		at := 0
 		for whole := false; !whole; at++ {
