@@ -66,6 +66,10 @@ func TestAMemberThatCannotJoinSaysWhyAndIsNotReady(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				none := fl.k.Inject(fault.On(wire.KeyFindCoordinator).Error(errcode.CoordinatorNotAvailable))
 				c, log := fl.logged(group)
+				// In virtual time, the lookup would otherwise expire at the very instant at which the client logs its
+				// waits. The member then waits without a known error, which is logged as a second cause.
+				require.NoError(t, c.Client().Ready(t.Context()))
+				time.Sleep(100 * time.Millisecond)
 				go c.Run(t.Context(), nop)
 
 				time.Sleep(30 * time.Second)
