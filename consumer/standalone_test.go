@@ -166,6 +166,7 @@ func TestAssignedConsumerRunsHandlers(t *testing.T) {
 		l.once(t, 200)
 		at := fl.stored()
 		require.EqualValues(t, 200, at[0]+at[1])
+		require.NoError(t, a.Close()) // it would keep the offsets from expiring, which can undo a commit of b
 
 		write(t, fl.cl, "orders", 200, 200)
 		var stalls, ended atomic.Int64
