@@ -6,8 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ottla-kafka/ottla/wire/wiretest"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // startWithPool adds a pod. The poolWait of the process that it returns delays the pod's statements.

@@ -44,8 +44,9 @@ func QuickCases[V any](tb testing.TB, all map[string]V, quick ...string) map[str
 	return Effort(tb, some, all)
 }
 
-// LongTest skips a test that takes long even with its smallest sample, if go test runs all tests of the package. The
-// test does run if the flag -run or OTTLA_EFFORT is set, so "go test -run ." includes it. Call LongTest first in a test.
+// LongTest marks a test that takes long even with its smallest sample. A plain go test skips it, so that a first run of
+// all tests stays quick. The test does run if the flag -run or OTTLA_EFFORT is set, as in each run of Ottla's CI.
+// Call LongTest first in a test.
 func LongTest(tb testing.TB) {
 	tb.Helper()
 	isChosen := flag.Lookup("test.run").Value.String() != ""

@@ -58,7 +58,7 @@ var expectations = []struct {
 	{"database_down database_slow hung_call exhausted_api", "", must(handler), ""},
 	{"limited_api", "pipe", must(handler), ""},                   // without workers, Busy is an outage
 	{"limited_api_and_deploy", "retries", may(lags), ""},         // the new owner counts from zero, for less than five minutes
-	{"limited_api_and_deploy", "set_aside", must(key, lags), ""}, // the old owner's list has the oldest records
+	{"limited_api_and_deploy", "set_aside", must(key, lags), ""}, // the new owner sets records aside at once
 	{"limited_api", "set_aside", must(lags, key), ""},            // a key that is far behind is set aside
 	{"limited_api", "", must(lags), ""},
 	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
