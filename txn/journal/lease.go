@@ -196,7 +196,7 @@ func (j *Journal) adopt() {
 		}
 		late := map[member]bool{}
 		for _, o := range all {
-			if o.released || !o.expired || o.member == j.current().member {
+			if o.released || !o.expired || j.holds(o.member) {
 				continue
 			}
 			late[o.member] = true
@@ -214,6 +214,13 @@ func (j *Journal) adopt() {
 			return
 		}
 	}
+}
+
+// holds reports whether the member is this process's own, or has a running sender here. If its lease has expired, the
+// renewal is only late, and a takeover would interrupt the sender for nothing.
+func (j *Journal) holds(m member) bool {
+	sends := func(s *sender) bool { return s.member == m && s.life.Err() == nil }
+	return m == j.current().member || slices.ContainsFunc(j.senders(), sends)
 }
 
 // beginAdoption reports whether the caller must call finish. It is false if that runs already.

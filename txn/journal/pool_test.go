@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -83,4 +85,41 @@ func TestAHostStaysIfAllPoolsAreBusy(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		require.Equal(t, 1-at, hostOf(t, f.pods...))
 	})
+}
+
+// lateRenewals is a pool that serves all other statements before the renewals, as database/sql may: it gives a free
+// connection to a random caller.
+type lateRenewals struct {
+	view
+	until time.Time
+}
+
+func (l lateRenewals) renew(ctx context.Context, m member, lease time.Duration) (bool, error) {
+	if err := wait.Sleep(ctx, time.Until(l.until)); err != nil {
+		return false, err
+	}
+	return l.view.renew(ctx, m, lease)
+}
+
+func TestAHostWhoseRenewalIsLateDoesNotTakeOverFromItself(t *testing.T) {
+	for name, hasEnded := range map[string]bool{"running": false, "ended": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, 0, OneSender())
+				late := lateRenewals{view{f.w.db, &process{w: f.w}}, time.Now().Add(12 * time.Second)}
+				j := f.newPodOn(Database{names: late.view, store: backend{late, late, late}})
+				f.pods = append(f.pods, j)
+				time.Sleep(time.Second)
+				term := j.hosted.Load()
+				if hasEnded {
+					term.stop(errRetired)
+				}
+
+				f.offer(1, 15*time.Second, oneKey)
+				isCurrent, err := j.db.current(t.Context(), term.member)
+				require.NoError(t, err)
+				require.Equal(t, !hasEnded, isCurrent, "only the member of an ended sender is taken over")
+			})
+		})
+	}
 }
