@@ -229,6 +229,7 @@ func TestDeadlines(t *testing.T) {
 		"silent pool":       (*shop).requireSilentConnectionsLeaveThePool,
 		"silent constraint": (*shop).requireSilentConstraintEndsTheCall,
 		"silent commit":     (*shop).requireSilentCommitIsResolved,
+		"silent guest":      (*shop).requireSilentCommitOfAGuestIsResolved,
 	} {
 		for _, w := range []way{{}, {pgx: true}} {
 			t.Run(fmt.Sprint(name, "/pgx=", w.pgx), func(t *testing.T) {
@@ -333,31 +334,50 @@ func selectOneAfter(ctx context.Context, j *journal.Journal, w way, first func()
 	})
 }
 
-func (s *shop) requireSilentCommitIsResolved(w way, address *endpoint) {
-	s.exec(slowCommits)
-	j := s.open(w, shortLease)
+// orderIntoSilence starts an order, and silences all connections when the order waits for that event in PostgreSQL.
+func (s *shop) orderIntoSilence(j *journal.Journal, w way, address *endpoint, waitEvent string) <-chan error {
 	result := make(chan error, 1)
 	go func() { result <- s.order(j, w, "orders", "a") }()
-	require.Eventually(s.t, func() bool {
-		return s.count(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'`) == 1
-	}, time.Minute, 10*time.Millisecond)
+	s.await(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = '`+waitEvent+`'`, 1)
 	address.silence()
 	address.lead(address.to)
-	require.NoError(s.t, <-result)
+	return result
+}
+
+// openOwnHost returns a journal whose calls are guests of its own offer.
+func (s *shop) openOwnHost(w way) *journal.Journal {
+	j := s.open(w, shortLease, journal.OneSender())
+	s.await(confirmedOffers, 1)
+	return j
+}
+
+func (s *shop) requireSilentCommitIsResolved(w way, address *endpoint) {
+	s.exec(slowCommits)
+	require.NoError(s.t, <-s.orderIntoSilence(s.open(w, shortLease), w, address, "PgSleep"))
 	s.with("").requireAccounts(1)
 }
 
-// A guest runs the deferred trigger before its COMMIT, so the call fails, and can be repeated.
-func (s *shop) requireSilentConstraintEndsTheCall(w way, address *endpoint) {
+// A guest, too, leaves the application's deferred trigger to COMMIT.
+func (s *shop) requireSilentCommitOfAGuestIsResolved(w way, address *endpoint) {
 	s.exec(slowCommits)
-	j := s.open(w, shortLease, journal.OneSender())
-	result := make(chan error, 1)
-	go func() { result <- s.order(j, w, "orders", "a") }()
-	s.await(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'`, 1)
-	address.silence()
-	address.lead(address.to)
+	require.NoError(s.t, <-s.orderIntoSilence(s.openOwnHost(w), w, address, "PgSleep"))
+	s.with("").requireAccounts(1)
+}
+
+// A guest checks a deferred constraint before its COMMIT, so the call fails, and can be repeated.
+func (s *shop) requireSilentConstraintEndsTheCall(w way, address *endpoint) {
+	s.exec(deferredKeys + `INSERT INTO products VALUES ('a')`)
+	direct := s.with(address.to.dsn() + " port=5432")
+	job, err := direct.db.Begin()
+	require.NoError(s.t, err)
+	defer job.Rollback()
+	_, err = job.Exec(`SELECT FROM products FOR UPDATE`)
+	require.NoError(s.t, err)
+
+	result := s.orderIntoSilence(s.openOwnHost(w), w, address, "transactionid")
+	require.NoError(s.t, job.Rollback())
 	require.ErrorContains(s.t, <-result, "the connection to the database is lost")
-	s.with("").requireAccounts(0)
+	direct.requireAccounts(0)
 }
 
 // A rollback gives SQLite's row number to the next call, while the first one may still look for its row. OTTLA_EFFORT
