@@ -24,8 +24,9 @@ func TestPipeHandlesEachRecordOnce(t *testing.T) {
 		s := newShop(t)
 		p, err := producer.New(s.cl)
 		require.NoError(t, err)
-		for i := range records {
-			require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: "input", Value: fmt.Append(nil, i)}.To(0), nil))
+		for i := range records { // only a key keeps the output of two workers in order
+			r := producer.Record{Topic: "input", Key: []byte("k"), Value: fmt.Append(nil, i)}
+			require.NoError(t, p.Submit(t.Context(), r.To(0), nil))
 		}
 		require.NoError(t, p.Flush(t.Context()))
 		unlucky := errors.New("unlucky")
