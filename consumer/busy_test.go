@@ -303,6 +303,8 @@ func TestRefusalsThatDelayNothingAreQuiet(t *testing.T) {
 
 // outlastsRefusals refuses all calls for ten minutes. The consumer has so many records to read.
 func outlastsRefusals(t *testing.T, c *consumer.Consumer, records int, retryAfter time.Duration) {
+	time.Sleep(2 * time.Second) // or the first success and a sample of the progress fall into the same instant
+
 	var l tally
 	up := time.Now().Add(10 * time.Minute)
 	running(t, c, func(ctx context.Context, r consumer.Record) error {
