@@ -25,7 +25,7 @@ func writeFlowOutput(_ context.Context, r consumer.Record) ([]producer.Record, e
 
 // settledRate is the rate of the second and third minute. The quick run looks at a part of that.
 func (x *flow) settledRate() float64 {
-	time.Sleep(wiretest.Effort(x.t, 20*time.Second, time.Minute))
+	time.Sleep(time.Minute)
 	return x.rate(wiretest.Effort(x.t, 32*time.Second, 2*time.Minute))
 }
 

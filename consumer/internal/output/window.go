@@ -16,18 +16,6 @@ type Window struct {
 	slow         slowWrites
 }
 
-// slowWrites describes the slow transactions since the last quick or throttled one.
-type slowWrites struct {
-	reference sample        // to which the next one of another size is compared
-	compared  bool          // that has happened at least once
-	latency   time.Duration // what writing takes for any size, if a comparison has shown it
-}
-
-type sample struct {
-	bytes   int64
-	writing time.Duration
-}
-
 // Timing is what one transaction has taken. It is an alias, so that package txn can spell it.
 type Timing = struct {
 	Writing  time.Duration // until the brokers had all records
@@ -66,7 +54,7 @@ func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration) {
 		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
 	case latency+ending >= tooSlowForAStop:
 		growth = slowGrowth
-	case w.slow.reference.bytes > 0 && !w.slow.compared && w.bytes <= leastWindow:
+	case max(w.bytes, bytes) <= leastWindow && w.slow.needsLarger(bytes):
 		growth = 2 // there is no smaller transaction to compare with, so try a larger one
 	}
 
@@ -81,7 +69,7 @@ func (w *Window) latencies(bytes int64, t Timing, commitTime time.Duration) (wri
 	if throttled || t.Writing <= commitTime {
 		w.slow = slowWrites{}
 	} else {
-		w.slow.compare(sample{bytes, t.Writing})
+		w.slow.add(sample{bytes, t.Writing})
 	}
 	if (w.bytes <= leastWindow && !throttled) || t.Writing < w.leastWriting {
 		w.leastWriting = t.Writing
@@ -93,26 +81,4 @@ func (w *Window) latencies(bytes int64, t Timing, commitTime time.Duration) (wri
 	}
 	w.last = t
 	return min(w.leastWriting, writingSteps*ending), ending
-}
-
-// compare finds the latency of a broker that is slow only for records, as one on object storage or with a slow follower
-// is. Two transactions of different sizes show what one without bytes would take.
-func (s *slowWrites) compare(now sample) {
-	s.latency = min(s.latency, now.writing)
-	if s.reference.bytes == 0 {
-		s.reference = now
-		return
-	}
-
-	small, large := s.reference, now
-	if small.bytes > large.bytes {
-		small, large = large, small
-	}
-	sizes := float64(large.bytes) / float64(max(small.bytes, 1))
-	if sizes < maxGrowth {
-		return
-	}
-	s.reference, s.compared = now, true
-	ofSmall := time.Duration(float64(large.writing-small.writing) / (sizes - 1)) // what its bytes have cost
-	s.latency = max(min(small.writing-ofSmall, large.writing), 0)
 }
