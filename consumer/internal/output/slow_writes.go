@@ -1,20 +1,17 @@
 package output
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
 
-// slowWrites finds the latency of a broker that is slow only for records, as one on object storage or with a slow
-// follower is. Two transactions of different sizes show what one without bytes would take.
-//
-// One pair is not enough. The records of a transaction may go in one Produce request or in two, as the goroutines happen
-// to run, so a larger transaction can take twice as long by chance. Too low a latency then keeps the window small and
-// costs most of the rate, while too high a one only adds some seconds to a commit. So the highest of the recent pairs counts.
+// slowWrites describes the slow transactions since the last quick or throttled one. It finds the latency of a broker that
+// is slow only for records, as one on object storage or with a slow follower is.
 type slowWrites struct {
-	recent  []sample      // the latest ones since the last quick or throttled transaction
-	latency time.Duration // what writing takes for any size. It stays while the recent sizes are all alike
+	reference sample        // to which the next one of another size is compared
+	compared  time.Duration // the latency by the last comparison
+	recent    []sample      // the latest ones, up to keptSamples
+	largest   int64         // of all
 }
 
 type sample struct {
@@ -24,46 +21,65 @@ type sample struct {
 
 const (
 	keptSamples = 8
-	// clearLatency is more than the timing of a slow link alone would suggest.
-	clearLatency = time.Second
+	// A plateau is so many transactions whose times are within a fiftieth, although one has twice the size of another.
+	plateauSamples, plateauShare, plateauSizes = 3, 50, 2
 )
 
-// isLarger reports whether the sizes differ enough for a comparison.
-func (s sample) isLarger(than int64) bool { return float64(s.bytes) >= maxGrowth*float64(max(than, 1)) }
-
 func (s *slowWrites) add(now sample) {
+	s.compare(now)
+	s.largest = max(s.largest, now.bytes)
 	s.recent = append(s.recent, now)
 	if len(s.recent) > keptSamples {
 		s.recent = slices.Delete(s.recent, 0, 1)
 	}
-
-	var found []time.Duration
-	for _, small := range s.recent {
-		for _, large := range s.recent {
-			if large.isLarger(small.bytes) {
-				found = append(found, s.latencyOf(small, large))
-			}
-		}
-	}
-	if len(found) > 0 {
-		s.latency = slices.Max(found)
-	}
 }
 
-func (s *slowWrites) latencyOf(small, large sample) time.Duration {
-	if large.writing < small.writing { // the small one may have waited for something else, such as a new leader
-		return slices.MinFunc(s.recent, func(a, b sample) int { return cmp.Compare(a.writing, b.writing) }).writing
+// latency returns what writing takes for any size, or zero if nothing has shown that.
+func (s *slowWrites) latency() time.Duration { return max(s.compared, s.plateau()) }
+
+// compare derives from two transactions of different sizes what one without bytes would take.
+func (s *slowWrites) compare(now sample) {
+	s.compared = min(s.compared, now.writing)
+	if s.reference.bytes == 0 {
+		s.reference = now
+		return
+	}
+
+	small, large := s.reference, now
+	if small.bytes > large.bytes {
+		small, large = large, small
 	}
 	sizes := float64(large.bytes) / float64(max(small.bytes, 1))
+	if sizes < maxGrowth {
+		return
+	}
+	s.reference = now
 	ofSmall := time.Duration(float64(large.writing-small.writing) / (sizes - 1)) // what its bytes have cost
-	return max(small.writing-ofSmall, 0)
+	s.compared = max(min(small.writing-ofSmall, large.writing), 0)
 }
 
-// needsLarger reports whether a transaction above that size should be tried, because no recent one was. A slow link
-// without latency gets only one such try, because it makes a stop longer.
-func (s *slowWrites) needsLarger(bytes int64) bool {
-	if len(s.recent) == 0 || slices.ContainsFunc(s.recent, func(x sample) bool { return x.isLarger(bytes) }) {
-		return false
+// plateau returns the longest time that several recent transactions have taken whatever their size, or zero.
+//
+// The last comparison alone can mislead. The records of a transaction may go in one Produce request or in two, as the
+// goroutines happen to run, so a larger transaction can take twice as long by chance. But the best of several pairs would
+// mislead too: if the bandwidth of a link varies, some pair always looks like latency, and the stops then take too long.
+func (s *slowWrites) plateau() (longest time.Duration) {
+	for _, first := range s.recent {
+		count, least, most := 0, first.bytes, first.bytes
+		for _, x := range s.recent {
+			if x.writing >= first.writing && x.writing <= first.writing+first.writing/plateauShare {
+				count++
+				least, most = min(least, x.bytes), max(most, x.bytes)
+			}
+		}
+		if count >= plateauSamples && most >= plateauSizes*least {
+			longest = max(longest, first.writing)
+		}
 	}
-	return len(s.recent) < keptSamples || s.latency >= clearLatency
+	return longest
+}
+
+// lacksLarger reports whether there are slow transactions, and none was large enough to compare with that size.
+func (s *slowWrites) lacksLarger(bytes int64) bool {
+	return s.largest > 0 && float64(s.largest) < maxGrowth*float64(bytes)
 }

@@ -47,14 +47,14 @@ func (w Window) Room() int64 { return w.Bytes() / 2 }
 // alone takes much of that, the bytes still get a third.
 func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration) {
 	latency, ending := w.latencies(bytes, t, commitTime)
-	cost, allowed := t.Writing-max(latency, w.slow.latency), max(commitTime-latency-ending, commitTime/3)
+	cost, allowed := t.Writing-max(latency, w.slow.latency()), max(commitTime-latency-ending, commitTime/3)
 	growth := min(maxGrowth, float64(allowed)/float64(max(cost, 1)))
 	switch {
 	case t.Throttle > 0:
 		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
 	case latency+ending >= tooSlowForAStop:
 		growth = slowGrowth
-	case max(w.bytes, bytes) <= leastWindow && w.slow.needsLarger(bytes):
+	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes):
 		growth = 2 // there is no smaller transaction to compare with, so try a larger one
 	}
 
