@@ -22,7 +22,9 @@ type sample struct {
 const (
 	keptSamples = 8
 	// A plateau is so many transactions whose times are within a fiftieth, although one has twice the size of another.
-	plateauSamples, plateauShare, plateauSizes = 3, 50, 2
+	plateauSamples = 3
+	plateauShare   = 50
+	plateauSizes   = 2
 )
 
 func (s *slowWrites) add(now sample) {
@@ -65,7 +67,8 @@ func (s *slowWrites) compare(now sample) {
 // mislead too: if the bandwidth of a link varies, some pair always looks like latency, and the stops then take too long.
 func (s *slowWrites) plateau() (longest time.Duration) {
 	for _, first := range s.recent {
-		count, least, most := 0, first.bytes, first.bytes
+		count := 0
+		least, most := first.bytes, first.bytes
 		for _, x := range s.recent {
 			if x.writing >= first.writing && x.writing <= first.writing+first.writing/plateauShare {
 				count++
