@@ -3,8 +3,6 @@ package txn_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"runtime"
 	"strconv"
 	"testing"
 	"time"
@@ -69,11 +67,6 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 			// A timeout would end the session. So its transactions begin small, and stop growing once their records take a
 			// third of the timeout. Pipe gets further, because it writes a part of its records while it still reads.
 			warmUp, share = 5*time.Minute, 0.4
-		}
-		if os.Getenv("OTTLA_SEED") != "" || runtime.GOMAXPROCS(0) > 1 {
-			// If the producer runs while the records are submitted, it makes more requests of them, and each one waits
-			// for the slow broker. The transactions then reach that third earlier, at 0.55 to 1.1 of Pipe's rate.
-			share = 0.4
 		}
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
