@@ -189,7 +189,9 @@ func (b *broker) sealAll(eff *Effects) {
 
 // buildRequest puts waiting batches into one request. It returns false if there is nothing to send yet.
 func (m *Machine) buildRequest(now time.Time, b *broker, wanted bool) bool {
-	if b.preparing > 0 && b.inFlight > 0 && !m.fillsRequest(now, b) {
+	// A transaction waits as a whole. So it gains nothing from an early request, and a slow broker makes a second one costly.
+	canWait := b.inFlight > 0 || (m.cfg.Transactional && b.pace.took >= slowResponse)
+	if b.preparing > 0 && canWait && !m.fillsRequest(now, b) {
 		return false // wait for the batches that are being compressed, to share one request
 	}
 
