@@ -41,6 +41,9 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 		b.part.topic.meter.SentBytes.Add(bytes)
 		b.part.trouble, b.part.refusals = trouble{}, trouble{}
 		b.part.stall.moved = true
+		if p.txnID != nil {
+			p.written.add(b)
+		}
 		p.reportBatch(b)
 	} else {
 		l.failBatch(b, v)

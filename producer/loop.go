@@ -45,7 +45,7 @@ type loop struct {
 	implicit     bool               // leaders add partitions to the open transaction (KIP-890)
 	response     response
 	links        map[int32]*link // by broker
-	awaitingSeal []*part         // partitions that the machine wants sealed; see holdSeals
+	awaitingSeal []*part         // partitions that the machine wants sealed; see holdSeals and keepsFilling
 	holdUntil    time.Time
 	aborted      error // see abort
 }
@@ -133,7 +133,7 @@ func (l *loop) run(own bool) {
 			l.running = false
 			again := !l.empty()
 			l.deadline = l.m.Deadline()
-			if len(l.awaitingSeal) > 0 && l.holdUntil.Before(l.deadline) {
+			if len(l.awaitingSeal) > 0 && !l.keepsFilling() && l.holdUntil.Before(l.deadline) {
 				l.deadline = l.holdUntil
 			}
 			if !own && (again || l.deadline.Before(l.asleep)) {
@@ -185,6 +185,7 @@ func (l *loop) processInbox() {
 		}
 		l.doing.changed[i] = nil
 	}
+	l.doing.changed = l.doing.changed[:0]
 	for _, b := range l.doing.compressed {
 		b.m.Size = b.size()
 		l.events = append(l.events, machine.Event{Kind: machine.Prepared, Batch: &b.m})
@@ -361,7 +362,7 @@ func (l *loop) seal(parts []*machine.Partition, now time.Time) {
 			l.awaitingSeal = append(l.awaitingSeal, pt)
 		}
 	}
-	if len(l.awaitingSeal) == 0 || l.holdSeals(now) {
+	if len(l.awaitingSeal) == 0 || l.keepsFilling() || l.holdSeals(now) {
 		return
 	}
 	l.holding.Store(false)

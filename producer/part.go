@@ -197,7 +197,8 @@ const growthPause = 100 * time.Millisecond
 // memory. After a pause, a batch starts within batch.size again.
 func (pt *part) openBatch(s *submission) *batch {
 	p, now := pt.p, time.Now()
-	full, least := p.sizes.Full(&pt.topic.limit, pt.link.Load().near.Load()), record.HeaderSize+s.size
+	near := pt.link.Load().near.Load() && !p.filling.Load()
+	full, least := p.sizes.Full(&pt.topic.limit, near), record.HeaderSize+s.size
 	usual := max(min(pt.hint, full, p.cfg.BatchSize), least)
 	capacity := max(min(pt.hint, full), least)
 	if capacity > usual && now.Sub(pt.lastOpened) > growthPause {
@@ -215,7 +216,7 @@ func (pt *part) openBatch(s *submission) *batch {
 		full = 0
 		b.m.Compress = true
 	}
-	b.full, b.mark = full, min(full, p.cfg.BatchSize)
+	b.full, b.mark = full, min(full, p.stride())
 	pt.open = b
 	pt.lastOpened = now
 	s.opened = now
@@ -250,7 +251,7 @@ func (pt *part) passMark(b *batch, next int) addResult {
 		pt.seal(b)
 		return batchSealed
 	}
-	b.mark = min(b.b.Size()+pt.p.cfg.BatchSize, b.full)
+	b.mark = min(b.b.Size()+pt.p.stride(), b.full)
 	pt.countFilled(b)
 	return pt.hurry()
 }
@@ -284,7 +285,7 @@ func (pt *part) dropOpen() {
 func (pt *part) countFilled(b *batch) {
 	pt.filled += b.b.Size() - b.counted
 	b.counted = b.b.Size()
-	if pt.filled >= pt.p.cfg.BatchSize && pt.topic.sticky.Load() == pt {
+	if pt.filled >= pt.p.stride() && pt.topic.sticky.Load() == pt {
 		pt.filled = 0
 		pt.topic.nextSticky(pt.p, pt)
 	}

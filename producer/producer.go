@@ -41,6 +41,8 @@ type Producer struct {
 	compressPool *compressPool
 	recoder      *recode.Coder // for splitting and rebuilding batches
 	throttle     atomic.Int64  // see TakeThrottle
+	filling      atomic.Bool   // see FillBatches
+	written      written       // see Rounds
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
 	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu

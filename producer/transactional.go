@@ -34,6 +34,7 @@ func init() {
 }
 
 func (t *transactional) Begin(txn uint64, id int64, epoch int16, implicit bool) {
+	t.written.reset()
 	l := t.loop
 	l.begun.Store(&machine.Event{Kind: machine.Begun, ID: id, Epoch: epoch, Implicit: implicit}) // before openTxn admits records
 	l.control(func() { l.takeBegun(&l.events) })
@@ -65,6 +66,7 @@ func (t *transactional) Unseal(txn uint64) { t.openTxn.Store(txn) }
 
 func (t *transactional) Drop(cause error) {
 	t.openTxn.Store(0)
+	t.filling.Store(false)
 	l := t.loop
 	l.control(func() { l.event(machine.Event{Kind: machine.Dropped, Err: cause}) })
 }

@@ -20,12 +20,14 @@ import (
 // A transactor makes the transactions of one call of Transform. The consumer chooses what they contain, and its
 // interfaces claims.Transactor and claims.Writer describe the exported methods.
 type transactor struct {
-	s  *Session
-	p  stepwise
-	op string
+	s        *Session
+	p        stepwise
+	requests requestSizer // p again
+	op       string
 
 	inUse chan struct{} // capacity 1: the consumer's group and that of its retry topics share the session
 	last  atomic.Pointer[Tx]
+	wrote time.Duration // Timing.Writing of the last transaction with records; inUse protects it
 
 	mu     sync.Mutex
 	groups map[string]*aborts
@@ -41,6 +43,12 @@ type stepwise interface {
 	TakeThrottle() time.Duration
 }
 
+// requestSizer is the methods of producer/filling.go.
+type requestSizer interface {
+	FillBatches() (end func())
+	Rounds() float64
+}
+
 // aborts follows the transactions of one group that have failed in a row. Only that group's goroutine uses it.
 type aborts struct {
 	count int
@@ -51,8 +59,12 @@ type aborts struct {
 // These are the types of those interfaces.
 type (
 	outputRecords = func(yield func(r *producer.Record, ack *producer.Ack, large bool) bool)
-	timing        = struct{ Writing, Ending, Throttle time.Duration }
 	groupOffsets  = map[groupmember.TopicPartition]groupmember.Offset
+	timing        = struct {
+		Writing, Ending, Throttle time.Duration
+		Payload                   int64
+		Rounds                    float64
+	}
 )
 
 var errTransforming = fmt.Errorf("%w: Transform is using the session; make another session, with an id of its own", ErrOpen)
@@ -68,7 +80,8 @@ func (s *Session) beginTransform(ctx context.Context, op string, c *consumer.Con
 	if err := s.reserve(); err != nil {
 		return nil, s.fail(op, Abortable, err)
 	}
-	t := &transactor{s: s, p: s.p.(stepwise), op: op, inUse: make(chan struct{}, 1), groups: map[string]*aborts{}}
+	t := &transactor{s: s, p: s.p.(stepwise), requests: s.p.(requestSizer), op: op,
+		inUse: make(chan struct{}, 1), groups: map[string]*aborts{}}
 
 	cfg := c.Config()
 	if cfg.Group.ID == "" { // the consumer says why it refuses

@@ -33,7 +33,7 @@ func (t *transactor) Write(ctx context.Context, topics []string, records outputR
 	s := t.s
 	err = t.awaitTopics(ctx, topics)
 	if err == nil {
-		took, err = t.attempt(ctx, records, group, offsets, owner)
+		took, err = t.attempt(ctx, topics, records, group, offsets, owner)
 	}
 
 	switch {
@@ -87,8 +87,11 @@ func (t *transactor) take(ctx context.Context) (release func(), err error) {
 	}
 }
 
+// slowWriting is the time from which fewer requests save more than is gained by sending while records are submitted.
+const slowWriting = time.Second
+
 // attempt makes one transaction, and aborts it after an error of class Abortable.
-func (t *transactor) attempt(ctx context.Context, records outputRecords, group string, offsets groupOffsets,
+func (t *transactor) attempt(ctx context.Context, topics []string, records outputRecords, group string, offsets groupOffsets,
 	owner func() (groupmember.Generation, error)) (timing, error) {
 	release, err := t.take(ctx)
 	if err != nil {
@@ -112,13 +115,20 @@ func (t *transactor) attempt(ctx context.Context, records outputRecords, group s
 		return timing{}, err
 	}
 	t.last.Store(tx)
+	if t.wrote >= slowWriting {
+		defer t.requests.FillBatches()()
+	}
 	tx.addOffsets = func(ctx context.Context, tx *Tx) error { return tx.sendFenced(ctx, source, lost) }
 	err = t.submit(ctx, tx, records, storeAck)
 	if err == nil {
 		err = tx.commitUntilKnown(ctx, &t.abortsOf(group).rand)
 	}
 	if Class(err) != Abortable {
-		return t.timingOf(tx), err
+		took := t.timingOf(tx)
+		if len(topics) > 0 {
+			t.wrote = took.Writing
+		}
+		return took, err
 	}
 
 	err = worst(err, tx.Abort(ctx))
@@ -133,7 +143,8 @@ func (t *transactor) timingOf(tx *Tx) timing {
 	t.s.mu.Lock()
 	defer t.s.mu.Unlock()
 	flushed := cmp.Or(tx.size.flushed, tx.size.began)
-	return timing{Writing: flushed.Sub(tx.size.began), Ending: time.Since(flushed), Throttle: t.p.TakeThrottle()}
+	return timing{Writing: flushed.Sub(tx.size.began), Ending: time.Since(flushed), Throttle: t.p.TakeThrottle(),
+		Payload: tx.size.bytes.Load(), Rounds: t.requests.Rounds()}
 }
 
 func (t *transactor) Try(ctx context.Context, records outputRecords) (accepted map[int]bool, named map[int]error, err error) {

@@ -95,6 +95,33 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 	}
 }
 
+// Beside that broker, even the smallest transaction takes 14 to 20 s. A stop needs the rest of the open one, one more, and up
+// to 5 s to leave the group. The options are those that upgrading.md recommends.
+func TestAStopBesideASlowBrokerTakesTwoTransactions(t *testing.T) {
+	wiretest.LongTest(t)
+	keyed := func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+		r.Key = r.Value
+		return writeFlowOutput(ctx, r)
+	}
+	for _, seconds := range wiretest.Effort(t, []time.Duration{128}, []time.Duration{120, 124, 128, 132}) {
+		t.Run(fmt.Sprint(seconds*time.Second), func(t *testing.T) {
+			inPlant(t, 2, 12, func(t *testing.T, p *plant) {
+				p.write(60_000)
+				w := p.pod("a", consumer.DrainTimeout(time.Minute)).transform(keyed, consumer.GracePeriod(45*time.Second))
+				time.Sleep(200 * time.Millisecond)
+				p.k.Net().Delay(700*time.Millisecond, 2)
+				time.Sleep(seconds * time.Second)
+
+				before := p.k.Requests(wire.KeyTxnOffsetCommit)
+				require.NoError(t, w.stop())
+				require.LessOrEqual(t, p.k.Requests(wire.KeyTxnOffsetCommit)-before, int64(2))
+				require.Greater(t, w.calls.Load(), int64(5000), "too few records for full transactions")
+				p.k.Net().Heal()
+			}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
+		})
+	}
+}
+
 func TestASlowCoordinatorDoesNotHideASlowLinkOrAQuota(t *testing.T) {
 	for name, quota := range map[string]float64{"a slow link": 1e9, "a quota": 50_000} {
 		t.Run(name, func(t *testing.T) {

@@ -107,7 +107,7 @@ func (s *sender) run() {
 		forget(s.urgent)
 		idle := s.replaceRejected()
 		began := time.Now()
-		x := s.choose(min(s.Session.Room(), s.window.Load().Room()))
+		x := s.choose(s.room())
 		err := s.send(x)
 		s.noteBacklog(x, began, err)
 		s.Readmit()
@@ -121,6 +121,15 @@ func (s *sender) run() {
 		}
 		s.sleep(idle-time.Since(began), s.wake)
 	}
+}
+
+// room returns how many bytes the next transaction may take.
+func (s *sender) room() int64 {
+	window := s.window.Load()
+	if s.g.closing() {
+		return min(s.Session.Room(), window.LastRoom())
+	}
+	return min(s.Session.Room(), window.Room())
 }
 
 // sleep reports whether all of d has passed. It ends early for an urgent commit, and for wake, which may be nil.

@@ -22,6 +22,7 @@ type player struct {
 	window Window
 
 	unfinished uint64
+	oneRound   int64
 }
 
 func TestScripts(t *testing.T) {
@@ -115,11 +116,19 @@ func (p *player) command(t *testing.T, words []string) any {
 		}
 	case "limit":
 		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3], Window: p.window.Bytes()}
-	case "wrote":
+	case "wrote": // four fifths of the bytes are payload
 		n = append(n, 0, 0) // the time of the end, and the throttle
 		took := Timing{Writing: millis(n[1]), Ending: millis(n[2]), Throttle: millis(n[3])}
+		if p.oneRound > 0 {
+			took.Payload = n[0] * 4 / 5
+			took.Rounds = float64(took.Payload) / float64(p.oneRound)
+		}
 		p.window.Committed(n[0], took, 3*time.Second)
 		return fmt.Sprint("room: ", p.window.Room())
+	case "one-round": // how much payload makes a full request for the busiest leader
+		p.oneRound = n[0]
+	case "window?":
+		return fmt.Sprintf("%d bytes; room during a stop: %d", p.window.Bytes(), p.window.LastRoom())
 	case "take":
 		taken, _ := p.Take(n[0])
 		return offsetsOf(taken)

@@ -11,6 +11,7 @@ import "time"
 // It has room for two transactions: the open one, and the next. The zero value is that of a new group.
 type Window struct {
 	bytes        int64
+	oneRound     int64 // the limit for a transaction while each request takes seconds; otherwise zero
 	last         Timing
 	leastWriting time.Duration // of the last transaction in the least window, or of any quicker one since
 	slow         slowWrites
@@ -21,6 +22,9 @@ type Timing = struct {
 	Writing  time.Duration // until the brokers had all records
 	Ending   time.Duration // from then on, for the offsets and EndTxn. Those requests have the same size in each transaction
 	Throttle time.Duration // the longest wait that a broker has imposed for its records
+
+	Payload int64   // the bytes of its records, as Partition.Take counts them
+	Rounds  float64 // how many full Produce requests they make for their busiest leader; zero if that is unknown
 }
 
 const (
@@ -28,10 +32,11 @@ const (
 	leastWindow = 128 << 10
 	// maxGrowth is low because a transaction may be quick only while a quota allows a burst.
 	maxGrowth = 1.5
-	// A stop has 30 s for up to three transactions: the open one, the next, and that of the calls that were running. From a
-	// latency of tooSlowForAStop on, no window makes that work. So it leaves the size to the session, with slowGrowth.
-	tooSlowForAStop = 10 * time.Second
-	slowGrowth      = 16
+	// From a latency of longLatency on, there are too few transactions to find the size in small steps; see fitOneRound.
+	longLatency = 10 * time.Second
+	longGrowth  = 16
+	// roundShare is how full the requests should be then. The next transaction may be spread less evenly.
+	roundShare = 0.85
 	// writingSteps is how many times as long as Timing.Ending the requests for a single record may take. They wait for the
 	// markers of the last transaction, for the coordinator, and for the followers.
 	writingSteps = 3
@@ -41,7 +46,21 @@ const (
 func (w Window) Bytes() int64 { return max(w.bytes, leastWindow) }
 
 // Room returns the limit for one transaction.
-func (w Window) Room() int64 { return w.Bytes() / 2 }
+func (w Window) Room() int64 {
+	if w.oneRound > 0 {
+		return min(w.Bytes()/2, max(w.oneRound, leastWindow/2))
+	}
+	return w.Bytes() / 2
+}
+
+// LastRoom replaces Room during a stop. The calls that were running add their output to a full window. If the latency is
+// long, the stop has no time for a further transaction with that rest.
+func (w Window) LastRoom() int64 {
+	if w.oneRound > 0 {
+		return w.Bytes()
+	}
+	return w.Room()
+}
 
 // Committed notes a transaction with so many bytes of Use.Ready. It should have taken commitTime at most. If the latency
 // alone takes much of that, the bytes still get a third.
@@ -49,18 +68,43 @@ func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration) {
 	latency, ending := w.latencies(bytes, t, commitTime)
 	cost, allowed := t.Writing-max(latency, w.slow.latency()), max(commitTime-latency-ending, commitTime/3)
 	growth := min(maxGrowth, float64(allowed)/float64(max(cost, 1)))
+	hasLongLatency := latency >= commitTime && latency+ending >= longLatency
+	staysLong := w.oneRound > 0 && t.Writing+t.Ending >= longLatency // one lucky transaction lowers latency for good
 	switch {
 	case t.Throttle > 0:
 		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
-	case latency+ending >= tooSlowForAStop:
-		growth = slowGrowth
+	case t.Rounds > 0 && (hasLongLatency || staysLong):
+		w.fitOneRound(bytes, t, float64(latency+ending)/float64(max(cost, 1)))
+		return
 	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes):
 		growth = 2 // there is no smaller transaction to compare with, so try a larger one
 	}
 
+	w.oneRound = 0
+	w.resize(bytes, growth)
+}
+
+// resize makes room for two transactions of growth times that size. A small transaction that was quick changes nothing.
+func (w *Window) resize(bytes int64, growth float64) {
 	if fits := int64(2 * growth * float64(bytes)); fits > w.bytes || growth < 1 {
 		w.bytes = max(fits, 1)
 	}
+}
+
+// fitOneRound sizes the window if each request takes seconds. The times then vary by more than the bytes may cost, so they
+// cannot show the right size. But one request to each leader takes no longer for being full, and a second one would delay
+// a stop by seconds. So the window quickly goes to that size, and stays there. It shrinks only if the bytes have cost more
+// than all of the latency, as on a link that is slow too.
+func (w *Window) fitOneRound(bytes int64, t Timing, growth float64) {
+	w.resize(bytes, min(growth, longGrowth))
+
+	// A small transaction may have missed leaders, so only one that needed a second request lowers the limit.
+	if fits := int64(roundShare * float64(t.Payload) / t.Rounds); fits > w.oneRound || t.Rounds > 1 {
+		w.oneRound = max(fits, 1)
+	}
+
+	memoryPerByte := float64(bytes) / float64(max(t.Payload, 1))
+	w.bytes = int64(min(float64(w.bytes), 2*memoryPerByte*float64(w.oneRound)))
 }
 
 // latencies returns how long writing the records and ending the transaction would have taken for any size.

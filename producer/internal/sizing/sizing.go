@@ -63,10 +63,15 @@ func (p *Policy) Grown(size int) bool { return p.chosen && size > plain }
 // Full returns the size at which a new batch of the topic takes no more records. near says that a response has shown a
 // short round trip to its broker. Otherwise batches grow to largestBatch, whatever the bandwidth: a backlog is encoded
 // before that is measured, and cutting a batch is cheap where it is low.
-func (p *Policy) Full(t *Topic, near bool) int {
+func (p *Policy) Full(t *Topic, near bool) int { return p.full(int(p.open.Load())+1, t, near) }
+
+// FullAmong returns Full for a distant broker, if so many batches are open, the new one included.
+func (p *Policy) FullAmong(open int, t *Topic) int { return p.full(open, t, false) }
+
+func (p *Policy) full(open int, t *Topic, near bool) int {
 	n := p.ready
 	if p.Grows() {
-		largest := min(largestBatch, fillsChunk(p.room/(int(p.open.Load())+1)))
+		largest := min(largestBatch, fillsChunk(p.room/open))
 		if near {
 			largest = min(largest, usual)
 		}
