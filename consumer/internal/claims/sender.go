@@ -156,7 +156,7 @@ func (s *sender) send(x *transaction) error {
 		s.noteAccepted(x)
 		if freed := x.committed(); freed > 0 {
 			window := *s.window.Load()
-			window.Committed(freed, timing, s.Session.CommitTime())
+			window.Committed(freed, timing, s.Session.CommitTime(), s.Session.Room())
 			s.window.Store(&window)
 		}
 		return nil

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,8 +22,9 @@ type player struct {
 	limit  Limit
 	window Window
 
-	unfinished uint64
-	oneRound   int64
+	unfinished  uint64
+	oneRound    int64
+	sessionRoom int64
 }
 
 func TestScripts(t *testing.T) {
@@ -123,10 +125,12 @@ func (p *player) command(t *testing.T, words []string) any {
 			took.Payload = n[0] * 4 / 5
 			took.Rounds = float64(took.Payload) / float64(p.oneRound)
 		}
-		p.window.Committed(n[0], took, 3*time.Second)
+		p.window.Committed(n[0], took, 3*time.Second, cmp.Or(p.sessionRoom, 1<<30))
 		return fmt.Sprint("room: ", p.window.Room())
 	case "one-round": // how much payload makes a full request for the busiest leader
 		p.oneRound = n[0]
+	case "session-room":
+		p.sessionRoom = n[0]
 	case "window?":
 		return fmt.Sprintf("%d bytes; room during a stop: %d", p.window.Bytes(), p.window.LastRoom())
 	case "take":

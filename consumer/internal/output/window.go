@@ -63,8 +63,8 @@ func (w Window) LastRoom() int64 {
 }
 
 // Committed notes a transaction with so many bytes of Use.Ready. It should have taken commitTime at most. If the latency
-// alone takes much of that, the bytes still get a third.
-func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration) {
+// alone takes much of that, the bytes still get a third. sessionRoom is the session's own limit for the next payload.
+func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration, sessionRoom int64) {
 	latency, ending := w.latencies(bytes, t, commitTime)
 	cost, allowed := t.Writing-max(latency, w.slow.latency()), max(commitTime-latency-ending, commitTime/3)
 	growth := min(maxGrowth, float64(allowed)/float64(max(cost, 1)))
@@ -74,7 +74,7 @@ func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration) {
 	case t.Throttle > 0:
 		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
 	case t.Rounds > 0 && (hasLongLatency || staysLong):
-		w.fitOneRound(bytes, t, float64(latency+ending)/float64(max(cost, 1)))
+		w.fitOneRound(bytes, t, float64(latency+ending)/float64(max(cost, 1)), sessionRoom)
 		return
 	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes):
 		growth = 2 // there is no smaller transaction to compare with, so try a larger one
@@ -95,7 +95,7 @@ func (w *Window) resize(bytes int64, growth float64) {
 // cannot show the right size. But one request to each leader takes no longer for being full, and a second one would delay
 // a stop by seconds. So the window quickly goes to that size, and stays there. It shrinks only if the bytes have cost more
 // than all of the latency, as on a link that is slow too.
-func (w *Window) fitOneRound(bytes int64, t Timing, growth float64) {
+func (w *Window) fitOneRound(bytes int64, t Timing, growth float64, sessionRoom int64) {
 	w.resize(bytes, min(growth, longGrowth))
 
 	// A small transaction may have missed leaders, so only one that needed a second request lowers the limit.
@@ -103,8 +103,10 @@ func (w *Window) fitOneRound(bytes int64, t Timing, growth float64) {
 		w.oneRound = max(fits, 1)
 	}
 
-	memoryPerByte := float64(bytes) / float64(max(t.Payload, 1))
-	w.bytes = int64(min(float64(w.bytes), 2*memoryPerByte*float64(w.oneRound)))
+	// What the session does not take in two transactions would need a third.
+	payload := min(float64(w.oneRound), roundShare*float64(sessionRoom))
+	memory := payload * float64(bytes) / float64(max(t.Payload, 1))
+	w.bytes = int64(min(float64(w.bytes), 2*memory))
 }
 
 // latencies returns how long writing the records and ending the transaction would have taken for any size.
