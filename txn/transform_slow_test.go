@@ -62,11 +62,9 @@ func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 	wiretest.LongTest(t)
 	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
-		warmUp, share := time.Minute, 0.8
+		warmUp := time.Minute
 		if level < 2 {
-			// A timeout would end the session. So its transactions begin small, and stop growing once their records take a
-			// third of the timeout. Pipe gets further, because it writes a part of its records while it still reads.
-			warmUp, share = 5*time.Minute, 0.4
+			warmUp = 5 * time.Minute // a timeout would end the session, so its transactions begin small
 		}
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
@@ -89,7 +87,7 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 				})
 				transform := measure(func(w *pod) { w.transform(writeFlowOutput, consumer.Concurrency(64)) })
 				t.Logf("Transform writes %.0f records a second, and Pipe %.0f", transform, pipe)
-				require.GreaterOrEqual(t, transform, share*pipe)
+				require.GreaterOrEqual(t, transform, 0.8*pipe)
 			})
 		}
 	}
