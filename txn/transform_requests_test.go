@@ -44,7 +44,7 @@ func TestASlowBrokerGetsOneProduceRequestForEachTransaction(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			inPlant(t, 2, 2, func(t *testing.T, p *plant) {
-				p.write(5000)
+				p.write(3500)
 				slow := fault.On(wire.KeyProduce, wire.KeyTxnOffsetCommit, wire.KeyEndTxn).Delay(4 * time.Second)
 				rule := p.k.Inject(slow.Client("a"))
 				var bytes atomic.Int64
@@ -55,7 +55,7 @@ func TestASlowBrokerGetsOneProduceRequestForEachTransaction(t *testing.T) {
 				})
 				w := p.pod("a", append(c.opts, count)...).transform(writeFourKilobytes, consumer.GracePeriod(time.Minute))
 
-				const first, last = 5, 8
+				const first, last = 7, 10
 				require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, first))
 				before := p.k.Requests(wire.KeyProduce)
 				bytes.Store(0)

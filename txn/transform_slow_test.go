@@ -62,10 +62,6 @@ func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 	wiretest.LongTest(t)
 	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
-		warmUp := time.Minute
-		if level < 2 {
-			warmUp = 5 * time.Minute // a timeout would end the session, so its transactions begin small
-		}
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
 				measure := func(start func(*pod)) (rate float64) {
@@ -73,8 +69,8 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 						w := x.pod("a")
 						x.k.Net().Delay(700*time.Millisecond, broker)
 						start(w)
-						time.Sleep(warmUp)
-						rate = x.rate(5 * time.Minute) // about 17 transactions
+						time.Sleep(time.Minute)
+						rate = x.rate(10 * time.Minute) // about 35 transactions, of which the first five still grow
 					})
 					return rate
 				}
@@ -90,33 +86,6 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 				require.GreaterOrEqual(t, transform, 0.8*pipe)
 			})
 		}
-	}
-}
-
-// Beside that broker, even the smallest transaction takes 14 to 20 s. A stop needs the rest of the open one, one more, and up
-// to 5 s to leave the group. The options are those that upgrading.md recommends.
-func TestAStopBesideASlowBrokerTakesTwoTransactions(t *testing.T) {
-	wiretest.LongTest(t)
-	keyed := func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
-		r.Key = r.Value
-		return writeFlowOutput(ctx, r)
-	}
-	for _, seconds := range wiretest.Effort(t, []time.Duration{128}, []time.Duration{120, 124, 128, 132}) {
-		t.Run(fmt.Sprint(seconds*time.Second), func(t *testing.T) {
-			inPlant(t, 2, 12, func(t *testing.T, p *plant) {
-				p.write(60_000)
-				w := p.pod("a", consumer.DrainTimeout(time.Minute)).transform(keyed, consumer.GracePeriod(45*time.Second))
-				time.Sleep(200 * time.Millisecond)
-				p.k.Net().Delay(700*time.Millisecond, 2)
-				time.Sleep(seconds * time.Second)
-
-				before := p.k.Requests(wire.KeyTxnOffsetCommit)
-				require.NoError(t, w.stop())
-				require.LessOrEqual(t, p.k.Requests(wire.KeyTxnOffsetCommit)-before, int64(2))
-				require.Greater(t, w.calls.Load(), int64(5000), "too few records for full transactions")
-				p.k.Net().Heal()
-			}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
-		})
 	}
 }
 

@@ -141,7 +141,7 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 	}
 	g.restoreUndone(claims)
 	g.finishSeeks(claims, cause)
-	g.commitFinal(claims, cause)
+	g.commitFinal(claims, cause, time.Since(began))
 }
 
 // notifyRevoked reports revoked partitions: as events, in the log, and to OnRevoked.
@@ -157,8 +157,8 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 	}
 }
 
-// commitFinal makes the final commit for revoked claims, and ends them.
-func (g *Group) commitFinal(claims []*Claim, cause error) {
+// commitFinal makes the final commit for revoked claims, and ends them. drained is how long their release has taken so far.
+func (g *Group) commitFinal(claims []*Claim, cause error, drained time.Duration) {
 	offsets := g.release(claims, cause)
 	deadline := time.Now().Add(max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
 	ctx, cancel := context.WithDeadline(g.ctx, deadline)
@@ -169,7 +169,9 @@ func (g *Group) commitFinal(claims []*Claim, cause error) {
 		g.reportFailure(offsets, err)
 	}
 	if s, _ := g.currentSender(); s != nil {
-		flushing, stop := context.WithDeadline(g.flushCtx, deadline)
+		// The open transaction has to end first. Its time comes from what the drain has not used.
+		unused := max(g.Config.DrainTimeout-drained, 0)
+		flushing, stop := context.WithDeadline(g.flushCtx, deadline.Add(min(s.window.Load().Took(), unused)))
 		defer stop()
 		err = errors.Join(err, s.flush(flushing, claims))
 	}

@@ -24,7 +24,7 @@ var Prices = []Price{{
 	Upgrading: "Output that Kafka rejects becomes a dead letter",
 }, {
 	Name:      "Transform stops later beside a very slow broker",
-	Reason:    "A transaction with a useful number of records without keys cannot miss the slowest leader.",
+	Reason:    "A transaction with a useful number of records cannot miss the slowest leader.",
 	Release:   "v0.6.0",
 	Upgrading: "Beside a very slow broker, `Session.Transform` takes longer to stop",
 }, {

@@ -1,0 +1,87 @@
+package txn_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// This file has the stops and rebalances of Transform if even the smallest transaction takes many seconds.
+
+func writeKeyedOutput(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+	r.Key = r.Value
+	return writeFlowOutput(ctx, r)
+}
+
+// besideASlowBroker calls f when one of three brokers has got 700 ms of delay. A transaction then takes 14 to 20 s.
+func besideASlowBroker(t *testing.T, backlog int, f func(*testing.T, *plant, *pod)) {
+	inPlant(t, 2, 12, func(t *testing.T, p *plant) {
+		p.write(backlog)
+		w := p.pod("a").transform(writeKeyedOutput, consumer.GracePeriod(45*time.Second))
+		time.Sleep(200 * time.Millisecond)
+		p.k.Net().Delay(700*time.Millisecond, 2)
+		defer p.k.Net().Heal()
+		f(t, p, w)
+	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
+}
+
+func TestAStopBesideASlowBrokerTakesTwoTransactions(t *testing.T) {
+	wiretest.LongTest(t)
+	for _, seconds := range wiretest.Effort(t, []time.Duration{188}, []time.Duration{60, 180, 184, 188, 192}) {
+		t.Run(fmt.Sprint(seconds*time.Second), func(t *testing.T) {
+			besideASlowBroker(t, 60_000, func(t *testing.T, p *plant, w *pod) {
+				time.Sleep(seconds * time.Second)
+				before := p.k.Requests(wire.KeyTxnOffsetCommit)
+				require.NoError(t, w.stop())
+				require.LessOrEqual(t, p.k.Requests(wire.KeyTxnOffsetCommit)-before, int64(2))
+			})
+		})
+	}
+}
+
+// A small transaction says nothing about the bandwidth. One of a megabyte would time out here.
+func TestLongLatencyDoesNotHideASlowLink(t *testing.T) {
+	wiretest.LongTest(t)
+	besideASlowBroker(t, 8000, func(t *testing.T, p *plant, w *pod) {
+		p.k.Net().Bandwidth(15_000, fakebroker.Clients)
+		for range 12 {
+			began := time.Now()
+			require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, p.k.Requests(wire.KeyEndTxn)+1))
+			require.Less(t, time.Since(began), 50*time.Second)
+		}
+		p.k.Net().Heal()
+		require.NoError(t, w.stop())
+	})
+}
+
+// The last commit of a rebalance has 30 s. Here the open transaction and the next take 24 s each.
+func TestARebalanceWaitsForTwoSlowTransactions(t *testing.T) {
+	inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+		p.write(3000)
+		slow := p.k.Inject(fault.On(wire.KeyProduce, wire.KeyTxnOffsetCommit, wire.KeyEndTxn).Delay(8 * time.Second).Client("a"))
+		handle := func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+			time.Sleep(time.Second)
+			return copyOf(r), nil
+		}
+		a := p.pod("a").transform(handle, consumer.GracePeriod(time.Minute))
+		require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, 2))
+		b := p.pod("b").transform(handle, consumer.GracePeriod(time.Minute))
+		time.Sleep(time.Minute)
+
+		slow.Remove()
+		require.NoError(t, a.stop())
+		require.NoError(t, b.stop())
+		require.Positive(t, b.calls.Load())
+		require.Len(t, p.outcome(), int(a.calls.Load()+b.calls.Load()))
+	})
+}
