@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -84,4 +85,36 @@ func TestARebalanceWaitsForTwoSlowTransactions(t *testing.T) {
 		require.Positive(t, b.calls.Load())
 		require.Len(t, p.outcome(), int(a.calls.Load()+b.calls.Load()))
 	})
+}
+
+// Each Produce request has room for 64 kB. So a larger transaction needs more of them, and gains no rate.
+func TestSmallBatchesKeepSlowTransactionsShort(t *testing.T) {
+	wiretest.LongTest(t)
+	inPlant(t, 2, 12, func(t *testing.T, p *plant) {
+		p.write(90_000)
+		p.k.Inject(fault.Produce().Delay(1200 * time.Millisecond).Client("a"))
+		w := p.pod("a", producer.BatchSize(16<<10)).transform(writeKeyedOutput, consumer.GracePeriod(20*time.Second))
+		for range 100 {
+			began := time.Now()
+			require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, p.k.Requests(wire.KeyEndTxn)+1))
+			require.Less(t, time.Since(began), 10*time.Second)
+		}
+		require.NoError(t, w.stop())
+	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
+}
+
+// Writing takes over a third of the timeout, so the session's transactions do not grow.
+func TestAStopTakesTwoTransactionsOfASessionThatStaysSmall(t *testing.T) {
+	inPlant(t, 1, 2, func(t *testing.T, p *plant) {
+		p.write(2000)
+		p.k.Inject(fault.Produce().Delay(12 * time.Second).Client("a"))
+		p.k.Inject(fault.On(wire.KeyEndTxn).Delay(4 * time.Second).Client("a"))
+		w := p.pod("a", txn.TransactionTimeout(35*time.Second)).transform(writeKeyedOutput,
+			consumer.Concurrency(4), consumer.GracePeriod(45*time.Second))
+		require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, 5))
+		time.Sleep(5 * time.Second)
+
+		require.NoError(t, w.stop())
+		require.EqualValues(t, 5+2, p.k.Requests(wire.KeyEndTxn))
+	}, fakebroker.Topic("wide", 1))
 }

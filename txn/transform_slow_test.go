@@ -62,6 +62,10 @@ func TestTransformKeepsUpIfTransactionsAreSlowWhateverTheirSize(t *testing.T) {
 func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 	wiretest.LongTest(t)
 	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
+		warmUp := time.Minute
+		if level < 2 {
+			warmUp = 4 * time.Minute // a timeout would end the session, so its transactions grow more slowly
+		}
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
 				measure := func(start func(*pod)) (rate float64) {
@@ -69,8 +73,8 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 						w := x.pod("a")
 						x.k.Net().Delay(700*time.Millisecond, broker)
 						start(w)
-						time.Sleep(time.Minute)
-						rate = x.rate(10 * time.Minute) // about 35 transactions, of which the first five still grow
+						time.Sleep(warmUp)
+						rate = x.rate(10 * time.Minute) // about 35 transactions
 					})
 					return rate
 				}

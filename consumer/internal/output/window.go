@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -15,6 +16,7 @@ import (
 type Window struct {
 	bytes        int64
 	last         Timing
+	sessionRoom  int64         // after the last transaction
 	leastWriting time.Duration // of the last transaction in the least window, or of any quicker one since
 	slow         slowWrites
 	long         longLatency // takes over the sizing while it is active
@@ -35,6 +37,8 @@ const (
 	leastWindow = 128 << 10
 	// maxGrowth is low because a transaction may be quick only while a quota allows a burst.
 	maxGrowth = 1.5
+	// sessionShare leaves some of the session's room for the calls that are running when the window is full.
+	sessionShare = 0.75
 	// writingSteps is how many times as long as Timing.Ending the requests for a single record may take. They wait for the
 	// markers of the last transaction, for the coordinator, and for the followers.
 	writingSteps = 3
@@ -67,16 +71,22 @@ func (w Window) Took() time.Duration { return w.last.Writing + w.last.Ending }
 // alone takes much of that, the bytes still get a third. sessionRoom is the session's own limit for the next payload.
 func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration, sessionRoom int64) {
 	latency, ending := w.latencies(bytes, t, commitTime)
+	// If a transaction needs several requests, its time rises in steps. Each step looks like latency, but only the first is.
+	anySize := max(latency, min(w.slow.latency(), t.Writing/time.Duration(max(math.Ceil(t.Rounds), 1))))
+
 	if w.long.applies(t, latency, ending, commitTime) {
 		w.long.room = w.Room()
-		w.long.resize(t, w.long.cost(t, max(latency, w.slow.latency()), ending), commitTime, sessionRoom)
-		memoryPerByte := float64(bytes) / float64(t.Payload)
-		w.bytes = int64(memoryPerByte * float64(w.long.room+w.long.next))
-		return
+		w.long.resize(t, w.long.cost(t, anySize, ending), commitTime, sessionRoom)
+		w.bytes = memoryOf(float64(w.long.room+w.long.next), bytes, t)
+	} else {
+		w.long = longLatency{}
+		w.resize(bytes, t, t.Writing-anySize, max(commitTime-latency-ending, commitTime/3))
 	}
-	w.long = longLatency{}
+	w.fitSession(bytes, t, sessionRoom)
+}
 
-	cost, allowed := t.Writing-max(latency, w.slow.latency()), max(commitTime-latency-ending, commitTime/3)
+// resize scales the window by the time that the bytes of a transaction have cost, and the time that they may cost.
+func (w *Window) resize(bytes int64, t Timing, cost, allowed time.Duration) {
 	growth := min(maxGrowth, float64(allowed)/float64(max(cost, 1)))
 	switch {
 	case t.Throttle > 0:
@@ -88,6 +98,21 @@ func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration, sess
 	if fits := int64(2 * growth * float64(bytes)); fits > w.bytes || growth < 1 {
 		w.bytes = max(fits, 1)
 	}
+}
+
+// fitSession limits the window to what the session takes in two transactions, if its room goes on growing as it has. That
+// room stands still once writing takes a third of the timeout. A stop would then need a transaction for each further part.
+func (w *Window) fitSession(bytes int64, t Timing, sessionRoom int64) {
+	growth := max(float64(sessionRoom)/float64(cmp.Or(w.sessionRoom, sessionRoom)), 1)
+	w.sessionRoom = sessionRoom
+	if t.Payload > 0 {
+		w.bytes = min(w.bytes, memoryOf(sessionShare*(1+growth)*float64(sessionRoom), bytes, t))
+	}
+}
+
+// memoryOf converts payload to the bytes of Use, by a transaction that had so many bytes.
+func memoryOf(payload float64, bytes int64, t Timing) int64 {
+	return int64(min(payload*float64(bytes)/float64(t.Payload), math.MaxInt64/2))
 }
 
 // latencies returns how long writing the records and ending the transaction would have taken for any size.
