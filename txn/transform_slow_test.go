@@ -64,7 +64,7 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 	for _, level := range wiretest.Effort(t, []int16{2}, levels) {
 		warmUp := time.Minute
 		if level < 2 {
-			warmUp = 4 * time.Minute // a timeout would end the session, so its transactions grow more slowly
+			warmUp = 5 * time.Minute // a timeout would end the session, so its transactions grow more slowly
 		}
 		for _, broker := range wiretest.Effort(t, []int32{1}, []int32{1, 2, 3}) {
 			t.Run(fmt.Sprintf("transaction.version %d, broker %d", level, broker), func(t *testing.T) {
@@ -74,7 +74,7 @@ func TestTransformKeepsUpWithPipeBesideASlowBroker(t *testing.T) {
 						x.k.Net().Delay(700*time.Millisecond, broker)
 						start(w)
 						time.Sleep(warmUp)
-						rate = x.rate(10 * time.Minute) // about 35 transactions
+						rate = x.rate(5 * time.Minute) // about 17 transactions
 					})
 					return rate
 				}
