@@ -27,6 +27,7 @@ const (
 type sizeLimit struct {
 	most   int64 // zero before the first transaction
 	shrunk bool
+	growth float64 // how many times its own size the last committed transaction has allowed the next one
 }
 
 // next returns the limit for a transaction that begins.
@@ -50,8 +51,8 @@ func (l *sizeLimit) committed(used int64, took, timeout time.Duration) {
 	if l.shrunk {
 		growth = 1.25
 	}
-	growth = min(growth, float64(timeout/3)/float64(max(took, 1)))
-	l.most = max(l.most, int64(math.Ceil(growth*float64(used))))
+	l.growth = min(growth, float64(timeout/3)/float64(max(took, 1)))
+	l.most = max(l.most, int64(math.Ceil(l.growth*float64(used))))
 }
 
 // aborted notes a transaction of the size used, which was aborted at that age.

@@ -63,7 +63,7 @@ type (
 	timing        = struct {
 		Writing, Ending, Throttle time.Duration
 		Payload                   int64
-		Rounds                    float64
+		Rounds, Growth            float64
 	}
 )
 

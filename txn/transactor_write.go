@@ -144,7 +144,7 @@ func (t *transactor) timingOf(tx *Tx) timing {
 	defer t.s.mu.Unlock()
 	flushed := cmp.Or(tx.size.flushed, tx.size.began)
 	return timing{Writing: flushed.Sub(tx.size.began), Ending: time.Since(flushed), Throttle: t.p.TakeThrottle(),
-		Payload: tx.size.bytes.Load(), Rounds: t.requests.Rounds()}
+		Payload: tx.size.bytes.Load(), Rounds: t.requests.Rounds(), Growth: t.s.byteLimit.growth}
 }
 
 func (t *transactor) Try(ctx context.Context, records outputRecords) (accepted map[int]bool, named map[int]error, err error) {

@@ -3,11 +3,13 @@ package txn_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -17,7 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// This file has the stops and rebalances of Transform if even the smallest transaction takes many seconds.
+// This file has the sizes, stops and rebalances of Transform if even the smallest transaction takes many seconds.
 
 func writeKeyedOutput(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
 	r.Key = r.Value
@@ -117,4 +119,30 @@ func TestAStopTakesTwoTransactionsOfASessionThatStaysSmall(t *testing.T) {
 		require.NoError(t, w.stop())
 		require.EqualValues(t, 5+2, p.k.Requests(wire.KeyEndTxn))
 	}, fakebroker.Topic("wide", 1))
+}
+
+// The session's room begins at 2 MiB, and stands still while the transactions are smaller. That must not hold back the window.
+func TestSlowTransactionsStayLargeBeyondTheSessionsFirstRoom(t *testing.T) {
+	inPlant(t, 2, 12, func(t *testing.T, p *plant) {
+		p.write(3000)
+		slow := p.k.Inject(fault.On(wire.KeyProduce, wire.KeyEndTxn).Delay(10 * time.Second).Client("a"))
+		var bytes atomic.Int64
+		count := client.OnBatch(func(e client.BatchEvent) {
+			if e.Role == "producer" {
+				bytes.Add(int64(e.Bytes))
+			}
+		})
+		w := p.pod("a", count).transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+			return []producer.Record{{Topic: "wide", Key: r.Value, Value: padding[:4000]}}, nil
+		}, consumer.GracePeriod(time.Minute))
+
+		var sizes []int64
+		for n := range int64(7) {
+			require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, n+1))
+			sizes = append(sizes, bytes.Swap(0))
+		}
+		require.Greater(t, min(sizes[5], sizes[6]), int64(1_800_000), "%v", sizes)
+		slow.Remove()
+		require.NoError(t, w.stop())
+	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
 }

@@ -22,9 +22,11 @@ type player struct {
 	limit  Limit
 	window Window
 
-	unfinished  uint64
-	oneRound    int64
-	sessionRoom int64
+	unfinished uint64
+	oneRound   int64
+
+	sessionRoom   int64
+	sessionGrowth float64
 }
 
 func TestScripts(t *testing.T) {
@@ -120,7 +122,7 @@ func (p *player) command(t *testing.T, words []string) any {
 		p.limit = Limit{Bytes: n[0], Partitions: n[1], Held: n[2], Ready: n[3], Window: p.window.Bytes()}
 	case "wrote": // four fifths of the bytes are payload
 		n = append(n, 0, 0) // the time of the end, and the throttle
-		took := Timing{Writing: millis(n[1]), Ending: millis(n[2]), Throttle: millis(n[3])}
+		took := Timing{Writing: millis(n[1]), Ending: millis(n[2]), Throttle: millis(n[3]), Growth: p.sessionGrowth}
 		if p.oneRound > 0 {
 			took.Payload = n[0] * 4 / 5
 			took.Rounds = float64(took.Payload) / float64(p.oneRound)
@@ -131,6 +133,8 @@ func (p *player) command(t *testing.T, words []string) any {
 		p.oneRound = n[0]
 	case "session-room":
 		p.sessionRoom = n[0]
+	case "session-growth":
+		p.sessionGrowth = float64(n[0])
 	case "window?":
 		return fmt.Sprintf("%d bytes; room during a stop: %d", p.window.Bytes(), p.window.LastRoom())
 	case "take":

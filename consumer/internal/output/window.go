@@ -1,7 +1,6 @@
 package output
 
 import (
-	"cmp"
 	"math"
 	"time"
 )
@@ -16,7 +15,6 @@ import (
 type Window struct {
 	bytes        int64
 	last         Timing
-	sessionRoom  int64         // after the last transaction
 	leastWriting time.Duration // of the last transaction in the least window, or of any quicker one since
 	slow         slowWrites
 	long         longLatency // takes over the sizing while it is active
@@ -30,6 +28,7 @@ type Timing = struct {
 
 	Payload int64   // the bytes of its records, as Partition.Take counts them
 	Rounds  float64 // how many full Produce requests they make for their busiest leader; zero if that is unknown
+	Growth  float64 // how many times its payload the session lets the next transaction have, going by its time
 }
 
 const (
@@ -72,7 +71,7 @@ func (w Window) Took() time.Duration { return w.last.Writing + w.last.Ending }
 func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration, sessionRoom int64) {
 	latency, ending := w.latencies(bytes, t, commitTime)
 	// If a transaction needs several requests, its time rises in steps. Each step looks like latency, but only the first is.
-	anySize := max(latency, min(w.slow.latency(), t.Writing/time.Duration(max(math.Ceil(t.Rounds), 1))))
+	anySize := max(latency, min(w.slow.latency(), writingPerRound(t)))
 
 	if w.long.applies(t, latency, ending, commitTime) {
 		w.long.room = w.Room()
@@ -100,14 +99,21 @@ func (w *Window) resize(bytes int64, t Timing, cost, allowed time.Duration) {
 	}
 }
 
-// fitSession limits the window to what the session takes in two transactions, if its room goes on growing as it has. That
+// fitSession limits the window to what the session takes in two transactions, if the first is as quick as t. The session's
 // room stands still once writing takes a third of the timeout. A stop would then need a transaction for each further part.
 func (w *Window) fitSession(bytes int64, t Timing, sessionRoom int64) {
-	growth := max(float64(sessionRoom)/float64(cmp.Or(w.sessionRoom, sessionRoom)), 1)
-	w.sessionRoom = sessionRoom
+	growth := max(t.Growth, 1)
+	if t.Payload < leastWindow/2 { // it may have missed the slowest leader
+		growth = 1
+	}
 	if t.Payload > 0 {
 		w.bytes = min(w.bytes, memoryOf(sessionShare*(1+growth)*float64(sessionRoom), bytes, t))
 	}
+}
+
+// writingPerRound returns the share of t.Writing for one Produce request to the busiest leader.
+func writingPerRound(t Timing) time.Duration {
+	return t.Writing / time.Duration(max(math.Ceil(t.Rounds), 1))
 }
 
 // memoryOf converts payload to the bytes of Use, by a transaction that had so many bytes.
