@@ -122,7 +122,8 @@ func TestAStopTakesTwoTransactionsOfASessionThatStaysSmall(t *testing.T) {
 }
 
 // The session's room begins at 2 MiB, and stands still while the transactions are smaller. That must not hold back the window.
-func TestSlowTransactionsStayLargeBeyondTheSessionsFirstRoom(t *testing.T) {
+func TestSlowTransactionsGrowBeyondTheSessionsFirstRoom(t *testing.T) {
+	wiretest.LongTest(t)
 	inPlant(t, 2, 12, func(t *testing.T, p *plant) {
 		p.write(3000)
 		slow := p.k.Inject(fault.On(wire.KeyProduce, wire.KeyEndTxn).Delay(10 * time.Second).Client("a"))
@@ -141,7 +142,8 @@ func TestSlowTransactionsStayLargeBeyondTheSessionsFirstRoom(t *testing.T) {
 			require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, n+1))
 			sizes = append(sizes, bytes.Swap(0))
 		}
-		require.Greater(t, min(sizes[5], sizes[6]), int64(1_800_000), "%v", sizes)
+		require.IsIncreasing(t, sizes[1:]) // the first takes what happens to be ready
+		require.Greater(t, sizes[6], int64(2<<20))
 		slow.Remove()
 		require.NoError(t, w.stop())
 	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
