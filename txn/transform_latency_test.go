@@ -133,7 +133,8 @@ func TestSlowTransactionsGrowBeyondTheSessionsFirstRoom(t *testing.T) {
 				bytes.Add(int64(e.Bytes))
 			}
 		})
-		w := p.pod("a", count).transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+		roomy := producer.MaxRequestSize(8 << 20) // so that an uneven spread over the leaders limits no transaction
+		w := p.pod("a", count, roomy).transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
 			return []producer.Record{{Topic: "wide", Key: r.Value, Value: padding[:4000]}}, nil
 		}, consumer.GracePeriod(time.Minute))
 
