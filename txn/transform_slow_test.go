@@ -114,3 +114,21 @@ func TestASlowCoordinatorDoesNotHideASlowLinkOrAQuota(t *testing.T) {
 		})
 	}
 }
+
+// The least window takes 14 s here. A larger one could time out.
+func TestANarrowLinkGetsNoLargerTransaction(t *testing.T) {
+	wiretest.LongTest(t)
+	inPlant(t, 2, 12, func(t *testing.T, p *plant) {
+		p.write(1200)
+		p.k.Net().Bandwidth(5_000, fakebroker.Clients)
+		w := p.pod("a").transform(writeKeyedOutput, consumer.GracePeriod(time.Minute))
+		require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, 1))
+		for range 8 {
+			began := time.Now()
+			require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, p.k.Requests(wire.KeyEndTxn)+1))
+			require.Less(t, time.Since(began), 25*time.Second)
+		}
+		p.k.Net().Heal()
+		require.NoError(t, w.stop())
+	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
+}

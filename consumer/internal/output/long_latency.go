@@ -66,7 +66,7 @@ func (l *longLatency) resize(t Timing, cost, commitTime time.Duration, sessionRo
 		l.oneRound = fits
 	}
 
-	allowed := l.noteCost(t.Payload, cost, commitTime)
+	allowed := l.noteCost(t, cost, commitTime)
 	growth := min(allowed, l.growthFrom(max(l.room, t.Payload)))
 	if isFirst := l.next == 0; isFirst {
 		growth = min(growth, 1) // it may not have waited for any markers, so larger ones need another to be compared with
@@ -81,16 +81,18 @@ func (l *longLatency) resize(t Timing, cost, commitTime time.Duration, sessionRo
 	l.next = max(min(int64(growth*float64(l.room)), l.oneRound), l.room)
 }
 
-// noteCost remembers a payload that was too slow, and returns the most growth that its cost allows.
-func (l *longLatency) noteCost(payload int64, cost, commitTime time.Duration) (allowed float64) {
+// noteCost remembers the payload of t if it was too slow, and returns the most growth that its time allows.
+func (l *longLatency) noteCost(t Timing, cost, commitTime time.Duration) (allowed float64) {
 	mayBeChance := l.costly == 0 && cost <= clearCost*commitTime
 	switch {
-	case mayBeChance && cost <= commitTime:
-		return firstGrowth
-	case mayBeChance:
+	case mayBeChance && cost > commitTime:
 		return waryGrowth
-	case cost > commitTime && payload > smallPayload:
-		l.costly = payload
+	case mayBeChance && firstGrowth*t.Writing > usualTimeout:
+		return longGrowth // the time of a small transaction may all be that of its bytes
+	case mayBeChance:
+		return firstGrowth
+	case cost > commitTime && t.Payload > smallPayload:
+		l.costly = t.Payload
 	}
 	return float64(commitTime) / float64(max(cost, 1))
 }

@@ -41,6 +41,11 @@ const (
 	// writingSteps is how many times as long as Timing.Ending the requests for a single record may take. They wait for the
 	// markers of the last transaction, for the coordinator, and for the followers.
 	writingSteps = 3
+	// usualTimeout is the default of transaction.timeout.ms. No step into an unknown size should risk that much time.
+	usualTimeout = time.Minute
+	// probeRisk is how many times as long a doubled window may take on a narrow link. Its transaction has up to 2.5 times the
+	// payload. The rest allows for other traffic on that link, and for batches that are sent again.
+	probeRisk = 8
 )
 
 // Bytes returns the limit for the sum of Use.Due.
@@ -90,7 +95,7 @@ func (w *Window) resize(bytes int64, t Timing, cost, allowed time.Duration) {
 	switch {
 	case t.Throttle > 0:
 		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
-	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes):
+	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes) && probeRisk*t.Writing <= usualTimeout:
 		growth = 2 // there is no smaller transaction to compare with, so try a larger one
 	}
 
