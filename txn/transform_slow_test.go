@@ -132,3 +132,23 @@ func TestANarrowLinkGetsNoLargerTransaction(t *testing.T) {
 		require.NoError(t, w.stop())
 	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
 }
+
+// The link might be narrow, so only a smaller transaction can safely show that the size makes no difference.
+func TestTransactionsGrowIfOnlyProduceIsVerySlow(t *testing.T) {
+	wiretest.LongTest(t)
+	inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+		p.write(3000)
+		first := p.k.Inject(fault.Produce().Delay(2 * time.Second).Client("a")) // so that the first slow transaction is full
+		w := p.pod("a").transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+			time.Sleep(time.Millisecond)
+			return []producer.Record{{Topic: "out", Key: padding[:1000], Value: r.Value}}, nil
+		}, consumer.GracePeriod(time.Minute))
+		time.Sleep(1500 * time.Millisecond)
+		first.Remove()
+		p.k.Inject(fault.Produce().Delay(9 * time.Second).Client("a"))
+		time.Sleep(150 * time.Second) // the least window would write a third of the records
+
+		require.Len(t, p.outcome(), 3000)
+		require.NoError(t, w.stop())
+	})
+}

@@ -86,3 +86,13 @@ func (s *slowWrites) plateau() (longest time.Duration) {
 func (s *slowWrites) lacksLarger(bytes int64) bool {
 	return s.largest > 0 && float64(s.largest) < maxGrowth*float64(bytes)
 }
+
+// haveOneSize reports whether there are slow transactions, and none of the recent ones has half or twice the size of the last.
+func (s *slowWrites) haveOneSize() bool {
+	if len(s.recent) == 0 {
+		return false
+	}
+	last := s.recent[len(s.recent)-1]
+	differs := func(x sample) bool { return 2*x.bytes <= last.bytes || x.bytes >= 2*last.bytes }
+	return !slices.ContainsFunc(s.recent, differs)
+}

@@ -46,6 +46,8 @@ const (
 	// probeRisk is how many times as long a doubled window may take on a narrow link. Its transaction has up to 2.5 times the
 	// payload. The rest allows for other traffic on that link, and for batches that are sent again.
 	probeRisk = 8
+	// smallProbe is the room of a transaction that tells latency from a narrow link, if a larger one would be too risky.
+	smallProbe = leastWindow / 8
 )
 
 // Bytes returns the limit for the sum of Use.Due.
@@ -53,6 +55,13 @@ func (w Window) Bytes() int64 { return max(w.bytes, leastWindow) }
 
 // Room returns the limit for one transaction.
 func (w Window) Room() int64 {
+	if !w.long.active() && w.bytes <= leastWindow && !mayTryLarger(w.last) && w.slow.haveOneSize() {
+		return smallProbe
+	}
+	return w.usualRoom()
+}
+
+func (w Window) usualRoom() int64 {
 	if w.long.active() {
 		return w.long.room
 	}
@@ -65,7 +74,7 @@ func (w Window) LastRoom() int64 {
 	if w.last.Ending >= time.Second {
 		return math.MaxInt64
 	}
-	return w.Room()
+	return w.usualRoom()
 }
 
 // Took returns how long the last transaction has taken.
@@ -79,7 +88,7 @@ func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration, sess
 	anySize := max(latency, min(w.slow.latency(), writingPerRound(t)))
 
 	if w.long.applies(t, latency, ending, commitTime) {
-		w.long.room = w.Room()
+		w.long.room = w.usualRoom()
 		w.long.resize(t, w.long.cost(t, anySize, ending), commitTime, sessionRoom)
 		w.bytes = memoryOf(float64(w.long.room+w.long.next), bytes, t)
 	} else {
@@ -95,7 +104,7 @@ func (w *Window) resize(bytes int64, t Timing, cost, allowed time.Duration) {
 	switch {
 	case t.Throttle > 0:
 		growth = min(maxGrowth, float64(allowed)/float64(max(t.Writing, t.Throttle)))
-	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes) && probeRisk*t.Writing <= usualTimeout:
+	case max(w.bytes, bytes) <= leastWindow && w.slow.lacksLarger(bytes) && mayTryLarger(t):
 		growth = 2 // there is no smaller transaction to compare with, so try a larger one
 	}
 
@@ -103,6 +112,9 @@ func (w *Window) resize(bytes int64, t Timing, cost, allowed time.Duration) {
 		w.bytes = max(fits, 1)
 	}
 }
+
+// mayTryLarger reports whether a transaction in twice the window of t would be safe, even if the bytes have taken all its time.
+func mayTryLarger(t Timing) bool { return probeRisk*t.Writing <= usualTimeout }
 
 // fitSession limits the window to what the session takes in two transactions, if the first is as quick as t. The session's
 // room stands still once writing takes a third of the timeout. A stop would then need a transaction for each further part.
