@@ -74,7 +74,8 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	}
 	if e.transform != nil {
 		e.invoke, e.deliverLetters = e.invokeTransform, e.holdLetters
-		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit, Reject: e.rejectOutput, SetsAside: setsAside}
+		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit, Reject: e.rejectOutput,
+			SetsAside: setsAside, SharesSession: e.delayed || p.run.retryTopics != nil}
 	}
 	if e.delayed {
 		// The owner's group never takes a mutex of the retry topics while it holds its own.

@@ -149,3 +149,24 @@ func TestSlowTransactionsGrowBeyondTheSessionsFirstRoom(t *testing.T) {
 		require.NoError(t, w.stop())
 	}, fakebroker.Brokers(3), fakebroker.Topic("wide", 12), fakebroker.Config("replica.fetch.wait.max.ms", "5000"))
 }
+
+// The last commit of a stop has 30 s. Here it may wait for three transactions of 18 s, two of them for the retry topic.
+func TestAStopWaitsForTheSlowTransactionsOfARetryTopic(t *testing.T) {
+	wiretest.LongTest(t)
+	inTransformPlant(t, 2, func(t *testing.T, p *plant) {
+		p.write(3000)
+		slow := p.k.Inject(fault.On(wire.KeyProduce, wire.KeyTxnOffsetCommit, wire.KeyEndTxn).Delay(6 * time.Second).Client("a"))
+		w := p.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+			time.Sleep(time.Second)
+			if numberOf(r)%4 == 0 && consumer.Attempt(ctx) == 1 {
+				return nil, errCall
+			}
+			return copyOf(r), nil
+		}, consumer.Concurrency(2), consumer.RetryTopic("retry", 20*time.Second), consumer.GracePeriod(2*time.Minute))
+		require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, 8))
+		time.Sleep(time.Second)
+
+		require.NoError(t, w.stop())
+		slow.Remove()
+	})
+}

@@ -169,9 +169,9 @@ func (g *Group) commitFinal(claims []*Claim, cause error, drained time.Duration)
 		g.reportFailure(offsets, err)
 	}
 	if s, _ := g.currentSender(); s != nil {
-		// The open transaction has to end first. Its time comes from what the drain has not used.
+		// Other transactions have to end first. Their time comes from what the drain has not used.
 		unused := max(g.Config.DrainTimeout-drained, 0)
-		flushing, stop := context.WithDeadline(g.flushCtx, deadline.Add(min(s.window.Load().Took(), unused)))
+		flushing, stop := context.WithDeadline(g.flushCtx, deadline.Add(min(s.timeBeforeLast(), unused)))
 		defer stop()
 		err = errors.Join(err, s.flush(flushing, claims))
 	}

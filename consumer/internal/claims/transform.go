@@ -72,6 +72,8 @@ type Transactions struct {
 	Reject func(context.Context, Rejected) (*output.Output, Postponed)
 	// SetsAside says that the trackers pass lists of their own to Held.Seal.
 	SetsAside bool
+	// SharesSession says that a consumer and its retry topics, which are two groups, take turns with their transactions.
+	SharesSession bool
 }
 
 // transformCount counts the running transforms of a client, which share a quarter of its memory budget.
