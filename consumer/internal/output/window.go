@@ -55,7 +55,8 @@ func (w Window) Bytes() int64 { return max(w.bytes, leastWindow) }
 
 // Room returns the limit for one transaction.
 func (w Window) Room() int64 {
-	if !w.long.active() && w.bytes <= leastWindow && !mayTryLarger(w.last) && w.slow.haveOneSize() {
+	isLeast := !w.long.active() && w.bytes <= leastWindow
+	if isLeast && !mayTryLarger(w.last) && w.slow.haveOneSize() {
 		return smallProbe
 	}
 	return w.usualRoom()
