@@ -52,14 +52,14 @@ func (g *Group) Joined() error {
 	return nil
 }
 
-// Prepare joins the group for a call that reads, or joins again after an error.
+// Prepare joins the group for a call that reads, or joins again after an error. If it succeeds, the group can commit.
 func (g *Group) Prepare(ctx context.Context) error {
 	if s := g.Config.Subscribed.Load(); s != nil && s.Mixed() {
 		if err := g.currentMember.awaitMatched(ctx); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(g.join(), g.rejoin())
+	return cmp.Or(g.Joined(), g.rejoin())
 }
 
 // subscribing records the metadata of topics before the consumer reads them; nil means all topics.
