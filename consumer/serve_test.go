@@ -56,6 +56,33 @@ func TestServeDoesNotCommitTheRecordAtWhichAHandlerGivesUp(t *testing.T) {
 	}
 }
 
+// On another thread, a handler can see Ending and return before the member has told Serve.
+func TestServeDoesNotCommitTheRecordOfAHandlerThatGivesUpAtOnce(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeTo("orders", 0, 100)
+		for range 20 {
+			c := fl.member()
+			inHand, served := make(chan int64), make(chan error)
+			go func() {
+				served <- c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) error {
+					for r := range claim.Records(ctx) {
+						inHand <- r.Offset
+						for claim.Ending().Err() == nil {
+							runtime.Gosched()
+						}
+						break
+					}
+					return nil
+				})
+			}()
+			require.Zero(t, <-inHand)
+			require.NoError(t, c.Close())
+			<-served
+		}
+	})
+}
+
 func TestServeBoundsFetchingAheadAndStarvesNoHandler(t *testing.T) {
 	const partitions, records, maxBytes = 50, 128, 256 << 10
 	withFleet(t, partitions, func(t *testing.T, fl *fleet) {

@@ -168,7 +168,8 @@ func (t *serveTracker) serve() {
 // ended applies the result of the handler, and reports whether that leaves the partition unread.
 func (t *serveTracker) ended(err error) (unread bool) {
 	defer t.lock()()
-	wanted := !t.draining && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
+	// The handler sees these contexts end before the tracker is drained, and a parent ends before its children.
+	wanted := t.Ending.Err() == nil && t.handling.Err() == nil && t.s.ctx.Err() == nil
 	if err == nil && wanted && !t.interrupted {
 		t.finishRecord()
 	}
