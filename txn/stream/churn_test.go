@@ -156,7 +156,7 @@ func (c *churn) play() {
 		c.write(input{customer: "last", value: Order{ID: "last", Paid: true}})
 	}
 	var got []string
-	for waited := 0; waited < 60 && len(got) < len(want); waited++ {
+	for giveUp := time.Now().Add(3*time.Minute + clockLead(schedule)); time.Now().Before(giveUp) && len(got) < len(want); {
 		time.Sleep(3 * time.Second)
 		got = c.results(either)
 	}
@@ -167,6 +167,17 @@ func (c *churn) play() {
 	}
 	require.Equal(t, want, c.results(either))
 	require.Empty(t, c.lines("shop-dead"))
+}
+
+// clockLead returns how far a broker's clock is ahead at most. As in Apache Kafka, a coordinator stores the start of a
+// transaction by its own clock. If that clock is then set back, the transaction of a dead process times out so much later.
+func clockLead(schedule fakebroker.Schedule) (lead time.Duration) {
+	for _, outage := range schedule {
+		if outage.Is == fakebroker.WrongClock {
+			lead = max(lead, outage.By)
+		}
+	}
+	return lead
 }
 
 // results returns the results, without those of the last sales, and without one copy of those that may be missing.
