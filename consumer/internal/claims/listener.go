@@ -171,7 +171,8 @@ func (g *Group) commitFinal(claims []*Claim, cause error, drained time.Duration)
 	if s, _ := g.currentSender(); s != nil {
 		// Other transactions have to end first. Their time comes from what the drain has not used.
 		unused := max(g.Config.DrainTimeout-drained, 0)
-		flushing, stop := context.WithDeadline(g.flushCtx, deadline.Add(min(s.timeBeforeLast(), unused)))
+		wait := s.window.Load().TimeBeforeLast(s.SharesSession)
+		flushing, stop := context.WithDeadline(g.flushCtx, deadline.Add(min(wait, unused)))
 		defer stop()
 		err = errors.Join(err, s.flush(flushing, claims))
 	}

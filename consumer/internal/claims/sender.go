@@ -132,15 +132,6 @@ func (s *sender) room() int64 {
 	return min(s.Session.Room(), window.Room())
 }
 
-// timeBeforeLast returns how long the last transaction of a stop or a rebalance may have to wait for others.
-func (s *sender) timeBeforeLast() time.Duration {
-	open := s.window.Load().Took()
-	if s.SharesSession {
-		return 3 * open // the open one and the last may each wait for one of the other group
-	}
-	return open
-}
-
 // sleep reports whether all of d has passed. It ends early for an urgent commit, and for wake, which may be nil.
 func (s *sender) sleep(d time.Duration, wake chan struct{}) bool {
 	select {

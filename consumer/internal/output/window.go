@@ -78,8 +78,15 @@ func (w Window) LastRoom() int64 {
 	return w.usualRoom()
 }
 
-// Took returns how long the last transaction has taken.
-func (w Window) Took() time.Duration { return w.last.Writing + w.last.Ending }
+// TimeBeforeLast returns how long the last transaction of a stop or a rebalance may have to wait for others.
+// sharesSession says that another group, that of the retry topics, makes transactions too.
+func (w Window) TimeBeforeLast(sharesSession bool) time.Duration {
+	open := w.last.Writing + w.last.Ending
+	if sharesSession {
+		return 3 * open // the open one and the last may each wait for one of the other group
+	}
+	return open
+}
 
 // Committed notes a transaction with so many bytes of Use.Ready. It should have taken commitTime at most. If the latency
 // alone takes much of that, the bytes still get a third. sessionRoom is the session's own limit for the next payload.
