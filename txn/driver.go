@@ -117,10 +117,11 @@ func (s *Session) finished(f *machine.Finish) {
 		}
 	}
 
-	if size := &s.tx.size; f.Outcome == machine.Committed {
-		s.byteLimit.committed(size.bytes.Load(), size.flushed.Sub(size.flushing), s.cfg.Timeout)
-	} else {
-		s.byteLimit.aborted(size.bytes.Load(), time.Since(size.began), s.cfg.Timeout)
+	switch size := &s.tx.size; {
+	case f.Outcome == machine.Committed:
+		s.byteLimit.committed(size.bytes.Load(), size.flushed.Sub(size.flushing), s.cfg.writeTime())
+	case s.cfg.ranOutOfTime(time.Since(size.began), f.Err):
+		s.byteLimit.timedOut(size.bytes.Load())
 	}
 	s.turns.Finished(time.Now())
 	s.tx.finished(f.Outcome, err)

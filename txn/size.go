@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"errors"
 	"math"
 	"sync/atomic"
 	"time"
@@ -9,8 +10,8 @@ import (
 )
 
 // Transform, Pipe and streams end their transactions by the clock. With a fast input, one could take more records than the brokers
-// accept within transaction.timeout.ms, and so could each retry. The cause may be a link, a quota or a broker, so the
-// limit comes from the earlier transactions.
+// accept within transaction.timeout.ms or delivery.timeout.ms, and so could each retry. The cause may be a link, a quota or
+// a broker, so the limit comes from the earlier transactions.
 
 const (
 	// firstByteLimit is the limit of a new session. It takes 20 s on a link of 100 kB/s.
@@ -42,22 +43,30 @@ func (l *sizeLimit) next(survivesTimeout bool) int64 {
 	return l.most
 }
 
-// committed notes a transaction of the size used, whose records have taken that long.
+// writeTime returns how long the records of a transaction should take at most. They get a third of the transaction
+// timeout, because the offsets and EndTxn follow. If that timeout is long, delivery.timeout.ms ends them first.
+func (c *Config) writeTime() time.Duration { return min(c.Timeout/3, c.Producer.DeliveryTimeout/3*2) }
+
+// ranOutOfTime reports whether time may be why a transaction was aborted at that age, and with that cause.
+func (c *Config) ranOutOfTime(age time.Duration, cause error) bool {
+	return age >= c.Timeout/2 || errors.Is(cause, producer.ErrDeliveryTimeout)
+}
+
+// committed notes a transaction of the size used, whose records have taken that long of the time allowed.
 //
-// They may take a third of the timeout, because the offsets and EndTxn follow. A slow commit does not shrink the limit:
-// a broker may be just as slow for one record.
-func (l *sizeLimit) committed(used int64, took, timeout time.Duration) {
+// A slow commit does not shrink the limit: a broker may be just as slow for one record.
+func (l *sizeLimit) committed(used int64, took, allowed time.Duration) {
 	growth := 4.0
 	if l.shrunk {
 		growth = 1.25
 	}
-	l.growth = min(growth, float64(timeout/3)/float64(max(took, 1)))
+	l.growth = min(growth, float64(allowed)/float64(max(took, 1)))
 	l.most = max(l.most, int64(math.Ceil(l.growth*float64(used))))
 }
 
-// aborted notes a transaction of the size used, which was aborted at that age.
-func (l *sizeLimit) aborted(used int64, age, timeout time.Duration) {
-	if age < timeout/2 || used <= leastByteLimit { // its size was not the cause
+// timedOut notes a transaction of the size used, which has run out of time.
+func (l *sizeLimit) timedOut(used int64) {
+	if used <= leastByteLimit { // its size was not the cause
 		return
 	}
 	l.most = max(min(l.most, used)/4, leastByteLimit)

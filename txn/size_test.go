@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -99,6 +100,10 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 	const unlimited = 1e12
 	megabytes := wiretest.Effort(t, 20, 60)
 	thin := func(k *fakebroker.Cluster) { k.Net().Bandwidth(100_000, fakebroker.Clients) }
+	thinner := func(k *fakebroker.Cluster) { k.Net().Bandwidth(8_000, fakebroker.Clients) }
+	down := func(k *fakebroker.Cluster) {
+		time.AfterFunc(10*time.Minute, k.Inject(fault.Produce().Error(errcode.NotEnoughReplicas)).Remove)
+	}
 	slow := func(k *fakebroker.Cluster) {
 		for _, key := range []wire.Key{wire.KeyProduce, wire.KeyTxnOffsetCommit, wire.KeyEndTxn} {
 			k.Inject(fault.On(key).Delay(5 * time.Second))
@@ -114,6 +119,12 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 			within: 4 * time.Minute},
 		"thin link to Kafka 3.9": {records: 300, size: 10_000, quota: unlimited, timeout: 10 * time.Second,
 			trouble: thin, profile: "3.9", within: 2 * time.Minute},
+		"small quota, long timeout": {records: 3000, size: 10_000, quota: 20_000, timeout: 15 * time.Minute,
+			within: 25 * time.Minute, aborts: 3},
+		"thinner link, long timeout": {records: 300, size: 10_000, quota: unlimited, timeout: 15 * time.Minute,
+			trouble: thinner, within: 20 * time.Minute, aborts: 2},
+		"outage, long timeout": {records: 1000, size: 10_000, quota: unlimited, timeout: 15 * time.Minute,
+			trouble: down, within: 10*time.Minute + 10*time.Second, aborts: 5},
 		"slow brokers": {records: 1000, size: 10_000, quota: unlimited, timeout: time.Minute, trouble: slow,
 			within: 5 * time.Minute},
 		"large batches": {records: 600, size: 30_000, quota: 50_000, timeout: time.Minute, batches: true,
@@ -131,9 +142,9 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 		"handler with time for one record only": {records: 20, size: 20, quota: unlimited, timeout: 10 * time.Second,
 			batches: true, perRecord: 6 * time.Second, within: 5 * time.Minute, aborts: 2},
 	}
-	quick := []string{"quota, short timeout", "thin link to Kafka 3.9", "slow brokers", "large batches",
-		"slow handler with small results", "handler that is as slow for one record", "the same after an outage",
-		"handler with time for one record only"}
+	quick := []string{"quota, short timeout", "thin link to Kafka 3.9", "thinner link, long timeout", "slow brokers",
+		"large batches", "slow handler with small results", "handler that is as slow for one record",
+		"the same after an outage", "handler with time for one record only"}
 	for name, b := range wiretest.QuickCases(t, backlogs, quick...) {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, b.run) })
 	}
