@@ -152,3 +152,39 @@ func TestTransactionsGrowIfOnlyProduceIsVerySlow(t *testing.T) {
 		require.NoError(t, w.stop())
 	})
 }
+
+// The first slow transaction holds what has arrived since the last quick one, so its size depends on the load.
+func TestVerySlowTransactionsGrowFromAnyFirstSize(t *testing.T) {
+	wiretest.LongTest(t)
+	loads := map[string]struct{ first, size int }{
+		"5 kB":               {first: 5, size: 1000},
+		"10 kB":              {first: 10, size: 1000},
+		"20 kB":              {first: 20, size: 1000},
+		"30 kB":              {first: 30, size: 1000},
+		"50 kB":              {first: 50, size: 1000},
+		"an output of 20 kB": {first: 1, size: 20_000},
+		"an output of 40 kB": {first: 1, size: 40_000},
+	}
+	for name, load := range wiretest.QuickCases(t, loads, "20 kB", "an output of 20 kB") {
+		t.Run(name, func(t *testing.T) {
+			inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+				w := p.pod("a").transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+					time.Sleep(time.Millisecond)
+					return []producer.Record{{Topic: "out", Key: padding[:load.size], Value: r.Value}}, nil
+				}, consumer.GracePeriod(time.Minute))
+				p.write(1)
+				require.NoError(t, p.k.AwaitRequests(t.Context(), wire.KeyEndTxn, 1))
+
+				p.k.Inject(fault.Produce().Delay(9 * time.Second).Client("a"))
+				p.write(load.first)
+				time.Sleep(time.Second)
+				backlog := 3_000_000 / load.size
+				p.write(backlog)
+				time.Sleep(200 * time.Second) // the least window would write half of the records
+
+				require.Len(t, p.outcome(), 1+load.first+backlog)
+				require.NoError(t, w.stop())
+			})
+		})
+	}
+}

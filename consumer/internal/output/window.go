@@ -15,6 +15,7 @@ import (
 type Window struct {
 	bytes        int64
 	last         Timing
+	lastWasProbe bool          // it had the room smallProbe
 	leastWriting time.Duration // of the last transaction in the least window, or of any quicker one since
 	slow         slowWrites
 	long         longLatency // takes over the sizing while it is active
@@ -55,11 +56,18 @@ func (w Window) Bytes() int64 { return max(w.bytes, leastWindow) }
 
 // Room returns the limit for one transaction.
 func (w Window) Room() int64 {
-	isLeast := !w.long.active() && w.bytes <= leastWindow
-	if isLeast && !mayTryLarger(w.last) && w.slow.haveOneSize() {
+	if w.triesSmaller() {
 		return smallProbe
 	}
 	return w.usualRoom()
+}
+
+// triesSmaller reports whether the next transaction is a small probe. Two never follow each other: if the first has shown
+// nothing, the earlier transactions were small too, and the usual room is the other size.
+func (w Window) triesSmaller() bool {
+	isLeast := !w.long.active() && w.bytes <= leastWindow
+	needsOtherSize := !w.lastWasProbe && w.slow.haveOneSize()
+	return isLeast && needsOtherSize && !mayTryLarger(w.last)
 }
 
 func (w Window) usualRoom() int64 {
@@ -91,6 +99,7 @@ func (w Window) TimeBeforeLast(sharesSession bool) time.Duration {
 // Committed notes a transaction with so many bytes of Use.Ready. It should have taken commitTime at most. If the latency
 // alone takes much of that, the bytes still get a third. sessionRoom is the session's own limit for the next payload.
 func (w *Window) Committed(bytes int64, t Timing, commitTime time.Duration, sessionRoom int64) {
+	w.lastWasProbe = w.triesSmaller()
 	latency, ending := w.latencies(bytes, t, commitTime)
 	// If a transaction needs several requests, its time rises in steps. Each step looks like latency, but only the first is.
 	anySize := max(latency, min(w.slow.latency(), writingPerRound(t)))
