@@ -117,11 +117,10 @@ func (s *Session) finished(f *machine.Finish) {
 		}
 	}
 
-	switch size := &s.tx.size; {
-	case f.Outcome == machine.Committed:
+	if size := &s.tx.size; f.Outcome == machine.Committed {
 		s.byteLimit.committed(size.bytes.Load(), size.flushed.Sub(size.flushing), s.cfg.writeTime())
-	case s.cfg.ranOutOfTime(time.Since(size.began), f.Err):
-		s.byteLimit.timedOut(size.bytes.Load())
+	} else {
+		s.byteLimit.aborted(size.bytes.Load(), time.Since(size.began), s.cfg.Timeout, f.Err)
 	}
 	s.turns.Finished(time.Now())
 	s.tx.finished(f.Outcome, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Transform, Pipe and streams end their transactions by the clock. With a fast input, one could take more records than the brokers
@@ -47,11 +48,6 @@ func (l *sizeLimit) next(survivesTimeout bool) int64 {
 // timeout, because the offsets and EndTxn follow. If that timeout is long, delivery.timeout.ms ends them first.
 func (c *Config) writeTime() time.Duration { return min(c.Timeout/3, c.Producer.DeliveryTimeout/3*2) }
 
-// ranOutOfTime reports whether time may be why a transaction was aborted at that age, and with that cause.
-func (c *Config) ranOutOfTime(age time.Duration, cause error) bool {
-	return age >= c.Timeout/2 || errors.Is(cause, producer.ErrDeliveryTimeout)
-}
-
 // committed notes a transaction of the size used, whose records have taken that long of the time allowed.
 //
 // A slow commit does not shrink the limit: a broker may be just as slow for one record.
@@ -64,13 +60,23 @@ func (l *sizeLimit) committed(used int64, took, allowed time.Duration) {
 	l.most = max(l.most, int64(math.Ceil(l.growth*float64(used))))
 }
 
-// timedOut notes a transaction of the size used, which has run out of time.
-func (l *sizeLimit) timedOut(used int64) {
-	if used <= leastByteLimit { // its size was not the cause
+// aborted notes a transaction of the size used, which was aborted at that age and with that cause.
+//
+// If only delivery.timeout.ms has run out, the limit may grow fast again. A broker that is down looks like a narrow link,
+// and the backlog after an outage needs large transactions.
+func (l *sizeLimit) aborted(used int64, age, timeout time.Duration, cause error) {
+	isLate := age >= timeout/2
+	if used <= leastByteLimit || (!isLate && !isUnanswered(cause)) { // its size was not the cause
 		return
 	}
 	l.most = max(min(l.most, used)/4, leastByteLimit)
-	l.shrunk = true
+	l.shrunk = l.shrunk || isLate
+}
+
+// isUnanswered reports whether a batch has reached delivery.timeout.ms although no broker has refused it.
+func isUnanswered(cause error) bool {
+	var refusal errcode.Code
+	return errors.Is(cause, producer.ErrDeliveryTimeout) && !errors.As(cause, &refusal)
 }
 
 // txSize is how large one transaction has become, and how long that took.

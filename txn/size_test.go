@@ -125,6 +125,8 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 			trouble: thinner, within: 20 * time.Minute, aborts: 2},
 		"outage, long timeout": {records: 1000, size: 10_000, quota: unlimited, timeout: 15 * time.Minute,
 			trouble: down, within: 10*time.Minute + 10*time.Second, aborts: 5},
+		"slow brokers after an outage, long timeout": {records: 1000, size: 10_000, quota: unlimited, timeout: 15 * time.Minute,
+			trouble: func(k *fakebroker.Cluster) { down(k); slow(k) }, within: 15 * time.Minute, aborts: 6},
 		"slow brokers": {records: 1000, size: 10_000, quota: unlimited, timeout: time.Minute, trouble: slow,
 			within: 5 * time.Minute},
 		"large batches": {records: 600, size: 30_000, quota: 50_000, timeout: time.Minute, batches: true,
@@ -143,8 +145,8 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 			batches: true, perRecord: 6 * time.Second, within: 5 * time.Minute, aborts: 2},
 	}
 	quick := []string{"quota, short timeout", "thin link to Kafka 3.9", "thinner link, long timeout", "slow brokers",
-		"large batches", "slow handler with small results", "handler that is as slow for one record",
-		"the same after an outage", "handler with time for one record only"}
+		"slow brokers after an outage, long timeout", "large batches", "slow handler with small results",
+		"handler that is as slow for one record", "the same after an outage", "handler with time for one record only"}
 	for name, b := range wiretest.QuickCases(t, backlogs, quick...) {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, b.run) })
 	}
