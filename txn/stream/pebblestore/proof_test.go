@@ -60,11 +60,12 @@ func newProof(t *testing.T) *proof {
 	return p
 }
 
-// start starts the App. GOMEMLIMIT is the whole limit, and the Store has three eighths of it.
+// start starts the App. GOMEMLIMIT is the whole limit, and the Store has a quarter of it. The rest must hold
+// the fetched records, the producer's batches and the rows of a transaction, which reach 40 MiB together.
 func (p *proof) start(dir string) *child {
 	bytes := memoryMiB(p.t) << 20
 	env := []string{fmt.Sprint("GOMEMLIMIT=", bytes), "GOGC=100"}
-	return startChild(p.t, nil, env, "app", dir, p.addr, fmt.Sprint(bytes/8*3))
+	return startChild(p.t, nil, env, "app", dir, p.addr, fmt.Sprint(bytes/4))
 }
 
 // send updates each key once.
