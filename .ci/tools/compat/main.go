@@ -59,7 +59,8 @@ func check(w io.Writer, root string) error {
 	} else {
 		fmt.Fprintf(w, "not run: %v need PostgreSQL; '.ci/run interop' runs them\n", postgresChecks)
 	}
-	return errors.Join(checkAPI(w, root), runTests(w, root, names, nil))
+	everyRelease := []string{"OTTLA_EFFORT=full"}
+	return errors.Join(checkAPI(w, root), runTests(w, root, names, everyRelease))
 }
 
 // output runs a program in dir and returns its standard output.

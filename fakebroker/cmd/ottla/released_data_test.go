@@ -22,11 +22,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Samples are written and opened in virtual time, which always starts at the same moment. So they do not expire.
 // A writer takes less than sampleAge, and a reader starts after it.
 const sampleAge = 2 * time.Minute
+
+// firstRelease is the commit that wrote the oldest data directory.
+const firstRelease = "3a6d761"
 
 var sampleCodecs = []producer.Codec{producer.None, producer.Gzip, producer.Snappy, producer.LZ4, producer.Zstd}
 
@@ -68,7 +72,7 @@ func TestWriteReleasedData(t *testing.T) {
 }
 
 func TestReleasedDataDirectoriesOpen(t *testing.T) {
-	require.FileExists(t, filepath.Join(releasedDir, "3a6d761", "brokers-1.directory.tar.gz"))
+	require.FileExists(t, filepath.Join(releasedDir, firstRelease, "brokers-1.directory.tar.gz"))
 	eachSample(t, "brokers-*.directory.tar.gz", func(t *testing.T, file string) {
 		var brokers int
 		_, err := fmt.Sscanf(filepath.Base(file), "brokers-%d", &brokers)
@@ -85,11 +89,21 @@ func TestReleasedSnapshotsOpen(t *testing.T) {
 	})
 }
 
-// eachSample runs a subtest for each file of each release that matches the pattern.
+// eachSample runs a subtest for each file of each release that matches the pattern. The quick sample has only
+// firstRelease and the last one. .ci/compat runs them all.
 func eachSample(t *testing.T, pattern string, test func(t *testing.T, file string)) {
 	files, err := filepath.Glob(filepath.Join(releasedDir, "*", pattern))
 	require.NoError(t, err)
+	baseline, err := os.ReadFile(filepath.Join(releasedDir, "baseline.txt"))
+	require.NoError(t, err)
+
+	quick := slices.DeleteFunc(slices.Clone(files), func(file string) bool {
+		commit := filepath.Base(filepath.Dir(file))
+		return commit != firstRelease && !strings.HasPrefix(string(baseline), commit)
+	})
+	files = wiretest.Effort(t, quick, files)
 	require.NotEmpty(t, files, pattern)
+
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file))+"/"+filepath.Base(file), func(t *testing.T) { test(t, file) })
 	}
