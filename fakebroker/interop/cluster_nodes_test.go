@@ -39,7 +39,7 @@ const trioID = "ottla-interop-clusterA"
 
 func needsClusterStage(t testing.TB) {
 	if !*clusterStage {
-		t.Skip("three nodes of each make take minutes: run .ci/run mixed, or pass -cluster")
+		t.Skip("three nodes of each make take minutes: run .ci/run mixed, or pass -tags explore and -cluster")
 	}
 }
 

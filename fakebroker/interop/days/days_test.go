@@ -1,3 +1,5 @@
+//go:build explore
+
 // Package days runs the whole table of bad days. Package baddays explains it.
 package days
 

@@ -19,7 +19,12 @@
 //
 // This package's own test is a sample. The whole table is in fakebroker/interop, which has a database for the journal:
 //
-//	go test -tags explore                                               the sample, and the copies of the recipes
-//	OTTLA_EFFORT=full .ci/run days                                      all cells
-//	go test -C fakebroker/interop ./days -v -run '/^run$/^blackout$'    one cell, with its log and its answers
+//	go test -tags explore             the sample, and the copies of the recipes
+//	OTTLA_EFFORT=full .ci/run days    all cells
+//
+// To run one cell, with its log and its answers:
+//
+//	go test -C fakebroker/interop -tags explore ./days -v -run '/^run$/^blackout$'
+//
+// The code needs the tag explore too, so that a plain go test ./... does not compile it in vain.
 package baddays
