@@ -55,7 +55,7 @@
 //	shares_test.go         share consumers of franz-go, alone and beside ours, empty a queue on both brokers
 //	replication_test.go    a broker of ours follows a partition that Apache Kafka leads, and joins its in-sync replicas
 //	cluster_*_test.go      three nodes of either make, with the flag -cluster (.ci/run mixed): tools, conformance, the replacement of one make
-//	                       by the other, clients under failovers, times and CPU
+//	                       by the other, clients under failovers, times and CPU. Some also need the build tag explore
 //	old_brokers_test.go    the SDK with older versions of Apache Kafka, when OTTLA_OLD_KAFKA names them: .ci/run old
 //	old_dirs_test.go       ottla on their data directories, likewise
 //	console_test.go        the console in front of Apache Kafka; console/ has it in a browser
