@@ -32,10 +32,8 @@ func fillRooms(g *txnTalk) {
 	require.Zero(g.t, rules.Results[0].ErrorCode, deref(rules.Results[0].ErrorMessage))
 
 	member := wire.UUID{1, 2, 3}.String()
-	g.until(func() bool { // the topic of its coordinator comes with the first
-		share := g.quiet(1, &message.ShareGroupHeartbeatRequest{GroupId: "crown-share", MemberId: member, SubscribedTopicNames: []string{"plain"}})
-		return share.(*message.ShareGroupHeartbeatResponse).ErrorCode == 0
-	})
+	joinShareGroup(g, member)
+
 	streams := message.NewStreamsGroupHeartbeatRequest()
 	streams.GroupId, streams.MemberId, streams.ProcessId, streams.RebalanceTimeoutMs = "crown-streams", member, &member, 300_000
 	streams.Topology = &message.StreamsGroupHeartbeatRequestTopology{Epoch: 1, Subtopologies: []message.StreamsGroupHeartbeatRequestSubtopology{{
@@ -49,6 +47,20 @@ func fillRooms(g *txnTalk) {
 	} {
 		g.quiet(1, leave)
 	}
+}
+
+// joinShareGroup returns when the member has partitions. Apache Kafka responds to the first heartbeat before it has created
+// __share_group_state, but it assigns a partition only once its state is in that topic. So no topic appears after the survey.
+func joinShareGroup(g *txnTalk, member string) {
+	heartbeat := &message.ShareGroupHeartbeatRequest{GroupId: "crown-share", MemberId: member, SubscribedTopicNames: []string{"plain"}}
+	g.until(func() bool {
+		resp := g.quiet(1, heartbeat).(*message.ShareGroupHeartbeatResponse)
+		if resp.ErrorCode != 0 {
+			return false
+		}
+		heartbeat.MemberEpoch = resp.MemberEpoch
+		return resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0
+	})
 }
 
 // rooms notes what a broker says of them, if it does.
