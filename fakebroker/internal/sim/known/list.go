@@ -46,21 +46,6 @@ var failures = []Failure{{
 	Measure:  UnexplainedRecords,
 	AtMost:   10, // 8 of 415
 }, {
-	Cause: "The handler returns the error of Commit, which fails for each record of a replaced topic. " +
-		"OutageAfter takes that for an outage. The old records then wait, and Run does not return the halt.",
-	Symptom:   "After its topic is replaced, a consumer reports an outage, and handles no record of the new topic.",
-	Simulator: SDK,
-	Seed:      306550,
-	Program: `program{Setup: setup{Group: "classic", Buffer: 1, RetryTopic: true, OutageAfter: 3}, Steps: []step{
-	{Do: "read", How: "RunBatches", For: 10 * time.Millisecond, Commit: "Commit"},
-	{Do: "write", N: 60},
-	{After: 150 * time.Millisecond, Do: "recreate"},
-}}`,
-	Kind:     "safety: skipped without an error",
-	Evidence: "(OutageAfter); the last error: OffsetCommit orders-0: UNKNOWN_TOPIC_ID",
-	Measure:  UnhandledRecords,
-	AtMost:   156, // all of the new topic
-}, {
 	Cause: "While a job with UntilEnd waits for its retries, over half of a MemoryBudget of 64 KiB stays in use. " +
 		"The fetch of its retry topic waits for that memory.",
 	Symptom:   "A job with UntilEnd does not get its retries. The log says that a fetch waits for memory.",

@@ -3,7 +3,6 @@
 package sdk
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +18,6 @@ const (
 	rebalanceLimit = 12 * sec
 	settleTime     = maxPollInterval + 10*sec
 	manyLetters    = 100 // in a row, without a success
-	unseenSuccess  = 16  // so many letters may be reported after a success that came later
 
 	defaultPollInterval = 5 * time.Minute // of a consumer without a group
 )
@@ -41,8 +39,6 @@ func (w *world) watchFalseAlarm(r *reader) {
 	var calm time.Duration
 	w.locked(func() {
 		down, polling = now.Before(r.downUntil.Add(stuckLimit)), reading && !r.resting
-		// What OutageAfter takes for an outage lasts until the next probe.
-		down = down || (w.OutageAfter > 0 && w.program.has("fail") && now.Sub(r.active) < stuckLimit)
 		slow := now.Before(r.slowUntil.Add(sec))
 		failing := r.failing || r.lastErr != nil || len(r.unserved) > 0
 		waits := w.active("unready") != nil || (w.hasGroup() && !polling)
@@ -158,13 +154,6 @@ func (r *reader) track(e consumer.Event) {
 		}
 	case consumer.EventDeadLetter:
 		r.lettersInARow, r.lastLetter = r.lettersInARow+1, time.Now()
-		if errors.Is(e.Err, errBroken) {
-			r.brokenInARow++
-		}
-		if n := r.w.OutageAfter; n > 0 && r.brokenInARow > n+unseenSuccess {
-			r.w.failLocked("safety: OutageAfter does not stop the dead letters", "", "%d in a row, with %d",
-				r.brokenInARow, n)
-		}
 	case consumer.EventAssigned, consumer.EventRevoked, consumer.EventLost:
 		if e.Topic == inputTopic {
 			delete(r.pausedAt, e.Partition)

@@ -106,12 +106,10 @@ func TestMistakesOfServicesAreFound(t *testing.T) {
 			[]step{single, poison, {After: sec, Do: "redrive"}}},
 		{"finished records are kept", "bounds: waiting records hold memory",
 			[]step{single, {Do: "hang", OneKey: true, For: 17 * sec}, {Do: "trickle", N: 12, Size: 4000}}},
-		{"OutageAfter has no effect", "safety: OutageAfter does not stop the dead letters",
-			[]step{single, {Do: "break", For: 3 * sec}, {Do: "write", N: 40}}},
 		{"a failure is accepted", "safety: skipped", []step{{Do: "read", How: "Pool"}, {Do: "fail"}, {Do: "write"}}},
 	} {
 		p := program{Steps: c.steps, Setup: setup{Group: "classic", Partitions: 2, Budget: 16, DeadLetter: true,
-			Batch: 3, Named: true, OutageAfter: 5}}
+			Batch: 3, Named: true}}
 		require.Nil(t, run(t, p).finding, c.mistake)
 		p.mistake = c.mistake
 		found := run(t, p).finding

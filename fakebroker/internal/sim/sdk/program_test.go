@@ -59,7 +59,7 @@ type setup struct {
 
 	Stages      string        // of retries: "" is a short delay twice, "rising" a short and a long, "slow" a long
 	BatchWait   time.Duration // 0 is a short one
-	OutageAfter int           // of Run
+	NoLimit     bool          // Run has DeadLettersPerMinute(0)
 	Typed       bool          // the ways to read that have a typed form use it
 	Serde       bool          // their decoder uses a schema registry
 	Intercept   bool          // an interceptor changes each value

@@ -64,7 +64,6 @@ type reader struct {
 	pipeCalls     int       // of PipeBatches
 	failing       bool      // a record has failed since the last success
 	lettersInARow int
-	brokenInARow  int // of those, the letters with errBroken
 	lastLetter    time.Time
 	resting       bool
 	unserved      []unserved

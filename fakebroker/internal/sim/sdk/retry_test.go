@@ -192,7 +192,7 @@ func (w *world) watchRetries(r *reader) {
 	defer w.mu.Unlock()
 	holds := func(d *disturbance) bool { return d.step.Do != "idle" && time.Since(d.until) < stuckLimit }
 	held := slices.ContainsFunc(slices.Concat(w.disturbances, w.ended), holds) || w.program.has("expire")
-	if !free || held || !w.settled() || w.UntilEnd || w.OutageAfter > 0 || r.lastErr != nil {
+	if !free || held || !w.settled() || w.UntilEnd || r.lastErr != nil {
 		r.freeSince = time.Time{}
 		return
 	}

@@ -90,7 +90,7 @@ func (d dice) serviceSetup(seed uint64) setup {
 	s.RetryTopic, s.Stages = s.commits() && !d.oneIn(8), pick(d, "", "", "", "rising", "slow")
 	s.Batch, s.Named = pick(d, 1, 3, 8, 8), d.oneIn(2)
 	s.BatchWait = pick(d, 0, 0, 0, 0, 0, 0, 0, 20*sec)
-	s.OutageAfter = pick(d, 0, 0, 0, 5)
+	s.NoLimit = pick(d, false, false, false, true)
 	s.Typed, s.Serde = !d.oneIn(8), d.oneIn(3)
 	s.Intercept, s.Reuse = d.oneIn(3), d.oneIn(3)
 	s.Headers, s.Keyless = d.oneIn(2), d.oneIn(3)

@@ -161,9 +161,8 @@ func (r *reader) runOptions(o *consumer.RunOptions) {
 	if !w.shares() {
 		o.Attempts = 3
 	}
-	if !w.plants("OutageAfter has no effect") {
-		//lint:ignore SA1019 released programs use it
-		consumer.OutageAfter(w.OutageAfter)(o)
+	if w.NoLimit {
+		consumer.DeadLettersPerMinute(0)(o)
 	}
 	if w.DeadLetter && !w.shares() {
 		o.DeadLetter = deadTopic
