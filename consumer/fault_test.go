@@ -165,10 +165,18 @@ func TestTruncationWithAResetPolicyGoesOnWhereTheLogsPart(t *testing.T) {
 
 func TestOffsetsOutOfRangeFollowThePolicy(t *testing.T) {
 	for name, want := range map[string]struct {
-		policy consumer.Where
-		next   int64
-	}{"earliest": {consumer.Earliest, 30}, "latest": {consumer.Latest, 50}, "nearest": {consumer.Nearest, 30},
-		"by duration": {consumer.ByDuration(200 * 365 * 24 * time.Hour), 30}} {
+		policy     consumer.Where
+		from, next int64
+	}{
+		"below, earliest":    {consumer.Earliest, 3, 30},
+		"below, latest":      {consumer.Latest, 3, 30},
+		"below, nearest":     {consumer.Nearest, 3, 30},
+		"below, by duration": {consumer.ByDuration(time.Second), 3, 30},
+		"above, earliest":    {consumer.Earliest, 77, 30},
+		"above, latest":      {consumer.Latest, 77, 50},
+		"above, nearest":     {consumer.Nearest, 77, 50},
+		"above, a time":      {consumer.At(time.UnixMilli(40)), 77, 40},
+	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 				k.Topic("orders", 1)
@@ -177,7 +185,7 @@ func TestOffsetsOutOfRangeFollowThePolicy(t *testing.T) {
 				}
 				k.Change("orders", 0, func(p *logpeer.Partition) { p.LogStart = 30 })
 				var ev events
-				c := consume(t, k, consumer.AssignAt("orders", 0, consumer.AtOffset(3)), consumer.From(want.policy), ev.option())
+				c := consume(t, k, consumer.AssignAt("orders", 0, consumer.AtOffset(want.from)), consumer.From(want.policy), ev.option())
 				if want.next == 50 {
 					nothing(t, c, 5*time.Second)
 					k.Append(t, "orders", 0, 1, compress.None)
@@ -186,7 +194,7 @@ func TestOffsetsOutOfRangeFollowThePolicy(t *testing.T) {
 				require.Equal(t, want.next, r.Offset)
 				resets := ev.find(consumer.EventReset)
 				require.NotEmpty(t, resets)
-				require.EqualValues(t, 3, resets[0].Old.Offset)
+				require.Equal(t, want.from, resets[0].Old.Offset)
 				require.Equal(t, "the offset is out of range", resets[0].Reason)
 			})
 		})

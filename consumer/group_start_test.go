@@ -61,7 +61,7 @@ func readNewTopic(t *testing.T, k *fakebroker.Cluster, opts ...client.Option) {
 	cl, err := client.New(append(opts, client.Cluster(k))...)
 	require.NoError(t, err)
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("new"))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("new"), consumer.From(consumer.Latest))
 	require.NoError(t, err)
 	other, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
@@ -87,7 +87,8 @@ func TestATopicThatIsCreatedDuringABackoffIsReadFromItsStart(t *testing.T) {
 func startTogether(t *testing.T, topic string, clients ...*client.Client) (read *atomic.Int64) {
 	read = new(atomic.Int64)
 	for _, cl := range clients {
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics(topic), consumer.GroupProtocol("classic"))
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics(topic), consumer.GroupProtocol("classic"),
+			consumer.From(consumer.Latest))
 		require.NoError(t, err)
 		go func() { // ends with the client
 			for _, err := range c.Records(context.Background()) {

@@ -126,7 +126,8 @@ func TestAMemberWithoutPartitionsNoticesADeletedTopic(t *testing.T) {
 
 func TestHealthKnowsOfPartitionsThatCannotStart(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("later", 0), func(c *consumer.Config) { c.APITimeout = 5 * time.Second })
+		c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("later", 0), consumer.From(consumer.Latest),
+			func(c *consumer.Config) { c.APITimeout = 5 * time.Second })
 		require.NoError(t, err)
 		idle(t, c)
 		time.Sleep(10 * time.Second)

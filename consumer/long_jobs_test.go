@@ -195,8 +195,7 @@ func TestLargeRecordsKeepAllWorkersBusy(t *testing.T) {
 func TestSettingsThatCannotBeMeantWarn(t *testing.T) {
 	for want, opts := range map[string][]consumer.Option{
 		"the name of the group is empty": {consumer.Group("")},
-		"so it finds no record":          {consumer.UntilEnd()},
-		"":                               {consumer.UntilEnd(), consumer.From(consumer.Latest)},
+		"":                               {consumer.UntilEnd()},
 	} {
 		cfg := consumer.DefaultConfig()
 		for _, o := range append(opts, consumer.Topics("orders")) {

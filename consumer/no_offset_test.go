@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"testing"
 	"time"
@@ -15,10 +16,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-const skipWarning = "the group has no offset, and skips"
+const replayWarning = "the group has no offset, and processes records that are over seven days old"
 
 // watched makes a consumer of group "g" with the default From, on a client of its own that logs warnings.
 func (fl *fleet) watched(opts ...consumer.Option) (*consumer.Consumer, *client.Client, *wiretest.Log) {
@@ -40,7 +43,7 @@ func job(t *testing.T, c *consumer.Consumer, opts ...consumer.RunOption) int {
 	return len(l.seen)
 }
 
-// transact writes n records to a topic in one transaction, and commits or aborts it.
+// transact writes n old records to a topic in one transaction, and commits or aborts it.
 func (fl *fleet) transact(topic string, n int, commit bool) {
 	ctx := fl.t.Context()
 	s, err := txn.New(ctx, fl.cl, "writer")
@@ -48,7 +51,7 @@ func (fl *fleet) transact(topic string, n int, commit bool) {
 	tx, err := s.Begin(ctx)
 	require.NoError(fl.t, err)
 	for range n {
-		require.NoError(fl.t, tx.Submit(ctx, producer.Record{Topic: topic, Value: []byte("v")}, nil))
+		require.NoError(fl.t, tx.Submit(ctx, producer.Record{Topic: topic, Timestamp: monthAgo()}, nil))
 	}
 	require.NoError(fl.t, tx.Flush(ctx))
 	if commit {
@@ -65,68 +68,101 @@ func (fl *fleet) deleteBefore(topic string, offset int64) {
 	require.NoError(fl.t, err)
 }
 
-func TestAGroupThatHasLostItsOffsetsWarnsOfWhatItSkips(t *testing.T) {
-	for name, c := range map[string]struct {
-		lose func(*fleet)
-		want string
-	}{
-		"expired": {func(fl *fleet) {
-			write(fl.t, fl.cl, "orders", 300, 700)
+func monthAgo() time.Time { return time.Now().AddDate(0, 0, -30) }
+
+func (fl *fleet) writeOldRecord() {
+	p, err := producer.New(fl.cl)
+	require.NoError(fl.t, err)
+	_, err = p.Send(fl.t.Context(), producer.Record{Topic: "orders", Timestamp: monthAgo()})
+	require.NoError(fl.t, err)
+}
+
+func TestAGroupWithoutAnOffsetReadsWhatIsThere(t *testing.T) {
+	for name, prepare := range map[string]func(*fleet){
+		"new": func(fl *fleet) { write(fl.t, fl.cl, "orders", 0, 700) },
+		"expired": func(fl *fleet) {
+			write(fl.t, fl.cl, "orders", 0, 300)
+			require.Equal(fl.t, 300, job(fl.t, fl.member(consumer.UntilEnd())))
+			write(fl.t, fl.cl, "orders", 300, 400)
 			time.Sleep(2 * week)
-		}, "records=1000"}, // nothing tells how many of them the group has read
-		"recreated": {func(fl *fleet) { fl.recreate(0, 700) }, "records=700"},
+		},
+		"recreated": func(fl *fleet) {
+			write(fl.t, fl.cl, "orders", 0, 300)
+			require.Equal(fl.t, 300, job(fl.t, fl.member(consumer.UntilEnd())))
+			fl.recreate(0, 700)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withShortWeeks(t, 1, func(t *testing.T, fl *fleet) {
-				write(t, fl.cl, "orders", 0, 300)
-				require.Equal(t, 300, job(t, fl.member(consumer.UntilEnd())))
-				c.lose(fl)
-
-				service, cl, w := fl.watched()
-				running(t, service, nop)
+				prepare(fl)
+				service, _, w := fl.watched()
+				var l tally
+				running(t, service, l.handle)
 				time.Sleep(3 * time.Minute)
-				require.Len(t, w.Lines("WARN"), 1)
-				require.Len(t, w.Lines(skipWarning, "group=g", "partitions=orders-0", c.want), 1, w.String())
-				require.NoError(t, cl.Ready(t.Context()))
-				require.NoError(t, cl.Live())
+				require.Equal(t, 700, l.len())
+				require.Empty(t, w.Lines("WARN"))
 			})
 		})
 	}
 }
 
-func TestAJobThatSkipsEverythingStillWarns(t *testing.T) {
-	withFleet(t, 3, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 700)
-		fl.k.Net().Delay(50 * time.Millisecond)
-		c, _, w := fl.watched(consumer.UntilEnd())
-		require.Zero(t, job(t, c))
-		require.Len(t, w.Lines(skipWarning, "records=700"), 1, w.String())
-	})
+func TestTheDefaultOfFrom(t *testing.T) {
+	type options = []consumer.Option
+	topics, assign, group := consumer.Topics("orders"), consumer.Assign("orders", 0), consumer.Group("g")
+	file := consumer.Properties(map[string]string{"group.id": "g", "fetch.min.bytes": "1"})
+	onBroker(t, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		for name, c := range map[string]struct {
+			options options
+			want    consumer.Where
+		}{
+			"a member":                {options{topics, group}, consumer.Earliest},
+			"Assign with a group":     {options{assign, group}, consumer.Earliest},
+			"a group from a file":     {options{topics, file}, consumer.Earliest},
+			"a share group":           {options{topics, consumer.ShareGroup("g")}, consumer.Earliest},
+			"UntilEnd":                {options{topics, consumer.UntilEnd()}, consumer.Earliest},
+			"Topics":                  {options{topics}, consumer.Latest},
+			"Assign":                  {options{assign}, consumer.Latest},
+			"the option":              {options{topics, group, consumer.From(consumer.Latest)}, consumer.Latest},
+			"the field, in any order": {options{func(c *consumer.Config) { c.From = consumer.Latest }, topics, group}, consumer.Latest},
+		} {
+			made, err := consumer.New(cl, c.options...)
+			require.NoError(t, err, name)
+			require.Equal(t, c.want, made.Config().From, name)
+			require.NoError(t, made.Close())
+		}
+	}, fakebroker.Topic("orders", 1))
 }
 
-func TestTheCountOfSkippedRecordsDelaysNoStart(t *testing.T) {
+func TestAJobWarnsOfRecordsThatItMayHaveProcessedBefore(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 700)
+		fl.writeOldRecord()
+		write(t, fl.cl, "orders", 1, 699)
+		fl.k.Net().Delay(50 * time.Millisecond)
+		c, _, w := fl.watched(consumer.UntilEnd())
+		require.Equal(t, 700, job(t, c))
+		require.Len(t, w.Lines(replayWarning, "group=g", "partitions=orders-0", "records=1"), 1, w.String())
+	}, fakebroker.Config("log.retention.ms", "-1"))
+}
+
+func TestTheCountOfOldRecordsDelaysNoStart(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeOldRecord()
 		c, _, w := fl.watched()
-		fl.k.Inject(fault.ListOffsets().After(1).Hang())
-		nothing(t, c, time.Second)
-		write(t, fl.cl, "orders", 700, 1)
+		byTime := func(p fault.Point) bool {
+			return p.Request().(*message.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp >= 0
+		}
+		fl.k.Inject(fault.ListOffsets().When(byTime).Error(errcode.OffsetNotAvailable))
 
 		began := time.Now()
 		take(t, c, 1)
 		require.NoError(t, c.Close())
 		require.Less(t, time.Since(began), 2*time.Second)
 		require.Empty(t, w.Lines("WARN"))
-	})
+	}, fakebroker.Config("log.retention.ms", "-1"))
 }
 
-func TestAStartThatSkipsNothingOrIsMeantToIsQuiet(t *testing.T) {
-	old := func(fl *fleet) {
-		p, err := producer.New(fl.cl)
-		require.NoError(fl.t, err)
-		_, err = p.Send(fl.t.Context(), producer.Record{Topic: "orders", Timestamp: time.Now().AddDate(0, 0, -30)})
-		require.NoError(fl.t, err)
-	}
+func TestAStartThatRepeatsNothingOrWasChosenIsQuiet(t *testing.T) {
+	old := (*fleet).writeOldRecord
 	for name, c := range map[string]struct {
 		prepare func(*fleet)
 		option  consumer.Option
@@ -135,6 +171,7 @@ func TestAStartThatSkipsNothingOrIsMeantToIsQuiet(t *testing.T) {
 		"Latest":             {old, consumer.From(consumer.Latest)},
 		"Latest by property": {old, consumer.Properties(map[string]string{"auto.offset.reset": "latest"})},
 		"Earliest":           {old, consumer.From(consumer.Earliest)},
+		"young records":      {func(fl *fleet) { write(fl.t, fl.cl, "orders", 0, 700) }, nil},
 		"all is deleted": {func(fl *fleet) {
 			old(fl)
 			fl.deleteBefore("orders", 1)
@@ -166,20 +203,49 @@ func skipped(cl *client.Client) (n int64) {
 	return n
 }
 
-func TestRecordsThatRetentionHasCostAreCounted(t *testing.T) {
-	for from, want := range map[consumer.Where]int64{consumer.Latest: 1000, consumer.Earliest: 5} {
-		withFleet(t, 1, func(t *testing.T, fl *fleet) {
-			write(t, fl.cl, "orders", 0, 10)
-			job(t, fl.member(consumer.UntilEnd()))
-			write(t, fl.cl, "orders", 10, 1000)
-			fl.deleteBefore("orders", 15)
+func TestRetentionCostsOnlyTheRecordsThatItDeletes(t *testing.T) {
+	for _, from := range []consumer.Where{{}, consumer.Latest, consumer.Nearest, consumer.ByDuration(time.Second)} {
+		for deleted, counted := range map[int]int64{1: 0, 5: 5} { // one offset may be a marker
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 10)
+				job(t, fl.member(consumer.UntilEnd()))
+				write(t, fl.cl, "orders", 10, 1000)
+				fl.deleteBefore("orders", int64(10+deleted))
+				time.Sleep(time.Minute)
 
-			c, cl, _ := fl.watched(consumer.From(from))
-			running(t, c, nop)
-			time.Sleep(time.Minute)
-			require.Equal(t, want, skipped(cl))
-		})
+				c, cl, w := fl.watched(consumer.From(from), consumer.UntilEnd())
+				require.Equal(t, 1000-deleted, job(t, c), from)
+				require.Equal(t, counted, skipped(cl))
+				require.Len(t, w.Lines("position reset", fmt.Sprintf("records=%d ", deleted)), 1, w.String())
+			})
+		}
 	}
+}
+
+// That is the upgrade step for a reader that wants to drop its backlog.
+func TestASeekAtAResetShedsTheBacklog(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		job(t, fl.member(consumer.UntilEnd()))
+		write(t, fl.cl, "orders", 10, 5000)
+		fl.deleteBefore("orders", 11)
+
+		var c *consumer.Consumer
+		c, _, _ = fl.watched(consumer.OnEvent(func(e consumer.Event) {
+			if e.Kind == consumer.EventReset {
+				require.NoError(t, c.SeekToEnd(e.TopicPartition))
+			}
+		}))
+		var l tally
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			l.add(r)
+			time.Sleep(time.Second)
+			return nil
+		})
+		time.Sleep(time.Minute)
+		require.Less(t, l.len(), 100)
+		require.Equal(t, []int64{5010}, fl.offsetsOf("g"))
+	})
 }
 
 func TestADeletedMarkerIsNoSkippedRecord(t *testing.T) {

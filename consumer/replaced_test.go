@@ -183,7 +183,8 @@ func TestAMemberAtLatestStaysHaltedUntilSeek(t *testing.T) {
 func TestManualCommitsOfAssignStartTheNewTopicIfTheOldOneHadAnOffset(t *testing.T) {
 	for _, commits := range []bool{true, false} {
 		withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
-			c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("orders", 0), consumer.ManualCommit())
+			c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Assign("orders", 0), consumer.ManualCommit(),
+				consumer.From(consumer.Latest))
 			require.NoError(t, err)
 			defer c.Close()
 			time.AfterFunc(time.Second, func() { write(t, fl.cl, "orders", 0, 6) })
@@ -235,9 +236,10 @@ func TestAResetThatSkipsRecordsIsAWarning(t *testing.T) {
 			require.Empty(t, w.Lines("position reset"), "the first start of a group is no reset")
 			c, err := consumer.New(cl, consumer.Group(group), consumer.Topics("orders"))
 			require.NoError(t, err)
-			nothing(t, c, 20*time.Second)
+			take(t, c, 989)
+			time.Sleep(time.Second)
 		}
-		require.Len(t, w.Lines("WARN", "partitions=orders-0 records=990", "offset 10 -> 1000"), 1, fmt.Sprint(w.Lines()))
+		require.Len(t, w.Lines("WARN", "partitions=orders-0 records=1 ", "offset 10 -> 11"), 1, fmt.Sprint(w.Lines()))
 	})
 }
 

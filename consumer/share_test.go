@@ -204,7 +204,7 @@ func TestShareGroupRefusesWhatItHasNoUseFor(t *testing.T) {
 	cl, err := client.New(client.Seeds("127.0.0.1:1"))
 	require.NoError(t, err)
 	defer cl.Close()
-	_, err = consumer.New(cl, consumer.ShareGroup("s"), consumer.Group("g"), consumer.From(consumer.Earliest), consumer.Pattern("a.*"))
+	_, err = consumer.New(cl, consumer.ShareGroup("s"), consumer.Group("g"), consumer.From(consumer.Fail), consumer.Pattern("a.*"))
 	require.ErrorContains(t, err, "a consumer is in one group")
 	require.ErrorContains(t, err, "share.auto.offset.reset")
 	require.ErrorContains(t, err, "neither Pattern nor Assign")

@@ -25,8 +25,8 @@ var (
 	Fail = Where{machine.Fail}
 )
 
-// AtOffset returns the position of an offset. If that offset is not in the log, the consumer continues where [From]
-// says.
+// AtOffset returns the position of an offset. If the log no longer has it, the consumer continues with the oldest
+// record. If it is beyond the end of the log, the consumer continues where [From] says.
 func AtOffset(offset int64) Where { return Where{machine.AtOffset(offset)} }
 
 // AtPosition is like [AtOffset], but includes the leader epoch of the previous record. The consumer can then detect

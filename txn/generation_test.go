@@ -138,7 +138,7 @@ func TestARetriedCommitOfTheConsumerDoesNotUndoSendOffsets(t *testing.T) {
 			require.NoError(t, commit(groupmember.Generation{}, 1))
 
 			p.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.CoordinatorLoadInProgress).Times(4))
-			c, err := consumer.New(p.cl, append(opts, consumer.Group("g"), consumer.ManualCommit())...)
+			c, err := consumer.New(p.cl, append(opts, consumer.Group("g"), consumer.ManualCommit(), consumer.From(consumer.Latest))...)
 			require.NoError(t, err)
 			records, err := c.Poll(ctx, 0)
 			require.NoError(t, err)

@@ -43,7 +43,7 @@ func withLateStart(t *testing.T, name string, f func(*testing.T, lateStart)) {
 			require.NoError(t, l.send("g", groupmember.Generation{}, 1).Commit(t.Context()))
 
 			p.k.Inject(fault.On(wire.KeyOffsetCommit).Times(1).Late(5 * time.Second))
-			l.c, err = consumer.New(p.cl, append(opts, consumer.Group("g"), consumer.ManualCommit(),
+			l.c, err = consumer.New(p.cl, append(opts, consumer.Group("g"), consumer.ManualCommit(), consumer.From(consumer.Latest),
 				consumer.Isolation(consumer.ReadCommitted))...)
 			require.NoError(t, err)
 			defer l.c.Close()

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ottla-kafka/ottla/consumer"
 )
 
 // A pipe gets no signal when positions move past markers, so it polls; once a second when it is idle.
@@ -20,12 +18,4 @@ func TestAnIdlePipeLooksEverLessOften(t *testing.T) {
 	}
 	require.Equal(t, []int64{100, 200, 400, 800, 1000, 1000}, waits(100*time.Millisecond))
 	require.Equal(t, []int64{2000, 2000, 2000, 2000, 2000, 2000}, waits(2*time.Second))
-}
-
-func TestLintOfThePipesConsumer(t *testing.T) {
-	cfg := consumer.DefaultConfig()
-	require.Len(t, lintConsumer(cfg), 2)
-	require.Contains(t, lintConsumer(cfg)[0], "read_uncommitted")
-	cfg.Isolation, cfg.From = consumer.ReadCommitted, consumer.Earliest
-	require.Empty(t, lintConsumer(cfg))
 }

@@ -297,13 +297,12 @@ func TestTransformRefusesWhatCouldLoseOutput(t *testing.T) {
 	})
 }
 
-func TestTransformWarnsOfFromAndIsolation(t *testing.T) {
+func TestTransformWarnsOfReadUncommitted(t *testing.T) {
 	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
 		w := p.pod("a", consumer.From(consumer.Latest), consumer.Isolation(consumer.ReadUncommitted)).transform(copyRecord)
 		time.Sleep(5 * time.Second)
 		p.write(3)
 		p.once()
 		require.Len(t, w.log.Lines("isolation.level"), 1)
-		require.Len(t, w.log.Lines("auto.offset.reset"), 1)
 	})
 }

@@ -55,7 +55,7 @@ var (
 	Fail = Where{kind: whereFail}
 )
 
-// AtOffset is one offset. If the log no longer has it, or does not yet, the reset policy decides.
+// AtOffset is one offset. If the log no longer has it, or does not yet, the position is reset.
 func AtOffset(offset int64) Where { return Where{kind: whereOffset, value: offset, epoch: -1} }
 
 // AtPosition is an offset with the leader epoch of the record before it, as a committed offset has it. The fetcher
@@ -74,6 +74,8 @@ func (w Where) IsZero() bool { return w.kind == whereUnset }
 
 // IsOffset reports whether w is one offset.
 func (w Where) IsOffset() bool { return w.kind == whereOffset }
+
+func (w Where) isTime() bool { return w.kind == whereTime || w.kind == whereAgo }
 
 // ValidStart explains why w cannot be a start position, nil if it can. Offsets below zero and durations below
 // zero are refused.

@@ -44,6 +44,7 @@ func TestPartitionsYoungerThanTheirGroupAreReadFromTheirStart(t *testing.T) {
 				}
 				member := func() *consumer.Consumer {
 					c, err := consumer.New(newClient(t, addr, client.MetadataMaxAge(2*time.Second)), consumer.Group(topic), consumer.Topics(topic),
+						consumer.From(consumer.Latest),
 						consumer.GroupProtocol(protocol))
 					require.NoError(t, err)
 					return c

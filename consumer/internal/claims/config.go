@@ -28,7 +28,7 @@ type Config struct {
 
 	// From is the consumer's setting, and Start the same as a start position; it is unset if only a reset can apply it.
 	From, Start where
-	// FromIsDefault means that the program has not set From.
+	// FromIsDefault means that the program has not chosen to read old records, so those are worth a warning.
 	FromIsDefault bool
 	// KeepOffsets is the retention of the offsets after the consumer has given their partitions up, or zero.
 	KeepOffsets time.Duration

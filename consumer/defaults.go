@@ -1,0 +1,24 @@
+package consumer
+
+import (
+	"cmp"
+
+	"github.com/ottla-kafka/ottla/client"
+)
+
+// resolve fills in the defaults that depend on other settings. New calls it once, after Validate.
+func (c *Config) resolve(of client.Config) {
+	c.APITimeout = cmp.Or(c.APITimeout, of.APITimeout)
+	c.Rack = cmp.Or(c.Rack, of.Rack)
+
+	c.fromIsDefault = c.From.IsZero()
+	c.From = cmp.Or(c.From, c.defaultFrom())
+}
+
+func (c *Config) defaultFrom() Where {
+	// Such a consumer remembers nothing, so it would repeat the whole log at each start of the program.
+	if c.groupName() == "" && !c.UntilEnd {
+		return Latest
+	}
+	return Earliest
+}
