@@ -70,7 +70,7 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	e.invoke, e.deliverLetters = e.invokeEach, e.produceLetters
 	if e.batch != nil {
 		e.invoke = e.invokeBatch
-		cfg.Batch = e.batchConfig()
+		cfg.Batch, e.order = e.batchConfig(), p.run.batchOrder()
 	}
 	if e.transform != nil {
 		e.invoke, e.deliverLetters = e.invokeTransform, e.holdLetters

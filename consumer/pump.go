@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // A pump takes records from the fetch reader, and adds them to a buffer for each claim. Its sink hands them out from
@@ -36,7 +37,7 @@ type pump struct {
 	mu       sync.Mutex
 	trackers map[TopicPartition]tracker // those that are not closed
 	shared   streak.Shared[Record]      // by the works of all buffers
-	serial   bool                       // the records of a partition are processed one by one, whatever their keys
+	order    machine.Order              // of those works
 	stopping bool
 	failure  error         // of a handler
 	longest  time.Duration // of the handler calls that have succeeded; see hangsAfter
@@ -93,7 +94,7 @@ func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
 	if p.stopping {
 		return nil
 	}
-	work := streak.NewWork(done, p.serial, &p.shared)
+	work := streak.NewWork(done, p.order, &p.shared)
 	d := p.c.driver
 	t := p.sink.track(buffer{Claim: cl, p: p, work: work, supply: d.NewSupply(cl.Cell), footprint: d.NewFootprint(cl.Cell)})
 	p.trackers[cl.TopicPartition] = t

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // RunBatches is like [Consumer.Run], but for handlers that process many records at once, such as one INSERT into a
@@ -25,13 +26,18 @@ import (
 // [GracePeriod], records that are still waiting for a batch are not committed, so they are delivered again.
 //
 // A batch may mix records from several partitions. The records of each partition are in order. handle may keep or sort
-// the slice. One batch is processed at a time, unless you set [Concurrency]. Records with the same key and partition
-// are never in two running batches at once.
+// the slice.
+//
+// By default, one batch is processed at a time, and each partition stays in order. While a batch waits for a retry, the
+// later records of its partitions wait too. So handle may store each partition's offset with its rows. With a
+// [Concurrency] above 1, [SetAside] or [RetryTopic], a later batch can overtake one that has failed. Records with the
+// same key and partition are never in two running batches at once.
 //
 // The records are done when handle returns nil. Otherwise, what happens depends on the error that it returns:
 //
 //   - With [BatchErrors], only the records that it names have failed. When one of them is retried, later records with
-//     the same key are delivered again too, to keep their order.
+//     the same key are delivered again too, to keep their order. If a later record of its partition has not failed,
+//     only the key waits for the retry. To keep the partition in order, mark those later records with [ErrNotTried].
 //   - With an ordinary error, the same batch is tried up to [Attempts] times. After that, or immediately if the error
 //     is [Permanent], RunBatches splits the batch in half, tries each half, and keeps splitting the halves that fail.
 //     Only a record that fails alone goes to a retry topic or the dead-letter topic.
@@ -72,6 +78,15 @@ func (c *Consumer) wrapBatch(handle call[[]Record]) call[[]Record] {
 		handle = m(handle)
 	}
 	return handle
+}
+
+// batchOrder returns the order of RunBatches. Concurrent batches, SetAside and retry topics all exist to let records
+// overtake a slow or failing one.
+func (o *RunOptions) batchOrder() machine.Order {
+	if o.Concurrency == 1 && o.aside == 0 && len(o.retries()) == 0 {
+		return machine.ByPartition
+	}
+	return machine.ByKey
 }
 
 // batchConfig says when a batch starts. Fetching may use three quarters of the memory budget. One fetch reserves up to

@@ -135,6 +135,12 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	if !j.Done && j.Err != nil {
 		t.noteFailure(j)
 	}
+	switch {
+	case j.Handled || j.Processed:
+		t.work.Overtake(j.Seq)
+	case !j.Done:
+		t.work.Block(j.Seq)
+	}
 	if t.held != nil {
 		t.finishWithOutput(now, j)
 	} else if j.Done && t.active() {

@@ -23,7 +23,7 @@ const (
 )
 
 func serve(ctx context.Context, c *Consumer, handle func(context.Context, *Claim) error) error {
-	s := &server{pump: pump{serial: true}, handle: handle}
+	s := &server{pump: pump{order: machine.Serial}, handle: handle}
 	s.init(ctx, c, s)
 	defer s.end(nil)
 	leave, err := s.install(s.live, readMode{})

@@ -130,7 +130,7 @@ func TestStreaksKeepTheOrderOfKeysAndTheFrontier(t *testing.T) {
 	inStreaks := 0
 	for seed := range uint64(300) {
 		m := &streakModel{T: t, seed: seed, rnd: rand.New(rand.NewPCG(seed, 1))}
-		m.w = streak.NewWork(machine.Position{}, false, &streak.Shared[int]{
+		m.w = streak.NewWork(machine.Position{}, machine.ByKey, &streak.Shared[int]{
 			Describe: func(i *int) ([]byte, int, machine.Position) {
 				return m.keys[*i : *i+1], 1, machine.Position{Offset: int64(*i + 1)}
 			}})

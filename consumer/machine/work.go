@@ -11,7 +11,7 @@ import (
 // may be committed.
 //
 // Records with the same key are processed in the order of the log, and others concurrently. A record without a key
-// never waits for another. A record goes through these states:
+// never waits for another. [Order] has stricter rules. A record goes through these states:
 //
 //	offered ──Take──▶ running ──Finish──▶ finished
 //	            ▲        │ Fail
@@ -22,7 +22,8 @@ import (
 // The frontier is the position below which all records are finished. T is the driver's type for a record. Work is not
 // safe for concurrent use.
 type Work[T any] struct {
-	serial   bool
+	order    Order
+	barrier  barrier
 	tasks    fifo[task[T]] // in the order of the log; the first one is not finished
 	first    uint64        // sequence number of the first task
 	queues   map[uint32]*keyQueue
@@ -46,13 +47,14 @@ const (
 )
 
 type task[T any] struct {
-	item  T
-	size  int
-	at    time.Time
-	next  Position
-	queue *keyQueue
-	later uint64 // the next record of the queue, if it has one
-	state taskState
+	item   T
+	size   int
+	at     time.Time
+	next   Position
+	queue  *keyQueue
+	later  uint64 // the next record of the queue, if it has one
+	state  taskState
+	blocks bool // see Work.Block
 }
 
 // keyQueue is the queue of unfinished records with one key hash. The first ones may be running.
@@ -73,9 +75,9 @@ type Job[T any] struct {
 	Item T
 }
 
-// NewWork starts at a position. With serial, all records count as having the same key.
-func NewWork[T any](from Position, serial bool) *Work[T] {
-	return &Work[T]{serial: serial, frontier: from, queues: map[uint32]*keyQueue{}}
+// NewWork starts at a position.
+func NewWork[T any](from Position, order Order) *Work[T] {
+	return &Work[T]{order: order, frontier: from, queues: map[uint32]*keyQueue{}}
 }
 
 // Offer adds the next record of the partition, with its size in bytes. next is the position after it.
@@ -120,11 +122,11 @@ func (w *Work[T]) admit(q *keyQueue) {
 
 // queueOf returns the queue for a key. Keys with the same hash share a queue, which costs only concurrency.
 func (w *Work[T]) queueOf(key []byte) *keyQueue {
-	if key == nil && !w.serial {
+	if key == nil && w.order != Serial {
 		return w.newQueue(keyQueue{})
 	}
 	var h uint32
-	if !w.serial {
+	if w.order != Serial {
 		h = hash.Murmur2(key)
 	}
 	q := w.queues[h]
@@ -161,7 +163,7 @@ func (w *Work[T]) free(q *keyQueue) {
 
 // Take starts a record; ok is false when there is none that may be started now.
 func (w *Work[T]) Take() (job Job[T], ok bool) {
-	if w.ready.len() == 0 {
+	if !w.Ready() {
 		return job, false
 	}
 	seq := w.ready.peek()
@@ -191,7 +193,7 @@ func (w *Work[T]) start(seq uint64) *task[T] {
 // keys that have a running record. Do not call Again for these records.
 func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) bool) {
 	begun := 0 // queues that are ready although some of their records are taken
-	for w.ready.len() > 0 {
+	for w.Ready() {
 		seq := w.ready.peek()
 		t := w.task(seq)
 		if t.at.After(now) || !accept(Job[T]{seq, t.item}, t.size) {
@@ -228,6 +230,9 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	}
 	t.state = finished
 	w.running--
+	if t.blocks {
+		w.unblock(t)
+	}
 	q := t.queue
 	q.bytes -= t.size
 	q.open--
@@ -305,7 +310,7 @@ func (w *Work[T]) Drain() {
 // Restart drops all records after a seek. Running records are ignored when they finish. The frontier is unknown (-1)
 // until a new record is finished.
 func (w *Work[T]) Restart() {
-	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: nowhere}
+	*w = Work[T]{order: w.order, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: nowhere}
 }
 
 // Shrink frees the memory that is kept for more records than there are now.
@@ -351,9 +356,6 @@ func (w *Work[T]) Bytes() int { return w.bytes }
 // Running returns the number of records that are being processed.
 func (w *Work[T]) Running() int { return w.running }
 
-// Ready reports whether Take would return a record.
-func (w *Work[T]) Ready() bool { return w.ready.len() > 0 }
-
 // Has reports whether a record is still tracked: the frontier has not passed it, and it was not dropped.
 func (w *Work[T]) Has(seq uint64) bool { return w.task(seq) != nil }
 
@@ -372,18 +374,24 @@ func (w *Work[T]) First() (job Job[T], ok bool) {
 // Backlog counts the records that are not started.
 type Backlog struct {
 	Offered         int
-	Free, FreeBytes int       // count and size of those that TakeBatch can take now
+	Free, FreeBytes int       // count and size of those that TakeBatch can take now; at most that if Blocked
 	At              time.Time // time of the next runnable record; zero if there is none
 }
 
 // Backlog returns the counts of the records that are not started.
 func (w *Work[T]) Backlog() Backlog {
-	b := w.backlog
-	if w.ready.len() > 0 {
-		b.At = w.task(w.ready.peek()).at
+	if !w.Ready() {
+		return Backlog{Offered: w.backlog.Offered}
 	}
+	b := w.backlog
+	b.At = w.task(w.ready.peek()).at
 	return b
 }
 
 // NumFree returns Backlog().Free. It is cheap enough to be called for each record.
-func (w *Work[T]) NumFree() int { return w.backlog.Free }
+func (w *Work[T]) NumFree() int {
+	if w.Blocked() && !w.Ready() {
+		return 0
+	}
+	return w.backlog.Free
+}

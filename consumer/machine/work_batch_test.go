@@ -14,7 +14,7 @@ func TestBatchesKeepKeysApartAndTheBacklogIsExact(t *testing.T) {
 	start := time.Unix(1000, 0)
 	for seed := range uint64(15) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
-		w := NewWork[int](Position{0, -1}, false)
+		w := NewWork[int](Position{0, -1}, ByKey)
 		var keys []byte
 		var states []taskState
 		var batches [][]Job[int]

@@ -19,9 +19,9 @@ import (
 //	fail, again OFFSET
 //	drain, restart, pass OFFSET
 //	state            => outstanding, running
-func workScript(t *testing.T, serial bool, script string) {
+func workScript(t *testing.T, order Order, script string) {
 	t.Helper()
-	w := NewWork[int64](Position{0, 3}, serial)
+	w := NewWork[int64](Position{0, 3}, order)
 	seqs := map[int64]uint64{}
 	next := int64(0)
 	for line := range strings.Lines(script) {
@@ -79,7 +79,7 @@ func workScript(t *testing.T, serial bool, script string) {
 }
 
 func TestRecordsOfOneKeyWaitForEachOther(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a b a
 		take => 0
 		take => 1
@@ -93,7 +93,7 @@ func TestRecordsOfOneKeyWaitForEachOther(t *testing.T) {
 }
 
 func TestRecordsWithoutAKeyWaitForNobody(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer - - -
 		take => 0
 		take => 1
@@ -104,7 +104,7 @@ func TestRecordsWithoutAKeyWaitForNobody(t *testing.T) {
 }
 
 func TestOldestRecordIsTakenFirst(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a b a c
 		take => 0
 		finish 0 => 1
@@ -114,7 +114,7 @@ func TestOldestRecordIsTakenFirst(t *testing.T) {
 }
 
 func TestSerialWorkIsOneAfterTheOther(t *testing.T) {
-	workScript(t, true, `
+	workScript(t, Serial, `
 		offer a - b
 		take => 0
 		take => none
@@ -123,7 +123,7 @@ func TestSerialWorkIsOneAfterTheOther(t *testing.T) {
 }
 
 func TestFailedRecordHoldsItsKeyAndTheFrontier(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a b a c
 		take => 0
 		fail 0
@@ -141,7 +141,7 @@ func TestFailedRecordHoldsItsKeyAndTheFrontier(t *testing.T) {
 }
 
 func TestDrainKeepsWhatFinishedWorkNeeds(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a a b c d a
 		take => 0
 		take => 2
@@ -153,12 +153,12 @@ func TestDrainKeepsWhatFinishedWorkNeeds(t *testing.T) {
 		take => none
 		finish 1 => 3
 		state => 0 outstanding, 0 running`)
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a b c
 		drain
 		state => 0 outstanding, 0 running
 		take => none`)
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a b
 		take => 0
 		finish 0 => 1
@@ -168,7 +168,7 @@ func TestDrainKeepsWhatFinishedWorkNeeds(t *testing.T) {
 }
 
 func TestPassMovesOnlyOverWhatNobodyHas(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		pass 4 => 4
 		offer a
 		pass 9 => 4
@@ -178,7 +178,7 @@ func TestPassMovesOnlyOverWhatNobodyHas(t *testing.T) {
 }
 
 func TestRestartForgetsWhatRuns(t *testing.T) {
-	workScript(t, false, `
+	workScript(t, ByKey, `
 		offer a a b
 		take => 0
 		restart => -1
@@ -195,7 +195,7 @@ func TestRestartForgetsWhatRuns(t *testing.T) {
 func TestRandomWork(t *testing.T) {
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 100, 300)) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
-		w := NewWork[int](Position{0, 0}, false)
+		w := NewWork[int](Position{0, 0}, ByKey)
 		type rec struct {
 			key      string
 			finished bool
@@ -276,7 +276,7 @@ func TestRandomWork(t *testing.T) {
 }
 
 func BenchmarkWork(b *testing.B) {
-	w := NewWork[Position](Position{}, false)
+	w := NewWork[Position](Position{}, ByKey)
 	keys := make([][]byte, 64)
 	for i := range keys {
 		keys[i] = fmt.Append(nil, "key-", i)

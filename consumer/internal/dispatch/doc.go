@@ -9,8 +9,9 @@
 //	                          └──────────── retries ◀─────────────┤
 //	              paused in a retry topic: pausedRetries ─Resume──┘
 //
-// A record counts as running in its machine.Work all this time, so later records with its key wait. Quick handlers take
-// a shortcut; see package streak. Package retry decides whether a record gets another attempt.
+// A record counts as running in its machine.Work all this time, so later records with its key wait. With
+// machine.ByPartition, all later records of its partition do. Quick handlers take a shortcut; see package streak. Package
+// retry decides whether a record gets another attempt.
 //
 // T is the driver's type of a record. Nothing here is safe for concurrent use.
 package dispatch

@@ -38,7 +38,7 @@ func newRig(cfg dispatch.Config[int64], records int64) *rig {
 	cfg.Outage = state
 	r := &rig{Queue: dispatch.New(cfg), state: state, now: time.Unix(1000, 0)}
 	r.part.Claim = r
-	r.part.Work = streak.NewWork(machine.Position{}, false, &streak.Shared[int64]{Describe: describe})
+	r.part.Work = streak.NewWork(machine.Position{}, machine.ByKey, &streak.Shared[int64]{Describe: describe})
 	for offset := range records {
 		key, size, next := describe(&offset)
 		r.part.Work.OfferAt(r.now, key, offset, size, next)

@@ -36,7 +36,7 @@ func newHistory(seed uint64) *history {
 
 // own lets one owner work, and returns the list of its last commit.
 func (h *history) own() *aside.List {
-	w, l := machine.NewWork[Record](machine.Position{Offset: h.offset}, false), New(&Room{Limit: 100})
+	w, l := machine.NewWork[Record](machine.Position{Offset: h.offset}, machine.ByKey), New(&Room{Limit: 100})
 	filter := NewFilter(h.list)
 	unread := slices.DeleteFunc(slices.Clone(h.log), func(r Record) bool { return r.Offset < h.offset })
 	var running []machine.Job[Record]

@@ -56,8 +56,8 @@ type Work[T any] struct {
 }
 
 // NewWork is machine.NewWork.
-func NewWork[T any](from machine.Position, serial bool, shared *Shared[T]) *Work[T] {
-	return &Work[T]{Work: machine.NewWork[T](from, serial), shared: shared}
+func NewWork[T any](from machine.Position, order machine.Order, shared *Shared[T]) *Work[T] {
+	return &Work[T]{Work: machine.NewWork[T](from, order), shared: shared}
 }
 
 // Add copies the next records of the partition, which have that size together. With quick, it keeps them for a streak.

@@ -145,7 +145,7 @@ func (o *owner) start(c *claim) {
 
 func (o *owner) read(c *claim, from int64) {
 	c.next, c.committed = from, from
-	c.work = cm.NewWork[int64](cm.Position{Offset: from, Epoch: -1}, false)
+	c.work = cm.NewWork[int64](cm.Position{Offset: from, Epoch: -1}, cm.ByKey)
 	o.pump()
 }
 

@@ -1,0 +1,269 @@
+package consumer_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// offsetSink stores its rows together with each partition's next offset, and skips the records below that offset.
+type offsetSink struct {
+	next map[int32]int64
+	rows int
+}
+
+func (s *offsetSink) store(batch []consumer.Record) {
+	for _, r := range batch {
+		if r.Offset >= s.next[r.Partition] {
+			s.next[r.Partition] = r.Offset + 1
+			s.rows++
+		}
+	}
+}
+
+// writeDistinct writes the values from, from+1 and so on, each with a key of its own.
+func (fl *fleet) writeDistinct(p *producer.Producer, from, n int) {
+	for i := from; i < from+n; i++ {
+		r := producer.Record{Topic: "orders", Key: fmt.Append(nil, i), Value: fmt.Append(nil, i)}
+		require.NoError(fl.t, p.Submit(fl.t.Context(), r, nil))
+	}
+}
+
+func (fl *fleet) distinctBacklog(n int) {
+	p, err := producer.New(fl.cl)
+	require.NoError(fl.t, err)
+	fl.writeDistinct(p, 0, n)
+	require.NoError(fl.t, p.Close())
+}
+
+// failFrom reports that the records of a batch have failed from an index on.
+func failFrom(first, size int, err error) consumer.BatchErrors {
+	failed := consumer.BatchErrors{first: err}
+	for i := first + 1; i < size; i++ {
+		failed[i] = consumer.ErrNotTried
+	}
+	return failed
+}
+
+func TestASinkThatStoresItsOffsetsLosesNoRowWhenAWriteFails(t *testing.T) {
+	whole := func(err error) func(*offsetSink, []consumer.Record) error {
+		return func(*offsetSink, []consumer.Record) error { return err }
+	}
+	for name, of := range map[string]struct {
+		rows int
+		fail func(*offsetSink, []consumer.Record) error
+	}{
+		"an error without a mark": {50_000, whole(errWrite)},
+		"RetryAfter":              {6000, whole(consumer.RetryAfter(errWrite, 20*time.Second))},
+		"Busy":                    {6000, whole(consumer.Busy(errWrite))},
+		"Unavailable":             {6000, whole(consumer.Unavailable(errWrite))},
+		"BatchErrors for the end of the batch": {6000, func(s *offsetSink, batch []consumer.Record) error {
+			s.store(batch[:100])
+			return failFrom(100, len(batch), errWrite)
+		}},
+		"BatchErrors for a sorted batch": {6000, func(_ *offsetSink, batch []consumer.Record) error {
+			slices.SortFunc(batch[300:], func(a, b consumer.Record) int { return cmp.Compare(b.Offset, a.Offset) })
+			return failFrom(0, len(batch), errWrite)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 6, func(t *testing.T, fl *fleet) {
+				fl.distinctBacklog(of.rows)
+				s, calls := &offsetSink{next: map[int32]int64{}}, 0
+				err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
+					time.Sleep(5 * time.Millisecond)
+					calls++
+					if calls == 3 {
+						return of.fail(s, batch)
+					}
+					s.store(batch)
+					return nil
+				})
+				require.NoError(t, err)
+				require.Equal(t, of.rows, s.rows)
+			})
+		})
+	}
+}
+
+func TestRecordsThatComeAloneKeepTheOrderOfTheirPartition(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 300)
+		s, calls := &offsetSink{next: map[int32]int64{}}, 0
+		err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
+			calls++
+			if calls > 1 {
+				s.store(batch)
+				return nil
+			}
+			batch[50], batch[250] = batch[250], batch[50] // so the error may be about either
+			failed := failFrom(0, len(batch), consumer.ErrNotTried)
+			failed[50] = errWrite
+			return failed
+		})
+		require.NoError(t, err)
+		require.Equal(t, 300, s.rows)
+	})
+}
+
+func TestABadRowCostsASinkThatStoresItsOffsetsNoOtherRow(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.distinctBacklog(6000)
+		s := &offsetSink{next: map[int32]int64{}}
+		err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
+			if hasValue(batch, "123") {
+				return errWrite
+			}
+			s.store(batch)
+			return nil
+		}, consumer.DeadLetter("dead"))
+		require.NoError(t, err)
+		require.Equal(t, 5999, s.rows)
+		require.Equal(t, []string{"123"}, valuesOf(fl.all("dead")))
+	}, fakebroker.Topic("dead", 1))
+}
+
+func TestWhichRecordsWaitForAFailedBatch(t *testing.T) {
+	plain := func([]consumer.Record) error { return errWrite }
+	for name, of := range map[string]struct {
+		fail      func(batch []consumer.Record) error
+		opts      []consumer.RunOption
+		overtakes bool
+	}{
+		"one batch at a time": {fail: plain, opts: []consumer.RunOption{consumer.BatchRecords(10)}},
+		"no later record is done": {fail: func(batch []consumer.Record) error {
+			return consumer.BatchErrors{len(batch) - 1: errWrite}
+		}},
+		"a later record is a dead letter": {opts: []consumer.RunOption{consumer.DeadLetter("dead")}, fail: func(batch []consumer.Record) error {
+			return consumer.BatchErrors{len(batch) - 2: errWrite, len(batch) - 1: consumer.Permanent(errWrite)}
+		}},
+		"a later record is done": {overtakes: true, fail: func([]consumer.Record) error { return consumer.BatchErrors{3: errWrite} }},
+		"a later record of the key is reported as done": {overtakes: true, fail: func(batch []consumer.Record) error {
+			return consumer.BatchErrors{len(batch) - 1 - 97: errWrite}
+		}},
+		"Concurrency": {fail: plain, overtakes: true, opts: []consumer.RunOption{consumer.Concurrency(2), consumer.BatchRecords(10)}},
+		"SetAside":    {fail: plain, overtakes: true, opts: []consumer.RunOption{consumer.SetAside(1 << 20), consumer.BatchRecords(10)}},
+		"RetryTopic": {fail: plain, overtakes: true, opts: []consumer.RunOption{consumer.RetryTopic("retry", time.Minute),
+			consumer.Attempts(3), consumer.BatchRecords(10)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 400)
+				var mu sync.Mutex
+				var attempts []int
+				opts := append([]consumer.RunOption{consumer.BatchRecords(100), consumer.RetryBackoff(5 * time.Second)}, of.opts...)
+				batching(t, fl.member(), func(ctx context.Context, batch []consumer.Record) error {
+					mu.Lock()
+					defer mu.Unlock()
+					attempts = append(attempts, consumer.Attempt(ctx))
+					if batch[0].Offset == 0 && consumer.Attempt(ctx) == 1 {
+						return of.fail(batch)
+					}
+					return nil
+				}, opts...)
+				time.Sleep(time.Minute)
+				mu.Lock()
+				defer mu.Unlock()
+				require.Contains(t, attempts, 2)
+				require.Equal(t, of.overtakes, slices.Index(attempts, 2) > 1, "the attempts of the calls: %v", attempts)
+				require.Equal(t, map[int32]int64{0: 400}, fl.committed(0))
+			}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
+		})
+	}
+}
+
+func TestOtherPartitionsDoNotWaitForAFailedBatch(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.writeTo("orders", 0, 10)
+		s := &sink{fails: func(_ int, batch []consumer.Record) error {
+			if batch[0].Partition == 0 && batch[0].Offset == 0 {
+				return consumer.RetryAfter(errWrite, time.Hour)
+			}
+			return nil
+		}}
+		batching(t, fl.member(), s.write)
+		time.Sleep(5 * time.Second)
+		fl.writeTo("orders", 0, 20)
+		fl.writeTo("orders", 1, 7)
+		time.Sleep(5 * time.Second)
+		require.Equal(t, []int{7}, s.written())
+	})
+}
+
+func TestOneBatchAtATimeKeepsUpWithOneBadRecordIn50(t *testing.T) {
+	const seconds, limit = 600, 150 * time.Second
+	isBad := func(r consumer.Record) bool {
+		n, _ := strconv.Atoi(string(r.Value))
+		return n%50 == 7
+	}
+	plain := func(batch []consumer.Record) error {
+		if slices.ContainsFunc(batch, isBad) {
+			return errWrite
+		}
+		return nil
+	}
+	named := func(batch []consumer.Record) error {
+		failed := consumer.BatchErrors{}
+		for i, r := range batch {
+			if isBad(r) {
+				failed[i] = errWrite
+			}
+		}
+		return failed
+	}
+	for name, of := range map[string]struct {
+		partitions, rate int
+		result           func([]consumer.Record) error
+	}{
+		"errors without a mark":                {6, 30, plain},
+		"errors without a mark, one partition": {1, 12, plain},
+		"BatchErrors":                          {6, 30, named},
+		"BatchErrors, one partition":           {1, 30, named},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, of.partitions, func(t *testing.T, fl *fleet) {
+				var mu sync.Mutex
+				var longest time.Duration
+				done := map[string]bool{}
+				batching(t, fl.member(), func(_ context.Context, batch []consumer.Record) error {
+					mu.Lock()
+					defer mu.Unlock()
+					err := of.result(batch)
+					for _, r := range batch {
+						if err != errWrite && !isBad(r) {
+							done[string(r.Value)] = true
+							longest = max(longest, time.Since(r.Timestamp))
+						}
+					}
+					return err
+				}, consumer.DeadLetter("dead"))
+
+				p, err := producer.New(fl.cl)
+				require.NoError(t, err)
+				for i := range seconds / 2 {
+					fl.writeDistinct(p, 2*i*of.rate, 2*of.rate)
+					time.Sleep(2 * time.Second)
+				}
+				require.NoError(t, p.Close())
+				time.Sleep(limit)
+
+				mu.Lock()
+				defer mu.Unlock()
+				t.Logf("a good record has waited for up to %s", longest)
+				require.Equal(t, seconds*of.rate*49/50, len(done))
+				require.Less(t, longest, limit)
+			}, fakebroker.Topic("dead", 1))
+		})
+	}
+}
