@@ -78,7 +78,7 @@ func New(opts ...Option) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: &cfg, log: cfg.Logger, budget: core.NewBudget(cfg.MemoryBudget), links: make(map[linkKey]*link), working: make(map[*link]int)}
+	c := &Client{cfg: &cfg, log: cfg.Logger, budget: cfg.newBudget(), links: make(map[linkKey]*link), working: make(map[*link]int)}
 	if c.log == nil {
 		c.log = slog.New(warnings{slog.Default().Handler()})
 	}

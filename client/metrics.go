@@ -58,7 +58,7 @@ type Metrics struct {
 	Connections   int64          // connections that are open now
 	BufferedBytes int64          // bytes held by producers and not yet acknowledged
 	BudgetUsed    int64          // bytes of Config.MemoryBudget that are in use
-	BudgetLimit   int64          // Config.MemoryBudget; zero if there is no limit
+	BudgetLimit   int64          // Config.MemoryBudget, and what a derived one has grown by; zero if there is no limit
 	Lag           []PartitionLag // lag of each partition being consumed, sorted
 	StreamTasks   []StreamTask   // tasks of the txn/stream applications that run on this client, sorted
 	Waits         []Wait         // work that is making no progress, oldest first

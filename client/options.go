@@ -125,8 +125,15 @@ func SetupTimeout(first, most time.Duration) Option {
 // AutoCreateTopics lets metadata requests create topics (allow.auto.create.topics).
 func AutoCreateTopics(on bool) Option { return func(c *Config) { c.AutoCreateTopics = on } }
 
-// MemoryBudget limits the total memory that the producers and consumers of this client hold, in bytes.
-func MemoryBudget(bytes int64) Option { return func(c *Config) { c.MemoryBudget = bytes } }
+// MemoryBudget limits the total memory that the producers and consumers of this client hold, in bytes. Zero means no
+// budget.
+//
+// If GOMEMLIMIT is below 768 MiB, the default is a third of it, and at least 8 MiB. Otherwise there is no budget by
+// default. Such a derived budget only keeps consumers from fetching far ahead. Producers keep their buffer.memory, each
+// consumer.SetAside is added to the budget, and records that are stuck do not count.
+func MemoryBudget(bytes int64) Option {
+	return func(c *Config) { c.MemoryBudget, c.derivedBudget = bytes, 0 }
+}
 
 // PushMetrics lets the client push the metrics that the cluster subscribes to (enable.metrics.push). It is on by
 // default.

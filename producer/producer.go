@@ -134,8 +134,9 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ageSteps, 1),
 	}
 	memory := cfg.BufferMemory
-	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {
-		p.mem.Shared, memory = seam.BudgetOf(cl), min(memory, limit)
+	// Under a derived budget, a producer whose broker is down would block the others, and TrySubmit would fail early.
+	if budget := seam.BudgetOf(cl); budget.Limit() > 0 && !budget.Derived() {
+		p.mem.Shared, memory = budget, min(memory, budget.Limit())
 	}
 	p.requestSize, p.recordSize = cfg.MaxRequestSize, cfg.expectedRecordSize()
 	p.sizes = sizing.Fixed(cfg.BatchSize)

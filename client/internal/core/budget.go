@@ -14,9 +14,13 @@ import (
 //
 // Fetched records are often released only after their handlers have produced something. To prevent a deadlock, fetching
 // may use only three quarters of the limit, and other callers get their quarter without waiting for fetches.
+//
+// A derived budget is one that the program has not asked for, so it must stop nothing that would work without it. Only
+// fetching uses it, and Grow and ExcludeHeld add to the share of fetching.
 type Budget struct {
 	whole *Budget // set in the result of ForFetching, which has no other field set
 
+	derived  bool
 	resident atomic.Int64
 
 	mu      sync.Mutex
@@ -24,6 +28,8 @@ type Budget struct {
 	used    int64
 	fetched int64 // the part of used that fetching holds
 	fetches int64 // how often fetching has acquired bytes
+	grown   int64 // see Grow
+	stuck   int64 // the part of fetched that does not count; see ExcludeHeld
 	waiters []*budgetWaiter
 }
 
@@ -35,6 +41,36 @@ type budgetWaiter struct {
 
 // NewBudget returns a budget of limit bytes. Zero or less means no limit.
 func NewBudget(limit int64) *Budget { return &Budget{limit: limit} }
+
+// NewDerivedBudget returns a derived budget of limit bytes.
+func NewDerivedBudget(limit int64) *Budget { return &Budget{limit: limit, derived: true} }
+
+// Derived reports whether the budget is from NewDerivedBudget.
+func (b *Budget) Derived() bool {
+	b, _ = b.account()
+	return b.derived
+}
+
+// Grow lets fetching hold n more bytes of a derived budget. A negative n takes that back.
+func (b *Budget) Grow(n int64) {
+	b, _ = b.account()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.grown += n
+	b.grant()
+}
+
+// ExcludeHeld makes a derived budget ignore the bytes that fetching holds now, until they are released. Call it when
+// they are stuck, as behind records that wait for a retry. Any other budget stays as it is.
+func (b *Budget) ExcludeHeld() {
+	b, _ = b.account()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.derived {
+		b.stuck = b.fetched
+		b.grant()
+	}
+}
 
 // ForFetching returns a view of the budget for fetched records. Release bytes on the view on which they were acquired.
 func (b *Budget) ForFetching() *Budget {
@@ -105,7 +141,7 @@ func (b *Budget) Charge(n int64) {
 	b.add(n, fetching)
 }
 
-// Limit is the most that may be held; zero or less means no limit.
+// Limit is the limit with which the budget was created; zero or less means no limit.
 func (b *Budget) Limit() int64 {
 	b, _ = b.account()
 	return b.limit
@@ -117,18 +153,19 @@ func (b *Budget) Release(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.add(-n, fetching)
+	b.stuck = min(b.stuck, b.fetched)
 	if short := min(b.fetched, b.used-b.fetched); short < 0 {
 		panic(fmt.Sprintf("client: memory budget released %d bytes more than were acquired", -short))
 	}
 	b.grant()
 }
 
-// Used returns how many bytes are held, and the limit.
+// Used returns how many bytes are held, and the limit with all that was added to it.
 func (b *Budget) Used() (used, limit int64) {
 	b, _ = b.account()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.used, b.limit
+	return b.used, b.limit + b.added()
 }
 
 // Fetches returns how often fetching has acquired bytes. While it grows, a fetch that waits will get its turn.
@@ -146,6 +183,9 @@ func (b *Budget) Resident() *atomic.Int64 {
 	return &b.resident
 }
 
+// added returns what a derived budget allows beyond its limit. The caller holds b.mu.
+func (b *Budget) added() int64 { return b.grown + b.stuck }
+
 func (b *Budget) add(n int64, fetching bool) {
 	b.used += n
 	if fetching {
@@ -155,7 +195,7 @@ func (b *Budget) add(n int64, fetching bool) {
 
 // take acquires n bytes if they fit and the request may overtake the waiters in ahead.
 func (b *Budget) take(n int64, fetching bool, ahead []*budgetWaiter) bool {
-	fits, others := b.used+n <= b.limit || b.used == 0, b.used-b.fetched
+	fits, others := b.used+n <= b.limit+b.added() || b.used == 0, b.used-b.fetched
 	var ok bool
 	switch {
 	case b.limit <= 0:
@@ -178,7 +218,7 @@ func (b *Budget) take(n int64, fetching bool, ahead []*budgetWaiter) bool {
 
 // withinFetchShare reports whether fetching stays within its three quarters with n more bytes.
 func (b *Budget) withinFetchShare(n int64) bool {
-	return b.fetched == 0 || b.fetched+n <= b.limit-b.limit/4
+	return b.fetched == 0 || b.fetched+n <= b.limit-b.limit/4+b.added()
 }
 
 func (b *Budget) grant() {

@@ -23,3 +23,23 @@ func TestFetchingLeavesAQuarterToOthers(t *testing.T) {
 		require.True(t, b.TryAcquire(74), "others may take what fetching does not")
 	})
 }
+
+func TestADerivedBudgetIgnoresStuckBytesUntilTheyAreReleased(t *testing.T) {
+	b := NewDerivedBudget(100).ForFetching()
+	require.True(t, b.TryAcquire(75))
+	require.False(t, b.TryAcquire(25))
+	b.ExcludeHeld()
+	require.True(t, b.TryAcquire(75))
+	require.False(t, b.TryAcquire(1))
+
+	b.Release(150)
+	require.True(t, b.TryAcquire(75))
+	require.False(t, b.TryAcquire(1), "the budget has its first size again")
+	b.Grow(1000)
+	require.True(t, b.TryAcquire(1000), "fetching gets all that was added")
+
+	chosen := NewBudget(100).ForFetching()
+	require.True(t, chosen.TryAcquire(75))
+	chosen.ExcludeHeld()
+	require.False(t, chosen.TryAcquire(1))
+}

@@ -153,10 +153,15 @@ func (r *reservation) starve() error {
 	if idle {
 		d.evict(true)
 	}
+	starvedBefore := r.starved
 	// Other fetches may merely have reserved the memory. Then one of them makes room within fetch.max.wait.ms.
 	r.setStarved(lacks && time.Since(r.moved) >= max(r.f.MaxWait+smallAfter, starvedAfter))
+	stuck := idle && starvedBefore && r.starved // neither an eviction nor a batch that has started early has freed enough
 	d.mu.Unlock()
 
+	if stuck {
+		d.budget.ExcludeHeld()
+	}
 	if !idle {
 		return nil
 	}

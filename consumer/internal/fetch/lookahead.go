@@ -35,8 +35,7 @@ type scout struct {
 func (d *Driver) newCache() *ahead.Cache {
 	cfg := ahead.Config{Open: d.opts.Processor.Opener(), Options: d.opts.readOptions(), Go: d.group.Go}
 	if d.resident.budget > 0 {
-		// These bytes do not count as fetched ahead. They would park the fetch that has to arrive before they run out.
-		cfg.Charge = d.ChargeAside
+		cfg.Charge = d.chargeDecompressed
 	}
 	return ahead.New(cfg)
 }
