@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
-// programs are those of TestExportsEqualThoseOfTheRelease. They must compile with the release.
+// programs are those of TestExportsEqualTheGoldenFile.
 var programs = map[string]func(*program){
 	"Send":                     sendInEachWay,
 	"Send to a changed topic":  sendToAChangedTopic,

@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// This file turns what a program exports into text without times and ids. See TestExportsEqualThoseOfTheRelease.
+// This file turns what a program exports into text without times and ids. See TestExportsEqualTheGoldenFile.
 
 // report collects lines in any order, and counts equal ones.
 type report struct {
