@@ -26,9 +26,6 @@ const scenarios = "fakebroker/interop/releases"
 // judged is all that a side takes from its own tree.
 var judged = []string{"go.mod", "go.sum", "wire", "client", "producer", "groupmember", "admin", "consumer", "txn"}
 
-// mostReleases is the number of releases with which the scenarios must compile.
-const mostReleases = 2
-
 type release struct{ version, commit string }
 
 // releaseRow matches a row of the first table in RELEASING.md.
@@ -54,8 +51,8 @@ func openRepository(ctx context.Context) (*repository, error) {
 	for _, row := range releaseRow.FindAllStringSubmatch(string(page), -1) {
 		r.releases = append(r.releases, release{row[1], row[2]})
 	}
-	if len(r.releases) < mostReleases {
-		return nil, fmt.Errorf("RELEASING.md has %d rows that match %s, and needs two", len(r.releases), releaseRow)
+	if len(r.releases) == 0 {
+		return nil, fmt.Errorf("RELEASING.md has no row that matches %s", releaseRow)
 	}
 	return r, nil
 }
@@ -64,13 +61,7 @@ func (r *repository) indexOf(version string) int {
 	return slices.IndexFunc(r.releases, func(x release) bool { return x.version == version })
 }
 
-// choose returns the last count releases, the newest first, and the release whose broker all sides get. That broker
-// does not depend on count, so a seed is the same scenario with one release and with two.
-func (r *repository) choose(count int) (compared []release, broker release) {
-	newestFirst := slices.Clone(r.releases)
-	slices.Reverse(newestFirst)
-	return newestFirst[:count], newestFirst[mostReleases-1]
-}
+func (r *repository) last() release { return r.releases[len(r.releases)-1] }
 
 // files returns the files of a directory, a release or a commit.
 func (r *repository) files(ctx context.Context, name string) (fs.FS, error) {
@@ -86,25 +77,22 @@ func (r *repository) files(ctx context.Context, name string) (fs.FS, error) {
 	return zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
 }
 
-// buildSides compiles the scenarios for the change and for the last count releases, in the directory scratch.
-func buildSides(ctx context.Context, scratch string, count int, change string) (*sides, error) {
+// buildSides compiles the scenarios for the change and for the last release, in the directory scratch.
+func buildSides(ctx context.Context, scratch string, change string) (*sides, error) {
 	r, err := openRepository(ctx)
 	if err != nil {
 		return nil, err
 	}
-	compared, older := r.choose(count)
-	broker, err := r.files(ctx, older.version)
+	last := r.last().version
+	broker, err := r.files(ctx, last)
 	if err != nil {
 		return nil, err
 	}
 
 	s := &sides{prices: accepted.Prices, failures: known.Of(known.Releases)}
-	for _, x := range compared {
-		built, err := r.build(ctx, filepath.Join(scratch, x.version), x.version, broker)
-		if err != nil {
-			return nil, err
-		}
-		s.releases = append(s.releases, &side{name: x.version, run: built})
+	s.release = &side{name: last}
+	if s.release.run, err = r.build(ctx, filepath.Join(scratch, last), last, broker); err != nil {
+		return nil, err
 	}
 
 	s.change = &side{name: change}
@@ -116,7 +104,7 @@ func buildSides(ctx context.Context, scratch string, count int, change string) (
 }
 
 // build makes one module in dir from the SDK of name, the given broker, and the scenarios of this tree. That compiles
-// because no exported name of the SDK is ever removed.
+// as long as the SDK has the names that this broker and its registry use.
 func (r *repository) build(ctx context.Context, dir, name string, broker fs.FS) (runner, error) {
 	sdk, err := r.files(ctx, name)
 	if err != nil {
@@ -133,10 +121,8 @@ func (r *repository) build(ctx context.Context, dir, name string, broker fs.FS) 
 	}
 
 	tags := []string{"side"} // it leaves out the tests that need a package of this tree's broker
-	if i := r.indexOf(name); i >= 0 {
-		for _, later := range r.releases[i+1:] {
-			tags = append(tags, "before_"+later.version)
-		}
+	if r.indexOf(name) >= 0 {
+		tags = append(tags, "released")
 	}
 	// With -trimpath, Go's build cache does not depend on dir.
 	binary := filepath.Join(dir, "scenario.exe")

@@ -25,15 +25,11 @@ type side struct {
 }
 
 type sides struct {
-	change   *side
-	releases []*side // the newest first
+	change, release *side
 
 	prices   []accepted.Price
 	failures []known.Failure
 }
-
-// last returns the last release.
-func (s *sides) last() *side { return s.releases[0] }
 
 // comparison compares one seed. It remembers each run, and the first error: after that, nothing is worse.
 type comparison struct {
@@ -66,19 +62,19 @@ func (c *comparison) outcome(of *side, s scenario.Scenario, rerun int) *outcome.
 }
 
 // leftOut reports whether the release cannot judge the scenario.
-func (c *comparison) leftOut(release *side, s scenario.Scenario) bool {
-	o := c.outcome(release, s, 0)
+func (c *comparison) leftOut(s scenario.Scenario) bool {
+	o := c.outcome(c.release, s, 0)
 	return o.Needs != "" || o.MostlyWrong()
 }
 
 // worse returns the measures in which the change is worse than the release in each of some runs. If among is not nil,
 // only those measures count.
-func (c *comparison) worse(release *side, s scenario.Scenario, runs int, among []string) []string {
-	if c.leftOut(release, s) {
+func (c *comparison) worse(s scenario.Scenario, runs int, among []string) []string {
+	if c.leftOut(s) {
 		return nil
 	}
 	for rerun := range runs {
-		now := c.outcome(c.change, s, rerun).WorseThan(c.outcome(release, s, rerun))
+		now := c.outcome(c.change, s, rerun).WorseThan(c.outcome(c.release, s, rerun))
 		if among != nil {
 			now = slices.DeleteFunc(now, func(name string) bool { return !slices.Contains(among, name) })
 		}
@@ -91,8 +87,8 @@ func (c *comparison) worse(release *side, s scenario.Scenario, runs int, among [
 }
 
 // choices returns those that a scenario makes on either side. A choice that depends on one that is left out is not made.
-func (c *comparison) choices(release *side, s scenario.Scenario) []draw.Choice {
-	all := slices.Clone(c.outcome(release, s, 0).Choices)
+func (c *comparison) choices(s scenario.Scenario) []draw.Choice {
+	all := slices.Clone(c.outcome(c.release, s, 0).Choices)
 	for _, choice := range c.outcome(c.change, s, 0).Choices {
 		if !slices.Contains(all, choice) {
 			all = append(all, choice)

@@ -68,11 +68,9 @@ func takes(seconds float64) func(program, *outcome.Outcome) {
 	return func(_ program, o *outcome.Outcome) { o.Set(delay, seconds) }
 }
 
-func compare(t *testing.T, change func(program, *outcome.Outcome), releases ...*side) *comparison {
-	if releases == nil {
-		releases = []*side{fake("v2", healthy), fake("v1", healthy)}
-	}
-	return (&sides{change: fake("this tree", change), releases: releases}).newComparison(t.Context())
+// compare compares a change with the release v2.
+func compare(t *testing.T, change, release func(program, *outcome.Outcome)) *comparison {
+	return (&sides{change: fake("this tree", change), release: fake("v2", release)}).newComparison(t.Context())
 }
 
 func TestAFlaggedSeedKeepsOnlyTheChoicesThatLoseRecords(t *testing.T) {
@@ -83,7 +81,7 @@ func TestAFlaggedSeedKeepsOnlyTheChoicesThatLoseRecords(t *testing.T) {
 		if p.slow {
 			o.Set(delay, 60)
 		}
-	})
+	}, healthy)
 
 	flag := c.judge(drawn).flag
 	require.NotNil(t, flag)
@@ -104,7 +102,7 @@ func TestLuckInOneRunRemovesNoChoice(t *testing.T) {
 		if p.kill || p.rerun == 0 {
 			o.Set(lost, 3)
 		}
-	})
+	}, healthy)
 	assert.Equal(t, "kill=true", c.judge(drawn).flag.small.Only)
 }
 
@@ -119,38 +117,16 @@ func TestWhatIsNotFlagged(t *testing.T) {
 			o.Set([]outcome.Measure{lost, delay}[p.rerun%2], 100)
 		},
 	} {
-		assert.Equal(t, result{}, compare(t, change).judge(drawn), name)
+		assert.Equal(t, result{}, compare(t, change, healthy).judge(drawn), name)
 	}
 }
 
-func TestOnlyTheLastReleaseFlags(t *testing.T) {
-	c := compare(t, loses(3), fake("v2", healthy), fake("v1", loses(3)))
-	assert.Equal(t, "v2", c.judge(drawn).flag.release.name)
-
-	c = compare(t, loses(3), fake("v2", loses(3)), fake("v1", healthy))
-	r := c.judge(drawn)
-	assert.Nil(t, r.flag)
-	require.NotNil(t, r.older)
-	assert.Equal(t, "v1", r.older.release.name)
-	for run := range c.runs {
-		assert.Equal(t, drawn, run.scenario, "it is not made smaller")
-	}
-}
-
-func TestTheBrokerIsTheSameWithOneReleaseAndWithTwo(t *testing.T) {
-	v1, v2, v3 := release{version: "v1"}, release{version: "v2"}, release{version: "v3"}
-	r := repository{releases: []release{v1, v2, v3}}
-
-	compared, broker := r.choose(*releases)
-	assert.Equal(t, []release{v3}, compared, "the default")
-	assert.Equal(t, v2, broker)
-	compared, broker = r.choose(2)
-	assert.Equal(t, []release{v3, v2}, compared)
-	assert.Equal(t, v2, broker)
+func TestWhatTheReleaseHasTooIsNotFlagged(t *testing.T) {
+	assert.Equal(t, result{}, compare(t, loses(3), loses(3)).judge(drawn))
 }
 
 func TestACrashIsFlagged(t *testing.T) {
-	c := compare(t, crashes)
+	c := compare(t, crashes, healthy)
 	assert.Equal(t, []string{"crashes"}, c.judge(drawn).flag.measures)
 }
 
@@ -159,15 +135,15 @@ func TestAReleaseThatCannotJudgeIsLeftOut(t *testing.T) {
 		"mostly wrong":    func(_ program, o *outcome.Outcome) { o.Wrong = 0.6 },
 		"lacks an option": func(_ program, o *outcome.Outcome) { o.Needs = "Grace" },
 	} {
-		c := compare(t, func(_ program, o *outcome.Outcome) { o.Set(lost, 3) }, fake("v2", release))
+		c := compare(t, func(_ program, o *outcome.Outcome) { o.Set(lost, 3) }, release)
 		assert.Equal(t, result{leftOut: true}, c.judge(drawn), name)
 	}
 }
 
 func TestAPriceExplainsOnlyWhatItsRemedyCures(t *testing.T) {
-	price := accepted.Price{Name: "slower", Release: "v2", Areas: []string{"producer"}, Measures: []string{delay.Name}, Remedy: "remedy=true"}
+	price := accepted.Price{Name: "slower", Areas: []string{"producer"}, Measures: []string{delay.Name}, Remedy: "remedy=true"}
 	judge := func(price accepted.Price, change func(program, *outcome.Outcome)) result {
-		c := compare(t, change, fake("v2", healthy))
+		c := compare(t, change, healthy)
 		c.prices = []accepted.Price{price}
 		return c.judge(drawn)
 	}
@@ -188,19 +164,17 @@ func TestAPriceExplainsOnlyWhatItsRemedyCures(t *testing.T) {
 	assert.NotNil(t, judge(price, curable(delay)).flag, "it adds more than that")
 	price.MostAdded = 60
 	assert.Nil(t, judge(price, curable(delay)).flag)
-	price.Release = "v1"
-	assert.NotNil(t, judge(price, curable(delay)).flag, "v2 has that price too")
 }
 
 // slower is a price that excuses ten times the delay of a release, and five seconds more.
 var slower = accepted.Price{
-	Name: "slower", Release: "v2", Areas: []string{"producer"}, Measures: []string{delay.Name},
+	Name: "slower", Areas: []string{"producer"}, Measures: []string{delay.Name},
 	MostTimes: 10, MostAdded: 5,
 }
 
 func TestTheBoundOfAPriceGrowsWithTheValueOfTheRelease(t *testing.T) {
 	isFlagged := func(before, now float64) bool {
-		c := compare(t, takes(now), fake("v2", takes(before)))
+		c := compare(t, takes(now), takes(before))
 		c.prices = []accepted.Price{slower}
 		return c.judge(drawn).flag != nil
 	}
@@ -213,7 +187,7 @@ func TestTheBoundOfAPriceGrowsWithTheValueOfTheRelease(t *testing.T) {
 
 func TestARunThatCannotStartIsAnError(t *testing.T) {
 	broken := errors.New("no such file")
-	c := compare(t, healthy)
+	c := compare(t, healthy, healthy)
 	c.change.run = func(context.Context, scenario.Scenario, scenario.Run) (*outcome.Outcome, error) { return nil, broken }
 	assert.Nil(t, c.judge(drawn).flag)
 	assert.ErrorIs(t, c.err, broken)

@@ -2,10 +2,9 @@
 // .ci/run, and needs the git history.
 //
 //	go run ./releases                                        1,000 seeds of each area
-//	go run ./releases -releases 2                            also with the release before the last
 //	go run ./releases -area producer -first 5001 -seeds 200
 //	go run ./releases -area producer -seed 17 -log           one scenario, with the log of each side
-//	go run ./releases -change v0.6.0                         the false alarms, if that is the last release
+//	go run ./releases -change v0.7.0                         the false alarms, if that is the last release
 //
 // # Scenarios
 //
@@ -17,11 +16,11 @@
 //	typed     consumers that decode Avro with a schema registry         internal/service
 //	streams   applications of txn/stream                                internal/streams
 //
-// The scenarios are compiled once for each side, with that side's SDK and wire. All sides get the broker and the
-// schema registry of the release before the last, also if only the last is compared. So a flag is about the SDK.
+// The scenarios are compiled once for each side, with that side's SDK and wire. Both sides get the broker and the
+// schema registry of the release. So a flag is about the SDK.
 //
-// Scenarios may therefore use only the API of that older release. To draw a newer option, keep it in a variable, and
-// set that in a file with the build constraint !before_VERSION. Call outcome.Lacks if it is drawn and nil.
+// Scenarios may therefore use only the API that both sides have. To draw a newer option, keep it in a variable, and
+// set that in a file with the build constraint !released. Call outcome.Lacks if it is drawn and nil.
 //
 // # Flags
 //
@@ -30,7 +29,6 @@
 // removes all choices that a flag does not need, and prints the rest in words. Someone must read that.
 //
 // A seed is not flagged if a price of internal/accepted explains it. The summary of the area counts those by price.
-// A seed that is worse only than with the older release is printed and counted, but neither flagged nor made smaller.
 //
 // The program also runs the known failures of fakebroker/internal/sim/known, and prints each with its figure. One is
 // flagged if its first run crashes, lacks the measure, or is above the bound. Whatever the bound, it is also flagged if

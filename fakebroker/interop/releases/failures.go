@@ -12,18 +12,18 @@ import (
 func (c *comparison) reportFailure(f known.Failure) (report string, flagged bool) {
 	s := scenario.Scenario{Area: f.Area, Seed: f.Seed, Only: f.Program}
 	report = fmt.Sprintf("%s seed %d is a known failure: %s\n    %s; at most %g\n",
-		f.Area, f.Seed, f.Cause, c.figures(c.last(), s, f.Measure), f.AtMost)
+		f.Area, f.Seed, f.Cause, c.figures(s, f.Measure), f.AtMost)
 
 	objection := c.objection(f, s)
 	if objection == "" {
 		return report, false
 	}
-	return report + fmt.Sprintf("  It is flagged: %s\n  %s\n", objection, c.logCommand(c.last(), s)), true
+	return report + fmt.Sprintf("  It is flagged: %s\n  %s\n", objection, logCommand(s)), true
 }
 
 // objection returns why the list does not excuse the run of a known failure, or "" if it does.
 func (c *comparison) objection(f known.Failure, s scenario.Scenario) string {
-	last := c.last()
+	last := c.release
 	now := c.outcome(c.change, s, 0)
 	value, measured := now.Values[f.Measure]
 	switch {
@@ -36,13 +36,13 @@ func (c *comparison) objection(f known.Failure, s scenario.Scenario) string {
 	}
 
 	// Only a failure that the last release has too may be in the list, whatever its bound says.
-	if c.leftOut(last, s) {
+	if c.leftOut(s) {
 		return last.name + " cannot judge this program, so list a smaller one"
 	}
 	if !c.shows(last, s, f.Measure) {
 		return last.name + " does not have this failure, so it must not be in the list"
 	}
-	if measures, _ := c.regressed(last, s); measures != nil {
+	if measures, _ := c.regressed(s); measures != nil {
 		return fmt.Sprintf("it is worse than with %s in %s", last.name, strings.Join(measures, ", "))
 	}
 	return ""

@@ -20,8 +20,7 @@ var (
 	seeds = flag.Uint64("seeds", 1000, "how many seeds of each area")
 	jobs  = flag.Int("jobs", runtime.NumCPU(), "how many seeds to run at once")
 
-	releases = flag.Int("releases", 1, "how many of the last releases to compare with: 1 or 2")
-	change   = flag.String("change", "", "the checkout, release or commit to judge (default this tree)")
+	change = flag.String("change", "", "the checkout, release or commit to judge (default this tree)")
 
 	seed    = flag.Uint64("seed", 0, "compare only this scenario of -area, and print all its measures")
 	only    = flag.String("only", "", "with -seed: its choices as NAME=VALUE,...; all others are plain")
@@ -54,8 +53,6 @@ func checkFlags() error {
 		return errors.New("-only and -log need -seed")
 	case *first == 0 || *jobs < 1:
 		return errors.New("-first and -jobs must be at least 1")
-	case *releases < 1 || *releases > mostReleases:
-		return errors.New("-releases must be 1 or 2")
 	}
 	_, err := scenario.Scenario{Only: *only}.Source(0)
 	return err
@@ -71,7 +68,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	sides, err := buildSides(ctx, scratch, *releases, *change)
+	sides, err := buildSides(ctx, scratch, *change)
 	if err != nil {
 		return err
 	}

@@ -14,17 +14,11 @@ import (
 
 // report returns what there is to say of a seed, which is mostly nothing.
 func (c *comparison) report(s scenario.Scenario, r result) string {
-	switch {
-	case r.flag != nil:
+	if r.flag != nil {
 		return c.describe(r.flag)
-	case r.older != nil:
-		return c.describeOlder(r.older)
 	}
-
-	for _, release := range c.releases { // that can be a mistake in the scenario
-		if o := c.outcome(release, s, 0); o.HasCrashed() {
-			return fmt.Sprintf("%s seed %d crashes with %s: %s\n", s.Area, s.Seed, release.name, o.Error)
-		}
+	if o := c.outcome(c.release, s, 0); o.HasCrashed() { // that can be a mistake in the scenario
+		return fmt.Sprintf("%s seed %d crashes with %s: %s\n", s.Area, s.Seed, c.release.name, o.Error)
 	}
 	return ""
 }
@@ -32,9 +26,9 @@ func (c *comparison) report(s scenario.Scenario, r result) string {
 // describe returns the report of a flagged seed.
 func (c *comparison) describe(f *flaggedResult) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s seed %d is worse than with %s\n", f.drawn.Area, f.drawn.Seed, f.release.name)
+	fmt.Fprintf(&b, "\n%s seed %d is worse than with %s\n", f.drawn.Area, f.drawn.Seed, c.release.name)
 	for _, measure := range f.measures {
-		fmt.Fprintf(&b, "    %s\n", c.figures(f.release, f.drawn, measure))
+		fmt.Fprintf(&b, "    %s\n", c.figures(f.drawn, measure))
 	}
 
 	if f.small == f.drawn {
@@ -42,37 +36,26 @@ func (c *comparison) describe(f *flaggedResult) string {
 	} else {
 		b.WriteString("  Made smaller:\n")
 	}
-	for _, sentence := range c.outcome(f.release, f.small, 0).Story {
+	for _, sentence := range c.outcome(c.release, f.small, 0).Story {
 		fmt.Fprintf(&b, "    %s\n", sentence)
 	}
 	if f.small != f.drawn {
-		for _, measure := range c.worse(f.release, f.small, 1, nil) {
-			fmt.Fprintf(&b, "    => %s\n", c.figures(f.release, f.small, measure))
+		for _, measure := range c.worse(f.small, 1, nil) {
+			fmt.Fprintf(&b, "    => %s\n", c.figures(f.small, measure))
 		}
 	}
 	if err := c.outcome(c.change, f.small, 0).Error; err != "" {
 		fmt.Fprintf(&b, "    => the last error: %s\n", err)
 	}
 
-	fmt.Fprintf(&b, "  %s\n\n", c.logCommand(f.release, f.small))
-	return b.String()
-}
-
-// describeOlder returns the report of a seed that is worse only than with the older release.
-func (c *comparison) describeOlder(f *flaggedResult) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s seed %d is worse only than with %s\n", f.drawn.Area, f.drawn.Seed, f.release.name)
-	for _, measure := range f.measures {
-		fmt.Fprintf(&b, "    %s\n", c.figures(f.release, f.drawn, measure))
-	}
-	fmt.Fprintf(&b, "  %s\n", c.logCommand(f.release, f.drawn))
+	fmt.Fprintf(&b, "  %s\n\n", logCommand(f.small))
 	return b.String()
 }
 
 // figures returns a measure of the first run on both sides.
-func (c *comparison) figures(release *side, s scenario.Scenario, measure string) string {
-	before, now := c.outcome(release, s, 0), c.outcome(c.change, s, 0)
-	return fmt.Sprintf("%s: %s with %s, %s with %s", measure, figure(before, measure), release.name, figure(now, measure), c.change.name)
+func (c *comparison) figures(s scenario.Scenario, measure string) string {
+	before, now := c.outcome(c.release, s, 0), c.outcome(c.change, s, 0)
+	return fmt.Sprintf("%s: %s with %s, %s with %s", measure, figure(before, measure), c.release.name, figure(now, measure), c.change.name)
 }
 
 func figure(o *outcome.Outcome, measure string) string {
@@ -86,12 +69,9 @@ func figure(o *outcome.Outcome, measure string) string {
 	return fmt.Sprintf("%.3g", value.Is)
 }
 
-// logCommand returns the command that shows the log of a scenario, with a release among its sides.
-func (s *sides) logCommand(release *side, of scenario.Scenario) string {
+// logCommand returns the command that shows the log of a scenario.
+func logCommand(of scenario.Scenario) string {
 	command := of.LogCommand()
-	if release != s.last() {
-		command += " -releases 2"
-	}
 	if *change != "" {
 		command += " -change " + *change
 	}
@@ -100,7 +80,7 @@ func (s *sides) logCommand(release *side, of scenario.Scenario) string {
 
 // show prints the first run of one scenario on each side.
 func show(ctx context.Context, sides *sides, s scenario.Scenario) error {
-	all := append(slices.Clone(sides.releases), sides.change)
+	all := []*side{sides.release, sides.change}
 	outcomes := make([]*outcome.Outcome, len(all))
 	measures := map[string]bool{}
 	for i, side := range all {

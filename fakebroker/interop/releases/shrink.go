@@ -12,14 +12,14 @@ import (
 //
 // One run for each step is cheapest, but luck can then remove a choice that matters. In that case it goes back to the
 // last step that is flagged in all runs, and continues with all runs for each step.
-func (c *comparison) shrink(release *side, s scenario.Scenario, measures []string) scenario.Scenario {
-	values := c.outcome(release, s, 0).Values
+func (c *comparison) shrink(s scenario.Scenario, measures []string) scenario.Scenario {
+	values := c.outcome(c.release, s, 0).Values
 	graver := slices.DeleteFunc(slices.Clone(measures), func(name string) bool { return values[name].Minor })
 	if len(graver) > 0 {
 		measures = graver
 	}
 
-	small := shrinker{comparison: c, release: release, measures: measures, runs: 1, steps: []scenario.Scenario{s}}
+	small := shrinker{comparison: c, measures: measures, runs: 1, steps: []scenario.Scenario{s}}
 	small.removeChoices()
 	small.halveCounts()
 	small.runs = runsToFlag
@@ -36,17 +36,16 @@ func (c *comparison) shrink(release *side, s scenario.Scenario, measures []strin
 
 type shrinker struct {
 	*comparison
-	release  *side
 	measures []string
 	runs     int
 	steps    []scenario.Scenario // each is smaller than the one before it
 }
 
 func (s *shrinker) best() scenario.Scenario { return s.steps[len(s.steps)-1] }
-func (s *shrinker) choices() []draw.Choice  { return s.comparison.choices(s.release, s.best()) }
+func (s *shrinker) choices() []draw.Choice  { return s.comparison.choices(s.best()) }
 
 func (s *shrinker) isFlagged(candidate scenario.Scenario) bool {
-	measures, _ := s.unexplained(s.release, candidate, s.runs, s.measures)
+	measures, _ := s.unexplained(candidate, s.runs, s.measures)
 	return measures != nil
 }
 

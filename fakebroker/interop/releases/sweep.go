@@ -93,9 +93,9 @@ func (w sweep) compareSeeds(ctx context.Context, area string) (int, error) {
 		fmt.Fprint(w.out, j.report(j.scenario, j.result))
 		sum.add(j.comparison, j.result)
 		if sum.seeds%200 == 0 && uint64(sum.seeds) < w.seeds {
-			fmt.Fprintf(w.out, "%s so far: %s\n", area, sum.line(w.releases))
+			fmt.Fprintf(w.out, "%s so far: %s\n", area, sum.line())
 		}
 	}
-	fmt.Fprintf(w.out, "%s, from seed %d: %s\n%s", area, w.first, sum.line(w.releases), sum.prices())
+	fmt.Fprintf(w.out, "%s, from seed %d: %s\n%s", area, w.first, sum.line(), sum.prices())
 	return sum.flagged, context.Cause(ctx)
 }

@@ -19,23 +19,13 @@ func sweepProducer(t *testing.T, c *comparison, seeds uint64) (string, error) {
 }
 
 func TestASeedThatIsWorseThanWithTheLastReleaseIsRed(t *testing.T) {
-	out, err := sweepProducer(t, compare(t, loses(3)), 1)
+	out, err := sweepProducer(t, compare(t, loses(3), healthy), 1)
 	assert.ErrorIs(t, err, errFlagged)
-	assert.Contains(t, out, "1 seeds, 1 flagged, 0 worse only than with v1,")
-}
-
-func TestASeedThatIsWorseOnlyThanWithTheOlderReleaseIsPrintedAndNotRed(t *testing.T) {
-	out, err := sweepProducer(t, compare(t, loses(3), fake("v2", loses(3)), fake("v1", healthy)), 1)
-	assert.NoError(t, err)
-	assert.Equal(t, `producer seed 1 is worse only than with v1
-    lost records: 0 with v1, 3 with this tree
-  go run -C fakebroker/interop ./releases -log -area producer -seed 1 -releases 2
-producer, from seed 1: 1 seeds, 0 flagged, 1 worse only than with v1, 0 with a price, 0 left out; `+
-		"13 runs took 0 s of CPU\n", out)
+	assert.Contains(t, out, "1 seeds, 1 flagged,")
 }
 
 func TestSeedsThatPayAPriceAreOnlyCounted(t *testing.T) {
-	c := compare(t, takes(10), fake("v2", healthy))
+	c := compare(t, takes(10), healthy)
 	c.prices = []accepted.Price{slower}
 	out, err := sweepProducer(t, c, 3)
 	assert.NoError(t, err)
@@ -44,18 +34,12 @@ func TestSeedsThatPayAPriceAreOnlyCounted(t *testing.T) {
 `, out)
 }
 
-func TestASeedPaysAPriceOnceWithTwoReleases(t *testing.T) {
-	c := compare(t, takes(10))
-	c.prices = []accepted.Price{slower}
-	assert.Equal(t, result{prices: []string{"slower"}}, c.judge(drawn))
-}
-
 var killLoses = known.Failure{
 	Cause: "a kill loses", Area: "producer", Seed: 7, Program: "kill=true", Measure: lost.Name, AtMost: 20,
 }
 
 func TestAKnownFailureIsPrintedAndNotRed(t *testing.T) {
-	c := compare(t, loses(20), fake("v2", loses(18)))
+	c := compare(t, loses(20), loses(18))
 	c.failures = []known.Failure{killLoses, {Area: "streams"}}
 	out, err := sweepProducer(t, c, 0)
 	assert.NoError(t, err)
@@ -82,7 +66,7 @@ func TestWhenAKnownFailureIsRed(t *testing.T) {
 		"it is worse than with v2 in lost records":     {loses(20), loses(3)},
 		"it is worse than with v2 in seconds of delay": {takes(60), loses(3)},
 	} {
-		c := compare(t, sides.change, fake("v2", sides.last), fake("v1", loses(20)))
+		c := compare(t, sides.change, sides.last)
 		c.failures = []known.Failure{killLoses}
 		out, err := sweepProducer(t, c, 0)
 		assert.ErrorIs(t, err, errFlagged, objection)
@@ -91,7 +75,7 @@ func TestWhenAKnownFailureIsRed(t *testing.T) {
 }
 
 func TestAKnownFailureExcusesNoSeed(t *testing.T) {
-	c := compare(t, loses(3), fake("v2", healthy))
+	c := compare(t, loses(3), healthy)
 	c.failures = []known.Failure{killLoses}
 	assert.NotNil(t, c.judge(drawn).flag)
 }

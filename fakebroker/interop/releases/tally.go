@@ -10,8 +10,8 @@ import (
 
 // tally sums up the seeds of an area.
 type tally struct {
-	seeds, leftOut, priced, older, flagged, runs int
-	cpu                                          time.Duration
+	seeds, leftOut, priced, flagged, runs int
+	cpu                                   time.Duration
 
 	byPrice map[string]int // a seed can pay several prices
 }
@@ -25,8 +25,6 @@ func (t *tally) add(c *comparison, r result) {
 		t.leftOut++
 	case r.flag != nil:
 		t.flagged++
-	case r.older != nil:
-		t.older++
 	case r.prices != nil:
 		t.priced++
 	}
@@ -35,14 +33,10 @@ func (t *tally) add(c *comparison, r result) {
 	}
 }
 
-// line returns the counts of a comparison with these releases.
-func (t *tally) line(releases []*side) string {
-	older := ""
-	if len(releases) > 1 {
-		older = fmt.Sprintf(" %d worse only than with %s,", t.older, releases[1].name)
-	}
-	return fmt.Sprintf("%d seeds, %d flagged,%s %d with a price, %d left out; %d runs took %.0f s of CPU",
-		t.seeds, t.flagged, older, t.priced, t.leftOut, t.runs, t.cpu.Seconds())
+// line returns the counts.
+func (t *tally) line() string {
+	return fmt.Sprintf("%d seeds, %d flagged, %d with a price, %d left out; %d runs took %.0f s of CPU",
+		t.seeds, t.flagged, t.priced, t.leftOut, t.runs, t.cpu.Seconds())
 }
 
 // prices returns a line for each price that was paid, with the number of its seeds.

@@ -1,5 +1,5 @@
-// Package accepted lists the prices: the changes since a release that were made on purpose, and that users must know
-// of. Each has a heading in upgrading.md. The comparison counts a seed that a price explains, and does not flag it.
+// Package accepted lists the prices: the delays and loads that a change since the last release adds on purpose.
+// upgrading.md must explain each. The comparison counts a seed that a price explains, and does not flag it.
 //
 // A price may excuse only a time or a load, and needs a bound or a remedy. A lost, wrong or failed record is a failure:
 // mend it, or see fakebroker/internal/sim/known.
@@ -9,13 +9,11 @@ import "slices"
 
 // Price is a change that was made on purpose.
 type Price struct {
-	Name      string
-	Reason    string
-	Release   string // the last one without it
-	Upgrading string // its heading in upgrading.md
+	Name   string
+	Reason string
 
 	Areas    []string
-	Measures []string // that it makes worse; none if it excuses nothing
+	Measures []string // that it makes worse
 	Needs    []string // choices without which it cannot show, as in "slow=*"
 	Remedy   string   // choices that follow that page's advice, and must cure the measure; empty if there is no cure
 
@@ -24,9 +22,9 @@ type Price struct {
 	MostTimes, MostAdded float64
 }
 
-// Covers reports whether the price can explain that a measure is worse than with a release: its own, or an earlier one.
-func (p Price) Covers(release, area, measure string) bool {
-	return p.Release >= release && slices.Contains(p.Areas, area) && slices.Contains(p.Measures, measure)
+// Covers reports whether the price can explain that a measure is worse.
+func (p Price) Covers(area, measure string) bool {
+	return slices.Contains(p.Areas, area) && slices.Contains(p.Measures, measure)
 }
 
 // Allows reports whether the value now is within the price's bound, if the release has the value before.

@@ -146,8 +146,6 @@ func (p *pod) runOptions() []consumer.RunOption {
 	o := optionsOf[consumer.RunOption](p.version, "handler")
 	o.count("DeadLettersPerMinute", 0.1, consumer.DeadLettersPerMinute, 5, 100)
 	o.count("Concurrency", 0.4, consumer.Concurrency, 1, 128)
-	//lint:ignore SA1019 released programs use it
-	o.count("OutageAfter", 0.25, consumer.OutageAfter, 3, 30)
 	o.span("RetryBackoff", 0.2, consumer.RetryBackoff, 10*time.Millisecond, 3*time.Second)
 	if p.is("share") {
 		return o.list
@@ -174,8 +172,6 @@ func (p *pod) runOptions() []consumer.RunOption {
 func (p *pod) pipeOptions() []txn.PipeOption {
 	o := optionsOf(p.version, "handler", txn.DeadLetter(deadLetterTopic))
 	o.count("DeadLettersPerMinute", 0.1, txn.DeadLettersPerMinute, 5, 100)
-	//lint:ignore SA1019 released programs use it
-	o.count("OutageAfter", 0.25, txn.OutageAfter, 3, 30)
 	o.span("CommitEvery", 0.3, txn.CommitEvery, 20*time.Millisecond, 5*time.Second)
 	return o.list
 }
