@@ -29,6 +29,7 @@ func TestWriteReleasedTransactionalLists(t *testing.T) {
 func TestReleasedTransactionalListsContinue(t *testing.T) {
 	files, err := filepath.Glob("../fakebroker/testdata/released/*/" + listSampleFile)
 	require.NoError(t, err)
+	require.NotEmpty(t, files)
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) { continueListSample(t, file) })
 	}
