@@ -4,16 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"go/ast"
-	"go/build"
 	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,18 +21,26 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// api is the exported names of all importable packages of a tree.
+// api is the exported names of the promised packages of a tree, and those that its nested modules need.
 type api struct {
 	sources map[string]string // from declare, by import path
 	foreign types.Importer    // for Go's packages and those of other modules
 }
 
-// readAPI compiles the importable packages of all modules below root.
+// readAPI compiles those packages of the modules below root.
 func readAPI(root string) (*api, error) {
-	modules, err := importable(root)
+	promised, err := readPromised(root)
 	if err != nil {
 		return nil, err
 	}
+	modules := map[string][]string{}
+	for _, path := range slices.AppendSeq(slices.Clone(promised), maps.Keys(neededByModules)) {
+		// The comparison reports a package that is gone, and the manual's tests one that only its index has.
+		if dir := filepath.Join(root, strings.TrimPrefix(path, modulePath)); exists(dir) {
+			modules[moduleOf(dir)] = append(modules[moduleOf(dir)], dir)
+		}
+	}
+
 	var own []string
 	exports := map[string]string{}
 	for _, module := range slices.Sorted(maps.Keys(modules)) {
@@ -64,31 +72,9 @@ func readAPI(root string) (*api, error) {
 		if err != nil {
 			return nil, err
 		}
-		a.sources[path] = declare(pkg)
+		a.sources[path] = declare(pkg, neededByModules[path], promised)
 	}
 	return a, nil
-}
-
-// importable returns the directories of the packages that other modules can import, by the directory of their module.
-func importable(root string) (map[string][]string, error) {
-	modules := map[string][]string{}
-	return modules, walk(root, func(dir string, d fs.DirEntry) error {
-		if !d.IsDir() {
-			return nil
-		}
-		if d.Name() == "internal" && dir != root {
-			return fs.SkipDir
-		}
-		pkg, err := build.ImportDir(dir, 0)
-		if _, empty := errors.AsType[*build.NoGoError](err); err != nil && !empty {
-			return err
-		}
-		if !pkg.IsCommand() && len(pkg.GoFiles) > 0 {
-			module := moduleOf(dir)
-			modules[module] = append(modules[module], dir)
-		}
-		return nil
-	})
 }
 
 const apiHeader = "The exported names of the baseline, as Go declarations. '.ci/compat baseline' writes this file.\n"
@@ -102,7 +88,7 @@ func (a *api) format() []byte {
 }
 
 // breaks returns the changes since the golden file that can break a program, and the number of packages compared.
-func (a *api) breaks(golden []byte) (changes []string, packages int, err error) {
+func (a *api) breaks(golden []byte) (changes []breakage, packages int, err error) {
 	released := &api{sources: map[string]string{}, foreign: a.foreign}
 	for _, f := range txtar.Parse(golden).Files {
 		released.sources[f.Name] = string(f.Data)
@@ -113,7 +99,7 @@ func (a *api) breaks(golden []byte) (changes []string, packages int, err error) 
 	before, now := &checker{released, map[string]*types.Package{}}, &checker{a, map[string]*types.Package{}}
 	for _, path := range slices.Sorted(maps.Keys(released.sources)) {
 		if a.sources[path] == "" {
-			changes = append(changes, path+": package removed")
+			changes = append(changes, breakageOf(path, packageRemoved))
 			continue
 		}
 		old, errOld := before.Import(path)
@@ -123,11 +109,33 @@ func (a *api) breaks(golden []byte) (changes []string, packages int, err error) 
 		}
 		for _, c := range apidiff.Changes(old, current).Changes {
 			if !c.Compatible && !isNewVersion(path, c.Message) {
-				changes = append(changes, path+": "+c.Message)
+				changes = append(changes, breakageOf(path, c.Message))
 			}
 		}
 	}
 	return changes, len(released.sources), nil
+}
+
+const packageRemoved = "the package was removed, or has left the manual's index"
+
+// changedName matches the start of a message of apidiff: Name, Type.Member or (*Type).Method, with any type parameters.
+var changedName = regexp.MustCompile(`^(?:\(\*)?(\w+)(?:\[[^]]*\])?\)?(?:\.(\w+))?`)
+
+// breakageOf returns a change of a package, with the names by which a step may call it.
+func breakageOf(pkg, change string) breakage {
+	b := breakage{change: pkg + ": " + change}
+	name := changedName.FindStringSubmatch(change)
+	switch {
+	case neededByModules[pkg] != nil:
+	case change == packageRemoved || name == nil:
+		b.names = []string{strings.TrimPrefix(pkg, modulePath+"/")}
+	case name[2] == "":
+		b.names = []string{path.Base(pkg) + "." + name[1]}
+	default:
+		member := name[1] + "." + name[2]
+		b.names = []string{path.Base(pkg) + "." + member, member}
+	}
+	return b
 }
 
 // isNewVersion reports whether a change is only that of the value of client.SoftwareVersion, which each release makes.
@@ -136,7 +144,7 @@ func isNewVersion(path, change string) bool {
 	return path == clientPackage && strings.HasPrefix(change, "SoftwareVersion: value changed from ")
 }
 
-const clientPackage = "github.com/ottla-kafka/ottla/client"
+const clientPackage = modulePath + "/client"
 
 // checker type-checks the sources of an api.
 type checker struct {
@@ -166,7 +174,7 @@ func (c *checker) Import(path string) (*types.Package, error) {
 }
 
 // checkAPI compares the tree at root with its golden file.
-func checkAPI(w io.Writer, root string) error {
+func checkAPI(w io.Writer, root string, upgrade steps) error {
 	golden, err := os.ReadFile(filepath.Join(root, apiFile))
 	if err != nil {
 		return err
@@ -179,9 +187,8 @@ func checkAPI(w io.Writer, root string) error {
 	if err != nil {
 		return fmt.Errorf("compare with %s: %w", apiFile, err)
 	}
-	if changes != nil {
-		return fmt.Errorf("released names were removed or changed:\n\t%s\n"+
-			"Restore them, and add new names beside them. See %s", strings.Join(changes, "\n\t"), docsPage)
+	if err := upgrade.excuse(w, changes); err != nil {
+		return err
 	}
 	fmt.Fprintf(w, "ok  exported names of %d packages\n", packages)
 	return nil

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -17,6 +18,9 @@ func moveBaseline(w io.Writer, root, revision string) error {
 		return fmt.Errorf("%s is no commit of this clone: fetch it first: %w", revision, err)
 	}
 	commit = strings.TrimSpace(commit)
+	if _, err := readSteps(root, commit); err != nil {
+		return err
+	}
 	if !havePostgres() {
 		return errors.New("the samples of the journal need PostgreSQL: .ci/install installs it")
 	}
@@ -38,10 +42,7 @@ func moveBaseline(w io.Writer, root, revision string) error {
 	if _, _, err := a.breaks(a.format()); err != nil {
 		return fmt.Errorf("the new golden file would not be readable: %w", err)
 	}
-	if err := runTests(w, tree, writers, []string{writeEnv + "=" + written}); err != nil {
-		return err
-	}
-	if err := writeRoutes(tree, scratch, written); err != nil {
+	if err := runTests(w, tree, slices.Concat(listWriters, sampleWriters), []string{writeEnv + "=" + written}); err != nil {
 		return err
 	}
 
@@ -61,8 +62,8 @@ func moveBaseline(w io.Writer, root, revision string) error {
 	return nil
 }
 
-// export puts the files of a commit into tree, with the golden files and samples of root instead of its own.
-// The tree also borrows each file released*_test.go that it lacks, so a later writer can run against its code.
+// export puts the files of a commit into tree, with the golden files, the samples and the index of root instead of its
+// own. The tree also borrows each file released*_test.go that it lacks, so a later writer can run against its code.
 func export(root, commit, tree string) error {
 	if err := os.MkdirAll(tree, 0o755); err != nil {
 		return err
@@ -78,7 +79,7 @@ func export(root, commit, tree string) error {
 	if err != nil {
 		return err
 	}
-	borrowed := []string{filepath.Join(root, apiFile), filepath.Join(root, releasedDir)}
+	borrowed := []string{filepath.Join(root, apiFile), filepath.Join(root, releasedDir), filepath.Join(root, indexPage)}
 	for _, test := range tests {
 		if !exists(filepath.Join(tree, strings.TrimPrefix(test, root))) {
 			borrowed = append(borrowed, test)

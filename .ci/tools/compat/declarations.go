@@ -14,10 +14,11 @@ import (
 
 // declarations writes the API of one package as Go source without bodies. Unlike export data, every later Go reads it.
 //
-// Types of internal packages are declared in place. apidiff knows types of other packages by name alone: it would
-// miss a field that such a type loses, and it would report a move from one internal package to another.
+// Types of our packages without a promise are declared in place. apidiff knows types of other packages by name alone: it
+// would miss a field that such a type loses, and it would report a move from one such package to another.
 type declarations struct {
 	pkg      *types.Package
+	promised []string                  // import paths
 	packages map[string]*types.Package // those that type strings have named, by path
 	imports  map[string]string         // name by path
 	names    map[types.Object]string   // what is declared here
@@ -25,12 +26,13 @@ type declarations struct {
 	sealing  map[string]bool           // unexported methods of the declared interfaces
 }
 
-// declare returns the source for a package.
-func declare(pkg *types.Package) string {
-	d := &declarations{pkg: pkg, packages: map[string]*types.Package{}, imports: map[string]string{},
+// declare returns the source for some names of a package. An empty list means all exported names.
+func declare(pkg *types.Package, only, promised []string) string {
+	d := &declarations{pkg: pkg, promised: promised, packages: map[string]*types.Package{}, imports: map[string]string{},
 		names: map[types.Object]string{}, sealing: map[string]bool{}}
 	for _, name := range pkg.Scope().Names() {
-		if obj := pkg.Scope().Lookup(name); obj.Exported() {
+		obj := pkg.Scope().Lookup(name)
+		if obj.Exported() && (len(only) == 0 || slices.Contains(only, name)) {
 			d.add(d.behindAlias(obj), name)
 		}
 	}
@@ -49,20 +51,24 @@ func declare(pkg *types.Package) string {
 	return head + body.String()
 }
 
-// behindAlias returns the internal type that obj is the first alias of, or else obj.
+// behindAlias returns the hidden type that obj is the first alias of, or else obj.
 func (d *declarations) behindAlias(obj types.Object) types.Object {
 	if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
 		named, ok := types.Unalias(alias.Type()).(*types.Named)
-		isInternalType := ok && named.TypeArgs().Len() == 0 && isInternal(named.Obj().Pkg())
-		if isInternalType && d.names[named.Obj()] == "" {
+		isHiddenType := ok && named.TypeArgs().Len() == 0 && d.isHidden(named.Obj().Pkg())
+		if isHiddenType && d.names[named.Obj()] == "" {
 			return named.Obj()
 		}
 	}
 	return obj
 }
 
-func isInternal(pkg *types.Package) bool {
-	return pkg != nil && slices.Contains(strings.Split(pkg.Path(), "/"), "internal")
+// isHidden reports whether a package is another one of ours, and has no promise.
+func (d *declarations) isHidden(pkg *types.Package) bool {
+	if pkg == nil || pkg == d.pkg {
+		return false
+	}
+	return strings.HasPrefix(pkg.Path(), modulePath+"/") && !slices.Contains(d.promised, pkg.Path())
 }
 
 func (d *declarations) add(obj types.Object, name string) {
@@ -196,7 +202,7 @@ func (d *declarations) resolve(text string) string {
 	return marked.ReplaceAllStringFunc(text, func(match string) string {
 		parts := marked.FindStringSubmatch(match)
 		pkg, name := d.packages[parts[1]], parts[2]
-		if pkg != d.pkg && !isInternal(pkg) && token.IsExported(name) {
+		if pkg != d.pkg && !d.isHidden(pkg) && token.IsExported(name) {
 			return d.imported(pkg) + "." + name
 		}
 		obj := pkg.Scope().Lookup(name)

@@ -1,9 +1,12 @@
 // Compat checks that programs keep working and that stored data opens. Run it with .ci/compat.
 // client/docs/compatibility.md has the promises.
 //
-//	api.go declarations.go   exported names, with apidiff
-//	tests.go                 runs the tests for commands, routes and stored data
-//	baseline.go routes.go    makes a commit write the golden files and samples
+//	promised.go              which packages the promise covers
+//	api.go declarations.go   their exported names, with apidiff
+//	lists.go                 commands, and routes of the control API
+//	steps.go                 which breaks upgrading.md excuses
+//	tests.go                 runs the tests for stored data, and those that write lists and samples
+//	baseline.go              makes a commit write the golden files and samples
 package main
 
 import (
@@ -53,6 +56,11 @@ func check(w io.Writer, root string) error {
 		return err
 	}
 	fmt.Fprintf(w, "baseline %.7s\n", commit)
+	upgrade, err := readSteps(root, string(commit))
+	if err != nil {
+		return err
+	}
+
 	names := checks
 	if havePostgres() {
 		names = slices.Concat(names, postgresChecks)
@@ -60,7 +68,7 @@ func check(w io.Writer, root string) error {
 		fmt.Fprintf(w, "not run: %v need PostgreSQL; '.ci/run interop' runs them\n", postgresChecks)
 	}
 	everyRelease := []string{"OTTLA_EFFORT=full"}
-	return errors.Join(checkAPI(w, root), runTests(w, root, names, everyRelease))
+	return errors.Join(checkAPI(w, root, upgrade), checkLists(w, root, upgrade), runTests(w, root, names, everyRelease))
 }
 
 // output runs a program in dir and returns its standard output.

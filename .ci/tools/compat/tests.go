@@ -5,19 +5,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 )
 
-// checks are the tests that hold the promises. Each must run and pass, so a move of packages cannot lose one.
+// checks are the tests that open stored data. Each must run and pass, so a move of packages cannot lose one.
 var checks = []string{
-	"TestReleasedCommandsStay",
-	"TestReleasedRegistryRoutesStay",
-	"TestReleasedConsoleRoutesStay",
-	"TestReleasedControlRoutesStay",
-	"TestReleasedMetricsRoutesStay",
 	"TestReleasedDataDirectoriesOpen",
 	"TestReleasedSnapshotsOpen",
 	"TestReleasedDeadLetterHeadersStay",
@@ -41,10 +37,14 @@ var postgresChecks = []string{
 	"TestReleasedPostgresOffersTakeGuests",
 }
 
-// writers are the tests that write golden files and samples to the directory in writeEnv.
-var writers = []string{
+// listWriters are the tests that write lists to the directory in writeEnv.
+var listWriters = []string{
 	"TestWriteReleasedCommands",
 	"TestWriteReleasedControlRoutes",
+}
+
+// sampleWriters are the tests that write samples to that directory.
+var sampleWriters = []string{
 	"TestWriteReleasedData",
 	"TestWriteReleasedJournals",
 	"TestWriteReleasedSenders",
@@ -84,6 +84,13 @@ func runTests(w io.Writer, root string, names, env []string) error {
 	}
 	modules := map[string][]string{}
 	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(string(source), "func "+name+"(") }) {
+			continue // its package need not be compiled
+		}
 		dir := filepath.Dir(file)
 		if module := moduleOf(dir); !slices.Contains(modules[module], dir) {
 			modules[module] = append(modules[module], dir)

@@ -3,20 +3,14 @@ package main
 import (
 	"fmt"
 	"maps"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
-
-	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
 const (
@@ -84,26 +78,10 @@ func propertiesOf(v *kong.Value) []string {
 	return has
 }
 
-func TestReleasedCommandsStay(t *testing.T) {
-	now := commandLines(t)
-	for _, line := range releasedList(t, "commands.txt") {
-		name, had, _ := strings.Cut(line, ": ")
-		if now[name] == nil {
-			t.Errorf("'%s' was released and is gone: %s", name, restoreIt)
-			continue
-		}
-		for property := range strings.FieldsSeq(had) {
-			if !slices.Contains(now[name], property) {
-				t.Errorf("'%s' was released with '%s' and has lost it: %s", name, property, restoreIt)
-			}
-		}
-	}
-}
-
 func TestWriteReleasedCommands(t *testing.T) {
 	dir := os.Getenv("OTTLA_WRITE_RELEASED")
 	if dir == "" {
-		t.Skip("'.ci/compat baseline' runs it")
+		t.Skip("'.ci/compat' runs it")
 	}
 	var list []byte
 	now := commandLines(t)
@@ -112,31 +90,4 @@ func TestWriteReleasedCommands(t *testing.T) {
 	}
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "lists"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "lists", "commands.txt"), list, 0o644))
-}
-
-func TestReleasedRegistryRoutesStay(t *testing.T) {
-	reg := registry.Start(t, fakebroker.Start(t, fakebroker.Config("transaction.state.log.num.partitions", "1")))
-	wildcard := regexp.MustCompile(`\{[\w.]+\}`)
-	for _, route := range releasedList(t, "routes-registry.txt") {
-		route := wildcard.ReplaceAllString(route, "{}")
-		method, path, _ := strings.Cut(strings.NewReplacer("{}", "1", "{$}", "").Replace(route), " ")
-		q := httptest.NewRequest(method, path, nil)
-		reg.ServeHTTP(httptest.NewRecorder(), q) // the router sets Pattern
-		if wildcard.ReplaceAllString(q.Pattern, "{}") != route {
-			t.Errorf("the registry's route '%s' was released and is gone: %s", route, restoreIt)
-		}
-	}
-}
-
-func TestReleasedMetricsRoutesStay(t *testing.T) {
-	d := dev(t, nil, "--brokers", "1")
-	for _, route := range releasedList(t, "routes-metrics.txt") {
-		method, path, _ := strings.Cut(route, " ")
-		q, err := http.NewRequest(method, d.at["Console"]+path, nil)
-		require.NoError(t, err)
-		response, err := http.DefaultClient.Do(q)
-		require.NoError(t, err)
-		require.NoError(t, response.Body.Close())
-		require.Equal(t, http.StatusOK, response.StatusCode, "the route '%s' was released: %s", route, restoreIt)
-	}
 }

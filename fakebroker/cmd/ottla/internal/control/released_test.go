@@ -61,27 +61,19 @@ func fieldLines(prefix string, schema fields) (lines []string) {
 	return lines
 }
 
-func TestReleasedControlRoutesStay(t *testing.T) {
-	const restoreIt = "restore it; see client/docs/compatibility.md"
-	list, err := os.ReadFile(filepath.Join("../../../../testdata/released", releasedRoutes))
-	require.NoError(t, err)
-	require.NotEmpty(t, list)
-
-	now := routeLines(t)
+// .ci/compat compares only the document with that of the last release.
+func TestEachRouteOfTheDocumentIsServed(t *testing.T) {
 	api := control.New("") // without a cluster no call has an effect
-	for line := range strings.Lines(string(list)) {
-		line = strings.TrimSpace(line)
-		if !slices.Contains(now, line) {
-			t.Errorf("'%s' of the control API was released and is gone: %s", line, restoreIt)
-		}
-
+	lines := routeLines(t)
+	require.NotEmpty(t, lines)
+	for _, line := range lines {
 		words := strings.Fields(line)
 		if len(words) > 2 { // a field
 			continue
 		}
 		status, _ := serve(api, localRequest(words[0], words[1], "{}"))
 		if status == http.StatusNotFound || status == http.StatusMethodNotAllowed {
-			t.Errorf("'%s' of the control API was released and has status %d: %s", line, status, restoreIt)
+			t.Errorf("'%s' has status %d", line, status)
 		}
 	}
 }
@@ -89,7 +81,7 @@ func TestReleasedControlRoutesStay(t *testing.T) {
 func TestWriteReleasedControlRoutes(t *testing.T) {
 	dir := os.Getenv("OTTLA_WRITE_RELEASED")
 	if dir == "" {
-		t.Skip("'.ci/compat baseline' runs it")
+		t.Skip("'.ci/compat' runs it")
 	}
 	list := strings.Join(routeLines(t), "\n") + "\n"
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "lists"), 0o755))
