@@ -62,7 +62,7 @@ func TestRetriesAndDeadLettersAreNotSilent(t *testing.T) {
 		}))
 		require.NoError(t, err)
 		require.NoError(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { return errors.New("sold out") },
-			consumer.Attempts(3), consumer.RetryBackoff(time.Millisecond), consumer.DeadLetter("dead")))
+			consumer.Attempts(3), consumer.RetryBackoff(time.Millisecond), consumer.DeadLetter("dead"), consumer.DeadLettersPerMinute(0)))
 		time.Sleep(time.Second)
 		mu.Lock()
 		require.Equal(t, []int{100, 50}, []int{events[consumer.EventFailed], events[consumer.EventDeadLetter]})

@@ -105,8 +105,8 @@ func (t *runTracker) retryAdvice(limited bool) string {
 	const inOutage = "return Unavailable only if all records fail, because it stops all keys"
 	switch {
 	case limited:
-		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; raise that, or return " +
-			"Permanent, only if the records themselves are bad; if all records fail, return Unavailable"
+		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; return Permanent, or set a higher " +
+			"DeadLettersPerMinute, only if the records themselves are bad; if all records fail, return Unavailable"
 	case t.ledger != nil:
 		return "'ottla groups describe' lists the records that wait"
 	case t.lacksSetAside():

@@ -16,6 +16,8 @@ func (e *engine) runStreak(ctx context.Context, records *streak.Streak[Record], 
 	defer e.endStreak(records, j)
 	handle, live := e.each, e.live
 	ownership := trackerOf(j).Ownership
+	uncredited := 0 // earlier successes; the caller counts that of the last record
+	defer func() { e.c.retrier.Credit(j.Record.Topic, uncredited) }()
 	for {
 		if err := handle(ctx, *records.Item()); err != nil {
 			return err
@@ -24,6 +26,11 @@ func (e *engine) runStreak(ctx context.Context, records *streak.Streak[Record], 
 		ended := ctx.Err() != nil || live.Err() != nil || ownership.Err() != nil
 		if ended || !records.Next() {
 			return nil
+		}
+		uncredited++
+		if uncredited == creditEvery {
+			e.c.retrier.Credit(j.Record.Topic, uncredited)
+			uncredited = 0
 		}
 	}
 }

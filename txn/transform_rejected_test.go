@@ -215,6 +215,23 @@ func TestRejectionsCountAgainstTheLimitOfDeadLetters(t *testing.T) {
 	})
 }
 
+func TestAnOutageCostsATransformTenRecordsAMinute(t *testing.T) {
+	inStrictPlant(t, 2, 2, func(t *testing.T, p *plant) {
+		p.write(300)
+		up := time.Now().Add(5 * time.Minute)
+		p.pod("a").transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
+			if time.Now().Before(up) {
+				return nil, errRefused
+			}
+			return copyOf(r), nil
+		}, consumer.DeadLetter("dead"))
+		time.Sleep(7 * time.Minute)
+		dead := len(committed(t, p.cl, "dead"))
+		require.InDelta(t, 45, dead, 5)
+		require.Len(t, p.outcome(), 300-dead)
+	})
+}
+
 func TestOutputContinuesWhenTheConfigOfItsTopicIsCorrected(t *testing.T) {
 	for _, opts := range [][]consumer.RunOption{patient, withAside} {
 		inStrictPlant(t, 2, 3, func(t *testing.T, p *plant) {

@@ -78,14 +78,15 @@ func IsDown(err error) bool {
 
 // Failure is a handler's error, classified by its marks. The zero value is a success.
 type Failure struct {
-	Err       error
-	Down      bool          // wins over Permanent: a handler may mark all errors of a decoder as permanent
-	Misfit    bool          // only with Down; see IsMisfit
-	Busy      bool          // only with Down, and never with Misfit
-	Permanent bool          // wins over Delay
-	Rejected  bool          // only with Permanent
-	Delay     time.Duration // zero if the error has none
-	Unsure    bool          // the error may be that of another record; see Realign
+	Err         error
+	Down        bool          // wins over Permanent: a handler may mark all errors of a decoder as permanent
+	Misfit      bool          // only with Down; see IsMisfit
+	Busy        bool          // only with Down, and never with Misfit
+	Permanent   bool          // wins over Delay
+	Rejected    bool          // only with Permanent
+	Undecodable bool          // only with Permanent: it is the error of a decoder; the driver sets it
+	Delay       time.Duration // zero if the error has none
+	Unsure      bool          // the error may be that of another record; see Realign
 }
 
 // Classify looks for Permanent, Down, Busy and Later in the chain of err.

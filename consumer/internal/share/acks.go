@@ -55,6 +55,9 @@ func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
 	} else {
 		c.pace.Finished(now)
 	}
+	if kind == machine.Accept {
+		l.Item.part.newestAccepted = max(l.Item.part.newestAccepted, l.Offset)
+	}
 	if kind == machine.Accept && l.Item.reader.Calls == nil {
 		c.longest = max(c.longest, now.Sub(l.Item.since))
 	}

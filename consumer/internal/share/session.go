@@ -49,6 +49,8 @@ type partition struct {
 	sent   []machine.Answer // acknowledgements in the request in flight
 	newest int64            // the highest offset that a reader has taken
 
+	newestAccepted int64 // the highest offset that the application has accepted
+
 	failure error     // of its last fetch
 	failing time.Time // since when its fetches have failed
 }

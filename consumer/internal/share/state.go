@@ -82,18 +82,19 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 		}
 
 		// While the handler fails, a record may have waited at the broker for long, or in earlier deliveries.
-		long := c.takesLong(l, calls, now) || (handlerFails && !l.Item.releasing && of.Refused[l] == nil)
+		deferred := l.Item.releasing || age < l.Item.deferredFor
+		long := c.takesLong(l, calls, now) || (handlerFails && !deferred && of.Refused[l] == nil)
 		if !long || inOutage || reported[p] {
 			continue
 		}
 
 		cause, text := "processing", "%s offset %d has been processed for %s"
 		switch r := l.Item.reader; {
-		case l.Item.releasing && p.newest-l.Offset >= windowWarning:
+		case deferred && p.newest-l.Offset >= c.halfWindow():
 			cause = "handler"
 			text = "%s offset %d has waited %s for its retry, and the broker delivers only " +
 				"share.partition.max.record.locks records from there on: raise that, or wait for less"
-		case l.Item.releasing, r == nil, !r.Keeps && !handlerFails:
+		case deferred, r == nil, !r.Keeps && !handlerFails:
 			continue
 		}
 		reported[p] = true
@@ -109,7 +110,7 @@ func refusedObstacle(l *Acquisition, age time.Duration, refusal error, limited b
 	err := fmt.Errorf("%s offset %d has been refused for %s, and the broker delivers only "+
 		"share.partition.max.record.locks records from there on: %w", p.TopicPartition, l.Offset, age.Round(time.Second), refusal)
 	o := progress.At(p.TopicPartition, l.Item.since, "handler", err)
-	if limited && p.newest-l.Offset < windowWarning {
+	if limited && p.newest-l.Offset < p.s.c.halfWindow() {
 		o.Cause = progress.Busy
 	}
 	o.Hint = progress.TenantAdvice
@@ -122,12 +123,12 @@ func (c *Consumer) takesLong(l *Acquisition, calls map[*Reader]Calls, now time.T
 	of, queues := calls[l.Item.reader]
 	began, called := of.Began[l]
 	switch {
-	case l.Item.releasing:
+	case l.Item.releasing, age < l.Item.deferredFor:
 		return age >= progress.ReportAfter
 	case called:
 		return now.Sub(began) >= of.HangsAfter
 	case queues:
-		return age >= of.HangsAfter && !c.cfg.Paused.Load()
+		return age-l.Item.deferredFor >= of.HangsAfter && !c.cfg.Paused.Load()
 	}
 	return age >= max(c.cfg.UsualCall, 2*c.longest)
 }
@@ -160,7 +161,3 @@ func (c *Consumer) Stuck(now time.Time) (stuck time.Duration, all bool) {
 	}
 	return stuck, all
 }
-
-// windowWarning is half of the records that a broker delivers, by default, from the first unfinished one of a
-// partition on. Other members may have had the rest.
-const windowWarning = 1000

@@ -1,0 +1,317 @@
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// sendSteadily writes so many numbered records to a topic in each second. Each has a key of its own.
+func sendSteadily(t *testing.T, cl *client.Client, topic string, perSecond, seconds int) {
+	p, err := producer.New(cl)
+	require.NoError(t, err)
+	for i := range perSecond * seconds {
+		value := fmt.Append(nil, i)
+		require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: topic, Key: value, Value: value}, nil))
+		if i%perSecond == perSecond-1 {
+			time.Sleep(time.Second)
+		}
+	}
+	require.NoError(t, p.Close())
+}
+
+func oneInTwelve(r consumer.Record) bool {
+	n, _ := strconv.Atoi(string(r.Value))
+	return n%12 == 3
+}
+
+// failing returns a handler that fails for some records, and counts the others.
+func (l *tally) failing(fails func(consumer.Record) bool) consumer.Handler {
+	return func(ctx context.Context, r consumer.Record) error {
+		if fails(r) {
+			return errWrite
+		}
+		return l.handle(ctx, r)
+	}
+}
+
+// inBatches runs a handler for each record of a batch, and names the records that fail.
+func inBatches(handle consumer.Handler) func(context.Context, []consumer.Record) error {
+	return func(ctx context.Context, batch []consumer.Record) error {
+		errs := consumer.BatchErrors{}
+		for i, r := range batch {
+			if err := handle(ctx, r); err != nil {
+				errs[i] = err
+			}
+		}
+		return errs
+	}
+}
+
+func TestAnOutageOfFiveMinutesMakesFewDeadLetters(t *testing.T) {
+	for name, c := range map[string]struct {
+		opt     consumer.RunOption
+		batches bool
+		healthy bool // a second topic succeeds meanwhile
+	}{
+		"Run":             {},
+		"RunBatches":      {batches: true},
+		"RetryTopic":      {opt: consumer.RetryTopic("retry", 30*time.Second)},
+		"SetAside":        {opt: consumer.SetAside(1 << 20)},
+		"a healthy topic": {healthy: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if name != "Run" {
+				wiretest.LongTest(t)
+			}
+			withFleet(t, 3, func(t *testing.T, fl *fleet) {
+				var l tally
+				down := time.Now().Add(10 * time.Second)
+				handle := func(ctx context.Context, r consumer.Record) error {
+					if r.Topic != "orders" {
+						return nil
+					}
+					if since := time.Since(down); since >= 0 && since < 5*time.Minute {
+						return errWrite
+					}
+					return l.handle(ctx, r)
+				}
+				member := fl.member(quiet, consumer.Topics("orders", "refunds"))
+				if c.batches {
+					batching(t, member, inBatches(handle), consumer.DeadLetter("dead"))
+				} else {
+					running(t, member, handle, consumer.DeadLetter("dead"), c.opt)
+				}
+				var second sync.WaitGroup
+				if c.healthy {
+					second.Go(func() { sendSteadily(t, fl.cl, "refunds", 30, 310) })
+				}
+				sendSteadily(t, fl.cl, "orders", 30, 310)
+				second.Wait()
+				time.Sleep(2 * time.Minute)
+
+				dead := len(fl.all("dead"))
+				require.InDelta(t, 45, dead, 5)
+				l.once(t, 9300-dead)
+			}, fakebroker.Topic("dead", 1), fakebroker.Topic("refunds", 1), fakebroker.Topic("retry", 1))
+		})
+	}
+}
+
+func TestTheSuccessesBeforeAnOutageAreNoEvidence(t *testing.T) {
+	for _, batches := range []bool{false, true} {
+		withFleet(t, 3, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 9000)
+			var l tally
+			handle := l.failing(func(r consumer.Record) bool { return string(r.Value) == "0" || l.len() >= 2250 })
+			if batches {
+				batching(t, fl.member(quiet), inBatches(handle), consumer.DeadLetter("dead"), consumer.Concurrency(4))
+			} else {
+				running(t, fl.member(quiet), handle, consumer.DeadLetter("dead"))
+			}
+			time.Sleep(80 * time.Second)
+			require.InDelta(t, 10, len(fl.all("dead")), 1, "batches: %v", batches)
+		}, fakebroker.Topic("dead", 1))
+	}
+}
+
+// The jitter of the backoff lets two runs differ. So the test counts attempts: a bad record that gets no more than its
+// ten delays nothing more than it does without a limit.
+func TestOneBadRecordInTwelveGetsNoFurtherAttempt(t *testing.T) {
+	for name, send := range map[string]func(*testing.T, *fleet){
+		"steady":  func(t *testing.T, fl *fleet) { sendSteadily(t, fl.cl, "orders", 30, 120) },
+		"backlog": func(t *testing.T, fl *fleet) { sendSteadily(t, fl.cl, "orders", 3600, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 2, func(t *testing.T, fl *fleet) {
+				var l tally
+				running(t, fl.member(quiet), l.failing(oneInTwelve), consumer.DeadLetter("dead"))
+				send(t, fl)
+				require.NoError(t, fl.k.AwaitCommitted(within(t, 3*time.Minute), "g", "orders"))
+				l.once(t, 3300)
+				dead := fl.all("dead")
+				require.Len(t, dead, 300)
+				for _, r := range dead {
+					require.Equal(t, "10", string(r.Headers.Get(consumer.HeaderDeadCount)), "record %s", r.Value)
+				}
+			}, fakebroker.Topic("dead", 1))
+		})
+	}
+}
+
+func TestRetriesHaveTheEvidenceOfTheirBacklog(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 2400)
+		var l tally
+		running(t, fl.member(quiet), l.failing(func(r consumer.Record) bool {
+			time.Sleep(3 * time.Millisecond)
+			return oneInTwelve(r)
+		}), consumer.DeadLetter("dead"), consumer.RetryTopic("retry", time.Second), consumer.RetryTopic("later", 10*time.Second))
+		time.Sleep(20 * time.Second)
+		l.once(t, 2200)
+		require.Len(t, fl.all("dead"), 200, "although nothing has succeeded since their first retry")
+	}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1), fakebroker.Topic("later", 1))
+}
+
+func TestTheNextRunOfAJobGivesEvidenceForItsRetries(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		job := func(handle consumer.Handler) {
+			c := fl.member(quiet, func(c *consumer.Config) { c.UntilEnd = true })
+			err := c.Run(within(t, 30*time.Second), handle, consumer.DeadLetter("dead"), consumer.RetryTopic("retry", time.Minute))
+			require.NoError(t, err)
+			require.NoError(t, c.Close())
+		}
+		write(t, fl.cl, "orders", 0, 100)
+		job(failAll)
+		time.Sleep(time.Hour)
+
+		write(t, fl.cl, "orders", 100, 1200)
+		var l tally
+		job(l.failing(func(r consumer.Record) bool {
+			n, _ := strconv.Atoi(string(r.Value))
+			if n < 100 {
+				time.Sleep(time.Second) // the new records are done before the first failure
+			}
+			return n < 100
+		}))
+		l.once(t, 1200)
+		require.Len(t, fl.all("dead"), 100)
+	}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
+}
+
+func TestTheBadRecordsOfAQuietTopicBecomeDeadLetters(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 15)
+		running(t, fl.member(quiet), failAll, consumer.Attempts(1), consumer.DeadLetter("dead"))
+		time.Sleep(30 * time.Second)
+		require.Len(t, fl.all("dead"), 10)
+		time.Sleep(time.Minute)
+		require.Len(t, fl.all("dead"), 15)
+	}, fakebroker.Topic("dead", 1))
+}
+
+func TestAnOutageDropsNoJob(t *testing.T) {
+	for name, call := range map[string]time.Duration{"quick calls": 0, "calls that outlast its start and end": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			wiretest.LongTest(t)
+			share(t, 0, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+				var l tally
+				down := time.Now().Add(10 * time.Second)
+				handle := l.failing(func(r consumer.Record) bool {
+					since := time.Since(down)
+					fails := since >= 0 && since < 5*time.Minute
+					if !fails || r.Offset%100 == 0 {
+						time.Sleep(call)
+					}
+					return fails
+				})
+				running(t, sharer(t, cl), handle, consumer.Concurrency(64))
+				sendSteadily(t, cl, "orders", 30, 100)
+				time.Sleep(6 * time.Minute)
+				l.once(t, 3000)
+				require.Zero(t, cl.Metrics().DeadLetters)
+			})
+		})
+	}
+}
+
+func TestAWrongGoTypeDropsNoJobAndIsReported(t *testing.T) {
+	share(t, 3000, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		own, log := logging(t, k, slog.LevelWarn)
+		defer own.Close()
+		c := sharer(t, own)
+		typed := consumer.NewTyped(c, consumer.String, consumer.JSON[[]string])
+		var run sync.WaitGroup
+		run.Go(func() {
+			_ = typed.Run(within(t, 2*time.Minute), func(context.Context, consumer.TypedRecord[string, []string]) error { return nil })
+		})
+		time.Sleep(30 * time.Second)
+		require.NotEmpty(t, log.Lines("keep failing", "cannot unmarshal", "return Permanent", "dead-letter topic"))
+		require.Contains(t, problemsOf(c), "cannot unmarshal")
+		run.Wait()
+		require.NoError(t, c.Close())
+
+		var l tally
+		running(t, sharer(t, cl), l.handle)
+		time.Sleep(time.Minute)
+		l.once(t, 3000)
+	})
+}
+
+func TestALoneBadJobStaysAndIsReported(t *testing.T) {
+	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		own, log := logging(t, k, slog.LevelWarn)
+		defer own.Close()
+		var l tally
+		running(t, sharer(t, own), l.failing(func(r consumer.Record) bool { return r.Offset == 0 }))
+		time.Sleep(30 * time.Second)
+		require.NotEmpty(t, log.Lines("keep failing", errWrite.Error(), "return Permanent", "dead-letter topic"))
+		require.NotEmpty(t, own.Metrics().Waits)
+		require.Zero(t, own.Metrics().DeadLetters)
+
+		write(t, cl, "orders", 1, 10)
+		time.Sleep(15 * time.Second)
+		require.EqualValues(t, 1, own.Metrics().DeadLetters)
+	})
+}
+
+// The broker delivers only 2,000 records from the first unfinished one on. When those are done, no evidence can come.
+func TestBadJobsDoNotStopAQueueThatWorks(t *testing.T) {
+	for name, c := range map[string]struct {
+		bad     func(consumer.Record) bool
+		timeout time.Duration
+		members int
+		good    int
+	}{
+		"one in twelve":                 {oneInTwelve, 0, 1, 5500},
+		"one in twelve, five members":   {oneInTwelve, 0, 5, 5500},
+		"one that fails after the rest": {func(r consumer.Record) bool { return r.Offset == 3 }, 5 * time.Second, 3, 5999},
+	} {
+		t.Run(name, func(t *testing.T) {
+			share(t, 6000, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+				var l tally
+				for range c.members {
+					running(t, sharer(t, cl), l.failing(func(r consumer.Record) bool {
+						time.Sleep(time.Millisecond)
+						if c.bad(r) {
+							time.Sleep(c.timeout)
+						}
+						return c.bad(r)
+					}))
+				}
+				time.Sleep(time.Minute)
+				l.once(t, c.good)
+			})
+		})
+	}
+}
+
+func TestTheDeadLetterTopicOfAShareGroupGetsTenJobsAMinute(t *testing.T) {
+	share(t, 100, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		giveDeadLetterTopic(t, cl)
+		running(t, sharer(t, cl), failAll)
+		time.Sleep(100 * time.Second)
+		require.EqualValues(t, 20, cl.Metrics().DeadLetters)
+	})
+}
+
+func giveDeadLetterTopic(t *testing.T, cl *client.Client) {
+	t.Helper()
+	_, err := admin.New(cl).CreateTopics(t.Context(), admin.NewTopic{Name: "dlq.orders", Partitions: 1,
+		Configs: map[string]string{"errors.deadletterqueue.group.enable": "true"}})
+	require.NoError(t, err)
+	configure(t, cl, "errors.deadletterqueue.topic.name", "dlq.orders")
+}
