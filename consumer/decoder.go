@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"unicode/utf8"
 )
 
 // Decoder converts a key or value to a T (a deserializer). If the key or value is null, data is nil. A Decoder must not
@@ -17,14 +16,9 @@ type Decoder[T any] func(topic string, headers Headers, data []byte) (T, error)
 // Bytes returns the bytes as they are, without copying them (ByteArrayDeserializer).
 func Bytes(_ string, _ Headers, data []byte) ([]byte, error) { return data, nil }
 
-// String decodes UTF-8 text (StringDeserializer). Bytes that are not UTF-8 become U+FFFD, as in Java. Null becomes the
-// empty string.
-func String(_ string, _ Headers, data []byte) (string, error) {
-	if utf8.Valid(data) {
-		return string(data), nil
-	}
-	return string([]rune(string(data))), nil
-}
+// String copies the bytes into a string (StringDeserializer). Unlike Java, it keeps bytes that are not UTF-8, so different
+// keys stay different. Null becomes the empty string.
+func String(_ string, _ Headers, data []byte) (string, error) { return string(data), nil }
 
 // JSON decodes with encoding/json, for example consumer.JSON[Order]. Null (a tombstone) becomes the zero T.
 func JSON[T any](_ string, _ Headers, data []byte) (v T, err error) {

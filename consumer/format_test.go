@@ -47,7 +47,7 @@ func TestFormatsDecodeWhatJavaWrote(t *testing.T) {
 		want   any
 	}{
 		{"bytes", []byte("x"), []byte("x")}, {"", []byte("x"), []byte("x")},
-		{"string", []byte("é"), "é"}, {"string", []byte{'a', 0xff}, "a\ufffd"},
+		{"string", []byte("é"), "é"}, {"string", []byte{'a', 0xff}, "a\xff"},
 		{"int16", []byte{0xff, 0xfe}, int16(-2)}, {"int32", []byte{0, 0, 1, 0}, int32(256)},
 		{"int64", []byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}, int64(-1)},
 		{"float32", []byte{0x3f, 0x80, 0, 0}, float32(1)}, {"float64", []byte{0x3f, 0xf0, 0, 0, 0, 0, 0, 0}, 1.0},

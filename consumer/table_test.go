@@ -71,6 +71,13 @@ func requireRows(t *testing.T, table *consumer.Table[string, int], want map[stri
 	require.Equal(t, len(want), table.Len())
 }
 
+func TestBinaryKeysAreSeparateRowsOfATable(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.put(row("\xfe", "1"), row("\xff", "2"), row("\ufffd", "3"), row("\xfd", ""))
+		requireRows(t, fl.table(), map[string]int{"\xfe": 1, "\xff": 2, "\ufffd": 3})
+	})
+}
+
 func TestATableLoadsAndFollows(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, fl *fleet) {
 		require.Zero(t, fl.table().Len())
