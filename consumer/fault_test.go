@@ -298,6 +298,40 @@ func TestDamagedBatchHaltsItsPartitionAfterASecondTry(t *testing.T) {
 	})
 }
 
+func TestPollForgetsAnErrorFromBeforeASeek(t *testing.T) {
+	for name, seeks := range map[string]bool{"with a seek": true, "without one": false} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
+				k.Topic("orders", 1, 1)
+				k.Append(t, "orders", 0, 5, compress.None)
+				b := record.NewBuilder(nil)
+				b.Append(0, nil, []byte("damaged"), nil)
+				damaged := b.Seal(record.NoProducer())
+				damaged[len(damaged)-3] ^= 1
+				k.AppendBytes("orders", 0, damaged)
+				k.Append(t, "orders", 1, 1, compress.None)
+				c := consume(t, k, consumer.Assign("orders", 0, 1), consumer.From(consumer.Earliest))
+
+				// The first Poll that reaches the damage has it fetched again, and the second one halts the partition.
+				for polls := 0; len(c.Health().Halted) == 0; polls++ {
+					require.Less(t, polls, 10)
+					k.Append(t, "orders", 1, 1, compress.None)
+					time.Sleep(5 * time.Second)
+					_, err := c.Poll(within(t, time.Minute), 100)
+					require.NoError(t, err)
+				}
+				if !seeks {
+					_, err := c.Poll(within(t, time.Minute), 100)
+					require.ErrorIs(t, err, consumer.ErrCorrupt)
+					return
+				}
+				require.NoError(t, c.Seek(tp("orders", 0), consumer.AtOffset(0)))
+				requireRuns(t, take(t, c, 5), map[int32]int64{0: 0})
+			})
+		})
+	}
+}
+
 func TestDamageOnTheWayIsCuredByTheSecondTry(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("orders", 1)

@@ -317,7 +317,7 @@ func (d *Driver) Close(ctx context.Context) error {
 func (d *Driver) Report(tp machine.TopicPartition, err error) {
 	d.mu.Lock()
 	if len(d.reports) < maxReports {
-		d.reports = append(d.reports, &Failed{tp, machine.Failure{Broker: -1, Err: err}})
+		d.reports = append(d.reports, &Failed{TopicPartition: tp, Failure: machine.Failure{Broker: -1, Err: err}})
 	}
 	d.reported.Store(true)
 	d.mu.Unlock()

@@ -18,7 +18,13 @@ var ErrClosed = errors.New("the consumer is closed")
 type Failed struct {
 	machine.TopicPartition
 	machine.Failure
+
+	from *item // nil for a report of the driver
 }
+
+// stale reports whether the partition was sought or removed since the failure left the queue. That can happen to one
+// that was put back.
+func (f *Failed) stale() bool { return f.from != nil && f.from.cell.stale(f.from.Generation) }
 
 // Reader iterates over the batches that the driver delivers. One goroutine at a time uses it, between Enter and Leave.
 type Reader struct {
@@ -102,10 +108,11 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 				return nil, f, nil
 			}
 		}
-		if r.failed != nil {
-			f := r.failed
+		if f := r.failed; f != nil {
 			r.failed = nil
-			return nil, f, nil
+			if !f.stale() {
+				return nil, f, nil
+			}
 		}
 		paused := r.paused.Load()
 		if !paused && r.cur != nil && r.advance() {
