@@ -441,7 +441,7 @@ func TestHugeBatchesAreLeftToTheReader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := record.NewBuilder(nil)
 			value := make([]byte, size)
-			copy(value, thirdRandom(rand.New(rand.NewPCG(1, 2)), 3*size/900)) // within compress.MaxRatio
+			copy(value, thirdRandom(rand.New(rand.NewPCG(1, 2)), 3*size/900))
 			b.Append(0, nil, value, nil)
 			huge := seal(t, b, codec)
 

@@ -10,6 +10,7 @@ import (
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // recheckEndsEvery is how often CaughtUp looks up the end offsets again: a log may be truncated, or its topic replaced.
@@ -59,7 +60,7 @@ func (w *catchingUp) halted() error {
 	}
 	for tp := range w.ends {
 		if err := w.c.driver.Halted(tp); err != nil {
-			return fmt.Errorf("consumer: cannot catch up, %s is halted until Seek: %w", tp, publicError(err))
+			return fmt.Errorf("consumer: cannot catch up, %s is halted until %s: %w", tp, machine.HaltedUntil(err), publicError(err))
 		}
 	}
 	return nil

@@ -159,7 +159,7 @@ func (c *Consumer) partitionError(f *fetch.Failed) error {
 	case errors.Is(f.Err, errcode.TopicAuthorizationFailed):
 		e.Hint = "still retrying; the principal needs Read on the topic"
 	case f.Halted:
-		e.Hint = "the partition is halted until Seek"
+		e.Hint = "the partition is halted until " + machine.HaltedUntil(f.Err)
 	case errors.Is(f.Err, ErrNoLeader):
 		e.Hint = "still retrying; check that the topic exists and its brokers are up"
 	default:

@@ -146,8 +146,8 @@ func aboutOwnership(kind machine.NoticeKind) bool {
 func (c *Consumer) warnIfHalted() {
 	for _, p := range c.driver.Partitions() {
 		if p.Halted != nil {
-			seam.Warn(c.cl, 0, "kafka consumer: a partition is still halted; call Seek",
-				"topic", p.Topic, "partition", p.Partition, "error", p.Halted)
+			seam.Warn(c.cl, 0, "kafka consumer: a partition is still halted",
+				"topic", p.Topic, "partition", p.Partition, "until", machine.HaltedUntil(p.Halted), "error", p.Halted)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -168,7 +169,7 @@ func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 		arriving, slow := overdue[p.Source]
 		switch {
 		case p.Halted != nil:
-			err := fmt.Errorf("%s is halted until Seek: %w", tp, publicError(p.Halted))
+			err := fmt.Errorf("%s is halted until %s: %w", tp, machine.HaltedUntil(p.Halted), publicError(p.Halted))
 			list = append(list, progress.At(tp, time.Time{}, "", err).As(progress.Unready))
 		case p.Paused, m.justAdded(p, now):
 		case !p.Failing.IsZero():

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
 var (
@@ -47,6 +48,18 @@ func (e *TruncatedError) Error() string {
 
 // Is makes errors.Is(err, ErrTruncated) true.
 func (e *TruncatedError) Is(target error) bool { return target == ErrTruncated }
+
+// TooLarge reports whether err is about a batch that exceeds max.decompressed.batch.bytes. Such a batch is not corrupt, so
+// no message may advise to skip it.
+func TooLarge(err error) bool { return errors.Is(err, compress.ErrTooLarge) }
+
+// HaltedUntil names the remedy for a partition that err has halted.
+func HaltedUntil(err error) string {
+	if TooLarge(err) {
+		return "a restart with a higher Config.MaxDecompressed"
+	}
+	return "Seek"
+}
 
 // Damage is a range of a log that cannot be decoded.
 type Damage struct {

@@ -262,14 +262,24 @@ func TestBombsStopAtTheLimit(t *testing.T) {
 		b := bomb(t, c)
 		_, err := d.Append(nil, c, b, 16<<20)
 		require.ErrorIs(t, err, compress.ErrTooLarge, c)
-		if c == compress.Zstd {
-			require.ErrorContains(t, err, "ratio")
-		}
-		_, err = d.Append(nil, c, b, compress.BrokerLimit)
-		if c == compress.Zstd {
-			require.ErrorIs(t, err, compress.ErrTooLarge)
-		} else {
-			require.NoError(t, err, c)
+		back, err := d.Append(nil, c, b, 20<<20)
+		require.NoError(t, err, c)
+		require.Len(t, back, 20<<20, c)
+	}
+}
+
+// A process with little memory must survive a batch that is over the default limit of 64 MiB.
+func TestABatchOverALargeLimitIsRefusedWithoutItsMemory(t *testing.T) {
+	const limit = 19 << 20
+	for _, c := range codecs[1:] {
+		for _, b := range [][]byte{bomb(t, c), compressor(t, c, compress.DefaultLevel).Append(nil, make([]byte, 20<<20))} {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			_, err := compress.NewDecompressor().Append(nil, c, b, limit)
+			runtime.ReadMemStats(&after)
+			require.ErrorIs(t, err, compress.ErrTooLarge, c)
+			require.NotErrorIs(t, err, compress.ErrCorrupt, c)
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(limit/2), c)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package compress
 
-import "sync"
+import (
+	"io"
+	"sync"
+)
 
 // Decompressor decompresses all codecs, within limits. Many goroutines may use it at the same time. It reuses its decoders and
 // buffers and starts no goroutine.
@@ -17,7 +20,7 @@ type Decompressor struct {
 func NewDecompressor() *Decompressor { return &Decompressor{large: make(chan struct{}, 1)} }
 
 // Append decompresses src and appends the result to dst. The error is ErrTooLarge if the result would exceed limit
-// bytes (0 means ClientLimit) or MaxRatio; that memory is not allocated. It is ErrCorrupt for damaged input. After an
+// bytes (0 means ClientLimit); that memory is not allocated. It is ErrCorrupt for damaged input. After an
 // error, Append returns dst unchanged.
 func (d *Decompressor) Append(dst []byte, codec Codec, src []byte, limit int) ([]byte, error) {
 	return d.append(dst, codec, src, limit, false)
@@ -31,6 +34,11 @@ func (d *Decompressor) AppendLegacyLz4(dst, src []byte, limit int) ([]byte, erro
 
 func (d *Decompressor) append(dst []byte, codec Codec, src []byte, limit int, legacy bool) ([]byte, error) {
 	b := newBound(codec, src, limit)
+	if !legacy && looksTooLarge(codec, src, b.maxBytes) {
+		if err := d.measure(codec, src, b.maxBytes); err != nil {
+			return dst, err
+		}
+	}
 	switch codec {
 	case None:
 		if len(src) > b.maxBytes {
@@ -47,6 +55,30 @@ func (d *Decompressor) append(dst []byte, codec Codec, src []byte, limit int, le
 		return d.appendZstd(dst, src, b)
 	default:
 		return dst, corruptf(codec, "unknown codec")
+	}
+}
+
+// bestRatio is that of the best codec: zstd stores a block of equal bytes in four.
+const bestRatio = zstdMaxBlock / 4
+
+// looksTooLarge reports whether the headers of src suggest that it exceeds a limit of more than a few MiB.
+func looksTooLarge(codec Codec, src []byte, limit int) bool {
+	return limit > keepScratch && len(src) >= limit/bestRatio && Estimate(codec, src) > limit
+}
+
+// measure decompresses src in pieces that it drops, and returns the error. A few KiB that exceed the limit would otherwise
+// take that much memory before they are refused.
+func (d *Decompressor) measure(codec Codec, src []byte, limit int) error {
+	s := d.Stream(codec, src, limit)
+	defer s.Close()
+	for {
+		switch _, err := s.Next(); err {
+		case nil:
+		case io.EOF:
+			return nil
+		default:
+			return err
+		}
 	}
 }
 

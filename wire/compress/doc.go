@@ -8,7 +8,7 @@
 // Snappy and the default level of lz4 have encoders of this module, which use package unsafe. The build tag purego
 // replaces them with libraries that do the same more slowly. Libraries do all decoding.
 //
-// Decompression is limited by size and by ratio (ClientLimit, MaxRatio), against compression bombs. The size that a
+// Decompression is limited by size (ClientLimit), against compression bombs. The size that a
 // frame claims is never trusted.
 //
 // A Stream decompresses a batch in pieces, so that not all of it is in memory at once. A Packer compresses one in

@@ -10,35 +10,24 @@ const (
 	ClientLimit = 64 << 20
 	// BrokerLimit is the same for a broker, max.decompressed.batch.bytes.
 	BrokerLimit = 128 << 20
-	// FreeSize is the decompressed size up to which MaxRatio does not apply. A record of a few MiB of equal bytes is
-	// unusual but legitimate.
-	FreeSize = 8 << 20
-	// MaxRatio is the highest compression ratio that is accepted above FreeSize. Only zstd can exceed it (up to
-	// 32,000).
-	MaxRatio = 1100
 )
 
-// ErrTooLarge says that decompressing was stopped because the result grew beyond a limit. errors.Is finds it in a
+// ErrTooLarge says that decompressing was stopped because the result grew beyond the limit. errors.Is finds it in a
 // *TooLargeError, which has the numbers.
 var ErrTooLarge = errors.New("compress: decompressed data too large")
 
 // ErrCorrupt says that the compressed bytes are not what the codec writes.
 var ErrCorrupt = errors.New("compress: corrupt data")
 
-// TooLargeError says which limit the decompressed records of a batch crossed.
+// TooLargeError says that the decompressed records of a batch exceed the limit. The batch may be sound.
 type TooLargeError struct {
 	Codec      Codec
 	Compressed int // bytes that went in
 	Limit      int // bytes that may come out
-	Ratio      bool
 }
 
 // Error gives the numbers and what can be done.
 func (e *TooLargeError) Error() string {
-	if e.Ratio {
-		return fmt.Sprintf("compress: %d bytes of %s become more than %d (beyond %d bytes the ratio may be %d at most)",
-			e.Compressed, e.Codec, e.Limit, FreeSize, MaxRatio)
-	}
 	return fmt.Sprintf("compress: %d bytes of %s become more than %d; raise max.decompressed.batch.bytes to take them",
 		e.Compressed, e.Codec, e.Limit)
 }
@@ -53,14 +42,12 @@ type bound struct {
 	by       TooLargeError
 }
 
-// newBound returns the lower of limit and what MaxRatio allows for src.
+// newBound returns the bound for a limit, of which zero means ClientLimit.
 func newBound(c Codec, src []byte, limit int) bound {
 	if limit <= 0 {
 		limit = ClientLimit
 	}
-	byRatio := max(FreeSize, MaxRatio*len(src))
-	maxBytes := min(limit, byRatio)
-	return bound{maxBytes, TooLargeError{Codec: c, Compressed: len(src), Limit: maxBytes, Ratio: byRatio < limit}}
+	return bound{limit, TooLargeError{Codec: c, Compressed: len(src), Limit: limit}}
 }
 
 func (b bound) exceeded() error {

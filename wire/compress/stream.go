@@ -150,6 +150,9 @@ func (s *Stream) openZstd() error {
 	if err != nil || x.most <= keepScratch {
 		return err
 	}
+	if x.content > s.b.maxBytes {
+		return s.b.exceeded()
+	}
 	if x.window > zstdStreamWindow {
 		s.takeLarge()
 		return nil

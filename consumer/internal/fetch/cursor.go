@@ -134,9 +134,10 @@ func (c *cursor) marker(batch []byte, h record.BatchHeader) error {
 	return nil
 }
 
+// wrap marks the error of a batch as corruption, unless the batch is only too large.
 func wrap(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || machine.TooLarge(err) {
+		return err
 	}
 	return fmt.Errorf("%w: %w", machine.ErrCorrupt, err)
 }

@@ -213,14 +213,16 @@ func (r *Reader) release() *Reading {
 	return rd
 }
 
-// broken frees the current chunk, and reports to the machine that it is corrupt.
+// broken frees the current chunk, and reports to the machine that it is corrupt or too large.
 func (r *Reader) broken(err error) {
 	at, after := r.cur.at(), r.cur.cursor.nextBatchOffset()
 	rd := r.release()
 	if after <= at.Offset || after > max(rd.Chunk.HighWatermark, at.Offset+1) {
 		after = -1 // implausible, so the header that it came from is corrupt too
 	}
-	err = &machine.Damage{Offset: at.Offset, Next: after, Err: err}
+	if !machine.TooLarge(err) {
+		err = &machine.Damage{Offset: at.Offset, Next: after, Err: err}
+	}
 	r.d.Step(machine.Broken{TopicPartition: rd.Cell.TopicPartition, Generation: rd.item.Generation, Position: at, Err: err})
 }
 
@@ -255,7 +257,7 @@ func (r *Reader) take() bool {
 		r.cur, d.current = it.reading, it
 	case it.Failure != nil:
 		it.cell.leave(it.Generation)
-		r.failed = &Failed{it.TopicPartition, *it.Failure}
+		r.failed = &Failed{it.TopicPartition, *it.Failure, it}
 	case it.Moved != nil:
 		it.cell.leave(it.Generation)
 		d.dropOlderTopics(it)

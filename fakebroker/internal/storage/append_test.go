@@ -228,15 +228,17 @@ func TestBatchTooLargeAfterRecompressionIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, errcode.MessageTooLarge)
 }
 
-// Zstd makes so little of equal bytes that readers take it for an attack.
+// Zstd makes a ten-thousandth of equal bytes.
 func TestRecompressedBatchesCanBeRead(t *testing.T) {
 	cfg := DefaultLogConfig()
 	cfg.CompressionType, cfg.Compression = CompressionFixed, compress.Zstd
 	l := openTest(t, vfs.NewMem(), cfg)
-	size := wiretest.Effort(t, compress.FreeSize+1<<20, 24<<20)
+	size := wiretest.Effort(t, 9<<20, 24<<20)
 	appendOK(t, l, produced{values: []string{strings.Repeat("b", size)}, codec: compress.Gzip}.bytes())
 	it, err := record.Open(readBatches(t, l, 0, 1<<20, BoundLogEnd), record.ReadOptions{Decompressor: compress.NewDecompressor()})
 	require.NoError(t, err)
+	h := it.Header()
+	require.Equal(t, compress.Zstd, h.Codec())
 	for r := range it.All() {
 		require.Len(t, r.Value, size)
 	}

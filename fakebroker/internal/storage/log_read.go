@@ -54,7 +54,9 @@ func (l *Log) readFailed(op string, err error) error {
 	case errors.Is(err, errVanished), errors.Is(err, vfs.ErrClosed):
 		code = errcode.KafkaStorageError // all attempts failed; the client can retry
 	case errors.Is(err, errBadBatch), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, record.ErrCorrupt),
-		errors.Is(err, record.ErrInvalid), errors.Is(err, compress.ErrCorrupt), errors.Is(err, compress.ErrTooLarge):
+		errors.Is(err, record.ErrInvalid), errors.Is(err, compress.ErrCorrupt):
+	case errors.Is(err, compress.ErrTooLarge): // another broker has stored it
+		code = errcode.MessageTooLarge
 	default:
 		return l.fail(op, err)
 	}

@@ -206,9 +206,6 @@ func (v *validator) recompress(batch []byte, h *record.BatchHeader, found *recor
 	if err != nil {
 		return nil, badAppend(errcode.InvalidRecord, v.partition, err)
 	}
-	if found.Consecutive && found.Bytes > max(compress.FreeSize, compress.MaxRatio*(len(packed)-record.HeaderSize)) {
-		return batch, nil // readers would reject such a compression ratio as a decompression bomb
-	}
 	return packed, nil
 }
 
