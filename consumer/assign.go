@@ -113,6 +113,11 @@ func (p PartitionState) Lag() int64 {
 	return max(p.End-p.Position-p.ahead.Finished, 0)
 }
 
+// isBlocked reports whether the partition has been read up to an open transaction.
+func (p PartitionState) isBlocked() bool {
+	return p.Position >= 0 && p.Position == p.End && p.End < p.HighWatermark
+}
+
 // lag returns the lag of each partition, for the client's metrics.
 func (c *Consumer) lag() (out []seam.Lag) {
 	now := time.Now()

@@ -21,10 +21,10 @@ const recheckEndsEvery = 10 * time.Second
 // goroutine keeps reading after CaughtUp returns. Use CaughtUp to report that a service is ready, or to read your own
 // writes.
 //
-// With [ReadCommitted] it also waits for transactions that are open at the time of the call, because committed records
-// may follow them. A member of a group waits only for its own partitions. A paused partition blocks CaughtUp until it
-// is resumed, and a halted partition (see [Health.Halted]) makes it return an error. If ctx is done first, the error
-// names a partition that still lags.
+// With [ReadCommitted], the default, it also waits for transactions that are open at the time of the call, because
+// committed records may follow them. A member of a group waits only for its own partitions. A paused partition blocks
+// CaughtUp until it is resumed, and a halted partition (see [Health.Halted]) makes it return an error. If ctx is done
+// first, the error names a partition that still lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
 	if c.shares() {
 		return ErrSharing
@@ -97,7 +97,7 @@ func (w *catchingUp) describeLag() string {
 	for _, p := range parts {
 		switch end := w.ends[p.TopicPartition].Offset; {
 		case p.Position >= end:
-		case p.Position >= 0 && p.Position == p.End && p.End < p.HighWatermark:
+		case p.isBlocked():
 			return fmt.Sprintf("an open transaction blocks %s at offset %d of %d", p.TopicPartition, p.Position, end)
 		default:
 			return fmt.Sprintf("%s is at offset %d of %d", p.TopicPartition, p.Position, end)

@@ -13,6 +13,16 @@ func (c *Config) resolve(of client.Config) {
 
 	c.fromIsDefault = c.From.IsZero()
 	c.From = cmp.Or(c.From, c.defaultFrom())
+
+	if c.ShareGroup != "" { // only the group's config share.isolation.level counts
+		c.Isolation = ReadUncommitted
+	}
+	// Committed records may follow an open transaction. A program that stops at the last stable offset misses them, so
+	// it must have chosen that.
+	c.endIsolation = ReadUncommitted
+	if c.isolationSet {
+		c.endIsolation = c.Isolation
+	}
 }
 
 func (c *Config) defaultFrom() Where {

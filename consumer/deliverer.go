@@ -129,6 +129,7 @@ func (d *deliverer) read(ctx context.Context, some bool) (dry bool, failed *fetc
 		nothing := batch == nil && failed == nil && err == nil
 		if nothing && block {
 			batch, failed, err = d.await(ctx)
+			err = c.namingOpenTransaction(ctx, err)
 		}
 		dry = batch == nil
 		switch {

@@ -119,7 +119,8 @@ func (c *Consumer) requested() {
 // next marks the delivered records as done, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	c.requested()
-	return c.reader.Next(ctx, wait)
+	rd, failed, err := c.reader.Next(ctx, wait)
+	return rd, failed, c.namingOpenTransaction(ctx, err)
 }
 
 // delivering notes that a batch is about to be delivered, and returns its claim, or nil.

@@ -180,7 +180,7 @@ func TestAStartThatRepeatsNothingOrWasChosenIsQuiet(t *testing.T) {
 			fl.transact("orders", 5, true)
 			fl.deleteBefore("orders", 5)
 		}, nil},
-		"only aborted records": {func(fl *fleet) { fl.transact("orders", 5, false) }, consumer.Isolation(consumer.ReadCommitted)},
+		"only aborted records": {func(fl *fleet) { fl.transact("orders", 5, false) }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {

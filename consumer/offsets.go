@@ -20,13 +20,13 @@ type OffsetAndTime struct {
 // read. It retries until ctx is done, or for default.api.timeout.ms if ctx has no deadline. If it returns an error, it
 // still returns the offsets that it found.
 func (c *Consumer) BeginningOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
-	return c.offsetsOf(ctx, "BeginningOffsets", c.cfg.Isolation, offsets.Earliest, list)
+	return c.offsetsOf(ctx, "BeginningOffsets", c.cfg.endIsolation, offsets.Earliest, list)
 }
 
-// EndOffsets returns, for each given partition, the offset after the last record that the consumer may read. With
-// [ReadCommitted] that is the last stable offset. It retries like [Consumer.BeginningOffsets].
+// EndOffsets returns, for each given partition, the offset after its last record. If you have passed [ReadCommitted]
+// to [Isolation], that is the last stable offset. It retries like [Consumer.BeginningOffsets].
 func (c *Consumer) EndOffsets(ctx context.Context, list ...TopicPartition) (map[TopicPartition]int64, error) {
-	return c.offsetsOf(ctx, "EndOffsets", c.cfg.Isolation, offsets.Latest, list)
+	return c.offsetsOf(ctx, "EndOffsets", c.cfg.endIsolation, offsets.Latest, list)
 }
 
 // HighWatermarks is like [Consumer.EndOffsets], but always returns the high watermarks, even with [ReadCommitted]. Open
@@ -56,7 +56,7 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 		}
 	}
 	out := make(map[TopicPartition]OffsetAndTime, len(times))
-	err := c.listOffsets(ctx, "OffsetsForTimes", c.cfg.Isolation, timestamps, func(tp TopicPartition, o topics.Found) {
+	err := c.listOffsets(ctx, "OffsetsForTimes", c.cfg.endIsolation, timestamps, func(tp TopicPartition, o topics.Found) {
 		if o.Offset >= 0 {
 			out[tp] = OffsetAndTime{o.Offset, timestamp(o.Timestamp, CreateTime), o.LeaderEpoch}
 		}

@@ -31,7 +31,7 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 			c.untilEnd.polling = false
 			return nil, io.EOF
 		case err != nil && len(out) == 0:
-			return nil, err
+			return nil, c.namingOpenTransaction(ctx, err)
 		case failed != nil && len(out) == 0:
 			return nil, c.partitionError(failed)
 		case failed != nil:

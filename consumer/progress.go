@@ -119,7 +119,8 @@ func (m *monitor) samplesOf(parts []PartitionState) (list []progress.Partition, 
 		tp := p.TopicPartition
 		delete(draining, tp)
 		s := progress.Partition{TopicPartition: tp, Position: p.Position, End: p.End}
-		current := time.Since(p.HighWatermarkAt) < progressEvery+m.cfg.MaxWait // or the transaction may have ended
+		// With older offsets, the transaction may have ended. Both the last fetch and the one in flight take MaxWait.
+		current := time.Since(p.HighWatermarkAt) < progressEvery+2*m.cfg.MaxWait
 		s.Blocked = watchesTransactions && current && p.Lag() == 0 && p.HighWatermark > p.End
 		s.WaitsOnPurpose = p.Lag() > 0 && m.waitsOnPurpose(p)
 		if s.WaitsOnPurpose || m.awaitsDelay(p) {

@@ -99,7 +99,8 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 	// The formats have no fields. TestFormatsDecodeWhatJavaWrote shows what their names do.
 	consumer.Properties(map[string]string{"key.deserializer": "string", "value.deserializer": "int64"})(&want)
 	want.MaxPollRecords, want.CheckCRC = 11, false
-	want.Isolation, want.From = consumer.ReadCommitted, consumer.ByDuration(90*time.Minute)
+	consumer.Isolation(consumer.ReadCommitted)(&want)
+	want.From = consumer.ByDuration(90*time.Minute)
 	want.APITimeout, want.MaxDecompressed = 12*time.Millisecond, 13
 	want.Group.ID, want.Group.AutoCommit, want.Group.Protocol, want.Group.Assignors = "g", false, "consumer", []string{"sticky", "range"}
 	g := &want.Group

@@ -104,5 +104,5 @@ func (c *Consumer) run(ctx context.Context, p plan) error {
 	if p.run.graceful {
 		return c.runGracefully(ctx, p)
 	}
-	return c.source.run(ctx, p)
+	return c.namingOpenTransaction(ctx, c.source.run(ctx, p))
 }

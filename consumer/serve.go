@@ -80,5 +80,5 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if err := c.needGroup(); err != nil {
 		return err
 	}
-	return serve(ctx, c, handle)
+	return c.namingOpenTransaction(ctx, serve(ctx, c, handle))
 }

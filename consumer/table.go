@@ -88,7 +88,7 @@ func loadTable(ctx context.Context, cl *client.Client, topic string, opts []Opti
 // tableConfig builds and validates the configuration of a table's consumers.
 func tableConfig(topic string, opts []Option) (Config, error) {
 	cfg := DefaultConfig()
-	cfg.From, cfg.Isolation = Earliest, ReadCommitted
+	cfg.From = Earliest
 	for _, o := range opts {
 		if o != nil {
 			o(&cfg)

@@ -89,7 +89,7 @@ func TestReadUncommittedSeesAllButMarkers(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("orders", 1)
 		writeTransactions(t, k)
-		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
+		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadUncommitted))
 		require.Equal(t, []int64{0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 12, 13, 16, 17}, offsets(take(t, c, 14)))
 		k.EndTxn("orders", 0, 9, true)
 		nothing(t, c, 5*time.Second)

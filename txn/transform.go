@@ -43,7 +43,7 @@ import (
 // handler calls that are already running still add their output, so these limits can be exceeded. Each partition may
 // use only part of the buffer, so a stuck record does not stop the other partitions.
 //
-// The consumer needs a group and should use [consumer.ReadCommitted]. With [consumer.Assign], a process that takes over
+// The consumer needs a group. With [consumer.Assign], a process that takes over
 // a partition must use the same transactional id as the partition's former owner. Without group membership, only the
 // transactional id can fence the former owner.
 //

@@ -52,6 +52,7 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span,
 	if len(spans) == 0 {
 		return nil
 	}
+	opts = append([]consumer.Option{consumer.Isolation(consumer.ReadUncommitted)}, opts...)
 	open := map[int32]*span{}
 	for p, left := range spans {
 		open[p], opts = left, append(opts, consumer.AssignAt(topic, p, consumer.AtOffset(left.from)))
