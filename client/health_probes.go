@@ -35,6 +35,7 @@ func (c *Client) Ready(ctx context.Context) error {
 //
 //   - A handler is still running a minute after consumer.HandlerTimeout has expired.
 //   - Records have been waiting for consumer.MaxPollInterval (5 minutes), and no handler has returned in that time.
+//   - A consumer has stopped at a topic that was deleted and created again; see consumer.OnTopicReplaced.
 //   - A function of a stream application has been running for 5 minutes.
 //   - For [APITimeout] (60 s), every broker that the client could reach has belonged to a different cluster; see
 //     [ErrWrongCluster].

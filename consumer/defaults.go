@@ -13,6 +13,8 @@ func (c *Config) resolve(of client.Config) {
 
 	c.fromIsDefault = c.From.IsZero()
 	c.From = cmp.Or(c.From, c.defaultFrom())
+	c.replacedIsDefault = c.OnTopicReplaced == 0
+	c.OnTopicReplaced = cmp.Or(c.OnTopicReplaced, c.defaultReplaced())
 
 	if c.ShareGroup != "" { // only the group's config share.isolation.level counts
 		c.Isolation = ReadUncommitted
@@ -31,4 +33,12 @@ func (c *Config) defaultFrom() Where {
 		return Latest
 	}
 	return Earliest
+}
+
+func (c *Config) defaultReplaced() ReplacedPolicy {
+	// Such a program may store its offsets, and would then skip the new topic's records up to an offset of the old one.
+	if !c.Group.AutoCommit {
+		return ReplacedStop
+	}
+	return ReplacedAdopt
 }

@@ -211,7 +211,7 @@ func TestARestartAfterAReplacedTopicSkipsNothing(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		withFleet(t, 3, func(t *testing.T, fl *fleet) {
 			var l tally
-			opts := []consumer.Option{consumer.GroupProtocol(protocol), consumer.From(consumer.Latest)}
+			opts := []consumer.Option{consumer.GroupProtocol(protocol), consumer.From(consumer.Latest), stopAtReplaced}
 			c, ended := fl.member(opts...), make(chan error)
 			go func() { ended <- c.Run(t.Context(), l.handle) }()
 			awaitClaims(t, c, 3)

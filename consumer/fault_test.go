@@ -242,7 +242,7 @@ func TestTopicCreatedAnewStopsOrIsAdopted(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("orders", 1)
 		k.Append(t, "orders", 0, 10, compress.None)
-		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
+		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest), stopAtReplaced)
 		take(t, c, 10)
 		replace(k)
 		_, err := c.Poll(within(t, 20*time.Minute), 1)

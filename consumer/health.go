@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -108,6 +109,12 @@ func (c *Consumer) hangs() error {
 	if call, ok := c.limitedCalls.oldest(); ok && time.Since(call.began) >= limit+overdueAfter {
 		return fmt.Errorf("%s hangs: the call for %s offset %d has run for %s, and ignores its HandlerTimeout of %s",
 			name, call.TopicPartition, call.offset, time.Since(call.began).Round(time.Second), limit)
+	}
+
+	for _, p := range c.driver.Partitions() {
+		if errors.Is(p.Halted, ErrTopicReplaced) { // a loop may go on after that error, and would never read the topic
+			return fmt.Errorf("%s has stopped reading %s: %w", name, p.TopicPartition, publicError(p.Halted))
+		}
 	}
 
 	h, _ := c.health()

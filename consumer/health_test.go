@@ -68,7 +68,7 @@ func TestHealthKnowsThatRunHasFailed(t *testing.T) {
 
 func TestHealthKnowsOfFailingAndHaltedPartitions(t *testing.T) {
 	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
-		c, err := consumer.New(fl.cl, consumer.Assign("orders", 0))
+		c, err := consumer.New(fl.cl, consumer.Assign("orders", 0), stopAtReplaced)
 		require.NoError(t, err)
 		failing := fl.k.Inject(fault.Fetch().Error(errcode.KafkaStorageError))
 		time.Sleep(30 * time.Second)

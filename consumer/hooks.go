@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
@@ -58,6 +59,12 @@ func (core) Rest(of any) error {
 	c.group.Tick()
 	c.rested.Store(true)
 	return nil
+}
+
+func (core) StoresOffsets(of any) {
+	if c := of.(*Consumer); c.cfg.replacedIsDefault {
+		c.driver.Step(machine.AdoptionEnded{})
+	}
 }
 
 func (core) ReadLater(c, r any, after time.Duration) bool {

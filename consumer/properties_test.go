@@ -100,7 +100,7 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 	consumer.Properties(map[string]string{"key.deserializer": "string", "value.deserializer": "int64"})(&want)
 	want.MaxPollRecords, want.CheckCRC = 11, false
 	consumer.Isolation(consumer.ReadCommitted)(&want)
-	want.From = consumer.ByDuration(90*time.Minute)
+	want.From = consumer.ByDuration(90 * time.Minute)
 	want.APITimeout, want.MaxDecompressed = 12*time.Millisecond, 13
 	want.Group.ID, want.Group.AutoCommit, want.Group.Protocol, want.Group.Assignors = "g", false, "consumer", []string{"sticky", "range"}
 	g := &want.Group

@@ -21,6 +21,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+var stopAtReplaced = consumer.OnTopicReplaced(consumer.ReplacedStop)
+
 // withoutAutoCreation is withFleet for tests that recreate a topic at once. A late Metadata request could create it first.
 func withoutAutoCreation(t *testing.T, n int, f func(t *testing.T, fl *fleet), opts ...fakebroker.Option) {
 	t.Helper()
@@ -53,6 +55,54 @@ func bothProtocols(t *testing.T, f func(t *testing.T, fl *fleet, opts ...consume
 		t.Run(protocol, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) { f(t, fl, consumer.GroupProtocol(protocol)) })
 		})
+	}
+}
+
+// The loop continues after each error, as that of the manual does.
+func TestALoopReadsARecreatedTopicUnlessItMayStoreOffsets(t *testing.T) {
+	type options = []consumer.Option
+	topics, group, manual := consumer.Topics("orders"), consumer.Group("g"), consumer.ManualCommit()
+	for name, c := range map[string]struct {
+		options options
+		want    int
+	}{
+		"no group":               {options{topics}, 700},
+		"Assign":                 {options{consumer.Assign("orders", 0)}, 700},
+		"KIP-848":                {options{topics, group}, 700},
+		"classic":                {options{topics, group, consumer.GroupProtocol("classic")}, 700},
+		"Pattern":                {options{consumer.Pattern("ord.*"), group}, 700},
+		"ManualCommit":           {options{topics, group, manual}, 0},
+		"ManualCommit and Adopt": {options{topics, group, manual, consumer.OnTopicReplaced(consumer.ReplacedAdopt)}, 700},
+		"Stop":                   {options{topics, stopAtReplaced}, 0},
+	} {
+		for _, away := range []time.Duration{0, 30 * time.Second} {
+			t.Run(fmt.Sprint(name, " ", away), func(t *testing.T) {
+				withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
+					cl, _ := logging(t, fl.k, slog.LevelWarn)
+					defer cl.Close()
+					reader, err := consumer.New(cl, c.options...)
+					require.NoError(t, err)
+					time.AfterFunc(10*time.Second, func() {
+						write(t, fl.cl, "orders", 0, 300)
+						time.Sleep(10 * time.Second)
+						fl.recreate(away, 700)
+					})
+
+					var fresh tally
+					for r, err := range reader.Records(within(t, 2*time.Minute)) {
+						if err == nil && len(r.Value) > 3 {
+							fresh.add(r)
+						}
+					}
+					require.Equal(t, c.want, fresh.len())
+					if c.want == 0 {
+						require.ErrorIs(t, cl.Live(), consumer.ErrTopicReplaced)
+						require.NoError(t, reader.SeekToBeginning())
+					}
+					require.NoError(t, cl.Live())
+				})
+			})
+		}
 	}
 }
 
@@ -147,7 +197,7 @@ func TestOnePollOfBothTopicsCommitsNothingOfTheNewOne(t *testing.T) {
 func TestMemberHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, fl *fleet, opts ...consumer.Option) {
 		write(t, fl.cl, "orders", 0, 100)
-		c, fresh := fl.member(opts...), &tally{}
+		c, fresh := fl.member(append(opts, stopAtReplaced)...), &tally{}
 		go func() {
 			time.Sleep(30 * time.Second)
 			fl.recreate(10*time.Second, 200)
@@ -164,7 +214,7 @@ func TestMemberHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
 func TestAMemberAtLatestStaysHaltedUntilSeek(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
-			c := fl.member(consumer.GroupProtocol(protocol), consumer.From(consumer.Latest))
+			c := fl.member(consumer.GroupProtocol(protocol), consumer.From(consumer.Latest), stopAtReplaced)
 			time.AfterFunc(20100*time.Millisecond, func() { fl.recreate(0, 20) })
 			for ctx := within(t, time.Minute); ctx.Err() == nil; {
 				records, _ := c.Poll(ctx, 0)
@@ -210,7 +260,7 @@ func TestSeekIntoTheNewTopicForgetsTheLeaderEpoch(t *testing.T) {
 		k.MoveLeader("t", 0, 2)
 		k.Announce("t")
 		k.Append(t, "t", 0, 5, 0)
-		c := consume(t, k, consumer.Assign("t", 0), consumer.From(consumer.Earliest))
+		c := consume(t, k, consumer.Assign("t", 0), consumer.From(consumer.Earliest), stopAtReplaced)
 		take(t, c, 5)
 		k.ReplaceTopic("t", 1)
 		k.Append(t, "t", 0, 3, 0)
@@ -286,7 +336,8 @@ func TestADeletedTopicIsAWarning(t *testing.T) {
 func TestAPatternHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1)
-		c, err := consumer.New(fl.cl, consumer.Pattern("ord.*"), consumer.From(consumer.Earliest), func(c *consumer.Config) { c.DiscoverEvery = 5 * time.Second })
+		c, err := consumer.New(fl.cl, consumer.Pattern("ord.*"), consumer.From(consumer.Earliest), stopAtReplaced,
+			func(c *consumer.Config) { c.DiscoverEvery = 5 * time.Second })
 		require.NoError(t, err)
 		take(t, c, 1)
 		fl.recreate(20*time.Second, 1)

@@ -214,23 +214,35 @@ func TestASeekUnderTransform(t *testing.T) {
 	}
 }
 
-func TestTransformDropsTheOutputOfAReplacedTopic(t *testing.T) {
-	inTransformPlant(t, 1, func(t *testing.T, p *plant) {
-		adopt := consumer.OnTopicReplaced(consumer.ReplacedAdopt)
-		p.pod("a", assigned{}, adopt, txn.TransformCommitEvery(time.Minute)).transform(copyRecord)
-		p.write(1)
-		p.await(1)
-		p.write(9)
-		time.Sleep(time.Second)
+func TestTransformStopsAtAReplacedTopicAndDropsItsOutput(t *testing.T) {
+	for name, opts := range map[string][]any{
+		"Assign":  {assigned{}},
+		"classic": {consumer.GroupProtocol("classic")},
+		"KIP-848": {consumer.GroupProtocol("consumer")},
+		"Adopt":   {consumer.GroupProtocol("consumer"), consumer.OnTopicReplaced(consumer.ReplacedAdopt)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTransformPlant(t, 1, func(t *testing.T, p *plant) {
+				w := p.pod("a", append(opts, txn.TransformCommitEvery(time.Minute))...).transform(copyRecord)
+				p.write(1)
+				p.await(1)
+				p.write(9)
+				time.Sleep(time.Second)
 
-		_, err := admin.New(p.cl).DeleteTopics(t.Context(), "in")
-		require.NoError(t, err)
-		require.NoError(t, p.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "in", Partitions: 1}))
-		p.cl = connect(t, p.k)
-		p.write(3)
-		p.idle()
-		require.Equal(t, []string{"0", "10", "11", "12"}, p.outcome())
-	})
+				_, err := admin.New(p.cl).DeleteTopics(t.Context(), "in")
+				require.NoError(t, err)
+				require.NoError(t, p.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "in", Partitions: 1}))
+				p.cl = connect(t, p.k)
+				p.write(3)
+				require.ErrorIs(t, w.wait(), consumer.ErrTopicReplaced)
+				_ = w.cl.Close() // it may have an offset of the old topic
+
+				p.pod("a", opts...).transform(copyRecord)
+				p.idle()
+				require.Equal(t, []string{"0", "10", "11", "12"}, p.outcome())
+			})
+		})
+	}
 }
 
 func TestTransformIgnoresAListOfRun(t *testing.T) {

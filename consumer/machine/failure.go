@@ -104,7 +104,7 @@ func (e *ReplacedError) Error() string {
 	if e.Position.Offset >= 0 {
 		text += fmt.Sprintf("; offset %d belongs to the old one", e.Position.Offset)
 	}
-	return text + ": seek, or set the policy to Adopt"
+	return text + ": to read the new one, delete any offsets that you store outside Kafka, and restart or seek"
 }
 
 // Is makes errors.Is(err, ErrTopicReplaced) true.

@@ -90,6 +90,10 @@ func UnjoinedOwners(cl *client.Client, group string,
 	return claims.UnjoinedOwners(cl, group, offsets)
 }
 
+// StoresOffsets says that the caller keeps the consumer's offsets in a database. The default of OnTopicReplaced is then
+// ReplacedStop.
+func StoresOffsets(c *consumer.Consumer) { hooks.Of.StoresOffsets(c) }
+
 // TopicIDOf returns the id of the topic that a record was read from, which may be deleted by now. It is zero if the
 // consumer has no group, or the broker has no topic ids.
 func TopicIDOf(r consumer.Record) wire.UUID { return hooks.Of.TopicID(&r) }

@@ -233,7 +233,8 @@ func TestChangeToLatest(t *testing.T) {
 func TestChangeReplacedTopic(t *testing.T) {
 	s := newChanging(t)
 	orders := s.topic("orders", 1)
-	c := s.consumer(consumer.Topics(orders), consumer.From(consumer.Latest), consumer.GroupProtocol("classic"))
+	c := s.consumer(consumer.Topics(orders), consumer.From(consumer.Latest), consumer.GroupProtocol("classic"),
+		consumer.OnTopicReplaced(consumer.ReplacedStop))
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(s.ctx, counting(new(atomic.Int64))) }()
 	s.awaitReading(c, 1)

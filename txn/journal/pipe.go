@@ -24,7 +24,7 @@ var errDone = errors.New("journal: the record is done already")
 // of the same database. So each input record changes the database once, and its output is in Kafka once, also after
 // crashes and rebalances.
 //
-//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.Isolation(consumer.ReadCommitted))
+//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 //	err = j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
 //		...
 //		return tx.Submit(producer.Record{Topic: "invoices", Key: r.Key, Value: invoice})
@@ -55,6 +55,7 @@ func (j *Journal) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ct
 }
 
 func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Record) error) error {
+	seam.StoresOffsets(c)
 	retries := &retries{}
 	defer retries.ForPipe(c, "", 0, 0)()
 	defer retries.excuse(c)()

@@ -33,6 +33,7 @@ func (s *shop) writeInput(prefix string, n int) (values []string) {
 
 // piping is a call of Pipe that runs until the test ends. Its handler takes 100 ms.
 type piping struct {
+	c     *consumer.Consumer
 	ended chan struct{}
 	err   error // with ended
 
@@ -45,7 +46,7 @@ func (s *shop) pipe(j *Journal, group string, opts ...consumer.Option) *piping {
 	opts = append([]consumer.Option{consumer.Group(group), consumer.Topics("input"), consumer.From(consumer.Earliest)}, opts...)
 	c, err := consumer.New(s.cl, opts...)
 	require.NoError(s.t, err)
-	p := &piping{ended: make(chan struct{})}
+	p := &piping{c: c, ended: make(chan struct{})}
 	go func() {
 		defer close(p.ended)
 		p.err = j.Pipe(s.t.Context(), c, func(_ context.Context, _ *Tx, r consumer.Record) error {
@@ -128,6 +129,26 @@ func TestPipeEndsWhenItsPartitionIsHalted(t *testing.T) {
 		p := s.pipe(j, "g", consumer.From(consumer.Fail))
 		time.Sleep(10 * time.Second)
 		require.ErrorIs(t, p.result(), consumer.ErrNoPosition)
+	})
+}
+
+func TestPipeStopsAtARecreatedTopicAndTheNextOneReadsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		s.writeInput("old", 5)
+		j := s.open()
+		defer j.abandon()
+		first := s.pipe(j, "g")
+		time.Sleep(10 * time.Second)
+		s.replaceInput()
+		want := s.writeInput("new", 3)
+		time.Sleep(30 * time.Second)
+		require.ErrorIs(t, first.result(), consumer.ErrTopicReplaced)
+		_ = first.c.Close() // it may have an offset of the old topic
+
+		next := s.pipe(j, "g")
+		time.Sleep(time.Minute)
+		require.Equal(t, want, next.values())
 	})
 }
 

@@ -22,6 +22,7 @@ type Core interface {
 	Retrier(c any, deadLetter string) (r *retrier.Retrier, to retrier.Reporter, leavesOut func(topic string) bool)
 	Transform(ctx context.Context, c any, session claims.Transactor, handle, opts any) error
 	Rest(c any) error
+	StoresOffsets(c any)
 	ReadLater(c, r any, after time.Duration) bool
 	TopicID(r any) wire.UUID
 	Letter(r any, topic, group string, attempts int, cause error) producer.Record

@@ -121,7 +121,9 @@ func (r *reader) options() []consumer.Option {
 		"fail": consumer.Fail}
 	with(true, consumer.From(from[w.From]))
 	with(w.Adopt, consumer.OnTopicReplaced(consumer.ReplacedAdopt))
-	with(w.Committed && !w.plants("aborted records are read"), consumer.Isolation(consumer.ReadCommitted))
+	with(!w.Adopt, consumer.OnTopicReplaced(consumer.ReplacedStop))
+	with(w.Committed, consumer.Isolation(consumer.ReadCommitted))
+	with(!w.Committed || w.plants("aborted records are read"), consumer.Isolation(consumer.ReadUncommitted))
 	with(w.UntilEnd, consumer.UntilEnd())
 	with(w.hasGroup(), consumer.Group(r.sub.group), consumer.AutoCommit(sec), consumer.OnCommit(r.committed))
 	with(w.hasGroup(), consumer.MaxUnacknowledged(w.Buffer))

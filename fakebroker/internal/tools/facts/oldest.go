@@ -91,7 +91,7 @@ func (r round) starts() (all []consumer.Assignment) {
 
 func readRounds(ctx context.Context, cl *client.Client, rounds []round, found map[Range]Oldest, opts []consumer.Option) error {
 	c, err := consumer.New(cl, append([]consumer.Option{consumer.From(consumer.Nearest), consumer.MaxBytes(4 << 20),
-		consumer.Isolation(consumer.ReadUncommitted),
+		consumer.Isolation(consumer.ReadUncommitted), consumer.OnTopicReplaced(consumer.ReplacedStop),
 		consumer.MaxPartitionBytes(16 << 10), consumer.MaxWait(10 * time.Millisecond),
 		func(cfg *consumer.Config) { cfg.Assigned = rounds[0].starts() }}, opts...)...)
 	if err != nil {

@@ -58,7 +58,7 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span,
 		open[p], opts = left, append(opts, consumer.AssignAt(topic, p, consumer.AtOffset(left.from)))
 	}
 	c, err := consumer.New(s.Client, append(opts, consumer.UntilEnd(), consumer.From(consumer.Nearest),
-		consumer.MaxBytes(maxResponse), consumer.MaxWait(10*time.Millisecond))...)
+		consumer.OnTopicReplaced(consumer.ReplacedStop), consumer.MaxBytes(maxResponse), consumer.MaxWait(10*time.Millisecond))...)
 	if err != nil {
 		return err
 	}

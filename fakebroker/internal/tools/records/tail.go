@@ -35,7 +35,7 @@ func (s Source) Tail(q Query) (*Tail, error) {
 		return nil, err
 	}
 	opts := []consumer.Option{consumer.From(consumer.Nearest), consumer.Isolation(q.Isolation),
-		consumer.MaxBytes(4 << 20), consumer.MaxWait(200 * time.Millisecond)}
+		consumer.OnTopicReplaced(consumer.ReplacedStop), consumer.MaxBytes(4 << 20), consumer.MaxWait(200 * time.Millisecond)}
 	for _, p := range q.Partitions {
 		opts = append(opts, consumer.AssignAt(q.Topic, p, consumer.AtOffset(q.Cursor[p])))
 	}

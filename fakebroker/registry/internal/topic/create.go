@@ -98,7 +98,8 @@ func repair(ctx context.Context, cl *client.Client, t admin.Topic) (repairs []st
 
 // checkRecords returns an error unless all records of the topic are a registry's, in the first partition.
 func checkRecords(ctx context.Context, cl *client.Client, name string) error {
-	c, err := consumer.New(cl, consumer.Topics(name), consumer.Isolation(consumer.ReadUncommitted), consumer.UntilEnd())
+	c, err := consumer.New(cl, consumer.Topics(name), consumer.Isolation(consumer.ReadUncommitted), consumer.UntilEnd(),
+		consumer.OnTopicReplaced(consumer.ReplacedStop))
 	if err != nil {
 		return err
 	}

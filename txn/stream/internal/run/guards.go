@@ -151,7 +151,7 @@ func peek(ctx context.Context, cl *client.Client, from []consumer.Assignment, f 
 	if len(from) == 0 {
 		return nil
 	}
-	opts = append(opts, func(c *consumer.Config) { c.Assigned = from }, consumer.Isolation(consumer.ReadCommitted),
+	opts = append(opts, noPartitions, func(c *consumer.Config) { c.Assigned = from }, consumer.Isolation(consumer.ReadCommitted),
 		consumer.From(consumer.Earliest), consumer.UntilEnd(), consumer.MaxWait(10*time.Millisecond))
 	c, err := consumer.New(cl, opts...)
 	if err != nil {
