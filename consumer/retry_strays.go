@@ -73,6 +73,9 @@ func (s *strays) reads(topic string) bool {
 		slices.ContainsFunc(s.c.source.partitions(), func(tp TopicPartition) bool { return tp.Topic == topic })
 }
 
+// isStray reports whether a retry is of a topic that the application's consumer does not read.
+func (s *strays) isStray(f letter.Failure) bool { return f.Topic() != "" && !s.reads(f.Topic()) }
+
 // fate is what happens to a retry that is due.
 type fate int8
 

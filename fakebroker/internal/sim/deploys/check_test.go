@@ -101,7 +101,7 @@ func (w *world) missing() *record {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, in := range w.records {
-		stranded := in.retryTopic != "" && in.retryTopic != w.last().Retry && !w.shares()
+		stranded := in.retryTopic != "" && w.last().Retry == "" && !w.shares() // the last RetryTopic was removed
 		if in.owed && (!in.done || in.overwritten) && !stranded && slices.Contains(w.last().Topics, in.Topic) {
 			return in
 		}
