@@ -50,14 +50,15 @@ func (c *Consumer) CommitAsync(done func(error)) {
 
 // CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits and retries as
 // [Consumer.Commit] does. If you name a partition that the member does not own, the error matches [ErrNotOwned], and
-// nothing is committed.
+// nothing is committed. In a loop, an offset below a record that counts as done turns the automatic commits off; see
+// [Consumer.CommitRecords].
 func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
 		return err
 	}
 	for tp, o := range offsets {
-		g.WarnIfOvertaken(tp, o.At)
+		g.NoteOwnCommit(tp, o.At)
 	}
 	return g.CommitOffsets(ctx, offsets)
 }
@@ -71,9 +72,11 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 // commits up to the unfinished record, and the consumer commits the remaining offsets once that record is finished. If
 // a handler commits its record and then returns an error, the record is retried as usual.
 //
-// If your loop collects records and processes them later, set [ManualCommit]. Otherwise the automatic commits include
-// records that you have not processed yet, and the consumer logs a warning. A record from a retry topic needs no
-// commit, and passing it here changes no offset.
+// If your loop collects records and processes them later, set [ManualCommit]. Without it, the consumer turns the
+// automatic commits off once a loop or a handler of [Consumer.Serve] commits a record that already counts as done. Until
+// then, they can include records that you have not processed yet.
+//
+// A record from a retry topic needs no commit, and passing it here changes no offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
@@ -105,7 +108,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		return nil
 	}
 	for tp, offset := range lowest {
-		g.WarnIfOvertaken(tp, offset)
+		g.NoteOwnCommit(tp, offset)
 	}
 	return g.CommitRecords(ctx, own)
 }

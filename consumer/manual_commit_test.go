@@ -58,6 +58,67 @@ func TestAManualCommitThatTheAutomaticOneHasOvertakenWarns(t *testing.T) {
 	}
 }
 
+func TestALoopThatCommitsItsOwnBatchesLosesNothing(t *testing.T) {
+	for _, way := range []string{"Records", "Poll", "Serve"} {
+		for _, stop := range []string{"Close", "Abandon"} {
+			t.Run(way+"/"+stop, func(t *testing.T) {
+				withFleet(t, 1, func(t *testing.T, fl *fleet) {
+					fl.writeTo("orders", 0, 150)
+					c, _ := fl.logged()
+					var gathered []consumer.Record
+					err := waysToRead[way](within(t, time.Minute), c, func(ctx context.Context, r consumer.Record) error {
+						gathered = append(gathered, r)
+						if len(gathered) < 100 {
+							return nil
+						}
+						defer func() { gathered = nil }()
+						return c.CommitRecords(ctx, gathered...)
+					})
+					require.ErrorIs(t, err, context.DeadlineExceeded)
+					require.Len(t, gathered, 50)
+					if stop == "Close" {
+						require.NoError(t, c.Close())
+					} else {
+						c.Abandon()
+					}
+					require.Equal(t, map[int32]int64{0: 100}, fl.committed(0))
+				})
+			})
+		}
+	}
+}
+
+func TestACommitOfTheCurrentRecordLeavesAutomaticCommitsOn(t *testing.T) {
+	for way, read := range waysToRead {
+		t.Run(way, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				c := fl.member()
+				err := read(within(t, time.Minute), c, func(ctx context.Context, r consumer.Record) error {
+					if r.Offset == 3 {
+						return c.CommitRecords(ctx, r)
+					}
+					return nil
+				})
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				require.Equal(t, map[int32]int64{0: 10}, fl.committed(0))
+			})
+		})
+	}
+}
+
+func TestRunCommitsAutomaticallyAfterALoopHasCommittedByHand(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeTo("orders", 0, 10)
+		c, _ := fl.logged()
+		first, _ := take(t, c, 2), take(t, c, 1)
+		require.NoError(t, c.CommitRecords(t.Context(), first...))
+		running(t, c, nop)
+		time.Sleep(10 * time.Second)
+		require.Equal(t, map[int32]int64{0: 10}, fl.committed(0))
+	})
+}
+
 func TestCommittedRecordsDoNotHoldUpARebalance(t *testing.T) {
 	for name, tc := range map[string]struct {
 		commit func(context.Context, *consumer.Consumer, []consumer.Record) error

@@ -129,7 +129,8 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if (!g.Config.AutoCommit && g.sender == nil) || g.txn != nil {
+	manual := !g.Config.AutoCommit || g.byHand
+	if (manual && g.sender == nil) || g.txn != nil {
 		return nil
 	}
 

@@ -27,8 +27,8 @@ const (
 	Pending Reason = "pending"
 
 	// Automatic is the offset below which all records are done. With enable.auto.commit, it is committed every
-	// auto.commit.interval.ms if it has changed, unless transactions commit the offsets. Its metadata is the list of
-	// SetAside, if there is one, and a change of that list alone is committed too.
+	// auto.commit.interval.ms if it has changed, unless transactions or a loop commit the offsets. Its metadata is the
+	// list of SetAside, if there is one, and a change of that list alone is committed too.
 	Automatic Reason = "automatic"
 
 	// Rest is what CommitRecords could not commit at once, because Run had earlier records in progress. Without
@@ -94,6 +94,7 @@ type Progress struct {
 	Done            Position // all records below it are done
 	DoneOrConfirmed Position // all below it are done, or their handler has passed them to CommitRecords
 	Read            Position // of the next record that the consumer reads
+	ByHand          bool     // a loop collects records and commits them itself, so Done may be too high
 
 	List     *aside.List // which records after Done are unfinished; may be nil
 	ListRoom int
@@ -122,7 +123,7 @@ func (p *Partition) Rest(now Progress) Commit {
 // Final returns that commit.
 func (p *Partition) Final(now Progress) Commit {
 	c := p.Rest(now)
-	if p.settings.AutoCommit {
+	if p.settings.AutoCommit && !now.ByHand {
 		c = p.Automatic(now)
 	}
 	if c.Reason != None {
