@@ -61,8 +61,7 @@ type redrive struct {
 	warned   bool
 	failedIn string // the group of the dead letters so far
 
-	partitions map[string]int32 // how many each topic has; see isGone
-	gone       map[TopicPartition]bool
+	partitions map[string]int32 // how many each topic has; see partitionsOf
 }
 
 // Redrive sends the records of a dead-letter topic back to the partitions that they came from. Each record keeps its
@@ -79,7 +78,7 @@ type redrive struct {
 //   - those that a broker wrote for a share group without a copy of the record
 func Redrive(ctx context.Context, cl *client.Client, deadLetterTopic string, opts ...RedriveOption) (Redriven, error) {
 	r := &redrive{result: Redriven{Sent: map[string]int{}}}
-	r.partitions, r.gone = map[string]int32{}, map[TopicPartition]bool{}
+	r.partitions = map[string]int32{}
 	for _, o := range opts {
 		if o != nil {
 			o(r)
@@ -165,9 +164,13 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	var out []producer.Record
 	for _, dead := range list {
 		back, ok := r.recordToSend(dead)
-		if !ok || r.isGone(ctx, back) {
+		if !ok || r.partitionsOf(ctx, back.Topic) == 0 {
 			r.result.Skipped++
 			continue
+		}
+		// The topic was created again with fewer partitions, so the partitioner chooses one.
+		if p, _ := back.Partition(); p >= r.partitionsOf(ctx, back.Topic) {
+			back = producer.Record{Topic: back.Topic, Key: back.Key, Value: back.Value, Headers: back.Headers}
 		}
 		if err := r.checkGroup(dead); err != nil {
 			return err
@@ -195,32 +198,30 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 // creationTime is how long the brokers get to create a missing topic by themselves.
 const creationTime = 10 * time.Second
 
-// isGone reports whether the partition of a record does not exist any more. The producer would wait for it, and then
-// fail every call of Redrive at the same dead letter.
-func (r *redrive) isGone(ctx context.Context, back producer.Record) bool {
-	partition, _ := back.Partition()
-	tp := TopicPartition{Topic: back.Topic, Partition: max(partition, 0)}
-	if gone, known := r.gone[tp]; known || r.dryRun {
-		return gone
+// partitionsOf returns the partition count of a topic, or zero if it does not exist any more. The producer would wait
+// for such a topic, and then fail every call of Redrive at the same dead letter.
+func (r *redrive) partitionsOf(ctx context.Context, topic string) int32 {
+	if r.dryRun {
+		return math.MaxInt32
+	}
+	if n, known := r.partitions[topic]; known {
+		return n
 	}
 
-	if _, known := r.partitions[tp.Topic]; !known {
-		waiting, cancel := context.WithTimeout(ctx, creationTime)
-		defer cancel()
-		_, _ = r.c.cl.AwaitTopics(waiting, tp.Topic) // the lookup decides
-		found, _ := topics.Now(ctx, r.c.cl, []string{tp.Topic})
-		r.partitions[tp.Topic] = math.MaxInt32 // after an error, the producer reports it
-		if t, known := found[tp.Topic]; known {
-			r.partitions[tp.Topic] = t.Partitions
-		}
+	waiting, cancel := context.WithTimeout(ctx, creationTime)
+	defer cancel()
+	_, _ = r.c.cl.AwaitTopics(waiting, topic) // the lookup decides
+	found, _ := topics.Now(ctx, r.c.cl, []string{topic})
+	n := int32(math.MaxInt32) // after an error, the producer reports it
+	if t, known := found[topic]; known {
+		n = t.Partitions
 	}
-
-	r.gone[tp] = tp.Partition >= r.partitions[tp.Topic]
-	if r.gone[tp] {
-		r.c.cl.Logger().Warn("kafka consumer: Redrive skips the dead letters of a partition that does not exist; to "+
-			"send them later, use a new RedriveGroup", "topic", tp.Topic, "partition", tp.Partition)
+	if n == 0 {
+		r.c.cl.Logger().Warn("kafka consumer: Redrive skips the dead letters of a topic that does not exist; to "+
+			"send them later, use a new RedriveGroup", "topic", topic)
 	}
-	return r.gone[tp]
+	r.partitions[topic] = n
+	return n
 }
 
 // forOneGroup reports whether all dead letters must be of one group. With RedriveIf they stay for the other groups,
