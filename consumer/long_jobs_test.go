@@ -192,18 +192,31 @@ func TestLargeRecordsKeepAllWorkersBusy(t *testing.T) {
 	})
 }
 
-func TestSettingsThatCannotBeMeantWarn(t *testing.T) {
-	for want, opts := range map[string][]consumer.Option{
-		"the name of the group is empty": {consumer.Group("")},
-		"":                               {consumer.UntilEnd()},
-	} {
+// Without its group, a loop would start at the end, and miss the records that arrive between two runs.
+func TestAnEmptyGroupNameIsRefused(t *testing.T) {
+	for _, option := range []consumer.Option{consumer.Group(""), consumer.ShareGroup("")} {
 		cfg := consumer.DefaultConfig()
-		for _, o := range append(opts, consumer.Topics("orders")) {
-			o(&cfg)
-		}
-		assert.Equal(t, want == "", len(cfg.Lint()) == 0)
-		assert.Contains(t, fmt.Sprint(cfg.Lint()), want)
+		consumer.Topics("orders")(&cfg)
+		assert.NoError(t, cfg.Validate())
+		option(&cfg)
+		assert.ErrorContains(t, cfg.Validate(), "group.id: is empty")
 	}
+}
+
+func TestRedriveSendsToATopicThatHasFewerPartitionsNow(t *testing.T) {
+	withoutAutoCreation(t, 3, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 30)
+		job := fl.member(consumer.UntilEnd())
+		permanent := func(context.Context, consumer.Record) error { return consumer.Permanent(errWrite) }
+		require.NoError(t, job.Run(t.Context(), permanent, consumer.DeadLetter("dead")))
+		require.NoError(t, job.Close())
+		fl.recreate(0, 0)
+
+		got, err := consumer.Redrive(t.Context(), fl.cl, "dead")
+		require.NoError(t, err)
+		require.Equal(t, consumer.Redriven{Sent: map[string]int{"orders": 30}}, got)
+		take(t, fl.member(), 30)
+	}, fakebroker.Topic("dead", 1))
 }
 
 func TestRedriveGetsPastTheDeadLetterOfADeletedTopic(t *testing.T) {
