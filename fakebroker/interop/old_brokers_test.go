@@ -46,7 +46,7 @@ func TestOldBrokers(t *testing.T) {
 			}{
 				{"quickstart", oldExample("2.1", "quickstart")}, {"eos", oldExample("2.5", "eos", "-n", "3000")}, {"records", oldRecords},
 				{"group", oldGroup}, {"transactions", oldTransactions}, {"pipe", oldPipe}, {"admin", oldAdmin},
-				{"profile", oldProfile},
+				{"profile", oldProfile}, {"defaults", defaultsLoseNothing},
 			} {
 				t.Run(part.name, func(t *testing.T) { part.test(t, cl, broker.addr) })
 			}
