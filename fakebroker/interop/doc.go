@@ -44,6 +44,7 @@
 //	                       seven makes whose processes are killed; transactions_workers_test.go has those in Go
 //	                       transactions_transform_test.go kills and freezes processes that run Session.Transform
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
+//	                       groups_last_release_test.go deploys this tree into a group of the last release, and rolls it back
 //	journal_test.go        processes that share a journal in PostgreSQL are killed; database and topic are equal afterwards
 //	                       journal_databases_test.go has the SQL of each database and examples/orders
 //	                       journal_isolation_test.go has each isolation level of PostgreSQL

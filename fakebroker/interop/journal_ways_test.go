@@ -4,14 +4,11 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
@@ -112,17 +109,7 @@ func TestJournalSurvivesInEachWay(t *testing.T) {
 func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
 	long(t)
 	t.Parallel()
-	baseline, err := os.ReadFile(root + "/fakebroker/testdata/released/baseline.txt")
-	require.NoError(t, err)
-	commit := strings.TrimSpace(string(baseline))
-	tree := t.TempDir()
-	const script = `git archive "$1" | tar -x -C "$2"
-		cp -R fakebroker/interop/peers/testdata/journal "$2/fakebroker/interop/worker"
-		go build -C "$2/fakebroker/interop" -trimpath -o "$2/worker" ./worker`
-	build := exec.Command("bash", "-eo", "pipefail", "-c", script, "bash", commit, tree)
-	build.Dir = root
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	released := buildWithLastRelease(t, "journal")
 
 	upgrade := func(process, _ int) bool { return process == 0 }
 	for name, c := range map[string]struct {
@@ -139,7 +126,7 @@ func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
 			workersSurvive(t, kafkaAddr, c.processes, func(i int, w job) *exec.Cmd {
 				if starts++; c.isOld(i, starts) {
 					t.Logf("process %d starts with the last release", i)
-					return exec.Command(filepath.Join(tree, "worker"), w.Addr, w.State, w.Name, nextVersion)
+					return exec.Command(released, w.Addr, w.State, w.Name, nextVersion)
 				}
 				w.OneSender = strings.HasSuffix(name, "OneSender")
 				return present(w)
