@@ -23,8 +23,9 @@ import (
 // scenarios is the directory of this program and its scenarios, below the repository's root.
 const scenarios = "fakebroker/interop/releases"
 
-// judged is all that a side takes from its own tree.
-var judged = []string{"go.mod", "go.sum", "wire", "client", "producer", "groupmember", "admin", "consumer", "txn"}
+// judged is all that a side takes from its own tree. It includes the broker, which compiles only with the wire and the
+// SDK of its own version.
+var judged = []string{"go.mod", "go.sum", "wire", "client", "producer", "groupmember", "admin", "consumer", "txn", "fakebroker"}
 
 type release struct{ version, commit string }
 
@@ -83,15 +84,12 @@ func buildSides(ctx context.Context, scratch string, change string) (*sides, err
 	if err != nil {
 		return nil, err
 	}
-	last := r.last().version
-	broker, err := r.files(ctx, last)
-	if err != nil {
-		return nil, err
-	}
 
+	last := r.last().version
 	s := &sides{prices: accepted.Prices, failures: known.Of(known.Releases)}
 	s.release = &side{name: last}
-	if s.release.run, err = r.build(ctx, filepath.Join(scratch, last), last, broker); err != nil {
+	s.release.run, err = r.build(ctx, filepath.Join(scratch, last), last)
+	if err != nil {
 		return nil, err
 	}
 
@@ -99,22 +97,18 @@ func buildSides(ctx context.Context, scratch string, change string) (*sides, err
 	if change == "" {
 		s.change.name, change = "this tree", r.root
 	}
-	s.change.run, err = r.build(ctx, filepath.Join(scratch, "change"), change, broker)
+	s.change.run, err = r.build(ctx, filepath.Join(scratch, "change"), change)
 	return s, err
 }
 
-// build makes one module in dir from the SDK of name, the given broker, and the scenarios of this tree. That compiles
-// as long as the SDK has the names that this broker and its registry use.
-func (r *repository) build(ctx context.Context, dir, name string, broker fs.FS) (runner, error) {
-	sdk, err := r.files(ctx, name)
+// build makes one module in dir from the SDK and the broker of name, and the scenarios of this tree.
+func (r *repository) build(ctx context.Context, dir, name string) (runner, error) {
+	tree, err := r.files(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	if err := copyCode(dir, sdk, judged...); err != nil {
+	if err := copyCode(dir, tree, judged...); err != nil {
 		return nil, fmt.Errorf("copy %s: %w", name, err)
-	}
-	if err := copyCode(dir, broker, "fakebroker"); err != nil {
-		return nil, err
 	}
 	if err := copyCode(dir, os.DirFS(r.root), scenarios); err != nil {
 		return nil, err
