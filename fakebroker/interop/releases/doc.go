@@ -16,11 +16,14 @@
 //	typed     consumers that decode Avro with a schema registry         internal/service
 //	streams   applications of txn/stream                                internal/streams
 //
-// The scenarios are compiled once for each side, with that side's SDK and wire. Both sides get the broker and the
-// schema registry of the release. So a flag is about the SDK.
+// The scenarios are compiled once for each side, with that side's SDK, broker and schema registry. So a change to the
+// broker can cause a flag too.
 //
 // Scenarios may therefore use only the API that both sides have. To draw a newer option, keep it in a variable, and
 // set that in a file with the build constraint !released. Call outcome.Lacks if it is drawn and nil.
+//
+// Where a default has changed on purpose, the new side applies the step of upgrading.md, and so tests it. Only the
+// scenarios that the step concerns get it. See internal/service/upgrade.go.
 //
 // # Flags
 //
@@ -40,6 +43,6 @@
 //
 // # Limits
 //
-// Regressions that need a rare mix of choices take thousands of seeds. Nothing here covers the command, the broker,
-// the journal, TLS, logins, CPU time, JSON Schema, Protobuf, or two versions in one group.
+// Regressions that need a rare mix of choices take thousands of seeds. Nothing here covers the command, the journal,
+// TLS, logins, CPU time, JSON Schema or Protobuf. groups_last_release_test.go, one directory up, has two versions in one group.
 package main

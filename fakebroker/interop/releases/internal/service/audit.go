@@ -66,15 +66,9 @@ func (f *fixture) noteSkipped() {
 	if !f.fromLatest {
 		return
 	}
-	ctx, cancel := briefly()
-	defer cancel()
-	group, err := f.cluster.Group(ctx, service)
+	starts, err := f.committed()
 	if err != nil { // the coordinator is away, so the last marks stay
 		return
-	}
-	starts := map[client.TopicPartition]int64{}
-	for _, o := range group.Offsets {
-		starts[client.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.Offset
 	}
 
 	f.mu.Lock()
@@ -87,6 +81,24 @@ func (f *fixture) noteSkipped() {
 	for _, it := range f.items {
 		it.skipped = it.due >= 0 && !it.settled && it.offset < starts[it.topicPartition()]
 	}
+}
+
+// committed returns the offsets of the service's group. A share group commits none.
+func (f *fixture) committed() (map[client.TopicPartition]int64, error) {
+	offsets := map[client.TopicPartition]int64{}
+	if f.is("share") {
+		return offsets, nil
+	}
+	ctx, cancel := briefly()
+	defer cancel()
+	group, err := f.cluster.Group(ctx, service)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range group.Offsets {
+		offsets[client.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.Offset
+	}
+	return offsets, nil
 }
 
 // readLogs counts how often each record of a producer without transactions is stored, and checks their order.

@@ -174,8 +174,13 @@ func (f *fixture) drawAborts(history []*item) {
 	if f.is("share") {
 		return
 	}
-	for _, it := range some(history, "aborted", 0.2, "of the history are aborted") {
+	aborted := some(history, "aborted", 0.2, "of the history are aborted")
+	for _, it := range aborted {
 		it.aborted, it.role = true, unwanted
+	}
+	if aborted != nil && f.noIsolation && draw.Chance("aborted.late", 0.5) {
+		f.abortAt = draw.Span("aborted.at", 30*time.Second, 5*time.Second, 35*time.Second) // before its timeout
+		draw.Say("Their transaction stays open until %v.", f.abortAt)
 	}
 }
 

@@ -20,6 +20,7 @@ type version struct {
 // options draws the options of one part of the service. Each is set with some probability.
 type options[O any] struct {
 	list    []O
+	names   []string // of the options that were drawn
 	changed bool
 }
 
@@ -41,7 +42,7 @@ func (o *options[O]) add(name string, argument any, option O) {
 	} else {
 		draw.Say("It sets %s(%v).", name, argument)
 	}
-	o.list = append(o.list, option)
+	o.list, o.names = append(o.list, option), append(o.names, name)
 }
 
 func (o *options[O]) flag(name string, p float64, option O) {
@@ -113,13 +114,11 @@ func (p *pod) consumerOptions() []consumer.Option {
 		topics = topics[:1]
 	}
 	if p.is("share") {
-		return []consumer.Option{consumer.ShareGroup(service), consumer.Topics(topics...)}
+		return p.withStart([]consumer.Option{consumer.ShareGroup(service), consumer.Topics(topics...)})
 	}
 
-	o := optionsOf(p.version, "consumer", consumer.Group(service), consumer.Isolation(consumer.ReadCommitted))
-	if !p.fromLatest {
-		o.list = append(o.list, consumer.From(consumer.Earliest))
-	}
+	o := optionsOf(p.version, "consumer", consumer.Group(service))
+	o.list = p.withIsolation(p.withStart(o.list))
 	if !p.firstTopicOnly && draw.Chance(o.choice("Pattern"), 0.15) {
 		o.add("Pattern", "in.*", consumer.Pattern("in.*"))
 	} else {
@@ -148,7 +147,7 @@ func (p *pod) runOptions() []consumer.RunOption {
 	o.count("Concurrency", 0.4, consumer.Concurrency, 1, 128)
 	o.span("RetryBackoff", 0.2, consumer.RetryBackoff, 10*time.Millisecond, 3*time.Second)
 	if p.is("share") {
-		return o.list
+		return p.upgradeRun(o.list, o.names)
 	}
 
 	o.count("Attempts", 0.3, consumer.Attempts, 3, 12)
@@ -160,18 +159,18 @@ func (p *pod) runOptions() []consumer.RunOption {
 		unchanged := optionsOf(version{}, "handler", o.list...)
 		retry := func(delay time.Duration) consumer.RunOption { return consumer.RetryTopic(retryTopic, delay) }
 		unchanged.span("RetryTopic", 0.2, retry, time.Second, time.Minute)
-		o.list = unchanged.list
+		o.list, o.names = unchanged.list, append(o.names, unchanged.names...)
 	}
 	if p.is("RunBatches") {
 		o.count("BatchRecords", 0.5, consumer.BatchRecords, 5, 3000)
 		o.span("BatchWait", 0.4, consumer.BatchWait, 20*time.Millisecond, 10*time.Second)
 	}
-	return o.list
+	return p.upgradeRun(o.list, o.names)
 }
 
 func (p *pod) pipeOptions() []txn.PipeOption {
 	o := optionsOf(p.version, "handler", txn.DeadLetter(deadLetterTopic))
 	o.count("DeadLettersPerMinute", 0.1, txn.DeadLettersPerMinute, 5, 100)
 	o.span("CommitEvery", 0.3, txn.CommitEvery, 20*time.Millisecond, 5*time.Second)
-	return o.list
+	return p.upgradePipe(o.list, o.names)
 }

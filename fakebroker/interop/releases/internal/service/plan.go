@@ -53,8 +53,10 @@ type plan struct {
 	pods                          int
 	length                        time.Duration // of the live input
 	fromLatest                    bool
-	noDeadLetters                 bool     // so the operator must skip each bad record
-	schemas                       *schemas // nil if values have no schema
+	noIsolation                   bool          // the program leaves that to the default
+	abortAt                       time.Duration // if set, the aborted transaction of the history stays open until then
+	noDeadLetters                 bool          // so the operator must skip each bad record
+	schemas                       *schemas      // nil if values have no schema
 }
 
 func (p *plan) is(programs ...string) bool { return slices.Contains(programs, p.program) }
@@ -94,6 +96,14 @@ func drawPlan(area string) plan {
 		p.fromLatest = true
 		draw.Say("The group starts at Latest.")
 	}
+	if p.is("share") && draw.Chance("share.fromLatest", 0.2) {
+		p.fromLatest = true
+		draw.Say("The share group has no config, and starts at the end.")
+	}
+	if p.hasOffsets() && !p.pipes() && draw.Chance("noIsolation", 0.3) {
+		p.noIsolation = true
+		draw.Say("It does not set Isolation.")
+	}
 	if area == "typed" {
 		p.schemas = drawSchemas(&p)
 	} else if p.is("Run", "RunBatches") && draw.Chance("noDeadLetters", 0.15) {
@@ -104,10 +114,9 @@ func drawPlan(area string) plan {
 }
 
 func (f *fixture) startCluster() {
-	opts := []fakebroker.Option{
-		fakebroker.Brokers(f.brokers),
-		fakebroker.GroupConfig(service, "share.auto.offset.reset", "earliest"),
-		idle.Cheaply,
+	opts := []fakebroker.Option{fakebroker.Brokers(f.brokers), idle.Cheaply}
+	if !f.fromLatest {
+		opts = append(opts, fakebroker.GroupConfig(service, "share.auto.offset.reset", "earliest"))
 	}
 	for _, name := range f.topics {
 		spec := fakebroker.TopicSpec{Name: name, Partitions: f.partitions, Replicas: f.replicas}

@@ -57,7 +57,7 @@ func (f *fixture) startUpstream() {
 	must(0, p.Flush(ctx))
 	if tx != nil {
 		must(0, tx.Flush(ctx))
-		must(0, tx.Abort(ctx))
+		f.abort(tx)
 	}
 	f.drawPast(history)
 
@@ -67,6 +67,17 @@ func (f *fixture) startUpstream() {
 			submit(it)
 		}
 	}()
+}
+
+// abort ends the transaction of the history, at once or at abortAt.
+func (f *fixture) abort(tx *txn.Tx) {
+	if f.abortAt == 0 {
+		must(0, tx.Abort(context.Background()))
+		return
+	}
+	time.AfterFunc(f.abortAt-f.now(), func() {
+		_ = tx.Abort(context.Background()) // if a fault is in its way, the timeout aborts it
+	})
 }
 
 func (f *fixture) encodeItems() []producer.Record {
@@ -94,6 +105,11 @@ func (f *fixture) encodeItems() []producer.Record {
 
 // drawPast draws what else has happened to the history before the service starts.
 func (f *fixture) drawPast(history []*item) {
+	if f.is("share") && f.fromLatest {
+		for _, it := range history {
+			it.role = unwanted
+		}
+	}
 	if len(history) == 0 || !f.hasOffsets() {
 		return
 	}

@@ -1,0 +1,84 @@
+package service
+
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
+	"github.com/ottla-kafka/ottla/txn"
+)
+
+// This file follows client/docs/upgrading.md where a default has changed since the last release. A step applies only to
+// the programs that its text names, so all others compare the new default with the old one.
+//
+// Some steps concern no scenario: none recreates a topic, falls behind retention, commits by hand, or has more input
+// than the memory budget that its GOMEMLIMIT gives.
+
+// step adds an option to the upgraded program only. Both sides tell of it, because a report has the release's story.
+func step[O any](list []O, words string, option O) []O {
+	draw.Say("After the upgrade it sets %s.", words)
+	if !upgraded {
+		return list
+	}
+	return append(list, option)
+}
+
+// nowDefault adds an option that has become the default. Some upgraded programs drop it, and must work as before.
+func nowDefault(list []consumer.Option, words string, option consumer.Option) []consumer.Option {
+	if !draw.Chance("dropsDefaults", 0.5) {
+		return append(list, option)
+	}
+	draw.Say("After the upgrade it no longer sets %s.", words)
+	if upgraded {
+		return list
+	}
+	return append(list, option)
+}
+
+// withStart adds the options that say where a group or a share group starts.
+func (p *pod) withStart(list []consumer.Option) []consumer.Option {
+	switch {
+	case p.fromLatest:
+		return step(list, "From(Latest)", consumer.From(consumer.Latest))
+	case p.is("share"): // the group's config has the start
+		return list
+	}
+	return nowDefault(list, "From(Earliest)", consumer.From(consumer.Earliest))
+}
+
+// withIsolation adds the options that say whether a group waits for transactions.
+func (p *pod) withIsolation(list []consumer.Option) []consumer.Option {
+	switch {
+	case p.abortAt > 0:
+		return step(list, "Isolation(ReadUncommitted)", consumer.Isolation(consumer.ReadUncommitted))
+	case p.noIsolation:
+		return list
+	}
+	return nowDefault(list, "Isolation(ReadCommitted)", consumer.Isolation(consumer.ReadCommitted))
+}
+
+// upgradeRun adds the steps for Run and RunBatches. set has the names of the options that the program has chosen.
+func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.RunOption {
+	if !slices.Contains(set, "DeadLettersPerMinute") && p.unmarked() > len(p.items)/12 {
+		list = step(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0))
+	}
+	return list
+}
+
+// upgradePipe is upgradeRun for Pipe and PipeBatches.
+func (p *pod) upgradePipe(list []txn.PipeOption, set []string) []txn.PipeOption {
+	if !slices.Contains(set, "DeadLettersPerMinute") && p.unmarked() > 10 {
+		list = step(list, "DeadLettersPerMinute(0)", txn.DeadLettersPerMinute(0))
+	}
+	return list
+}
+
+// unmarked returns the number of records that always fail with an error that is not Permanent.
+func (f *fixture) unmarked() (records int) {
+	for _, it := range f.items {
+		if it.poison && !draw.Chance("Permanent", 0.5) {
+			records++
+		}
+	}
+	return records
+}
