@@ -129,8 +129,8 @@ func AutoCreateTopics(on bool) Option { return func(c *Config) { c.AutoCreateTop
 // budget.
 //
 // If GOMEMLIMIT is below 768 MiB, the default is a third of it, and at least 8 MiB. Otherwise there is no budget by
-// default. Such a derived budget only keeps consumers from fetching far ahead. Producers keep their buffer.memory, each
-// consumer.SetAside is added to the budget, and records that are stuck do not count.
+// default. Such a derived budget keeps consumers from working far ahead, and stops nothing. Producers keep their
+// buffer.memory. The budget grows by each consumer.SetAside, by open deliveries, and by records that are stuck.
 func MemoryBudget(bytes int64) Option {
 	return func(c *Config) { c.MemoryBudget, c.derivedBudget = bytes, 0 }
 }

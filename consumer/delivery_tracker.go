@@ -81,6 +81,7 @@ func (t *deliveryTracker) wake() {
 // setOpen updates the bytes that the application has, and wakes the trackers that wait for them to shrink.
 func (t *deliveryTracker) setOpen(open int) {
 	d, freed := t.d, open < t.open
+	d.c.driver.NoteOpen(d.open, d.open+open-t.open)
 	d.open += open - t.open
 	t.open = open
 	if freed && d.crowded {
@@ -101,7 +102,7 @@ func (t *deliveryTracker) hasFresh() bool {
 	if !t.work.Ready() || !t.delivering() {
 		return false
 	}
-	fits := t.open < t.d.c.driver.Limit()-t.d.open
+	fits := t.open < t.d.c.driver.MostOpen()-t.d.open
 	t.d.crowded = t.d.crowded || !fits
 	return fits
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime/debug"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -92,6 +93,20 @@ func TestStuckPartitionsDoNotStopTheOthersUnderADerivedBudget(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDeliveriesFillTheirWindowUnderADerivedBudget(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.backlog(1, 2000, 10_000)
+		cl := fl.limited(1 << 20)
+		c, began := fl.memberOn(cl), time.Now()
+		accept(opened(t, c, 1000)...)
+		require.Len(t, opened(t, c, 1000), 1000)
+		require.Less(t, time.Since(began), 2*time.Second)
+		c.Abandon()
+		synctest.Wait()
+		require.EqualValues(t, smallestBudget, cl.Metrics().BudgetLimit)
+	})
 }
 
 func TestADerivedBudgetGrowsByEachSetAside(t *testing.T) {

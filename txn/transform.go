@@ -38,8 +38,8 @@ import (
 // count toward [consumer.DeadLettersPerMinute]. If you have set a dead-letter topic but not that limit, Transform
 // returns an error when a topic has rejected the output of ten input records in a row.
 //
-// Uncommitted output is buffered in memory, up to buffer.memory of the session's producer. If [client.MemoryBudget] is
-// set, all Transform calls on the client also share a limit of a quarter of that budget. When the buffer is full,
+// Uncommitted output is buffered in memory, up to buffer.memory of the session's producer. With a [client.MemoryBudget],
+// all Transform calls on the client also share a limit of a quarter of that budget. When the buffer is full,
 // handler calls that are already running still add their output, so these limits can be exceeded. Each partition may
 // use only part of the buffer, so a stuck record does not stop the other partitions.
 //

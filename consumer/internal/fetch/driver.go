@@ -24,6 +24,7 @@ type Options struct {
 	Rack            string
 	Group           string // for metrics and waits
 	CheckCRC        bool
+	ChosenMaxBytes  int // fetch.max.bytes, before a budget has lowered it in Machine
 	MaxDecompressed int // of one batch, in bytes
 	Decompressor    *compress.Decompressor
 	Processor       ahead.Processor
