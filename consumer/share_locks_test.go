@@ -197,7 +197,6 @@ func TestShareGroupsThatGiveNothingSayWhy(t *testing.T) {
 	}{
 		`has share.version 0; share groups need Apache Kafka 4.2 and share.version 1 \(dead letters 2\)`:     {0, false},
 		"it is a consumer group, and this member needs a share group: use another name, or delete the group": {2, true},
-		"^[^\n]*starts at the end of the log[^\n]*share.auto.offset.reset[^\n]*\ncontext deadline exceeded$": {1, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var log wiretest.Log

@@ -17,6 +17,7 @@ type Config struct {
 	Client     *client.Client
 	Group      string
 	Subscribed *atomic.Pointer[topics.Subscription]
+	Earliest   bool // the partitions that the group has never had start at their first record
 
 	Rack, AcquireMode        string
 	MaxPollRecords           int
