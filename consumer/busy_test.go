@@ -403,28 +403,6 @@ func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
 	}
 }
 
-// Each stop costs the records of a member a delivery, so a member must not collect those that others release.
-func TestAShareMemberTakesFewRedeliveredRecordsWhileAllCallsAreRefused(t *testing.T) {
-	share(t, 500, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
-		refuseFor := func(d time.Duration, workers int) (takenLate int64) {
-			var taken sync.Map
-			var late atomic.Int64
-			settled, c := time.Now().Add(15*time.Second), sharer(t, cl)
-			require.NoError(t, c.Run(within(t, d), func(_ context.Context, r consumer.Record) error {
-				if _, known := taken.LoadOrStore(string(r.Value), true); !known && time.Now().After(settled) {
-					late.Add(1)
-				}
-				return busyFor(0)
-			}, consumer.Concurrency(workers), consumer.GracePeriod(time.Second)))
-			require.NoError(t, c.Close())
-			return late.Load()
-		}
-		refuseFor(10*time.Second, 400)
-		refuseFor(10*time.Second, 400)
-		assert.InDelta(t, 3, refuseFor(7*time.Minute, 16), 1)
-	})
-}
-
 func TestRefusedJobsStopNoShareMember(t *testing.T) {
 	for retryAfter, refused := range map[time.Duration]int64{0: 30, time.Hour: 17} {
 		share(t, 100, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {

@@ -67,18 +67,8 @@ func (q *Queue[T]) Resting() int { return len(q.rests.list) }
 // whether only the refused ones have met a limit.
 func (q *Queue[T]) Working() int { return max(q.cfg.Workers-q.Resting(), 1) }
 
-// Wanted returns how many more records of Offer the queue needs, beside so many busy workers. It may set the alarm.
-//
-// While all calls are refused, further records may show that only the others have met a limit. But in a share group, each
-// stop costs the records of a member one of their few deliveries. Those of one stopped pod would go to the next that
-// stops, until the broker gives them up. So after a record that was delivered before, the queue pauses for a minute
-// for each of those deliveries. The next records were probably released with it.
-func (q *Queue[T]) Wanted(now time.Time, busy int) int {
-	if q.limit.IsOutage(now) && len(q.refused) > 0 && !q.dueOrSetAlarm(now, q.nextOffer) {
-		return 0
-	}
-	return q.Working() - busy - q.Offered()
-}
+// Wanted returns how many more records of Offer the queue needs, beside so many busy workers.
+func (q *Queue[T]) Wanted(busy int) int { return q.Working() - busy - q.Offered() }
 
 // allRest reports whether no call can start before a rest ends.
 func (q *Queue[T]) allRest() bool { return q.Resting() >= max(q.cfg.Workers, 1) }

@@ -35,6 +35,10 @@ const (
 	headerPassed = prefix + "retry.passed"
 )
 
+// headerFirstOffset marks a record that a member of a share group has written back to its partition. It has the offset
+// that the record had before the first of those writes.
+const headerFirstOffset = "__share.first.offset"
+
 // maxMessage bounds the error's text in a letter.
 const maxMessage = 1000
 
@@ -86,6 +90,15 @@ func Since(l producer.Record, at time.Time) producer.Record {
 func Passed(l producer.Record, n int) producer.Record {
 	l.Headers = append(l.Headers, numberHeader(headerPassed, int64(n)))
 	return l
+}
+
+// WrittenBack returns the copy of a record for its own partition.
+func WrittenBack(r Record) producer.Record {
+	headers := r.Headers
+	if headers.Get(headerFirstOffset) == nil {
+		headers = append(slices.Clip(headers), numberHeader(headerFirstOffset, r.Offset))
+	}
+	return producer.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: r.Timestamp}.To(r.Partition)
 }
 
 // Back returns the record that undoes a dead letter. It goes to the partition that the failed record came from, or to

@@ -87,6 +87,9 @@ func Release(l *Acquisition, backoff time.Duration) {
 		return
 	}
 	c.pace.Finished(time.Now())
+	if c.closing && !c.ending && atRisk(l) { // the stop may be why it has failed, and Close writes it back
+		return
+	}
 	if IsLast(l) {
 		release()
 		return

@@ -22,9 +22,10 @@ type session struct {
 	broker int32
 	wake   chan struct{} // capacity 1
 
-	parts []*partition // sorted by topic id and partition
-	epoch int32        // of the next request; 0 begins a session
-	over  bool
+	parts    []*partition // sorted by topic id and partition
+	epoch    int32        // of the next request; 0 begins a session
+	over     bool
+	fetching bool // a ShareFetch is in flight
 
 	due            time.Time // when to send acknowledgements without a fetch; zero if none wait
 	given, settled int64     // acknowledgements queued so far, and those with a result
@@ -115,9 +116,14 @@ func (s *session) run() {
 			covered = s.given
 		}
 		if req != nil {
+			s.fetching = req.Key() == wire.KeyShareFetch
 			c.mu.Unlock()
 			s.exchange(req)
 			c.mu.Lock()
+			s.fetching = false
+			if c.closing {
+				c.changed.Notify()
+			}
 		} else if covered == s.settled {
 			timer.Reset(wait)
 			s.sleep(timer)
