@@ -60,6 +60,7 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	list = append(list, c.startFailure.obstacles(now)...)
 	for _, s := range c.sessions {
 		for _, p := range s.parts {
 			if p.wanted && p.failure != nil && len(c.readers) > 0 {
@@ -83,7 +84,8 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 
 		// While the handler fails, a record may have waited at the broker for long, or in earlier deliveries.
 		deferred := l.Item.releasing || age < l.Item.deferredFor
-		long := c.takesLong(l, calls, now) || (handlerFails && !deferred && of.Refused[l] == nil)
+		failing := handlerFails && !deferred && of.Refused[l] == nil
+		long := failing || c.takesLong(l, calls, now)
 		if !long || inOutage || reported[p] {
 			continue
 		}
