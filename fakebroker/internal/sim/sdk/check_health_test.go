@@ -3,6 +3,7 @@
 package sdk
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -154,6 +155,9 @@ func (r *reader) track(e consumer.Event) {
 		}
 	case consumer.EventDeadLetter:
 		r.lettersInARow, r.lastLetter = r.lettersInARow+1, time.Now()
+		if errors.Is(e.Err, errBroken) && !r.w.NoLimit {
+			r.checkEvidence()
+		}
 	case consumer.EventAssigned, consumer.EventRevoked, consumer.EventLost:
 		if e.Topic == inputTopic {
 			delete(r.pausedAt, e.Partition)
@@ -176,5 +180,19 @@ func (w *world) watchEvents(p *process) {
 		if found != nil && !p.resets[found[1]] {
 			w.failLocked("silence: OnEvent misses an event", "", "%s", text)
 		}
+	}
+}
+
+// checkEvidence counts a dead letter of a broken handler. Ten successes allow one, and each minute allows ten. A letter
+// may be reported in a later minute than it was decided in. w.mu is held.
+func (r *reader) checkEvidence() {
+	if r.broken == 0 {
+		r.firstBroken = time.Now()
+	}
+	r.broken++
+	minutes := int(time.Since(r.firstBroken)/time.Minute) + 2
+	if allowed := 10*minutes + r.successes/10; r.broken > allowed {
+		r.w.failLocked("safety: dead letters without evidence", "", "%d after %d successes, and %d are allowed",
+			r.broken, r.successes, allowed)
 	}
 }

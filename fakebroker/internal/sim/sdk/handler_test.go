@@ -172,7 +172,7 @@ func (r *reader) handled(in *input, piped bool) {
 	r.w.locked(func() {
 		r.p.done, r.lastErr = r.p.done+1, nil
 		r.failing = false
-		r.lettersInARow = 0
+		r.lettersInARow, r.successes = 0, r.successes+1
 		r.sub.note(in, piped, r.w.output.writtenLife())
 		if *requests {
 			r.w.logLocked("%s: handled %v of life %d", clientID(r.p.who), in, in.life)

@@ -65,6 +65,9 @@ type reader struct {
 	failing       bool      // a record has failed since the last success
 	lettersInARow int
 	lastLetter    time.Time
+	successes     int
+	broken        int // dead letters with errBroken
+	firstBroken   time.Time
 	resting       bool
 	unserved      []unserved
 	commitErr     error               // of the last commit of a handler
