@@ -1,0 +1,164 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// These tests show on Apache Kafka that a consumer which sets nothing gives no good record up. Short backoffs stand in
+// for a long outage: it lasts until the records have had far more than their attempts.
+
+var errStoreDown = errors.New("the store is down")
+
+var quickRetries = []consumer.RunOption{consumer.RetryBackoff(time.Millisecond), consumer.RetryBackoffMax(time.Millisecond)}
+
+// jobStore is a handler's database. It knows records by their keys.
+type jobStore struct {
+	up       atomic.Bool
+	attempts atomic.Int64 // the most that a record has had
+	stored   sync.Map
+	n        atomic.Int64
+}
+
+func (j *jobStore) insert(ctx context.Context, r consumer.Record) error {
+	if !j.up.Load() {
+		if n := int64(consumer.Attempt(ctx)); n > j.attempts.Load() {
+			j.attempts.Store(n)
+		}
+		return errStoreDown
+	}
+	if _, known := j.stored.LoadOrStore(fmt.Sprint(r.Partition, "/", string(r.Key)), true); !known {
+		j.n.Add(1)
+	}
+	return nil
+}
+
+// shareMember returns a member of the test's share group, with a client of its own.
+func (s *changing) shareMember(topic string) (*consumer.Consumer, *client.Client) {
+	cl := newClient(s.T, kafkaAddr)
+	c, err := consumer.New(cl, consumer.ShareGroup(s.name), consumer.Topics(topic))
+	require.NoError(s, err)
+	return c, cl
+}
+
+// drainQueue requires that new members of the share group get n different jobs.
+func (s *changing) drainQueue(topic string, members int, n int64) {
+	var store jobStore
+	store.up.Store(true)
+	for range members {
+		c, _ := s.shareMember(topic)
+		s.run(c, store.insert)
+		defer c.Close()
+	}
+	s.await("all jobs", func() bool { return store.n.Load() == n })
+}
+
+func (s *changing) recordsOf(topic string) (list []consumer.Record) {
+	c, err := consumer.New(s.cl, consumer.Topics(topic), consumer.UntilEnd())
+	require.NoError(s, err)
+	defer c.Close()
+	for r, err := range c.Records(s.ctx) {
+		require.NoError(s, err)
+		list = append(list, r)
+	}
+	return list
+}
+
+func TestDefaultsKeepAnOutageOutOfTheDeadLetterTopic(t *testing.T) {
+	s := newChanging(t)
+	orders, dead := s.topic("orders", 1), s.topic("dead", 1)
+	s.write(orders, 0, 700)
+	var store jobStore
+	c, began := s.consumer(consumer.Topics(orders)), time.Now()
+	s.run(c, store.insert, append([]consumer.RunOption{consumer.DeadLetter(dead)}, quickRetries...)...)
+	defer c.Close()
+	s.await("further attempts", func() bool { return store.attempts.Load() >= 14 })
+	store.up.Store(true)
+	minutes := int(time.Since(began)/time.Minute) + 1
+
+	s.await("all records", func() bool { return int(store.n.Load())+len(s.recordsOf(dead)) == 700 })
+	require.NotEmpty(t, s.recordsOf(dead))
+	require.LessOrEqual(t, len(s.recordsOf(dead)), 10*minutes)
+}
+
+func TestDefaultsDropNoJobInAnOutage(t *testing.T) {
+	s := newChanging(t)
+	jobs := s.topic("jobs", 1)
+	s.write(jobs, 0, 3000)
+	var store jobStore
+	c, cl := s.shareMember(jobs)
+	s.run(c, store.insert, quickRetries...)
+	defer c.Close()
+	s.await("further attempts", func() bool { return store.attempts.Load() >= 9 })
+	store.up.Store(true)
+	s.await("all jobs", func() bool { return store.n.Load() == 3000 })
+	require.Zero(t, cl.Metrics().DeadLetters)
+}
+
+func TestDefaultsDropNoJobOfAWrongGoType(t *testing.T) {
+	s := newChanging(t)
+	jobs := s.topic("jobs", 1)
+	s.write(jobs, 0, 3000)
+	c, cl := s.shareMember(jobs)
+	typed := consumer.NewTyped(c, consumer.JSON[[]string], consumer.String) // the keys are numbers
+	var run sync.WaitGroup
+	run.Go(func() {
+		_ = typed.Run(s.ctx, func(context.Context, consumer.TypedRecord[[]string, string]) error { return nil }, quickRetries...)
+	})
+	s.await("further attempts", func() bool { return cl.Metrics().RecordRetries > 25_000 })
+	require.NoError(t, c.Close())
+	run.Wait()
+	require.Zero(t, cl.Metrics().DeadLetters)
+	s.drainQueue(jobs, 1, 3000)
+}
+
+func TestDefaultsStartAShareGroupAtTheBeginning(t *testing.T) {
+	for _, members := range []int{1, 6} {
+		t.Run(strconv.Itoa(members), func(t *testing.T) {
+			s := newChanging(t)
+			jobs := s.topic("jobs", 2)
+			s.write(jobs, 0, 350)
+			s.write(jobs, 1, 350)
+			s.drainQueue(jobs, members, 700)
+		})
+	}
+}
+
+func TestDefaultsWriteBackTheJobsThatAStopWouldDrop(t *testing.T) {
+	s := newChanging(t)
+	jobs := s.topic("jobs", 1)
+	_, err := s.admin.AlterConfigs(s.ctx,
+		admin.ConfigChange{Resource: admin.GroupConfigs(s.name), Name: "share.delivery.count.limit", Value: "2"})
+	require.NoError(t, err)
+	s.write(jobs, 0, 10)
+	for range 3 {
+		var calls atomic.Int64
+		c, cl := s.shareMember(jobs)
+		s.run(c, func(context.Context, consumer.Record) error {
+			calls.Add(1)
+			return consumer.Unavailable(errStoreDown)
+		})
+		s.await("some calls", func() bool { return calls.Load() >= 5 })
+		require.NoError(t, c.Close())
+		require.Zero(t, cl.Metrics().DeadLetters)
+	}
+
+	s.drainQueue(jobs, 1, 10)
+	copies := s.recordsOf(jobs)[10:]
+	require.NotEmpty(t, copies)
+	for _, r := range copies {
+		require.Equal(t, string(r.Key), string(r.Headers.Get("__share.first.offset")))
+	}
+}
