@@ -11,7 +11,7 @@
 //	}
 //	err = c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 //		return bill(ctx, r.Key, r.Value)
-//	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+//	}, consumer.DeadLetter("orders-dead"), consumer.GracePeriod(20*time.Second))
 //	return errors.Join(err, cl.Close())
 //
 // [New] creates a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each

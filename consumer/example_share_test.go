@@ -5,26 +5,19 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// queue starts a broker in this process with the jobs "mend", "paint" and "burn" in a topic, which share group "workshop" reads from
-// the beginning.
+// queue starts a broker in this process with the jobs "mend", "paint" and "burn" in a topic.
 func queue(ctx context.Context) (cl *client.Client, end func()) {
 	k, err := fakebroker.New(fakebroker.Topic("jobs", 1), fakebroker.Config("group.share.assignment.interval.ms", "0"))
 	if err != nil {
 		panic(err)
 	}
 	cl, err = client.New(client.Cluster(k))
-	if err != nil {
-		panic(err)
-	}
-	_, err = admin.New(cl).AlterConfigs(ctx, admin.ConfigChange{Resource: admin.Resource{Type: admin.GroupResource, Name: "workshop"},
-		Name: "share.auto.offset.reset", Value: "earliest"})
 	if err != nil {
 		panic(err)
 	}

@@ -47,7 +47,7 @@ func Example() {
 		fmt.Printf("%s: %s\n", r.Key, r.Value)
 		stop()     // ends the example after one record
 		return nil // the record is done; after an error, it would be retried
-	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+	}, consumer.DeadLetter("orders-dead"), consumer.GracePeriod(20*time.Second))
 	if err := errors.Join(err, cl.Close()); err != nil {
 		log.Fatal(err)
 	}

@@ -154,8 +154,8 @@ type attemptKey struct{}
 // highest attempt number among the batch's records. Attempts from retry topics are included. The count restarts when
 // the partition moves to another member, unless [SetAside] has stored the record's count with the committed offset.
 //
-// In a share group, the count starts at the record's delivery count. With [DeadLettersPerMinute], Run can retry a
-// record without releasing it, and those retries count too.
+// In a share group, the count starts at the record's delivery count. Run retries a record without releasing it,
+// and those retries count too.
 func Attempt(ctx context.Context) int {
 	n, _ := ctx.Value(attemptKey{}).(int)
 	return max(n, 1)

@@ -11,7 +11,7 @@ import (
 )
 
 // RecoverPanics turns a panic in a handler, a decoder or a middleware into an ordinary error, and logs the stack trace.
-// [Consumer.Run] retries the record, and [DeadLettersPerMinute] applies to it as to any other failed record. A pipe
+// [Consumer.Run] retries the record, and gives it up by the rule of [DeadLetter], as any other failed record. A pipe
 // (such as txn.Session.Pipe) without a dead-letter topic stops, as it does after any ordinary error. Without this
 // option, a record that causes a panic crashes every process that reads it.
 //

@@ -12,7 +12,7 @@ import (
 // HandlerTimeout gives the ctx of each handler call a deadline. The default, zero, means no limit.
 //
 // An error that the handler returns after the deadline is treated like any other error. Unless the handler has marked
-// the error, for example with [Permanent], [Consumer.Run] retries the record, and [DeadLettersPerMinute] applies to it.
+// the error, for example with [Permanent], [Consumer.Run] retries the record.
 // A pipe (such as txn.Session.Pipe) that has no dead-letter topic stops with the error. If the call returns nil despite
 // the deadline, its record counts as processed.
 //

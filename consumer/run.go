@@ -28,11 +28,13 @@ import (
 // call whose partition this member no longer owns. If handle returns nil after Run's ctx was canceled, the record still
 // counts as done. With [GracePeriod], the running calls get time to finish before their ctx is canceled.
 //
-// With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. An ordinary error releases
-// the record after [RetryBackoff], so that it is delivered again, to any member. After [Busy] or [Unavailable], the
-// member keeps the record and retries it itself. Run renews the record's lock while handle runs, for at most
-// [MaxPollInterval]. If the lock is lost, the ctx of handle is canceled with ErrLost. In a share group, Run returns an
-// error if you pass Attempts or [DeadLetter]; set the corresponding group configs on the brokers instead.
+// With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. After any other error, the
+// member keeps the record and retries it. After as many attempts as the group allows deliveries, Run gives the record
+// up by the rule of [DeadLetter]. If the group has no dead-letter topic, only the success of other records counts, even
+// for a record that cannot be decoded. A record that Run may not give up is released once, so that another member can
+// try it. Run renews the record's lock while handle runs, for at most [MaxPollInterval]. If the lock is lost, the ctx
+// of handle is canceled with ErrLost. In a share group, Run returns an error if you pass Attempts or DeadLetter; set
+// the corresponding group configs on the brokers instead.
 //
 // Run returns in these cases:
 //   - ctx is done, or the consumer is closed (ErrClosed).

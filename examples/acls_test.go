@@ -109,13 +109,10 @@ func runWith(t *testing.T, run securedProgram, broker fakebroker.Option, acls []
 		}
 		root := as("root")
 		require.NoError(t, sendTo("orders")(t.Context(), root))
-		earliest := admin.ConfigChange{Resource: admin.GroupConfigs("jobs"), Name: "share.auto.offset.reset", Value: "earliest"}
-		_, err := admin.New(root).AlterConfigs(t.Context(), earliest)
-		require.NoError(t, err)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
-		err = run(ctx, as("app"))
+		err := run(ctx, as("app"))
 		switch {
 		case ctx.Err() != nil:
 			message = "still waiting: " + strings.Join(out.Lines("AUTHORIZATION_FAILED"), "\n")

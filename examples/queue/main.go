@@ -36,7 +36,6 @@ func run(ctx context.Context, out io.Writer) error {
 	// With a running cluster, use "ottla topics create" and "ottla groups config" for these settings.
 	k, err := fakebroker.New(fakebroker.Topic("jobs", 1),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "dlq.jobs", Partitions: 1, Configs: map[string]string{"errors.deadletterqueue.group.enable": "true"}}),
-		fakebroker.GroupConfig("workers", "share.auto.offset.reset", "earliest"),
 		fakebroker.GroupConfig("workers", "errors.deadletterqueue.topic.name", "dlq.jobs"),
 		fakebroker.GroupConfig("workers", "errors.deadletterqueue.copy.record.enable", "true"))
 	if err != nil {

@@ -17,8 +17,7 @@ func bill(ctx context.Context, c *consumer.Consumer, api payments) error {
 	return c.Run(ctx, api.charge, consumer.GracePeriod(20*time.Second),
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
-		consumer.DeadLetter("billing-dead"),
-		consumer.DeadLettersPerMinute(10)) // in case charge does not recognize an outage
+		consumer.DeadLetter("billing-dead"))
 }
 
 type payments struct {

@@ -66,7 +66,7 @@ func serve(ctx context.Context, srv *http.Server, l net.Listener, c *consumer.Co
 	consumed, served := make(chan error, 1), make(chan error, 1)
 	go func() { // ends with ctx
 		defer stop()
-		consumed <- c.Run(ctx, ship, consumer.GracePeriod(grace), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+		consumed <- c.Run(ctx, ship, consumer.GracePeriod(grace), consumer.DeadLetter("orders-dead"))
 	}()
 	go func() { // ends with Shutdown
 		defer stop()

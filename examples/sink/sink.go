@@ -20,6 +20,5 @@ type Row = consumer.TypedRecord[string, Order]
 func sink(ctx context.Context, c *consumer.Consumer, insert func(context.Context, []Row) error) error {
 	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
 	return orders.RunBatches(ctx, insert, consumer.GracePeriod(20*time.Second),
-		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"),
-		consumer.DeadLettersPerMinute(10)) // in case insert does not recognize an outage
+		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
 }

@@ -48,6 +48,5 @@ func enrich(ctx context.Context, cl *client.Client, instance string, api quotes)
 		return []producer.Record{out}, err
 	}
 	return txn.TransformTyped(ctx, s, orders, handle, consumer.Concurrency(concurrency),
-		consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"),
-		consumer.DeadLettersPerMinute(10)) // in case price does not recognize an outage
+		consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"))
 }

@@ -50,8 +50,7 @@ func work(ctx context.Context, kafka client.Option, mux *http.ServeMux, handle c
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	err = c.Run(ctx, handle, consumer.GracePeriod(20*time.Second),
-		consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	err = c.Run(ctx, handle, consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"))
 	return errors.Join(err, cl.Close())
 }
 

@@ -45,8 +45,8 @@
 //
 // Run checks the description and the topics first, and retries temporary failures of Kafka. A record that cannot be
 // decoded, or whose handler returns consumer.Permanent, goes to the DeadLetter topic. After consumer.Unavailable the task
-// waits and tries again. So it does after consumer.RetryAfter, for 10 attempts; then that error counts as permanent. Any
-// other error of a handler ends Run, and names the record.
+// waits and tries again. So it does after consumer.RetryAfter, for 10 attempts; then that error counts as permanent, for
+// at most ten records of a task in a minute. Any other error of a handler ends Run, and names the record.
 //
 // # Manual
 //

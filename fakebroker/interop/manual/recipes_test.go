@@ -359,7 +359,7 @@ func TestRecipeForADelay(t *testing.T) {
 				}
 				return handle(ctx, r)
 			}, consumer.RetryTopic("billing-delayed", 9*time.Minute), consumer.RetryTopic("billing-retry-1m", time.Minute),
-				consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
+				consumer.DeadLetter("billing-dead"))
 		})
 		f.expect(0, 100)
 		for _, handled := range f.times {

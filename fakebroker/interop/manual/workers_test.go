@@ -29,7 +29,7 @@ var usualOptions = []string{
 	"client.CloseTimeout(4*time.Second)",
 	`consumer.Group("billing")`, `consumer.Topics("orders")`, fromEarliest,
 	"consumer.HandlerTimeout(10*time.Second)", "consumer.RecoverPanics()",
-	`consumer.DeadLetter("orders-dead")`, "consumer.DeadLettersPerMinute(10)", "consumer.GracePeriod(20*time.Second)",
+	`consumer.DeadLetter("orders-dead")`, "consumer.GracePeriod(20*time.Second)",
 }
 
 // workers are the places from which a reader copies a worker. In a page, it is the first block that has the text.
@@ -37,10 +37,10 @@ var workers = []struct {
 	file, text string
 	adds       []string // the page must say why
 }{
-	{file: "README.md", text: "c.Run("},
+	{file: "README.md", text: "c.Run(", adds: []string{"consumer.DeadLettersPerMinute(10)"}},
 	{file: "consumer/doc.go"},
 	{file: "consumer/example_worker_test.go"},
-	{file: "examples/consume/main.go"},
+	{file: "examples/consume/main.go", adds: []string{"consumer.DeadLettersPerMinute(10)"}},
 	{file: "examples/worker/main.go"},
 	{file: "client/docs/consuming.md", text: "c.Run("},
 	{file: "client/docs/production.md", text: "c.Run("},

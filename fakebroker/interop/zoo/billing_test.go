@@ -70,7 +70,7 @@ func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.Se
 			return consumer.Unavailable(err) // all orders wait
 		}
 		return err // this order is retried, and eventually becomes a dead letter
-	}, consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	}, consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"))
 	return errors.Join(err, cl.Close())
 }
 

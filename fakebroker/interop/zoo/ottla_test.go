@@ -118,7 +118,7 @@ func (o ottla) batches(ctx context.Context) error {
 // retryTopics returns plain errors, so an outage of its database fills the retry topic and makes dead letters.
 func (o ottla) retryTopics(ctx context.Context) error {
 	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error { return o.insert(ctx, string(r.Value)) },
-		consumer.RetryTopic(retries, time.Minute), consumer.DeadLetter(dead), consumer.DeadLettersPerMinute(10))
+		consumer.RetryTopic(retries, time.Minute), consumer.DeadLetter(dead))
 }
 
 // forward writes an invoice for each order. onError gets the error of a Send, and returns that of the handler.
@@ -133,7 +133,7 @@ func (o ottla) forward(ctx context.Context, onError func(error) error) error {
 		}
 		o.done(string(r.Value))
 		return nil
-	}, consumer.DeadLetter(dead), consumer.DeadLettersPerMinute(10))
+	}, consumer.DeadLetter(dead))
 }
 
 func (o ottla) forwarder(ctx context.Context) error {

@@ -35,7 +35,7 @@ func (o ottla) delays(ctx context.Context) error {
 		}
 		return handle(ctx, r)
 	}, consumer.RetryTopic("billing-delayed", 9*time.Minute), consumer.RetryTopic("billing-retry-1m", time.Minute),
-		consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
+		consumer.DeadLetter("billing-dead"))
 }
 
 func (o ottla) longBatches(ctx context.Context) error {

@@ -75,7 +75,6 @@ func (c *Cell) service() *days.Service {
 		Message:     p.message,
 		Run:         c.runProcess,
 		Restart:     cmp.Or(p.every, restartDelay),
-		Cluster:     []fakebroker.Option{fakebroker.GroupConfig(group, "share.auto.offset.reset", "earliest")},
 	}
 	if c.day.is("expired_login") {
 		s.Cluster = append(s.Cluster, fakebroker.User(group, group))

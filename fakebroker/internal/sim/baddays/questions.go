@@ -74,7 +74,7 @@ func (c *Cell) repeated() string {
 	}), "are repeated")
 }
 
-// goodDeadLetters has the limit of DeadLettersPerMinute(10), which all recipes with a DLQ set.
+// goodDeadLetters has the default limit: ten records a minute need no evidence.
 func (c *Cell) goodDeadLetters() string {
 	limit := 10 * (len(c.processes) + int(days.Length/time.Minute)) // each process has a limit of its own
 	if !c.day.is("database_down", "database_slow") {

@@ -54,7 +54,7 @@ func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer
 			return consumer.Permanent(errors.New("an empty order")) // not retried; other errors are
 		}
 		return handle(ctx, r)
-	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+	}, consumer.DeadLetter("orders-dead"), consumer.GracePeriod(20*time.Second))
 	return errors.Join(err, cl.Close())
 }
 
@@ -74,12 +74,12 @@ func (proc *process) runMux(ctx context.Context, cl *client.Client, bill typed[O
 	return mux.Run(ctx,
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
-		consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
+		consumer.DeadLetter("billing-dead"))
 }
 
 // From client/docs/retries.md.
 func (proc *process) runInMemory(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-	return c.Run(ctx, handle, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	return c.Run(ctx, handle, consumer.DeadLetter("orders-dead"))
 }
 
 // From client/docs/retries.md.
@@ -87,14 +87,14 @@ func (proc *process) runWithRetryTopics(ctx context.Context, c *consumer.Consume
 	err := c.Run(ctx, handle,
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
-		consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
+		consumer.DeadLetter("billing-dead"))
 	return err
 }
 
 // From client/docs/set-aside.md.
 func (proc *process) runSettingAside(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	return c.Run(ctx, handle, consumer.Buffer(20), consumer.SetAside(8<<20), consumer.Attempts(1000), consumer.RetryBackoffMax(time.Minute),
-		consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+		consumer.DeadLetter("orders-dead"))
 }
 
 // From client/docs/production.md.
@@ -120,8 +120,7 @@ func (proc *process) work(ctx context.Context, cl *client.Client, mux *http.Serv
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	err = c.Run(ctx, handle, consumer.GracePeriod(20*time.Second),
-		consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	err = c.Run(ctx, handle, consumer.GracePeriod(20*time.Second), consumer.DeadLetter("orders-dead"))
 	return errors.Join(err, cl.Close())
 }
 
@@ -131,7 +130,7 @@ func (proc *process) sink(ctx context.Context, c *consumer.Consumer, insert func
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second) // far below MaxPollInterval
 		defer cancel()
 		return insert(ctx, batch)
-	}, consumer.BatchRecords(2000), consumer.Concurrency(2), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
+	}, consumer.BatchRecords(2000), consumer.Concurrency(2), consumer.DeadLetter("orders-dead"))
 }
 
 // From client/docs/consuming.md.
@@ -206,7 +205,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 
 // From client/docs/queues.md.
 func (proc *process) runJobs(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-	return c.Run(ctx, handle, consumer.DeadLettersPerMinute(10)) // so that an outage cannot drop every job
+	return c.Run(ctx, handle)
 }
 
 // From client/docs/transactions.md.
@@ -223,14 +222,14 @@ func (proc *process) transform(ctx context.Context, cl *client.Client, s transfo
 			return nil, err
 		}
 		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: invoice}}, nil
-	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10), consumer.GracePeriod(20*time.Second))
+	}, consumer.DeadLetter("orders-dead"), consumer.GracePeriod(20*time.Second))
 }
 
 // From client/docs/transactions.md.
 func (proc *process) pipe(ctx context.Context, c *consumer.Consumer, s *txn.Session) error {
 	return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
-	}, txn.DeadLetter("orders-dead"), txn.DeadLettersPerMinute(10))
+	}, txn.DeadLetter("orders-dead"))
 }
 
 // From client/docs/outbox.md.
