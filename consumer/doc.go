@@ -4,7 +4,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 //		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 //	if err != nil {
 //		return errors.Join(err, cl.Close())
@@ -36,8 +36,8 @@
 //
 // # What to know
 //
-//   - By default, a new group skips the existing records, as in Kafka's Java client. To read them, set [From] to
-//     [Earliest].
+//   - A new group starts at the oldest record. A consumer with neither a group nor UntilEnd starts at the end; see [From].
+//   - The consumer skips the records of aborted transactions, and waits for open ones; see [Isolation].
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when
 //     the record has moved to a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the
 //     next record. With Deliveries, it is done when you accept or reject it.

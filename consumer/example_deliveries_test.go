@@ -33,8 +33,7 @@ func ExampleConsumer_Deliveries_pool() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-		consumer.UntilEnd())
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.UntilEnd())
 	if err != nil {
 		fmt.Println(err)
 		return

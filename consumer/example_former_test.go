@@ -20,8 +20,7 @@ func ExampleRemoveFormerMembers() {
 		p, _ := producer.New(cl)
 		p.Send(ctx, producer.Record{Topic: "orders", Value: []byte("book")})
 
-		c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-			consumer.RemoveFormerMembers())
+		c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.RemoveFormerMembers())
 		records, _ := c.Poll(ctx, 1) // without the option, the restart would wait for 45 s
 		fmt.Println(process, "reads", string(records[0].Value))
 		c.Abandon() // as in a crash

@@ -38,7 +38,7 @@ func Example_group() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -67,7 +67,7 @@ func ExampleConsumer_Run() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	defer c.Close()
 	enough := errors.New("enough for an example")
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -104,7 +104,7 @@ func ExampleDeadLetter() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	defer c.Close()
 	run, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -133,7 +133,7 @@ func ExampleConsumer_Serve() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	served := make(chan error)
 	var seen atomic.Int64
 	go func() {
@@ -164,7 +164,7 @@ func ExampleConsumer_CommitRecords() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.ManualCommit())
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.ManualCommit())
 	defer c.Close()
 	for r, err := range c.Records(ctx) {
 		if err == nil && string(r.Value) == "o1" {
@@ -182,7 +182,7 @@ func ExampleConsumer_CommitOffsets() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.ManualCommit())
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.ManualCommit())
 	defer c.Close()
 	rs, _ := c.Poll(ctx, 1)
 	tp := rs[0].TopicPartition()
@@ -202,7 +202,7 @@ func ExampleGroup_assign() {
 	cl, end := broker(ctx)
 	defer end()
 	for range 2 { // the second one continues where the first one stopped
-		c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
+		c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Assign("orders", 0))
 		rs, err := c.Poll(ctx, 1)
 		if err != nil {
 			fmt.Println(err)
@@ -246,7 +246,7 @@ func ExampleConsumer_Membership() {
 	ctx := context.Background()
 	cl, end := broker(ctx)
 	defer end()
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.GroupProtocol("classic"))
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.GroupProtocol("classic"))
 	defer c.Close()
 	for n := 0; n < 3; {
 		rs, _ := c.Poll(ctx, 0)

@@ -27,7 +27,7 @@ func ExampleUse() {
 			}
 		}
 	}
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd(),
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.UntilEnd(),
 		consumer.Use(say("outer"), say("inner")),
 		consumer.OnCommit(func(e consumer.CommitEvent) {
 			if next := e.Offsets[consumer.TopicPartition{Topic: "orders"}].At; next > 0 {

@@ -36,7 +36,7 @@ func threeOrders(ctx context.Context) (cl *client.Client, end func()) {
 
 // billing reads the three orders, and ends there.
 func billing(cl *client.Client) *consumer.Consumer {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.UntilEnd())
 	if err != nil {
 		panic(err)
 	}
@@ -113,7 +113,7 @@ func ExampleRetryTopic() {
 	if _, err := admin.New(cl).EnsureTopics(ctx, []admin.NewTopic{{Name: "billing-retry", Partitions: 1}}); err != nil {
 		fmt.Println(err)
 	}
-	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, _ := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	defer c.Close()
 	c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 		if string(r.Value) != "o2" {

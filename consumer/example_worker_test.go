@@ -38,7 +38,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		log.Fatal(err)

@@ -45,7 +45,7 @@ var closable = map[string]func(t *testing.T, ctx context.Context, k *fakebroker.
 		return p
 	},
 	"consumer.Consumer": func(t *testing.T, ctx context.Context, k *fakebroker.Cluster, cl *client.Client, busy bool) closer {
-		c, err := consumer.New(cl, consumer.Group("readers"), consumer.Topics("seeded"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("readers"), consumer.Topics("seeded"))
 		require.NoError(t, err)
 		if busy {
 			rs, err := c.Poll(ctx, 1)

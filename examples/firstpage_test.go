@@ -32,7 +32,7 @@ func TestFirstPage(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, ack.Offset)
 
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders", "payments"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders", "payments"))
 	require.NoError(t, err)
 	defer c.Close()
 	billed := errors.New("billed")
@@ -47,7 +47,7 @@ func TestFirstPage(t *testing.T) {
 	})
 	require.ErrorIs(t, err, billed)
 
-	c, err = consumer.New(cl, consumer.Topics("orders", "payments"), consumer.From(consumer.Earliest), consumer.UntilEnd())
+	c, err = consumer.New(cl, consumer.Topics("orders", "payments"), consumer.UntilEnd())
 	require.NoError(t, err)
 	defer c.Close()
 	var seen []string
@@ -79,8 +79,7 @@ func TestNaturalGuesses(t *testing.T) {
 	}
 
 	type order struct{ Item string }
-	c, err := consumer.New(cl, consumer.Group("guesses"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted), consumer.ManualCommit())
+	c, err := consumer.New(cl, consumer.Group("guesses"), consumer.Topics("orders"), consumer.ManualCommit())
 	require.NoError(t, err)
 	defer c.Close()
 	typed := consumer.NewTyped(c, consumer.String, consumer.JSON[order])

@@ -59,7 +59,7 @@ var failures = map[string]struct {
 		defer p.Close()
 		_, err = p.Send(ctx, producer.Record{Topic: "orders", Value: []byte("broken")})
 		require.NoError(t, err)
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 		require.NoError(t, err)
 		defer c.Close()
 		c.Run(ctx, func(context.Context, consumer.Record) error { return consumer.Permanent(errors.New("no price")) }, consumer.DeadLetter("orders-dead"))

@@ -20,7 +20,7 @@ func billing(ctx context.Context, cl *client.Client) error {
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return err
 	}

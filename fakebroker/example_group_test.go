@@ -20,7 +20,7 @@ func groupOfOne() (k *fakebroker.Cluster, memberID string, stop func()) {
 	if err != nil {
 		panic(err)
 	}
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		panic(err)
 	}

@@ -18,8 +18,7 @@
 // [Session.Transform] reads records and writes the results. The output of each input record is written exactly once,
 // even after a crash. As with [consumer.Consumer.Run], its handler runs for many records at the same time:
 //
-//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-//		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
+//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 //	if err != nil {
 //		return err
 //	}
@@ -35,8 +34,8 @@
 //
 //   - "billing-1" is the transactional id. Each running instance needs its own, and must use the same one after a
 //     restart.
-//   - Readers of the output need isolation.level=read_committed. Other readers also see records of aborted
-//     transactions.
+//   - Readers of the output need isolation.level=read_committed, which is the default of package consumer. Other
+//     readers also see records of aborted transactions.
 //   - A transaction covers only Kafka. A handler can get the same record again, for example after a crash, so its calls
 //     to other systems must be idempotent. To commit a database transaction together with Kafka records, use package
 //     txn/journal.

@@ -18,7 +18,7 @@ func billing(ctx context.Context, cl *client.Client) error {
 		return err
 	}
 	defer s.Close()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func shop(ctx context.Context) (cl *client.Client, c *consumer.Consumer, end fun
 		}
 	}
 	p.Shutdown(ctx)
-	c, err = consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, err = consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		panic(err)
 	}
@@ -43,7 +43,7 @@ func shop(ctx context.Context) (cl *client.Client, c *consumer.Consumer, end fun
 
 // invoices prints what read_committed readers find.
 func invoices(ctx context.Context, cl *client.Client, n int) {
-	c, _ := consumer.New(cl, consumer.Assign("invoices", 0), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, _ := consumer.New(cl, consumer.Assign("invoices", 0), consumer.From(consumer.Earliest))
 	defer c.Close()
 	for r, err := range c.Records(ctx) {
 		if err == nil {

@@ -31,7 +31,7 @@ func Example() {
 	checkout.End()
 
 	c, _ := consumer.New(cl, otelkafka.Consumer(cl, otelkafka.TracerProvider(traces)),
-		consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
+		consumer.Group("billing"), consumer.Topics("orders"), consumer.UntilEnd())
 	c.Run(context.Background(), func(ctx context.Context, r consumer.Record) error {
 		fmt.Println("in the trace of the checkout:", trace.SpanContextFromContext(ctx).TraceID() == checkout.SpanContext().TraceID())
 		return nil

@@ -166,5 +166,5 @@ groups:
         annotations:
           summary: "{{ $labels.group }} has skipped records of {{ $labels.topic }}"
           description: >-
-            Search the log for "position reset", which names the partitions. Kafka may still have most of the records.
-            To read them, stop the group and reset its offsets before retention deletes them.
+            Search the log for "position reset", which names the partitions. Retention has deleted those records.
+            Keep records for longer, or consume faster.

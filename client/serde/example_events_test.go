@@ -42,7 +42,7 @@ func Example_protobufTypesInOneTopic() {
 	defer stop()
 	p := orPanic(producer.New(cl))
 	defer p.Close()
-	c := orPanic(consumer.New(cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd()))
+	c := orPanic(consumer.New(cl, consumer.Topics("orders"), consumer.UntilEnd()))
 	defer c.Close()
 
 	byType := serde.Subject(serde.TopicRecordNameStrategy)

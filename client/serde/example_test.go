@@ -41,7 +41,7 @@ func Example() {
 	cl, schemas, stop := inMemory()
 	defer stop()
 	p := must(producer.New(cl))
-	c := must(consumer.New(cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd()))
+	c := must(consumer.New(cl, consumer.Topics("orders"), consumer.UntilEnd()))
 
 	type Order struct {
 		Item string `avro:"item"`
@@ -99,7 +99,7 @@ func ExampleSerde_HeaderSender() {
 	out := producer.NewTyped(items.HeaderSender(p), "orders", producer.String, must(items.Encoder(ctx, "orders")))
 	must(out.Send(ctx, "ann", []string{"book"}))
 
-	for r := range must(consumer.New(cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())).Records(ctx) {
+	for r := range must(consumer.New(cl, consumer.Topics("orders"), consumer.UntilEnd())).Records(ctx) {
 		fmt.Printf("%s %s\n", r.Headers[0].Key, r.Value)
 	}
 	// Output: __value_schema_id ["book"]

@@ -68,7 +68,7 @@ func run(ctx context.Context, cluster client.Option, url string, out io.Writer) 
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Group("avro-example"), consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd())
+	c, err := consumer.New(cl, consumer.Group("avro-example"), consumer.Topics(topic), consumer.UntilEnd())
 	if err != nil {
 		return err
 	}

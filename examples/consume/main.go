@@ -28,7 +28,6 @@ func main() {
 	}
 
 	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.From(consumer.Earliest), // otherwise a new group skips existing records
 		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		log.Fatal(err)
@@ -36,7 +35,6 @@ func main() {
 
 	err = c.Run(ctx, bill,
 		consumer.DeadLetter("orders-dead"),   // for records that fail ten times
-		consumer.DeadLettersPerMinute(10),    // so an outage cannot drain the topic
 		consumer.GracePeriod(20*time.Second)) // for handlers to finish at shutdown
 	if err := errors.Join(err, cl.Close()); err != nil {
 		log.Fatal(err)

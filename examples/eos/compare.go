@@ -85,7 +85,7 @@ func expected(line string) []byte {
 
 // drain reads all topics of the stages from the beginning to the end.
 func drain(ctx context.Context, k *cluster, isolation consumer.IsolationLevel, each func(consumer.Batch)) error {
-	c, err := consumer.New(k.cl, consumer.Topics(k.topics[1:]...), consumer.From(consumer.Earliest), consumer.Isolation(isolation), consumer.UntilEnd())
+	c, err := consumer.New(k.cl, consumer.Topics(k.topics[1:]...), consumer.Isolation(isolation), consumer.UntilEnd())
 	if err != nil {
 		return err
 	}

@@ -43,8 +43,7 @@ func (p *pipeline) feed(ctx context.Context, over time.Duration) error {
 
 // watch reads the output until every line has arrived, or until it stalls.
 func (p *pipeline) watch(ctx context.Context) error {
-	c, err := consumer.New(p.k.cl, consumer.Assign(p.k.topics[stages], 0, 1, 2, 3),
-		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(p.k.cl, consumer.Assign(p.k.topics[stages], 0, 1, 2, 3), consumer.From(consumer.Earliest))
 	if err != nil {
 		return err
 	}

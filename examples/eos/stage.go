@@ -51,9 +51,9 @@ func (j job) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Group(j.Group), consumer.Topics(j.In), consumer.From(consumer.Earliest),
+	c, err := consumer.New(cl, consumer.Group(j.Group), consumer.Topics(j.In),
 		consumer.SessionTimeout(10*time.Second), consumer.HeartbeatInterval(200*time.Millisecond),
-		consumer.Isolation(consumer.ReadCommitted), consumer.InstanceID(j.Name), consumer.GroupProtocol("classic"))
+		consumer.InstanceID(j.Name), consumer.GroupProtocol("classic"))
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func run(ctx context.Context) error {
 
 	// This could be another program: all that it knows of the trace is in the headers of the record.
 	c, err := consumer.New(cl, otelkafka.Consumer(cl), consumer.Group("billing"),
-		consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
+		consumer.Topics("orders"), consumer.UntilEnd())
 	if err != nil {
 		return err
 	}

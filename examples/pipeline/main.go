@@ -30,8 +30,7 @@ func main() {
 }
 
 func capitals(ctx context.Context, cl *client.Client) error {
-	c, err := consumer.New(cl, consumer.Group("capitals"), consumer.Topics("in"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, consumer.Group("capitals"), consumer.Topics("in"))
 	if err != nil {
 		return err
 	}

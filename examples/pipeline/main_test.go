@@ -28,7 +28,7 @@ func TestPipelineGoesOnWhereItStopped(t *testing.T) {
 	p, err := producer.New(cl)
 	require.NoError(t, err)
 	defer p.Close()
-	c, err := consumer.New(cl, consumer.Topics("out"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, consumer.Topics("out"), consumer.From(consumer.Earliest))
 	require.NoError(t, err)
 	defer c.Close()
 

@@ -26,7 +26,7 @@ func TestNoLampIsSoldTwice(t *testing.T) {
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		defer cl.Shutdown(context.Background()) // closes the consumer and the producer, too
-		orders, err := consumer.New(cl, consumer.Group("shop"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		orders, err := consumer.New(cl, consumer.Group("shop"), consumer.Topics("orders"))
 		require.NoError(t, err)
 		p, err := producer.New(cl)
 		require.NoError(t, err)

@@ -35,7 +35,7 @@ func run(api payments) error {
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}

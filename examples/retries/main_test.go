@@ -72,7 +72,7 @@ func TestOrdersOutlastAnOutageAndOnlyTheBadOneIsGivenUp(t *testing.T) {
 		s := &shop{began: time.Now(), charged: map[string]time.Duration{}}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 		require.NoError(t, err)
 		for order, at := range map[string]time.Duration{"hangs": 40 * time.Second, "pen": 50 * time.Second} {
 			time.AfterFunc(at, func() {

@@ -39,7 +39,7 @@ func run() error {
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}
-	c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"))
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}

@@ -27,7 +27,7 @@ func TestProbesTellAnOutageFromAHandlerThatHangs(t *testing.T) {
 		defer cl.Close()
 		p, err := producer.New(cl)
 		require.NoError(t, err)
-		c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("shipping"), consumer.Topics("orders"))
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

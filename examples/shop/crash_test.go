@@ -101,7 +101,7 @@ func firstRevenue(ctx context.Context, k *fakebroker.Cluster) (sum revenue, err 
 		return sum, err
 	}
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Topics("revenue"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, consumer.Topics("revenue"), consumer.From(consumer.Earliest))
 	if err != nil {
 		return sum, err
 	}

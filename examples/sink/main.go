@@ -30,7 +30,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"))
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}

@@ -39,7 +39,7 @@ func TestGoodOrdersAreWrittenOnceAndBadOnesAreDeadLetters(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		cents := 0
-		c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"))
 		require.NoError(t, err)
 		err = sink(ctx, c, func(_ context.Context, batch []Row) error {
 			if slices.ContainsFunc(batch, func(r Row) bool { return r.Value.Cents < 0 }) {
@@ -75,7 +75,7 @@ func TestAnOutageWithPlainErrorsCostsFewOrders(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
 		up, rows := time.Now().Add(2*time.Minute), 0
-		c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("warehouse"), consumer.Topics("orders"))
 		require.NoError(t, err)
 		err = sink(ctx, c, func(_ context.Context, batch []Row) error {
 			if time.Now().Before(up) {

@@ -49,7 +49,7 @@ func TestEachOrderIsPricedOnceOnBadDays(t *testing.T) {
 // so places has the partition and offset of each order's result.
 func audit(ctx context.Context, t *testing.T, cl *client.Client, places *sync.Map, done func(id string)) error {
 	c, err := consumer.New(cl, consumer.Group("audit"), consumer.Topics("priced-orders", "orders-dead"),
-		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted), consumer.MaxWait(5*time.Second))
+		consumer.MaxWait(5*time.Second))
 	if err != nil {
 		return err
 	}

@@ -30,8 +30,8 @@ func enrich(ctx context.Context, cl *client.Client, instance string, api quotes)
 		return err
 	}
 	defer s.Close()
-	c, err := consumer.New(cl, consumer.Group("pricing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted), consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+	c, err := consumer.New(cl, consumer.Group("pricing"), consumer.Topics("orders"),
+		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		return err
 	}

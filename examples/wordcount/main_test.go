@@ -71,8 +71,7 @@ func TestTwoWorkersCountEveryWordOnce(t *testing.T) {
 		write()
 		time.Sleep(35 * time.Second) // the group waits 45 s for a static member
 
-		c, err := consumer.New(cl, consumer.Topics("counts"), consumer.From(consumer.Earliest),
-			consumer.Isolation(consumer.ReadCommitted), consumer.UntilEnd())
+		c, err := consumer.New(cl, consumer.Topics("counts"), consumer.UntilEnd())
 		require.NoError(t, err)
 		got := map[string]int{}
 		for r, err := range c.Records(t.Context()) {

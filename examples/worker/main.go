@@ -35,7 +35,7 @@ func work(ctx context.Context, kafka client.Option, mux *http.ServeMux, handle c
 	if err != nil {
 		return err
 	}
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		return errors.Join(err, cl.Close())

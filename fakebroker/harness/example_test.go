@@ -66,7 +66,7 @@ func ExampleCheckExactlyOnce() {
 	defer stop()
 	ctx, cancel := context.WithCancel(context.Background())
 	s, _ := txn.New(ctx, cl, "upper")
-	c, _ := consumer.New(cl, consumer.Group("g"), consumer.Topics("in"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+	c, _ := consumer.New(cl, consumer.Group("g"), consumer.Topics("in"))
 	n := 0
 	_ = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 		return tx.Submit(ctx, producer.Record{Topic: "out", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
@@ -156,7 +156,7 @@ func ExampleRecorder_Pipe() {
 	log := history.New()
 	w := harness.Record(log, "worker-1")
 	s, _ := txn.New(ctx, cl, "upper")
-	c, _ := consumer.New(cl, append(w.Consumer("g", consumer.ReadCommitted), consumer.Topics("in"), consumer.From(consumer.Earliest))...)
+	c, _ := consumer.New(cl, append(w.Consumer("g", consumer.ReadCommitted), consumer.Topics("in"))...)
 	n := 0
 	_ = w.Pipe(ctx, s, c, func(ctx context.Context, tx *harness.Tx, r consumer.Record) error {
 		return tx.Submit(ctx, producer.Record{Topic: "out", Value: r.Value}, nil)
@@ -188,7 +188,7 @@ func ExampleEveryCrash() {
 			return err
 		}
 		defer s.Close()
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 		if err != nil {
 			return err
 		}
@@ -229,7 +229,7 @@ func ExampleEveryDay() {
 			return err
 		}
 		defer cl.Close()
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 		if err != nil {
 			return err
 		}

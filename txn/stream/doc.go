@@ -28,8 +28,8 @@
 //
 // # What to know
 //
-//   - Results, state and input offsets are committed in one transaction, every 100 ms. Read the results with
-//     consumer.ReadCommitted. The brokers need version 2.5.
+//   - Results, state and input offsets are committed in one transaction, every 100 ms. Readers of the results need
+//     isolation.level=read_committed. The brokers need version 2.5.
 //   - After an abort your functions get the same records again. So their calls to other systems must be idempotent.
 //     With several Workers they also run concurrently, for different keys.
 //   - The name of an operator names its state, which is in the topic APP-NAME-changelog. Keep the names when the program

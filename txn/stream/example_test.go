@@ -53,7 +53,7 @@ func (d *demo) run(app *stream.App, n int) {
 	defer d.cl.Close() // ends Run
 	ctx, stop := context.WithCancelCause(context.Background())
 	go func() { stop(app.Run(context.Background(), d.cl)) }()
-	c := orExit(consumer.New(d.cl, consumer.Topics("out"), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted)))
+	c := orExit(consumer.New(d.cl, consumer.Topics("out"), consumer.From(consumer.Earliest)))
 	for range n {
 		r := orExit(c.Poll(ctx, 1))[0]
 		fmt.Printf("%s %s\n", r.Key, r.Value)
@@ -320,8 +320,7 @@ func ExampleStartAt() {
 func (d *demo) await(app *stream.App) *demo {
 	ctx, stop := context.WithCancelCause(context.Background())
 	go func() { stop(app.Run(context.Background(), d.cl)) }()
-	c := orExit(consumer.New(d.cl, consumer.Topics("out"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted)))
+	c := orExit(consumer.New(d.cl, consumer.Topics("out"), consumer.From(consumer.Earliest)))
 	orExit(c.Poll(ctx, 1))
 	return d
 }

@@ -124,7 +124,7 @@ func (f *fixture) read(c *consumer.Consumer, err error) error {
 }
 
 func (f *fixture) billing() *consumer.Consumer {
-	c, err := consumer.New(f.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(f.cl, consumer.Group("billing"), consumer.Topics("orders"))
 	require.NoError(f.t, err)
 	return c
 }
@@ -204,8 +204,7 @@ func TestALargeRecordThatFailsNeedsRoomInTheDeadLetterTopic(t *testing.T) {
 
 		fail := func(context.Context, consumer.Record) error { return consumer.Permanent(errors.New("no video")) }
 		run := func(deadLetters string) error {
-			c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("videos"),
-				consumer.From(consumer.Earliest), consumer.UntilEnd())
+			c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("videos"), consumer.UntilEnd())
 			require.NoError(f.t, err)
 			defer c.Close()
 			return c.Run(ctx, fail, consumer.DeadLetter(deadLetters))
@@ -237,7 +236,7 @@ func TestRecipeForConcurrency(t *testing.T) {
 func TestRecipeForAWholeTopic(t *testing.T) {
 	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
 		f.send("orders", 5, producer.Record{})
-		c, err := consumer.New(cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
+		c, err := consumer.New(cl, consumer.Topics("orders"), consumer.UntilEnd())
 		if err != nil {
 			return err
 		}
@@ -329,8 +328,7 @@ func TestRecipeForCommits(t *testing.T) {
 	inVirtualTime(t, func(ctx context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
 		f.send("orders", 40, producer.Record{})
 		f.runFor(10*time.Second, func(ctx context.Context) error {
-			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-				consumer.ManualCommit())
+			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.ManualCommit())
 			if err != nil {
 				return err
 			}
@@ -397,7 +395,7 @@ func TestRecipeForARate(t *testing.T) {
 // At this rate, each of 16 workers would wait for longer than the HandlerTimeout.
 func TestRecipeForALowRate(t *testing.T) {
 	inVirtualTime(t, func(_ context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 			consumer.HandlerTimeout(10*time.Second))
 		require.NoError(f.t, err)
 		f.send("orders", 200, producer.Record{})
@@ -420,7 +418,7 @@ func TestRecipeForALowRate(t *testing.T) {
 
 func TestRecipeForASlowHandler(t *testing.T) {
 	inVirtualTime(t, func(_ context.Context, f *fixture, cl *client.Client, handle consumer.Handler) error {
-		c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("uploads"), consumer.From(consumer.Earliest),
+		c, err := consumer.New(cl, consumer.Group("video"), consumer.Topics("uploads"),
 			consumer.MaxPollInterval(time.Hour))
 		require.NoError(f.t, err)
 		time.AfterFunc(10*time.Second, func() { f.send("uploads", 1, producer.Record{}) })

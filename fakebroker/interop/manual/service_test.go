@@ -34,8 +34,7 @@ type service struct {
 const serviceKey = "service"
 
 func (s *service) consume(ctx context.Context, cl *client.Client) error {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("purchases"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted),
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("purchases"),
 		consumer.OnAssigned(func(context.Context, []consumer.TopicPartition) {
 			s.mu.Lock()
 			defer s.mu.Unlock()

@@ -68,7 +68,7 @@ func withEachShutdown(t *testing.T, test func(context.Context, *fixture, worker,
 			p, err := producer.New(cl)
 			require.NoError(f.t, err)
 			require.NoError(f.t, p.Warm(ctx, "replies"))
-			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 			require.NoError(f.t, err)
 			return test(ctx, f, worker{s, cl, c, p}, handle)
 		})
@@ -132,8 +132,7 @@ func TestTheShutdownReturnsTheErrorOfRun(t *testing.T) {
 // exactlyOnce has the programs that take the signal's context. They call seen for each record.
 var exactlyOnce = map[string]func(ctx context.Context, cl *client.Client, seen func()) error{
 	"Pipe": func(ctx context.Context, cl *client.Client, seen func()) error {
-		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-			consumer.Isolation(consumer.ReadCommitted))
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 		if err != nil {
 			return err
 		}

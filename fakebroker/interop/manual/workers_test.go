@@ -22,12 +22,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-const fromEarliest = "consumer.From(consumer.Earliest)"
-
 // usualOptions are the options of the one worker that all pages show.
 var usualOptions = []string{
 	"client.CloseTimeout(4*time.Second)",
-	`consumer.Group("billing")`, `consumer.Topics("orders")`, fromEarliest,
+	`consumer.Group("billing")`, `consumer.Topics("orders")`,
 	"consumer.HandlerTimeout(10*time.Second)", "consumer.RecoverPanics()",
 	`consumer.DeadLetter("orders-dead")`, "consumer.GracePeriod(20*time.Second)",
 }
@@ -37,15 +35,15 @@ var workers = []struct {
 	file, text string
 	adds       []string // the page must say why
 }{
-	{file: "README.md", text: "c.Run(", adds: []string{"consumer.DeadLettersPerMinute(10)"}},
+	{file: "README.md", text: "c.Run("},
 	{file: "consumer/doc.go"},
 	{file: "consumer/example_worker_test.go"},
-	{file: "examples/consume/main.go", adds: []string{"consumer.DeadLettersPerMinute(10)"}},
+	{file: "examples/consume/main.go"},
 	{file: "examples/worker/main.go"},
 	{file: "client/docs/consuming.md", text: "c.Run("},
 	{file: "client/docs/production.md", text: "c.Run("},
 	{file: "client/docs/production.md", text: "os.Hostname", adds: []string{"client.ClientID(pod)", "consumer.RemoveFormerMembers()"}},
-	{file: "fakebroker/docs/days.md", text: "c.Run(", adds: []string{"consumer.Isolation(consumer.ReadCommitted)"}},
+	{file: "fakebroker/docs/days.md", text: "c.Run("},
 }
 
 func blockWith(t *testing.T, page, text string) string {
@@ -77,45 +75,20 @@ func TestAllWorkersHaveTheSameOptions(t *testing.T) {
 	}
 }
 
-// Without From, a group loses the records that arrive before its first commit.
-func TestEachGroupToCopyChoosesItsStart(t *testing.T) {
-	check := func(name, code string) {
-		if strings.Contains(code, "consumer.New(") && strings.Contains(code, "consumer.Group(") {
-			assert.Contains(t, code, fromEarliest, name)
-		}
-	}
-	for _, p := range append(manual(t), readPage(t, "README.md")) {
-		for _, b := range p.blocks {
-			check(p.name, b.code)
-		}
-	}
-
-	files, err := filepath.Glob(filepath.Join(root, "examples/*/*.go"))
-	require.NoError(t, err)
-	require.NotEmpty(t, files)
-	for _, file := range files {
-		name, err := filepath.Rel(root, file)
-		require.NoError(t, err)
-		if !strings.HasSuffix(name, "_test.go") {
-			check(name, readFile(t, name))
-		}
-	}
-}
+const fromLatest = "consumer.From(consumer.Latest)"
 
 // optionValues has the value of each option that a worker's text may set.
 var optionValues = map[string]any{
-	"client.ClientID(pod)":                       client.ClientID("pod"),
-	"client.CloseTimeout(4*time.Second)":         client.CloseTimeout(4 * time.Second),
-	`consumer.Group("billing")`:                  consumer.Group("billing"),
-	`consumer.Topics("orders")`:                  consumer.Topics("orders"),
-	fromEarliest:                                 consumer.From(consumer.Earliest),
-	"consumer.HandlerTimeout(10*time.Second)":    consumer.HandlerTimeout(10 * time.Second),
-	"consumer.RecoverPanics()":                   consumer.RecoverPanics(),
-	"consumer.RemoveFormerMembers()":             consumer.RemoveFormerMembers(),
-	"consumer.Isolation(consumer.ReadCommitted)": consumer.Isolation(consumer.ReadCommitted),
-	`consumer.DeadLetter("orders-dead")`:         consumer.DeadLetter("orders-dead"),
-	"consumer.DeadLettersPerMinute(10)":          consumer.DeadLettersPerMinute(10),
-	"consumer.GracePeriod(20*time.Second)":       consumer.GracePeriod(20 * time.Second),
+	"client.ClientID(pod)":                    client.ClientID("pod"),
+	"client.CloseTimeout(4*time.Second)":      client.CloseTimeout(4 * time.Second),
+	`consumer.Group("billing")`:               consumer.Group("billing"),
+	`consumer.Topics("orders")`:               consumer.Topics("orders"),
+	fromLatest:                                consumer.From(consumer.Latest),
+	"consumer.HandlerTimeout(10*time.Second)": consumer.HandlerTimeout(10 * time.Second),
+	"consumer.RecoverPanics()":                consumer.RecoverPanics(),
+	"consumer.RemoveFormerMembers()":          consumer.RemoveFormerMembers(),
+	`consumer.DeadLetter("orders-dead")`:      consumer.DeadLetter("orders-dead"),
+	"consumer.GracePeriod(20*time.Second)":    consumer.GracePeriod(20 * time.Second),
 }
 
 func valuesOf[Option any](options []string) (values []Option) {
@@ -195,8 +168,8 @@ func TestTheWorkersLoseNothingOnBadDays(t *testing.T) {
 	}
 }
 
-func TestAWorkerWithoutFromLosesRecords(t *testing.T) {
-	options := slices.DeleteFunc(slices.Clone(usualOptions), func(text string) bool { return text == fromEarliest })
+// That shows that the check above can fail.
+func TestAWorkerThatStartsAtTheEndLosesRecords(t *testing.T) {
 	day := days.OfCluster[slices.IndexFunc(days.OfCluster, isWithoutCoordinatorAtStart)]
-	require.Positive(t, missedOn(t, day, workerWith(options)))
+	require.Positive(t, missedOn(t, day, workerWith(append(slices.Clone(usualOptions), fromLatest))))
 }

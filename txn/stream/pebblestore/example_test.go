@@ -50,8 +50,7 @@ func visit(ctx context.Context, cl *client.Client, pages ...string) {
 	p, err := producer.New(cl)
 	check(err)
 	defer p.Close()
-	c, err := consumer.New(cl, consumer.Topics("paths"), consumer.From(consumer.Earliest),
-		consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, consumer.Topics("paths"), consumer.From(consumer.Earliest))
 	check(err)
 	defer c.Close()
 	for _, page := range pages {

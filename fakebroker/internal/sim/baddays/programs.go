@@ -146,7 +146,7 @@ func reading(
 	opts ...consumer.Option,
 ) func(*process, context.Context) error {
 	return func(p *process, ctx context.Context) error {
-		all := []consumer.Option{consumer.Group(group), consumer.From(consumer.Earliest)}
+		all := []consumer.Option{consumer.Group(group)}
 		if p.cell.program.member == inShareGroup {
 			all = []consumer.Option{consumer.ShareGroup(group)}
 		}

@@ -54,8 +54,7 @@ func (p *process) runPipe(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
-	c, err := p.newConsumer(p.client, consumer.Group(group), consumer.Topics(orders...),
-		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest), consumer.Use(p.callDatabase))
+	c, err := p.newConsumer(p.client, consumer.Group(group), consumer.Topics(orders...), consumer.Use(p.callDatabase))
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (proc *process) submit(ctx context.Context, p submitter, r producer.Record,
 
 // From client/docs/consuming.md.
 func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer.Handler) error {
-	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
 		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		return errors.Join(err, cl.Close())
@@ -60,8 +60,7 @@ func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer
 
 // From client/docs/consuming.md.
 func (proc *process) runMux(ctx context.Context, cl *client.Client, bill typed[Order], refund typed[Refund], pay typed[Payout]) error {
-	c, err := proc.newConsumer(cl, consumer.Topics("orders", "refunds", "payouts"), consumer.Group("billing"),
-		consumer.From(consumer.Earliest))
+	c, err := proc.newConsumer(cl, consumer.Topics("orders", "refunds", "payouts"), consumer.Group("billing"))
 	if err != nil {
 		return err
 	}
@@ -105,7 +104,7 @@ func (proc *process) runWithGrace(ctx context.Context, cl *client.Client, c *con
 
 // From examples/worker/main.go.
 func (proc *process) work(ctx context.Context, cl *client.Client, mux *http.ServeMux, handle consumer.Handler) error {
-	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
 		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		return errors.Join(err, cl.Close())
@@ -210,8 +209,7 @@ func (proc *process) runJobs(ctx context.Context, c *consumer.Consumer, handle c
 
 // From client/docs/transactions.md.
 func (proc *process) transform(ctx context.Context, cl *client.Client, s transformer, price pricer) error {
-	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return err
 	}
