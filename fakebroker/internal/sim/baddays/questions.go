@@ -74,9 +74,11 @@ func (c *Cell) repeated() string {
 	}), "are repeated")
 }
 
-// goodDeadLetters has the default limit: ten records a minute need no evidence.
+// goodDeadLetters has the default limit: ten records a minute, and one for every ten that succeed in the trouble.
 func (c *Cell) goodDeadLetters() string {
 	limit := 10 * (len(c.processes) + int(days.Length/time.Minute)) // each process has a limit of its own
+	inTrouble := func(rec *days.Record) bool { return rec.Done >= c.Run.Began && rec.Done < c.Run.Began+days.Length }
+	limit += len(c.Run.Select(func(rec *days.Record) bool { return rec.Times > 0 && inTrouble(rec) })) / 10
 	if !c.day.is("database_down", "database_slow") {
 		limit = 0
 	}
