@@ -125,6 +125,18 @@ func TestTheStartOfAShareGroupOutlastsFailuresAndShortPolls(t *testing.T) {
 	})
 }
 
+func TestAShareGroupStartsAtTheBeginningWithoutTheFirstOffsets(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 100)
+		fl.deleteBefore("orders", 30)
+		fl.k.Inject(fault.On(wire.KeyListOffsets).Error(errcode.LeaderNotAvailable))
+		var l tally
+		running(t, sharer(t, fl.cl), l.handle)
+		time.Sleep(20 * time.Second)
+		l.once(t, 70)
+	})
+}
+
 func TestAShareMemberClosesWhileItWaitsToStart(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		c, err := consumer.New(fl.cl, consumer.ShareGroup("billing"), consumer.Topics("jobs"))

@@ -60,7 +60,6 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list = append(list, c.startFailure.obstacles(now)...)
 	for _, s := range c.sessions {
 		for _, p := range s.parts {
 			if p.wanted && p.failure != nil && len(c.readers) > 0 {
