@@ -79,32 +79,29 @@ var failures = []Failure{{
 	// A broker that works on one request at a time can give the same times, and there the producer must hold records
 	// back. So a cure must not make this scenario worse:
 	// program=Send,kilobytes=1250,slow=800ms,slow.serial=true,deadline=2s
-	Cause: "behind a busy link, a slow broker that works on many requests at once looks as if they queued up",
-	Symptom: "On a nearly full link to a broker that slows down, 33 of 50 Sends miss their deadline. " +
-		"With v0.2.0, 18 do.",
+	Cause:     "behind a busy link, a slow broker that works on many requests at once looks as if they queued up",
+	Symptom:   "On a nearly full link to a broker that slows down, 33 of 50 Sends miss their deadline.",
 	Simulator: Releases, Area: "producer", Seed: 4198,
 	Program: "program=Send,kilobytes=1250,kilobytesPerSecond=65,slow=5.5s,slow.later=true,slow.rise=26s,deadline=3.9s",
-	Measure: "failed records", AtMost: 36, // v0.4.0 has 33, and 31 to 35 in reruns
+	Measure: "failed records", AtMost: 36,
 	Remedy: "ObjectStorage=true", WithRemedy: 23,
 }, {
 	// Seeds 67 and 636 show it as a delay. A cure must keep the mended seed 54.
-	Cause: "while a broker that works on many requests at once slows down, it looks as if they queued up",
-	Symptom: "A few Sends miss a deadline that is a little longer than the broker's response time. " +
-		"With v0.2.0, none does.",
+	Cause:     "while a broker that works on many requests at once slows down, it looks as if they queued up",
+	Symptom:   "A few Sends miss a deadline that is a little longer than the broker's response time.",
 	Simulator: Releases, Area: "producer", Seed: 80,
 	Program: "program=Send,slow=1.4s,slow.later=true,slow.rise=13s,deadline=1.7s",
-	Measure: "failed records", AtMost: 7, // v0.4.0 has 5, and 3 to 6 in reruns
+	Measure: "failed records", AtMost: 7,
 	Remedy: "ObjectStorage=true", WithRemedy: 2,
 }, {
 	// One request takes most of the window, so the next waits for its response. That costs up to a quarter of the link.
 	// A cure must not let other partitions wait longer behind a backlog, nor halve the requests to a broker that slows
 	// down.
-	Cause: "a link with low bandwidth is idle while a slow broker works",
-	Symptom: "A producer that needs all of its link falls behind, and its records wait up to 22 s. " +
-		"With v0.2.0, they wait up to 4 s.",
+	Cause:     "a link with low bandwidth is idle while a slow broker works",
+	Symptom:   "A producer that needs all of its link falls behind, and its records wait up to 22 s.",
 	Simulator: Releases, Area: "producer", Seed: 323,
 	Program: "length=56s,records=200,kilobytes=15000,kilobytesPerSecond=260,slow=570ms",
-	Measure: "seconds of the longest delay", AtMost: 23.5, // v0.4.0 has 22.3, and 21.1 to 22.6 in reruns
+	Measure: "seconds of the longest delay", AtMost: 23.5,
 	Remedy: "ObjectStorage=true", WithRemedy: 8,
 }, {
 	// A slow clock and a slow producer leave the same log, so only one of them can be right. The order of the partition
@@ -116,7 +113,7 @@ var failures = []Failure{{
 	Simulator: Releases, Area: "streams", Seed: 1348,
 	Program: "gap=48ms,orders-per-customer=1,input=backlog,backlog=4m10s,step3=Merge,in3.delay=100ms," +
 		"step4=Process,step4.key=state",
-	Measure: "wrong results", AtMost: 17, // v0.4.0 has 15 in each run
+	Measure: "wrong results", AtMost: 17,
 }, {
 	// A later record is sorted only in part, which can be worse than not at all. A cure must not delay the results
 	// behind a repartition: frequent time marks make them come up to a second sooner.
@@ -125,7 +122,7 @@ var failures = []Failure{{
 		"stream.Grace cures it.",
 	Simulator: Releases, Area: "streams", Seed: 331,
 	Program: "partitions=6,in0.key=producer,in0.delay=530ms,step2=Table,step3=Timeout,step3.length=140ms",
-	Measure: "wrong results", AtMost: 26, // v0.4.0 has 24 in each run
+	Measure: "wrong results", AtMost: 26,
 }, {
 	// A slow clock and a slow producer leave the same log, so a cure must not make this scenario worse with a delay in
 	// place of its skew. Seed 169 shows it between two calls of KeyBy.
@@ -134,7 +131,7 @@ var failures = []Failure{{
 		"Correct clocks cure it.",
 	Simulator: Releases, Area: "streams", Seed: 876,
 	Program: "events=270,gap=50ms,events-per-order=7,in0.key=customer,in0.skew=160ms,step2=Join,step2.key=order",
-	Measure: "wrong results", AtMost: 35, // v0.4.0 has 32 in each run
+	Measure: "wrong results", AtMost: 35,
 }, {
 	// With event times in whole seconds, nothing else gives the true order, so a cure must keep that. Only a Join takes
 	// its table first.
@@ -143,5 +140,5 @@ var failures = []Failure{{
 		"Setting the timestamps to the event time cures it.",
 	Simulator: Releases, Area: "streams", Seed: 347,
 	Program: "event-time=true,gap=3ms,input=backlog,backlog=4m0s,in0.lag=410ms,step3=JoinTables,step4=Process",
-	Measure: "wrong results", AtMost: 41, // v0.4.0 has 38 in each run
+	Measure: "wrong results", AtMost: 41,
 }}
