@@ -75,7 +75,7 @@ func (p *pod) clientOptions() []client.Option {
 	o.span("MetadataMaxAge", 0.15, client.MetadataMaxAge, 5*time.Second, 5*time.Minute)
 	o.span("CloseTimeout", 0.1, client.CloseTimeout, 5*time.Second, 2*time.Minute)
 	o.count("MemoryBudget", 0.1, func(n int) client.Option { return client.MemoryBudget(int64(n)) }, 4<<20, 256<<20)
-	return o.list
+	return p.upgradeClient(o.list, o.names)
 }
 
 func (p *pod) producerOptions() []producer.Option {

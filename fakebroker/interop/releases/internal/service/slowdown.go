@@ -17,6 +17,14 @@ type slowdown struct {
 	onlyFirst      bool          // of the brokers
 }
 
+// ofFetches returns the time that brokers take for a Fetch, at its worst.
+func (s slowdown) ofFetches() time.Duration {
+	if s.keys != nil && !slices.Contains(s.keys, wire.KeyFetch) {
+		return 0
+	}
+	return s.takes
+}
+
 func (f *fixture) drawSlowdown() slowdown {
 	s := slowdown{from: -lead, to: 2 * longest}
 	p := 0.35

@@ -2,7 +2,9 @@ package service
 
 import (
 	"slices"
+	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/releases/internal/draw"
 	"github.com/ottla-kafka/ottla/txn"
@@ -11,8 +13,7 @@ import (
 // This file follows client/docs/upgrading.md where a default has changed since the last release. A step applies only to
 // the programs that its text names, so all others compare the new default with the old one.
 //
-// Some steps concern no scenario: none recreates a topic, falls behind retention, commits by hand, or has more input
-// than the memory budget that its GOMEMLIMIT gives.
+// Some steps concern no scenario: none recreates a topic, falls behind retention, or commits by hand.
 
 // step adds an option to the upgraded program only. Both sides tell of it, because a report has the release's story.
 func step[O any](list []O, words string, option O) []O {
@@ -33,6 +34,15 @@ func nowDefault(list []consumer.Option, words string, option consumer.Option) []
 		return list
 	}
 	return append(list, option)
+}
+
+// upgradeClient adds the step for a reader of a distant broker. Each scenario runs with a GOMEMLIMIT that gives a budget.
+func (p *pod) upgradeClient(list []client.Option, set []string) []client.Option {
+	isDistant := p.network.roundTrip+p.network.slowdown.ofFetches() > 100*time.Millisecond
+	if !slices.Contains(set, "MemoryBudget") && !p.produces() && isDistant {
+		list = step(list, "MemoryBudget(0)", client.MemoryBudget(0))
+	}
+	return list
 }
 
 // withStart adds the options that say where a group or a share group starts.
@@ -61,6 +71,11 @@ func (p *pod) withIsolation(list []consumer.Option) []consumer.Option {
 func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.RunOption {
 	if !slices.Contains(set, "DeadLettersPerMinute") && p.unmarked() > len(p.items)/12 {
 		list = step(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0))
+	}
+
+	keepsOrder := p.is("RunBatches") && !slices.Contains(set, "Concurrency") && !slices.Contains(set, "RetryTopic")
+	if keepsOrder && p.unmarked() > 0 && !draw.Chance("BatchErrors", 0.5) {
+		list = step(list, "Concurrency(2)", consumer.Concurrency(2))
 	}
 	return list
 }
