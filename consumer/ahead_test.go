@@ -31,7 +31,7 @@ import (
 // These tests are about decompression ahead of the reader.
 
 func withProcessor(cores int, open ahead.Opener) consumer.Option {
-	return func(c *consumer.Config) { hooks.Of.SetProcessor(c, ahead.Processor{Cores: cores, Open: open}) }
+	return func(c *consumer.Config) { hooks.ForTests.SetProcessor(c, ahead.Processor{Cores: cores, Open: open}) }
 }
 
 // isAhead reports whether a batch is opened for the cache. The reader itself has the consumer's whole limit.

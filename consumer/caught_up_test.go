@@ -39,7 +39,7 @@ func TestCaughtUpWaitsUntilTheLastRecordIsDone(t *testing.T) {
 			withFleet(t, 2, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 20)
 				require.NoError(t, fl.begin("aborted", row("a", "1")).Abort(t.Context()))
-				c, err := consumer.New(fl.cl, consumer.Topics("orders"), consumer.Group(way.group), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
+				c, err := consumer.New(fl.cl, consumer.Topics("orders"), groupIfNamed(way.group), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
 				require.NoError(t, err)
 				require.ErrorIs(t, c.CaughtUp(within(t, time.Second)), context.DeadlineExceeded, "nobody reads")
 
@@ -88,7 +88,7 @@ func TestRecordsUntilEndsInsideABatch(t *testing.T) {
 	for _, group := range []string{"", "g"} {
 		withFleet(t, 2, func(t *testing.T, fl *fleet) {
 			fl.backlog(2, 6, 10)
-			c, err := consumer.New(fl.cl, consumer.Topics("orders"), consumer.Group(group), consumer.From(consumer.Earliest))
+			c, err := consumer.New(fl.cl, consumer.Topics("orders"), groupIfNamed(group), consumer.From(consumer.Earliest))
 			require.NoError(t, err)
 			first, second := tp("orders", 0), tp("orders", 1)
 			require.Equal(t, []int64{0, 1}, until(t, c, map[consumer.TopicPartition]int64{first: 2}))

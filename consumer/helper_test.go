@@ -123,3 +123,11 @@ func afterDelay(c *consumer.Config) { c.Assigned = []consumer.Assignment{} }
 func boxed[T any](decode consumer.Decoder[T]) consumer.Decoder[any] {
 	return func(topic string, h consumer.Headers, data []byte) (any, error) { return decode(topic, h, data) }
 }
+
+// groupIfNamed is the option Group, or no option for an empty name.
+func groupIfNamed(name string) consumer.Option {
+	if name == "" {
+		return nil
+	}
+	return consumer.Group(name)
+}

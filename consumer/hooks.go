@@ -17,9 +17,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-func init() { hooks.Of = core{} }
+func init() { hooks.Of, hooks.ForTests = core{}, core{} }
 
-// core implements hooks.Core.
+// core implements hooks.Core and hooks.Tests.
 type core struct{}
 
 func (core) Intake(of any, transactionalID string) (*claims.TxnOffsets, error) {

@@ -28,7 +28,7 @@ type port func(ctx context.Context, cl *client.Client, write writeFunc) error
 type writeFunc func(context.Context, ...consumer.Record) error
 
 func fromSarama(ctx context.Context, cl *client.Client, write writeFunc) error {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return err
 	}
@@ -47,8 +47,7 @@ func fromSarama(ctx context.Context, cl *client.Client, write writeFunc) error {
 }
 
 func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.From(consumer.Earliest), consumer.ManualCommit())
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.ManualCommit())
 	if err != nil {
 		return err
 	}
@@ -72,7 +71,7 @@ func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 }
 
 func fromKafkaGo(ctx context.Context, cl *client.Client, write writeFunc) error {
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,7 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 	require.Equal(t, want, c)
 	consumer.Topics("orders")(&c)
 	require.NoError(t, c.Validate())
-	m := hooks.Of.MemberConfig(&c)
+	m := hooks.ForTests.MemberConfig(&c)
 	require.Equal(t, "g i uniform 9s 700ms 1m20s false r1 consumer", fmt.Sprint(m.GroupID, " ", m.InstanceID, " ", m.RemoteAssignor, " ", m.SessionTimeout, " ",
 		m.HeartbeatInterval, " ", m.RebalanceTimeout, " ", m.ExcludeInternal, " ", m.Rack, " ", m.Protocol))
 	require.Equal(t, "sticky range", m.Assignors[0].Name()+" "+m.Assignors[1].Name())

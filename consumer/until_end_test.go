@@ -215,7 +215,7 @@ func TestUntilEndLeavesWhatIsWrittenMeanwhile(t *testing.T) {
 		require.NoError(t, err)
 		for group, topic := range map[string]string{"": "plain", "g": "mixed"} {
 			l.send(t, topic, values(0, 100))
-			c, err := consumer.New(cl, consumer.Topics(topic), consumer.Group(group), consumer.From(consumer.Earliest), consumer.UntilEnd())
+			c, err := consumer.New(cl, consumer.Topics(topic), groupIfNamed(group), consumer.From(consumer.Earliest), consumer.UntilEnd())
 			require.NoError(t, err)
 			n, later := 0, 0
 			for r, err := range c.Records(t.Context()) {
@@ -240,7 +240,7 @@ func TestUntilEndLeavesWhatIsWrittenMeanwhile(t *testing.T) {
 func TestUntilEndOfATopicThatDoesNotExist(t *testing.T) {
 	onBroker(t, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		for _, group := range []string{"", "g"} {
-			c, err := consumer.New(cl, consumer.Topics("plian"), consumer.Group(group), consumer.UntilEnd())
+			c, err := consumer.New(cl, consumer.Topics("plian"), groupIfNamed(group), consumer.UntilEnd())
 			require.NoError(t, err)
 			_, err = ways["Records"](t.Context(), c)
 			require.ErrorIs(t, err, client.ErrUnknownTopic)

@@ -173,7 +173,7 @@ var forms = []struct {
 		return txn.TransformTyped(b.ctx, b.session(), b.typed(), transformerOf[typedRecord](b), consumer.DeadLetter(b.deadLetter))
 	}},
 	{rowShare, "share group", true, func(b *bench) error {
-		return b.consumer(consumer.ShareGroup("q")).Run(b.ctx, handlerOf[consumer.Record](b))
+		return b.consumer(consumer.ShareGroup("q"), consumer.Use(b.withGoodJobs)).Run(b.ctx, handlerOf[consumer.Record](b))
 	}},
 	{rowPipe, "Pipe", true, func(b *bench) error {
 		return b.session().Pipe(b.ctx, b.consumer(), txHandlerOf[*txn.Tx, consumer.Record](b), txn.DeadLetter(b.deadLetter))
@@ -211,6 +211,20 @@ var forms = []struct {
 		_, err := consumer.NewTable(b.ctx, b.cl, "input", consumer.String, b.decode)
 		return err
 	}},
+}
+
+// withGoodJobs lets ten other jobs succeed between the attempts. A share group gives no job up without them.
+func (b *bench) withGoodJobs(next consumer.Handler) consumer.Handler {
+	return func(ctx context.Context, r consumer.Record) error {
+		if r.Offset > 0 {
+			return nil
+		}
+		err := next(ctx, r)
+		if consumer.Attempt(ctx) == 2 {
+			b.writeInput("good", 10)
+		}
+		return err
+	}
 }
 
 // stream runs an application. If its handler writes before it fails, each failure aborts the transaction.
@@ -260,7 +274,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 		require.NoError(t, err)
 		sent := make(chan struct{})
 		defer func() { <-sent }()              // a form may end before the producer has its response
-		time.AfterFunc(6*time.Second, func() { // a share group begins at the end of the log
+		time.AfterFunc(6*time.Second, func() {
 			defer close(sent)
 			_, err := p.Send(ctx, producer.Record{Topic: "input", Key: []byte("k"), Value: []byte("v")})
 			assert.NoError(t, err)

@@ -29,15 +29,22 @@ type Core interface {
 	MergeRows(cfg, open any) // cfg is a *consumer.Config; see NewMergedTable
 
 	AddCounter(cfg any, count func(topic string, partition int32, records int)) // see Count
+}
 
+// Tests is what the consumer's tests need. They are all external: one internal test would make Go compile the package
+// twice.
+type Tests interface {
 	// Keys returns the table of properties, a seam.Table of consumer.Config. MemberConfig returns what a
-	// *consumer.Config passes to its group member. They are for the consumer's tests, which are all external: one
-	// internal test would make Go compile the package twice.
+	// *consumer.Config passes to its group member.
 	Keys() any
 	MemberConfig(cfg any) groupmember.Config
 	// SetProcessor lets a test choose the number of cores, and what opening a batch does.
 	SetProcessor(cfg any, p ahead.Processor)
 }
 
-// Of is the internal API.
-var Of Core
+var (
+	// Of is the internal API.
+	Of Core
+	// ForTests is the API for the consumer's tests.
+	ForTests Tests
+)

@@ -79,7 +79,7 @@ func (m *member) options() []consumer.Option {
 	}
 	with(w.shares(), consumer.ShareGroup(group))
 	with(!w.shares(), consumer.Group(group), consumer.OnCommit(w.checkCommit), consumer.SessionTimeout(sessionTimeout))
-	with(!w.shares() && !w.Latest, consumer.From(consumer.Earliest))
+	with(w.Latest, consumer.From(consumer.Latest))
 	with(w.Static, consumer.InstanceID(m.name))
 	with(w.Removes, consumer.RemoveFormerMembers())
 	with(w.Group == "classic", consumer.Assignors("range"))

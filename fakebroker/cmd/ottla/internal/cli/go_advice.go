@@ -43,7 +43,8 @@ var goAdvice = []string{
 	"use txn.New with txn.Properties", "use --txn-id",
 
 	// records
-	"seek, or set the policy to Adopt", "run the command again to read the new topic",
+	"to read the new one, delete any offsets that you store outside Kafka, and restart or seek",
+	"run the command again to read the new topic",
 	"use ListOffsets to see", "'ottla topics describe' shows",
 	"use DescribeGroups to see", "'ottla groups members' shows",
 	"Record.To named", "the record has",
