@@ -69,7 +69,11 @@ func (p *pod) withIsolation(list []consumer.Option) []consumer.Option {
 
 // upgradeRun adds the steps for Run and RunBatches. set has the names of the options that the program has chosen.
 func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.RunOption {
-	if !slices.Contains(set, "DeadLettersPerMinute") && p.unmarked() > len(p.items)/12 {
+	needEvidence := p.unmarked()
+	if p.is("share") && p.schemas != nil {
+		needEvidence += p.undecodable()
+	}
+	if !slices.Contains(set, "DeadLettersPerMinute") && needEvidence > len(p.items)/12 {
 		list = step(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0))
 	}
 
@@ -86,6 +90,16 @@ func (p *pod) upgradePipe(list []txn.PipeOption, set []string) []txn.PipeOption 
 		list = step(list, "DeadLettersPerMinute(0)", txn.DeadLettersPerMinute(0))
 	}
 	return list
+}
+
+// undecodable returns the number of a share group's jobs that are garbage, or of a type that the service does not read.
+func (f *fixture) undecodable() (records int) {
+	for _, it := range f.items {
+		if it.garbage || f.schemas.roleOf(it) != wanted {
+			records++
+		}
+	}
+	return records
 }
 
 // unmarked returns the number of records that always fail with an error that is not Permanent.
