@@ -48,6 +48,20 @@ var waysToStop = map[string]func(t *testing.T, c *consumer.Consumer){
 		for range c.Deliveries(within(t, 10*time.Second)) {
 		}
 	},
+	"Deliveries, released at the stop": func(t *testing.T, c *consumer.Consumer) { // as the manual's pool does
+		ctx := within(t, 10*time.Second)
+		var workers sync.WaitGroup
+		for d, err := range c.Deliveries(ctx) {
+			if err == nil {
+				workers.Go(func() {
+					defer d.Release()
+					<-ctx.Done()
+				})
+			}
+		}
+		workers.Wait()
+		time.Sleep(time.Minute) // the program has other things to stop first
+	},
 	"PollDeliveries": func(t *testing.T, c *consumer.Consumer) { _, _ = c.PollDeliveries(within(t, 10*time.Second), 5) },
 }
 
@@ -70,6 +84,27 @@ func TestDeploysDropNoJob(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The ctx of each call has ended when the record is released, but the program does not stop.
+func TestAJobThatEachPollReleasesIsGivenUp(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 1)
+		c, deliveries := sharer(t, fl.cl), 0
+		for range 60 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			list, _ := c.PollDeliveries(ctx, 1)
+			cancel()
+			for _, d := range list {
+				deliveries++
+				d.Release()
+			}
+		}
+		require.EqualValues(t, 1, fl.cl.Metrics().DeadLetters)
+		require.NoError(t, c.Close())
+		require.Equal(t, 5, deliveries)
+		require.Len(t, fl.all("orders"), 1, "nothing is written back")
+	})
 }
 
 func TestRollingDeploysInAnOutageDropNoJob(t *testing.T) {

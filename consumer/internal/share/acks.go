@@ -75,12 +75,6 @@ func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
 // and a short outage would use up all its deliveries. Release does nothing if the record is acknowledged or lost.
 func Release(l *Acquisition, backoff time.Duration) {
 	c := l.Item.part.s.c
-	release := func() {
-		if l.Open() && time.Now().Before(l.Until) {
-			c.acknowledge(time.Now(), l, machine.Release)
-		}
-	}
-
 	c.mu.Lock()
 	defer c.unlock()
 	if !l.Open() || l.Item.releasing {
@@ -90,16 +84,29 @@ func Release(l *Acquisition, backoff time.Duration) {
 	if c.closing && !c.ending && atRisk(l) { // the stop may be why it has failed, and Close writes it back
 		return
 	}
-	if IsLast(l) {
-		release()
+	switch r := l.Item.reader; {
+	case !IsLast(l):
+	case atRisk(l) && r.ctx.Err() != nil && !c.ending:
+		// The application may be stopping, and releases its records before Close. If it reads on instead, Take knows.
+		c.releasedAtStop = append(c.releasedAtStop, l)
+		backoff = c.cfg.MaxPollInterval
+	default:
+		c.releaseNow(l)
 		return
 	}
 	l.Item.releasing = true
 	time.AfterFunc(backoff, func() {
 		c.mu.Lock()
 		defer c.unlock()
-		release()
+		c.releaseNow(l)
 	})
+}
+
+// releaseNow releases a record, unless it is acknowledged or lost. c.mu is held.
+func (c *Consumer) releaseNow(l *Acquisition) {
+	if l.Open() && time.Now().Before(l.Until) {
+		c.acknowledge(time.Now(), l, machine.Release)
+	}
 }
 
 // acknowledge queues the acknowledgement of a record for its share session to send. c.mu is held.
