@@ -58,7 +58,7 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 		return err
 	}
 	for tp, o := range offsets {
-		g.NoteOwnCommit(tp, o.At)
+		g.NoteOwnCommit(tp, o.At, false)
 	}
 	return g.CommitOffsets(ctx, offsets)
 }
@@ -108,7 +108,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		return nil
 	}
 	for tp, offset := range lowest {
-		g.NoteOwnCommit(tp, offset)
+		g.NoteOwnCommit(tp, offset, true)
 	}
 	return g.CommitRecords(ctx, own)
 }

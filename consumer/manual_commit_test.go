@@ -107,6 +107,24 @@ func TestACommitOfTheCurrentRecordLeavesAutomaticCommitsOn(t *testing.T) {
 	}
 }
 
+func TestAJobThatCommitsItsLastRecordAfterTheLoopRepeatsNothing(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		for p := range int32(3) {
+			fl.writeTo("orders", p, 10)
+		}
+		c, log := fl.logged(consumer.UntilEnd())
+		var last consumer.Record
+		for r, err := range c.Records(t.Context()) {
+			require.NoError(t, err)
+			last = r
+		}
+		require.NoError(t, c.CommitRecords(t.Context(), last))
+		require.NoError(t, c.Close())
+		require.Equal(t, map[int32]int64{0: 10, 1: 10, 2: 10}, fl.committed(0, 1, 2))
+		require.Empty(t, log.Lines("automatic commits"))
+	})
+}
+
 func TestRunCommitsAutomaticallyAfterALoopHasCommittedByHand(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		fl.writeTo("orders", 0, 10)
