@@ -73,8 +73,8 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 // a handler commits its record and then returns an error, the record is retried as usual.
 //
 // If your loop collects records and processes them later, set [ManualCommit]. Without it, the consumer turns the
-// automatic commits off once a loop or a handler of [Consumer.Serve] commits a record that already counts as done. Until
-// then, they can include records that you have not processed yet.
+// automatic commits of a topic off once a loop or a handler of [Consumer.Serve] commits a record that already counts as
+// done. Until then, they can include records that you have not processed yet.
 //
 // A record from a retry topic needs no commit, and passing it here changes no offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {

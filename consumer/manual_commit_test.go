@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -123,6 +124,34 @@ func TestAJobThatCommitsItsLastRecordAfterTheLoopRepeatsNothing(t *testing.T) {
 		require.Equal(t, map[int32]int64{0: 10, 1: 10, 2: 10}, fl.committed(0, 1, 2))
 		require.Empty(t, log.Lines("automatic commits"))
 	})
+}
+
+func TestOwnCommitsOfOneTopicLeaveTheOthersToAutomaticOnes(t *testing.T) {
+	for _, way := range []string{"Records", "Serve"} {
+		for _, end := range []time.Duration{time.Second, time.Minute} { // before and after the first automatic commit
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 15)
+				fl.writeTo("refunds", 0, 15)
+				c, _ := fl.logged(consumer.Topics("refunds"))
+				var gathered []consumer.Record
+				_ = waysToRead[way](within(t, end), c, func(ctx context.Context, r consumer.Record) error {
+					if r.Topic == "refunds" {
+						return nil
+					}
+					if gathered = append(gathered, r); len(gathered) == 10 {
+						return c.CommitRecords(ctx, gathered...)
+					}
+					return nil
+				})
+				if end == time.Second {
+					require.NoError(t, c.Close())
+				} else {
+					c.Abandon()
+				}
+				require.Equal(t, []int64{10, 15}, fl.offsetsOf("g"), way)
+			}, fakebroker.Topic("refunds", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		}
+	}
 }
 
 func TestRunCommitsAutomaticallyAfterALoopHasCommittedByHand(t *testing.T) {

@@ -129,10 +129,10 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	manual := !g.Config.AutoCommit || g.byHand
-	if (manual && g.sender == nil) || g.txn != nil {
+	if (!g.Config.AutoCommit && g.sender == nil) || g.txn != nil {
 		return nil
 	}
+	claims = slices.DeleteFunc(slices.Clone(claims), func(cl *Claim) bool { return g.byHand[cl.Topic] })
 
 	open := map[TopicPartition]int64{}
 	for _, cl := range claims {
