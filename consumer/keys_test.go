@@ -10,6 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 )
 
-func keyTable() seam.Table[consumer.Config] { return hooks.ForTests.Keys().(seam.Table[consumer.Config]) }
+func keyTable() seam.Table[consumer.Config] {
+	return hooks.ForTests.Keys().(seam.Table[consumer.Config])
+}
 
 func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keyTable()) }

@@ -18,7 +18,7 @@ import (
 
 // A deploy that renames or removes a RetryTopic leaves records in the former topic. The group of the retry topics still has
 // offsets for it, so its consumer can find the topic, and subscribes to it until it has no lag. That needs no other right
-// than reading it did. A record that is not due yet moves to a present retry topic, and keeps its time; see wakeTime.
+// than reading it did. A record waits there until it is due; see wakeTime.
 
 const (
 	firstFormerCheck = 10 * time.Second
@@ -37,9 +37,14 @@ type formerTopics struct {
 
 // watch keeps looking, because the old members of a deploy leave after this one has joined. It ends with the consumer.
 func (f formerTopics) watch() {
-	var before, draining []string
+	var before, draining, strandedBefore []string
 	for pause := firstFormerCheck; wait.Sleep(f.r.life, pause) == nil; {
-		now := f.find(f.r.life, draining)
+		now, stranded := f.find(f.r.life, draining)
+		for _, topic := range stranded {
+			if slices.Contains(strandedBefore, topic) {
+				f.warnOfStranded(topic)
+			}
+		}
 		confirmed := slices.DeleteFunc(slices.Clone(now), func(topic string) bool { return !slices.Contains(before, topic) })
 		if !slices.Equal(confirmed, draining) && f.r.Subscribe(slices.Concat(f.r.cfg.Topics, confirmed)...) == nil {
 			draining = confirmed
@@ -53,7 +58,7 @@ func (f formerTopics) watch() {
 		default:
 			pause = formerCheckEvery
 		}
-		before = now
+		before, strandedBefore = now, stranded
 	}
 }
 
@@ -63,19 +68,31 @@ func (f formerTopics) addToJob(ctx context.Context) {
 	defer cancel()
 	defer context.AfterFunc(f.p.quit, cancel)()
 	defer context.AfterFunc(f.r.life, cancel)()
-	f.r.subscribed.Store(listing(slices.Concat(f.r.cfg.Topics, f.find(ctx, nil))))
+	found, stranded := f.find(ctx, nil)
+	f.r.subscribed.Store(listing(slices.Concat(f.r.cfg.Topics, found)))
+	for _, topic := range stranded {
+		f.warnOfStranded(topic)
+	}
+}
+
+func (f formerTopics) warnOfStranded(topic string) {
+	seam.Warn(f.r.cl, 0, "kafka consumer: records wait in a retry topic that no member reads", "topic", topic,
+		"group", f.r.cfg.Group.ID, "hint", "they are from a topic that this consumer does not read; start their service, or "+
+			"name the retry topic in a RetryTopic until it has no lag; to give the records up, delete it")
 }
 
 // find returns the former topics in which retries of this consumer wait, sorted. It leaves out a topic that it cannot look
-// up, or that a member reads, unless this member is draining it already.
-func (f formerTopics) find(ctx context.Context, draining []string) (found []string) {
+// up, or that a member reads, unless this member is draining it already. stranded are those that have only retries of
+// the group's other topics. Another service may share the group, and while it is down, this one's handler must not get
+// its records.
+func (f formerTopics) find(ctx context.Context, draining []string) (found, stranded []string) {
 	r := f.r
 	ctx, cancel := r.withAPITimeout(ctx)
 	defer cancel()
 	committed, _ := offsets.Fetch(ctx, r.cl, offsets.Query{Group: r.cfg.Group.ID})
 	others := slices.DeleteFunc(topics.Names(slices.Collect(maps.Keys(committed))), f.inUse)
 	if len(others) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	group, err := groups.Describe(ctx, r.cl, r.cfg.Group.ID)
@@ -84,7 +101,7 @@ func (f formerTopics) find(ctx context.Context, draining []string) (found []stri
 		return mayHaveReader && !slices.Contains(draining, topic)
 	})
 	if len(others) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	existing, _ := topics.Now(ctx, r.cl, others) // the other lookups would let the broker create a deleted topic again
@@ -96,11 +113,14 @@ func (f formerTopics) find(ctx context.Context, draining []string) (found []stri
 				next[tp] = o.At
 			}
 		}
-		if f.hasRetries(ctx, topic, next) {
+		switch own, strays := f.hasRetries(ctx, topic, next); {
+		case own:
 			found = append(found, topic)
+		case strays:
+			stranded = append(stranded, topic)
 		}
 	}
-	return found
+	return found, stranded
 }
 
 // inUse reports whether the program reads or writes a topic now. Its records are then no retries that were left behind.
@@ -108,10 +128,11 @@ func (f formerTopics) inUse(topic string) bool {
 	return f.r.cfg.names(topic) || topic == f.p.run.DeadLetter || f.p.strays.reads(topic)
 }
 
-// hasRetries reports whether a topic has a retry for this consumer, from the given offsets on.
-func (f formerTopics) hasRetries(ctx context.Context, topic string, next map[TopicPartition]int64) bool {
+// hasRetries reports whether a topic has a retry for this consumer, from the given offsets on. If not, strays says
+// whether it has one of another topic of the group.
+func (f formerTopics) hasRetries(ctx context.Context, topic string, next map[TopicPartition]int64) (own, strays bool) {
 	if len(next) == 0 {
-		return false
+		return false, false
 	}
 	cl := f.r.cl
 	seam.AddTopics(cl, topic) // keeps its leaders between the lookups
@@ -124,12 +145,14 @@ func (f formerTopics) hasRetries(ctx context.Context, topic string, next map[Top
 	}
 	ends, _ := topics.OffsetsAt(ctx, cl, offsets.Latest, parts)
 	options := record.ReadOptions{Decompressor: compress.NewDecompressor(), Limit: f.r.cfg.MaxDecompressed}
-	return topics.Between(first, ends).Search(ctx, cl, options, f.isOwn)
-}
-
-// isOwn reports whether a record is a retry for this consumer. Another service may share the group, with topics and retry
-// topics of its own. While that service is down, this one's handler must not get its records.
-func (f formerTopics) isOwn(h record.Headers) bool {
-	failure := letter.FailureOf(new(template).headers(h))
-	return !failure.IsForeign(f.p.owner.cfg.Group.ID) && !f.p.strays.isStray(failure)
+	own = topics.Between(first, ends).Search(ctx, cl, options, func(h record.Headers) bool {
+		failure := letter.FailureOf(new(template).headers(h))
+		if failure.IsForeign(f.p.owner.cfg.Group.ID) {
+			return false
+		}
+		stray := f.p.strays.isStray(failure)
+		strays = strays || stray
+		return !stray
+	})
+	return own, strays
 }

@@ -67,18 +67,16 @@ func TestARenamedRetryTopicIsDrainedAfterTheDeploy(t *testing.T) {
 			assert.WithinRange(t, time.Now(), due, due.Add(time.Minute), "a record keeps its time")
 			return adding(l)(ctx, r)
 		}, newRetries)
-		time.Sleep(12 * time.Minute)
-		require.Empty(t, fl.all("retry-new"), "a slow rolling deploy")
-
+		time.Sleep(12 * time.Minute) // a slow rolling deploy
 		require.NoError(t, old.Close())
-		time.Sleep(8 * time.Minute)
-		require.Len(t, fl.all("retry-new"), 37)
+		fl.put(producer.Record{Topic: "retry-new", Value: []byte("due in two hours, so none may wait behind it")})
+		time.Sleep(50 * time.Minute)
+		l.once(t, 37)
 		fl.requireRetryTopics("retry-new")
 
 		_, err := admin.New(fl.cl).DeleteTopics(t.Context(), "retry-old")
 		require.NoError(t, err)
-		time.Sleep(45 * time.Minute)
-		l.once(t, 37)
+		time.Sleep(6 * time.Minute)
 		require.Empty(t, w.Lines("WARN"))
 		require.NoError(t, cl.Ready(t.Context()))
 		_, err = fl.k.Offsets("retry-old", 0)
@@ -124,12 +122,12 @@ func TestTheRetryTopicOfAnotherServiceInTheGroupIsLeftAlone(t *testing.T) {
 		require.NoError(t, old.Close()) // it is down for long, and no other member reads its topic
 		time.Sleep(time.Hour)
 		l := &tally{}
-		c, err := consumer.New(fl.cl, consumer.Group("g"), consumer.Topics("refunds"), protocol, quiet)
-		require.NoError(t, err)
+		c, _, w := fl.watched(only("refunds"), protocol)
 		running(t, c, adding(l), newRetries)
-		time.Sleep(5 * time.Minute)
+		time.Sleep(6 * time.Minute)
 		fl.requireRetryTopics("retry-new")
 		l.once(t, 0)
+		require.Len(t, w.Lines("records wait in a retry topic that no member reads", "topic=retry-old"), 1, w.String())
 	})
 }
 
