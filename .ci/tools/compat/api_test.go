@@ -78,7 +78,9 @@ func TestARemovedPackageNeedsItsPathInAStep(t *testing.T) {
 	if err := upgradeWith("").excuse(io.Discard, changes); err == nil || !strings.Contains(err.Error(), "`wire/acl`") {
 		t.Errorf("without a step: got the error %v, want one with the path", err)
 	}
-	if err := upgradeWith("`wire/acl`").excuse(io.Discard, changes); err != nil {
-		t.Error(err)
+	for _, step := range []string{"`wire/acl`", "```go\nother()\n```\n\n`wire/acl`"} {
+		if err := upgradeWith(step).excuse(io.Discard, changes); err != nil {
+			t.Errorf("%q: %v", step, err)
+		}
 	}
 }

@@ -29,6 +29,8 @@ type steps struct {
 }
 
 // releaseRow matches a row of the first table in RELEASING.md.
+var codeBlock = regexp.MustCompile("(?ms)^```.*?^```")
+
 var releaseRow = regexp.MustCompile("(?m)^\\| (v[0-9.]+) \\| `([0-9a-f]+)` \\|$")
 
 // readSteps reads the steps to upgrade from a commit. The section need not exist yet.
@@ -51,7 +53,8 @@ func readSteps(root, commit string) (steps, error) {
 
 func stepsFrom(page, version string) steps {
 	s := steps{heading: "From " + version + " to "}
-	for _, span := range codeSpan.FindAllStringSubmatch(section(page, s.heading), -1) {
+	prose := codeBlock.ReplaceAllString(section(page, s.heading), "") // its backquotes would pair with those of spans
+	for _, span := range codeSpan.FindAllStringSubmatch(prose, -1) {
 		s.spans = append(s.spans, strings.Join(strings.Fields(span[1]), " ")) // a span may be wrapped
 	}
 	return s
