@@ -144,13 +144,24 @@ func TestAJobWarnsOfRecordsThatItMayHaveProcessedBefore(t *testing.T) {
 	}, fakebroker.Config("log.retention.ms", "-1"))
 }
 
+func byTime(p fault.Point) bool {
+	return p.Request().(*message.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp >= 0
+}
+
+func TestARecordThatArrivesDuringTheLookupsIsNotOld(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, _, w := fl.watched()
+		fl.k.Inject(fault.ListOffsets().When(byTime).Times(1).OnAnswer(func(fault.Point) { write(t, fl.cl, "orders", 0, 1) }))
+		take(t, c, 1)
+		time.Sleep(time.Minute)
+		require.Empty(t, w.Lines("WARN"))
+	})
+}
+
 func TestTheCountOfOldRecordsDelaysNoStart(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		fl.writeOldRecord()
 		c, _, w := fl.watched()
-		byTime := func(p fault.Point) bool {
-			return p.Request().(*message.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp >= 0
-		}
 		fl.k.Inject(fault.ListOffsets().When(byTime).Error(errcode.OffsetNotAvailable))
 
 		began := time.Now()
