@@ -25,7 +25,7 @@ var consumer = []mutant{
 	define("transform: failed record keeps list", after(`failed := result.each != nil &&`, ` !$on &&`)),
 	// The reader of the retry topics gets the records of aborted transactions.
 	define("transform: aborted retries are read",
-		after(`c.configureRetries(cfg, p.run)`, `; if $on { return }`)),
+		after(`c.configureRetries(cfg, p.run)`, `; if $on { cfg.Isolation = ReadUncommitted }`)),
 	// A list of SetAside that does not fit is shortened, as under Run, and all output is committed with it.
 	define("transform: list is cut", before(`if list := p.covering(now.List);`,
 		`if l := p.covering(now.List); $on && l != nil && !Fits(l, room) {
