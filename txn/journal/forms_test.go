@@ -273,7 +273,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 		p, err := producer.New(s.cl)
 		require.NoError(t, err)
 		sent := make(chan struct{})
-		defer func() { <-sent }()              // a form may end before the producer has its response
+		defer func() { <-sent }() // a form may end before the producer has its response
 		time.AfterFunc(6*time.Second, func() {
 			defer close(sent)
 			_, err := p.Send(ctx, producer.Record{Topic: "input", Key: []byte("k"), Value: []byte("v")})
