@@ -41,7 +41,7 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 		"a member is not told that the tasks of a dead one wait for its session timeout"},
 	{"contained", "journal", "too_few_replicas+,no_leader+,no_leader_at_start+,full_disk+,lost_right+,missing_topic+",
 		"a row that Kafka rejects blocks those after it"},
-	{"contained", "job+", "no_leader+,no_leader_at_start+,missing_topic+,lost_right+",
+	{"contained", "job+", "no_leader+,no_leader_at_start+,missing_topic+,lost_right+,open_transaction+",
 		"UntilEnd needs the end of each partition"},
 	{"contained", "table", "no_leader_and_deploy,no_leader_at_start+,open_transaction_and_deploy",
 		"NewTable returns when all partitions are loaded"},
