@@ -42,8 +42,8 @@ func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.Se
 		return err
 	}
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
-		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics(), consumer.Isolation(consumer.ReadCommitted))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,8 @@ type service struct {
 
 var correct = []service{
 	{name: "ottla_billing", test: "TestBillingOnBadDays", days: "service_killed database_hangs_and_deploy"},
-	{name: "ottla_sink", main: inGroup(ottla.sink), days: "open_transaction", report: `an aborted transaction was done`},
+	{name: "ottla_sink", main: inGroup(ottla.sink, consumer.Isolation(consumer.ReadUncommitted)), days: "open_transaction",
+		report: `an aborted transaction was done`},
 	{name: "ottla_grace_period", main: inGroup(ottla.gracePeriod), days: "database_hangs_and_deploy"},
 	{name: "ottla_graceful", main: inGroup(ottla.graceful), days: "good_day_and_deploy database_hangs_and_deploy"},
 	{name: "ottla_batches", main: inGroup(ottla.batches), days: "database_down_and_deploy"},
