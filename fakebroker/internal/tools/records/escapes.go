@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
-	"unicode/utf8"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -41,7 +41,7 @@ func unescape(s string, keep func(rune) bool) string {
 			break
 		}
 		b.WriteString(s[:i])
-		r, size := escapeAt(s[i:])
+		r, size := rawjson.EscapeAt(s[i:])
 		if r < 0 || keep(r) {
 			b.WriteString(s[i : i+size])
 		} else {
@@ -53,38 +53,6 @@ func unescape(s string, keep func(rune) bool) string {
 		return s
 	}
 	return b.String() + s
-}
-
-// escapeAt decodes the escape at the start of s. The rune is negative if the backslash begins none.
-func escapeAt(s string) (r rune, size int) {
-	if len(s) > 1 {
-		if i := strings.IndexByte(`"\/bfnrt`, s[1]); i >= 0 {
-			return rune("\"\\/\b\f\n\r\t"[i]), 2
-		}
-	}
-	const unit = len(`\u0000`)
-	code := func(s string) rune {
-		if len(s) < unit || !strings.HasPrefix(s, `\u`) {
-			return -1
-		}
-		n, err := strconv.ParseUint(s[2:unit], 16, 16)
-		if err != nil {
-			return -1
-		}
-		return rune(n)
-	}
-	r = code(s)
-	switch {
-	case r < 0:
-		return -1, 1
-	case !utf16.IsSurrogate(r):
-		return r, unit
-	}
-	r = utf16.DecodeRune(r, code(s[unit:]))
-	if r == utf8.RuneError {
-		return -1, 1
-	}
-	return r, 2 * unit
 }
 
 // maxNesting is how often a filter removes escapes. A string in JSON often holds JSON itself.

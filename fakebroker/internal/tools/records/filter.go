@@ -2,7 +2,6 @@ package records
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
@@ -98,7 +98,7 @@ func ParseFilter(text string) (f Filter, err error) {
 			if err := checkComparison(operator, argument, text, now); err != nil && !quoted {
 				return nil, fmt.Errorf("%s %s %s: %w; for text, use quotes", path, operator, typed, err)
 			}
-			f = append(f, condition{test: field(strings.Split(path, "."), operator, argument, now),
+			f = append(f, condition{test: field(path, operator, argument, now),
 				meaning: path + " " + operator + " " + typed, field: path})
 		case place == "" && len(f) > 0 && text != "" && (strings.EqualFold(typed, "and") || typed == "&&"):
 		case place == "" && besideForm && (strings.EqualFold(typed, "or") || typed == "||"):
@@ -196,7 +196,7 @@ func (d *Data) hasInBytesField(part string) bool {
 	return false
 }
 
-func field(path []string, operator, wanted string, now time.Time) func(*Record) outcome {
+func field(path, operator, wanted string, now time.Time) func(*Record) outcome {
 	var limit *big.Float
 	if plain, err := when.Decimal(wanted); err == nil {
 		limit = number(plain)
@@ -205,10 +205,14 @@ func field(path []string, operator, wanted string, now time.Time) func(*Record) 
 	meansDay := !strings.ContainsAny(operator, "<>") && date().MatchString(wanted)
 	holds := func(have string, isNumber bool) bool {
 		order := strings.Compare(have, wanted)
+		var amount *big.Float
+		if limit != nil {
+			amount = number(have) // also of a string: Protobuf's JSON has 64-bit numbers in quotes
+		}
 		switch {
 		case order == 0:
-		case limit != nil && number(have) != nil: // also of a string: Protobuf's JSON has 64-bit numbers in quotes
-			order = number(have).Cmp(limit)
+		case amount != nil:
+			order = amount.Cmp(limit)
 		case notATime == nil:
 			if t, ok := fieldTime(have, now); ok {
 				if meansDay {
@@ -227,20 +231,21 @@ func field(path []string, operator, wanted string, now time.Time) func(*Record) 
 		}
 		return strings.IndexByte(operator, "<=>"[order+1]) >= 0
 	}
-	asText := contains("", strings.ToLower(strings.Join(path, ".")+operator+wanted))
+	asText := contains("", strings.ToLower(path+operator+wanted))
+	names := path + "."
 	return func(r *Record) outcome {
-		if r.Value.Format != JSON {
-			if asText(r) { // for a value that is not JSON, such as level=error
-				return met
+		if format := r.Value.Format; format == JSON || format == Text {
+			value := rawjson.NewReader(r.Value.Text)
+			result := testAt(value, names, holds)
+			switch {
+			case format == JSON && value.Failed(): // the payload of a JSON Schema is whatever the producer wrote
+				return lacksField
+			case format == JSON, value.IsWhole() && hasStructure(r.Value.Text):
+				return result
 			}
-			return lacksField
 		}
-		value := parseJSON(r.Value.Text)
-		switch {
-		case anyAt(value, path, holds):
+		if asText(r) { // for a value that is not JSON, such as level=error
 			return met
-		case hasPath(value, path):
-			return unmet
 		}
 		return lacksField
 	}
@@ -251,40 +256,51 @@ func number(s string) *big.Float {
 	if _, err := strconv.ParseFloat(s, 64); err != nil || len(s) > 100 {
 		return nil
 	}
+	if whole, err := strconv.ParseInt(s, 10, 64); err == nil { // the usual number; big.ParseFloat is slow
+		return new(big.Float).SetInt64(whole)
+	}
 	n, _, _ := big.ParseFloat(s, 10, 128, big.ToNearestEven)
 	return n
 }
 
-// hasPath reports whether a value has a field, which may be an empty list.
-func hasPath(value any, path []string) bool {
-	switch v := value.(type) {
-	case []any:
-		return len(path) == 0 || slices.ContainsFunc(v, func(element any) bool { return hasPath(element, path) })
-	case map[string]any:
-		for n := range path {
-			if inner, ok := v[strings.Join(path[:n+1], ".")]; ok {
-				return hasPath(inner, path[n+1:])
-			}
+// testAt reads a value, and tests all that it has at a path. Each name of the path ends with a dot.
+func testAt(r *rawjson.Reader[string], path string, holds func(have string, isNumber bool) bool) outcome {
+	result := lacksField
+	first := r.Peek()
+	switch {
+	case first == '[':
+		if path == "" { // an empty list is a field too
+			result = unmet
 		}
+		for range r.Elements() {
+			result = max(result, testAt(r, path, holds))
+		}
+		return result
+	case first == '{' && path != "":
+		// A name may have dots itself. The shortest name that begins the path counts, and of equal names the last.
+		shortest := len(path) - 1
+		for name := range r.Members() {
+			if len(name) > shortest || path[len(name)] != '.' || !strings.HasPrefix(path, name) {
+				r.Skip()
+				continue
+			}
+			shortest = len(name)
+			result = testAt(r, path[len(name)+1:], holds)
+		}
+		return result
 	}
-	return len(path) == 0
-}
 
-// anyAt reports whether holds is true for any value at the path.
-func anyAt(value any, path []string, holds func(have string, isNumber bool) bool) bool {
-	switch v := value.(type) {
-	case []any:
-		return slices.ContainsFunc(v, func(element any) bool { return anyAt(element, path, holds) })
-	case map[string]any:
-		for n := range path { // a name may have dots itself
-			if inner, ok := v[strings.Join(path[:n+1], ".")]; ok {
-				return anyAt(inner, path[n+1:], holds)
-			}
-		}
-		return len(path) == 0 && holds("{}", false)
-	case nil:
-		value = "null"
+	have := r.Value()
+	switch {
+	case path != "" || r.Failed():
+		return lacksField
+	case first == '{':
+		have = "{}"
+	case first == '"':
+		have = rawjson.Unquote(have)
 	}
-	_, isNumber := value.(json.Number)
-	return len(path) == 0 && holds(fmt.Sprint(value), isNumber)
+	if isNumber := strings.IndexByte("-0123456789", first) >= 0; holds(have, isNumber) {
+		return met
+	}
+	return unmet
 }

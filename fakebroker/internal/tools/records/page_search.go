@@ -47,7 +47,7 @@ func (s Source) search(ctx context.Context, q Query, search *Search, scans map[i
 	defer free()
 	ps := &pageSearch{Source: s, query: q, all: scans, search: search, page: page, lane: lane,
 		enough: min(pageSize, max(5, maxHeld/max(1, len(scans)))),
-		decode: func(r consumer.Record) Record { return s.Decode(ctx, r) }} // the deadline must not fail a schema's lookup
+		decode: func(r consumer.Record) Record { return s.forFilter(ctx, r) }} // the deadline must not fail a schema's lookup
 	if err := ps.readLeaders(ctx); err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (s *pageSearch) take(l *partitionScan, raw consumer.Record, transactional b
 	l.seen, l.gap = true, 0
 	l.pass(s.query.Forward, span{raw.Offset, raw.Offset + 1})
 	if s.search.Matches(&r) {
-		l.found, s.unranked = append(l.found, r.Within(InList)), true
+		l.found, s.unranked = append(l.found, r.forDisplay().Within(InList)), true
 		l.full = l.full || len(l.found) >= s.enough
 	}
 	return !l.full

@@ -5,9 +5,7 @@
 package records
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
@@ -84,10 +83,35 @@ const (
 
 // Decode converts a record for display, with its types or schemas if it has any.
 func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
+	return s.forFilter(ctx, r).forDisplay()
+}
+
+// forFilter is Decode, but JSON without a schema has the format Text. A comparison checks the syntax as it reads, and
+// the other conditions do not need it.
+func (s Source) forFilter(ctx context.Context, r consumer.Record) Record {
 	out := newRecord(r, s.data(ctx, r, schemajson.Key, r.Key), s.data(ctx, r, schemajson.Value, r.Value))
 	out.Source = sourceOf(r)
 	return out
 }
+
+// forDisplay completes a result of forFilter: it tells JSON from other text.
+func (r Record) forDisplay() Record {
+	r.Key.detectJSON()
+	r.Value.detectJSON()
+	for i := range r.Headers {
+		r.Headers[i].Value.detectJSON()
+	}
+	return r
+}
+
+func (d *Data) detectJSON() {
+	if d.Format == Text && hasStructure(d.Text) && rawjson.Valid(d.Text) {
+		d.Format = JSON
+	}
+}
+
+// hasStructure keeps a word or a number from counting as JSON.
+func hasStructure(text string) bool { return strings.ContainsAny(text, "{[") }
 
 // ForFilter converts a record that the caller has decoded. A reading without JSON stands for the record's own bytes.
 func ForFilter(r consumer.Record, key, value seam.Reading) *Record {
@@ -172,7 +196,7 @@ func (d *Data) markDecoded(b []byte, read seam.Reading) {
 	}
 }
 
-// plain converts bytes that have no schema: to JSON, text or hex.
+// plain converts bytes that have no schema: to text or hex.
 func plain(b []byte) Data {
 	control := func(c byte) bool { return c < ' ' && c != '\n' && c != '\r' && c != '\t' }
 	switch {
@@ -180,8 +204,6 @@ func plain(b []byte) Data {
 		return Data{Format: Null}
 	case !utf8.Valid(b) || slices.ContainsFunc(b, control):
 		return Data{Format: Hex, Text: fmt.Sprintf("% x", b[:min(len(b), inForm)]), Size: len(b), Cut: len(b) > inForm, raw: b}
-	case bytes.ContainsAny(b, "{[") && json.Valid(b):
-		return Data{Format: JSON, Text: string(b), Size: len(b)}
 	}
 	return Data{Format: Text, Text: string(b), Size: len(b)}
 }

@@ -56,11 +56,14 @@ var ErrComma = errors.New("commas stand only between thousands, as in 1,000; a f
 // Decimal returns a number without its separators and plus sign, for strconv or math/big. The part before the point
 // has the forms of Int. A fraction and an exponent may follow: 1,000.5 or 1e6.
 func Decimal(text string) (string, error) {
+	if isDigits(text) { // a dump has three such numbers in each record
+		return text, nil
+	}
 	s := strings.TrimSpace(text)
 	sign, s := cutSign(s)
 	mantissa, exponent, hasExponent := strings.Cut(strings.ToLower(s), "e")
 	whole, fraction, _ := strings.Cut(mantissa, ".")
-	digits := strings.NewReplacer(",", "", "_", "").Replace(whole)
+	digits := strings.ReplaceAll(strings.ReplaceAll(whole, ",", ""), "_", "")
 	_, power := cutSign(exponent)
 	switch {
 	case !isDigits(digits + strings.ReplaceAll(fraction, ",", "")), hasExponent && !isDigits(power),

@@ -110,7 +110,14 @@ func parseNumericTime(text, whole, fraction string, now time.Time) (time.Time, e
 
 func isLikely(t time.Time) bool { return t.UTC().Year() >= firstYear && t.UTC().Year() <= lastYear }
 
-func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+func isDigits(s string) bool {
+	for i := range len(s) {
+		if s[i] < '0' || s[i] > '9' {
+			return false
+		}
+	}
+	return s != ""
+}
 
 // quote returns text for an error message, escaped and of limited length.
 func quote(text string) string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -109,23 +110,7 @@ func JSON(v any) []byte {
 	if err := e.Encode(v); err != nil {
 		panic(fmt.Sprintf("ottla: a cell of type %T is no JSON: %v", v, err))
 	}
-	return escapeJSON(strings.TrimSuffix(b.String(), "\n"))
-}
-
-// escapeJSON writes the characters that text.Escape would hide as JSON's escapes. The data stays the same.
-func escapeJSON(s string) []byte {
-	if text.Escape(s) == s {
-		return []byte(s)
-	}
-	var out []byte
-	for _, r := range s {
-		if char := string(r); text.Escape(char) == char {
-			out = append(out, char...)
-		} else {
-			out = fmt.Appendf(out, `\u%04x`, r)
-		}
-	}
-	return out
+	return rawjson.AppendVisible(make([]byte, 0, b.Len()), strings.TrimSuffix(b.String(), "\n"))
 }
 
 func (t *Table) printText(w io.Writer) error {

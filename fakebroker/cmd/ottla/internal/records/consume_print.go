@@ -26,6 +26,7 @@ type printer struct {
 	decoder decoder
 	filter  browse.Filter
 	search  *browse.Search // with filter
+	line    []byte         // the memory of writeJSON
 }
 
 // piece is a part of the format of -f: literal text, or a field such as %k.
@@ -102,7 +103,7 @@ func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 	p.n++
 	switch p.form {
 	case "jsonl":
-		p.w.Write(recordToJSON(r))
+		p.writeJSON(r)
 		return p.w.WriteByte('\n')
 	case "json":
 		if p.n == 1 {
@@ -110,8 +111,7 @@ func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 		} else {
 			p.w.WriteString(",\n  ")
 		}
-		_, err := p.w.Write(recordToJSON(r))
-		return err
+		return p.writeJSON(r)
 	}
 	for _, piece := range p.pieces { // the last write returns any earlier error of the buffer
 		if piece.letter == 0 {
@@ -120,6 +120,12 @@ func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 			_, err = p.w.Write(cli.RecordData(p.out, field(r, piece.letter)))
 		}
 	}
+	return err
+}
+
+func (p *printer) writeJSON(r *decodedRecord) error {
+	p.line = appendRecordJSON(p.line[:0], r)
+	_, err := p.w.Write(p.line)
 	return err
 }
 

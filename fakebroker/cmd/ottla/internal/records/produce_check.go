@@ -50,6 +50,9 @@ func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bo
 func (t *target) limit(key string) int64 { return parseLimit(t.configs.value(key)) }
 
 func parseLimit(value string) int64 {
+	if value == "" { // ParseInt would allocate an error for each record
+		return math.MaxInt64
+	}
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n < 0 {
 		return math.MaxInt64
