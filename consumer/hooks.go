@@ -69,10 +69,16 @@ func (core) Rest(of any) error {
 }
 
 func (core) StoresOffsets(of any) {
-	if c := of.(*Consumer); c.cfg.replacedIsDefault {
+	c := of.(*Consumer)
+	if c.cfg.replacedIsDefault {
 		c.driver.Step(machine.AdoptionEnded{})
 	}
+	if c.group != nil {
+		c.group.KeepNotes()
+	}
 }
+
+func (core) Claim(of any) *claims.Claim { return of.(*Claim).claim }
 
 func (core) ReadLater(c, r any, after time.Duration) bool {
 	return c.(*Consumer).readLater(r.(*Record), after)

@@ -93,6 +93,7 @@ type serveTracker struct {
 	interrupted    bool          // the handler has left a loop whose ctx had ended; only its goroutine uses this
 
 	id       string // of the handler's goroutine
+	began    bool   // the handler has requested a record
 	returned bool   // the handler has returned
 	errs     []*fetch.Failed
 	since    time.Time // when the handler got its record; zero if it has none
@@ -122,6 +123,7 @@ func (t *serveTracker) Status() claims.Status {
 	defer t.lock()()
 	s := t.status()
 	s.Busy, s.Calling = !t.returned, t.hasRecord()
+	s.Preparing = !t.began && !t.returned
 	s.InHand, s.WaitsOnPurpose = t.since, t.returned
 	return s
 }
@@ -205,6 +207,10 @@ func (t *serveTracker) next(ctx context.Context) (r Record, ok bool, err error) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.finishRecord()
+	if !t.began {
+		t.began = true
+		t.settled() // UntilEnd may have waited for this
+	}
 	for {
 		stopped := s.stopping && (len(t.errs) == 0 || s.ctx.Err() != nil)
 		switch {

@@ -100,7 +100,7 @@ func UnjoinedOwners(cl *client.Client, group string,
 }
 
 // StoresOffsets says that the caller keeps the consumer's offsets in a database. The default of OnTopicReplaced is then
-// ReplacedStop.
+// ReplacedStop, and the commits carry a Note.
 func StoresOffsets(c *consumer.Consumer) { hooks.Of.StoresOffsets(c) }
 
 // TopicIDOf returns the id of the topic that a record was read from, which may be deleted by now. It is zero if the

@@ -25,6 +25,7 @@ type Claim struct {
 	end         context.CancelCauseFunc
 	assignedAt  time.Time
 	drainEnds   atomic.Pointer[time.Time] // see DrainDeadline
+	note        atomic.Pointer[string]    // see Note
 
 	// The rest is protected by Group.mu. Cell does not change once a tracker is attached.
 	Cell            *fetch.Cell      // nil until fetching starts

@@ -44,7 +44,7 @@ func (cl *Claim) addCommit(offsets map[TopicPartition]Offset, decide decision) {
 	now := cl.progress() // first, because it may find that the topic was replaced
 	now.List, now.ListRoom = cl.list(now.Done), cl.Group.ListRoom(len(cl.Group.claims))
 	if c := decide(cl.commits(), now); c.Reason != commits.None {
-		offsets[cl.TopicPartition] = c.Offset.WithTopicID(cl.topicGeneration.TopicID)
+		offsets[cl.TopicPartition] = cl.noted(c.Offset).WithTopicID(cl.topicGeneration.TopicID)
 	}
 }
 

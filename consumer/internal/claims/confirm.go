@@ -68,7 +68,7 @@ func confirmAll(list []Confirmation) (told map[TopicPartition]Offset, unordered 
 		cl.commits().Queued()
 		if !cl.unordered {
 			if next := cl.commits().AfterRun(c.Next, cl.read()); next.Offset > told[cl.TopicPartition].At {
-				told[cl.TopicPartition] = c.Of.Offset(next)
+				told[cl.TopicPartition] = cl.noted(c.Of.Offset(next))
 			}
 			continue
 		}

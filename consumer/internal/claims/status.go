@@ -113,7 +113,8 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	}
 	addedAgain := g.standalone != nil && len(g.standalone.next) > 0
 	for tp, cl := range g.claims {
-		if !cl.reading() || (cl.done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.tracker.Status().Delayed) {
+		unsettled := !cl.reading() || cl.checksNote()
+		if unsettled || (cl.done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.tracker.Status().Delayed) {
 			g.mu.Unlock()
 			return false
 		}

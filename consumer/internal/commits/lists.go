@@ -21,10 +21,10 @@ func ListRoom(partitions, refused int) int {
 	return room
 }
 
-// RefusedList returns the length of the offset's list, if its commit has failed for its size. Otherwise it returns zero.
+// RefusedList returns the length of the offset's list or note, if its commit has failed for its size. Otherwise it returns zero.
 func RefusedList(o Offset, err error) int {
 	if errors.Is(err, errcode.OffsetMetadataTooLarge) || errors.Is(err, errcode.InvalidCommitOffsetSize) {
-		return len(listOf(o))
+		return max(len(listOf(o)), len(NoteIn(o.Metadata)))
 	}
 	return 0
 }
@@ -39,9 +39,12 @@ func WithRemainder(at Position, list *aside.List) Offset {
 	return o
 }
 
-// Shortened returns the offset with a list of at most room bytes. Other metadata stays as it is, and so does a
+// Shortened returns the offset with a list or note of at most room bytes. Other metadata stays as it is, and so does a
 // transactional list.
 func Shortened(o Offset, room int) Offset {
+	if len(NoteIn(o.Metadata)) > room {
+		o.Metadata = ""
+	}
 	if len(listOf(o)) > room && !aside.IsTransactional(o.Metadata) {
 		list, _ := aside.Parse(o.At, o.Metadata) // one that is damaged is dropped
 		o.Metadata, _ = list.Text(room)

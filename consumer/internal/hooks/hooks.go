@@ -23,6 +23,7 @@ type Core interface {
 	Transform(ctx context.Context, c any, session claims.Transactor, handle, opts any) error
 	Rest(c any) error
 	StoresOffsets(c any)
+	Claim(of any) *claims.Claim // of is a *consumer.Claim
 	ReadLater(c, r any, after time.Duration) bool
 	TopicID(r any) wire.UUID
 	Letter(r any, topic, group string, attempts int, cause error) producer.Record
