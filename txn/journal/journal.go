@@ -189,6 +189,12 @@ func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log
 	}
 }
 
+// mark returns the text that distinguishes the journal's tables from recreated ones.
+func (j *Journal) mark() string {
+	k, _ := j.kafka.(sessions)
+	return k.mark
+}
+
 // awaitSender waits until the journal has joined again, if another process has taken its member.
 func (j *Journal) awaitSender(ctx context.Context) error {
 	j.mu.Lock()

@@ -34,8 +34,9 @@ var errDone = errors.New("journal: the record is done already")
 // records that the database knows as done for the group are skipped, also after a Seek. Pipe handles partitions at the
 // same time, and the records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
-// If the database goes back, as in a failover, a journal that has read a partition notices that at its next record.
-// Pipe then warns, and handles the lost records again.
+// If the database goes back, as in a failover or a restore, Pipe warns, and handles the lost records again. It notices
+// that at a partition's next record, and whenever it starts to read a partition. For that, the metadata of the group's
+// offsets says what the database has confirmed. A reset of the offsets removes it, and so still skips records.
 //
 // Pipe repeats a record when the database fails to begin or commit, when the transaction loses its connection, and when
 // handle returns a serialization failure or a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the
@@ -60,7 +61,9 @@ func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(co
 	defer retries.ForPipe(c, "", 0, 0)()
 	defer retries.excuse(c)()
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
-		in := &input{j: j, c: c, group: c.Config().Group.ID, retries: retries, ending: claim.Ending()}
+		in := &input{j: j, c: c, claim: claim, group: c.Config().Group.ID, retries: retries, ending: claim.Ending()}
+		in.at.partition = claim.TopicPartition().Partition
+		in.scope = noteScope(j.mark(), j.name, in.group, claim.TopicPartition())
 		in.work = clientseam.Track(c.Client(), client.Wait{Role: "journal", Group: in.group,
 			Topic: claim.TopicPartition().Topic, Partition: claim.TopicPartition().Partition, Cause: "outage"})
 		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, in.tx, r) })
@@ -68,6 +71,9 @@ func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(co
 		in.seen = j.positions.load(key)
 		defer func() { j.positions.store(key, in.seen) }()
 
+		if err := in.resume(ctx); err != nil {
+			return err
+		}
 		for r, err := range claim.Records(ctx) {
 			switch {
 			case err == nil:
@@ -94,7 +100,9 @@ type input struct {
 	work    *clientseam.Work // the attempts with one record
 	j       *Journal
 	c       *consumer.Consumer
+	claim   *consumer.Claim
 	group   string
+	scope   string // of its note
 	retries *retries
 	ending  context.Context // ends when the partition must be given up
 	handle  consumer.Handler
@@ -157,7 +165,7 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 	if id := seam.TopicIDOf(r); !id.IsZero() { // not from metadata, which may already have a newer topic of this name
 		in.at.incarnation = id.String()
 	}
-	in.at.partition, in.at.next = r.Partition, r.Offset+1
+	in.at.next = r.Offset + 1
 	defer in.work.Moved()
 	for attempt := 1; ; attempt++ {
 		err := in.attempt(ctx, r)
@@ -166,11 +174,16 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 		switch {
 		case err == nil, errors.Is(err, errDone):
 			in.seen.next = in.at.next
+			seam.SetNote(in.claim, in.seen.note(in.scope))
 			return nil
 		case errors.As(err, &failed) && !isConflict(err), errors.Is(err, ErrClosed):
 			return err
 		case errors.As(err, &lost):
-			return in.readAgain(ctx, r, lost.stored)
+			dropped, failure := in.readAgain(ctx, lost.stored)
+			if dropped {
+				return nil
+			}
+			err = errors.Join(err, failure)
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
@@ -181,70 +194,44 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 	}
 }
 
-// readAgain moves the consumer back to the first record whose transaction the database has lost. The Seek drops r.
-func (in *input) readAgain(ctx context.Context, r consumer.Record, stored int64) error {
-	tp, confirmed := r.TopicPartition(), in.seen.next
-	from := in.seen.rewind(stored, r.Offset)
-	in.at.key = "" // the database may also have lost which group owns the topic's positions
-	about := []any{"name", in.j.name, "group", in.group, "topic", r.Topic, "partition", r.Partition, "from", from, "to", confirmed - 1}
-	if start := logStart(in.c, tp); start > from { // a Seek below it would continue where From says, by default at the end
-		about = append(about, "deleted_before", start)
-		from = start
-	}
-	in.j.log.Warn("kafka journal: the database has gone back, and has lost the changes of some records; "+
-		"Pipe handles those again that Kafka still has, so their output can be in Kafka twice", about...)
-
-	err := in.c.Seek(tp, consumer.AtOffset(from))
-	if errors.Is(err, consumer.ErrNotAssigned) { // the loop ends with the claim
-		return nil
-	}
-	if err == nil {
-		// Another process would not know of the loss, so it must begin there too. After a failure, the next commit does that.
-		_ = in.c.CommitOffsets(ctx, map[consumer.TopicPartition]consumer.Offset{tp: consumer.OffsetAt(from)})
-	}
-	return err
-}
-
-// logStart returns the first offset of a partition at its last fetch, or -1.
-func logStart(c *consumer.Consumer, tp consumer.TopicPartition) int64 {
-	for _, p := range c.Partitions() {
-		if p.TopicPartition == tp {
-			return p.LogStart
-		}
-	}
-	return -1
-}
-
 // attempt moves the position and handles the record in one transaction.
 func (in *input) attempt(ctx context.Context, r consumer.Record) error {
+	return in.advance(ctx, in.at, in.seen.expected(in.at.incarnation, r.Offset), func(tx *Tx) error {
+		in.tx = tx
+		err := explain(tx.life, in.handle(tx.life, r))
+		if err == nil || in.lostConnection(err) {
+			return err
+		}
+		return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
+	})
+}
+
+// advance moves the position, and calls then in the same transaction. It returns errDone if the position is there already,
+// and a forgotten if it is below expected.
+func (in *input) advance(ctx context.Context, to position, expected int64, then func(*Tx) error) error {
 	if in.at.key == "" {
 		if in.j.life.Err() != nil {
 			return ErrClosed
 		}
-		key, err := in.j.findPositionKey(ctx, r.Topic, in.group)
+		key, err := in.j.findPositionKey(ctx, in.claim.TopicPartition().Topic, in.group)
 		if err != nil {
 			return err
 		}
 		in.at.key = key
 	}
+	to.key = in.at.key
 	unguard := func() {}
 	defer func() { unguard() }()
 	return in.j.do(ctx, func(_ context.Context, tx *Tx) error {
-		ctx := tx.life
 		unguard = in.j.guard(tx.abort) // no deadline of a caller ends this transaction
-		fresh, err := tx.t.advance(ctx, in.j.name, in.at, in.seen.expected(in.at.incarnation, r.Offset))
+		fresh, err := tx.t.advance(tx.life, in.j.name, to, expected)
 		if err != nil {
-			return explain(ctx, err)
+			return explain(tx.life, err)
 		}
 		if !fresh {
 			return errDone
 		}
-		in.tx = tx
-		err = explain(ctx, in.handle(ctx, r))
-		if err == nil || in.lostConnection(err) {
-			return err
-		}
-		return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
+		return then(tx)
 	}, NoWait())
 }
 

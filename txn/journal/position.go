@@ -31,8 +31,8 @@ type position struct {
 	next        int64
 }
 
-// progress is what this process has seen of a partition's stored position. A database that has gone back has a
-// lower one, and has lost the changes of the records between the two.
+// progress is what Pipe has seen of a partition's stored position, in this process or in the one that wrote the note. A
+// database that has gone back has a lower one, and has lost the changes of the records between the two.
 type progress struct {
 	incarnation string
 	first       int64 // the first offset that it was given
@@ -51,18 +51,23 @@ func (p *progress) expected(incarnation string, offset int64) int64 {
 	return p.next
 }
 
-// rewind returns the offset of the first record that the database has lost. The check leaves out the records up to
-// offset, because compaction may have removed the lost ones.
-func (p *progress) rewind(stored, offset int64) int64 {
-	p.next = offset + 1
+// rewound returns the progress of a database that has gone back to stored, and the first record that it has lost.
+func (p progress) rewound(stored int64) (_ progress, from int64) {
+	p.next = stored
 	if stored == 0 {
-		return p.first
+		return p, p.first
 	}
-	return stored
+	return p, stored
+}
+
+// isOf reports whether the progress may be that of the topic with this id.
+func (p progress) isOf(topic wire.UUID) bool {
+	return p.incarnation == "" || topic.IsZero() || p.incarnation == topic.String()
 }
 
 // progresses keeps the progress of each partition between its claims, and between two calls of Pipe. A failover often
-// ends a Pipe, and the next one must still notice what is lost. Other owners meanwhile only raise the position.
+// ends a Pipe, and the next one must still notice what is lost, even if its offset has no note. Other owners meanwhile only
+// raise the position.
 type progresses struct {
 	mu sync.Mutex
 	of map[groupPartition]progress

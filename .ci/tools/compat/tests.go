@@ -29,6 +29,7 @@ var checks = []string{
 	"TestReleasedAsideListsContinue",
 	"TestReleasedTransactionalListsContinue",
 	"TestReleasedProfilesOpen",
+	"TestReleasedInboxNotesContinue",
 }
 
 // postgresChecks need a PostgreSQL. The stage interop installs one and always runs these tests.
@@ -58,6 +59,7 @@ var sampleWriters = []string{
 	"TestWriteReleasedAsideLists",
 	"TestWriteReleasedTransactionalLists",
 	"TestWriteReleasedProfiles",
+	"TestWriteReleasedInboxNotes",
 }
 
 const writeEnv = "OTTLA_WRITE_RELEASED"
