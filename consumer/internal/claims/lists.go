@@ -173,11 +173,11 @@ func refusesLists(g *Group, offsets map[TopicPartition]Offset, err error) bool {
 func lowerListRoom(g *Group, longest int) {
 	if longest > 0 && longest <= g.ListRoom(1) {
 		g.refusedList.Store(int64(longest))
-		what := "the lists of SetAside as too large, so fewer keys can wait"
+		what := "the broker refuses the lists of SetAside as too large, so fewer keys can wait"
 		if g.keepsNotes.Load() {
-			what = "the inbox's metadata as too large, so a new process cannot notice that the database has gone back"
+			what = "the broker refuses the inbox's metadata as too large, so a new process cannot notice a restore"
 		}
-		g.Config.Client.Logger().Warn("kafka consumer: the broker refuses "+what+"; raise offset.metadata.max.bytes", "group", g.Config.ID,
+		g.Config.Client.Logger().Warn("kafka consumer: "+what+"; raise offset.metadata.max.bytes", "group", g.Config.ID,
 			"refused_bytes", longest, "new_limit", g.ListRoom(1))
 	}
 }
