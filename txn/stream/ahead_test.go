@@ -158,3 +158,87 @@ func TestAnOldBacklogDelaysNoWindowsOfAProducerThatIsSlightlyAhead(t *testing.T)
 		require.GreaterOrEqual(t, c.sumOf("k"), 19)
 	})
 }
+
+func TestAFastHostThatWritesAloneForAWhileCostsNoOtherRecord(t *testing.T) {
+	for _, life := range []string{"live", "backlog", "restart", "repartitioned"} {
+		t.Run(life, func(t *testing.T) {
+			inCluster(t, 1, func(t *testing.T, c *cluster) {
+				app := describe(func(in textStream) {
+					if life == "repartitioned" {
+						in = in.Repartition("again")
+					}
+					countsBy(in, stream.Windows{Size: 5 * time.Second})
+				})
+				var p *process
+				if life != "backlog" {
+					p = c.run(app)
+				}
+				for i := range 70 {
+					if i == 15 && life == "restart" {
+						_ = p.stop()
+					}
+					c.sendAt("in", "fast", "v", time.Now().Add(10*time.Minute))
+					if i%35 >= 20 { // the fast host is alone twice
+						c.sendAt("in", "punctual", "v", time.Now())
+					}
+					time.Sleep(time.Second)
+				}
+				if life == "backlog" || life == "restart" {
+					c.run(app)
+				}
+				time.Sleep(10 * time.Second)
+				c.sendAt("in", "last", "v", time.Now())
+				time.Sleep(5 * time.Second)
+				require.Equal(t, 30, c.sumOf("punctual"))
+			})
+		})
+	}
+}
+
+// The records were ahead when they came, and their times have passed when the task gets to them.
+func TestAFastClockCostsNoRecordOfATaskThatIsHeldUp(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(describe(func(in textStream) {
+			slowly := in.Filter(func(string) bool { time.Sleep(2 * time.Second); return true })
+			countsBy(slowly, stream.Windows{Size: 5 * time.Second})
+		}))
+		time.Sleep(5 * time.Second)
+		for range 10 {
+			c.sendAt("in", "punctual", "v", time.Now())
+			c.sendAt("in", "fast", "v", time.Now().Add(15*time.Second))
+		}
+		time.Sleep(time.Minute)
+		c.sendAt("in", "last", "v", time.Now())
+		time.Sleep(5 * time.Second)
+		require.Equal(t, 10, c.sumOf("punctual"))
+	})
+}
+
+func TestWindowsCloseAtTheirTimeIfAllClocksAreMinutesAhead(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(describe(func(in textStream) { countsBy(in, stream.Windows{Size: 5 * time.Second}) }))
+		for range 30 {
+			c.sendAt("in", "k", "v", time.Now().Add(10*time.Minute))
+			time.Sleep(30 * time.Second)
+		}
+		require.GreaterOrEqual(t, c.sumOf("k"), 9, "those whose time has come")
+		require.NotEmpty(t, c.log.Lines("set MaxAhead"))
+	})
+}
+
+func TestAHostThatIsHoursAheadAndWritesFirstCostsNoOtherRecord(t *testing.T) {
+	withAnyTimestamp(t, func(t *testing.T, c *cluster) {
+		c.run(describe(func(in textStream) { countsBy(in, stream.Windows{Size: 5 * time.Second}) }))
+		for i := range 35 {
+			c.sendAt("in", "fast", "v", time.Now().Add(2*time.Hour))
+			if i >= 5 {
+				c.sendAt("in", "punctual", "v", time.Now())
+			}
+			time.Sleep(time.Second)
+		}
+		time.Sleep(10 * time.Second)
+		c.sendAt("in", "last", "v", time.Now())
+		time.Sleep(time.Second)
+		require.Equal(t, 30, c.sumOf("punctual"))
+	})
+}

@@ -7,70 +7,76 @@ import (
 )
 
 // Time never goes back. So one record from a fast clock would make all later records late, for as long as it is ahead.
+//
+// A record is ahead if its time is well after the clock at which it has entered. Such a record moves no time. If an
+// input has no others, its windows must still close. So once the clock has passed the time of the first of them, and
+// they have stayed alone, each moves time to the clock. None of their own windows could have closed before.
 
 // NoMaxAhead is the MaxAhead of a program that sets none. No valid time is that far ahead.
 const NoMaxAhead = MaxTime
 
-// farAhead is more than a wrong time zone adds. A program whose times all have such an error must keep working.
-const farAhead = 24 * 3_600_000
+const (
+	// aloneAfter is how long records that are ahead must stay alone. Until then they may be from one host among others.
+	aloneAfter = 10_000
+	// otherZone is more than a clock drifts, and than brokers accept by default. If all times of an input have been
+	// further ahead, they are of another time zone, and take the place of the clock.
+	otherZone = 3_600_000
+	// farAhead is more than a wrong time zone adds. A program whose times all have such an error must keep working.
+	farAhead = 24 * otherZone
+)
 
-// allAheadAfter is how long an input must have had only records that are well ahead, before they move time. Until then
-// they may be from one host among others.
-const allAheadAfter = 10_000
-
-// keepsLagFor is how long an input is taken to have the lag of its last record that was not ahead. That record may have
-// been a straggler, or the end of a backlog, and the windows must still close.
-const keepsLagFor = 60_000
-
-// isFuture reports whether a time is too far ahead of the clock to move an operator's time. Without MaxAhead the limit
-// is farAhead, unless the input has never had a time below that: its windows must still close. in may be nil.
-func (st *StageTask) isFuture(in *Input, time int64) bool {
-	limit := st.MaxAhead()
-	if limit == NoMaxAhead && in != nil && in.isPresent {
-		limit = farAhead
-	}
-	return time-st.task.now > limit
+// lead is what the times of an input's earlier records say about one that is ahead.
+type lead struct {
+	least int64 // the least by which a record was ahead; never before the first
+	from  int64 // the lowest time of the records since the last one that was not ahead; never if there are none
 }
 
-// notePresent notes a time that the input has had.
-func (in *Input) notePresent(time int64) {
-	in.isPresent = in.isPresent || (time >= 0 && time-in.task.now <= farAhead)
-	in.wasPunctual = in.wasPunctual || (time >= 0 && !in.isWellAhead(time))
-}
+// isAhead reports whether a time is further ahead of a clock than healthy clocks differ.
+func isAhead(time, clock int64) bool { return time-clock > order.OverdueAfter }
 
-// isWellAhead reports whether a time is further ahead of the clock than healthy clocks differ.
-func (in *Input) isWellAhead(time int64) bool { return time-in.task.now > order.OverdueAfter }
-
-// isAllAhead reports whether the input has had only records that are well ahead, for allAheadAfter. In a backlog
-// the clock hardly moves, so the time of the current record counts too.
-func (in *Input) isAllAhead(time int64) bool {
-	return in.aheadSince != 0 && max(in.task.now-in.aheadSince, time-in.aheadFrom) >= allAheadAfter
-}
-
-// noteAhead notes whether the time of a record continues a series of records that are well ahead.
-func (in *Input) noteAhead(time int64) {
-	switch now := in.task.now; {
-	case !in.isWellAhead(time):
-		in.aheadSince, in.behind = 0, max(now-time, 0)
-	case in.aheadSince == 0 || in.aheadSince > now: // the clock may have been set back
-		in.aheadSince, in.aheadFrom = now, time
+// see notes the time of a record that has entered at a clock, and may be processed later.
+func (l *lead) see(time, entered int64) {
+	if time >= 0 {
+		l.least = min(l.least, time-entered)
 	}
 }
 
-// recallPresent notes the times that the clocks of a new task have had, so that its first record is judged like any
-// other.
-func (t *Task) recallPresent(now int64) {
+// pass notes the time of a record that was processed.
+func (l *lead) pass(time, entered int64) {
+	l.see(time, entered)
+	if isAhead(time, entered) {
+		l.from = min(l.from, time)
+	} else {
+		l.from = never
+	}
+}
+
+// isAloneAt reports whether only records that are ahead have come, until well after the time of the first.
+func (l *lead) isAloneAt(clock int64) bool { return clock-l.from >= aloneAfter }
+
+// recallTimes notes the times that the clocks of a new task have had, so that its first record is judged like any other.
+func (t *Task) recallTimes(now int64) {
 	t.now = now
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
 			for _, in := range s.Clock.inputs {
-				in.notePresent(s.Clock.Seen)
-				if in.isWellAhead(s.Clock.Seen) { // an earlier task has had the wait
-					in.aheadSince = now - allAheadAfter
+				in.lead.see(s.Clock.Seen, now)
+				if isAhead(s.Clock.Seen, now) { // an earlier task has had the wait
+					in.lead.from = min(in.lead.from, s.Clock.Seen-aloneAfter)
 				}
 			}
 		}
 	}
+}
+
+// isFuture reports whether a time is too far ahead of the clock to be sorted. Without MaxAhead the limit is farAhead,
+// unless the input has never had a time below that. in may be nil.
+func (st *StageTask) isFuture(in *Input, time int64) bool {
+	limit := st.MaxAhead()
+	if limit == NoMaxAhead && in != nil && in.lead.least <= farAhead {
+		limit = farAhead
+	}
+	return time-st.task.now > limit
 }
 
 // isStray reports whether the current record is ahead of the clock, and has waited while records with the right time
@@ -80,42 +86,31 @@ func (st *StageTask) isStray(time int64) bool {
 	return time > st.task.now && in != nil && st.onTimeAt > in.next.Entered+order.OverdueAfter/2
 }
 
-// cappedTime returns the time that the current record counts as. For one that must not pass the clock, that is the time
-// at which its inputs were caught up. That passes no record of a backlog.
-func (st *StageTask) cappedTime(time int64, from inputs) int64 {
+// believes reports whether the time of the current record counts as it is.
+func (st *StageTask) believes(time int64) bool {
 	in := st.current.input
 	switch {
-	case time <= st.task.now:
-		return time
-	case st.stopsAtClock(in) || st.isFuture(in, time) || st.isStray(time):
-		return min(from.caughtUp(), st.task.now)
-	case st.MaxAhead() == NoMaxAhead && in != nil && !in.isAllAhead(time):
-		// Only later records show whether this one is a stray. The time of the clock would look punctual after a restart.
-		return -1
+	case st.isFuture(in, time) || st.isStray(time):
+		return false
+	case in == nil || st.MaxAhead() != NoMaxAhead:
+		return true
+	case time <= st.task.now && !isAhead(time, in.next.Entered):
+		return true
 	}
-	return time
+	return min(in.lead.least, time-in.next.Entered) > otherZone && in.lead.isAloneAt(time)
 }
 
-// reach returns how far the current record moves time, given its cappedTime. The other records of its input may lag
-// behind the clock, so one from a fast clock moves nothing. If no others come, windows must still close: time then
-// follows the clock, at first as far behind as the others were.
-func (st *StageTask) reach(capped, time int64) int64 {
-	in := st.current.input
-	switch {
-	case capped == time || in == nil || !in.isWellAhead(time):
-		return capped
-	case in.isAllAhead(time) && st.task.now-in.aheadSince >= keepsLagFor:
-		return capped
-	case in.isAllAhead(time):
-		return min(capped, st.task.now-in.behind)
+// judge returns the time that the current record counts as, and how far it moves time. One that is not believed counts
+// as the time at which its inputs were caught up. That passes no record of a backlog.
+func (st *StageTask) judge(time int64, from inputs) (countsAs, reach int64) {
+	if st.believes(time) {
+		return time, time
 	}
-	return -1
-}
-
-// stopsAtClock reports whether no record of an input moves time past the clock. If none has been punctual, all clocks
-// may be ahead, or the application's own is behind. Its windows must still close on time. in may be nil.
-func (st *StageTask) stopsAtClock(in *Input) bool {
-	return st.MaxAhead() == NoMaxAhead && in != nil && in.wasPunctual
+	countsAs = min(time, from.caughtUp(), st.task.now)
+	if in := st.current.input; in != nil && isAhead(time, in.next.Entered) && !in.lead.isAloneAt(in.next.Entered) {
+		return countsAs, -1 // even the clock would be too far, because the other records may lag behind it
+	}
+	return countsAs, countsAs
 }
 
 // movesTime is false for a record that is processed long before its own time.
@@ -142,16 +137,15 @@ func (st *StageTask) noteTime(in *Input) {
 		effect = "That is beyond MaxAhead, or a day without it. So it moves no windows or timers past the clock, and " +
 			"goes before other records: a Join may miss its row. If such times are right, raise MaxAhead"
 	case !timed || time-st.task.now <= warnAhead:
-	case st.stopsAtClock(in):
-		effect = "It moves no windows or timers past the clock, so its own results wait for that time. If it is to move " +
-			"them, as in a test, set MaxAhead"
-	case in.isAllAhead(time) || st.MaxAhead() != NoMaxAhead:
+	case st.believes(time):
 		effect = "It may move the time of windows and timers, so that later records are late. If it is from a stray " +
 			"clock, set MaxAhead to a few seconds"
+	default:
+		effect = "It moves no windows or timers past the clock, so its own results wait for that time. If it is to move " +
+			"them, as in a test, set MaxAhead"
 	}
 	if effect != "" && st.task.Counts.Ahead == nil {
 		st.task.Counts.Ahead = fmt.Errorf("%s has the time %s. %s", in.head(), timeText(time), effect)
 	}
-	in.notePresent(time)
-	in.noteAhead(time)
+	in.lead.pass(time, in.next.Entered)
 }

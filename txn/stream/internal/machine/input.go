@@ -59,14 +59,7 @@ type Input struct {
 	headTime int64        // the event time of the record that the readers have last decoded
 	headErr  error        // why that cannot be decoded
 	valueAt  int64        // the timestamp of the last record with a value. Tombstones soon after it move no time
-
-	// What the times of earlier records say about one that is ahead of the clock; see future.go.
-
-	isPresent   bool  // some record was less than a day ahead of the clock, so one that is further ahead is wrong
-	wasPunctual bool  // some record was hardly ahead of the clock, so none moves time past it
-	aheadSince  int64 // the clock since which all records have been well ahead of it; zero if the last one was not
-	aheadFrom   int64 // the time of the first of those records
-	behind      int64 // how far the last other record was behind the clock; see keepsLagFor
+	lead     lead         // see future.go
 
 	overtakers order.Latest // by new key, the offsets of records that have overtaken another; see noteSwap
 

@@ -165,7 +165,7 @@ func (st *StageTask) enqueue(in *Input) {
 	if st.isFuture(in, e.Time) || in.drops(&r.Record) {
 		e.Time = -1
 	}
-	in.notePresent(in.front.entry.Time)
+	in.lead.see(in.front.entry.Time, e.Entered)
 
 	if in.feed.Writer != nil {
 		detach(&r.Record)

@@ -38,6 +38,7 @@ func (in *Input) keep() {
 // consumer must go back to Start.
 func (in *Input) Inherit(old *Input) bool {
 	in.Gaps = old.Gaps
+	in.lead = old.lead
 	switch {
 	case old.kept.wholeQueues && old.queues.RollBack():
 		// All that the transaction has taken came from the queues, and is back in them. So reading continues where it

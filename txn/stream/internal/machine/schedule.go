@@ -17,12 +17,12 @@ type Clock struct {
 
 // Observe moves the clock for a record. It returns the time that the record counts as.
 func (c *Clock) Observe(time int64) int64 {
-	capped := c.stageTask.cappedTime(time, c.inputs)
+	countsAs, reach := c.stageTask.judge(time, c.inputs)
 	if c.stageTask.current.movesTime() {
-		c.Seen = max(c.Seen, c.stageTask.reach(capped, time))
+		c.Seen = max(c.Seen, reach)
 	}
 	c.refresh()
-	return capped
+	return countsAs
 }
 
 // refresh moves Now toward Seen, as far as the marks of upstream tasks, the rows of earlier operators and the queued

@@ -133,7 +133,7 @@ func (st *StageTask) Write(r producer.Record) {
 // may be work for another Step at once.
 func (st *StageTask) Step(now int64) (more bool, failure *Failure) {
 	if st.task.now == 0 {
-		st.task.recallPresent(now)
+		st.task.recallTimes(now)
 	}
 	st.task.now = now
 	for {
@@ -254,7 +254,8 @@ func (st *StageTask) deliver(in *Input, g *group) {
 	}
 
 	if st.current.movesTime() {
-		st.highest = max(st.highest, st.reach(st.cappedTime(in.headTime, st.inputs), in.headTime))
+		_, reach := st.judge(in.headTime, st.inputs)
+		st.highest = max(st.highest, reach)
 	}
 	for _, reader := range in.readers {
 		reader.Deliver()

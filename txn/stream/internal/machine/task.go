@@ -136,7 +136,8 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 
 // newInput returns an input at its committed offset.
 func (t *Task) newInput(tp client.TopicPartition, f *Feed, committed Offsets) (*Input, error) {
-	in := &Input{TopicPartition: tp, task: t, feed: f, read: consumer.Position{Offset: -1, Epoch: -1}, wanted: never}
+	in := &Input{TopicPartition: tp, task: t, feed: f, read: consumer.Position{Offset: -1, Epoch: -1}, wanted: never,
+		lead: lead{least: never, from: never}}
 	if o, ok := committed[tp]; ok {
 		in.read = consumer.Position{Offset: o.At, Epoch: o.Epoch()}
 		in.metadata = o.Metadata
