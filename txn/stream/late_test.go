@@ -359,7 +359,8 @@ func TestOnlyAGraceThatCannotBeEnoughIsAWarning(t *testing.T) {
 		{w{Size: 10 * s, Grace: s}, w{Size: 15 * s}, "to 11s"},
 		{w{Size: 10 * s, Grace: 2 * s, Idle: 2 * s}, w{Size: 30 * s, Idle: 2 * s}, "to 14s"},
 		{w{Size: 10 * s, Idle: 20 * s}, w{Size: 10 * s}, "to 30s"},
-		{w{Size: 10 * s}, w{Size: 10 * s, Grace: time.Hour, Idle: s}, "Give Window shops an Idle too"},
+		{w{Size: 10 * s}, w{Size: 10 * s, Grace: time.Hour, Idle: s}, ""},
+		{w{Size: 10 * s, Grace: 2 * s}, w{Size: 10 * s, Grace: s, Idle: 5 * s}, "to 12s"},
 	} {
 		warningsWith := func(grace time.Duration) []string {
 			c.first.Grace, c.second.Grace = cmp.Or(c.first.Grace, stream.NoGrace), grace
@@ -371,9 +372,7 @@ func TestOnlyAGraceThatCannotBeEnoughIsAWarning(t *testing.T) {
 		warnings := warningsWith(cmp.Or(c.second.Grace, stream.NoGrace))
 		require.Len(t, warnings, min(len(c.want), 1), "%+v", c)
 		require.Contains(t, fmt.Sprint(warnings), c.want)
-		if !strings.Contains(c.want, "an Idle") {
-			require.Empty(t, warningsWith(0), "the default is enough for %+v", c)
-		}
+		require.Empty(t, warningsWith(0), "the default is enough for %+v", c)
 	}
 }
 

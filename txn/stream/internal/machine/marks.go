@@ -24,9 +24,9 @@ import (
 
 // markHeader is the only header of a mark. Its key is null, and its value is
 //
-//	version (1) | task (4) | time (8) | caught up (8) | wanted (8) | time (8)
+//	version (1) | task (4) | time (8) | caught up (8) | wanted (8) | time (8) | due (8) | needed (8)
 //
-// Only an earlier release reads the last field.
+// Only an earlier release reads the second time. The last two fields are left out if both are zero; see chain.go.
 const markHeader = "__stream.mark"
 
 const markVersion = 1
@@ -46,6 +46,7 @@ type mark struct {
 	task int32
 	order.Mark
 	wanted int64 // a reader of this topic waits until all tasks are caught up at this time; 0 if none does
+	needed int64 // that reader waits for the windows that are due by this event time; 0 if it does not
 }
 
 // IsMark reports whether a record of a repartition topic is a mark.
@@ -57,6 +58,9 @@ func IsMark(r *consumer.Record) bool {
 func (m mark) record(topic string) producer.Record {
 	b := binary.BigEndian.AppendUint32([]byte{markVersion}, uint32(m.task))
 	b = AppendNumbers(b, m.Time, m.CaughtUp, m.wanted, m.Time)
+	if m.Due != 0 || m.needed != 0 {
+		b = AppendNumbers(b, m.Due, m.needed)
+	}
 	return producer.Record{Topic: topic, Value: b, Headers: producer.Headers{{Key: markHeader, Value: []byte{}}}}
 }
 
@@ -65,7 +69,10 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 		return m, fmt.Errorf("it is no time mark of format %d: upgrade this program", markVersion)
 	}
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
-	m = mark{int32(binary.BigEndian.Uint32(b[1:])), order.Mark{Time: number(5), CaughtUp: number(13)}, number(21)}
+	m = mark{task: int32(binary.BigEndian.Uint32(b[1:])), Mark: order.Mark{Time: number(5), CaughtUp: number(13)}, wanted: number(21)}
+	if len(b) >= 53 {
+		m.Due, m.needed = number(37), number(45)
+	}
 	if m.task < 0 || m.task >= tasks {
 		return m, fmt.Errorf("it is a time mark of task %d, but there are %d tasks: "+
 			"reset the application with 'ottla streams reset'", m.task, tasks)
@@ -97,6 +104,9 @@ type marks struct {
 	caughtUp int64   // all that entered the application before this time is processed
 	// goal is an event time that limit is to reach, and goalAt the clock after the records below it had come.
 	goal, goalAt int64
+	// due is the event time at which the first open window of the writers closes, or never. This reader needs those that are
+	// due by needs, and some reader those that are due by needed. See chain.go.
+	due, needs, needed int64
 }
 
 // readMark notes a mark. It returns false if that cannot be decoded, and so must fail as a record.
@@ -115,6 +125,7 @@ func (in *Input) readMark(r *consumer.Record) bool {
 	if !in.queues.IsRereading(r.Offset) {
 		in.marks.wanted[m.task] = m.wanted
 	}
+	in.marks.needed = max(in.marks.needed, m.needed)
 	in.queues.AddMark(m.task, r.Offset, m.Mark)
 	in.settleMarks()
 	return true
@@ -127,7 +138,7 @@ func (in *Input) settleMarks() {
 		return
 	}
 	limit := int64(never)
-	m.caughtUp = never
+	m.caughtUp, m.due = never, never
 	for task := range m.wanted {
 		settled, _ := in.queues.Marks(task)
 		if settled.CaughtUp >= m.goalAt { // a quiet task has an old time, but can send nothing below the goal
@@ -135,6 +146,9 @@ func (in *Input) settleMarks() {
 		}
 		limit = min(limit, settled.Time)
 		m.caughtUp = min(m.caughtUp, settled.CaughtUp)
+		if settled.Due > 0 {
+			m.due = min(m.due, settled.Due)
+		}
 	}
 	m.limit = max(m.limit, limit)
 }

@@ -87,6 +87,7 @@ func (s *Shuffle) passWishesOn() {
 // reach the highest record.
 func (st *StageTask) want(now int64) {
 	st.load.want()
+	st.wantEarlier()
 	for _, s := range st.schedules {
 		if delay, ok := s.wallDelay(); ok && s.next() != never {
 			s.Clock.inputs.want(s.next() + delay)
@@ -150,6 +151,11 @@ func (t *Task) Problems(now int64) (list []Problem) {
 
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
+			if s.neededSince != 0 && now-s.neededSince > 2*quietAfter { // a quiet window would have closed by now
+				list = append(list, Problem{Kind: "before " + s.Node.Label, Text: fmt.Sprintf("later windows wait for %s, whose "+
+					"time in this task is only %s. Its input lags, or a producer's clock is behind", s.Node.Label, timeText(s.Clock.Seen))})
+			}
+
 			active := func(in *Input) bool {
 				return in.lastFetchedAt > now-quietAfter || in.readAt < now-quietAfter
 			}

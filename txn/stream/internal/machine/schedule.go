@@ -12,14 +12,15 @@ type Clock struct {
 	Seen, Now int64
 
 	stageTask *StageTask
-	inputs    inputs
+	earlier         // its inputs, and the windows before it
+	movedAt   int64 // the wall clock at which a record has last raised Seen
 }
 
 // Observe moves the clock for a record. It returns the time that the record counts as.
 func (c *Clock) Observe(time int64) int64 {
 	countsAs, reach := c.stageTask.judge(time, c.inputs)
-	if c.stageTask.current.movesTime() {
-		c.Seen = max(c.Seen, reach)
+	if c.stageTask.current.movesTime() && reach > c.Seen {
+		c.Seen, c.movedAt = reach, c.stageTask.task.now
 	}
 	c.refresh()
 	return countsAs
@@ -30,7 +31,7 @@ func (c *Clock) Observe(time int64) int64 {
 func (c *Clock) refresh() {
 	if c.Now < c.Seen {
 		c.stageTask.highest = max(c.stageTask.highest, c.Seen)
-		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.stageTask.hold, c.stageTask.queuedTime(c.Seen)))
+		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.due()-1, c.stageTask.hold, c.stageTask.queuedTime(c.Seen)))
 	}
 }
 
@@ -64,6 +65,9 @@ type Schedule struct {
 	fired   order.Latest // the timers that have fired, to count the records that come after them
 
 	dueAtStart int64 // DueUpTo when the task was built
+
+	needed      int64 // the event time up to which a later operator needs its rows to fire; see chain.go
+	neededSince int64 // the wall clock since which it has had such rows; zero if it has none
 }
 
 // wallDelay returns how long after its time a row is due by the wall clock.
@@ -72,6 +76,14 @@ func (s *Schedule) wallDelay() (delay int64, ok bool) {
 		return s.Delay + s.Clock.stageTask.grace(s.Clock.inputs), true
 	}
 	return s.Delay + s.Idle, s.Idle > 0
+}
+
+// idleTime returns the event time that Idle gives, or -1.
+func (s *Schedule) idleTime() int64 {
+	if s.Idle == 0 {
+		return -1
+	}
+	return s.Clock.inputs.caughtUp() - s.Idle
 }
 
 // DueUpTo returns the time of the last row that is due by event time.
@@ -89,8 +101,12 @@ func (s *Schedule) fireDue(stop func() bool) bool {
 	for c.refresh(); ; {
 		upTo := s.DueUpTo()
 		// On a quiet input no record moves the time. The clock itself would not do: a backlog may cancel the row.
-		if delay, ok := s.wallDelay(); ok {
+		idleTime := s.idleTime()
+		if delay, ok := s.wallDelay(); s.Timers {
 			upTo = max(upTo, c.inputs.caughtUp()-delay)
+		} else if ok {
+			idleTime = min(idleTime, c.due()-1)
+			upTo = max(upTo, idleTime-s.Delay)
 		}
 		first, time, ok := s.Table.index.first(s.Section, upTo)
 		if !ok { // no row is due
@@ -104,7 +120,7 @@ func (s *Schedule) fireDue(stop func() bool) bool {
 		}
 		// Only Idle has made it due. Event time must follow, or a record that comes now would open its window again.
 		if s.Idle > 0 && time > c.Now-s.Delay {
-			c.Now = max(c.Now, c.inputs.caughtUp()-s.Idle)
+			c.Now = max(c.Now, idleTime)
 			s.DueUpTo()
 		}
 

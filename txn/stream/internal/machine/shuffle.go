@@ -12,7 +12,7 @@ type Shuffle struct {
 	stageTask  *StageTask
 	feed       *Feed
 	partitions int32
-	inputs     inputs
+	earlier           // its inputs, and the windows before it
 	reader     *Input // the task's partition of the topic; nil if the topic has fewer partitions than there are tasks
 
 	promise    int64 // no later record has an earlier time, as far as the last block shows; see block.go
@@ -49,6 +49,11 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 // floor returns the event time below which no result is held back, by an upstream task or by a timer or window.
 func (s *Shuffle) floor() int64 {
 	floor := s.inputs.limit()
+	for _, in := range s.inputs {
+		if in.marks != nil {
+			floor = min(floor, in.marks.due-1)
+		}
+	}
 	for _, schedule := range s.stageTask.schedules {
 		if !schedule.Silent {
 			floor = min(floor, schedule.next()+schedule.Table.store.MaxAge) // an expiry is sent with that time
@@ -113,11 +118,17 @@ func (s *Shuffle) mark(now int64) {
 	m := mark{task: t.Number}
 	m.Time = min(s.promise, s.lowest, s.floor(), s.inputs.earliestQueued())
 	m.CaughtUp = min(s.inputs.caughtUp(), now)
+	if due := s.due(); due != never {
+		m.Due = due
+	}
 	t.Responds = t.Responds || s.wanted() <= m.CaughtUp
 	if s.reader != nil {
 		s.reader.marks.responded(m.CaughtUp)
 		if s.reader.wanted <= now {
 			m.wanted = s.reader.wanted
+		}
+		if own := s.reader.marks; own.due <= own.needs {
+			m.needed = own.needs
 		}
 	}
 

@@ -69,7 +69,8 @@ func (st *StageTask) Table(s *Store) *Table {
 
 // Clock returns a new clock for a node. Pass its fields to Keep.
 func (st *StageTask) Clock(n *Node) *Clock {
-	return &Clock{Seen: -1, Now: -1, stageTask: st, inputs: st.inputsOf(st.task.layout.Plan.feeds[n.ID])}
+	from := earlier{inputs: st.inputsOf(st.task.layout.Plan.feeds[n.ID])}
+	return &Clock{Seen: -1, Now: -1, stageTask: st, earlier: from, movedAt: never}
 }
 
 // Keep makes numbers part of each commit, and sets them to those of the last one. It reports whether that had any. An
@@ -105,7 +106,7 @@ func (st *StageTask) Shuffle(n *Node) *Shuffle {
 	}
 	return Once(st, f, func() *Shuffle {
 		return &Shuffle{stageTask: st, feed: f, partitions: l.Topics[f.Topic].Partitions,
-			inputs: st.inputsOf(l.Plan.above(n)), promise: -1, lowest: never}
+			earlier: earlier{inputs: st.inputsOf(l.Plan.above(n))}, promise: -1, lowest: never}
 	})
 }
 
@@ -178,6 +179,7 @@ func (st *StageTask) work(now int64) (more bool) {
 			continue
 		}
 		if more || !st.take(now) {
+			more = st.closeQuiet() || more
 			for _, s := range st.shuffles {
 				s.mark(now)
 			}

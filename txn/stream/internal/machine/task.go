@@ -130,6 +130,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	t.connectShuffles()
 	for _, st := range t.StageTasks {
 		st.findGroups()
+		st.findEarlier()
 	}
 	return t, nil
 }
@@ -146,7 +147,7 @@ func (t *Task) newInput(tp client.TopicPartition, f *Feed, committed Offsets) (*
 	in.received = in.read.Offset
 	in.recallFailures()
 	if t.layout.marked(f) {
-		in.marks = &marks{wanted: make([]int64, t.layout.Tasks), limit: -1, goal: -1}
+		in.marks = &marks{wanted: make([]int64, t.layout.Tasks), limit: -1, goal: -1, due: never}
 	}
 
 	err := in.openQueues(in.committed, in.metadata)

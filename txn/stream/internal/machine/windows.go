@@ -166,11 +166,7 @@ func (p *Plan) adviceOnGrace(first, second *Node) string {
 	enough := time.Duration(a.delay()) * time.Millisecond
 	keepsTimes := reachesWithout(func(n *Node) bool { return n.SetsTimes || n.HasTimers })
 	changesTasks := !reachesWithout(func(n *Node) bool { return p.reads[n.ID] != nil })
-	switch {
-	case a.Idle == 0 && b.Idle > 0: // after the last record, only the second closes
-		return fmt.Sprintf("Give %s an Idle too. Then set Windows.Grace of %s to %s plus that Idle, or leave it zero",
-			first.Label, second.Label, enough)
-	case b.Grace < leastWindowGrace(a, b, keepsTimes, changesTasks):
+	if b.Grace < leastWindowGrace(a, b, keepsTimes, changesTasks) {
 		return fmt.Sprintf("Set Windows.Grace of %s to %s, or leave it zero", second.Label, enough)
 	}
 	return ""
@@ -205,8 +201,11 @@ func leastWindowGrace(a, b Window, keepsTimes, changesTasks bool) int64 {
 	if changesTasks && overhang+a.Idle > grid { // a quiet task sends its results after the next ones of a busy task
 		least += a.Idle
 	}
-	if b.Idle > 0 {
+	switch {
+	case b.Idle > 0 && a.Idle > 0:
 		least = max(least, overhang+a.Grace+a.Idle-b.Idle)
+	case b.Idle > 0: // the clock moves b up to the time at which a is due
+		least = max(least, overhang+a.Grace)
 	}
 	return least
 }

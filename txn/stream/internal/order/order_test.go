@@ -26,7 +26,9 @@ func record(writer int32, key uint64, time, entered int64) logged {
 			Floor: Never}}
 }
 
-func caughtUp(writer int32, at int64) logged { return logged{writer: writer, mark: &Mark{-1, at}} }
+func caughtUp(writer int32, at int64) logged {
+	return logged{writer: writer, mark: &Mark{Time: -1, CaughtUp: at}}
+}
 
 // An upstream task has held a record back that is ahead, so it has entered before its predecessor. The oldest record
 // lets it go first, but not that predecessor.

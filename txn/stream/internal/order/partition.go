@@ -75,7 +75,8 @@ func (p *Partition) Add(writer int32, e *Entry) {
 // AddMark notes a writer's mark at an offset.
 func (p *Partition) AddMark(writer int32, offset int64, m Mark) {
 	if q := &p.queues[writer]; q.lacks(offset) {
-		q.mark = Mark{m.Time, max(m.CaughtUp, q.mark.CaughtUp)}
+		m.CaughtUp = max(m.CaughtUp, q.mark.CaughtUp)
+		q.mark = m
 	}
 }
 

@@ -69,6 +69,7 @@ func (e *Entry) holdsAt() int64 {
 type Mark struct {
 	Time     int64 // they have no earlier event time; -1 if unknown
 	CaughtUp int64 // they enter the application after this time of the clock; 0 if unknown
+	Due      int64 // those that are results of open windows come at this event time or later; 0 if there are none
 }
 
 // queue has the records of one writer in one partition.
@@ -129,7 +130,9 @@ func (q *queue) settled() Mark {
 	if q.waiting == 0 {
 		return q.mark
 	}
-	return Mark{q.entries[q.head].mark.Time, min(q.mark.CaughtUp, q.holdsAt())}
+	m := q.entries[q.head].mark
+	m.CaughtUp = min(q.mark.CaughtUp, q.holdsAt())
+	return m
 }
 
 func (q *queue) count(records, bytes int) {
