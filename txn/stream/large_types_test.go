@@ -82,11 +82,26 @@ func TestARowWithoutRoomForItsOutlineMustNotChange(t *testing.T) {
 	})
 }
 
+func TestARenamedFieldIsRefusedAmongManyStores(t *testing.T) {
+	for _, stores := range []int{130, 200} {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			c.send("in", "k", "v")
+			c.runFor(wideSummer(stores, centsOfTotal), time.Second)
+			require.ErrorContains(t, c.run(wideSummer(stores, amountOfRenamed)).failure(t), `the store "sums" has rows`)
+			c.send("in", "k", "v")
+			c.runFor(wideSummer(stores, centsOfTotal), time.Second)
+			require.Equal(t, "20", c.lastSum())
+			require.Empty(t, c.warnings())
+		})
+	}
+}
+
+// The names of the stores alone fill the commit.
 func TestACommitWithoutRoomForDigestsIsAWarning(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.send("in", "k", "v")
-		c.runFor(wideSummer(130, centsOfTotal), time.Second)
-		c.runFor(wideSummer(130, centsOfTotal), time.Second)
+		c.runFor(wideSummer(270, centsOfTotal), time.Second)
+		c.runFor(wideSummer(270, centsOfTotal), time.Second)
 		require.Contains(t, fmt.Sprint(c.warnings()), "no room to describe the stored types")
 	})
 }

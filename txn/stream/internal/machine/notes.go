@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"bytes"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -55,8 +56,21 @@ func appendNote(b []byte, name string, numbers []int64) []byte {
 	return b
 }
 
-// appendNotes adds the notes that fit, the most important first.
+// appendNotes adds the notes that fit. If the outlines do not, they take the room of the last notes about rows: types
+// change far more often than a changelog loses rows.
 func (t *Task) appendNotes(b []byte) []byte {
+	forms := t.layout.Plan.outlineForms
+	b, rowsBegin, rowsEnd := t.appendPlainNotes(b)
+	if excess := len(b) + forms.shortest() - maxMetadata; excess > 0 && excess <= rowsEnd-rowsBegin {
+		cut := bytes.LastIndexByte(b[:rowsEnd-excess+1], ' ')
+		b = slices.Delete(b, cut, rowsEnd)
+	}
+	outlines, _ := forms.within(maxMetadata - len(b)) // see HasNoRoomForOutlines
+	return append(b, outlines...)
+}
+
+// appendPlainNotes adds the other notes that fit, the most important first. It also returns where those about rows are.
+func (t *Task) appendPlainNotes(b []byte) (_ []byte, rowsBegin, rowsEnd int) {
 	note := func(name string, numbers ...int64) {
 		if longer := appendNote(b, name, numbers); len(longer) <= maxMetadata {
 			b = longer
@@ -71,9 +85,12 @@ func (t *Task) appendNotes(b []byte) []byte {
 		note(turnNote+topic, -1)
 	}
 
+	rowsBegin = len(b)
 	for _, table := range t.state.Tables {
 		note(rowsNote+table.store.Name, shortID(t.layout.Topics[table.Topic].ID), table.count)
 	}
+	rowsEnd = len(b)
+
 	for _, in := range t.Inputs {
 		id, offset := shortID(t.layout.Topics[in.Topic].ID), in.unprocessed().Offset
 		if scattered, _ := in.queues.Metadata(offset); scattered != "" {
@@ -94,8 +111,7 @@ func (t *Task) appendNotes(b []byte) []byte {
 			note(typeNote+f.Topic, f.contents...)
 		}
 	}
-	outlines, _ := t.layout.Plan.outlineForms.within(maxMetadata - len(b)) // see HasNoRoomForOutlines
-	return append(b, outlines...)
+	return b, rowsBegin, rowsEnd
 }
 
 // Description returns the hash of the program that has made the commit. ok is false for the first release.

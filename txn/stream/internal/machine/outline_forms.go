@@ -50,6 +50,15 @@ func (forms outlineForms) within(room int) (text string, fits bool) {
 	return "", false
 }
 
+// shortest returns the length of the shortest form.
+func (forms outlineForms) shortest() int {
+	size := maxMetadata
+	for _, text := range forms {
+		size = min(size, len(text))
+	}
+	return size
+}
+
 // outlineText writes the notes, with digests in the place of some outlines.
 func outlineText(notes [][]string, digested []string) string {
 	var b []byte

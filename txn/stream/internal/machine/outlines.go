@@ -55,13 +55,16 @@ func (p *Plan) findOutlineNotes() {
 
 // HasNoRoomForOutlines reports whether a commit lacks the program's outlines, and they would not have fitted.
 func (p *Plan) HasNoRoomForOutlines(m Metadata) bool {
-	for note := range m.notes {
+	room := maxMetadata - m.size
+	for note, numbers := range m.notes {
 		if strings.HasPrefix(note, outlineNote) {
 			return false
 		}
+		if strings.HasPrefix(note, rowsNote) { // it would have made room
+			room += len(appendNote(nil, note, numbers))
+		}
 	}
-	_, fits := p.outlineForms.within(maxMetadata - m.size)
-	return !fits
+	return p.outlineForms.shortest() > room
 }
 
 // outlinesOf returns the outlines with which a commit has written a topic. ok is false if it does not say.
