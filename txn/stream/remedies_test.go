@@ -326,3 +326,40 @@ func TestTheAdviceForARecordWithoutAKeyWorksBehindRepartition(t *testing.T) {
 		})
 	}
 }
+
+func TestTheRefusalForExpiredOffsetsNamesThePriceOfEachChoice(t *testing.T) {
+	app := describe(func(in textStream) { in.Count("n").Changes().To("out") })
+	for name, test := range map[string]struct {
+		before, after time.Duration // by how much a timestamp is wrong, before and after the stop
+		resets        bool
+		price         string
+		count, output int
+	}{
+		"right timestamps": {price: "exact only if", count: 2, output: 2},
+		"a fast clock":     {before: time.Minute, price: "Processed records from there on count twice, in state and output", count: 3, output: 3},
+		"a slow clock":     {after: -time.Minute, price: "unprocessed ones before it are lost", count: 1, output: 1},
+		"a reset":          {before: time.Minute, resets: true, price: "writes all output again", count: 2, output: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 1, func(t *testing.T, c *cluster) {
+				c.sendAt("in", "k", "v", time.Now().Add(test.before))
+				c.runFor(app, 2*time.Second)
+				stopped := time.Now()
+				c.sendAt("in", "k", "v", stopped.Add(test.after))
+				c.deleteGroup()
+				require.ErrorContains(t, c.run(app).failure(t), test.price)
+
+				if test.resets {
+					c.reset(admin.Earliest, admin.TopicPartition{Topic: "in"}) // so that there is a group to delete
+					c.resetApp()
+				} else {
+					c.reset(admin.At(stopped), admin.TopicPartition{Topic: "in"})
+				}
+				c.runFor(app, 2*time.Second)
+				out := c.read("out")
+				require.Len(t, out, test.output)
+				require.EqualValues(t, test.count, number(out[len(out)-1].Value))
+			})
+		})
+	}
+}
