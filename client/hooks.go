@@ -32,6 +32,7 @@ func init() {
 	}
 	hooks.WrongClusterFor = func(cl any) time.Duration { return cl.(*Client).meta.strandedFor() }
 	hooks.ProcessHasEnded = func(cl any) bool { return cl.(*Client).process.HasEnded() }
+	hooks.PartialUpdate = func(top any) ([]string, bool) { return top.(*Topology).received, top.(*Topology).partial }
 	hooks.AddKnownTopics = func(cl any, names []string) { cl.(*Client).meta.addKnownTopics(names) }
 }
 

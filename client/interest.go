@@ -1,6 +1,7 @@
 package client
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -75,6 +76,7 @@ func (m *metadata) track(name string) *interest {
 	if i == nil {
 		i = &interest{}
 		m.topics[name] = i
+		m.unsettled[name] = i
 		m.refresh.WantNew()
 	}
 	return i
@@ -86,7 +88,23 @@ func (m *metadata) untrack(name string, until time.Time) {
 	if i := m.topics[name]; i != nil && i.holders <= 0 && i.waiting <= 0 {
 		i.until = until
 		if until.IsZero() {
-			delete(m.topics, name)
+			m.drop(name)
+		}
+	}
+}
+
+// drop stops tracking a topic. The next topology lacks it. The caller holds m.mu.
+func (m *metadata) drop(name string) {
+	delete(m.topics, name)
+	delete(m.unsettled, name)
+	m.dropped = true
+}
+
+// dropIdle drops those of some topics whose time is over. The caller holds m.mu.
+func (m *metadata) dropIdle(now time.Time, topics map[string]*interest) {
+	for name, i := range topics {
+		if i.holders <= 0 && i.waiting <= 0 && !now.Before(i.until) {
+			m.drop(name)
 		}
 	}
 }
@@ -175,30 +193,30 @@ type selection struct {
 // selectTopics picks the topics of the next Metadata request. A request that allows auto-creation names only the topics
 // that are needed now. The caller holds m.mu.
 func (m *metadata) selectTopics(now time.Time, all bool) selection {
+	m.dropIdle(now, m.unsettled)
+	needsAll := func() bool { return all || len(m.unsettled) == 0 || len(m.topics) < partialFrom }
+	if needsAll() {
+		m.dropIdle(now, m.topics)
+	}
 	top := m.top.Load()
-	var known, missing, wanted []string
-	for name, i := range m.topics {
-		if i.holders <= 0 && i.waiting <= 0 && !now.Before(i.until) {
-			delete(m.topics, name)
-			continue
-		}
-		known = append(known, name)
-		if i.firstResponse.IsZero() || !i.missing.IsZero() {
-			missing = append(missing, name)
-		}
+	var wanted []string
+	for name := range m.unsettled {
 		t := top.Topic(name)
 		unknown := t == nil || t.Err == errcode.UnknownTopicOrPartition
 		if unknown && m.creates(name, now) {
 			wanted = append(wanted, name)
 		}
 	}
-	s := selection{names: known}
+	var s selection
 	switch {
-	case len(wanted) > 0 && (!all || len(wanted) == len(known)):
-		s = selection{names: wanted, partial: len(wanted) < len(known), create: true}
-	case !all && len(missing) > 0 && len(known) >= partialFrom:
-		s = selection{names: missing, partial: len(missing) < len(known)}
+	case len(wanted) > 0 && (!all || len(wanted) == len(m.topics)):
+		s = selection{names: wanted, create: true}
+	case needsAll():
+		s.names = slices.Collect(maps.Keys(m.topics))
+	default:
+		s.names = slices.Collect(maps.Keys(m.unsettled))
 	}
+	s.partial = len(s.names) < len(m.topics)
 	slices.Sort(s.names)
 	return s
 }
@@ -211,11 +229,17 @@ func (m *metadata) recordResult(now time.Time, top *Topology, s selection) (comp
 			i.firstResponse = now
 		}
 	}
+	check := m.unsettled
+	for _, name := range top.received {
+		check[name] = m.topics[name]
+	}
+	m.unsettled = make(map[string]*interest) // a map that was once large stays slow to range over
 	complete, m.pollAt = true, time.Time{}
-	for name, i := range m.topics {
+	for name, i := range check {
 		t := top.Topic(name)
 		i.seen = i.seen || (t != nil && len(t.Partitions) > 0)
 		if i.firstResponse.IsZero() {
+			m.unsettled[name] = i
 			continue // added during this request; the next one includes it
 		}
 		code, waitable := top.missing(name)
@@ -226,6 +250,7 @@ func (m *metadata) recordResult(now time.Time, top *Topology, s selection) (comp
 		case i.missing.IsZero():
 			i.missing = now
 		}
+		m.unsettled[name] = i
 		if i.pollFast(now) {
 			complete = false
 			creatable := code == errcode.UnknownTopicOrPartition && m.creates(name, now)

@@ -40,6 +40,11 @@ type metadata struct {
 	seen    map[int32]bool // ids of all brokers that metadata has ever listed
 	failing time.Time      // since when no bootstrap server's name has resolved
 
+	// unsettled are the tracked topics that are new or missing. A request for only these visits no others, or a program
+	// that meets its topics one by one would take quadratic time.
+	unsettled map[string]*interest
+	dropped   bool // the topology may have a topic that is no longer tracked
+
 	neverCreate map[string]bool // the topics that need their owner's partitions and configs
 }
 
@@ -58,6 +63,7 @@ func (m *metadata) init(c *Client) {
 	m.c = c
 	m.wake = make(chan struct{}, 1)
 	m.topics, m.seen = make(map[string]*interest), make(map[int32]bool)
+	m.unsettled = make(map[string]*interest)
 	m.top.Store(newTopology())
 	m.refresh = machine.Refresh{
 		MaxAge:      c.cfg.MetadataMaxAge,

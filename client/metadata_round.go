@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"time"
@@ -263,7 +264,14 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	if err := m.checkCluster(broker, resp.ClusterId); err != nil {
 		return nil, err
 	}
-	next := m.top.Load().merge(now, resp, func(topic string) bool { return m.topics[topic] != nil })
+	before := m.top.Load()
+	tracked := func(topic string) bool { return m.topics[topic] != nil }
+	next := before.merge(now, resp, tracked)
+	next.partial = s.partial && !m.dropped && maps.Equal(before.Brokers, next.Brokers)
+	if m.dropped {
+		m.dropped = false
+		next.retain(tracked)
+	}
 	complete := m.recordResult(now, next, s)
 	if next.disputed {
 		complete, m.full = false, true // ask another broker

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/cowmap"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -71,8 +72,11 @@ type Topology struct {
 	At         time.Time // when the latest Metadata response arrived; zero until the first one
 	Version    int64     // grows by one with every change
 
-	topics map[string]*Topic
-	ids    map[wire.UUID]*Topic
+	topics cowmap.Map[string, Topic]
+	ids    cowmap.Map[wire.UUID, Topic]
+
+	received []string // the topics of the latest response
+	partial  bool     // that was not a refresh of all topics, and only received differs from the previous version
 
 	disputed bool // the latest response had a lower leader epoch than the known one, for a topic with an id
 }
@@ -81,15 +85,15 @@ type Topology struct {
 func newTopology() *Topology { return &Topology{Controller: -1} }
 
 // Topic returns the topic of that name, or nil if the client has no metadata for it.
-func (t *Topology) Topic(name string) *Topic { return t.topics[name] }
+func (t *Topology) Topic(name string) *Topic { return t.topics.Get(name) }
 
 // TopicByID returns the topic with that id, or nil.
-func (t *Topology) TopicByID(id wire.UUID) *Topic { return t.ids[id] }
+func (t *Topology) TopicByID(id wire.UUID) *Topic { return t.ids.Get(id) }
 
 // Topics returns the known topics, sorted by name.
 func (t *Topology) Topics() []*Topic {
-	out := make([]*Topic, 0, len(t.topics))
-	for _, topic := range t.topics {
+	out := []*Topic{}
+	for _, topic := range t.topics.All() {
 		out = append(out, topic)
 	}
 	sort.Slice(out, func(i, j int) bool { return out[i].Name < out[j].Name })
@@ -109,7 +113,7 @@ func (t *Topology) Nodes() []Node {
 // Leader returns the leader of a partition and its leader epoch. ok is false if the topic or partition is unknown, or
 // if the partition currently has no leader.
 func (t *Topology) Leader(topic string, partition int32) (broker, epoch int32, ok bool) {
-	p := t.topics[topic].Partition(partition)
+	p := t.topics.Get(topic).Partition(partition)
 	if p == nil || p.Leader < 0 {
 		return -1, -1, false
 	}

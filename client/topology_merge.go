@@ -16,7 +16,7 @@ import (
 const maxPartition = 1 << 24
 
 // merge returns the topology after a Metadata response. Brokers, cluster id and controller come from the response. Only
-// topics for which keep returns true are included, and one that the response omits stays as it was.
+// topics for which keep returns true are taken from it, and one that the response omits stays as it was.
 //
 // A topic in the response replaces the known one, with two exceptions. A partition with an older leader epoch keeps its
 // state (see mergePartition). A topic with a retriable error keeps its partitions. If the topic id has changed, the
@@ -24,8 +24,8 @@ const maxPartition = 1 << 24
 func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep func(topic string) bool) *Topology {
 	next := &Topology{Controller: resp.ControllerId, At: now, Version: t.Version + 1,
 		Brokers: make(map[int32]Node, len(resp.Brokers)),
-		topics:  make(map[string]*Topic, len(t.topics)),
-		ids:     make(map[wire.UUID]*Topic, len(t.ids)),
+		topics:  t.topics,
+		ids:     t.ids,
 	}
 	if resp.ClusterId != nil {
 		next.ClusterID = *resp.ClusterId
@@ -37,33 +37,53 @@ func (t *Topology) merge(now time.Time, resp *message.MetadataResponse, keep fun
 		}
 		next.Brokers[n.ID] = n
 	}
-	for name, topic := range t.topics {
-		if keep(name) {
-			next.topics[name] = topic
-		}
-	}
+	changes := make(map[string]*Topic, len(resp.Topics))
 	for i := range resp.Topics {
 		received := &resp.Topics[i]
 		name := t.nameOf(received)
 		if name == "" || !keep(name) {
 			continue
 		}
-		next.topics[name] = mergeTopic(now, t.topics[name], name, received)
-		next.disputed = next.disputed || next.topics[name].disputed()
+		changes[name] = mergeTopic(now, t.topics.Get(name), name, received)
+		next.received = append(next.received, name)
+		next.disputed = next.disputed || changes[name].disputed()
 	}
-	for _, topic := range next.topics {
-		if !topic.ID.IsZero() {
-			next.ids[topic.ID] = topic
+	next.setTopics(changes)
+	return next
+}
+
+// setTopics replaces topics of a topology that is not published yet. A nil topic is removed.
+func (t *Topology) setTopics(changes map[string]*Topic) {
+	ids := make(map[wire.UUID]*Topic, len(changes))
+	for name := range changes {
+		if old := t.topics.Get(name); old != nil && t.ids.Get(old.ID) == old {
+			ids[old.ID] = nil
 		}
 	}
-	return next
+	for _, topic := range changes {
+		if topic != nil && !topic.ID.IsZero() {
+			ids[topic.ID] = topic
+		}
+	}
+	t.topics, t.ids = t.topics.With(changes), t.ids.With(ids)
+}
+
+// retain removes the other topics from a topology that is not published yet.
+func (t *Topology) retain(keep func(topic string) bool) {
+	gone := map[string]*Topic{}
+	for name := range t.topics.All() {
+		if !keep(name) {
+			gone[name] = nil
+		}
+	}
+	t.setTopics(gone)
 }
 
 func (t *Topology) nameOf(received *message.MetadataResponseTopic) string {
 	if received.Name != nil {
 		return *received.Name
 	}
-	if known := t.ids[received.TopicId]; known != nil {
+	if known := t.ids.Get(received.TopicId); known != nil {
 		return known.Name
 	}
 	return ""
@@ -147,9 +167,10 @@ func (t *Topic) disputed() bool {
 
 // wentBack returns a partition whose leader epoch is lower than before, although its topic has the same id.
 func (t *Topology) wentBack(before *Topology) (_ TopicPartition, found bool) {
-	for id, topic := range t.ids {
+	for _, name := range t.received {
+		topic := t.topics.Get(name)
 		for _, p := range topic.Partitions {
-			old := before.ids[id].Partition(p.ID)
+			old := before.ids.Get(topic.ID).Partition(p.ID)
 			confirmed := old != nil && !old.hinted
 			if confirmed && p.LeaderEpoch >= 0 && p.LeaderEpoch < old.LeaderEpoch {
 				return TopicPartition{Topic: topic.Name, Partition: p.ID}, true
@@ -163,8 +184,13 @@ func (t *Topology) wentBack(before *Topology) (_ TopicPartition, found bool) {
 // newer than what is known. It copies each topic once, however many hints name it.
 func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topology {
 	next := t
+	changes := map[string]*Topic{}
 	for _, h := range hints {
-		known := next.ids[h.TopicID].Partition(h.Partition)
+		topic := t.ids.Get(h.TopicID)
+		if topic != nil && changes[topic.Name] != nil {
+			topic = changes[topic.Name]
+		}
+		known := topic.Partition(h.Partition)
 		if known == nil || h.Leader < 0 || h.Epoch <= known.LeaderEpoch {
 			continue
 		}
@@ -179,17 +205,15 @@ func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topo
 			changed := *t
 			changed.Version++
 			changed.Brokers = maps.Clone(t.Brokers)
-			changed.topics = maps.Clone(t.topics)
-			changed.ids = maps.Clone(t.ids)
+			changed.partial = false
 			next = &changed
 		}
 		next.Brokers[node.ID] = node
-		topic := next.ids[h.TopicID]
-		if topic == t.ids[h.TopicID] {
+		if changes[topic.Name] == nil {
 			changed := *topic
 			changed.Partitions = slices.Clone(topic.Partitions)
 			topic = &changed
-			next.topics[topic.Name], next.ids[h.TopicID] = topic, topic
+			changes[topic.Name] = topic
 		}
 		p := topic.Partition(h.Partition)
 		p.Leader = h.Leader
@@ -197,13 +221,16 @@ func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topo
 		p.Err = errcode.None
 		p.hinted, p.dispute = true, nil
 	}
+	if next != t {
+		next.setTopics(changes)
+	}
 	return next
 }
 
 // missing returns why a topic is not usable, and whether a later refresh may fix that. Both are zero if every partition
 // has a leader.
 func (t *Topology) missing(name string) (code errcode.Code, waitable bool) {
-	topic := t.topics[name]
+	topic := t.topics.Get(name)
 	if topic == nil {
 		return errcode.UnknownTopicOrPartition, true
 	}
@@ -223,7 +250,7 @@ func (t *Topology) missing(name string) (code errcode.Code, waitable bool) {
 
 // hasLeader reports whether at least one partition of a topic has a leader.
 func (t *Topology) hasLeader(name string) bool {
-	topic := t.topics[name]
+	topic := t.topics.Get(name)
 	if topic == nil || topic.Err != errcode.None {
 		return false
 	}

@@ -88,7 +88,8 @@ func TestPassingTopicErrorsKeepWhatIsKnown(t *testing.T) {
 	next = top.merge(t0, responseOf([]int32{1}, topicOf("a", 0, errcode.UnknownTopicOrPartition)), every)
 	_, _, ok = next.Leader("a", 0)
 	require.False(t, ok, "it was deleted")
-	next = top.merge(t0, responseOf([]int32{1}, topicOf("b", 2, 0, 1)), func(name string) bool { return name == "b" })
+	next = top.merge(t0, responseOf([]int32{1}, topicOf("b", 2, 0, 1)), every)
+	next.retain(func(name string) bool { return name == "b" })
 	require.Nil(t, next.Topic("a"), "nobody follows it any more")
 	require.Len(t, next.Topics(), 1)
 }

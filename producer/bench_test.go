@@ -14,8 +14,19 @@ import (
 
 // swallow is a peer that acknowledges everything after a delay, and keeps nothing.
 func swallow(b testing.TB, partitions int, delay time.Duration) *client.Client {
+	peer := wiretest.New(swallowing(delay))
+	leaders := make([]int32, partitions)
+	for i := range leaders {
+		leaders[i] = 1
+	}
+	peer.SetTopic("orders", 0, leaders...)
+	return clientOf(b, peer)
+}
+
+// swallowing is the script of a peer that accepts all records.
+func swallowing(delay time.Duration) func(message.Request, int16) message.Response {
 	var offset atomic.Int64
-	peer := wiretest.New(func(req message.Request, _ int16) message.Response {
+	return func(req message.Request, _ int16) message.Response {
 		switch r := req.(type) {
 		case *message.InitProducerIdRequest:
 			resp := message.NewInitProducerIdResponse()
@@ -36,12 +47,10 @@ func swallow(b testing.TB, partitions int, delay time.Duration) *client.Client {
 			return resp
 		}
 		return nil
-	})
-	leaders := make([]int32, partitions)
-	for i := range leaders {
-		leaders[i] = 1
 	}
-	peer.SetTopic("orders", 0, leaders...)
+}
+
+func clientOf(b testing.TB, peer *wiretest.Peer) *client.Client {
 	cl, err := client.New(client.Cluster(peer))
 	if err != nil {
 		b.Fatal(err)

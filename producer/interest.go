@@ -62,9 +62,9 @@ func (p *Producer) interestIn(name string) *interest {
 // which ones have existed. It would otherwise create a deleted one again.
 func (p *Producer) track(names ...string) {
 	var known, unknown []string
-	topics := *p.topics.Load()
+	topics := p.topics.Load()
 	for _, name := range names {
-		if topics[name] != nil {
+		if topics.Get(name) != nil {
 			known = append(known, name)
 		} else {
 			unknown = append(unknown, name)
@@ -106,7 +106,7 @@ func (p *Producer) noteWakeUp(began time.Time) {
 	}
 
 	var idle []string
-	for name := range *p.topics.Load() {
+	for name := range p.topics.Load().All() {
 		if p.wanted[name] == nil {
 			p.wanted[name] = &interest{triedAt: now}
 			idle = append(idle, name)
@@ -131,14 +131,14 @@ func (p *Producer) wantNothing() {
 	p.wanted = nil
 }
 
-// forgetIdle stops tracking topics that have had no record for idleTopic. It runs after each metadata update.
+// forgetIdle stops tracking topics that have had no record for idleTopic. It runs after each refresh of all topics.
 func (l *loop) forgetIdle() {
 	p := l.p
 	p.topicsMu.Lock()
 	defer p.topicsMu.Unlock()
-	topics := *p.topics.Load()
+	topics := p.topics.Load()
 	for name, it := range p.wanted {
-		if t := topics[name]; t != nil {
+		if t := topics.Get(name); t != nil {
 			if time.Since(t.used) < idleTopic || t.busy() {
 				continue
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/cowmap"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -15,12 +16,40 @@ import (
 
 // This file has the loop's work beside sending: metadata updates, producer ids and aborts.
 
+// followTopology passes each change of the client's metadata to the loop, until stop is called.
+func (l *loop) followTopology() (stop func()) {
+	var seen int64
+	return seam.OnTopology(l.p.cl, func(top *client.Topology) {
+		if names, partial := seam.PartialUpdate(top); partial && top.Version == seen+1 {
+			l.control(func() { l.applyTopics(names) })
+		} else {
+			l.control(l.applyTopology)
+		}
+		seen = top.Version
+	})
+}
+
+// publishedTopics waits for a topic that addTopic is about to publish, because that may have older metadata.
+func (p *Producer) publishedTopics() *cowmap.Map[string, topic] {
+	p.topicsMu.Lock()
+	defer p.topicsMu.Unlock()
+	return p.topics.Load()
+}
+
+// applyTopics updates a few topics. Visiting all for each new topic would take quadratic time.
+func (l *loop) applyTopics(names []string) {
+	topics := l.p.publishedTopics()
+	for _, name := range names {
+		if t := topics.Get(name); t != nil {
+			l.updateTopic(t)
+		}
+	}
+	l.p.viewsUpdated.Notify()
+}
+
 // applyTopology updates all topics from the client's latest metadata.
 func (l *loop) applyTopology() {
-	l.p.topicsMu.Lock() // a topic that newTopic is about to publish may have older metadata
-	topics := *l.p.topics.Load()
-	l.p.topicsMu.Unlock()
-	for _, t := range topics {
+	for _, t := range l.p.publishedTopics().All() {
 		l.updateTopic(t)
 		t.limit.Expire(time.Now())
 	}
@@ -31,7 +60,7 @@ func (l *loop) applyTopology() {
 // refresh requests new metadata. If records wait for a deleted topic, the client keeps looking for it.
 func (l *loop) refresh() {
 	top := l.p.cl.Topology()
-	for name, t := range *l.p.topics.Load() {
+	for name, t := range l.p.topics.Load().All() {
 		if !hasPartitions(top.Topic(name)) && t.busy() {
 			seam.NeedTopics(l.p.cl, name)
 		}

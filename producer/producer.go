@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/cowmap"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/clock"
@@ -44,12 +45,13 @@ type Producer struct {
 	filling      atomic.Bool   // see FillBatches
 	written      written       // see Rounds
 
-	topicsMu  sync.Mutex           // for adding; reading needs none
-	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu
-	wakeUps   wakeUps              // under topicsMu
-	unknown   map[string]*trouble  // topics that calls have needed, and that have no metadata; under topicsMu
-	topics    atomic.Pointer[map[string]*topic]
-	lastTopic atomic.Pointer[topic] // the last topic used, to save a map lookup
+	topicsMu   sync.Mutex           // for adding; reading needs none
+	wanted     map[string]*interest // topics whose metadata is tracked; under topicsMu
+	topicCount int                  // the size of topics; under topicsMu
+	wakeUps    wakeUps              // under topicsMu
+	unknown    map[string]*trouble  // topics that calls have needed, and that have no metadata; under topicsMu
+	topics     atomic.Pointer[cowmap.Map[string, topic]]
+	lastTopic  atomic.Pointer[topic] // the last topic used, to save a map lookup
 
 	viewsUpdated wait.Signal // after each topology
 
@@ -161,7 +163,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	p.quit, p.quitNow = context.WithCancel(context.Background())
 	p.refusing, p.refuse = context.WithCancel(p.quit)
 	p.abandoned, p.abandon = context.WithCancelCause(context.Background())
-	p.topics.Store(&map[string]*topic{})
+	p.topics.Store(new(cowmap.Map[string, topic]))
 	p.unfinished.init()
 	p.sampled.Store(new(waitSample))
 	if cfg.IgnoreKeys {
@@ -187,7 +189,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	p.callbacks = &callbackQueue{p: p, limit: maxPendingCallbacks, wake: make(chan struct{}, 1), gone: make(chan struct{})}
 	p.goroutines.Go(p.loop.main) // until Close
 	go p.callbacks.main()        // until Close
-	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.applyTopology) })
+	p.stopTopology = p.loop.followTopology()
 	p.stopWaits = seam.WaitsFrom(cl, p.waits)
 	p.stopLiveness = seam.LivenessFrom(cl, p.whyStopped)
 	return p, nil

@@ -72,7 +72,7 @@ func (p *Producer) leaveStalled(brokers map[int32]bool) {
 	for id, l := range p.loop.links {
 		l.stall.on.Store(brokers[id])
 	}
-	for _, t := range *p.topics.Load() {
+	for _, t := range p.topics.Load().All() {
 		if pt := t.sticky.Load(); pt.stalled() {
 			t.nextSticky(p, pt)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -48,7 +47,7 @@ type topic struct {
 
 // partitions yields those of all topics.
 func (p *Producer) partitions(yield func(*part) bool) {
-	for _, t := range *p.topics.Load() {
+	for _, t := range p.topics.Load().All() {
 		for _, pt := range *t.parts.Load() {
 			if !yield(pt) {
 				return
@@ -62,7 +61,7 @@ func (p *Producer) knownTopic(name string) *topic {
 	if t := p.lastTopic.Load(); t != nil && t.name == name {
 		return t
 	}
-	t := (*p.topics.Load())[name]
+	t := p.topics.Load().Get(name)
 	p.lastTopic.Store(t)
 	return t
 }
@@ -157,17 +156,16 @@ func (p *Producer) addTopic(name string, known *client.Topic) (*topic, error) {
 	}
 	p.interestIn(name).used = true
 	delete(p.unknown, name)
-	topics := *p.topics.Load()
-	if t := topics[name]; t != nil {
+	topics := p.topics.Load()
+	if t := topics.Get(name); t != nil {
 		return t, nil
 	}
 
-	t := &topic{name: name, number: len(topics), used: time.Now(), meter: p.meter.Topic(name, "")}
+	t := &topic{name: name, number: p.topicCount, used: time.Now(), meter: p.meter.Topic(name, "")}
 	t.grow(p, known, false)
-	topics = maps.Clone(topics)
-	topics[name] = t
+	p.topicCount++
 	p.loop.control(func() { p.loop.updateTopic(t) }) // first, so that the leaders reach the loop before any record
-	p.topics.Store(&topics)
+	p.topics.Store(new(topics.With(map[string]*topic{name: t})))
 	return t, nil
 }
 

@@ -52,9 +52,9 @@ func (l *loop) takeBegun(events *[]machine.Event) {
 func (t *transactional) Enlisted(parts []client.TopicPartition) {
 	l := t.loop
 	l.control(func() {
-		topics := *t.topics.Load()
+		topics := t.topics.Load()
 		for _, tp := range parts {
-			pt := (*topics[tp.Topic].parts.Load())[tp.Partition] // exists: Hooks.Enlist named it
+			pt := (*topics.Get(tp.Topic).parts.Load())[tp.Partition] // exists: Hooks.Enlist named it
 			l.event(machine.Event{Kind: machine.Enlisted, Partition: pt.m})
 		}
 	})

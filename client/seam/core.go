@@ -109,6 +109,12 @@ func NeedTopics(cl *client.Client, names ...string) { hooks.Of(cl).NeedTopics(na
 // NeverCreate keeps the client from auto-creating a topic, for as long as it lives. CreateTopics still works.
 func NeverCreate(cl *client.Client, name string) { hooks.Of(cl).NeverCreate(name) }
 
+// PartialUpdate reports whether a topology is the response for a few new or missing topics. It then differs from the
+// version just before it only in these topics.
+func PartialUpdate(top *client.Topology) (topics []string, partial bool) {
+	return hooks.PartialUpdate(top)
+}
+
 // OnTopology calls f with the present topology, if there is one, and then after each change. The calls come in order, from
 // one goroutine. Of changes in quick succession f may see only the newest. f must not block. stop ends the calls; one that
 // runs already may end later.

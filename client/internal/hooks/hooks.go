@@ -59,6 +59,9 @@ var ProcessHasEnded func(cl any) bool
 // AddKnownTopics is seam.AddKnownTopics.
 var AddKnownTopics func(cl any, names []string)
 
+// PartialUpdate is seam.PartialUpdate.
+var PartialUpdate func(topology any) (topics []string, partial bool)
+
 // SimilarTopic is seam.SimilarTopic.
 var SimilarTopic func(ctx context.Context, cl any, name string) string
 
