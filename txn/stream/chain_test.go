@@ -94,14 +94,21 @@ func runWithQuietPartitions(t *testing.T, chain func(textStream), life string) {
 		if life == "backlog" {
 			c.run(app)
 		}
-		time.Sleep(20 * time.Second)
-		require.Equal(t, 30, c.sumOf("all"))
-		require.Empty(t, c.log.Lines("dropped late records"))
-
-		time.Sleep(30 * time.Second)
+		time.Sleep(50 * time.Second)
 		produced := c.Requests(wire.KeyProduce)
 		time.Sleep(time.Minute)
 		require.Equal(t, produced, c.Requests(wire.KeyProduce), "an idle application writes nothing")
+		require.NotEmpty(t, c.log.Lines("set Windows.Idle of"))
+
+		for range 2 { // once for each window that waits for records
+			for i := range 10 {
+				c.sendTo("in", 1, fmt.Sprint("quiet", i), "", time.Now())
+				c.sendTo("in", 2, fmt.Sprint("still", i), "", time.Now())
+			}
+			time.Sleep(10 * time.Second)
+		}
+		require.Equal(t, 30, c.sumOf("all"))
+		require.Empty(t, c.log.Lines("dropped late records"))
 	})
 }
 
@@ -116,30 +123,51 @@ func TestALaterWindowWaitsForAPartitionThatLags(t *testing.T) {
 		}
 		require.Equal(t, 30, c.sumOf("all"))
 		require.Empty(t, c.log.Lines("dropped late records"))
-		require.Len(t, c.log.Lines("later windows wait for Window first"), 1)
+		require.Len(t, c.log.Lines("Window sums sends no results"), 1)
 	})
 }
 
-// The later window is not about to close, so it has no reason to close the earlier one.
-func TestAProducerThatPausesLosesNothingBeforeALongWindow(t *testing.T) {
-	wiretest.LongTest(t)
+func TestALaterWindowDoesNotCloseAnEarlierOneWhoseProducerPauses(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		c.run(describe(func(in textStream) {
-			addUp(totals(in, fiveSeconds), stream.Windows{Size: 5 * time.Minute})
-		}))
+		c.run(describe(chains()["two windows"]))
 		start := time.Now()
-		c.sendTo("in", 1, "pauses", "v", start)
+		c.sendTo("in", 1, "pauses", "1", start)
 		for range 10 {
 			time.Sleep(10 * time.Second)
-			c.sendTo("in", 0, "hot", "v", time.Now())
+			c.sendTo("in", 0, "hot", "", time.Now())
 		}
-		c.sendTo("in", 1, "pauses", "v", start.Add(time.Second))
-		for range 2 {
-			time.Sleep(5 * time.Minute)
-			c.sendTo("in", 0, "hot", "v", time.Now())
+		for i := range 10 {
+			c.sendTo("in", 1, "pauses", "1", start.Add(time.Duration(i)*time.Second))
 		}
+		c.sendTo("in", 1, "pauses", "", time.Now())
 		time.Sleep(5 * time.Second)
-		require.Equal(t, 12, c.sumOf("all"))
+		require.Equal(t, 11, c.sumOf("all"))
+		require.Empty(t, c.log.Lines("dropped late records"))
+	})
+}
+
+func TestIdleEndsTheWaitForAPartitionThatStaysQuiet(t *testing.T) {
+	wiretest.LongTest(t)
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		chain := func(idle time.Duration) *stream.App {
+			return describe(func(in textStream) { addUp(totals(in, stream.Windows{Size: 5 * time.Second, Idle: idle}), fiveSeconds) })
+		}
+		p := c.run(chain(0))
+		c.sendTo("in", 1, "quiet", "v", time.Now())
+		for range 3 {
+			time.Sleep(time.Minute)
+			c.sendTo("in", 0, "hot", "v", time.Now())
+		}
+		time.Sleep(2 * time.Minute)
+		require.Zero(t, c.sumOf("all"))
+		require.Len(t, c.log.Lines("Window sums sends no results"), 1)
+		time.Sleep(time.Hour)
+		require.Len(t, c.log.Lines("Window sums sends no results"), 2)
+
+		_ = p.stop()
+		c.runFor(chain(time.Second), 20*time.Second)
+		require.Equal(t, 3, c.sumOf("all"), "only the last window is still open")
+		require.Empty(t, c.log.Lines("dropped late records"))
 	})
 }
 
@@ -156,6 +184,8 @@ func TestAWindowGetsTheResultsOfAQuietInputOfItsOwnTask(t *testing.T) {
 			time.Sleep(time.Second)
 			c.send("in", "all", "v")
 		}
+		c.send("rows", "all", "v")
+		time.Sleep(time.Second)
 		require.Equal(t, 1, c.sumOf("all"))
 		require.Empty(t, c.warnings())
 	})
@@ -175,6 +205,7 @@ func TestALaterWindowWithFewerPartitionsGetsTheResultsOfQuietOnes(t *testing.T) 
 			time.Sleep(30 * time.Second)
 			c.sendTo("in", 0, "hot", "v", time.Now())
 		}
+		c.sendTo("in", 1, "quiet", "v", time.Now())
 		time.Sleep(5 * time.Second)
 		require.Equal(t, 3, c.sumOf("all"))
 		require.Empty(t, c.log.Lines("dropped late records"))

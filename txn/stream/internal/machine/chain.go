@@ -1,13 +1,16 @@
 package machine
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // A window without Idle closes only when a later record reaches its task. On a quiet partition that may take for ever,
 // and its results would be late for a window after it. So the time of a later operator stays below that at which the
 // first open window before it is due. Across a repartition, the marks tell it that time.
 //
-// If the later operator has a row that waits only for that, it tells the earlier window the time that it needs. A window
-// whose own time still moves goes on at its own pace: its partition may lag. A quiet one closes up to the needed time.
+// Nothing goes the other way. To close the earlier window would make records late that it keeps without the later one.
 
 // earlier is where results of windows may still come from: windows of the same stage task, and upstream tasks.
 type earlier struct {
@@ -35,10 +38,22 @@ func (st *StageTask) findEarlier() {
 		}
 	}
 	for _, s := range st.shuffles {
-		if p.follows(s.feed.Writer, isWindow, nil) {
+		s.isInChain = len(p.windowsBefore(s.feed.Writer)) > 0 && p.follows(s.feed.Writer, isWindow, nil)
+		if s.isInChain {
 			s.windows = windowsBefore(s.feed.Writer)
+			s.markedDue = -1 // the readers may have that of an earlier task
 		}
 	}
+}
+
+// windowsBefore returns the windows, in any stage, whose results at their close can cause a record for a node.
+func (p *Plan) windowsBefore(n *Node) (list []*Node) {
+	for _, first := range p.nodes[:n.ID] {
+		if sendsAtClose(first) && p.reaches(first, n, func(*Node) bool { return false }) {
+			list = append(list, first)
+		}
+	}
+	return list
 }
 
 // due returns the event time at which the first of those windows closes, or never.
@@ -55,73 +70,54 @@ func (e *earlier) due() int64 {
 	return due
 }
 
-// need notes that something waits for the windows that are due by an event time.
-func (e *earlier) need(time int64) {
-	for _, s := range e.windows {
-		s.needed = max(s.needed, time)
-	}
-	for _, in := range e.inputs {
-		if in.marks != nil {
-			in.marks.needs = max(in.marks.needs, time)
-		}
-	}
-}
-
 // due returns the event time at which the first row is due, or never.
 func (s *Schedule) due() int64 { return min(s.next()+s.Delay, never) }
 
-// needed returns the event time up to which the readers of the topic need the windows before it to close.
-func (s *Shuffle) needed() int64 {
-	if s.reader == nil { // it reads no requests, so it assumes that the others are about live
-		return s.stageTask.task.now - quietAfter
-	}
-	return s.reader.marks.needed
+// lacksMarks reports whether the shuffle cannot yet tell what is due in the stages before its own.
+func (s *Shuffle) lacksMarks() bool {
+	isUnheard := func(in *Input) bool { return in.marks != nil && in.marks.limit < 0 && in.marks.caughtUp <= 0 }
+	return s.isInChain && slices.ContainsFunc(s.inputs, isUnheard)
 }
 
-// isNeeded reports whether a later operator waits for the first row.
-func (s *Schedule) isNeeded() bool { return s.needed > 0 && s.due() <= s.needed }
-
-// quietAt returns when the inputs must be caught up for the window to count as quiet. After Delay, a partition that keeps
-// pace with the clock would have closed all that is open, however far it lags.
-func (s *Schedule) quietAt() int64 { return s.Clock.movedAt + min(s.Delay, quietAfter) }
-
-// closeQuiet passes on what the operators need, and moves the time of the quiet windows that they wait for. It reports
-// whether it has moved any.
-func (st *StageTask) closeQuiet() (moved bool) {
-	now := st.task.now
-	for _, s := range st.shuffles {
-		s.need(s.needed())
+// dueToMark returns the Due of the next mark.
+func (s *Shuffle) dueToMark() int64 {
+	if s.lacksMarks() {
+		return 1 // any window may be open
 	}
-	for _, s := range slices.Backward(st.schedules) {
-		c := s.Clock
-		c.movedAt = min(c.movedAt, now) // it is never in a new task, and the clock may have been set back
-		if !s.isNeeded() {
-			s.neededSince = 0
-		} else if s.neededSince == 0 {
-			s.neededSince = now
-		}
-		if s.neededSince != 0 && s.due() > c.Seen && c.inputs.caughtUp() >= s.quietAt() {
-			c.Seen = min(s.needed, max(s.due(), c.Seen+s.Delay)) // no further, so that later windows stay open
-			moved = true
-		}
-
-		if time := max(c.Seen, s.idleTime()); c.due() <= time && s.due() <= time {
-			c.need(time)
-		}
+	if due := s.due(); s.isInChain && due != never {
+		return due
 	}
-	return moved
+	return 0
 }
 
-// wantEarlier notes when the inputs must be caught up, for the windows that something waits for.
-func (st *StageTask) wantEarlier() {
-	for _, s := range st.schedules {
-		if s.isNeeded() {
-			s.Clock.inputs.want(s.quietAt())
+// isHeld reports whether the first row has a result that waits only for an earlier window.
+func (s *Schedule) isHeld() bool {
+	c := s.Clock
+	reached := max(min(c.Seen, c.inputs.limit()), s.idleTime())
+	return sendsAtClose(s.Node) && c.due() <= s.due() && s.due() <= reached
+}
+
+// remindEvery is how often the warning about a held window is repeated. Its results may have stopped for good.
+const remindEvery = 3_600_000
+
+// heldWarning returns the warning about a held window if one is due, and otherwise "".
+func (s *Schedule) heldWarning(now int64) string {
+	switch {
+	case s.Silent || !s.isHeld():
+		s.warnAt = 0
+	case s.warnAt == 0:
+		s.warnAt = now + quietAfter
+	case s.warnAt <= now:
+		s.warnAt = now + remindEvery
+		var labels []string
+		for _, n := range s.Clock.stageTask.task.layout.Plan.windowsBefore(s.Node) {
+			if n.Window.Idle == 0 {
+				labels = append(labels, n.Label)
+			}
 		}
+		return fmt.Sprintf("%s sends no results until a window before it closes, in a partition that is quiet or lags. That "+
+			"partition needs a record from %s or later. To close such windows by the clock, set Windows.Idle of %s. Records "+
+			"that lag by more are then late", s.Node.Label, timeText(s.Clock.due()), strings.Join(labels, " and "))
 	}
-	for _, in := range st.inputs {
-		if m := in.marks; m != nil && m.due <= m.needs { // only new marks show that those windows have closed
-			in.wanted = min(in.wanted, m.caughtUp+1)
-		}
-	}
+	return ""
 }

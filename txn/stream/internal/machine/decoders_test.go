@@ -14,7 +14,7 @@ import (
 )
 
 func FuzzMark(f *testing.F) {
-	good := mark{2, order.Mark{Time: -1, CaughtUp: 5, Due: 7}, 9, 8}.record("r").Value
+	good := mark{2, order.Mark{Time: -1, CaughtUp: 5, Due: 7}, 9}.record("r").Value
 	for _, b := range [][]byte{good, good[:28], append(good[:29:29], 7), mark{task: 3}.record("r").Value,
 		mark{task: -1}.record("r").Value, append([]byte{2}, good[1:]...), nil} {
 		f.Add(b)
@@ -40,8 +40,8 @@ func FuzzMark(f *testing.F) {
 func TestMarksAreReadFromTheirSamples(t *testing.T) {
 	const short = "01" + "00000002" + "0000000000000003" + "0000000000000005" + "0000000000000009" + "0000000000000003"
 	for sample, want := range map[string]mark{
-		short: {2, order.Mark{Time: 3, CaughtUp: 5}, 9, 0},
-		short + "0000000000000007" + "0000000000000008": {2, order.Mark{Time: 3, CaughtUp: 5, Due: 7}, 9, 8},
+		short:                      {2, order.Mark{Time: 3, CaughtUp: 5}, 9},
+		short + "0000000000000007": {2, order.Mark{Time: 3, CaughtUp: 5, Due: 7}, 9},
 	} {
 		b, err := hex.DecodeString(sample)
 		require.NoError(t, err)

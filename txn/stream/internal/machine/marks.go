@@ -24,9 +24,9 @@ import (
 
 // markHeader is the only header of a mark. Its key is null, and its value is
 //
-//	version (1) | task (4) | time (8) | caught up (8) | wanted (8) | time (8) | due (8) | needed (8)
+//	version (1) | task (4) | time (8) | caught up (8) | wanted (8) | time (8) | due (8)
 //
-// Only an earlier release reads the second time. The last two fields are left out if both are zero; see chain.go.
+// Only an earlier release reads the second time. The last field is left out if it is zero; see chain.go.
 const markHeader = "__stream.mark"
 
 const markVersion = 1
@@ -46,7 +46,6 @@ type mark struct {
 	task int32
 	order.Mark
 	wanted int64 // a reader of this topic waits until all tasks are caught up at this time; 0 if none does
-	needed int64 // that reader waits for the windows that are due by this event time; 0 if it does not
 }
 
 // IsMark reports whether a record of a repartition topic is a mark.
@@ -58,8 +57,8 @@ func IsMark(r *consumer.Record) bool {
 func (m mark) record(topic string) producer.Record {
 	b := binary.BigEndian.AppendUint32([]byte{markVersion}, uint32(m.task))
 	b = AppendNumbers(b, m.Time, m.CaughtUp, m.wanted, m.Time)
-	if m.Due != 0 || m.needed != 0 {
-		b = AppendNumbers(b, m.Due, m.needed)
+	if m.Due != 0 {
+		b = AppendNumbers(b, m.Due)
 	}
 	return producer.Record{Topic: topic, Value: b, Headers: producer.Headers{{Key: markHeader, Value: []byte{}}}}
 }
@@ -70,8 +69,8 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 	}
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
 	m = mark{task: int32(binary.BigEndian.Uint32(b[1:])), Mark: order.Mark{Time: number(5), CaughtUp: number(13)}, wanted: number(21)}
-	if len(b) >= 53 {
-		m.Due, m.needed = number(37), number(45)
+	if len(b) >= 45 {
+		m.Due = number(37)
 	}
 	if m.task < 0 || m.task >= tasks {
 		return m, fmt.Errorf("it is a time mark of task %d, but there are %d tasks: "+
@@ -104,9 +103,8 @@ type marks struct {
 	caughtUp int64   // all that entered the application before this time is processed
 	// goal is an event time that limit is to reach, and goalAt the clock after the records below it had come.
 	goal, goalAt int64
-	// due is the event time at which the first open window of the writers closes, or never. This reader needs those that are
-	// due by needs, and some reader those that are due by needed. See chain.go.
-	due, needs, needed int64
+	// due is the event time at which the first open window of the writers closes, or never. See chain.go.
+	due int64
 }
 
 // readMark notes a mark. It returns false if that cannot be decoded, and so must fail as a record.
@@ -125,7 +123,6 @@ func (in *Input) readMark(r *consumer.Record) bool {
 	if !in.queues.IsRereading(r.Offset) {
 		in.marks.wanted[m.task] = m.wanted
 	}
-	in.marks.needed = max(in.marks.needed, m.needed)
 	in.queues.AddMark(m.task, r.Offset, m.Mark)
 	in.settleMarks()
 	return true

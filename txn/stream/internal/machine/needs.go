@@ -87,7 +87,11 @@ func (s *Shuffle) passWishesOn() {
 // reach the highest record.
 func (st *StageTask) want(now int64) {
 	st.load.want()
-	st.wantEarlier()
+	for _, s := range st.shuffles {
+		if s.lacksMarks() {
+			s.inputs.want(1) // any mark will do
+		}
+	}
 	for _, s := range st.schedules {
 		if delay, ok := s.wallDelay(); ok && s.next() != never {
 			s.Clock.inputs.want(s.next() + delay)
@@ -129,7 +133,7 @@ func (in *Input) watch(now int64) {
 
 // Problem is something that keeps a task from sending results.
 type Problem struct {
-	Kind  string // the same for as long as the problem lasts
+	Kind  string // the same for as long as the problem lasts; empty if it is returned only when a warning is due
 	Text  string
 	Since int64 // zero if it may be intended, so that one warning is enough
 }
@@ -151,9 +155,8 @@ func (t *Task) Problems(now int64) (list []Problem) {
 
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
-			if s.neededSince != 0 && now-s.neededSince > 2*quietAfter { // a quiet window would have closed by now
-				list = append(list, Problem{Kind: "before " + s.Node.Label, Text: fmt.Sprintf("later windows wait for %s, whose "+
-					"time in this task is only %s. Its input lags, or a producer's clock is behind", s.Node.Label, timeText(s.Clock.Seen))})
+			if text := s.heldWarning(now); text != "" {
+				list = append(list, Problem{Text: text})
 			}
 
 			active := func(in *Input) bool {

@@ -12,15 +12,14 @@ type Clock struct {
 	Seen, Now int64
 
 	stageTask *StageTask
-	earlier         // its inputs, and the windows before it
-	movedAt   int64 // the wall clock at which a record has last raised Seen
+	earlier   // its inputs, and the windows before it
 }
 
 // Observe moves the clock for a record. It returns the time that the record counts as.
 func (c *Clock) Observe(time int64) int64 {
 	countsAs, reach := c.stageTask.judge(time, c.inputs)
-	if c.stageTask.current.movesTime() && reach > c.Seen {
-		c.Seen, c.movedAt = reach, c.stageTask.task.now
+	if c.stageTask.current.movesTime() {
+		c.Seen = max(c.Seen, reach)
 	}
 	c.refresh()
 	return countsAs
@@ -65,9 +64,7 @@ type Schedule struct {
 	fired   order.Latest // the timers that have fired, to count the records that come after them
 
 	dueAtStart int64 // DueUpTo when the task was built
-
-	needed      int64 // the event time up to which a later operator needs its rows to fire; see chain.go
-	neededSince int64 // the wall clock since which it has had such rows; zero if it has none
+	warnAt     int64 // when to warn that it waits for an earlier window; zero if it does not wait
 }
 
 // wallDelay returns how long after its time a row is due by the wall clock.

@@ -20,8 +20,10 @@ type Shuffle struct {
 	records    int   // of this block
 	blockBegan int64 // the clock at its first record, or at the end of the last block
 
-	unmarked bool // the promise has changed since the last mark
-	markedAt int64
+	isInChain bool // it lies between two windows; see chain.go
+	unmarked  bool // the promise or the due time has changed since the last mark
+	markedAt  int64
+	markedDue int64
 
 	headers producer.Headers
 	buf     []byte
@@ -111,6 +113,8 @@ func (s *Shuffle) freshen(now int64) {
 // mark writes a mark if one is due. The operators of the stage task must have fired all that is due.
 func (s *Shuffle) mark(now int64) {
 	s.endShortBlock(now)
+	due := s.dueToMark()
+	s.unmarked = s.unmarked || due != s.markedDue
 	if s.nextMark(now) > now {
 		return
 	}
@@ -118,17 +122,12 @@ func (s *Shuffle) mark(now int64) {
 	m := mark{task: t.Number}
 	m.Time = min(s.promise, s.lowest, s.floor(), s.inputs.earliestQueued())
 	m.CaughtUp = min(s.inputs.caughtUp(), now)
-	if due := s.due(); due != never {
-		m.Due = due
-	}
+	m.Due = due
 	t.Responds = t.Responds || s.wanted() <= m.CaughtUp
 	if s.reader != nil {
 		s.reader.marks.responded(m.CaughtUp)
 		if s.reader.wanted <= now {
 			m.wanted = s.reader.wanted
-		}
-		if own := s.reader.marks; own.due <= own.needs {
-			m.needed = own.needs
 		}
 	}
 
@@ -137,5 +136,5 @@ func (s *Shuffle) mark(now int64) {
 		s.stageTask.Write(r.To(partition))
 	}
 	s.unmarked = false
-	s.markedAt = now
+	s.markedAt, s.markedDue = now, due
 }

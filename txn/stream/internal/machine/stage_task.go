@@ -70,7 +70,7 @@ func (st *StageTask) Table(s *Store) *Table {
 // Clock returns a new clock for a node. Pass its fields to Keep.
 func (st *StageTask) Clock(n *Node) *Clock {
 	from := earlier{inputs: st.inputsOf(st.task.layout.Plan.feeds[n.ID])}
-	return &Clock{Seen: -1, Now: -1, stageTask: st, earlier: from, movedAt: never}
+	return &Clock{Seen: -1, Now: -1, stageTask: st, earlier: from}
 }
 
 // Keep makes numbers part of each commit, and sets them to those of the last one. It reports whether that had any. An
@@ -179,7 +179,6 @@ func (st *StageTask) work(now int64) (more bool) {
 			continue
 		}
 		if more || !st.take(now) {
-			more = st.closeQuiet() || more
 			for _, s := range st.shuffles {
 				s.mark(now)
 			}

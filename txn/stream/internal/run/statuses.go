@@ -180,9 +180,12 @@ func (w *worker) checkProblems(t *task, now int64) {
 	t.problem = client.Wait{}
 
 	for _, p := range t.core.Problems(now) {
-		if p.Since == 0 {
+		switch {
+		case p.Kind == "":
+			w.log.Warn("kafka streams: "+p.Text, "task", t.number)
+		case p.Since == 0:
 			w.warnOnce(t, p.Kind, p.Text)
-		} else {
+		default:
 			t.problem = client.Wait{Since: time.UnixMilli(p.Since), Cause: "slow", Err: errors.New(p.Text)}
 		}
 	}
