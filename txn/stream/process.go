@@ -84,6 +84,9 @@ func (o *process[K, V, S, R]) timerOf(key []byte) int64 {
 }
 
 func (o *process[K, V, S, R]) receive(e event[K, V]) {
+	if e.isBlank() {
+		return
+	}
 	key := o.keyOf(e.key, e.noKey)
 	if key == nil {
 		return

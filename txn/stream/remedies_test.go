@@ -327,6 +327,21 @@ func TestTheAdviceForARecordWithoutAKeyWorksBehindRepartition(t *testing.T) {
 	}
 }
 
+func TestTheAdviceForARecordWithoutAKeyWorksForANullValue(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.send("in", nil, nil)
+		c.send("in", "k", nil)
+		c.runFor(describe(func(in textStream) {
+			keyed := stream.MapValues(in, func(k, v string) (string, bool) { return v, k != "" })
+			stream.Process(keyed, "p", func(_ text, _ *stream.State[int], emit func(string)) error {
+				emit("seen")
+				return nil
+			}).To("out")
+		}), 10*time.Second)
+		require.Equal(t, []string{"k=seen"}, c.lines("out"))
+	})
+}
+
 func TestTheRefusalForExpiredOffsetsNamesThePriceOfEachChoice(t *testing.T) {
 	app := describe(func(in textStream) { in.Count("n").Changes().To("out") })
 	for name, test := range map[string]struct {

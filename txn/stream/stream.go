@@ -51,7 +51,7 @@ type stamp struct {
 	noKey, null bool
 }
 
-// isBlank reports whether a record has neither key nor value. A table loses nothing by skipping it, and MapValues could
+// isBlank reports whether a record has neither key nor value. State loses nothing by skipping it, and MapValues could
 // not drop it.
 func (s stamp) isBlank() bool { return s.noKey && s.null }
 
