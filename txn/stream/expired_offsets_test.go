@@ -79,6 +79,32 @@ func TestAnApplicationWhoseOffsetsHaveExpiredRepeatsNothing(t *testing.T) {
 	}
 }
 
+func TestAWindowThatWasHeldOpenSurvivesExpiredOffsets(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		app := describe(func(in textStream) { addUp(totals(in, fiveSeconds), fiveSeconds) })
+		p := c.run(app)
+		c.sendTo("in", 1, "quiet", "v", time.Now())
+		for range 4 {
+			c.sendTo("in", 0, "hot", "v", time.Now())
+			time.Sleep(30 * time.Second)
+		}
+		_ = p.stop()
+		require.Zero(t, c.sumOf("all"))
+
+		c.deleteGroup()
+		c.setOffsets("in", admin.Latest)
+		c.setOffsets("app-all-repartition", admin.Earliest)
+		c.run(app)
+		time.Sleep(10 * time.Second)
+		for range 2 {
+			c.sendTo("in", 0, "hot", "v", time.Now())
+			c.sendTo("in", 1, "quiet", "v", time.Now())
+			time.Sleep(30 * time.Second)
+		}
+		require.Equal(t, 5, c.sumOf("all"))
+	})
+}
+
 func TestARunThatIsCutOffUntilItsOffsetsExpireRepeatsNothing(t *testing.T) {
 	withShortRetention(t, func(t *testing.T, c *cluster) {
 		c.send("in", "k", "v")

@@ -103,7 +103,7 @@ func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Wind
 	found := st.Keep(s, &r.clock.Seen, &r.clock.Now, &r.sent, &r.closed)
 	switch {
 	case found:
-	case st.HasCommitted(): // a version without this store has dropped its numbers. No row that is left was sent
+	case !st.TakesOver(): // the numbers were dropped with the offsets, or by a version without this store. No row was sent
 		r.clock.Seen = r.table.Newest()
 	default:
 		r.clock.Seen = r.table.Newest()

@@ -84,9 +84,6 @@ func (st *StageTask) Keep(s *Store, numbers ...*int64) (found bool) {
 	return len(saved) > 0
 }
 
-// HasCommitted reports whether the task has committed before. If not, any rows are those of Kafka Streams.
-func (st *StageTask) HasCommitted() bool { return st.task.hasCommitted }
-
 // Schedule adds a schedule.
 func (st *StageTask) Schedule(s Schedule) *Schedule {
 	if s.Idle > 0 { // a record may come that long after its time

@@ -3,6 +3,7 @@ package machine
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 )
 
 // JavaMetadata reads the text beside an offset that Kafka Streams has committed. It is the Base64 of
@@ -23,6 +24,14 @@ func JavaMetadata(text string) (numbers map[string]int64, ok bool) {
 		numbers[string(b[4:4+n])], b = int64(binary.BigEndian.Uint64(b[4+n:])), b[12+n:]
 	}
 	return numbers, true
+}
+
+// TakesOver reports whether the last commit of the task was by Kafka Streams, so that any rows are those of that.
+func (st *StageTask) TakesOver() bool {
+	return !st.task.hasCommitted && slices.ContainsFunc(st.task.Inputs, func(in *Input) bool {
+		_, ok := JavaMetadata(in.metadata)
+		return ok
+	})
 }
 
 // SentByJava returns the close time up to which Kafka Streams has sent the windows of a store. It has one only with
