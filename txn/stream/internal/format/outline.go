@@ -11,13 +11,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // An outline says what the stored bytes of a type mean, so that the next version of a program can tell whether it reads
 // them correctly. It is stored; FORMATS.md has its grammar. It has no name of a Go type, and nothing that an encoder
 // has produced, so neither a renamed type nor another version of Go changes it.
 //
-//	{cents:N;lines:[{sku:S;}];note!:S;at:*;}
+//	{cents:N;lines:[{sku:S;}];note!:S;at:T;}
 
 // The outlines that are no JSON. A binary number has the name of its format, such as int64.
 const (
@@ -31,6 +32,8 @@ const (
 	stringKind  = 'S'
 	integerKind = 'N'
 	floatKind   = 'F'
+	float32Kind = 'G'
+	timeKind    = 'T'
 	boolKind    = 'B'
 	bytesKind   = 'Y'
 	quotedKind  = 'Q' // it has the option "string"
@@ -88,6 +91,9 @@ type outliner struct {
 
 // value describes a type. open are the pointers, lists and maps that lead to it from the last struct.
 func (o *outliner) value(t reflect.Type, open []reflect.Type) string {
+	if t == reflect.TypeFor[time.Time]() {
+		return string(timeKind)
+	}
 	if o.isOpaque(t) || slices.Contains(open, t) {
 		return string(unknownKind)
 	}
@@ -110,6 +116,8 @@ func (o *outliner) value(t reflect.Type, open []reflect.Type) string {
 		return "[" + o.value(t.Elem(), open) + "]"
 	case zero.CanInt() || zero.CanUint():
 		return string(integerKind)
+	case t.Kind() == reflect.Float32:
+		return string(float32Kind)
 	case zero.CanFloat() || t == reflect.TypeFor[json.Number]():
 		return string(floatKind)
 	case t.Kind() == reflect.String:
@@ -148,7 +156,7 @@ func fieldText(name string, options []string, value string) string {
 	if slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero") {
 		name += "!"
 	}
-	isScalar := slices.Contains([]byte{integerKind, floatKind, boolKind, stringKind}, value[0])
+	isScalar := slices.Contains([]byte{integerKind, floatKind, float32Kind, boolKind, stringKind}, value[0])
 	if isScalar && slices.Contains(options, "string") {
 		value = string(quotedKind)
 	}
@@ -191,7 +199,7 @@ func (p *parser) value(text string) (v *value, rest string) {
 	}
 	v, rest = &value{kind: text[0]}, text[1:]
 	switch v.kind {
-	case stringKind, integerKind, floatKind, boolKind, bytesKind, quotedKind, unknownKind:
+	case stringKind, integerKind, floatKind, float32Kind, timeKind, boolKind, bytesKind, quotedKind, unknownKind:
 		return v, rest
 	case listKind, mapKind:
 		v.elem, rest = p.value(rest)

@@ -23,16 +23,22 @@ func (p pairs) visit(old, now *value) bool {
 	return true
 }
 
-// isWidened reports whether all old numbers fit the other kind, and keep their text.
-func isWidened(old, now *value) bool { return old.kind == integerKind && now.kind == floatKind }
+// widerKinds has, for some kinds, another one that all their values fit with the same text.
+var widerKinds = map[byte]byte{integerKind: floatKind, float32Kind: floatKind, timeKind: stringKind}
+
+func isWidened(old, now *value) bool { return widerKinds[old.kind] == now.kind }
 
 // digestChange compares an outline with the digest of an old one. what is "keys" or "values".
 func digestChange(what, digest, now string) string {
 	if digest == Digest(now) || now == string(unknownKind) {
 		return ""
 	}
-	return "the " + what + " have another type, and the old one was too large to compare. Use the old type. If you have " +
-		"checked that the new type T fits the stored " + what + ", deploy it once with " +
+	return "the " + what + " have another type, and the old one was too large to compare. " + adviceIfUnsure(what)
+}
+
+// adviceIfUnsure is for a change that only the user can judge.
+func adviceIfUnsure(what string) string {
+	return "Use the old type. If you have checked that the new type T fits the stored " + what + ", deploy it once with " +
 		"stream.Codec(producer.JSON[T], consumer.JSON[T])"
 }
 
@@ -102,7 +108,9 @@ func ValueChange(old, now string) string {
 	case !isTextual(old) || !isTextual(now):
 		return fmt.Sprintf("the values were %s, and are now %s. Use the old type, or a stream.Codec that decodes both",
 			describe(old), describe(now))
-	case !isJSON(old) || !isJSON(now): // text may be JSON
+	case old == textOutline && now != string(unknownKind):
+		return "the values were strings or bytes, and are now JSON. " + adviceIfUnsure("values")
+	case !isJSON(old) || !isJSON(now): // JSON is text
 		return ""
 	}
 
@@ -173,7 +181,7 @@ func join(path, name string) string { return strings.TrimPrefix(path+"."+name, "
 
 var kindNames = map[byte]string{stringKind: "a string", integerKind: "an integer", floatKind: "a float", boolKind: "a bool",
 	bytesKind: "a []byte", quotedKind: "a value with the option string", listKind: "a list", mapKind: "a map",
-	structKind: "a struct"}
+	structKind: "a struct", float32Kind: "a float32", timeKind: "a time"}
 
 func kindChange(path string, old, now *value) string {
 	change := kindNames[old.kind] + " has become " + kindNames[now.kind]

@@ -53,8 +53,8 @@ func TestOutlinesHaveTheirStoredText(t *testing.T) {
 	}
 	for want, f := range map[string]*Format{
 		"text": formatOf[[]byte](), "int64": formatOf[time.Duration](), "float64": formatOf[float64](),
-		"?": withCodec[money](), "*": formatOf[time.Time](), "B": formatOf[bool](), "{Next:[@0];Cents:N;}": formatOf[Chain](),
-		"{Cents:N;a+b%2Fc%3Dd%3B%C3%A9!:S;Quoted:Q;Lines:[{Share:F;}];Tags:<B>;At:*;Raw:*;Data:Y;}": formatOf[all](),
+		"?": withCodec[money](), "T": formatOf[time.Time](), "B": formatOf[bool](), "{Next:[@0];Cents:N;}": formatOf[Chain](),
+		"{Cents:N;a+b%2Fc%3Dd%3B%C3%A9!:S;Quoted:Q;Lines:[{Share:G;}];Tags:<B>;At:T;Raw:*;Data:Y;}": formatOf[all](),
 	} {
 		require.Equal(t, want, f.KeyOutline())
 		require.Equal(t, want, f.ValueOutline())
@@ -95,7 +95,10 @@ func TestOnlyChangesThatLoseDataAreReported(t *testing.T) {
 		"bytes for a string":       {old: formatOf[string](), now: formatOf[[]byte]()},
 		"a Codec":                  {old: formatOf[int64](), now: withCodec[amount]()},
 		"no Codec any more":        {old: withCodec[amount](), now: formatOf[money]()},
-		"a type gains methods":     {old: formatOf[struct{ At money }](), now: formatOf[struct{ At time.Time }]()},
+		"a type gains methods":     {old: formatOf[struct{ At money }](), now: formatOf[struct{ At json.RawMessage }]()},
+		"a string for a time":      {old: formatOf[struct{ At time.Time }](), now: formatOf[struct{ At string }]()},
+		"a pointer to a time":      {old: formatOf[struct{ At time.Time }](), now: formatOf[struct{ At *time.Time }]()},
+		"a wider float":            {old: formatOf[struct{ Cents float32 }](), now: formatOf[fraction]()},
 		"a tag keeps the name": {old: formatOf[money](), now: formatOf[struct {
 			Amount int64 `json:"Cents"`
 		}]()},
@@ -104,13 +107,19 @@ func TestOnlyChangesThatLoseDataAreReported(t *testing.T) {
 			money
 		}]()},
 
-		"a field is added":     {formatOf[struct{ A string }](), formatOf[twoFields](), `were ["A"], and are now ["A" "B"]`, ""},
-		"a field is removed":   {formatOf[twoFields](), formatOf[struct{ A string }](), `and are now ["A"]`, ""},
-		"fields are reordered": {formatOf[twoFields](), formatOf[struct{ B, A string }](), `are now ["B" "A"]`, ""},
-		"another case":         {formatOf[money](), formatOf[struct{ CENTS int64 }](), `are now ["CENTS"]`, ""},
-		"a decoder of its own": {formatOf[money](), formatOf[migrating](), `are now ["Amount"]`, ""},
-		"JSON for text":        {formatOf[string](), formatOf[money](), "were strings or bytes, and are now JSON", ""},
-		"a map for a struct":   {formatOf[money](), formatOf[map[string]int](), "a struct has become a map", ""},
+		"a field is added":         {formatOf[struct{ A string }](), formatOf[twoFields](), `were ["A"], and are now ["A" "B"]`, ""},
+		"a field is removed":       {formatOf[twoFields](), formatOf[struct{ A string }](), `and are now ["A"]`, ""},
+		"fields are reordered":     {formatOf[twoFields](), formatOf[struct{ B, A string }](), `are now ["B" "A"]`, ""},
+		"another case":             {formatOf[money](), formatOf[struct{ CENTS int64 }](), `are now ["CENTS"]`, ""},
+		"a decoder of its own":     {formatOf[money](), formatOf[migrating](), `are now ["Amount"]`, ""},
+		"JSON for text":            {formatOf[string](), formatOf[money](), "were strings or bytes, and are now JSON", "stream.Codec(producer.JSON[T]"},
+		"a decoder for text":       {formatOf[string](), formatOf[migrating](), "and are now JSON", ""},
+		"text for JSON":            {formatOf[money](), formatOf[string](), "were JSON", ""},
+		"an integer for a time":    {formatOf[struct{ Cents time.Time }](), formatOf[money](), "a time has become an integer", "a time has become an integer"},
+		"a time for an integer":    {formatOf[money](), formatOf[struct{ Cents time.Time }](), "has become a time", "has become a time"},
+		"a narrower float":         {formatOf[fraction](), formatOf[struct{ Cents float32 }](), "has become a float32", "has become a float32"},
+		"a float32 for an integer": {formatOf[money](), formatOf[struct{ Cents float32 }](), "has become a float32", "has become a float32"},
+		"a map for a struct":       {formatOf[money](), formatOf[map[string]int](), "a struct has become a map", ""},
 
 		"a field is renamed": {formatOf[money](), formatOf[amount](), `are now ["Amount"]`, "such as `json:\"Cents\"`"},
 		"a nested one is renamed": {formatOf[struct{ L []money }](), formatOf[struct{ L []*amount }](),
