@@ -88,7 +88,7 @@
 // # Special cases
 //
 //	future.go          a record from a fast clock must not close the windows of the others
-//	chain.go           a window waits for the open windows before it, and closes those of quiet partitions
+//	chain.go           a window waits for the open windows before it
 //	tombstone.go       with EventTime, a tombstone has no event time ("undated"), so it moves none
 //	first_load.go      the other inputs wait until a table with LoadFirst has been caught up once
 //	notes.go           lost offsets, lost rows, and stores that a version of the program lacks ("gone")
