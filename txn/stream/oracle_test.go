@@ -3,6 +3,7 @@ package stream_test
 import (
 	"cmp"
 	"compress/gzip"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -166,12 +167,13 @@ func newReplay(t *testing.T, top topology, f faults, seed uint64) *replay {
 		rows: map[string]map[string]string{}, windows: map[string]entry{}, skipped: map[string]bool{}}
 }
 
-// inherit leaves what Kafka Streams leaves when it stops: changelogs with closed windows, and offsets without metadata.
+// inherit leaves what Kafka Streams leaves when it stops: changelogs with closed windows, and offsets with a partition time.
 func (r *replay) inherit(steps []recordedStep) {
 	for _, s := range steps {
 		r.send(s.In.Topic, plain(s.In.Key), plain(s.In.Value), s.In.Time)
 		tp := client.TopicPartition{Topic: s.In.Topic}
-		r.tasks[0].committed[tp] = groupmember.Offset{At: int64(len(r.logs[tp]))}
+		metadata := base64.StdEncoding.EncodeToString(machine.AppendNumbers([]byte{1}, s.In.Time))
+		r.tasks[0].committed[tp] = groupmember.Offset{At: int64(len(r.logs[tp])), Metadata: metadata}
 		r.withoutIdleNulls("out", s.results())
 		r.followWindows(s)
 		for _, store := range r.layout.Plan.Stores {
