@@ -99,7 +99,7 @@ func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Wind
 	f *formats[K, A], w span, delay, javaLag int64, bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
 	r := &windowRows[K, A]{rows: openRows(st, s, f), span: w, node: out.node, clock: st.Clock(out.node),
 		next: openOutlet(st, &out.out)}
-	r.closed = -1
+	r.sent, r.closed = -1, -1
 	found := st.Keep(s, &r.clock.Seen, &r.clock.Now, &r.sent, &r.closed)
 	switch {
 	case found:
