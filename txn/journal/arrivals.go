@@ -2,114 +2,200 @@ package journal
 
 import (
 	"context"
-	"maps"
+	"errors"
+	"fmt"
+	"slices"
 	"sync"
+	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 )
 
-// arrivals are the rows that this process has committed as a guest. A row is in Kafka once it is deleted, so one query
-// for each member serves all calls that wait.
+// A call learns that Kafka has its records from the sender, if that is in the same process. Otherwise it sees its rows
+// go. That proves nothing if the database may have gone back, or if an operator may have deleted a held row. Only a
+// receipt does then.
+
+// arrivals are the calls that wait for Kafka.
 type arrivals struct {
+	due, doubtsDue chan struct{} // wake watchArrivals, and settleDoubts
+
 	mu    sync.Mutex
-	last  map[int]int64           // the highest row in each member, until it is gone
-	waits map[chan struct{}]place // closed when that row is gone
+	calls map[sending.ID]*arrival // by each of its rows
 }
 
-// add notes a committed row.
-func (a *arrivals) add(p place) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.last[p.member] = max(a.last[p.member], p.n)
+// arrival is one waiting call. Its rows go together, but a savepoint may have taken any of them back.
+type arrival struct {
+	ids   []sending.ID
+	began time.Time     // before its commit
+	over  chan struct{} // closed when err is set
+
+	// These are under arrivals.mu.
+	era     string // in which the database has last had its rows
+	held    string // the latest reason that they were held for
+	inDoubt bool   // they are gone, and only a receipt can tell why
+	err     error
 }
 
-func (a *arrivals) watch(p place) (sent chan struct{}, stop func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	sent = make(chan struct{})
-	a.waits[sent] = p
-	a.last[p.member] = max(a.last[p.member], p.n) // it may be gone already, and the call must still be told
-	return sent, func() {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		delete(a.waits, sent)
+var errNoReceipt = fmt.Errorf("%w: the rows of the call are gone, and no receipt was found for them; "+
+	"the database may have gone back, or someone has deleted them", ErrOutcomeUnknown)
+
+func newArrivals() arrivals {
+	return arrivals{due: make(chan struct{}, 1), doubtsDue: make(chan struct{}, 1), calls: map[sending.ID]*arrival{}}
+}
+
+func (s *arrivals) add(a *arrival) {
+	a.over = make(chan struct{})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range a.ids {
+		s.calls[id] = a
+	}
+	poke(s.due)
+	if a.inDoubt {
+		poke(s.doubtsDue)
 	}
 }
 
-// list returns copies. A query says nothing of a row that is committed after its start.
-func (a *arrivals) list() (last map[int]int64, waits map[chan struct{}]place) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return maps.Clone(a.last), maps.Clone(a.waits)
+// finish ends a wait, unless it has ended. The caller holds s.mu.
+func (s *arrivals) finish(a *arrival, err error) {
+	if s.calls[a.ids[0]] != a {
+		return
+	}
+	for _, id := range a.ids {
+		delete(s.calls, id)
+	}
+	a.err = err
+	close(a.over)
 }
 
-// found notes a member's first row, or 0, from a query that began after list. It reports whether a wait has ended.
-func (a *arrivals) found(last place, waits map[chan struct{}]place, first int64) (progress bool) {
-	gone := func(p place) bool { return p.member == last.member && (first == 0 || first > p.n) }
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for sent, p := range waits {
-		if gone(p) {
-			delete(a.waits, sent)
-			close(sent)
-			progress = true
+// sent notes rows that a receipt names.
+func (s *arrivals) sent(ids []sending.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range ids {
+		if a := s.calls[id]; a != nil {
+			s.finish(a, nil)
 		}
 	}
+}
 
-	for _, p := range a.waits {
-		if p.member == last.member {
-			return progress
+// list returns the calls that are in doubt, or the others.
+func (s *arrivals) list(inDoubt bool) (all []*arrival) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, a := range s.calls {
+		if id == a.ids[0] && a.inDoubt == inDoubt {
+			all = append(all, a)
 		}
 	}
-	if gone(last) && a.last[last.member] == last.n {
-		delete(a.last, last.member)
+	return all
+}
+
+// saw notes which rows of the calls a snapshot has, and reports whether any call has none left.
+func (s *arrivals) saw(calls []*arrival, left map[sending.ID]string, era string) (anyGone bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range calls {
+		at := slices.IndexFunc(a.ids, func(id sending.ID) bool { _, has := left[id]; return has })
+		switch {
+		case at >= 0:
+			a.era, a.held = era, left[a.ids[at]]
+		case a.era == era && a.held == "":
+			s.finish(a, nil)
+		default:
+			a.inDoubt = true
+			poke(s.doubtsDue)
+		}
+		anyGone = anyGone || at < 0
 	}
-	return progress
+	return anyGone
 }
 
-func (a *arrivals) idle() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.last) == 0
+// giveUp ends a wait for cause, and returns the call's result. trouble may be nil.
+func (s *arrivals) giveUp(a *arrival, cause, trouble error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a.held != "" {
+		trouble = errors.New("its rows are held: " + a.held)
+	}
+	switch {
+	case a.inDoubt:
+		s.finish(a, errNoReceipt)
+	case trouble != nil: // as text, so that no error of another call can make a program repeat this one
+		s.finish(a, fmt.Errorf("%w: %w; %v", ErrPending, cause, trouble))
+	default:
+		s.finish(a, fmt.Errorf("%w: %w", ErrPending, cause))
+	}
+	return a.err
 }
 
-// awaitArrival waits until a guest's row is in Kafka.
-func (j *Journal) awaitArrival(ctx context.Context, p place) error {
-	sent, stop := j.arrivals.watch(p)
-	defer stop()
-	poke(j.arrivalsDue)
+// await waits until Kafka has the records of a call.
+func (j *Journal) await(ctx context.Context, a *arrival) error {
+	j.arrivals.add(a)
+	poke(j.rowsDue)
 	select {
-	case <-sent:
-		return nil
+	case <-a.over:
+		return a.err
 	case <-ctx.Done():
+		return j.arrivals.giveUp(a, context.Cause(ctx), j.trouble())
 	}
-	s := j.hosted.Load()
-	if s == nil || s.life.Err() != nil {
-		s = j.current()
-	}
-	return s.pending(context.Cause(ctx))
 }
 
-// firstArrivalPoll is the round of polls at which a row can be in Kafka.
-const firstArrivalPoll = 4
-
-// watchArrivals polls often while a call or Close waits, and otherwise only to forget the rows that are gone.
+// watchArrivals makes one query for all waiting calls.
 func (j *Journal) watchArrivals() {
-	for round := firstArrivalPoll; j.life.Err() == nil; round++ {
-		last, waits := j.arrivals.list()
-		for number, n := range last {
-			first, err := j.db.first(j.life, j.name, number)
-			if !j.failed("look for sent rows", err) && j.arrivals.found(place{number, n}, waits, first) {
-				round = firstArrivalPoll
-			}
+	for pause := sending.MinPoll; j.life.Err() == nil; pause = min(pause*5/4, sending.MaxPoll) {
+		if j.sends.Load() { // the sender tells the calls
+			pause = sending.MaxPoll
 		}
-
-		pause := polls.Exact(round)
-		if len(waits) > 0 || j.closing() {
-			_ = wait.Sleep(j.life, pause)
+		rest(j.life, pause, nil)
+		calls := j.arrivals.list(false)
+		if len(calls) == 0 {
+			rest(j.life, time.Hour, j.arrivals.due)
+			pause = sending.MinPoll
 			continue
 		}
-		round = firstArrivalPoll
-		sleepUntilDue(j.life, j.arrivalsDue, 0, j.cfg.step())
+
+		var ids []sending.ID
+		for _, a := range calls {
+			ids = append(ids, a.ids...)
+		}
+		left, era, err := j.db.left(j.life, j.name, ids)
+		if !j.failed("look for sent rows", err) && j.arrivals.saw(calls, left, era) {
+			pause = sending.MinPoll
+		}
+	}
+}
+
+// clockSkew is how far the sender's clock, which dates the receipts, may be behind. Beyond it, the result is unknown.
+const clockSkew = time.Minute
+
+// settleDoubts searches the receipts for all calls that are in doubt. It waits for new ones too, because the sender
+// may have read the rows before the database lost them.
+func (j *Journal) settleDoubts() {
+	for j.life.Err() == nil {
+		calls := j.arrivals.list(true)
+		if len(calls) == 0 {
+			rest(j.life, time.Hour, j.arrivals.doubtsDue)
+			continue
+		}
+		first := slices.MinFunc(calls, func(a, b *arrival) int { return a.began.Compare(b.began) })
+		ctx, cancel := context.WithTimeout(j.life, max(j.cfg.valid(), openPatience))
+		_ = j.kafka.receiptsSince(ctx, first.began.Add(-clockSkew), func(r receipt) bool { // a failure finds nothing
+			j.arrivals.sent(r.rows)
+			return slices.ContainsFunc(calls, (*arrival).waits)
+		})
+		cancel()
+		for _, a := range calls {
+			_ = j.arrivals.giveUp(a, nil, nil)
+		}
+	}
+}
+
+func (a *arrival) waits() bool {
+	select {
+	case <-a.over:
+		return false
+	default:
+		return true
 	}
 }

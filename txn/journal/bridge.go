@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
 
-func init() { driver.Bridge = bridge{} }
+func init() { driver.Core = bridge{} }
 
 // bridge has the calls of the module pgxjournal. Its methods are as fixed as package driver.
 type bridge struct{}
@@ -32,8 +32,18 @@ func (bridge) Pipe(ctx context.Context, j *Journal, c *consumer.Consumer,
 }
 
 func (bridge) Commit(ctx context.Context, j *Journal, tx driver.Tx, records []producer.Record, opts []DoOption) error {
-	return j.commitGiven(ctx, sqlTransaction{tx, j.dialect}, records, opts...)
+	return j.commitGiven(ctx, sqlTransaction{tx, j.dialect}, 0, records, opts...)
 }
+
+func (bridge) Add(ctx context.Context, j *Journal, exec driver.Exec, records []producer.Record) error {
+	return j.add(ctx, sqlInserter{exec, j.dialect}, 0, records)
+}
+
+// Occupy lets Submit postpone its inserts while a query has the connection. release makes them, and may be called again.
+func (bridge) Occupy(tx *Tx) (release func()) { return tx.occupy() }
+
+// Owns reports whether Do or Pipe of this journal has begun tx.
+func (bridge) Owns(j *Journal, tx *Tx) bool { return tx.j == j }
 
 // Begun returns the transaction that the pool has begun for Do or Pipe.
 func (bridge) Begun(tx *Tx) driver.Tx { return tx.t.(sqlTransaction).Tx }

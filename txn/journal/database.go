@@ -3,143 +3,88 @@ package journal
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 )
 
 // Database is a database with the tables of the journal. Postgres, SQLite and pgxjournal.Postgres make one.
 type Database struct {
-	names   names
 	store   backend
 	dialect dialect // for transactions that the program has begun
 	pgx     bool    // the store begins transactions of pgx
 }
 
-// names is what Open needs of a database. After either call, the database may end a transaction of the store that is
-// idle for that long.
+// backend is what the journal needs of a database. Its methods are safe for concurrent use. After an error, a change
+// may or may not have been made.
+type backend struct {
+	names
+	writerStore
+	senderStore
+	predecessor
+}
+
+// names is the registry of journals.
 type names interface {
-	// register adds a journal name, and returns the values that were registered first.
-	register(ctx context.Context, name string, r registration, idle time.Duration) (registration, error)
-	// registered returns the zero value for a new name.
-	registered(ctx context.Context, name string, idle time.Duration) (registration, error)
-	// lacksRight returns the GRANT that raise needs, or "" if the role has it.
-	lacksRight(ctx context.Context) (grant string, err error)
+	// check fails if a table or a right is missing. Afterwards the database may end a transaction of the journal's own
+	// that is idle for that long.
+	check(ctx context.Context, idle time.Duration) error
+	// register adds a name, and returns the values that were registered first. An empty cluster is filled in later.
+	register(ctx context.Context, name string, r registration) (registration, error)
+	// origin begins with the name's mark. The rest differs for each copy of the tables, and may change with a restart.
+	origin(ctx context.Context, name string) (string, error)
 }
 
 // registration is what the database knows of a journal name.
 type registration struct {
-	cluster string // the id of its Kafka cluster
+	cluster string // the id of its Kafka cluster; empty until a process has reached one
 	mark    string // a random text that distinguishes these tables from recreated ones
 }
 
-// member is one sender slot of a journal. Each process holds one, and sends with its transactional id.
-type member struct {
-	name       string
-	number     int
-	generation int64  // goes up when another process takes the member
-	holder     string // its process; a copy of the database, or a restored one, can issue the same generation
-}
-
-// memberLease is a member's lease, as other processes see it.
-type memberLease struct {
-	member
-	released bool // no process holds it
-	expired  bool // its process has not renewed it in time
-}
-
-// waitingRows is the backlog of one member.
-type waitingRows struct {
-	rows   int
-	oldest time.Duration
-}
-
-// store is what the journal needs of a database. Its methods are safe for concurrent use. After an error, a change may
-// or may not have been made.
-type store interface {
-	members(ctx context.Context, name string) ([]memberLease, error)
-	// take raises the member's generation to m.generation, if it is one less; generation 1 creates the member. It waits
-	// for all transactions that inserted rows with the old generation. top is a number above those of their rows.
-	take(ctx context.Context, m member, lease time.Duration) (top int64, ok bool, err error)
-	// renew prolongs the lease. ok is false if the member has another generation or holder.
-	renew(ctx context.Context, m member, lease time.Duration) (ok bool, err error)
-	// release ends the member's lease. With unsent, other processes must send its remaining rows.
-	release(ctx context.Context, m member, unsent bool) error
-	// current reports whether the member still has this generation and holder.
-	current(ctx context.Context, m member) (bool, error)
-
+// writerStore serves Do, Commit, Pipe and Close.
+type writerStore interface {
 	begin(ctx context.Context) (transaction, error)
-	// landed reports whether a row n was committed. If its transaction is still open, landed waits for it to end.
-	landed(ctx context.Context, m member, n int64) (bool, error)
-	// rows returns the first rows with from < n <= upTo, at most limit of them. It may stop after maxBatch bytes.
-	rows(ctx context.Context, m member, from, upTo int64, limit int) ([]row, error)
-	// older returns, for each row with from < n <= upTo, the last rows of other members that have one of its keys and a
-	// lower number.
-	older(ctx context.Context, m member, from, upTo int64) (map[int64][]place, error)
-	// first returns the lowest number of the member's rows, 0 if there are none.
-	first(ctx context.Context, name string, number int) (int64, error)
-	// backlog counts the rows of each member.
-	backlog(ctx context.Context, name string) (map[int]waitingRows, error)
-	// clear deletes rows that are in Kafka, if the member is current. Otherwise those numbers may be of newer rows.
-	clear(ctx context.Context, m member, upTo int64) error
-
+	// fate returns what the database knows of a transaction whose COMMIT has failed with cause.
+	fate(ctx context.Context, name string, t trace, cause error) (fate, error)
+	// left returns those of the rows that the table has, each with the reason why it is held, and the snapshot's era.
+	left(ctx context.Context, name string, ids []sending.ID) (held map[sending.ID]string, era string, err error)
+	// hasRows reports whether the table has a row with an id between the two.
+	hasRows(ctx context.Context, first, last sending.ID) (bool, error)
+	// writers identifies the open transactions that write to the journal's tables. A database without a network returns
+	// errors.ErrUnsupported.
+	writers(ctx context.Context) ([]string, error)
 	// owner returns the group that first read a topic, and registers this group if there is none. inherited is true if
 	// this call gave it positions that named no group.
 	owner(ctx context.Context, name, topic, group string) (owner string, inherited bool, err error)
 }
 
-// recovery is what the journal needs to get over a failover of the database.
-type recovery interface {
-	// lastNumbers returns the number that was drawn last, or less, and the highest one of the name's rows.
-	lastNumbers(ctx context.Context, name string) (last, stored int64, err error)
-	// raise draws a number. If that is not above known, or with toClock, it moves the sequence up to the database's clock
-	// in microseconds, and above known. last is where the sequence is then. Without the right, raise only draws.
-	raise(ctx context.Context, known int64, toClock bool) (drawn, last int64, err error)
-	// draw uses up so many numbers.
-	draw(ctx context.Context, count int64) (last int64, err error)
-	// writers identifies the open transactions that write to the journal's tables. A database without a network returns
-	// errors.ErrUnsupported.
-	writers(ctx context.Context) ([]string, error)
+// trace identifies a database transaction that has inserted a row.
+type trace struct {
+	// era changes whenever the database may have gone back: with a restart, a crash, a promotion or a restore.
+	era string
+	xid int64 // 0 in SQLite
 }
 
-// backend is a database, as a running journal uses it.
-type backend struct {
-	store
-	recovery
-	offerStore
-}
+// fate is how a transaction has ended.
+type fate int
 
-// entry is what a transaction adds to the journal.
-type entry struct {
-	member
-	keys    []int64
-	records []byte
-	idle    time.Duration // the database may end the transaction if no commit follows within this time
+const (
+	fateUnknown fate = iota
+	fateOpen
+	fateCommitted
+	fateRolledBack
+)
 
-	// unused returns n, or the next number that no call has had. It is for a database whose rollback undoes the counter.
-	unused func(n int64) int64
+// inserter is a database transaction that takes rows. Their numbers are in the order of commits.
+type inserter interface {
+	// insert adds a row if the origin of the transaction's database begins with r.origin. With t, it fills that in.
+	insert(ctx context.Context, r row, t *trace) (ok bool, err error)
 }
 
 // transaction is a database transaction of Do or Commit.
 type transaction interface {
-	// insert adds the row of the transaction. The database chooses its number: higher than any that is committed. The
-	// result lists other members' last committed rows with one of the keys, if the transaction can see them. ok is
-	// false, and nothing inserted, if the member has another generation or holder.
-	insert(ctx context.Context, e entry) (r row, ok bool, err error)
-	// raiseToClock is raise with toClock. The database may end the transaction if it is then idle for that long.
-	raiseToClock(ctx context.Context, idle time.Duration) error
-	// checkDeferred runs the deferred constraints now, so that Commit need not wait for their locks. It may leave
-	// them, or a violation, to Commit. The database may end the transaction if it is then idle for that long.
-	// If it sees a member of the holder, enter no longer needs one.
-	checkDeferred(ctx context.Context, name, holder string, idle time.Duration) error
-	// enter returns the offers, unless the transaction sees no member of this holder. If there is one, awaitGuests waits
-	// for the transaction from now on, and the database may end it if it is idle for that long. The error may be
-	// errOldSnapshot.
-	enter(ctx context.Context, name, holder string, idle time.Duration) ([]offer, error)
-	// insertAsGuest is insert for an offer that enter has returned. ok is false, and nothing inserted, if that has ended.
-	insertAsGuest(ctx context.Context, e entry) (r guestRow, ok bool, err error)
-	// holds reports whether the transaction sees any member of this holder.
-	holds(ctx context.Context, name, holder string) (bool, error)
+	inserter
 	// advance moves a position forward. ok is false if it is there already. Others who move the same position wait
 	// until the transaction ends. If the position is below expected, it stays, and the error is a forgotten.
 	advance(ctx context.Context, name string, to position, expected int64) (ok bool, err error)
@@ -150,24 +95,103 @@ type transaction interface {
 	sqlTx() *sql.Tx
 }
 
+// senderStore serves the sender, its election and Health.
+type senderStore interface {
+	// lease returns the zero value if no process has one that is valid.
+	lease(ctx context.Context, name string) (lease, error)
+	// setLease writes a lease, unless another process has a valid one. With takes, it also replaces one that yields.
+	setLease(ctx context.Context, name string, l lease, valid time.Duration, takes bool) (ok bool, err error)
+
+	// claim gives the name's bookmark a new stamp, and returns it. It makes a bookmark if there is none.
+	claim(ctx context.Context, name string, stamp int64) (bookmark, error)
+	// read fails with errMoved unless the snapshot of its page has the stamp.
+	read(ctx context.Context, name string, stamp int64, r sending.Read) (sending.Page, error)
+	// settle makes a change as a whole. It fails with errMoved, and changes nothing, unless the bookmark has the stamp.
+	settle(ctx context.Context, name string, stamp int64, c change) error
+	// numbering identifies the open transactions that have drawn a number.
+	numbering(ctx context.Context) ([]string, error)
+	// ids returns those of the name's rows, or nil if it has more than most.
+	ids(ctx context.Context, name string, most int) (map[sending.ID]bool, error)
+	// backlog fills in Rows, Oldest, Held and MayRepeat.
+	backlog(ctx context.Context, name string) (Health, error)
+}
+
+// errMoved means that the table may have rows that are sent, or holds that the sender does not know.
+var errMoved = errors.New("the database has gone back, or another process has begun to send")
+
+// lease says which process sends. It only keeps two from wasting each other's work: no row is lost or repeated without it.
+type lease struct {
+	holder  string
+	yields  bool   // the holder cannot send, so a process that reaches Kafka may take over
+	trouble string // the holder's, for the other processes to report
+}
+
+// bookmark is the database's position in the topic of receipts. The table has no row that a receipt before it names.
+// That holds for each state of the database, so also for a backup and for a lagging replica.
+type bookmark struct {
+	stamp     int64 // differs after each change of a sender, so it identifies the holds too
+	next      int64 // the offset after the last receipt that is applied; 0 if there is none
+	receipt   int64 // that receipt's id, by which a recreated topic is told from the former
+	mayRepeat int64 // for Health
+}
+
+// change is one write of the sender.
+type change struct {
+	to   bookmark
+	sent []sending.ID // the rows to delete
+	hold []sending.Mark
+}
+
+// predecessor is the rows that releases up to v0.7.0 have stored.
+type predecessor interface {
+	// running returns the processes of those releases that have a valid lease.
+	running(ctx context.Context, name string) ([]string, error)
+	// awaitEnd waits until their leases have expired. It returns those that renew them instead.
+	awaitEnd(ctx context.Context, name string) ([]string, error)
+	// abandoned reports whether takeOver has work to do.
+	abandoned(ctx context.Context, name string) (bool, error)
+	// takeOver moves the unsent rows of ended processes into the outbox, before all others.
+	takeOver(ctx context.Context, j *Journal) error
+}
+
 // kafka is what the journal needs of Kafka.
 type kafka interface {
-	// take fences all other processes from sending as the member. It ends a transaction that one of them has left open.
-	take(ctx context.Context, m member) (link, error)
-	// reach returns nil when a broker of the journal's cluster has responded.
-	reach(ctx context.Context) error
-	// cutOff reports whether this process keeps failing to connect to a broker of the cluster.
-	cutOff() bool
+	// cluster returns the id of the cluster.
+	cluster(ctx context.Context) (string, error)
+	// prepare creates the topic of receipts, or checks its settings.
+	prepare(ctx context.Context) error
+	// fence keeps all other processes from sending. It ends a transaction that one of them has left open.
+	fence(ctx context.Context) (link, error)
+	// firstOffset returns the offset at which the topic of receipts begins.
+	firstOffset(ctx context.Context) (int64, error)
+	// receipts calls each for the committed receipts from an offset, until it returns false. It waits for new ones.
+	receipts(ctx context.Context, from int64, each func(receipt) bool) error
+	// receiptsSince is receipts from a time.
+	receiptsSince(ctx context.Context, from time.Time, each func(receipt) bool) error
+	// witnesses fences a member of the predecessor. It returns the last row that the member has sent to each topic.
+	witnesses(ctx context.Context, member int, mark string) (map[string]int64, error)
+	// cutOff reports whether this process cannot connect to a broker, or gets no response within the limit.
+	cutOff(ctx context.Context, limit time.Duration) bool
 	// trouble returns why no broker responds. It returns nil if one does, or if that is not known.
 	trouble() error
 }
 
-// link is a transactional session of a member.
+// link is the sender's transactional session.
 type link interface {
-	// witnesses returns the last row number that Kafka has committed with records of each topic that has one.
-	// Without topics, it returns those of all topics.
-	witnesses(ctx context.Context, topics []string) ([]int64, error)
-	// send commits the records and the number in one transaction.
-	send(ctx context.Context, records []producer.Record, n int64) error
+	// learn waits until the metadata says whether each topic of the units exists. It calls waiting if that takes long.
+	learn(ctx context.Context, units []sending.Unit, waiting func(error)) error
+	// absent returns what the metadata says now.
+	absent() sending.Absent
+	// commit writes the units and their receipts in one transaction, and returns the last receipt without its rows.
+	// After a rejection, nothing is committed and the session continues.
+	commit(ctx context.Context, units []sending.Unit) (receipt, error)
 	close()
 }
+
+// rejection is an error that the same record would get again.
+type rejection struct {
+	reason string // the same for all records with this cause
+	denied string // the topic, if it rejects all records
+}
+
+func (r rejection) Error() string { return r.reason }

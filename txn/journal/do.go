@@ -1,13 +1,14 @@
 package journal
 
 import (
-	"bytes"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // Do commits the changes of f in the database and the records of f in Kafka, both or neither; ErrPending means both,
@@ -15,7 +16,7 @@ import (
 //
 //	nil                                         both are committed
 //	errors.Is(err, journal.ErrPending)          the database has committed, and Kafka follows; do not repeat the call
-//	errors.Is(err, journal.ErrOutcomeUnknown)   the database did not respond to the commit; it is both or neither
+//	errors.Is(err, journal.ErrOutcomeUnknown)   the database did not respond to the commit, or may have lost it
 //	any other error                             neither
 //
 // Do rolls back if f returns an error or panics. Any number of calls may run at the same time. Records with the same
@@ -33,28 +34,60 @@ func (j *Journal) do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 		return err
 	}
 	defer leave()
-	if err := j.awaitSender(ctx); err != nil { // before the transaction begins: it may take a while
+	tx := j.newTx(ctx)
+	defer tx.abort(nil)
+	if tx.t, err = j.db.begin(tx.life); err != nil {
 		return err
 	}
-	life, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	t, err := j.db.begin(life)
-	if err != nil {
-		return err
-	}
-	defer t.Rollback() // after Commit it does nothing
-	tx := &Tx{Tx: t.sqlTx(), t: t, j: j, life: life, abort: abort}
+	defer tx.t.Rollback() // after Commit it does nothing
+	tx.Tx = tx.t.sqlTx()
 	if err := f(ctx, tx); err != nil {
 		return err
-	}
-	if tx.refused != nil { // f has ignored the error of Submit
-		return tx.refused
 	}
 	return j.commit(ctx, tx, opts)
 }
 
-// commitAlone commits a transaction without records. It has no row to look up, so only an explicit error of the
-// database proves a rollback.
+// Commit is [Journal.Add] and the commit of a transaction that you have begun. Unlike those two, it has the results of
+// [Journal.Do]: it finds out whether a commit without a response took effect, and waits for Kafka.
+//
+//	tx, err := db.BeginTx(ctx, nil)
+//	defer tx.Rollback()
+//	_, err = tx.ExecContext(ctx, `INSERT INTO orders ...`)
+//	err = j.Commit(ctx, tx, []producer.Record{{Topic: "orders", Key: id, Value: order}})
+//
+// Commit always ends tx: it rolls back if it cannot commit, or if Add would refuse tx or a record. Without records,
+// Commit only commits tx, wherever it belongs.
+func (j *Journal) Commit(ctx context.Context, tx *sql.Tx, records []producer.Record, opts ...DoOption) error {
+	if tx == nil {
+		return errNilTx
+	}
+	return j.commitGiven(ctx, sqlTransaction{newStdTx(tx), j.dialect}, j.units.of(tx), records, opts...)
+}
+
+func (j *Journal) commitGiven(ctx context.Context, t transaction, unit int64, records []producer.Record, opts ...DoOption) error {
+	defer t.Rollback() // after Commit it does nothing
+	ctx, leave, err := j.enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	tx := j.newTx(ctx)
+	defer tx.abort(nil)
+	tx.t = t
+	if len(records) > 0 {
+		r, err := j.newRow(unit, records)
+		if err != nil {
+			return err
+		}
+		if err := j.insertGiven(ctx, t, r, &tx.trace); err != nil {
+			return err
+		}
+		tx.ids = append(tx.ids, r.id)
+	}
+	return j.commit(ctx, tx, opts)
+}
+
+// commitAlone commits a transaction without records. Only an explicit error of the database proves its rollback.
 func commitAlone(t transaction) error {
 	err := t.Commit()
 	if err == nil || refusesCommit(err) {
@@ -63,209 +96,62 @@ func commitAlone(t transaction) error {
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 }
 
-// commit inserts the journal row and commits. The insert comes last, so that an earlier transaction on the same data
-// has a lower row number.
 func (j *Journal) commit(ctx context.Context, tx *Tx, opts []DoOption) error {
-	if len(tx.records) == 0 {
+	if err := tx.finish(); err != nil {
+		return err
+	}
+	if len(tx.ids) == 0 {
 		return commitAlone(tx.t)
 	}
 	var o doOptions
 	for _, f := range opts {
 		f(&o)
 	}
-	slices.Sort(tx.keys)
-	keys := slices.Compact(tx.keys)
 
-	if err := j.commitAsGuest(ctx, tx, keys, o); !errors.Is(err, errNoOffer) {
-		return err
-	}
-
-	s, t := j.newTicket()
-	unguard := j.guard(tx.abort) // all later rows wait for the ticket
-	defer unguard()
-	unused := func(n int64) int64 { return s.unused(t, n) }
-	r, ok, err := s.insert(tx, entry{s.member, keys, tx.records, j.cfg.valid(), unused})
-	if err != nil {
-		s.rolledBack(t)
-		return j.insertFailed(tx, err)
-	}
-	if !ok {
-		s.rolledBack(t)
-		return j.memberMissing(ctx, tx, s)
-	}
-	if !s.numbered(t, r) {
-		s.rolledBack(t)
-		j.wentBack(fmt.Sprintf("it has issued the row number %d again", r.n))
-		return errors.Join(errWentBack, j.numbers.trouble())
-	}
-
-	w := &waiting{s: s, t: t, row: r}
-	err = explain(tx.life, tx.t.Commit())
+	a := &arrival{ids: tx.ids, began: time.Now(), era: tx.trace.era}
+	unguard := j.guard(tx.abort)
+	cause := explain(tx.life, tx.t.Commit())
 	unguard()
-	if err == nil {
-		w.committed()
-	} else if refusesCommit(err) {
-		s.rolledBack(t)
-		return err
-	} else if err = w.find(ctx, err); err != nil {
-		return err
+	if cause != nil {
+		if err := j.findOut(ctx, tx.trace, a, cause); err != nil {
+			return err
+		}
 	}
-	if o.noWait {
+	if o.noWait && !a.inDoubt {
+		poke(j.rowsDue)
 		return nil
 	}
-	return w.wait(ctx)
-}
-
-// waiting is a row that a call of Do waits for, until it is in Kafka.
-type waiting struct {
-	s   *sender
-	t   *ticket
-	row row
-}
-
-func (w *waiting) committed() { w.s.committed(w.t, w.row) }
-
-// find finds out whether a database commit that failed with cause was applied after all. All rows with higher numbers
-// wait for the result.
-func (w *waiting) find(ctx context.Context, cause error) error {
-	found := make(chan error, 1)
-	w.s.j.calls.Add(1)
-	go func() { // ends when the database responds, or with the journal
-		defer w.s.j.calls.Add(-1)
-		found <- w.lookUp(cause)
-	}()
-	select {
-	case err := <-found:
-		return err
-	case <-ctx.Done():
+	err := j.await(ctx, a)
+	if cause != nil && errors.Is(err, ErrOutcomeUnknown) {
 		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 	}
+	return err
 }
 
-func (w *waiting) lookUp(cause error) error {
-	s := w.s
-	for {
-		there, err := s.j.db.landed(s.j.life, s.member, w.row.n)
-		ours := false
-		if err == nil {
-			ours, err = s.j.db.current(s.j.life, s.member)
-		}
-		if err == nil && there && !ours { // the new holder may have got the same number
-			there, err = w.isStored()
-		}
+// findOut learns whether a COMMIT that has failed with cause took effect. It returns nil if so, and also after it has
+// left the call in doubt, for the receipts to decide.
+func (j *Journal) findOut(ctx context.Context, t trace, a *arrival, cause error) error {
+	if refusesCommit(cause) {
+		return cause
+	}
+	for attempt := 1; ; attempt++ {
+		f, err := j.db.fate(ctx, j.name, t, cause)
 		switch {
 		case err != nil:
-			if wait.Sleep(s.j.life, maxPause) != nil {
-				return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
-			}
-		case there:
-			w.committed()
+		case f == fateCommitted:
 			return nil
-		case ours:
-			s.rolledBack(w.t)
+		case f == fateRolledBack:
 			return cause
-		default: // the member's new holder may have sent the row and deleted it
-			s.stop(errLost)
-			s.rolledBack(w.t)
+		case f == fateUnknown:
+			if left, era, err := j.db.left(ctx, j.name, a.ids); err == nil {
+				a.era, a.inDoubt = era, len(left) == 0
+				return nil
+			}
+		}
+		// The server keeps a transaction open for as long as it takes its client to be alive.
+		isStuck := f == fateOpen && time.Since(a.began) > 2*j.cfg.Lease
+		if isStuck || wait.Sleep(ctx, j.backoff(attempt)) != nil {
 			return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 		}
-	}
-}
-
-// isStored reports whether the row with this number has this call's records, down to their timestamps.
-func (w *waiting) isStored() (bool, error) {
-	s := w.s
-	rows, err := s.j.db.rows(s.j.life, s.member, w.row.n-1, w.row.n, 1)
-	return len(rows) == 1 && bytes.Equal(rows[0].records, w.row.records), err
-}
-
-// wait waits until the row is in Kafka.
-func (w *waiting) wait(ctx context.Context) error {
-	s := w.s
-	sent := make(chan struct{})
-	defer s.watch(w.row.n, func() { close(sent) })()
-	select {
-	case <-sent:
-		return nil
-	case <-ctx.Done():
-		return s.pending(context.Cause(ctx))
-	case <-s.life.Done():
-	}
-	if errors.Is(context.Cause(s.life), errHandedOver) { // follow polls for all calls
-		select {
-		case <-sent:
-			return nil
-		case <-ctx.Done():
-			return s.pending(context.Cause(ctx))
-		}
-	}
-	for round := 1; ; round++ { // the member is lost: poll until its new holder deletes the row
-		first, err := s.j.db.first(ctx, s.name, s.number)
-		if err == nil && (first == 0 || first > w.row.n) {
-			return nil
-		}
-		if err := wait.Sleep(ctx, polls.Exact(round)); err != nil {
-			return s.pending(err)
-		}
-	}
-}
-
-// pending returns ErrPending, with the reason why sending is blocked.
-func (s *sender) pending(cause error) error {
-	if trouble := s.obstacle(); trouble != nil {
-		return fmt.Errorf("%w: %w; Kafka: %w", ErrPending, cause, trouble)
-	}
-	return fmt.Errorf("%w: %w", ErrPending, cause)
-}
-
-// newTicket holds j.mu, so that a sender gets no ticket after it was replaced.
-func (j *Journal) newTicket() (*sender, *ticket) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	s := j.own
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t := s.q.enter()
-	t.floor = max(t.floor, j.numbers.floor())
-	return s, t
-}
-
-// The next methods call the queue's methods under s.mu.
-
-func (s *sender) unused(t *ticket, n int64) int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.q.unused(t, n)
-}
-
-func (s *sender) numbered(t *ticket, r row) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.q.numbered(t, r)
-}
-
-func (s *sender) rolledBack(t *ticket) {
-	s.mu.Lock()
-	s.q.rolledBack(t)
-	s.mu.Unlock()
-	poke(s.wake)
-}
-
-func (s *sender) committed(t *ticket, r row) {
-	s.j.numbers.used(r.n)
-	s.mu.Lock()
-	s.q.committed(t, r)
-	s.mu.Unlock()
-	poke(s.wake)
-}
-
-func (s *sender) watch(n int64, done func()) (stop func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.q.watch(n, done)
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.q.unwatch(n)
 	}
 }

@@ -1,69 +1,60 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	producerseam "github.com/ottla-kafka/ottla/producer/seam"
-	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Journal commits to a database and to Kafka. All methods may be called from any goroutine.
 type Journal struct {
-	db    backend
-	kafka kafka
-	name  string
-	cfg   Config
-	log   *slog.Logger
-	hasty bool // for tests; see queue.hasty
+	db      backend
+	dialect dialect // of the Database
+	pgx     bool    // of the Database
+	kafka   kafka
+	name    string
+	cfg     Config
+	log     *slog.Logger
 
-	dialect   dialect // of the Database
-	pgx       bool    // of the Database
-	holder    string  // of this journal's members
-	maxRecord int     // in bytes
+	life  context.Context // ends with Close
+	end   context.CancelCauseFunc
+	calls atomic.Int64   // running calls of Do, Commit and Add
+	work  sync.WaitGroup // goroutines
 
-	life       context.Context // ends with Close
-	end        context.CancelCauseFunc
-	calls      atomic.Int64   // running calls of Do and Commit
-	work       sync.WaitGroup // goroutines
-	memberLost chan struct{}  // wakes renewLeases when this process has lost its member
-	numbersDue chan struct{}  // wakes watchNumbers
-	numbers    numbers
-	positions  progresses
+	registered atomic.Pointer[registration]
+	origin     atomic.Pointer[string] // of the database, as the pool has last shown it
 
-	// These are for OneSender; see offer.go.
-	hostDue     chan struct{}          // wakes hostWhenNeeded
-	hosted      atomic.Pointer[sender] // of this process's latest offer
-	terms       atomic.Int64           // offers of this process whose rows it still sends
-	queryTime   queryTime              // only hostWhenNeeded uses it
-	arrivals    arrivals
-	arrivalsDue chan struct{} // wakes watchArrivals
+	// These are for the writers.
+	maxRecord int // in bytes
+	ids       rowIDs
+	units     units
+	arrivals  arrivals
+	positions progresses
 
-	sentRows, sentBatches atomic.Int64
+	// These are for the sender.
+	holder                 string        // of this journal's lease
+	rowsDue, electionDue   chan struct{} // wake the sender, and the election
+	firstResult            chan error    // tells Open whether Kafka refuses the sender
+	sends, hasLed          atomic.Bool   // now; at any time
+	status                 status
+	sentUnits, sentBatches atomic.Int64
 
 	mu       sync.Mutex
-	own      *sender
-	changed  wait.Signal      // notified when own changes
-	adopts   map[int]*sender  // senders for dead processes' members, by number; nil while being taken
-	extra    map[*sender]bool // the successor of own, and its predecessors whose rows are not sent yet; see handover.go
-	gaveUp   time.Time        // when this process last left rows to the others
 	closed   bool
 	warnings map[string]wait.Every // by message
-	joinErr  error                 // of the last attempt to join again
-
-	generations map[int]int64 // the highest that this process has had of each member; under mu
 
 	over     chan struct{} // closed when closeErr is set
 	closeErr error
@@ -73,9 +64,8 @@ type Journal struct {
 // Open joins the processes that share a name, or is the first of them. The name, such as "orders", belongs to one
 // database and one Kafka cluster. Open makes no tables; see PostgresSchema and SQLiteSchema.
 //
-// Open fails if it cannot reach Kafka, unless you pass [ConnectInBackground].
-//
-// If a process dies, the others, or the next Open, send its remaining rows within Lease.
+// Open fails if Kafka refuses the journal, or is another cluster. If Kafka is silent for 2 s, Open succeeds, so that
+// a process can start during an outage. Call client.Client.Ready first if a wrong address should stop the program.
 func Open(ctx context.Context, cl *client.Client, db Database, name string, opts ...Option) (*Journal, error) {
 	cfg := DefaultConfig()
 	for _, o := range opts {
@@ -88,27 +78,13 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	if err := cfg.validate(name); err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
-	ctx, cancel := context.WithCancelCause(ctx) // otherwise the session would be retried even after the client has closed
+	ctx, cancel := context.WithCancelCause(ctx) // Open waits for the database too, which does not know of the client
 	defer cancel(nil)
 	defer seam.Attach(cl, seam.Member, func(context.Context) error { cancel(client.ErrClosed); return nil })()
-	k, err := findCluster(ctx, cl, db.names, name, cfg)
+	j, err := open(ctx, db, newBrokers(cl, name, cfg), name, cfg, cl.Logger())
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
-	if grant, err := db.names.lacksRight(ctx); err == nil && grant != "" {
-		cl.Logger().Warn("kafka journal: this role cannot set the sequence, so new records can be lost after a failover "+
-			"or a restore of the database", "name", name, "remedy", grant)
-	}
-	if cfg.oneSender { // otherwise each call would fail
-		if _, err := db.store.offers(ctx, name); err != nil {
-			return nil, fmt.Errorf("journal %q: OneSender needs the table ottla_journal_position: %w", name, err)
-		}
-	}
-	j, err := open(ctx, db.store, k, name, cfg, cl.Logger(), false)
-	if err != nil {
-		return nil, err
-	}
-	j.dialect, j.pgx = db.dialect, db.pgx
 
 	j.mu.Lock() // a concurrent Close of the client must wait until detach is set
 	defer j.mu.Unlock()
@@ -118,93 +94,103 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	return j, nil
 }
 
-// findCluster checks the tables, and registers a new name with the client's cluster.
-func findCluster(ctx context.Context, cl *client.Client, db names, name string, cfg Config) (sessions, error) {
-	k := sessions{cl: cl, name: name, opts: []txn.Option{cfg.session()}}
-	if cfg.background {
-		r, err := db.registered(ctx, name, cfg.valid())
-		if err != nil {
-			return k, fmt.Errorf("journal %q: %w", name, err)
-		}
-		if r.mark != "" {
-			k.cluster, k.mark = r.cluster, r.mark
-			return k, nil
-		}
-	}
+// openPatience is how long Open waits for Kafka.
+const openPatience = 2 * time.Second
 
-	cluster, err := admin.New(cl).DescribeCluster(ctx)
-	if err != nil && cfg.background {
-		return k, fmt.Errorf("journal %q: the first Open of a name needs Kafka: %w", name, err)
-	}
-	if err != nil {
-		return k, fmt.Errorf("journal %q: %w", name, err)
-	}
-	r, err := db.register(ctx, name, registration{cluster.ID, rand.Text()}, cfg.valid())
-	if err != nil {
-		return k, fmt.Errorf("journal %q: %w", name, err)
-	}
-	k.mark = r.mark
-	return k, sameCluster(name, r.cluster, cluster.ID)
-}
-
-func open(ctx context.Context, db backend, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
-	if cfg.oneSender {
-		if err := db.distrust(ctx, name); err != nil {
-			return nil, fmt.Errorf("journal %q: %w", name, err)
-		}
-	}
-	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, holder: newHolder(), extra: map[*sender]bool{},
-		numbersDue: make(chan struct{}, 1), warnings: map[string]wait.Every{},
-		hostDue: make(chan struct{}, 1), arrivalsDue: make(chan struct{}, 1), generations: map[int]int64{},
-		arrivals:   arrivals{last: map[int]int64{}, waits: map[chan struct{}]place{}},
-		memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
+func open(ctx context.Context, db Database, k kafka, name string, cfg Config, log *slog.Logger) (*Journal, error) {
 	p := cfg.producer()
-	j.maxRecord = int(min(int64(producerseam.ExpectedRecordSize(p)), p.BufferMemory))
-	j.life, j.end = context.WithCancelCause(context.Background())
-	s, err := j.join(ctx)
-	if err != nil {
-		j.end(ErrClosed)
+	j := &Journal{db: db.store, dialect: db.dialect, pgx: db.pgx, kafka: k, name: name, cfg: cfg, log: log,
+		maxRecord: int(min(int64(producerseam.ExpectedRecordSize(p)), p.BufferMemory)), arrivals: newArrivals(),
+		holder: newHolder(), rowsDue: make(chan struct{}, 1), electionDue: make(chan struct{}, 1), firstResult: make(chan error, 1),
+		warnings: map[string]wait.Every{}, over: make(chan struct{}), detach: func() {}}
+	rand.Read(j.ids.writer[:])
+	j.registered.Store(&registration{mark: rand.Text()})
+	if err := j.db.check(ctx, cfg.valid()); err != nil {
 		return nil, err
 	}
-	j.work.Go(j.renewLeases)  // ends with j.life
-	j.work.Go(j.watchNumbers) // ends with j.life
-	j.work.Go(j.adopt)        // ends with j.life
-	if cfg.oneSender {
-		j.work.Go(j.hostWhenNeeded) // ends with j.life
-		j.work.Go(j.watchArrivals)  // ends with j.life
+	if running, err := j.db.awaitEnd(ctx, name); err != nil {
+		return nil, err
+	} else if len(running) > 0 {
+		return nil, errOlderRelease(running)
 	}
-	if cfg.givesWay() {
-		j.work.Go(j.handOverWhenStalled) // ends with j.life
+
+	brief, cancel := context.WithTimeout(ctx, openPatience)
+	defer cancel()
+	if err := j.meetKafka(ctx, brief); err != nil {
+		return nil, err
 	}
-	if cfg.background {
-		return j, nil
-	}
+	j.life, j.end = context.WithCancelCause(context.Background())
+	j.work.Go(j.elect)         // ends with j.life
+	j.work.Go(j.watchArrivals) // ends with j.life
+	j.work.Go(j.settleDoubts)  // ends with j.life
 	select {
-	case <-s.begun:
-		return j, nil
-	case <-ctx.Done():
-		trouble := s.obstacle()
-		j.abandon()
-		return nil, errors.Join(fmt.Errorf("journal %q: no transactional session with Kafka: %w", name, context.Cause(ctx)), trouble)
-	}
-}
-
-// mark returns the text that distinguishes the journal's tables from recreated ones.
-func (j *Journal) mark() string {
-	k, _ := j.kafka.(sessions)
-	return k.mark
-}
-
-// awaitSender waits until the journal has joined again, if another process has taken its member.
-func (j *Journal) awaitSender(ctx context.Context) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for j.own.life.Err() != nil {
-		if err := j.changed.Wait(ctx, &j.mu); err != nil {
-			return err
+	case err := <-j.firstResult:
+		if err != nil {
+			_ = j.stop(ctx)
+			return nil, err
 		}
+	case <-brief.Done():
+	}
+	return j, nil
+}
+
+// meetKafka registers the name, and checks what Kafka says before brief ends.
+func (j *Journal) meetKafka(ctx, brief context.Context) error {
+	cluster, met := j.kafka.cluster(brief)
+	if err := j.register(ctx, cluster); err != nil {
+		return err
+	}
+	if met == nil {
+		met = j.kafka.prepare(brief)
+	}
+
+	code, isCode := errors.AsType[errcode.Code](met)
+	switch {
+	case met == nil:
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case brief.Err() != nil, isCode && code.Retriable():
+		j.log.Warn("kafka journal: Kafka does not respond yet; records wait in the database until a process reaches it",
+			"name", j.name, "error", cmp.Or(j.kafka.trouble(), met))
+	default:
+		return met
 	}
 	return nil
+}
+
+// register ties the name to a cluster, which is empty if it is not known. It runs again before each session, because
+// a restore may have taken the registration away.
+func (j *Journal) register(ctx context.Context, cluster string) error {
+	before := j.registered.Load()
+	r, err := j.db.register(ctx, j.name, registration{cmp.Or(before.cluster, cluster), before.mark})
+	if err != nil {
+		return err
+	}
+	j.registered.Store(&r)
+	if cluster != "" && cluster != r.cluster {
+		return fmt.Errorf("it belongs to the Kafka cluster %s, and this client is connected to %s: "+
+			"correct the address, or take another name for it", r.cluster, cluster)
+	}
+	_, err = j.readOrigin(ctx)
+	return err
+}
+
+// mark distinguishes the journal's tables from recreated ones.
+func (j *Journal) mark() string { return j.registered.Load().mark }
+
+// began reports the result of the first attempt to send.
+func (j *Journal) began(err error) {
+	select {
+	case j.firstResult <- err:
+	default:
+	}
+}
+
+// isRefusal reports whether Kafka lacks an ACL.
+func isRefusal(err error) bool {
+	codes := []errcode.Code{errcode.TransactionalIdAuthorizationFailed, errcode.TopicAuthorizationFailed,
+		errcode.GroupAuthorizationFailed, errcode.ClusterAuthorizationFailed}
+	return slices.ContainsFunc(codes, func(c errcode.Code) bool { return errors.Is(err, c) })
 }
 
 // enter counts a call until leave. The context that it returns also ends with the journal.
@@ -222,111 +208,4 @@ func (j *Journal) enter(ctx context.Context) (_ context.Context, leave func(), e
 		cancel(nil)
 		j.calls.Add(-1)
 	}, nil
-}
-
-// Close waits until everything is in Kafka, and gives this process's place to others. It works when all contexts of the program have
-// ended, and takes at most client.CloseTimeout (30 s). Closing the client closes its journals first.
-//
-// The error says if records are left. It is then [ErrPending], unless the database fails too. The records are in the
-// database. The other processes send them, or the next Open.
-func (j *Journal) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), j.cfg.closeTimeout)
-	defer cancel()
-	return j.Shutdown(ctx)
-}
-
-// Shutdown is Close with a time limit of your own: the end of ctx.
-func (j *Journal) Shutdown(ctx context.Context) error {
-	j.mu.Lock()
-	first := !j.closed
-	j.closed = true
-	j.mu.Unlock()
-	if first {
-		j.closeErr = j.shutDown(ctx)
-		j.mu.Lock()
-		detach := j.detach
-		j.mu.Unlock()
-		detach()
-		close(j.over)
-		return j.closeErr
-	}
-	select {
-	case <-j.over:
-		return j.closeErr
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-func (j *Journal) shutDown(ctx context.Context) error {
-	poke(j.arrivalsDue)
-	if s := j.hosted.Load(); s != nil {
-		poke(s.guestsDue)
-	}
-	finished := func() bool { return j.calls.Load() == 0 && j.terms.Load() == 0 && j.idle() }
-	_ = j.await(ctx, func() bool { return finished() || j.life.Err() != nil })
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxPause)
-	defer cancel()
-	j.end(ErrClosed)
-	if err := j.await(last, func() bool { return j.calls.Load() == 0 }); err != nil {
-		return fmt.Errorf("journal %q: a function given to Do did not return when its ctx ended: %w", j.name, err)
-	}
-	j.work.Wait()
-	own := j.current()
-	own.work.Wait()
-
-	last, cancel = context.WithTimeout(context.WithoutCancel(ctx), maxPause) // the abort in Kafka may have used up the first
-	defer cancel()
-	if s := j.hosted.Load(); s != nil && errors.Is(context.Cause(s.life), ErrClosed) { // it had no time to hand over
-		_ = s.giveBack(last) // otherwise its lease runs out
-	}
-	if err := own.giveBack(last); err != nil {
-		return fmt.Errorf("journal %q: others take over what is left when the lease of this process ends (%s): %w", j.name, j.cfg.Lease, err)
-	}
-	if !j.idle() {
-		return fmt.Errorf("journal %q: %w: another process sends the rest, or the next Open", j.name, ErrPending)
-	}
-	return nil
-}
-
-// await polls ready until it is true or ctx ends. Only shutdown uses it.
-func (j *Journal) await(ctx context.Context, ready func() bool) error {
-	for !ready() {
-		if err := wait.Sleep(ctx, polls.First); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (j *Journal) current() *sender {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.own
-}
-
-// idle reports whether this process's own rows are sent.
-func (j *Journal) idle() bool {
-	j.mu.Lock()
-	all := slices.AppendSeq([]*sender{j.own}, maps.Keys(j.extra))
-	j.mu.Unlock()
-	return j.arrivals.idle() && !slices.ContainsFunc(all, func(s *sender) bool { return !s.idle() })
-}
-
-// idle reports whether all rows are in Kafka, or another process has taken them over.
-func (s *sender) idle() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.q.idle() || errors.Is(context.Cause(s.life), errLost)
-}
-
-// abandon ends the journal as if its process had been killed.
-func (j *Journal) abandon() {
-	j.mu.Lock()
-	j.closed = true
-	j.mu.Unlock()
-	j.end(ErrClosed)
-	_ = j.await(context.Background(), func() bool { return j.calls.Load() == 0 })
-	j.work.Wait()
-	j.current().work.Wait()
 }

@@ -12,14 +12,11 @@ import (
 
 // Config is the configuration of a journal.
 type Config struct {
-	// Lease is how long it may take until other processes send the rows of a dead one (10 s).
+	// Lease is how long it may take until another process replaces a dead sender (10 s).
 	Lease time.Duration
 	// Producer are options for the producer that sends the records, such as compression and the size limit.
 	Producer []producer.Option
 
-	background                   bool          // ConnectInBackground
-	oneSender                    bool          // OneSender
-	fromClock                    bool          // NumberFromClock
 	closeTimeout, requestTimeout time.Duration // the client's
 	seed                         uint64        // the client's
 }
@@ -27,47 +24,14 @@ type Config struct {
 // Option changes a Config.
 type Option func(*Config)
 
-// Lease sets how long it may take until other processes send the rows of a dead one (10 s).
+// Lease sets how long it may take until another process replaces a dead sender (10 s).
 func Lease(d time.Duration) Option { return func(c *Config) { c.Lease = d } }
 
-// Producer sets options of the producer that sends the records. Give all processes of a name the same ones: they send each other's records.
+// Producer sets options of the producer that sends the records. Give all processes of a name the same ones:
+// any of them may send.
 func Producer(opts ...producer.Option) Option {
 	return func(c *Config) { c.Producer = append(c.Producer, opts...) }
 }
-
-// ConnectInBackground lets a process start and stay in service while it cannot reach Kafka. Use it with [NoWait].
-//
-// Open then needs only the database, unless it is the first Open of the name: that one records the Kafka cluster. The
-// journal connects in the background, and sends nothing to another cluster. So a wrong address or login does not fail
-// Open. The log, the client's metrics and [Journal.Health] report it.
-//
-// If the process cannot send for half of [Lease], it leaves its rows to the other processes, and does so again for as
-// long as that lasts. Records with the same keys then wait for up to about twice Lease.
-func ConnectInBackground() Option { return func(c *Config) { c.background = true } }
-
-// NumberFromClock also protects the records of a process that starts after the database has gone back, as after a
-// restore from a backup. Without it, that needs a process that has kept running. Give it to all processes of a name.
-//
-// Each start then moves the row numbers up to the database's clock, in microseconds, and so does a lease that was not
-// renewed in time. So the offsets of the groups "journal-NAME-*" become about 1.8e15, for good, and for all names in
-// these tables: leave them out of sums of consumer lag. In PostgreSQL, the role needs UPDATE on the sequence
-// ottla_journal_number.
-func NumberFromClock() Option { return func(c *Config) { c.fromClock = true } }
-
-// OneSender lets one process send the records of all, so that processes with the same keys need not take turns. Use it
-// if several processes write one key more than about 20 times a second. Give it to all processes of a name; those
-// without it, and older releases, can run beside them.
-//
-// The processes choose the sender. It hands over when it closes, and when it cannot send for half of [Lease]. If it
-// dies, the records of all processes wait for up to Lease. While there is no sender, each process sends its own records.
-//
-// Each call costs one more round trip to the database, or two if PostgreSQL has deferrable constraints. The sender polls
-// for rows, so a record after a quiet period waits for up to 0.6 s. In PostgreSQL, the option has no effect on
-// transactions above READ COMMITTED.
-func OneSender() Option { return func(c *Config) { c.oneSender = true } }
-
-// givesWay reports whether a process that cannot send leaves its rows to the others.
-func (c Config) givesWay() bool { return c.background || c.oneSender }
 
 // session is the option for the transactional sessions. Rows are gathered already, so they need not linger.
 func (c Config) session() txn.Option {
@@ -88,13 +52,16 @@ func DefaultConfig() Config { return Config{Lease: 10 * time.Second} }
 // and to send.
 func (c Config) valid() time.Duration { return c.Lease / 2 }
 
-// step returns the interval between lease renewals, and between checks of the other members.
+// step returns the interval between lease renewals.
 func (c Config) step() time.Duration { return c.Lease / 6 }
+
+// poll returns the interval at which the other processes look at the lease. It is the delay when a sender closes.
+func (c Config) poll() time.Duration { return min(c.Lease/20, time.Second) }
 
 // minLease leaves enough time for slow renewals.
 const minLease = 600 * time.Millisecond
 
-// maxName keeps transactional ids short enough.
+// maxName keeps the transactional id and the topic of receipts short enough.
 const maxName = 200
 
 func (c Config) validate(name string) error {

@@ -1,14 +1,19 @@
 package journal
 
 import (
+	"bytes"
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"math"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 )
 
 // The column records of a row is a version, 1, and then for each record:
@@ -108,17 +113,84 @@ func (d *decoder) bytes() []byte {
 	return d.take(n - 1)
 }
 
-// keyOf hashes a record's journal name, topic and key, to find rows with the same key. It returns 0 without a key. A
-// collision only causes a needless wait.
-func keyOf(name string, r *producer.Record) int64 {
+// appendKey adds a record to the column keys, which has a hash of 8 bytes for each record with a key. The sender
+// reads it, so a row that it cannot decode still keeps its place. A collision only causes a needless wait.
+func appendKey(keys []byte, r *producer.Record) []byte {
 	if r.Key == nil {
-		return 0
+		return keys
 	}
 	h := fnv.New64a()
-	h.Write([]byte(name))
-	h.Write([]byte{0})
 	h.Write([]byte(r.Topic))
 	h.Write([]byte{0})
 	h.Write(r.Key)
-	return max(int64(h.Sum64()>>1), 1)
+	return h.Sum(keys)
+}
+
+// row is what one call of Submit or Add inserts.
+type row struct {
+	name          string // of the journal
+	id            sending.ID
+	keys, records []byte
+	unit          int64  // the same for all rows of one transaction, for a database that cannot tell
+	origin        string // see inserter
+}
+
+// rowIDs makes the ids of one Journal: six random bytes, a counter of five, and five bytes that are random for each id,
+// in case the process was cloned. The counter orders the rows of one transaction.
+type rowIDs struct {
+	writer  [6]byte
+	counter atomic.Uint64
+}
+
+func (g *rowIDs) next() (id sending.ID) {
+	binary.BigEndian.PutUint64(id[3:11], g.counter.Add(1))
+	copy(id[:], g.writer[:])
+	rand.Read(id[11:])
+	return id
+}
+
+// span returns the lowest and the highest id that next can return.
+func (g *rowIDs) span() (first, last sending.ID) {
+	last = sending.ID(bytes.Repeat([]byte{0xff}, len(last)))
+	copy(first[:], g.writer[:])
+	copy(last[:], g.writer[:])
+	return first, last
+}
+
+func idOf(b []byte) (id sending.ID) {
+	copy(id[:], b)
+	return id
+}
+
+func packIDs(b []byte, ids []sending.ID) []byte {
+	b = slices.Grow(b, len(ids)*len(sending.ID{}))
+	for i := range ids {
+		b = append(b, ids[i][:]...)
+	}
+	return b
+}
+
+func idsOf(units []sending.Unit) []sending.ID {
+	ids := make([]sending.ID, 0, len(units))
+	for i := range units {
+		ids = append(ids, units[i].IDs...)
+	}
+	return ids
+}
+
+// addRow adds a stored row to the last unit, or begins a new one.
+func addRow(units []sending.Unit, n int64, id sending.ID, held string, keys, records []byte) []sending.Unit {
+	if len(units) == 0 || units[len(units)-1].N != n {
+		units = append(units, sending.Unit{N: n, Held: held})
+	}
+	u := &units[len(units)-1]
+	u.IDs, u.Bytes = append(u.IDs, id), u.Bytes+len(records)
+	for ; len(keys) >= 8; keys = keys[8:] {
+		u.Keys = append(u.Keys, binary.BigEndian.Uint64(keys))
+	}
+	var err error
+	if u.Records, err = decode(u.Records, records); err != nil {
+		u.Flaw = "a row cannot be read: " + err.Error()
+	}
+	return units
 }

@@ -16,7 +16,10 @@ type stdQuerier struct {
 }
 
 func (q stdQuerier) Exec(ctx context.Context, statement string, args ...any) (int64, error) {
-	res, err := q.of.ExecContext(ctx, statement, args...)
+	return changed(q.of.ExecContext(ctx, statement, args...))
+}
+
+func changed(res sql.Result, err error) (int64, error) {
 	if err != nil {
 		return 0, err
 	}

@@ -1,67 +1,113 @@
 package journal
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // An open transaction blocks the read_committed readers of its partitions, also for the records of other writers. So a
-// session waits for its topics before it begins one, and ends it if a topic turns out to be missing.
+// session asks for its topics before it begins one, and ends it if a topic turns out to be missing. A false "missing"
+// only holds the rows for a moment.
 
-// missingTopic is the error of a send whose topic the brokers do not know.
-type missingTopic struct{ name string }
+const topicPoll = 100 * time.Millisecond
 
-func (m missingTopic) Error() string {
-	return fmt.Sprintf("%v %q: %v; create the topic, or park the row as in client/docs/outbox.md",
-		client.ErrUnknownTopic, m.name, errcode.UnknownTopicOrPartition)
-}
+var errNoPartition = errors.New("a record names a partition that the topic does not have")
 
-func (missingTopic) Unwrap() []error {
-	return []error{client.ErrUnknownTopic, errcode.UnknownTopicOrPartition}
-}
-
-const (
-	// topicPatience is the time for a new topic to reach the metadata of all brokers.
-	topicPatience = 2 * time.Second
-	topicPoll     = 100 * time.Millisecond
-)
-
-// absences has the time of the first Metadata response that lacked each topic.
-type absences map[string]time.Time
-
-// missing returns a topic that two responses have lacked, topicPatience apart. One response proves nothing: its request
-// may have created the topic, and a slow broker takes long for the next.
-func (a absences) missing(top *client.Topology, topics []string) (name string, found bool) {
-	for _, name := range topics {
-		if t := top.Topic(name); t == nil || t.Err != errcode.UnknownTopicOrPartition {
-			delete(a, name)
-			continue
+// learn also waits while a topic has no leader at all.
+func (l session) learn(ctx context.Context, units []sending.Unit, waiting func(error)) error {
+	cl, topics, began := l.k.cl, topicNames(units), time.Now()
+	l.track(began, topics)
+	if len(units) > 0 && units[0].Held != "" { // the metadata does not show by itself that a topic has more partitions
+		cl.RefreshMetadata()
+	}
+	for round := 1; ; round++ {
+		seam.NeedTopics(cl, topics...)
+		top := cl.Topology()
+		at := slices.IndexFunc(topics, func(name string) bool { return isUndecided(top.Topic(name)) })
+		if at < 0 {
+			return nil
 		}
-		if a[name].IsZero() {
-			a[name] = top.At
+		if time.Since(began) > newTopicPatience {
+			waiting(cmp.Or(l.k.trouble(), fmt.Errorf("topic %q: %w", topics[at], errcode.LeaderNotAvailable)))
 		}
-		if top.At.Sub(a[name]) >= topicPatience {
-			return name, true
+		if err := wait.Sleep(ctx, machine.Backoff{First: time.Millisecond, Most: topicPoll}.Exact(round)); err != nil {
+			return err
 		}
 	}
-	return "", false
 }
 
-// watchTopics returns a context that ends with a missingTopic if one of the topics does not exist, or is deleted.
-func (l session) watchTopics(ctx context.Context, topics []string) (_ context.Context, stop func()) {
+// idleTopic is how long the client keeps the metadata of a topic that no row names.
+const idleTopic = 5 * time.Minute
+
+func (l session) track(now time.Time, topics []string) {
+	for _, name := range topics {
+		if _, isTracked := l.topics[name]; !isTracked {
+			seam.AddTopics(l.k.cl, name)
+		}
+		l.topics[name] = now
+	}
+	if len(topics) > 0 {
+		l.untrack(now.Add(-idleTopic))
+	}
+}
+
+// untrack forgets the topics that were last used up to a time.
+func (l session) untrack(upTo time.Time) {
+	for name, used := range l.topics {
+		if !used.After(upTo) {
+			seam.RemoveTopics(l.k.cl, name)
+			delete(l.topics, name)
+		}
+	}
+}
+
+func isUndecided(t *client.Topic) bool {
+	if t == nil {
+		return true
+	}
+	return !isAbsent(t) && !slices.ContainsFunc(t.Partitions, func(p client.Partition) bool { return p.Leader >= 0 })
+}
+
+func isAbsent(t *client.Topic) bool {
+	return slices.Contains([]errcode.Code{errcode.UnknownTopicOrPartition, errcode.TopicAuthorizationFailed, errcode.InvalidTopicException}, t.Err)
+}
+
+func (l session) absent() sending.Absent {
+	top := l.k.cl.Topology()
+	return func(r *producer.Record) string {
+		t := top.Topic(r.Topic)
+		p, isFixed := r.Partition()
+		switch {
+		case t == nil:
+		case isAbsent(t):
+			return reasonOf(r.Topic, t.Err)
+		case isFixed && t.Err == errcode.None && int(p) >= len(t.Partitions):
+			return reasonOf(r.Topic, errNoPartition)
+		}
+		return ""
+	}
+}
+
+// watchTopics returns a context that ends if a topic of the transaction is deleted. The transaction would otherwise
+// last until its timeout.
+func (l session) watchTopics(ctx context.Context, units []sending.Unit) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(topicPoll, func() { // most transactions end sooner
-		seen := absences{}
-		for wait.Sleep(ctx, topicPoll) == nil {
-			if name, found := seen.missing(l.k.cl.Topology(), topics); found {
-				cancel(missingTopic{name})
+		for began := time.Now(); wait.Sleep(ctx, topicPoll) == nil; {
+			if err := l.findAbsent(units, time.Since(began) > newTopicPatience); err != nil {
+				cancel(err)
 			}
 		}
 	})
@@ -71,37 +117,33 @@ func (l session) watchTopics(ctx context.Context, topics []string) (_ context.Co
 	}
 }
 
-// awaitTopics waits until the producer knows the topics, and each has a partition with a leader.
-func (l session) awaitTopics(ctx context.Context, topics []string) error {
-	if err := l.s.Warm(ctx, topics...); err != nil {
-		return err
+// newTopicPatience is the time for a new topic to reach the metadata of all brokers.
+const newTopicPatience = 2 * time.Second
+
+func (l session) findAbsent(units []sending.Unit, withReceipts bool) error {
+	absent := l.absent()
+	if reason := absent(&producer.Record{Topic: l.k.topic}); reason != "" && withReceipts {
+		return fmt.Errorf("the topic of receipts is gone: %s", reason)
 	}
-	led := func(p client.Partition) bool { return p.Leader >= 0 }
-	for _, name := range topics {
-		if t := l.k.cl.Topology().Topic(name); t == nil || slices.ContainsFunc(t.Partitions, led) {
-			continue
-		}
-		if _, err := l.k.cl.AwaitTopics(ctx, name); err != nil {
-			return err
+	for _, u := range units {
+		for i := range u.Records {
+			if reason := absent(&u.Records[i]); reason != "" {
+				return rejection{reason: reason}
+			}
 		}
 	}
 	return nil
 }
 
-// topicNames returns the topics of the records, each once.
-func topicNames(records []producer.Record) []string {
-	topics := make([]string, len(records))
-	for i, r := range records {
-		topics[i] = r.Topic
+// topicNames returns the topics of the units, each once.
+func topicNames(units []sending.Unit) (topics []string) {
+	for i := range units {
+		for _, r := range units[i].Records {
+			if len(topics) == 0 || topics[len(topics)-1] != r.Topic {
+				topics = append(topics, r.Topic)
+			}
+		}
 	}
 	slices.Sort(topics)
 	return slices.Compact(topics)
-}
-
-// firstWith returns the index of the first row that has a record for the topic.
-func firstWith(rows []row, topic string) int {
-	return slices.IndexFunc(rows, func(r row) bool {
-		topics, _ := topicsOf([]row{r})
-		return slices.Contains(topics, topic)
-	})
 }

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -17,37 +19,87 @@ type Tx struct {
 	*sql.Tx
 	t       transaction
 	j       *Journal
-	keys    []int64
-	records []byte
-	given   bool  // the program has begun it
-	refused error // of the first Submit that failed
+	unit    int64
+	ids     []sending.ID // of the rows that it has inserted
+	trace   trace        // set with the first of them
+	refused error        // of the first Submit that failed, unless the database has noted that itself
+	busy    busy
 
 	life  context.Context // of its statements; the call outlasts it, to find out the result
 	abort context.CancelCauseFunc
 }
 
-// Submit makes a record part of the transaction. It is sent to Kafka when the database has committed. Once Submit has returned, you may
-// reuse the byte slices of the record.
-//
-// A rollback to a savepoint does not take a record back.
-//
-// Submit refuses a record that is too large, has a negative partition, or names a topic that cannot exist. Do then rolls back.
-func (tx *Tx) Submit(r producer.Record) error {
-	if err := checkRecord(&r, tx.j.maxRecord); err != nil {
-		if tx.refused == nil {
-			tx.refused = err
-		}
-		return err
-	}
-	if r.Timestamp.IsZero() { // it may be sent much later
-		r.Timestamp = time.Now()
-	}
-	tx.keys = append(tx.keys, keyOf(tx.j.name, &r))
-	tx.records = appendRecord(tx.records, r)
-	return nil
+func (j *Journal) newTx(ctx context.Context) *Tx {
+	tx := &Tx{j: j, unit: newUnit()}
+	tx.life, tx.abort = context.WithCancelCause(ctx)
+	return tx
 }
 
-// checkRecord finds records that can never be sent. Once committed, they would hold up all later ones.
+// Submit makes records part of the transaction. They are sent to Kafka when the database has committed, and a rollback
+// to a savepoint takes them back. Once Submit has returned, you may reuse the byte slices of the records.
+//
+// Each call is one statement, so pass many records at once. You may call Submit in a loop over the rows of
+// [Tx.QueryContext]. With PostgreSQL, it fails while the rows of any other query are open.
+//
+// Submit refuses a record that is too large, has a negative partition, or names a topic that cannot exist. Do then rolls back.
+func (tx *Tx) Submit(records ...producer.Record) error {
+	if len(records) == 0 {
+		return nil
+	}
+	r, err := tx.j.newRow(tx.unit, records)
+	if err != nil {
+		tx.refused = cmp.Or(tx.refused, err)
+		return err
+	}
+	if tx.busy.postpone(r) {
+		return nil
+	}
+	return tx.insert(r)
+}
+
+func (tx *Tx) insert(r row) error {
+	into := &tx.trace
+	if len(tx.ids) > 0 {
+		into = nil
+	}
+	_, err := tx.t.insert(tx.life, r, into)
+	switch {
+	case err == nil:
+		tx.ids = append(tx.ids, r.id)
+		return nil
+	case stateOf(err) == "": // otherwise PostgreSQL commits nothing, unless a savepoint takes the failure back
+		err = fmt.Errorf("journal: Submit has failed, and the transaction cannot commit; "+
+			"if the rows of a query are open, close them first: %w", explain(tx.life, err))
+		tx.refused = cmp.Or(tx.refused, err)
+	}
+	return err
+}
+
+// finish inserts the rows that had to wait. It fails if f has ignored an error of Submit.
+func (tx *Tx) finish() error {
+	if tx.refused != nil {
+		return tx.refused
+	}
+	return tx.insertPostponed()
+}
+
+func (j *Journal) newRow(unit int64, records []producer.Record) (row, error) {
+	r := row{name: j.name, unit: unit}
+	now := time.Now()
+	for _, record := range records {
+		if err := checkRecord(&record, j.maxRecord); err != nil {
+			return row{}, err
+		}
+		if record.Timestamp.IsZero() { // it may be sent much later
+			record.Timestamp = now
+		}
+		r.keys, r.records = appendKey(r.keys, &record), appendRecord(r.records, record)
+	}
+	r.id = j.ids.next()
+	return r, nil
+}
+
+// checkRecord finds records that can never be sent. Once committed, they would hold up their keys for good.
 func checkRecord(r *producer.Record, maxBytes int) error {
 	if !wire.ValidTopicName(r.Topic) {
 		return fmt.Errorf("journal: %.260q is not a topic name: use 1 to 249 letters, digits, '.', '_' or '-'", r.Topic)

@@ -2,7 +2,7 @@
 // that other programs do not depend on pgx.
 //
 //	pool.Exec(ctx, journal.PostgresSchema) // once
-//	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders", journal.NumberFromClock())
+//	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders")
 //	if err != nil {
 //		return err
 //	}
@@ -14,10 +14,10 @@
 //		return tx.Submit(producer.Record{Topic: "orders", Key: id, Value: order})
 //	})
 //
-// [Do], [Pipe] and [Commit] stand in for the methods of [journal.Journal] with those names, and have their results and
+// [Do], [Add], [Commit] and [Pipe] stand in for the methods of [journal.Journal] with those names, and have their results and
 // guarantees. Options, errors, Health and Close are those of package journal. So are the tables: processes with pgx and
 // with database/sql can share a journal.
 //
 // The journal borrows connections of the pool for its own short statements. If the program holds all of them for half
-// of [journal.Lease], the process loses its lease.
+// of [journal.Lease], another process becomes the sender.
 package pgxjournal

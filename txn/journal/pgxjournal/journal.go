@@ -16,12 +16,15 @@ import (
 )
 
 // core is the private side of package journal.
-var core = driver.Bridge.(interface {
+var core = driver.Core.(interface {
 	Postgres(driver.Pool) journal.Database
 	Do(context.Context, *journal.Journal, func(context.Context, *journal.Tx) error, []journal.DoOption) error
 	Pipe(context.Context, *journal.Journal, *consumer.Consumer, func(context.Context, *journal.Tx, consumer.Record) error) error
 	Commit(context.Context, *journal.Journal, driver.Tx, []producer.Record, []journal.DoOption) error
+	Add(context.Context, *journal.Journal, driver.Exec, []producer.Record) error
 	Begun(*journal.Tx) driver.Tx
+	Occupy(*journal.Tx) (release func())
+	Owns(*journal.Journal, *journal.Tx) bool
 })
 
 // Postgres is [journal.Postgres] for a pool of pgx. Close the journal before the pool.
@@ -34,8 +37,9 @@ func Postgres(pool *pgxpool.Pool) journal.Database {
 // Tx is a transaction of pgx that carries records. Do and Pipe end it, so its own Commit and Rollback fail.
 type Tx interface {
 	pgx.Tx
-	// Submit is [journal.Tx.Submit]. A rollback to a savepoint does not take a record back.
-	Submit(r producer.Record) error
+	// Submit is [journal.Tx.Submit]. You may call it while the rows or the batch of this transaction, or of one that its
+	// Begin has returned, are open.
+	Submit(records ...producer.Record) error
 }
 
 // Do is [journal.Journal.Do] for a journal that was opened with [Postgres].
@@ -51,6 +55,20 @@ func Pipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer,
 	})
 }
 
+var errNilTx = errors.New("pgxjournal: the transaction is nil: begin one, or call Do")
+
+// Add is [journal.Journal.Add] for a transaction of pgx, such as that of pgx.BeginFunc, or a nested one. The journal may
+// have been opened with [Postgres] or with [journal.Postgres].
+func Add(ctx context.Context, j *journal.Journal, tx pgx.Tx, records ...producer.Record) error {
+	if tx == nil {
+		return errNilTx
+	}
+	if own, ok := tx.(interface{ journalTx() *journal.Tx }); ok && core.Owns(j, own.journalTx()) {
+		return own.journalTx().Submit(records...)
+	}
+	return core.Add(ctx, j, querier{tx}.Exec, records)
+}
+
 // Commit is [journal.Journal.Commit] for a transaction of pgx. The journal may have been opened with [Postgres] or with
 // [journal.Postgres].
 //
@@ -58,7 +76,7 @@ func Pipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer,
 func Commit(ctx context.Context, j *journal.Journal, tx pgx.Tx, records []producer.Record, opts ...journal.DoOption) error {
 	switch tx.(type) {
 	case nil:
-		return errors.New("pgxjournal: the transaction is nil: begin one, or call Do")
+		return errNilTx
 	case carrier:
 		return errors.New("pgxjournal: Do or Pipe commits this transaction: call its Submit in place of Commit")
 	}
@@ -80,15 +98,3 @@ func isNested(tx pgx.Tx) bool {
 	}
 	return false
 }
-
-// carrier implements Tx.
-type carrier struct {
-	pgx.Tx
-	records *journal.Tx
-}
-
-func carry(tx *journal.Tx) Tx { return carrier{core.Begun(tx).(transaction).tx, tx} }
-
-func (c carrier) Submit(r producer.Record) error { return c.records.Submit(r) }
-func (c carrier) Commit(context.Context) error   { return c.records.Commit() }
-func (c carrier) Rollback(context.Context) error { return c.records.Rollback() }

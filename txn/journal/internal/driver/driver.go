@@ -15,6 +15,9 @@ type Querier interface {
 	Query(ctx context.Context, scan func(Row) error, query string, args ...any) error
 }
 
+// Exec is the method of Querier.
+type Exec func(ctx context.Context, statement string, args ...any) (int64, error)
+
 // Row is the current row of a query.
 type Row interface{ Scan(values ...any) error }
 
@@ -32,6 +35,6 @@ type Tx interface {
 	Rollback() error
 }
 
-// Bridge lets pgxjournal reach private code of package journal, which sets it when it is initialised. Its methods have
+// Core lets pgxjournal reach private code of package journal, which sets it when it is initialised. Its methods have
 // types of that package, so pgxjournal declares their interface.
-var Bridge any
+var Core any

@@ -1,0 +1,140 @@
+package journal
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+)
+
+const (
+	minPause = 10 * time.Millisecond
+	maxPause = time.Second
+)
+
+// backoff returns the wait after failures in a row. Its jitter separates processes whose transactions conflict.
+func (j *Journal) backoff(failures int) time.Duration {
+	return wait.Backoff(machine.Backoff{First: minPause, Most: maxPause}, failures, j.cfg.seed)
+}
+
+// newHolder returns this process's host and pid, for Health, and a random text.
+func newHolder() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s pid %d%s%.12s", host, os.Getpid(), holderSeparator, rand.Text())
+}
+
+const holderSeparator = " #"
+
+// processOf returns a holder's host and pid.
+func processOf(holder string) string {
+	process, _, _ := strings.Cut(holder, holderSeparator)
+	return process
+}
+
+// elect sends whenever this process gets the lease.
+func (j *Journal) elect() {
+	for failures := 0; j.life.Err() == nil; {
+		began := time.Now()
+		won, err := j.campaign(j.life)
+		if won {
+			err = j.serve()
+		}
+		if errors.Is(err, client.ErrClosed) { // nothing can be sent any more, so Do and Close must not wait for it
+			j.end(ErrClosed)
+		}
+		if err == nil || errors.Is(err, ErrLeaseLost) {
+			j.began(nil)
+			j.status.standBy()
+			rest(j.life, j.cfg.poll(), j.electionDue)
+			continue
+		}
+
+		j.report(err)
+		if failures++; time.Since(began) > 2*maxPause {
+			failures = 1
+		}
+		_ = wait.Sleep(j.life, j.backoff(failures))
+	}
+}
+
+// report notes why a session has ended, or could not begin.
+func (j *Journal) report(err error) {
+	switch {
+	case j.life.Err() != nil, errors.Is(err, errAbandoned):
+	case errors.Is(err, errMoved):
+		j.warn("kafka journal: the sender reads its receipts again", "error", err)
+	default:
+		j.status.fail(err)
+		if isRefusal(err) {
+			j.began(err)
+		}
+	}
+}
+
+// campaign takes or keeps the lease, if that is possible and this process reaches Kafka.
+func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
+	l, err := j.db.lease(ctx, j.name)
+	if err != nil {
+		return false, err
+	}
+	isOthers := l.holder != "" && l.holder != j.holder
+	j.status.saw(l, isOthers)
+	if isOthers && (!l.yields || j.kafka.cutOff(ctx, j.cfg.valid()/2)) {
+		return false, nil
+	}
+
+	cluster, err := j.kafka.cluster(ctx)
+	if err != nil {
+		return false, err
+	}
+	if err := j.db.check(ctx, j.cfg.valid()); err != nil { // a restore may be running
+		return false, err
+	}
+	if err := j.register(ctx, cluster); err != nil {
+		return false, err
+	}
+	if err := j.kafka.prepare(ctx); err != nil {
+		return false, err
+	}
+	return j.setLease(ctx, isOthers)
+}
+
+// setLease yields if this process has been stuck for a while. It keeps trying until another one takes over, so a
+// trouble that all processes have interrupts nothing.
+func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
+	stalled, hasFailed := j.status.stalled(time.Now())
+	l := lease{holder: j.holder}
+	l.yields = stalled >= j.cfg.valid() && (hasFailed || j.kafka.cutOff(ctx, j.cfg.valid()/3))
+	if err := j.ownTrouble(); err != nil {
+		l.trouble = strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\x00", ""), "?") // a text column takes neither
+	}
+	return j.db.setLease(ctx, j.name, l, j.cfg.valid(), takes)
+}
+
+// serve runs one session, and renews the lease meanwhile.
+func (j *Journal) serve() error {
+	j.hasLed.Store(true)
+	j.sends.Store(true)
+	defer j.sends.Store(false)
+	term, end := context.WithCancelCause(j.life)
+	renewed := make(chan struct{})
+	go func() { // ends with term
+		defer close(renewed)
+		for wait.Sleep(term, j.cfg.step()) == nil {
+			ok, err := j.setLease(term, false)
+			if !j.failed("renew the lease", err) && !ok {
+				end(ErrLeaseLost)
+			}
+		}
+	}()
+	end(j.send(term))
+	<-renewed
+	return context.Cause(term)
+}

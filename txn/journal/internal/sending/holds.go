@@ -1,0 +1,229 @@
+package sending
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// A unit that Kafka rejects is held, and so is each later one that shares a key with a held unit. Ordinary reads skip
+// them. A sweep walks through the held units in their order, and sends those whose cause is gone. It changes no row
+// whose reason stays, so a long wait costs the database no writes.
+
+// Behind is the reason of a unit that only waits for another.
+const Behind = "an earlier row with the same key is held"
+
+const (
+	firstSweep, laterSweeps = 100 * time.Millisecond, time.Second // a topic that its first use creates is there soon
+	// The pause after a sweep grows with what it has read in vain, so that sweeps take about a tenth of the time.
+	pausePerRow, pausePerByte = 50 * time.Microsecond, 50 * time.Nanosecond
+	// patience is how long a reason must last to be reported.
+	patience = 2 * time.Second
+	// maxKeys bounds a keySet. A full one blocks every key, which keeps the order.
+	maxKeys = 1 << 20
+)
+
+type keySet map[uint64]struct{}
+
+func (s keySet) add(keys []uint64) {
+	for _, k := range keys {
+		if len(s) < maxKeys {
+			s[k] = struct{}{}
+		}
+	}
+}
+
+func (s keySet) blocks(keys []uint64) bool {
+	return slices.ContainsFunc(keys, func(k uint64) bool {
+		_, has := s[k]
+		return has || len(s) >= maxKeys
+	})
+}
+
+type holds struct {
+	keys    keySet            // of all held units, and of those that the running sweep has sent; nil before the first sweep ends
+	causes  map[string]*cause // by reason
+	denied  map[string]string // the reason of each topic that rejects all records
+	sweep   *sweep            // nil between two sweeps
+	due     time.Time         // of the next sweep; zero if nothing is held
+	backoff time.Duration
+}
+
+// cause is what is known of one reason. Each sweep tries one of its units, the probe, and the others follow its result.
+type cause struct {
+	since  time.Time
+	probed int64 // the latest probe that failed; the next one is a later unit, which may have a better fate
+	last   int64 // the last unit that the running sweep has kept for this reason; Bottom if there is none
+	result result
+}
+
+// result is that of a cause's probe in the running sweep.
+type result int
+
+const (
+	untried result = iota
+	gone
+	stays
+)
+
+type sweep struct {
+	after int64         // it has passed the units up to this one
+	keys  keySet        // of the units that it has kept
+	kept  bool          // any unit
+	cost  time.Duration // the pause that those add
+}
+
+// newHolds begins with a sweep, which learns the keys that are held.
+func newHolds() holds {
+	return holds{causes: map[string]*cause{}, denied: map[string]string{}, sweep: newSweep()}
+}
+
+func newSweep() *sweep { return &sweep{after: Bottom, keys: keySet{}} }
+
+func (h *holds) isSweeping() bool { return h.sweep != nil }
+
+// nextPage reports whether the next read is one of held units. They take turns with the others.
+func (h *holds) nextPage(now time.Time, othersHadTurn bool) (after int64, due bool) {
+	if !h.due.IsZero() && !now.Before(h.due) {
+		h.sweep, h.due = newSweep(), time.Time{}
+	}
+	if h.sweep == nil {
+		return 0, false
+	}
+	return h.sweep.after, othersHadTurn || h.keys == nil
+}
+
+// judge returns why a unit must stay, or "". A probe is sent alone. kept has the keys of earlier units of its plan.
+func (h *holds) judge(u *Unit, inSweep bool, kept keySet, absent Absent) (reason string, isProbe bool) {
+	earlier := h.keys
+	if inSweep {
+		earlier = h.sweep.keys
+	}
+	if earlier.blocks(u.Keys) || kept.blocks(u.Keys) {
+		return Behind, false
+	}
+	if u.Flaw != "" {
+		return u.Flaw, false
+	}
+	for i := range u.Records {
+		if reason := absent(&u.Records[i]); reason != "" {
+			return reason, false
+		}
+	}
+
+	if u.Held != "" && u.Held != Behind {
+		switch c := h.cause(u.Held); {
+		case c.result == untried && u.N > c.probed:
+			return "", true
+		case c.result != gone:
+			return u.Held, false
+		}
+	}
+	for i := range u.Records {
+		if reason := h.denied[u.Records[i].Topic]; reason != "" {
+			return reason, false
+		}
+	}
+	return "", false
+}
+
+func (h *holds) cause(reason string) *cause {
+	if h.causes[reason] == nil {
+		h.causes[reason] = &cause{probed: Bottom, last: Bottom}
+	}
+	return h.causes[reason]
+}
+
+// deny notes a topic that rejects all records, and reports whether that was unknown.
+func (h *holds) deny(topic, reason string) bool {
+	if topic == "" || h.denied[topic] != "" {
+		return false
+	}
+	h.denied[topic] = reason
+	return true
+}
+
+// rejected notes that Kafka has rejected a unit that was sent alone.
+func (h *holds) rejected(u *Unit) {
+	switch u.Held {
+	case "", Behind:
+	case u.Flaw:
+		c := h.cause(u.Held)
+		c.result, c.probed = stays, u.N
+	default:
+		h.cause(u.Held).result = gone
+	}
+}
+
+func (h *holds) sent(u *Unit) {
+	if u.Held == "" {
+		return
+	}
+	h.backoff = 0
+	if u.Held != Behind {
+		c := h.cause(u.Held)
+		c.result, c.probed = gone, Bottom
+	}
+	for _, r := range u.Records {
+		delete(h.denied, r.Topic)
+	}
+}
+
+// keep notes a unit that the table has marked as held.
+func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
+	if h.keys != nil {
+		h.keys.add(u.Keys)
+	}
+	if reason != Behind {
+		c := h.cause(reason)
+		c.last = max(c.last, u.N)
+		if c.since.IsZero() {
+			c.since = now
+		}
+	}
+
+	switch s := h.sweep; {
+	case s == nil && h.due.IsZero():
+		h.due = now.Add(firstSweep)
+	case s == nil:
+	case inSweep || u.N <= s.after: // otherwise the sweep is yet to meet it
+		s.keys.add(u.Keys)
+		s.kept = true
+		s.cost += time.Duration(len(u.IDs))*pausePerRow + time.Duration(u.Bytes)*pausePerByte
+	}
+}
+
+// passed notes that all units of a sweep's page are sent or kept.
+func (h *holds) passed(now time.Time, p Page) {
+	s := h.sweep
+	if p.More {
+		s.after = p.Units[len(p.Units)-1].N
+		return
+	}
+
+	h.keys, h.sweep = s.keys, nil
+	maps.DeleteFunc(h.causes, func(_ string, c *cause) bool { return c.last == Bottom })
+	maps.DeleteFunc(h.denied, func(_, reason string) bool { return h.causes[reason] == nil })
+	for _, c := range h.causes {
+		if c.probed >= c.last {
+			c.probed = Bottom
+		}
+		c.last, c.result = Bottom, untried
+	}
+	if !s.kept {
+		h.backoff = 0
+		return
+	}
+	h.backoff = min(max(2*h.backoff, firstSweep), laterSweeps)
+	h.due = now.Add(h.backoff + s.cost)
+}
+
+func (h *holds) lasting(now time.Time) (reasons []string) {
+	for reason, c := range h.causes {
+		if !c.since.IsZero() && now.Sub(c.since) >= patience {
+			reasons = append(reasons, reason)
+		}
+	}
+	slices.Sort(reasons)
+	return reasons
+}

@@ -1,0 +1,256 @@
+// Package sending decides what the sender of an outbox does next: which rows it reads, sends and holds. It does no I/O.
+// A Machine lasts for one transactional session, and begins when the database has applied all receipts.
+package sending
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// ID names a row for good. No two rows have the same, even in different copies of a database.
+type ID [16]byte
+
+// Unit is the rows of one database transaction. They go into one Kafka transaction, or wait together.
+type Unit struct {
+	N       int64 // its place in the order of commits
+	IDs     []ID
+	Keys    []uint64 // hashes of topic and key
+	Records []producer.Record
+	Bytes   int
+	Held    string // the reason that the table has; empty if it is not held
+	Flaw    string // why it cannot be sent as it is: it is damaged, or Kafka has just rejected it
+}
+
+// Step is a Read, Look, Deliver or Rest.
+type Step interface{ step() }
+
+// Read asks for a Page of the first units above After. It needs whole units, and ends with the one that exceeds a limit.
+type Read struct {
+	Held        bool // the held units, in place of the others
+	After       int64
+	Rows, Bytes int
+}
+
+// Page is the result of a Read, from one snapshot.
+type Page struct {
+	Units []Unit
+	More  bool  // the limits have left units out
+	Drawn int64 // the last number that the database has issued; 0 if a low number can never commit after a high one
+}
+
+// Look asks for the open database transactions that have drawn a number. Its result goes to Looked.
+type Look struct{}
+
+// Deliver asks to commit Send in Kafka. One statement then deletes those rows and marks Hold. The result goes to
+// Delivered or Rejected.
+type Deliver struct {
+	Send []Unit
+	Hold []Mark
+}
+
+// Mark is the reason that some rows are held for.
+type Mark struct {
+	IDs    []ID
+	Reason string
+}
+
+// Rest asks to wait. If Wakes is set, a new row of this process ends the wait, and the driver calls Woken.
+type Rest struct {
+	For   time.Duration
+	Wakes bool
+}
+
+func (Read) step()    {}
+func (Look) step()    {}
+func (Deliver) step() {}
+func (Rest) step()    {}
+
+// Absent returns why the metadata has no place for a record, or "".
+type Absent func(*producer.Record) string
+
+const (
+	// MinPoll and MaxPoll bound the time between two reads that find nothing.
+	MinPoll, MaxPoll = 4 * time.Millisecond, 50 * time.Millisecond
+	// maxGather bounds the wait for the next rows of callers that were just released. Without it, they would miss the
+	// next Kafka transaction, and each call would wait for two.
+	maxGather = 10 * time.Millisecond
+
+	// MaxRows is the limit of a page.
+	MaxRows = 10_000
+	// A session begins with small pages. Under a quota, a large one could outlast the transaction's timeout each time.
+	minBytes, maxBytes = 64 << 10, 4 << 20
+	quick, slow        = time.Second, 5 * time.Second // a delivery that lets pages grow; shrink
+)
+
+// Machine is the state of one session's sender.
+type Machine struct {
+	floor floor
+	holds holds
+	bytes int           // the limit of the next page
+	poll  time.Duration // the next wait, if there are no rows
+	rest  Rest          // is due before the next read
+
+	read     Read      // the latest
+	page     Page      // its result
+	todo     []Unit    // what is left of the page
+	plan     plan      // of the latest Deliver
+	began    time.Time // that Deliver
+	suspects int       // so many of the next units to send include one that Kafka rejects; 0 if none is known
+}
+
+// plan is what a Deliver does with the first units of the page. It counts only once it has succeeded.
+type plan struct {
+	units int // that it sends or keeps
+	send  []int
+	keep  []verdict
+}
+
+// verdict is why the unit with this index in todo stays in the table.
+type verdict struct {
+	at     int
+	reason string
+}
+
+// New returns the machine of a new session.
+func New() *Machine {
+	return &Machine{floor: newFloor(), holds: newHolds(), bytes: minBytes, poll: MinPoll}
+}
+
+// Next returns the next step. The driver reports its result before it asks again.
+func (m *Machine) Next(now time.Time, absent Absent) Step {
+	for len(m.todo) > 0 {
+		if d := m.decide(absent); len(d.Send)+len(d.Hold) > 0 {
+			m.began = now
+			return d
+		}
+		m.advance(now) // the table has all these verdicts already
+	}
+	if rest := m.rest; rest.For > 0 {
+		m.rest = Rest{}
+		return rest
+	}
+
+	othersHadTurn := !m.read.Held
+	if after, due := m.holds.nextPage(now, othersHadTurn); due {
+		m.read = Read{Held: true, After: after, Rows: MaxRows, Bytes: m.bytes}
+		return m.read
+	}
+	if m.floor.needsLook(now) {
+		return Look{}
+	}
+	m.read = Read{After: m.floor.from(now), Rows: MaxRows, Bytes: m.bytes}
+	return m.read
+}
+
+// Looked reports the result of a Look.
+func (m *Machine) Looked(open []string) { m.floor.looked(open) }
+
+// Woken reports that this process has a new row, or is about to commit one.
+func (m *Machine) Woken() { m.poll = MinPoll }
+
+// Got reports the result of a Read.
+func (m *Machine) Got(now time.Time, p Page) {
+	if !m.read.Held && !m.floor.admits(p) {
+		return
+	}
+	m.page, m.todo, m.suspects = p, p.Units, 0
+	if len(p.Units) == 0 {
+		m.endPage(now)
+	}
+}
+
+// decide plans the first units that are left. It ends where a unit must go into another Kafka transaction.
+func (m *Machine) decide(absent Absent) (d Deliver) {
+	most := len(m.todo)
+	if m.suspects > 0 {
+		most = max(m.suspects/2, 1)
+	}
+	m.plan = plan{}
+	kept := keySet{}
+	for i := range m.todo {
+		u := &m.todo[i]
+		reason, isProbe := m.holds.judge(u, m.read.Held, kept, absent)
+		isFull := len(d.Send) >= most || isProbe && len(d.Send) > 0
+		if reason == "" && isFull {
+			break
+		}
+		m.plan.units++
+		if reason != "" {
+			kept.add(u.Keys)
+			m.plan.keep = append(m.plan.keep, verdict{i, reason})
+			if reason != u.Held {
+				d.Hold = append(d.Hold, Mark{u.IDs, reason})
+			}
+			continue
+		}
+		m.plan.send, d.Send = append(m.plan.send, i), append(d.Send, *u)
+		if isProbe {
+			break
+		}
+	}
+	return d
+}
+
+// Delivered reports that Kafka and the database have done a Deliver.
+func (m *Machine) Delivered(now time.Time) {
+	took := now.Sub(m.began)
+	switch {
+	case took > slow:
+		m.bytes = max(m.bytes/4, minBytes)
+	case took < quick && m.page.More:
+		m.bytes = min(m.bytes*4, maxBytes)
+	}
+	if len(m.plan.send) > 1 && !m.page.More {
+		m.rest = Rest{For: min(took, maxGather)}
+	}
+	m.advance(now)
+}
+
+// Rejected reports that Kafka has aborted a Deliver because of one of its records. denied names a topic that rejects
+// all records for this reason, or is empty. Halving finds the unit.
+func (m *Machine) Rejected(reason, denied string) {
+	isNews := m.holds.deny(denied, reason)
+	switch {
+	case len(m.plan.send) == 1:
+		u := &m.todo[m.plan.send[0]]
+		u.Flaw, m.suspects = reason, 0
+		m.holds.rejected(u)
+	case !isNews:
+		m.suspects = len(m.plan.send)
+	}
+}
+
+func (m *Machine) advance(now time.Time) {
+	for _, at := range m.plan.send {
+		m.holds.sent(&m.todo[at])
+	}
+	for _, v := range m.plan.keep {
+		m.holds.keep(now, &m.todo[v.at], v.reason, m.read.Held)
+	}
+	m.suspects = max(m.suspects-len(m.plan.send), 0)
+	m.todo = m.todo[m.plan.units:]
+	if len(m.todo) == 0 {
+		m.endPage(now)
+	}
+}
+
+// endPage follows when each unit of the page is sent or held.
+func (m *Machine) endPage(now time.Time) {
+	p := m.page
+	m.page, m.todo = Page{}, nil
+	switch {
+	case m.read.Held:
+		m.holds.passed(now, p)
+		return
+	case len(p.Units) > 0:
+		m.poll = MinPoll
+	case !m.holds.isSweeping():
+		m.rest = Rest{For: m.poll, Wakes: true}
+		m.poll = min(m.poll*9/8, MaxPoll)
+	}
+	m.floor.passed(p)
+}
+
+// Reasons returns why rows have been held for more than a moment, in a fixed order.
+func (m *Machine) Reasons(now time.Time) []string { return m.holds.lasting(now) }

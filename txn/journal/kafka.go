@@ -1,0 +1,182 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// brokers implements kafka.
+type brokers struct {
+	cl    *client.Client
+	name  string
+	topic string // of the receipts
+	opts  []txn.Option
+}
+
+func newBrokers(cl *client.Client, name string, cfg Config) brokers {
+	topic := receiptsTopic(name)
+	seam.NeverCreate(cl, topic) // the brokers' defaults would let its receipts expire
+	screen := func(c *producer.Config) {
+		c.Interceptors = slices.Clone(c.Interceptors)
+		for i, in := range c.Interceptors {
+			c.Interceptors[i] = screened{in, topic}
+		}
+	}
+	return brokers{cl, name, topic, []txn.Option{cfg.session(), txn.Producer(screen)}}
+}
+
+func (k brokers) cluster(ctx context.Context) (string, error) {
+	found, err := admin.New(k.cl).DescribeCluster(ctx)
+	return found.ID, err
+}
+
+func (k brokers) fence(ctx context.Context) (link, error) {
+	s, err := txn.New(ctx, k.cl, "journal-"+k.name+"-sender", k.opts...)
+	if err != nil {
+		return nil, err
+	}
+	return session{s, k, map[string]time.Time{}}, nil
+}
+
+// cutOff is false under a quota, and for a slow broker to which some connection is up. Another process would fare no
+// better, and each change of the sender aborts a transaction.
+func (k brokers) cutOff(ctx context.Context, limit time.Duration) bool {
+	h := k.health()
+	if slices.ContainsFunc(h.Waits, func(w client.Wait) bool { return k.isLost(h, w) }) {
+		return true
+	}
+	if slices.ContainsFunc(h.Waits, func(w client.Wait) bool { return w.Cause == "quota" }) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, err := k.cluster(ctx)
+	return err != nil
+}
+
+// isLost reports whether the wait is for a broker to which the client has no connection.
+func (k brokers) isLost(h client.Health, w client.Wait) bool {
+	ofBroker := w.Role == "connection" && strings.HasPrefix(w.Broker, "broker ") // not a bootstrap server
+	cannotConnect := ofBroker && slices.Contains([]string{"connection", "tls", "login"}, w.Cause)
+	return cannotConnect && !slices.ContainsFunc(h.Connected, func(id int32) bool { return k.cl.BrokerName(id) == w.Broker })
+}
+
+func (k brokers) health() client.Health {
+	gone, cancel := context.WithCancel(context.Background())
+	cancel() // with an ended ctx, Health sends no request
+	return k.cl.Health(gone)
+}
+
+func (k brokers) trouble() error {
+	if last := k.health().LastError; last != "" {
+		return errors.New(last)
+	}
+	return nil
+}
+
+// session implements link.
+type session struct {
+	s      *txn.Session
+	k      brokers
+	topics map[string]time.Time // that it has made the client track, with their last use
+}
+
+func (l session) commit(ctx context.Context, units []sending.Unit) (last receipt, err error) {
+	ctx, stop := l.watchTopics(ctx, units)
+	defer stop()
+	var rejected atomic.Pointer[rejection]
+	note := func(ack producer.Ack, err error) {
+		if err != nil && ack.Topic != l.k.topic {
+			rejected.CompareAndSwap(nil, rejectionOf(ack.Topic, err))
+		}
+	}
+	err = l.s.Do(ctx, func(ctx context.Context, tx *txn.Tx) (err error) {
+		for i := range units {
+			for _, r := range units[i].Records {
+				if err := tx.Submit(ctx, r, note); err != nil {
+					note(producer.Ack{Topic: r.Topic}, err)
+					return err
+				}
+			}
+		}
+		last, err = l.k.writeReceipts(ctx, tx, idsOf(units))
+		return err
+	})
+
+	if r := rejected.Load(); r != nil && txn.Class(err) == txn.Abortable {
+		return last, *r
+	}
+	if err != nil && ctx.Err() != nil && txn.Class(err) == txn.Abortable {
+		return last, context.Cause(ctx) // of watchTopics
+	}
+	return last, err
+}
+
+// recordErrors are the errors of a record that say nothing about the others.
+var recordErrors = []error{producer.ErrRecordTooLarge, errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.InvalidRecord,
+	errcode.InvalidTimestamp, errcode.PolicyViolation, errcode.UnsupportedForMessageFormat, errcode.UnsupportedCompressionType,
+	errcode.InvalidTopicException, errcode.TopicAuthorizationFailed, errIntercepted}
+
+// rejectionOf returns nil if another attempt may succeed, or if the record has failed because of another.
+func rejectionOf(topic string, err error) *rejection {
+	at := slices.IndexFunc(recordErrors, func(e error) bool { return errors.Is(err, e) })
+	if at < 0 || errors.Is(err, txn.ErrAborted) {
+		return nil
+	}
+	r := &rejection{reason: reasonOf(topic, recordErrors[at])}
+	if errors.Is(err, errcode.TopicAuthorizationFailed) {
+		r.denied = topic
+	}
+	return r
+}
+
+// reasonOf returns a text for the column held, which is one line.
+func reasonOf(topic string, cause error) string {
+	return strings.ReplaceAll(fmt.Sprintf("topic %q: %v", topic, cause), "\n", " ")
+}
+
+// close aborts an open transaction if the broker responds within a second. Otherwise the next session does.
+func (l session) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = l.s.Shutdown(ctx)
+	l.untrack(time.Now())
+}
+
+var errIntercepted = errors.New("an interceptor of the journal's producer refuses the record")
+
+// screened keeps the receipts from an interceptor of the program, which could change or refuse them.
+type screened struct {
+	producer.Interceptor
+	receipts string
+}
+
+func (s screened) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
+	if r.Topic == s.receipts {
+		return ctx, nil
+	}
+	ctx, err := s.Interceptor.OnSend(ctx, r)
+	if err != nil {
+		err = fmt.Errorf("%w: %w", errIntercepted, err)
+	}
+	return ctx, err
+}
+
+func (s screened) OnEnd(ctx context.Context, r *producer.Record, ack producer.Ack, err error) {
+	if r.Topic != s.receipts {
+		s.Interceptor.OnEnd(ctx, r, ack, err)
+	}
+}
