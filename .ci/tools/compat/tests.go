@@ -36,7 +36,6 @@ var checks = []string{
 var postgresChecks = []string{
 	"TestReleasedPostgresJournalsOpen",
 	"TestReleasedPostgresSendersOpen",
-	"TestReleasedPostgresOffersTakeGuests",
 }
 
 // listWriters are the tests that write lists to the directory in writeEnv.
@@ -49,7 +48,6 @@ var listWriters = []string{
 var sampleWriters = []string{
 	"TestWriteReleasedData",
 	"TestWriteReleasedJournals",
-	"TestWriteReleasedSenders",
 	"TestWriteReleasedStreams",
 	"TestWriteReleasedSortedStreams",
 	"TestWriteReleasedOvertakenStreams",

@@ -24,16 +24,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// rights are those of the manual, but for UPDATE on the sequence.
-const rights = `
-GRANT SELECT, INSERT ON ottla_journal_name TO shop;
-GRANT SELECT, INSERT, UPDATE ON ottla_journal_member, ottla_journal_position TO shop;
-GRANT SELECT, INSERT, DELETE ON ottla_journal TO shop;
-GRANT USAGE ON SEQUENCE ottla_journal_number TO shop;
-GRANT ALL ON accounts TO shop;`
-
-const rightToSet = `GRANT UPDATE ON SEQUENCE ottla_journal_number TO shop`
-
 func onlyWithFullEffort(t *testing.T) {
 	if wiretest.Effort(t, true, false) {
 		t.Skip("it waits in real time: OTTLA_EFFORT=full runs it")
@@ -47,20 +37,29 @@ func TestFailover(t *testing.T) {
 		"promotion": (*failover).promote, "restore": (*failover).restore,
 		"reset": (*failover).reset, "silence": (*failover).silence,
 	} {
-		for _, traits := range []string{"recipe,pgx", "recipe,sql", "recipe,pgx,noKafka,newPods",
-			"defaults,pgx", "defaults,sql", "defaults,sql,noKafka", "usage,pgx,noKafka",
-			"oneSender,pgx", "oneSender,usage,sql", "oneSender,recipe,sql,noKafka,newPods"} {
-			t.Run(name+"/"+traits, func(t *testing.T) {
-				f := &failover{t: t, traits: traits}
-				f.run(event)
-				if !f.has("newPods") {
-					assert.Equal(t, name != "silence", len(f.log.Lines("the database has gone back")) > 0, f.log.String())
-				}
-				assert.Equal(t, f.has("usage"), len(f.log.Lines(rightToSet)) > 0)
-				assert.Equal(t, f.has("oneSender"), len(f.log.Lines("now sends the rows of all")) > 0)
-			})
+		for _, traits := range []string{"pgx", "sql", "pgx,noKafka,newPods", "sql,noKafka"} {
+			t.Run(name+"/"+traits, func(t *testing.T) { (&failover{t: t, traits: traits}).run(event) })
 		}
 	}
+}
+
+// Kafka is down at every third promotion, and every fourth replaces the pods.
+func TestTenPromotions(t *testing.T) {
+	onlyWithFullEffort(t)
+	(&failover{t: t, traits: "pgx"}).run(func(f *failover) {
+		for i := 1; i < 10; i++ {
+			f.traits = []string{"pgx", "sql"}[i%2]
+			if i%3 == 0 {
+				f.traits += ",noKafka"
+			}
+			if i%4 == 0 {
+				f.traits += ",newPods"
+			}
+			f.promote()
+			f.resume(15)
+		}
+		f.promote()
+	})
 }
 
 type failover struct {
@@ -70,6 +69,8 @@ type failover struct {
 	address       *endpoint
 	k             *fakebroker.Cluster
 	cl            *client.Client
+	kafka         string
+	isReset       bool // new rows may then overtake those that wait
 	kills         []func()
 	log, accepted wiretest.Log
 }
@@ -81,29 +82,31 @@ func (f *failover) run(event func(*failover)) {
 	f.db = emptyServer(t)
 	f.db.exec(journal.PostgresSchema + shopTables + `CREATE ROLE shop LOGIN;` + rights +
 		`CREATE TABLE placed (id TEXT PRIMARY KEY, key TEXT, version INT); GRANT ALL ON placed TO shop`)
-	if !f.has("usage") {
-		f.db.exec(rightToSet)
-	}
 	f.address = newEndpoint(t, f.db)
 	f.k, f.cl = startCluster(t, fakebroker.Topic("orders", 3), fakebroker.Listen("127.0.0.1:0"))
-	kafka := f.k.Addrs()[0]
-	f.startPods(kafka)
+	f.kafka = f.k.Addrs()[0]
+	f.startPods()
 	f.awaitOrders(time.Now(), 30)
 
 	event(f)
+	t.Log(f.compare(f.resume(100)))
+}
+
+// resume waits for n more orders of each pod.
+func (f *failover) resume(n int) (back time.Time) {
 	f.address.lead(f.db)
-	back := time.Now()
+	back = time.Now()
 	if f.has("newPods") {
-		f.startPods(kafka)
+		f.startPods()
 	}
 	f.awaitOrders(back, 1)
-	resumed := time.Since(back)
-	assert.Less(t, resumed, 20*time.Second)
-	f.awaitOrders(back, 250) // enough to overtake the old witnesses
+	assert.Less(f.t, time.Since(back), 20*time.Second)
+	f.t.Logf("all pods take orders after %s", time.Since(back).Round(100*time.Millisecond))
+	f.awaitOrders(back, n)
 	if f.has("noKafka") {
-		require.NoError(t, f.k.Restart(t.Context()))
+		require.NoError(f.t, f.k.Restart(f.t.Context()))
 	}
-	t.Logf("all pods take orders after %s; %s", resumed.Round(100*time.Millisecond), f.compare(back))
+	return back
 }
 
 // strike is the moment before the database fails.
@@ -123,6 +126,7 @@ func (f *failover) promote() {
 	replica := newServer(f.t)
 	replica.run("pg_basebackup", "-d", f.db.dsn(), "-D", "data", "-R", "-c", "fast", "--no-sync")
 	replica.start()
+	defer replica.exec(`ALTER SYSTEM RESET primary_conninfo`) // the next replica copies that file
 	f.awaitOrders(time.Now(), 15)
 	replica.exec(`ALTER SYSTEM SET primary_conninfo = ''`)
 	replica.exec(`SELECT pg_reload_conf()`)
@@ -146,6 +150,7 @@ func (f *failover) restore() {
 
 func (f *failover) reset() {
 	f.strike()
+	f.isReset = true
 	f.db.exec(`ALTER SEQUENCE ottla_journal_number RESTART`)
 }
 
@@ -156,9 +161,9 @@ func (f *failover) silence() {
 	time.Sleep(10 * time.Second)
 }
 
-func (f *failover) startPods(kafka string) {
+func (f *failover) startPods() {
 	for i := range 3 {
-		text, err := json.Marshal(pod{i, kafka, f.address.dsn("shop"), f.has("pgx"), f.has("recipe"), f.has("oneSender")})
+		text, err := json.Marshal(pod{i, f.kafka, f.address.dsn("shop"), f.has("pgx")})
 		require.NoError(f.t, err)
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), podEnv+"="+string(text))
@@ -193,7 +198,7 @@ func (f *failover) compare(back time.Time) string {
 	t := f.t
 	f.db.exec(`ALTER TABLE placed ADD CHECK (false) NOT VALID`)
 	s := &shop{t: t, db: openDatabase(t, "pgx", f.db.dsn())}
-	empty := func() bool { return s.count(`SELECT count(*) FROM ottla_journal`) == 0 }
+	empty := func() bool { return s.count(allRows) == 0 }
 	assert.Eventually(t, empty, time.Minute, 100*time.Millisecond, "rows are left: %s", &f.log)
 
 	var text []byte
@@ -223,7 +228,8 @@ func (f *failover) compare(back time.Time) string {
 		}
 		seen[id] = true
 	}
-	assert.Zero(t, lost+repeated+disordered)
+	assert.Zero(t, lost+repeated)
+	assert.True(t, disordered == 0 || f.isReset, "%d are out of order", disordered)
 	return fmt.Sprintf("%d orders, %d of them later: %d lost, %d repeated, %d out of order",
 		len(versions), len(later), lost, repeated, disordered)
 }

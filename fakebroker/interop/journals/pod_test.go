@@ -35,14 +35,14 @@ func TestMain(m *testing.M) {
 		log.Fatal(p.serve())
 	}
 	m.Run()
+	stopSharedServer()
 }
 
 // pod is a child process that takes 33 orders a second. It prints the id of each accepted one, which has its start.
 type pod struct {
-	Number      int
-	Kafka, DSN  string
-	Pgx, Recipe bool
-	OneSender   bool
+	Number     int
+	Kafka, DSN string
+	Pgx        bool
 }
 
 const placeOrder = `WITH account AS (` + nextVersion + `)
@@ -58,18 +58,11 @@ func (p pod) serve() error {
 	}
 	db.SetMaxOpenConns(10)
 	db.SetMaxIdleConns(10)
-	tables, opts := journal.Postgres(db), []journal.Option{journal.ConnectInBackground()}
+	tables := journal.Postgres(db)
 	if p.Pgx {
 		tables = pgxjournal.Postgres(pool)
 	}
-	if p.Recipe {
-		opts = append(opts, journal.NumberFromClock())
-	}
-	keys := 200
-	if p.OneSender {
-		opts, keys = append(opts, journal.OneSender()), 10
-	}
-	j, err := journal.Open(context.Background(), cl, tables, "orders", opts...)
+	j, err := journal.Open(context.Background(), cl, tables, "orders")
 	if err != nil {
 		return err
 	}
@@ -77,7 +70,7 @@ func (p pod) serve() error {
 		handlers := make(chan struct{}, 10) // without a bound, a busy machine would never catch up
 		random := rand.New(rand.NewPCG(1, uint64(p.Number)))
 		for now := range time.Tick(30 * time.Millisecond) {
-			key, id := fmt.Sprint(random.IntN(keys)), fmt.Sprintf("%d-pod%d", now.UnixNano(), p.Number)
+			key, id := fmt.Sprint(random.IntN(20)), fmt.Sprintf("%d-pod%d", now.UnixNano(), p.Number)
 			handlers <- struct{}{}
 			go func() {
 				p.order(j, key, id)

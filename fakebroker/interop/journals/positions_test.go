@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/txn/journal"
 )
 
@@ -20,14 +19,9 @@ func TestPositionsOfVersion1GoToOneGroup(t *testing.T) {
 	for _, d := range []dialect{sqlite, postgres} {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			db, sample := d.open(t), filepath.Join(releasedDir, "d1e0cc0", d.name)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			_, err := db.ExecContext(ctx, readFile(t, sample+".sql"))
-			require.NoError(t, err)
-			snapshot, err := fakebroker.LoadSnapshot(sample + ".snapshot.tar.gz")
-			require.NoError(t, err)
-			_, cl := startCluster(t, fakebroker.From(snapshot), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			db, cl := d.load(t, filepath.Join(releasedDir, "d1e0cc0", d.name))
 			j, err := journal.Open(ctx, cl, d.with(db), "shop")
 			require.NoError(t, err)
 

@@ -57,7 +57,7 @@ func (s *shop) requireRecipesWork() {
 			require.Equal(s.t, http.StatusOK, response.Code, path)
 		}
 		require.NoError(s.t, doRecipe(ctx, j))
-		s.exec(`UPDATE ottla_journal SET created = created - 90000`)
+		s.exec(`UPDATE ottla_outbox SET created = created - 90000`)
 
 		registry := prometheus.NewRegistry()
 		prometheus.DefaultRegisterer = registry
@@ -85,7 +85,6 @@ func (s *shop) requireRecipesWork() {
 	s.read("invoices", 4)
 
 	s.requireInboxPassesABadRecord(j, c)
-	require.NoError(s.t, oneSenderRecipe(s.t.Context(), s.cl, s.db))
 }
 
 func (s *shop) requireInboxPassesABadRecord(j *journal.Journal, c *consumer.Consumer) {
@@ -105,20 +104,8 @@ func (s *shop) requireInboxPassesABadRecord(j *journal.Journal, c *consumer.Cons
 	s.read("orders-dead", 1)
 }
 
-func oneSenderRecipe(ctx context.Context, cl *client.Client, db *sql.DB) error {
-	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders",
-		journal.OneSender(), journal.ConnectInBackground(), journal.NumberFromClock())
-	if err != nil {
-		return err
-	}
-	defer j.Close()
-	_, err = j.Health(ctx)
-	return err
-}
-
 func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
-	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", // one name for all pods
-		journal.ConnectInBackground(), journal.NumberFromClock())
+	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders") // one name for all pods
 	if err != nil {
 		return err
 	}
@@ -145,8 +132,7 @@ func doRecipe(ctx context.Context, j *journal.Journal) (err error) {
 type CreateOrderParams = shopdb.CreateOrderParams
 
 func sqlcRecipe(ctx context.Context, cl *client.Client, pool *pgxpool.Pool, queries *shopdb.Queries) error {
-	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders",
-		journal.ConnectInBackground(), journal.NumberFromClock())
+	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders")
 	if err != nil {
 		return err
 	}

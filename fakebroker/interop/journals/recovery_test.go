@@ -26,85 +26,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// orderAgain repeats an order that the journal refuses.
-func (s *shop) orderAgain(j *journal.Journal, w way) {
-	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-		err := s.order(j, w, "orders", "a")
-		if !errors.Is(err, journal.ErrLeaseLost) || time.Since(began) > time.Minute {
-			require.NoError(s.t, err)
-			return
-		}
-	}
-}
-
-func (s *shop) requireSequenceCatchesUp() {
-	const last = `SELECT last_value FROM ottla_journal_number`
-	s.exec(`CREATE ROLE shop LOGIN; GRANT USAGE ON SCHEMA public TO shop; SELECT setval('ottla_journal_number', 10000);` + rights)
-	app, w := s.with("user=shop default_query_exec_mode=simple_protocol"), way{pgx: true}
-	j := app.open(w)
-	reset := func() {
-		s.read("orders", s.count(`SELECT COALESCE(sum(version), 0) FROM accounts`))
-		s.exec(`ALTER SEQUENCE ottla_journal_number RESTART`)
-	}
-	reset()
-	app.orderAgain(j, w)
-	require.Less(s.t, s.count(last), 20000, "with USAGE, the missing numbers are drawn")
-
-	s.exec(rightToSet)
-	require.NoError(s.t, app.open(w).Close())
-	require.Less(s.t, s.count(last), 20000, "a start moves nothing")
-	reset()
-	app.orderAgain(j, w)
-	require.Greater(s.t, float64(s.count(last)), 1e15)
-
-	s.exec(`REVOKE UPDATE ON SEQUENCE ottla_journal_number FROM shop`)
-	reset()
-	require.Eventually(s.t, func() bool {
-		err := app.order(j, w, "orders", "a")
-		return assert.ErrorIs(s.t, err, journal.ErrLeaseLost) && strings.Contains(err.Error(), "GRANT UPDATE")
-	}, time.Minute, 10*time.Millisecond)
-	s.exec(rightToSet)
-	app.orderAgain(j, w)
-	s.requireAccounts(3)
-}
-
-// The second process knows only lower numbers, so nothing but the first one's row shows that the sequence has gone back.
-func (s *shop) requireNumberBelowAnUnsentRowIsRefused() {
-	require.NoError(s.t, s.open(way{}).Close())
-	quiet := journal.Lease(time.Hour) // the process does not check the sequence by itself
-	gone, cancel := context.WithCancel(s.t.Context())
-	cancel()
-	orders := 0
-	for _, w := range ways {
-		for _, asGuest := range []bool{false, true} {
-			first := s.cutOff().open(way{}, journal.ConnectInBackground(), quiet)
-			opts := []journal.Option{quiet}
-			if asGuest {
-				opts = append(opts, journal.OneSender())
-			}
-			second := s.open(w, opts...)
-			if asGuest {
-				s.await(confirmedOffers, 1)
-			}
-
-			s.exec(`SELECT setval('ottla_journal_number', nextval('ottla_journal_number') + 1000)`)
-			require.NoError(s.t, s.order(first, way{}, "orders", "a", journal.NoWait()))
-			s.exec(`SELECT setval('ottla_journal_number', (SELECT max(n) - 500 FROM ottla_journal))`)
-			require.NoError(s.t, s.order(second, w, "orders", "b"), "another key has nothing to overtake")
-			require.ErrorIs(s.t, s.order(second, w, "orders", "a"), journal.ErrLeaseLost, "%+v, as a guest: %v", w, asGuest)
-
-			require.ErrorIs(s.t, first.Shutdown(gone), journal.ErrPending)
-			require.NoError(s.t, second.Close())
-			s.exec(`UPDATE ottla_journal_member SET expires = 1 WHERE expires > 1; DELETE FROM ottla_journal_position`)
-			last := s.open(w, shortLease)
-			s.orderAgain(last, w)
-			require.NoError(s.t, last.Close())
-			orders += 3
-		}
-	}
-	s.requireAccounts(orders)
-}
-
 // inbox makes an invoice of each order. Its handler first runs the statement that before returns.
 func (s *shop) inbox(j *journal.Journal, w way, before func() string) error {
 	c := s.consumer()
@@ -223,13 +144,11 @@ func (s *shop) requirePipeGoesOnIfLostRecordsAreDeleted() {
 func TestDeadlines(t *testing.T) {
 	onlyWithFullEffort(t)
 	for name, test := range map[string]func(*shop, way, *endpoint){
-		"slow statements":   (*shop).requireSlowStatementsFinish,
-		"long transaction":  (*shop).requireLocksAreAwaited,
-		"silent inbox":      (*shop).requireInboxOutlivesSilence,
-		"silent pool":       (*shop).requireSilentConnectionsLeaveThePool,
-		"silent constraint": (*shop).requireSilentConstraintEndsTheCall,
-		"silent commit":     (*shop).requireSilentCommitIsResolved,
-		"silent guest":      (*shop).requireSilentCommitOfAGuestIsResolved,
+		"slow statements":  (*shop).requireSlowStatementsFinish,
+		"long transaction": (*shop).requireLocksAreAwaited,
+		"silent inbox":     (*shop).requireInboxOutlivesSilence,
+		"silent pool":      (*shop).requireSilentConnectionsLeaveThePool,
+		"silent commit":    (*shop).requireSilentCommitIsResolved,
 	} {
 		for _, w := range []way{{}, {pgx: true}} {
 			t.Run(fmt.Sprint(name, "/pgx=", w.pgx), func(t *testing.T) {
@@ -249,10 +168,8 @@ const slowFunction = `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS
 const slowCommits = `CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON accounts INITIALLY DEFERRED
 	FOR EACH ROW EXECUTE FUNCTION slow();`
 
-var shortLease = journal.Lease(2 * time.Second)
-
 func (s *shop) requireSlowStatementsFinish(w way, _ *endpoint) {
-	s.exec(slowCommits + `CREATE TRIGGER slow AFTER INSERT OR DELETE ON ottla_journal FOR EACH ROW EXECUTE FUNCTION slow()`)
+	s.exec(slowCommits + `CREATE TRIGGER slow AFTER INSERT OR DELETE ON ottla_outbox FOR EACH ROW EXECUTE FUNCTION slow()`)
 	j := s.open(w, shortLease)
 	require.NoError(s.t, s.order(j, w, "orders", "a"))
 	s.requireAccounts(1)
@@ -268,7 +185,7 @@ func (s *shop) requireLocksAreAwaited(w way, _ *endpoint) {
 	j := s.open(w, shortLease)
 	migration, err := s.db.Begin()
 	require.NoError(s.t, err)
-	_, err = migration.Exec(`LOCK ottla_journal`)
+	_, err = migration.Exec(`LOCK ottla_outbox`)
 	require.NoError(s.t, err)
 	time.AfterFunc(8*time.Second, func() { _ = migration.Rollback() })
 	var calls sync.WaitGroup
@@ -344,48 +261,16 @@ func (s *shop) orderIntoSilence(j *journal.Journal, w way, address *endpoint, wa
 	return result
 }
 
-// openOwnHost returns a journal whose calls are guests of its own offer.
-func (s *shop) openOwnHost(w way) *journal.Journal {
-	j := s.open(w, shortLease, journal.OneSender())
-	s.await(confirmedOffers, 1)
-	return j
-}
-
 func (s *shop) requireSilentCommitIsResolved(w way, address *endpoint) {
 	s.exec(slowCommits)
 	require.NoError(s.t, <-s.orderIntoSilence(s.open(w, shortLease), w, address, "PgSleep"))
 	s.with("").requireAccounts(1)
 }
 
-// A guest, too, leaves the application's deferred trigger to COMMIT.
-func (s *shop) requireSilentCommitOfAGuestIsResolved(w way, address *endpoint) {
-	s.exec(slowCommits)
-	require.NoError(s.t, <-s.orderIntoSilence(s.openOwnHost(w), w, address, "PgSleep"))
-	s.with("").requireAccounts(1)
-}
-
-// A guest checks a deferred constraint before its COMMIT, so the call fails, and can be repeated.
-func (s *shop) requireSilentConstraintEndsTheCall(w way, address *endpoint) {
-	s.exec(deferredKeys + `INSERT INTO products VALUES ('a')`)
-	direct := s.with(address.to.dsn() + " port=5432")
-	job, err := direct.db.Begin()
-	require.NoError(s.t, err)
-	defer job.Rollback()
-	_, err = job.Exec(`SELECT FROM products FOR UPDATE`)
-	require.NoError(s.t, err)
-
-	result := s.orderIntoSilence(s.openOwnHost(w), w, address, "transactionid")
-	require.NoError(s.t, job.Rollback())
-	require.ErrorContains(s.t, <-result, "the connection to the database is lost")
-	direct.requireAccounts(0)
-}
-
-// A rollback gives SQLite's row number to the next call, while the first one may still look for its row. OTTLA_EFFORT
-// sets the number of orders.
+// Commits fail, and calls end at any moment. OTTLA_EFFORT sets the number of orders.
 func TestSQLiteSendsOnlyWhatItCommits(t *testing.T) {
 	orders := int64(wiretest.Amount(t, 400))
-	s := &shop{t: t, db: openDatabase(t, "sqlite", "file:"+filepath.Join(t.TempDir(), "db")+"?_txlock=immediate"+
-		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=foreign_keys(1)&_pragma=synchronous(off)")}
+	s := &shop{t: t, db: openSQLite(t, filepath.Join(t.TempDir(), "db"))}
 	s.db.SetMaxOpenConns(1) // so that a waiting call comes before the lookup
 	s.exec(journal.SQLiteSchema +
 		`CREATE TABLE orders (id INTEGER PRIMARY KEY, parent INTEGER REFERENCES orders DEFERRABLE INITIALLY DEFERRED);
@@ -417,14 +302,12 @@ func TestSQLiteSendsOnlyWhatItCommits(t *testing.T) {
 		if !errors.Is(err, journal.ErrOutcomeUnknown) {
 			require.Equal(t, err == nil, stored[fmt.Sprint(i+1)], "order %d: %v", i+1, err)
 		}
-		require.NotErrorIs(t, err, journal.ErrLeaseLost)
 	}
 	t.Logf("%d of %d orders are committed", len(stored), orders)
 	for _, r := range s.read("orders", len(stored)) {
 		require.True(t, stored[string(r.Value)], "order %s", r.Value)
 		delete(stored, string(r.Value))
 	}
-	require.Less(t, s.count(`SELECT n FROM ottla_journal_number`), 2*int(orders), "a rollback is no failover")
 }
 
 // riskyOrder fails each fifth COMMIT, and gives each third call a deadline of under 3 ms.

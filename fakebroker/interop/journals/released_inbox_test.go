@@ -58,7 +58,7 @@ func TestReleasedInboxNotesContinue(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			db := sqlite.open(t)
-			_, err := db.ExecContext(ctx, readFile(t, file))
+			_, err := db.ExecContext(ctx, readFile(t, file)+sqlite.schema)
 			require.NoError(t, err)
 			snapshot, err := fakebroker.LoadSnapshot(filepath.Join(filepath.Dir(file), noteSample+".snapshot.tar.gz"))
 			require.NoError(t, err)

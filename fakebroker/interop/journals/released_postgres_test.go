@@ -13,11 +13,12 @@ import (
 
 var postgres = dialect{
 	name: "journal-postgres", with: journal.Postgres, schema: journal.PostgresSchema, open: openPostgres,
-	keepRows: `CREATE RULE keep AS ON DELETE TO ottla_journal DO INSTEAD NOTHING`,
-	bytes:    `'\x%x'`,
-	counter:  `SELECT 'SELECT setval(''ottla_journal_number'', ' || last_value || ')' FROM ottla_journal_number`,
+	bytes:   `'\x%x'`,
+	counter: `SELECT 'SELECT setval(''ottla_journal_number'', ' || last_value || ')' FROM ottla_journal_number`,
 }
 
 func TestReleasedPostgresJournalsOpen(t *testing.T) { postgres.requireSamplesOpen(t) }
 
-func openPostgres(t *testing.T) *sql.DB { return openDatabase(t, "pgx", startPostgres(t)) }
+func TestReleasedPostgresSendersOpen(t *testing.T) { postgres.requireSendersOpen(t) }
+
+func openPostgres(t *testing.T) *sql.DB { return openDatabase(t, "pgx", newSchema(t)) }

@@ -38,63 +38,83 @@ type dialect struct {
 	with   func(*sql.DB) journal.Database
 	schema string
 
-	keepRows string // makes DELETE on ottla_journal do nothing
-	bytes    string // the format of a literal
-	counter  string // a query for the statement that restores the row counter
+	bytes   string // the format of a literal
+	counter string // a query for the statement that restores the row counter, if there is one
 }
 
 var sqlite = dialect{
 	name: "journal-sqlite", with: journal.SQLite, schema: journal.SQLiteSchema,
 	open: func(t *testing.T) *sql.DB {
 		file := filepath.ToSlash(filepath.Join(t.TempDir(), "shop.db"))
-		return openDatabase(t, "sqlite", "file:"+file+"?_txlock=immediate&_pragma=busy_timeout(60000)")
+		return openDatabase(t, "sqlite", "file:"+file+"?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=synchronous(off)")
 	},
-	keepRows: `CREATE TRIGGER keep BEFORE DELETE ON ottla_journal BEGIN SELECT RAISE(IGNORE); END`,
-	bytes:    `x'%x'`,
-	counter:  `SELECT 'UPDATE ottla_journal_number SET n = ' || n FROM ottla_journal_number`,
+	bytes: `x'%x'`,
 }
 
 func TestReleasedSQLiteJournalsOpen(t *testing.T) { sqlite.requireSamplesOpen(t) }
 
-func (d dialect) requireSamplesOpen(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(releasedDir, "*", d.name+".sql"))
+func TestReleasedSQLiteSendersOpen(t *testing.T) { sqlite.requireSendersOpen(t) }
+
+// senderSuffix follows the name of a dialect in the files of its sample of OneSender.
+const senderSuffix = "-sender"
+
+// samples returns those of the releases, without an extension.
+func samples(t *testing.T, name string) []string {
+	files, err := filepath.Glob(filepath.Join(releasedDir, "*", name+".sql"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	for _, file := range files {
-		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			d.requireOpensWhole(t, strings.TrimSuffix(file, ".sql"))
+	for i := range files {
+		files[i] = strings.TrimSuffix(files[i], ".sql")
+	}
+	return files
+}
+
+func (d dialect) requireSamplesOpen(t *testing.T) {
+	t.Parallel()
+	for _, sample := range append(samples(t, d.name), filepath.Join("testdata", d.name)) { // that is the first of version 3
+		t.Run(filepath.Base(filepath.Dir(sample)), func(t *testing.T) { d.requireOpensWhole(t, sample) })
+	}
+}
+
+func (d dialect) requireSendersOpen(t *testing.T) {
+	t.Parallel()
+	for _, sample := range samples(t, d.name+senderSuffix) {
+		t.Run(filepath.Base(filepath.Dir(sample)), func(t *testing.T) {
+			db, cl := d.load(t, sample)
+			require.NoError(t, d.requireSent(t, db, cl, sample).Close())
 		})
 	}
 }
 
-// requireOpensWhole opens the tables as they are: users run the schema only once.
-func (d dialect) requireOpensWhole(t *testing.T, sample string) {
+// hasOutbox reports whether the tables of a sample have version 3 or later.
+func hasOutbox(t *testing.T, sample string) bool {
+	return strings.Contains(readFile(t, sample+".sql"), "ottla_outbox")
+}
+
+// load restores a sample. It runs the schema again only where the upgrade says so.
+func (d dialect) load(t *testing.T, sample string) (*sql.DB, *client.Client) {
 	db := d.open(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	_, err := db.ExecContext(ctx, readFile(t, sample+".sql"))
+	_, err := db.Exec(readFile(t, sample+".sql"))
 	require.NoError(t, err)
 	snapshot, err := fakebroker.LoadSnapshot(sample + ".snapshot.tar.gz")
 	require.NoError(t, err)
-	_, cl := startCluster(t, fakebroker.From(snapshot))
-	j, err := journal.Open(ctx, cl, d.with(db), "shop", journal.Lease(2*time.Second))
-	require.NoError(t, err, restoreIt)
-
-	// An unsent row has this key, so the new record must wait for it.
-	newer := producer.Record{Topic: "orders", Key: []byte("unsent"), Value: []byte("newer"), Timestamp: moment}.To(1)
-	require.NoError(t, j.Do(ctx, submit(newer)), restoreIt)
-	require.Eventually(t, func() bool {
-		var rows int
-		return db.QueryRowContext(ctx, `SELECT count(*) FROM ottla_journal`).Scan(&rows) == nil && rows == 0
-	}, time.Minute, 20*time.Millisecond, "rows are left")
-	want := map[string]string{}
-	for line := range strings.Lines(readFile(t, sample+".txt") + lineOf(newer)) {
-		want[strings.Fields(line)[0]] += line
+	_, cl := startCluster(t, fakebroker.From(snapshot), noNewTopics, fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	if !hasOutbox(t, sample) {
+		_, err = journal.Open(t.Context(), cl, d.with(db), "shop")
+		require.ErrorContains(t, err, "run db.Exec(journal.")
+		_, err = db.Exec(d.schema)
+		require.NoError(t, err)
 	}
-	// The broker writes the commit markers after it has acknowledged the commit.
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
-		require.Equal(t, want, committedLines(ctx, t, cl), "each record once and in order, by partition: "+restoreIt)
-	}, 20*time.Second, 20*time.Millisecond)
+	return db, cl
+}
+
+var noNewTopics = fakebroker.Config("auto.create.topics.enable", "false")
+
+func (d dialect) requireOpensWhole(t *testing.T, sample string) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	db, cl := d.load(t, sample)
+	j := d.requireSent(t, db, cl, sample)
 
 	// The group has no offsets, and starts at 0. Only the stored positions tell that those records are done.
 	sendInput(t, cl, 1, "new")
@@ -102,9 +122,73 @@ func (d dialect) requireOpensWhole(t *testing.T, sample string) {
 	require.NoError(t, j.Close())
 }
 
+// heldTopic is missing in the cluster of a sample of version 3.
+const heldTopic = "refunds"
+
+// requireSent opens the journal, and requires each record of the sample once, in order, and before a new one.
+func (d dialect) requireSent(t *testing.T, db *sql.DB, cl *client.Client, sample string) *journal.Journal {
+	j, err := journal.Open(t.Context(), cl, d.with(db), "shop", journal.Lease(2*time.Second))
+	require.NoError(t, err, restoreIt)
+	t.Cleanup(func() { _ = abandon(j) })
+	newer := newerThan(sample)
+	require.NoError(t, j.Do(t.Context(), submit(newer)), restoreIt)
+
+	if hasOutbox(t, sample) {
+		require.EventuallyWithT(t, func(c *assert.CollectT) {
+			h, err := j.Health(t.Context())
+			require.NoError(c, err)
+			require.Equal(c, 2, h.Rows, restoreIt)
+			require.Len(c, h.Held, 2, restoreIt)
+			require.Zero(c, h.MayRepeat, restoreIt)
+		}, time.Minute, 10*time.Millisecond)
+		_, err := admin.New(cl).CreateTopics(t.Context(), admin.NewTopic{Name: heldTopic, Partitions: 1})
+		require.NoError(t, err)
+	}
+	requireLines(t, db, cl, readFile(t, sample+".txt")+lineOf(newer))
+	return j
+}
+
+// newerThan returns a record with the key of an unsent row.
+func newerThan(sample string) producer.Record {
+	r := producer.Record{Topic: "orders", Key: []byte("unsent"), Value: []byte("newer"), Timestamp: moment}.To(1)
+	if strings.HasSuffix(sample, senderSuffix) {
+		r.Key = []byte("book")
+		return r.To(0)
+	}
+	return r
+}
+
+// requireLines waits until no row is left, and Kafka has exactly the records that the lines describe.
+func requireLines(t *testing.T, db *sql.DB, cl *client.Client, lines string) {
+	want := map[string]string{}
+	for line := range strings.Lines(lines) {
+		want[strings.Fields(line)[0]] += line
+	}
+	// The broker writes the commit markers after it has acknowledged the commit.
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		var rows int
+		_ = db.QueryRow(`SELECT count(*) FROM ottla_journal`).Scan(&rows) // version 3 has no such table
+		require.Zero(c, rows, "rows of an earlier release are left")
+		require.NoError(c, db.QueryRow(`SELECT count(*) FROM ottla_outbox`).Scan(&rows))
+		require.Zero(c, rows, "rows are left")
+		require.Equal(c, want, committedLines(t.Context(), c, cl), "each record once and in order, by partition: "+restoreIt)
+	}, 30*time.Second, 10*time.Millisecond)
+}
+
+// abandon closes a journal, and does not wait for its rows.
+func abandon(j *journal.Journal) error {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return j.Shutdown(ended)
+}
+
 // committedLines describes the committed records of a sample's topics, by partition.
 func committedLines(ctx context.Context, t require.TestingT, cl *client.Client) map[string]string {
-	c, err := consumer.New(cl, consumer.Topics("orders", "invoices"), consumer.From(consumer.Earliest),
+	topics := []string{"orders", "invoices"}
+	if _, err := admin.New(cl).DescribeTopics(ctx, heldTopic); err == nil {
+		topics = append(topics, heldTopic)
+	}
+	c, err := consumer.New(cl, consumer.Topics(topics...), consumer.From(consumer.Earliest),
 		consumer.Isolation(consumer.ReadCommitted), consumer.UntilEnd())
 	require.NoError(t, err)
 	defer c.Close()
@@ -151,14 +235,7 @@ func startCluster(t *testing.T, opts ...fakebroker.Option) (*fakebroker.Cluster,
 }
 
 func submit(records ...producer.Record) func(context.Context, *journal.Tx) error {
-	return func(_ context.Context, tx *journal.Tx) error {
-		for _, r := range records {
-			if err := tx.Submit(r); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	return func(_ context.Context, tx *journal.Tx) error { return tx.Submit(records...) }
 }
 
 func sendInput(t *testing.T, cl *client.Client, partition int32, values ...string) {

@@ -3,7 +3,6 @@
 package journals
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"os"
@@ -30,54 +29,69 @@ func TestWriteReleasedJournals(t *testing.T) {
 	}
 }
 
-// write stores what a crash leaves: positions, a row that is sent but not deleted, and rows that are not sent.
+// write stores what a crash leaves: positions, held rows, a row that a receipt names, and rows that are not sent.
 func (d dialect) write(t *testing.T, sample string) {
 	ctx, db := t.Context(), d.open(t)
-	for _, statement := range []string{d.schema, d.keepRows} {
-		_, err := db.ExecContext(ctx, statement)
+	s := &shop{t: t, db: db, isSQLite: d.name == sqlite.name}
+	s.exec(d.schema)
+	k, cl := startCluster(t, fakebroker.Topic("orders", 2), fakebroker.Topic("invoices", 1), fakebroker.Topic("input", 2),
+		noNewTopics, fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	var j *journal.Journal
+	restart := func(lease string) {
+		if j != nil {
+			_ = abandon(j) // it cannot send all rows
+		}
+		s.exec(`UPDATE ottla_outbox_sender SET expires = ` + lease)
+		var err error
+		j, err = journal.Open(ctx, cl, d.with(db), "shop")
 		require.NoError(t, err)
 	}
-	k, cl := startCluster(t,
-		fakebroker.Topic("orders", 2), fakebroker.Topic("invoices", 1), fakebroker.Topic("input", 2))
-	j, err := journal.Open(ctx, cl, d.with(db), "shop")
-	require.NoError(t, err)
+	const free, taken = "0", "1e14"
+	restart(free)
+	defer func() { _ = abandon(j) }()
 	sendInput(t, cl, 0, "a", "b", "c")
 	sendInput(t, cl, 1, "d")
 	require.Len(t, pipeInput(ctx, t, cl, j, sampleGroup), 4)
 
 	var submitted string
-	do := func(records []producer.Record, opts ...journal.DoOption) {
+	do := func(records []producer.Record) {
 		for i := range records {
 			records[i].Timestamp = moment
 			submitted += lineOf(records[i])
 		}
-		require.NoError(t, j.Do(ctx, submit(records...), opts...))
+		require.NoError(t, j.Do(ctx, submit(records...), journal.NoWait()))
 	}
+	do([]producer.Record{{Topic: heldTopic, Key: []byte("held"), Value: []byte("no topic")}})
+	do([]producer.Record{{Topic: heldTopic, Key: []byte("held"), Value: []byte("behind")}})
+	s.await(heldRows, 2)
+
+	restart(taken)
 	do([]producer.Record{producer.Record{Topic: "orders", Key: []byte("sent"), Value: []byte("book")}.To(1)})
+	undoDeletion := s.backUp(outboxTables...)
+	restart(free)
+	s.await(allRows, 2)
+	restart(taken)
 	snapshot, err := k.Snapshot(ctx)
 	require.NoError(t, err)
 	require.NoError(t, snapshot.Save(sample+".snapshot.tar.gz"))
-	require.NoError(t, k.Stop(ctx))
+	undoDeletion()
 	do([]producer.Record{
 		producer.Record{Topic: "orders", Key: []byte("unsent"), Value: []byte("pen"),
 			Headers: []producer.Header{{Key: "trace", Value: []byte{0, 255}}, {Key: "null"}}}.To(1),
 		producer.Record{Topic: "orders", Key: []byte("unsent"), Value: []byte{}}.To(0),
 		{Topic: "invoices", Key: []byte("tombstone")},
-	}, journal.NoWait())
-	do([]producer.Record{{Topic: "invoices", Value: []byte("no key")}}, journal.NoWait())
+	})
+	do([]producer.Record{{Topic: "invoices", Value: []byte("no key")}})
 
 	require.NoError(t, os.WriteFile(sample+".sql", []byte(d.dump(t, db)), 0o644))
 	require.NoError(t, os.WriteFile(sample+".txt", []byte(submitted), 0o644))
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	_ = j.Shutdown(ended) // it cannot send its rows
 }
 
 // dump returns statements that make the tables again.
 func (d dialect) dump(t *testing.T, db *sql.DB) string {
 	text := strings.TrimLeft(d.schema, "\n")
-	for _, table := range []string{"_name", "_member", "", "_position"} {
-		rows, err := db.Query(`SELECT * FROM ottla_journal` + table)
+	for _, table := range append([]string{"ottla_journal_position", "ottla_outbox_sender"}, outboxTables...) {
+		rows, err := db.Query(`SELECT * FROM ` + table)
 		require.NoError(t, err)
 		columns, err := rows.Columns()
 		require.NoError(t, err)
@@ -90,10 +104,13 @@ func (d dialect) dump(t *testing.T, db *sql.DB) string {
 			for i, column := range columns {
 				literals[i] = d.literal(column, *values[i].(*any))
 			}
-			text += fmt.Sprintf("INSERT INTO ottla_journal%s (%s) VALUES (%s);\n",
+			text += fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s);\n",
 				table, strings.Join(columns, ", "), strings.Join(literals, ", "))
 		}
 		require.NoError(t, rows.Err())
+	}
+	if d.counter == "" {
+		return text
 	}
 	var counter string
 	require.NoError(t, db.QueryRow(d.counter).Scan(&counter))

@@ -13,28 +13,65 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
 // server is a PostgreSQL that listens on a socket in its own directory.
 type server struct {
-	t    *testing.T
+	t    testing.TB
 	dir  string
 	stop func() // as in a crash
 }
 
-func startPostgres(t *testing.T) (dsn string) { return emptyServer(t).dsn() }
+// shared is the server of the tests that need only a schema. Its start costs more than most of them.
+var shared struct {
+	sync.Once
+	*server
+	owner   lasting
+	schemas atomic.Int64
+}
 
-func emptyServer(t *testing.T) *server {
+// lasting keeps its cleanups for TestMain.
+type lasting struct {
+	testing.TB
+	cleanups []func()
+}
+
+func (l *lasting) Cleanup(f func()) { l.cleanups = append(l.cleanups, f) }
+
+func stopSharedServer() {
+	for _, f := range slices.Backward(shared.owner.cleanups) {
+		f()
+	}
+}
+
+// newSchema returns the settings for an empty schema of the shared server.
+func newSchema(t *testing.T) (dsn string) {
+	shared.Do(func() {
+		shared.owner.TB = t
+		shared.server = emptyServer(&shared.owner)
+	})
+	require.NotNil(t, shared.server, "PostgreSQL has not started")
+	name := fmt.Sprint("shop", shared.schemas.Add(1))
+	db := openDatabase(t, "pgx", shared.dsn())
+	defer db.Close()
+	_, err := db.Exec(`CREATE SCHEMA ` + name)
+	require.NoError(t, err)
+	return shared.dsn() + " search_path=" + name
+}
+
+func emptyServer(t testing.TB) *server {
 	s := newServer(t)
 	s.run("initdb", "-D", "data", "-U", "ottla", "-A", "trust", "--no-sync")
 	s.start()
 	return s
 }
 
-func newServer(t *testing.T) *server {
+func newServer(t testing.TB) *server {
 	dir, err := os.MkdirTemp("", "ottla-postgres-") // the user postgres cannot see a directory of the test
 	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
@@ -47,7 +84,7 @@ func newServer(t *testing.T) *server {
 func (s *server) dsn() string { return "user=ottla dbname=postgres host='" + s.dir + "'" }
 
 func (s *server) start() {
-	s.run("pg_ctl", "-D", "data", "start", "-l", "log", "-o", "-F -h '' -k '"+s.dir+"'")
+	s.run("pg_ctl", "-D", "data", "start", "-l", "log", "-o", "-F -N 300 -c max_prepared_transactions=10 -h '' -k '"+s.dir+"'")
 	s.stop = sync.OnceFunc(func() { s.run("pg_ctl", "-D", "data", "stop", "-m", "immediate") })
 	s.t.Cleanup(s.stop)
 }
@@ -132,4 +169,32 @@ func (e *endpoint) serve(conn net.Conn) {
 	if route.Err() != nil {
 		<-e.t.Context().Done()
 	}
+}
+
+// pgBouncer starts one in transaction mode, and returns the settings that lead to it.
+func (s *server) pgBouncer(t *testing.T) string {
+	program, err := exec.LookPath("pgbouncer")
+	if err != nil {
+		program, err = exec.LookPath("/usr/sbin/pgbouncer") // on Debian, only root has that in PATH
+	}
+	if err != nil {
+		t.Skip("pgbouncer is not installed: run .ci/install")
+	}
+	file := filepath.Join(s.dir, "pgbouncer.ini")
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "[databases]\npostgres = host=%s user=ottla\n[pgbouncer]\n"+
+		"unix_socket_dir = %[1]s\nlisten_port = 6432\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 4\n", s.dir), 0o644))
+	cmd := exec.Command(program, file)
+	if os.Getuid() == 0 {
+		cmd.Args = append(cmd.Args, "-u", "postgres")
+	}
+	require.NoError(t, cmd.Start())
+	s.t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(filepath.Join(s.dir, ".s.PGSQL.6432"))
+		return err == nil
+	}, time.Minute, 10*time.Millisecond)
+	return "port=6432 default_query_exec_mode=exec"
 }

@@ -9,13 +9,18 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -36,6 +41,9 @@ type shop struct {
 	k    *fakebroker.Cluster
 	cl   *client.Client
 
+	isSQLite bool // it then has no pool of pgx
+	way      way  // of inEach
+
 	tracer pgx.QueryTracer         // of the pools that connect makes; may be nil
 	wrap   func(net.Conn) net.Conn // their connections pass through it; may be nil
 }
@@ -43,14 +51,14 @@ type shop struct {
 const shopTables = `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL);
 	CREATE TABLE orders (id TEXT PRIMARY KEY, item TEXT NOT NULL); CREATE TABLE invoices (id TEXT PRIMARY KEY);`
 
-// The tests of this list share a PostgreSQL, whose start costs more than most of them.
+// The tests of this list need a whole PostgreSQL, and use it in turn.
 func TestPostgres(t *testing.T) {
+	t.Parallel()
 	db := emptyServer(t)
 	for name, test := range map[string]func(*shop){
 		"both or neither":        (*shop).requireBothOrNeither,
 		"one journal for all":    (*shop).requireAllWaysShareAJournal,
 		"another database":       (*shop).requireAnotherDatabaseIsRefused,
-		"lost lease":             (*shop).requireLostLeaseIsNotAnotherDatabase,
 		"wrong calls":            (*shop).requireWrongCallsAreExplained,
 		"round trips":            (*shop).requireSameRoundTrips,
 		"pipe of pgx":            (*shop).requirePgxPipeHandlesOnce,
@@ -59,15 +67,16 @@ func TestPostgres(t *testing.T) {
 		"inbox goes back":        (*shop).requirePipeHandlesLostRecordsAgain,
 		"inbox, next Pipe":       (*shop).requireTheNextPipeHandlesLostRecordsAgain,
 		"inbox, deleted records": (*shop).requirePipeGoesOnIfLostRecordsAreDeleted,
-		"sequence goes back":     (*shop).requireSequenceCatchesUp,
-		"sequence below a row":   (*shop).requireNumberBelowAnUnsentRowIsRefused,
-		"savepoint":              (*shop).requireSavepointKeepsItsRecord,
 		"ent":                    (*shop).requireEntWritesInTheTransaction,
 		"recipes":                (*shop).requireRecipesWork,
-		"backlog of own keys":    func(s *shop) { s.requireBacklogDrains(2, `i`) },
-		"backlog of customers":   func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 10000`) },
-		"backlog of few keys":    func(s *shop) { s.requireBacklogDrains(2, `abs(hashint4(i)) % 100`) },
-		"backlog of a hot key":   func(s *shop) { s.requireBacklogDrains(1, `i % 2 * i`) },
+		"PgBouncer":              func(s *shop) { s.requireWaysShareAJournal(db.pgBouncer(s.t)) },
+		"missing rights":         (*shop).requireOpenNamesTheMissingRights,
+		"deferred wait":          (*shop).requireOnlyTheWaitingOrderWaits,
+		"deferred full pool":     (*shop).requireAWaitingOrderOutlastsItsLease,
+		"deferred error":         (*shop).requireDeferredErrorsAreThoseOfCommit,
+		"deferred trigger":       (*shop).requireDeferredTriggersRunInCommit,
+		"vanished writer":        (*shop).requireVanishedWriterBlocksNoRecord,
+		"crash in a commit":      (*shop).requireNoFateAfterACrash,
 	} {
 		t.Run(name, func(t *testing.T) { test(newShop(t, db, nil)) })
 	}
@@ -81,6 +90,63 @@ func newShop(t *testing.T, db *server, tracer pgx.QueryTracer, opts ...fakebroke
 	s.k, s.cl = startCluster(t, append(opts, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1),
 		fakebroker.Config("group.initial.rebalance.delay.ms", "0"))...)
 	return s
+}
+
+// The kinds of a shop are PostgreSQL through database/sql, the same through pgx, and SQLite.
+var (
+	allKinds      = []string{"sql", "pgx", "sqlite"}
+	postgresKinds = allKinds[:2]
+)
+
+// running bounds the tests of together, which mostly wait.
+var running = make(chan struct{}, 6)
+
+// together runs subtests side by side. With t.Parallel, only as many would wait as there are cores.
+func together(t *testing.T, tests map[string]func(*testing.T)) {
+	var all sync.WaitGroup
+	for name, test := range tests {
+		all.Go(func() {
+			running <- struct{}{}
+			defer func() { <-running }()
+			t.Run(name, test)
+		})
+	}
+	all.Wait()
+}
+
+// inEach runs each test in a shop of each kind.
+func inEach(t *testing.T, kinds []string, tests map[string]func(*shop), opts ...fakebroker.Option) {
+	all := map[string]func(*testing.T){}
+	for name, test := range tests {
+		for _, kind := range kinds {
+			all[name+"/"+kind] = func(t *testing.T) { test(shopOf(t, kind, opts...)) }
+		}
+	}
+	together(t, all)
+}
+
+// shopOf returns a shop whose cluster creates no topic by itself.
+func shopOf(t *testing.T, kind string, opts ...fakebroker.Option) *shop {
+	s := &shop{t: t, isSQLite: kind == "sqlite", way: way{pgx: kind == "pgx"}}
+	s.newTables()
+	s.k, s.cl = startCluster(t, append(slices.Clip(opts), fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1), noNewTopics)...)
+	return s
+}
+
+func (s *shop) newTables() {
+	if s.isSQLite {
+		s.dsn = filepath.Join(s.t.TempDir(), "shop.db")
+		s.db = openSQLite(s.t, s.dsn)
+		s.exec(journal.SQLiteSchema + shopTables)
+		return
+	}
+	s.connect(newSchema(s.t))
+	s.exec(journal.PostgresSchema + shopTables)
+}
+
+func openSQLite(t *testing.T, file string) *sql.DB {
+	return openDatabase(t, "sqlite", "file:"+file+"?_txlock=immediate"+
+		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=foreign_keys(1)&_pragma=synchronous(off)")
 }
 
 const emptyTables = `DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables
@@ -137,23 +203,68 @@ func (s shop) cutOff() *shop {
 }
 
 // way is a way to commit an order.
-type way struct{ pgx, given bool }
+type way struct {
+	pgx   bool
+	given bool // the program begins the transaction
+	added bool // it also commits it, and so does not wait for Kafka
+}
 
-var ways = []way{{false, false}, {false, true}, {true, false}, {true, true}}
+var ways = []way{{}, {given: true}, {given: true, added: true},
+	{pgx: true}, {pgx: true, given: true}, {pgx: true, given: true, added: true}}
 
 // pools are the ways of Do.
 var pools = map[string]way{"sql": {}, "pgx": {pgx: true}}
 
-func (s *shop) open(w way, opts ...journal.Option) *journal.Journal {
-	db := journal.Postgres(s.db)
-	if w.pgx {
-		db = pgxjournal.Postgres(s.pool)
+func (s *shop) tables(w way) journal.Database {
+	switch {
+	case s.isSQLite:
+		return journal.SQLite(s.db)
+	case w.pgx:
+		return pgxjournal.Postgres(s.pool)
 	}
-	j, err := journal.Open(s.t.Context(), s.cl, db, "orders", opts...)
+	return journal.Postgres(s.db)
+}
+
+func (s *shop) open(w way, opts ...journal.Option) *journal.Journal {
+	return s.openAs("orders", w, opts...)
+}
+
+func (s *shop) openAs(name string, w way, opts ...journal.Option) *journal.Journal {
+	j, err := journal.Open(s.t.Context(), s.cl, s.tables(w), name, opts...)
 	require.NoError(s.t, err)
-	s.t.Cleanup(func() { _ = j.Close() })
+	s.t.Cleanup(func() { _ = abandon(j) })
 	return j
 }
+
+var (
+	shortLease   = journal.Lease(2 * time.Second)
+	patientLease = journal.Lease(time.Minute) // so that a busy machine does not change the sender
+)
+
+// pause gives the lease to a process that sends nothing. Call it while no journal is open.
+func (s *shop) pause() (resume func()) {
+	s.exec(`DELETE FROM ottla_outbox_sender; INSERT INTO ottla_outbox_sender VALUES ('orders', 'idle', 1e14, false, '')`)
+	return func() { s.exec(`DELETE FROM ottla_outbox_sender WHERE holder = 'idle'`) }
+}
+
+// backUp copies the rows of tables. restore puts them back in one transaction, which no process notices.
+func (s *shop) backUp(tables ...string) (restore func()) {
+	var back string
+	for _, table := range tables {
+		s.exec(fmt.Sprintf(`CREATE TABLE old_%s AS SELECT * FROM %[1]s`, table))
+		back += fmt.Sprintf(`DELETE FROM %s; INSERT INTO %[1]s SELECT * FROM old_%[1]s;`, table)
+	}
+	return func() {
+		if s.isSQLite {
+			s.exec(`BEGIN IMMEDIATE;` + back + `COMMIT`)
+		} else {
+			s.exec(`LOCK ` + strings.Join(tables, ", ") + ` IN EXCLUSIVE MODE;` + back)
+		}
+	}
+}
+
+// outboxTables are in the order in which the journal locks them.
+var outboxTables = []string{"ottla_journal_name", "ottla_outbox_position", "ottla_outbox"}
 
 const nextVersion = `INSERT INTO accounts (key, version) VALUES ($1, 1)
 	ON CONFLICT (key) DO UPDATE SET version = accounts.version + 1 RETURNING version`
@@ -185,11 +296,18 @@ func (s *shop) order(j *journal.Journal, w way, topic, key string, opts ...journ
 			}
 			return tx.Submit(r)
 		}, opts...)
-	case way{given: true}:
+	case way{given: true}, way{given: true, added: true}:
 		tx, err := s.db.BeginTx(context.Background(), nil) // so that only Commit can end it
 		require.NoError(s.t, err)
 		if err := read(tx.QueryRowContext(ctx, nextVersion, key)); err != nil {
 			return errors.Join(err, tx.Rollback())
+		}
+		if w.added {
+			defer tx.Rollback()
+			if err := j.Add(ctx, tx, r); err != nil {
+				return err
+			}
+			return tx.Commit()
 		}
 		return j.Commit(ctx, tx, []producer.Record{r}, opts...)
 	}
@@ -198,7 +316,21 @@ func (s *shop) order(j *journal.Journal, w way, topic, key string, opts ...journ
 	if err := read(tx.QueryRow(ctx, nextVersion, key)); err != nil {
 		return errors.Join(err, tx.Rollback(ctx))
 	}
+	if w.added {
+		defer tx.Rollback(ctx)
+		if err := pgxjournal.Add(ctx, j, tx, r); err != nil {
+			return err
+		}
+		return tx.Commit(ctx)
+	}
 	return pgxjournal.Commit(ctx, j, tx, []producer.Record{r}, opts...)
+}
+
+// orders commits n changes of the account a, and does not wait for Kafka.
+func (s *shop) orders(j *journal.Journal, n int) {
+	for range n {
+		require.NoError(s.t, s.order(j, s.way, "orders", "a", journal.NoWait()))
+	}
 }
 
 // commit runs a statement, and sends a record, with the Do of one kind of pool.
@@ -225,10 +357,30 @@ func (s *shop) count(query string) (n int) {
 	return n
 }
 
+func (s *shop) await(query string, want int) {
+	s.t.Helper()
+	require.EventuallyWithT(s.t, func(c *assert.CollectT) {
+		var got int
+		require.NoError(c, s.db.QueryRow(query).Scan(&got))
+		require.Equal(c, want, got)
+	}, time.Minute, 10*time.Millisecond, query)
+}
+
+const (
+	allRows  = `SELECT count(*) FROM ottla_outbox`
+	heldRows = allRows + ` WHERE held IS NOT NULL`
+)
+
 // read waits until the journal is empty, and returns the committed records of a topic, which must be n.
 func (s *shop) read(topic string, n int) (records []consumer.Record) {
-	empty := func() bool { return s.count(`SELECT count(*) FROM ottla_journal`) == 0 }
-	require.Eventually(s.t, empty, time.Minute, 10*time.Millisecond, "rows are left")
+	s.t.Helper()
+	s.await(allRows, 0)
+	return s.committed(topic, n)
+}
+
+// committed is read while rows are left.
+func (s *shop) committed(topic string, n int) (records []consumer.Record) {
+	s.t.Helper()
 	// The broker writes the commit markers after it has acknowledged the commit.
 	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		c, err := consumer.New(s.cl, consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd(),
@@ -255,4 +407,11 @@ func (s *shop) requireAccounts(n int) {
 		versions[string(r.Key)]++
 		require.Equal(s.t, strconv.Itoa(versions[string(r.Key)]), string(r.Value), "account %s", r.Key)
 	}
+}
+
+func valuesOf(records []consumer.Record) (values []string) {
+	for _, r := range records {
+		values = append(values, string(r.Value))
+	}
+	return values
 }

@@ -8,21 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
@@ -73,16 +70,6 @@ func (s *shop) requireBothOrNeither() {
 	s.requireAccounts(len(ways))
 }
 
-func (s *shop) requireSavepointKeepsItsRecord() {
-	require.NoError(s.t, s.open(way{}).Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
-		_, errBegin := tx.ExecContext(ctx, `SAVEPOINT s`)
-		errSubmit := tx.Submit(oneRecord[0])
-		_, errRollback := tx.ExecContext(ctx, `ROLLBACK TO s`)
-		return errors.Join(errBegin, errSubmit, errRollback)
-	}))
-	s.read("orders", 1)
-}
-
 // repeatConflicts is what a program does above READ COMMITTED.
 func repeatConflicts(call func() error) error {
 	for {
@@ -95,9 +82,12 @@ func repeatConflicts(call func() error) error {
 }
 
 func (s *shop) requireAllWaysShareAJournal() {
+	s.requireWaysShareAJournal("", "default_transaction_isolation=serializable",
+		"default_query_exec_mode=exec", "default_query_exec_mode=simple_protocol") // those two are for PgBouncer
+}
+
+func (s *shop) requireWaysShareAJournal(settings ...string) {
 	var calls sync.WaitGroup
-	settings := []string{"", "default_transaction_isolation=serializable",
-		"default_query_exec_mode=exec", "default_query_exec_mode=simple_protocol"} // those two are for PgBouncer
 	for _, setting := range settings {
 		s := s.with(setting)
 		for _, w := range ways {
@@ -116,7 +106,7 @@ func (s *shop) requireAllWaysShareAJournal() {
 	s.requireAccounts(5 * len(settings) * len(ways))
 }
 
-// The copy has the same name, mark, member and generation, and its journal runs in the same process.
+// The copy has the same name, cluster and mark.
 func (s *shop) requireAnotherDatabaseIsRefused() {
 	s.exec(`CREATE DATABASE other`)
 	s.t.Cleanup(func() { s.exec(`DROP DATABASE other WITH (FORCE)`) })
@@ -124,7 +114,7 @@ func (s *shop) requireAnotherDatabaseIsRefused() {
 	other.exec(shopTables)
 	j := s.open(way{})
 	requireRefused := func() {
-		for _, w := range []way{{given: true}, {given: true, pgx: true}} {
+		for _, w := range slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return !w.given }) {
 			require.ErrorContains(s.t, other.order(j, w, "orders", "a"), "belongs to another database")
 			require.Zero(s.t, other.count(`SELECT count(*) FROM accounts`))
 		}
@@ -137,50 +127,16 @@ func (s *shop) requireAnotherDatabaseIsRefused() {
 	var name string
 	require.NoError(s.t, s.db.QueryRow(`SELECT format('%L, %L, %L', name, cluster, mark) FROM ottla_journal_name`).Scan(&name))
 	other.exec(`INSERT INTO ottla_journal_name VALUES (` + name + `)`)
-	other.cutOff().open(way{}, journal.ConnectInBackground())
+	requireRefused()
+
+	s.exec(`CREATE SCHEMA twin`)
+	s.t.Cleanup(func() { s.exec(`DROP SCHEMA twin CASCADE`) })
+	other = s.with("search_path=twin")
+	other.exec(journal.PostgresSchema + shopTables + `INSERT INTO ottla_journal_name TABLE public.ottla_journal_name`)
 	requireRefused()
 
 	require.NoError(s.t, s.order(j, way{given: true, pgx: true}, "orders", "a"))
-	require.Equal(s.t, 1, s.count(`SELECT sum(generation) FROM ottla_journal_member`), "the member is not given up")
 	s.requireAccounts(1)
-}
-
-func TestSQLiteCommitsOnlyItsOwnTransactions(t *testing.T) {
-	k, cl := startCluster(t, fakebroker.Topic("orders", 1))
-	own, other := sqlite.open(t), sqlite.open(t)
-	_, otherClient := startCluster(t)
-	open := func(cl *client.Client, db *sql.DB) *journal.Journal {
-		_, err := db.Exec(journal.SQLiteSchema)
-		require.NoError(t, err)
-		j, err := journal.Open(t.Context(), cl, journal.SQLite(db), "orders")
-		require.NoError(t, err)
-		return j
-	}
-	commit := func(j *journal.Journal, db *sql.DB) error {
-		tx, err := db.Begin()
-		require.NoError(t, err)
-		return j.Commit(t.Context(), tx, oneRecord)
-	}
-	j := open(cl, own)
-	require.ErrorContains(t, commit(j, other), "belongs to another database")
-	require.NoError(t, open(otherClient, other).Close())
-	require.ErrorContains(t, commit(j, other), "belongs to another database")
-	require.NoError(t, commit(j, own))
-	require.NoError(t, j.Close())
-	_, err := k.TopicRecords(t.Context(), "orders", 1)
-	require.NoError(t, err)
-}
-
-func (s *shop) requireLostLeaseIsNotAnotherDatabase() {
-	for _, w := range ways {
-		j := s.open(w, journal.Lease(time.Hour))
-		s.exec(`UPDATE ottla_journal_member SET generation = generation + 1, holder = 'another' WHERE expires > 0`)
-		require.ErrorIs(s.t, s.order(j, w, "orders", "a"), journal.ErrLeaseLost)
-		require.NoError(s.t, s.order(j, way{pgx: w.pgx}, "orders", "a"), "Do waits for the new member")
-		require.NoError(s.t, s.order(j, w, "orders", "a"))
-		require.NoError(s.t, j.Close())
-	}
-	s.requireAccounts(2 * len(ways))
 }
 
 func (s *shop) requireWrongCallsAreExplained() {
@@ -192,6 +148,9 @@ func (s *shop) requireWrongCallsAreExplained() {
 	require.ErrorContains(s.t, pgxjournal.Pipe(ctx, std, nil, nil), "call its method Pipe")
 	require.ErrorContains(s.t, std.Commit(ctx, nil, nil), "is nil")
 	require.ErrorContains(s.t, pgxjournal.Commit(ctx, std, nil, nil), "is nil")
+	require.ErrorContains(s.t, std.Add(ctx, nil, oneRecord...), "is nil")
+	require.ErrorContains(s.t, std.Add(ctx, (*sql.Tx)(nil), oneRecord...), "is nil")
+	require.ErrorContains(s.t, pgxjournal.Add(ctx, std, nil, oneRecord...), "is nil")
 	require.NoError(s.t, pgxjournal.Do(ctx, native, func(ctx context.Context, tx pgxjournal.Tx) error {
 		require.ErrorContains(s.t, tx.Commit(ctx), "Do ends the transaction")
 		require.ErrorContains(s.t, tx.Rollback(ctx), "Do ends the transaction")
@@ -222,27 +181,13 @@ func (c countingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Without Kafka, and with a long lease, the journal runs no statement in the background.
+// A process that does not send runs at most one statement a second in the background.
 func (s *shop) requireSameRoundTrips() {
-	require.NoError(s.t, s.open(way{}).Close())
-	var writes atomic.Int64
-	config, err := pgxpool.ParseConfig(s.dsn)
-	require.NoError(s.t, err)
-	config.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-		return countingConn{conn, &writes}, err
-	}
-	s = s.cutOff()
-	s.db = stdlib.OpenDB(*config.ConnConfig)
-	defer s.db.Close()
-	s.pool, err = pgxpool.NewWithConfig(s.t.Context(), config)
-	require.NoError(s.t, err)
-	defer s.pool.Close()
-	gone, cancel := context.WithCancel(s.t.Context())
-	cancel()
-
+	s.pause()
 	for _, w := range ways {
-		j := s.open(w, journal.ConnectInBackground(), journal.Lease(time.Hour))
+		var writes atomic.Int64
+		s := s.through(func(c net.Conn) net.Conn { return countingConn{c, &writes} })
+		j := s.open(w, patientLease)
 		least := int64(100) // a new connection also prepares the statements
 		for range 10 {
 			before := writes.Load()
@@ -250,8 +195,31 @@ func (s *shop) requireSameRoundTrips() {
 			least = min(least, writes.Load()-before)
 		}
 		require.EqualValues(s.t, 4, least, "BEGIN, the order, the journal's row and COMMIT: %+v", w)
-		require.ErrorIs(s.t, j.Shutdown(gone), journal.ErrPending)
+		require.ErrorIs(s.t, abandon(j), journal.ErrPending)
 	}
+}
+
+// rights are those of the manual.
+const rights = `
+GRANT SELECT, INSERT ON ottla_journal_name TO shop;
+GRANT SELECT, INSERT, UPDATE ON ottla_outbox_sender, ottla_outbox_position, ottla_journal_position TO shop;
+GRANT SELECT, INSERT, UPDATE, DELETE ON ottla_outbox TO shop;
+GRANT USAGE ON SEQUENCE ottla_journal_number TO shop;
+GRANT ALL ON accounts TO shop;`
+
+// The first process starts while Kafka is down, so a later one has to register the cluster.
+func (s *shop) requireOpenNamesTheMissingRights() {
+	s.exec(`CREATE ROLE shop LOGIN; GRANT USAGE ON SCHEMA public TO shop; GRANT ALL ON accounts TO shop`)
+	app := s.with("user=shop")
+	_, err := journal.Open(s.t.Context(), s.cl, app.tables(way{}), "orders")
+	require.ErrorContains(s.t, err, "run: GRANT ")
+	_, grants, _ := strings.Cut(err.Error(), "run: ")
+	s.exec(grants)
+	app.orders(app.cutOff().open(way{}), 1)
+	for _, w := range ways {
+		require.NoError(s.t, app.order(app.open(w), w, "orders", "a"))
+	}
+	s.requireAccounts(1 + len(ways))
 }
 
 func (s *shop) requirePgxPipeHandlesOnce() {
@@ -281,34 +249,15 @@ func (s *shop) consumer() *consumer.Consumer {
 	return c
 }
 
-// The process changes its member while transactions with older snapshots are open.
+// Another process sends the rows of one that reaches no broker, and its calls learn of that.
 func (s *shop) requireCutOffProcessFailsNoCall() {
-	opts := []journal.Option{journal.ConnectInBackground(), journal.Lease(3 * time.Second)}
-	good := s.open(way{}, opts...)
 	away := s.with("default_transaction_isolation='repeatable read'").cutOff()
-	alone := away.open(way{pgx: true}, opts...)
-
-	var orders atomic.Int64
-	var done atomic.Bool
-	var calls sync.WaitGroup
-	for _, w := range []way{{pgx: true}, {pgx: true, given: true}, {given: true}} {
-		calls.Go(func() {
-			for ; !done.Load(); time.Sleep(20 * time.Millisecond) {
-				began := time.Now()
-				err := repeatConflicts(func() error { return away.order(alone, w, "orders", fmt.Sprint(w), journal.NoWait()) })
-				if errors.Is(err, journal.ErrLeaseLost) && time.Since(began) > 500*time.Millisecond { // the machine has paused
-					continue
-				}
-				assert.NoError(s.t, err)
-				orders.Add(1)
-			}
-		})
-	}
-	for range 2 { // each waits for a handover
-		require.NoError(s.t, s.order(alone, way{given: true}, "orders", "shared", journal.NoWait()))
+	alone := away.open(way{pgx: true})
+	require.NoError(s.t, away.order(alone, way{pgx: true}, "orders", "shared", journal.NoWait()))
+	good := s.open(way{})
+	for _, w := range ways[1:] {
+		require.NoError(s.t, away.order(alone, w, "orders", "shared"))
 		require.NoError(s.t, s.order(good, way{}, "orders", "shared"))
 	}
-	done.Store(true)
-	calls.Wait()
-	s.requireAccounts(4 + int(orders.Load()))
+	s.requireAccounts(1 + 2*len(ways[1:]))
 }
