@@ -122,7 +122,7 @@ const postgresComplete = `SELECT to_regproc('ottla_outbox_left') IS NOT NULL AND
 const postgresLacks = `
 SELECT COALESCE(string_agg(format('GRANT %s ON %s TO %I;', rights, object, current_user), ' '), '') FROM (
 	SELECT string_agg(r, ', ') AS rights, object FROM (VALUES
-		('ottla_journal_name', 'SELECT INSERT'), ('ottla_outbox', 'SELECT INSERT UPDATE DELETE'),
+		('ottla_journal_name', 'SELECT INSERT UPDATE'), ('ottla_outbox', 'SELECT INSERT UPDATE DELETE'),
 		('ottla_outbox_sender', 'SELECT INSERT UPDATE'), ('ottla_outbox_position', 'SELECT INSERT UPDATE')) t (object, needs),
 		unnest(string_to_array(needs, ' ')) r
 	WHERE NOT has_table_privilege(object, r) GROUP BY object
