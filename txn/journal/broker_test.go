@@ -16,7 +16,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -39,7 +38,7 @@ func fewInternalPartitions(s *fakebroker.Settings) {
 
 func newShop(t *testing.T, opts ...fakebroker.Option) *shop {
 	opts = append(opts, fakebroker.Topic("orders", 1), fakebroker.Topic("input", 1), fewInternalPartitions)
-	s := &shop{t: t, k: fakebroker.Start(t, opts...), w: &world{rnd: rand.New(rand.NewPCG(1, 1)), db: newMemory(lease/2, "")}}
+	s := &shop{t: t, k: fakebroker.Start(t, opts...), w: &world{rnd: rand.New(rand.NewPCG(1, 1)), db: newMemory("")}}
 	s.connect()
 	return s
 }
@@ -52,12 +51,15 @@ func (s *shop) connect() {
 	s.cl = cl
 }
 
+func (s *shop) database() Database { return view{s.w.db, &process{w: s.w}}.database() }
+
+// open returns a journal that the client does not close.
 func (s *shop) open(opts ...Option) *Journal {
-	cfg := Config{Lease: lease, closeTimeout: time.Minute}
+	cfg := Config{Lease: testLease, closeTimeout: time.Minute}
 	for _, o := range opts {
 		o(&cfg)
 	}
-	j, err := open(s.t.Context(), view{s.w.db, &process{w: s.w}}.backend(), sessions{cl: s.cl, mark: "m", opts: []txn.Option{cfg.session()}}, "orders", cfg, slog.New(slog.DiscardHandler), false)
+	j, err := open(s.t.Context(), s.database(), newBrokers(s.cl, "orders", cfg), "orders", cfg, slog.New(slog.DiscardHandler))
 	require.NoError(s.t, err)
 	return j
 }
@@ -91,18 +93,14 @@ func (s *shop) requireInOrder(first, last int) {
 	require.Equal(s.t, want, s.values())
 }
 
-func (s *shop) rows() int {
-	s.w.db.mu.Lock()
-	defer s.w.db.mu.Unlock()
-	return len(s.w.db.rows)
-}
+func (s *shop) rows() int { return s.w.db.waiting() }
 
-// A lost response of Kafka does no harm: the committed row number says whether the records are there.
+// A lost response of Kafka does no harm: the receipts say whether the records are there.
 func TestLostAnswersOfKafkaRepeatNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
 		j := s.open()
-		for _, key := range []wire.Key{wire.KeyEndTxn, wire.KeyTxnOffsetCommit, wire.KeyProduce, wire.KeyInitProducerId} {
+		for _, key := range []wire.Key{wire.KeyEndTxn, wire.KeyProduce, wire.KeyInitProducerId} {
 			s.k.Inject(fault.On(key).LoseResponse().Times(1))
 			require.NoError(t, s.order(t.Context(), j))
 		}
@@ -156,10 +154,10 @@ func TestOthersSendWhatTheDeadHaveLeft(t *testing.T) {
 		s.k.Inject(fault.Produce().Delay(time.Hour).Times(1)) // it does not get further than the database
 		require.NoError(t, s.order(t.Context(), dies, NoWait()))
 		time.Sleep(100 * time.Millisecond) // its request is on the way
-		dies.abandon()
 		require.Equal(t, 1, s.rows())
-		for died := time.Now(); s.rows() > 0; time.Sleep(time.Millisecond) {
-			require.Less(t, time.Since(died), lease)
+		died := time.Now()
+		for dies.abandon(); s.rows() > 0; time.Sleep(time.Millisecond) {
+			require.Less(t, time.Since(died), testLease)
 		}
 		require.NoError(t, s.order(t.Context(), alive))
 		require.NoError(t, alive.Close())

@@ -2,66 +2,54 @@ package journal
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// Processes that share a name die, are suspended and lose responses at every step. At the end the orders in the
-// database and those in the topic are the same, in the same order for each key.
+// Processes that share a name die, are suspended and lose responses at every step. Meanwhile the database goes back,
+// topics reject records, and receipts are lost. At the end each order of the database is in the topic once, in the
+// same order for each key.
 func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
-	for name, way := range map[string]way{
-		"Do":      {},
-		"Commit":  {given: 2},
-		"both":    {given: 1},
-		"cut off": {given: 1, cutOff: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			for _, seed := range wiretest.Seeds(t, 3) {
-				if diff := play(t, seed, "", way); diff != "" {
-					t.Fatalf("seed %d: %s", seed, diff)
-				}
-			}
-		})
+	for _, seed := range wiretest.Seeds(t, 16) {
+		if diff := play(t, seed, ""); diff != "" {
+			t.Fatalf("seed %d, %+v: %s", seed, wayOf(seed), diff)
+		}
 	}
 }
 
-// way is how the processes use the journal.
+// way is what happens in a history, besides the faults of the processes.
 type way struct {
-	given  int  // of two orders, how many have a transaction that the program begins
-	cutOff bool // the processes have ConnectInBackground, and each loses Kafka from time to time
-
-	event     func(*world) // happens to the database meanwhile
-	steady    bool         // the processes keep running, without faults
-	clock     bool         // they have NumberFromClock
-	onlyUsage bool         // they may not set the sequence
-
-	oneSender int  // of two processes, how many have OneSender
-	spread    bool // orders have pauses between them, so that some process is quiet
+	restores bool // the database goes back
+	rejects  bool // topics reject records for a while
+	cutOff   bool // each process loses Kafka from time to time
+	gaps     bool // receipts are deleted, alone or with their topic
 }
 
-// safeguards have the first seed of those that need them.
-var safeguards = map[string]uint64{"generation": 30, "second look": 18, "witness": 6, "lock of the look-up": 12, "wait for open numbers": 0, "older rows of other members": 0}
+func wayOf(seed uint64) way { return way{seed&1 > 0, seed&2 > 0, seed&4 > 0, seed&24 == 8} }
 
 // Without any one of its safeguards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	wiretest.LongTest(t)
-	for safeguard, first := range safeguards {
+	for _, safeguard := range []string{"receipts", "position", "position of holds", "numbers at the commit", "locks of the floor",
+		"era", "setting of a query"} {
 		t.Run(safeguard, func(t *testing.T) {
-			for seed := first; seed < first+1000; seed++ {
-				if diff := play(t, seed, safeguard, way{}); diff != "" {
+			for seed := range uint64(3000) {
+				if diff := play(t, seed, safeguard); diff != "" {
 					t.Logf("seed %d: %s", seed, diff)
 					return
 				}
@@ -72,35 +60,35 @@ func TestEveryGuardIsNeeded(t *testing.T) {
 }
 
 const (
-	lease    = 2 * time.Second
-	handlers = 3
-	perLife  = 12
+	testLease = 2 * time.Second
+	handlers  = 3
+	perLife   = 8
+	keys      = 4
 )
 
 // play is one history. It returns the first difference.
-func play(t *testing.T, seed uint64, without string, way way) (diff string) {
+func play(t *testing.T, seed uint64, without string) (diff string) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{way: way, rnd: rand.New(rand.NewPCG(seed, 1)), db: newMemory(lease/2, without), topic: newTopic(without), without: without, promised: map[string]bool{}, calm: 4}
-		if without != "" {
-			w.calm = 1 // so that it shows soon
-		}
-		var all sync.WaitGroup
-		if way.event != nil {
-			all.Go(func() { way.event(w) })
-		}
+		w := &world{way: wayOf(seed), rnd: rand.New(rand.NewPCG(seed, 1)), db: newMemory(without), promised: map[string]bool{},
+			kafka: &cluster{without: without, rejects: map[string]bool{}}}
+		w.calm, w.page = 1+w.draw(4), 1+w.draw(8)
+		w.leaveFormerRows()
+
+		over, end := context.WithCancel(t.Context())
+		var lives, events sync.WaitGroup
+		events.Go(func() { w.happen(over) })
 		for range 3 {
-			all.Go(func() {
-				if way.steady {
-					w.live(2*perLife, false)
-					return
-				}
+			lives.Go(func() {
 				for range 3 {
 					w.live(perLife, true)
 				}
 			})
 		}
-		all.Wait()
+		lives.Wait()
+		end()
+		events.Wait()
 		w.live(1, false) // who comes last cleans up
+		w.pending.Wait()
 		diff = w.compare()
 	})
 	return diff
@@ -109,16 +97,18 @@ func play(t *testing.T, seed uint64, without string, way way) (diff string) {
 // world is what the processes share.
 type world struct {
 	way
-	without string
 	calm    int // how rare trouble is
+	page    int // units that a read returns at most; 0 for the sender's limit
 	db      *memory
-	topic   *topic
+	kafka   *cluster
+	log     wiretest.Log
+	pending sync.WaitGroup // see later
 
 	mu       sync.Mutex
 	rnd      *rand.Rand
 	count    int
 	early    []string        // orders that were not in the topic when Do has returned nil
-	promised map[string]bool // what Do has said of an order: true for committed, false for neither
+	promised map[string]bool // what a call has said of an order: true for committed, false for neither
 }
 
 func (w *world) draw(n int) int {
@@ -127,16 +117,58 @@ func (w *world) draw(n int) int {
 	return w.rnd.IntN(n)
 }
 
+func (w *world) later(d time.Duration, f func()) {
+	w.pending.Go(func() {
+		time.Sleep(d)
+		f()
+	})
+}
+
+// leaveFormerRows stores orders as an earlier release has.
+func (w *world) leaveFormerRows() {
+	for i := range w.draw(4) {
+		r := producer.Record{Topic: "orders", Key: []byte("k0"), Value: fmt.Append(nil, "former ", i)}
+		w.db.former = append(w.db.former, saved{n: formerNumbers + int64(i),
+			row: row{id: sending.ID{15: byte(i)}, keys: appendKey(nil, &r), records: appendRecord(nil, r)}})
+		w.db.orders["k0"], w.db.ever[string(r.Value)] = append(w.db.orders["k0"], string(r.Value)), true
+	}
+}
+
+var rejecting = []string{"missing", "denied", "small"}
+
+// happen makes the events of the way until over ends. Afterwards no topic rejects records.
+func (w *world) happen(over context.Context) {
+	backups := []tables{w.db.backup()}
+	for over.Err() == nil {
+		rest(over, time.Duration(w.draw(int(testLease/8))), nil)
+		switch event := w.draw(12); {
+		case event < 4:
+			backups = append(backups, w.db.backup())
+		case event < 6 && w.restores: // mostly a replica that lags a little
+			at := max(len(backups)-1-w.draw(2)*w.draw(len(backups)), 0)
+			if w.gaps && backups[at].bookmark.next == 0 { // it has never seen the topic, so nothing could show a loss
+				continue
+			}
+			backups = backups[:at+1]
+			w.db.restore(backups[at])
+		case event == 6 && w.gaps:
+			w.kafka.loseReceipts(w.draw(2) == 0)
+		case event > 6 && w.rejects:
+			w.kafka.reject(rejecting[w.draw(len(rejecting))], w.draw(3) > 0)
+		}
+	}
+	for _, topic := range rejecting {
+		w.kafka.reject(topic, false)
+	}
+}
+
 // live is the life of a process: it makes orders, until it has enough, or dies.
 func (w *world) live(orders int, faults bool) {
-	p := &process{w: w, died: make(chan struct{}), faults: faults}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	p := &process{w: w, faults: faults}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	cfg := DefaultConfig()
-	cfg.Lease, cfg.closeTimeout = lease, 2*lease
-	cfg.background, cfg.fromClock = w.cutOff, w.clock
-	cfg.oneSender = w.oneSender == 2 || (w.oneSender == 1 && w.draw(2) == 0)
-	j, err := open(ctx, view{w.db, p}.backend(), p, "orders", cfg, slog.New(slog.DiscardHandler), w.without == "wait for open numbers")
+	cfg := Config{Lease: testLease, closeTimeout: 2 * testLease}
+	j, err := open(ctx, view{w.db, p}.database(), brokersOf{w.kafka, p}, "orders", cfg, w.log.Logger(slog.LevelWarn))
 	if err != nil {
 		return
 	}
@@ -149,20 +181,15 @@ func (w *world) live(orders int, faults bool) {
 	var busy sync.WaitGroup
 	for range handlers {
 		busy.Go(func() {
-			for range orders {
-				if w.order(ctx, j); p.gone() {
-					return
-				}
+			for i := 0; i < orders && !p.gone(); i++ {
+				time.Sleep(time.Duration(w.draw(3) * w.draw(int(testLease/20))))
+				w.order(ctx, j)
 			}
 		})
 	}
 	busy.Wait()
-	for !faults && ctx.Err() == nil { // the last one waits until everything is sent
-		time.Sleep(lease)
-		w.db.mu.Lock()
-		left := len(w.db.rows)
-		w.db.mu.Unlock()
-		if left == 0 {
+	for !faults && ctx.Err() == nil { // the last one waits until everything is sent, also after late statements
+		if time.Sleep(testLease); w.db.waiting() == 0 {
 			return
 		}
 	}
@@ -171,167 +198,157 @@ func (w *world) live(orders int, faults bool) {
 func (w *world) order(ctx context.Context, j *Journal) {
 	w.mu.Lock()
 	w.count++
-	key, value := fmt.Sprint("k", w.rnd.IntN(4)), fmt.Sprint(w.count)
-	given := w.count%2 < w.given
+	key, value := fmt.Sprint("k", w.rnd.IntN(keys)), fmt.Sprint(w.count)
+	w.mu.Unlock()
+	records := []producer.Record{{Topic: "orders", Key: []byte(key), Value: []byte(value)}}
+	if w.rejects && w.draw(6) == 0 {
+		records = append(records, producer.Record{Topic: rejecting[w.draw(len(rejecting))], Value: []byte(value)})
+	}
 	var opts []DoOption
-	if (w.cutOff || w.spread) && w.count%3 > 0 {
+	if w.draw(3) > 0 {
 		opts = append(opts, NoWait())
 	}
-	w.mu.Unlock()
-	if w.cutOff { // so that orders arrive during a handover
-		time.Sleep(time.Duration(w.draw(int(lease / 4))))
-	}
 
-	if w.spread {
-		time.Sleep(time.Duration(w.draw(int(lease / 20))))
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, testLease)
 	defer cancel()
-	err := commitOrder(ctx, j, producer.Record{Topic: "orders", Key: []byte(key), Value: []byte(value)}, given, opts)
+	var err error
+	switch w.draw(4) {
+	case 0:
+		err = commitOrder(ctx, j, records, opts)
+	case 1:
+		opts, err = []DoOption{NoWait()}, addOrder(ctx, j, records)
+	default:
+		err = j.Do(ctx, func(ctx context.Context, tx *Tx) error { return w.writeOrder(ctx, tx, records) }, opts...)
+	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !errors.Is(err, ErrOutcomeUnknown) {
 		w.promised[value] = err == nil || errors.Is(err, ErrPending)
 	}
-	if err == nil && opts == nil && !slices.Contains(w.topic.values(key), value) {
+	if err == nil && opts == nil && !slices.Contains(w.kafka.values(key), value) {
 		w.early = append(w.early, value)
 	}
 }
 
-func commitOrder(ctx context.Context, j *Journal, r producer.Record, given bool, opts []DoOption) error {
-	if !given {
-		return j.Do(ctx, func(ctx context.Context, tx *Tx) error {
-			if err := tx.t.(*memoryTx).put(string(r.Key), string(r.Value)); err != nil {
-				return err
-			}
-			return tx.Submit(r)
-		}, opts...)
-	}
+func put(t transaction, r producer.Record) error {
+	return t.(*memoryTx).put(string(r.Key), string(r.Value))
+}
+
+func commitOrder(ctx context.Context, j *Journal, records []producer.Record, opts []DoOption) error {
 	t, err := j.db.begin(ctx)
 	if err == nil {
-		err = t.(*memoryTx).put(string(r.Key), string(r.Value))
+		err = put(t, records[0])
 	}
 	if err != nil {
 		return errors.Join(err, t.Rollback())
 	}
-	return j.commitGiven(ctx, t, []producer.Record{r}, opts...)
+	return j.commitGiven(ctx, t, 0, records, opts...)
 }
 
-// compare returns the first difference between the database, the topic and what Do has said.
-func (w *world) compare() string {
-	if early := w.db.later(w.early); len(early) > 0 {
-		return fmt.Sprintf("Do has returned nil for orders %v before they were in the topic", early)
+// addOrder adds the records before it locks their key.
+func addOrder(ctx context.Context, j *Journal, records []producer.Record) error {
+	t, err := j.db.begin(ctx)
+	if err == nil {
+		err = j.add(ctx, t, 0, records)
 	}
-	committed := map[string]bool{}
-	for _, key := range slices.Sorted(maps.Keys(w.db.orders)) {
-		sent := w.db.once(w.db.later(w.topic.values(key)))
-		if key != "" && !slices.Equal(w.db.orders[key], sent) {
-			return fmt.Sprintf("%s: database %v, topic %v", key, w.db.orders[key], sent)
+	if err == nil {
+		err = put(t, records[0])
+	}
+	if err != nil {
+		return errors.Join(err, t.Rollback())
+	}
+	return commitAlone(t)
+}
+
+// writeOrder submits before or after the lock, and among open rows. Savepoints that the journal does not see take back
+// other records, or nothing.
+func (w *world) writeOrder(ctx context.Context, tx *Tx, records []producer.Record) error {
+	t := tx.t.(*memoryTx)
+	submit := func(records ...producer.Record) error {
+		switch w.draw(6) {
+		case 0: // as pgxjournal does
+			defer tx.occupy()()
+		case 1:
+			if tx.Tx == nil {
+				db := sql.OpenDB(stdConn{t: t})
+				context.AfterFunc(tx.life, func() { db.Close() })
+				if tx.Tx, _ = db.BeginTx(tx.life, nil); tx.Tx == nil {
+					return context.Cause(tx.life)
+				}
+			}
+			rows, err := tx.QueryContext(context.WithoutCancel(ctx), "SELECT", "")
+			if err != nil {
+				return err
+			}
+			defer rows.Close()
 		}
-		for _, v := range w.db.orders[key] {
-			committed[v] = true
-		}
+		return tx.Submit(records...)
 	}
-	for _, v := range w.db.later(slices.Sorted(maps.Keys(w.promised))) {
-		if w.promised[v] != committed[v] {
-			return fmt.Sprintf("order %s: Do has said committed %v, and it is %v", v, w.promised[v], committed[v])
-		}
+	undo := func() error {
+		t.setSavepoint()
+		defer t.rollBackToSavepoint()
+		return submit(producer.Record{Topic: "orders", Key: records[0].Key, Value: []byte("undone")})
 	}
-	return ""
-}
 
-var (
-	errDead       = errors.New("this process is dead")
-	errNoResponse = errors.New("the connection is gone, and no response came")
-)
-
-// process is one of those who share the name.
-type process struct {
-	w      *world
-	faults bool
-	died   chan struct{}
-	calls  atomic.Int64
-
-	poolWait atomic.Int64 // the time.Duration that each call waits for a connection
-
-	mu    sync.Mutex
-	dead  bool
-	until time.Time // it stands still
-	away  time.Time // until then it does not reach Kafka
-}
-
-func (p *process) gone() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.dead
-}
-
-// chance returns 0 to n-1, and -1 without faults.
-func (p *process) chance(n int) int {
-	if !p.faults {
-		return -1
+	steps := []func() error{func() error { return put(t, records[0]) }}
+	for _, r := range records {
+		steps = append(steps, func() error { return submit(r) })
 	}
-	return p.w.draw(n)
-}
-
-func (p *process) upTo(d time.Duration) time.Duration { return time.Duration(p.w.draw(int(d))) }
-
-// call sends a request to a server, where f serves it. The process may die or be suspended before and after it.
-func (p *process) call(ctx context.Context, f func() error) error {
-	p.calls.Add(1)
-	if d := time.Duration(p.poolWait.Load()); d > 0 && wait.Sleep(ctx, d) != nil {
-		return context.Cause(ctx)
+	if w.draw(3) == 0 {
+		steps = append(steps, undo)
 	}
-	if err := p.moment(ctx); err != nil {
-		return err
-	}
-	time.Sleep(p.upTo(time.Millisecond))
-	err := f()
-	if p.chance(200) == 0 {
-		err = errNoResponse
-	}
-	time.Sleep(p.upTo(time.Millisecond))
-	return errors.Join(err, p.moment(ctx))
-}
-
-// callKafka is call, but waits while the process is cut off.
-func (p *process) callKafka(ctx context.Context, f func() error) error {
-	p.mu.Lock()
-	if p.w.cutOff && time.Now().After(p.away) && p.chance(20) == 0 {
-		p.away = time.Now().Add(p.upTo(5 * lease))
-	}
-	pause := time.Until(p.away)
-	p.mu.Unlock()
-	if pause > 0 {
-		if err := wait.Sleep(ctx, pause); err != nil {
+	for len(steps) > 0 {
+		at := w.draw(len(steps))
+		if err := steps[at](); err != nil {
 			return err
 		}
+		steps = slices.Delete(steps, at, at+1)
 	}
-	return p.call(ctx, f)
+	return nil
 }
 
-// stand makes the process stand still.
-func (p *process) stand(d time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.until = time.Now().Add(d)
-}
+var mayRepeat = regexp.MustCompile(`may_repeat=(\d+)`)
 
-// moment is one at which a process may die or stand still.
-func (p *process) moment(ctx context.Context) error {
-	p.mu.Lock()
-	switch p.chance(150 * p.w.calm) {
-	case 0:
-		p.dead = true
-	case 1:
-		p.until = time.Now().Add(p.upTo(3 * lease))
+// compare returns the first difference between the database, the topic and what the calls have said.
+func (w *world) compare() string {
+	if len(w.early) > 0 {
+		return fmt.Sprintf("Do has returned nil for orders %v before they were in the topic", w.early)
 	}
-	dead, pause := p.dead, time.Until(p.until)
-	p.mu.Unlock()
-	if dead {
-		return errDead
+	for _, v := range slices.Sorted(maps.Keys(w.promised)) {
+		if w.promised[v] != w.db.ever[v] {
+			return fmt.Sprintf("order %s: its call has said committed %v, and it is %v", v, w.promised[v], w.db.ever[v])
+		}
 	}
-	time.Sleep(pause)
-	return context.Cause(ctx)
+
+	repeats := 0
+	for k := range keys {
+		key := fmt.Sprint("k", k)
+		var sent []string // without those that the database has lost
+		seen := map[string]bool{}
+		for _, v := range w.kafka.values(key) {
+			switch {
+			case !w.db.ever[v]:
+				return fmt.Sprintf("%s: the topic has %q, which was never committed", key, v)
+			case seen[v]:
+				repeats++
+			case slices.Contains(w.db.orders[key], v):
+				sent = append(sent, v)
+			}
+			seen[v] = true
+		}
+		if !slices.Equal(w.db.orders[key], sent) {
+			return fmt.Sprintf("%s: database %v, topic %v", key, w.db.orders[key], sent)
+		}
+	}
+
+	announced := 0
+	for _, found := range mayRepeat.FindAllStringSubmatch(w.log.String(), -1) {
+		n, _ := strconv.Atoi(found[1])
+		announced += n
+	}
+	if repeats > announced || announced > 0 && !w.gaps {
+		return fmt.Sprintf("%d orders are repeated, and the log has announced %d", repeats, announced)
+	}
+	return ""
 }

@@ -25,7 +25,7 @@ func Example() {
 	if _, err := db.ExecContext(ctx, journal.PostgresSchema); err != nil {
 		log.Fatal(err)
 	}
-	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders", journal.NumberFromClock())
+	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -47,20 +47,24 @@ func Example() {
 	}
 }
 
-// All pods of the service write the key of its largest customer, so one of them sends for all.
-func ExampleOneSender() {
-	cl, err := client.New(client.Seeds("localhost:9092"))
+// Add joins a transaction that something else commits, such as an ORM.
+func ExampleJournal_Add() {
+	var j *journal.Journal
+	var db *sql.DB
+	ctx := context.Background()
+
+	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer cl.Close()
-	db, err := sql.Open("pgx", "postgres://localhost/shop")
-	if err != nil {
-		log.Fatal(err)
+	defer tx.Rollback()
+	if _, err = tx.ExecContext(ctx, `INSERT INTO orders (id) VALUES ('42')`); err == nil {
+		err = j.Add(ctx, tx, producer.Record{Topic: "orders", Key: []byte("42"), Value: []byte("book")})
 	}
-	j, err := journal.Open(context.Background(), cl, journal.Postgres(db), "orders", journal.OneSender(), journal.NumberFromClock())
-	if err != nil {
-		log.Fatal(err)
+	if err == nil {
+		err = tx.Commit()
 	}
-	defer j.Close() // hands over to another pod, if this one is the sender
+	if err != nil {
+		log.Print(err)
+	}
 }

@@ -123,13 +123,15 @@ func open(ctx context.Context, db Database, k kafka, name string, cfg Config, lo
 	j.work.Go(j.elect)         // ends with j.life
 	j.work.Go(j.watchArrivals) // ends with j.life
 	j.work.Go(j.settleDoubts)  // ends with j.life
+	var err error
 	select {
-	case err := <-j.firstResult:
-		if err != nil {
-			_ = j.stop(ctx)
-			return nil, err
-		}
+	case err = <-j.firstResult:
 	case <-brief.Done():
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		_ = j.stop(ctx)
+		return nil, err
 	}
 	return j, nil
 }

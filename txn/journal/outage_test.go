@@ -2,11 +2,8 @@ package journal
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"log/slog"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,15 +14,14 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// pod is a process with ConnectInBackground, whose network can fail.
+// pod is a process whose network can fail.
 type pod struct {
 	*Journal
-	cl *client.Client
+	cl    *client.Client
+	muted atomic.Bool
 
 	mu    sync.Mutex
 	cut   bool
@@ -46,7 +42,7 @@ func (s *shop) startPod(k *fakebroker.Cluster, cut bool, opts ...Option) *pod {
 			return nil, errors.Join(errors.New("no route to host"), conn.Close())
 		}
 		p.conns = append(p.conns, conn)
-		return conn, nil
+		return mutable{conn, &p.muted}, nil
 	}
 	var err error
 	p.cl, err = client.New(client.Cluster(k), client.Dialer(dial), client.Jitter(1), client.Logger(nil))
@@ -54,13 +50,11 @@ func (s *shop) startPod(k *fakebroker.Cluster, cut bool, opts ...Option) *pod {
 	s.t.Cleanup(func() { _ = p.cl.Close() })
 
 	began := time.Now()
-	p.Journal, err = Open(s.t.Context(), p.cl, s.database(), "orders", append(opts, ConnectInBackground())...)
+	p.Journal, err = Open(s.t.Context(), p.cl, s.database(), "orders", opts...)
 	require.NoError(s.t, err)
-	require.Less(s.t, time.Since(began), 100*time.Millisecond, "Open")
+	require.Less(s.t, time.Since(began), openPatience+100*time.Millisecond, "Open")
 	return p
 }
-
-func (s *shop) database() Database { return view{s.w.db, &process{w: s.w}}.database() }
 
 func (p *pod) setCut(cut bool) {
 	p.mu.Lock()
@@ -88,12 +82,6 @@ func (s *shop) serve(d time.Duration, pods ...*pod) (longest time.Duration) {
 	return longest
 }
 
-func (s *shop) members() int {
-	s.w.db.mu.Lock()
-	defer s.w.db.mu.Unlock()
-	return len(s.w.db.members)
-}
-
 func TestPodsStartAndServeWhileKafkaIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
@@ -107,7 +95,6 @@ func TestPodsStartAndServeWhileKafkaIsDown(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, old.Shutdown(soon), ErrPending)
 		s.serve(2*time.Minute, fresh, stays)
-		require.LessOrEqual(t, s.members(), 4, "one for each pod, and one handover")
 		h, err := fresh.Health(t.Context())
 		require.NoError(t, err)
 		require.Error(t, h.Trouble)
@@ -122,41 +109,20 @@ func TestPodsStartAndServeWhileKafkaIsDown(t *testing.T) {
 	})
 }
 
-func TestOpenNeedsKafkaWithoutTheOptionOrForANewName(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newShop(t)
-		require.NoError(t, s.k.Stop(t.Context()))
-		_, err := Open(t.Context(), s.cl, s.database(), "orders", ConnectInBackground())
-		require.ErrorContains(t, err, "the first Open of a name needs Kafka")
-
-		require.NoError(t, s.k.Restart(t.Context()))
-		require.NoError(t, s.startPod(s.k, false).Close())
-		require.NoError(t, s.k.Stop(t.Context()))
-		_, err = Open(t.Context(), s.cl, s.database(), "orders")
-		require.Error(t, err)
-
-		p := s.startPod(s.k, false)
-		began := time.Now()
-		require.NoError(t, p.Close(), "it has no rows")
-		require.Less(t, time.Since(began), time.Second)
-	})
-}
-
 func TestOthersSendTheRowsOfAPodThatIsCutOff(t *testing.T) {
 	wiretest.LongTest(t)
 	for name, fromStart := range map[string]bool{"from its start": true, "later": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newShop(t)
+				alone := s.startPod(s.k, fromStart) // it is the sender if it can be
 				good := s.startPod(s.k, false)
-				alone := s.startPod(s.k, fromStart)
 				s.serve(2*time.Second, good, alone)
 				alone.setCut(true)
 
 				longest := s.serve(2*time.Minute, alone, good)
 				t.Log("the longest wait of a row:", longest)
 				require.Less(t, longest, 2*DefaultConfig().Lease)
-				require.LessOrEqual(t, s.members(), 4)
 				require.NoError(t, s.order(t.Context(), alone.Journal), "a call that waits learns that another has sent")
 				s.requireInOrder(1, s.n)
 
@@ -173,7 +139,7 @@ func TestPodsThatCannotReachOneBrokerLeaveTheRowsToTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t, fakebroker.Brokers(3))
 		var pods []*pod
-		for range 4 { // each looks for rows to adopt before the next one, and the healthy one last
+		for range 4 { // each looks at the lease before the next one, and the healthy one last
 			pods = append(pods, s.startPod(s.k, false))
 			time.Sleep(100 * time.Millisecond)
 		}
@@ -190,42 +156,9 @@ func TestPodsThatCannotReachOneBrokerLeaveTheRowsToTheOthers(t *testing.T) {
 		for _, p := range pods {
 			p.setCut(false)
 		}
-		require.Less(t, longest, maxStall/2)
+		require.Less(t, longest, 4*DefaultConfig().Lease, "each pod tries once")
 		s.serve(time.Minute, pods[3])
 		s.requireInOrder(1, s.n)
-	})
-}
-
-func TestAPodThatIsCutOffGivesBackWhatItHasAdopted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newShop(t)
-		first := s.startPod(s.k, false)
-		dies := s.startPod(s.k, true)
-		require.NoError(t, s.order(t.Context(), dies.Journal, NoWait()))
-		dies.abandon()
-		s.k.Inject(fault.Produce().Hang().Times(1))
-		time.Sleep(DefaultConfig().Lease)
-		require.Len(t, first.senders(), 2)
-
-		first.setCut(true)
-		s.startPod(s.k, false)
-		time.Sleep(45 * time.Second)
-		require.Zero(t, s.rows())
-		s.requireInOrder(1, 1)
-	})
-}
-
-// A broker responds to the pod, but its coordinator does not.
-func TestAPodWithoutASessionAdoptsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newShop(t)
-		require.NoError(t, s.startPod(s.k, false).Close())
-		s.k.Inject(fault.InitProducerID().Hang())
-		lame, dies := s.startPod(s.k, false), s.startPod(s.k, true)
-		require.NoError(t, s.order(t.Context(), dies.Journal, NoWait()))
-		dies.abandon()
-		time.Sleep(2 * DefaultConfig().Lease)
-		require.Len(t, lame.senders(), 1)
 	})
 }
 
@@ -248,7 +181,10 @@ func TestNothingIsSentToAnotherCluster(t *testing.T) {
 		s := newShop(t)
 		require.NoError(t, s.startPod(s.k, false).Close())
 		other := newShop(t, fakebroker.ClusterID("AAAAAAAAAAAAAAAAAAAAAw"))
-		wrong := s.startPod(other.k, false)
+		_, err := Open(t.Context(), other.cl, s.database(), "orders")
+		require.ErrorContains(t, err, "belongs to the Kafka cluster")
+		wrong := s.startPod(other.k, true)
+		wrong.setCut(false)
 		s.serve(20*time.Second, wrong)
 		h, err := wrong.Health(t.Context())
 		require.NoError(t, err)
@@ -264,61 +200,76 @@ func TestNothingIsSentToAnotherCluster(t *testing.T) {
 	})
 }
 
-// bottomless is a database that commits each row, and keeps none.
-type bottomless struct {
-	view
-	transaction
-	n *atomic.Int64
-}
-
-func (b bottomless) begin(context.Context) (transaction, error) { return b, nil }
-func (bottomless) sqlTx() *sql.Tx                               { return nil }
-func (bottomless) Commit() error                                { return nil }
-func (bottomless) Rollback() error                              { return nil }
-
-func (b bottomless) lastNumbers(context.Context, string) (last, stored int64, err error) {
-	return 1 + b.n.Load(), 0, nil
-}
-
-func (b bottomless) insert(_ context.Context, e entry) (row, bool, error) {
-	return row{n: 1 + b.n.Add(1), records: e.records}, true, nil
-}
-
-// OTTLA_EFFORT=full makes it an hour at 200 orders a second.
-func TestAnOutageKeepsTheBoundOfMemory(t *testing.T) {
-	wiretest.LongTest(t)
-	heap := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
+func TestTheFirstOpenOfANameNeedsNoKafka(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
 		require.NoError(t, s.k.Stop(t.Context()))
-		cfg := DefaultConfig()
-		cfg.background = true
-		db := bottomless{view: view{s.w.db, &process{w: s.w}}, n: new(atomic.Int64)}
-		j, err := open(t.Context(), backend{db, db, db}, sessions{cl: s.cl}, "orders", cfg, slog.New(slog.DiscardHandler), false)
-		require.NoError(t, err)
-		defer j.abandon()
+		idle, began := s.startPod(s.k, false), time.Now()
+		require.NoError(t, idle.Close(), "it has no rows")
+		require.Less(t, time.Since(began), openPatience+time.Second)
 
-		gone, cancel := context.WithCancel(t.Context())
-		cancel()
-		r := producer.Record{Topic: "orders", Key: []byte("k"), Value: make([]byte, wiretest.Effort(t, 1000, 100))}
-		order := func(_ context.Context, tx *Tx) error { return tx.Submit(r) }
-		before, most := heap(), int64(0)
-		for second := range wiretest.Effort(t, 150, 3600) {
-			for range 100 {
-				require.NoError(t, j.Do(t.Context(), order, NoWait()))
-				require.ErrorIs(t, j.Do(gone, order), ErrPending) // a caller that has given up
+		p := s.startPod(s.k, false)
+		s.serve(3*time.Second, p)
+		require.NoError(t, s.k.Restart(t.Context()))
+		require.NoError(t, p.Close())
+		s.requireInOrder(1, 3)
+		require.NotEmpty(t, s.w.db.name.cluster)
+	})
+}
+
+func TestASenderWhoseConnectionsGoSilentIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		silent, good := s.startPod(s.k, false), s.startPod(s.k, false)
+		silent.muted.Store(true)
+		require.Less(t, s.serve(time.Minute, good, silent), 2*DefaultConfig().Lease)
+		silent.muted.Store(false)
+		s.requireInOrder(1, s.n)
+	})
+}
+
+// mutable is a connection that drops what its pod writes while that is muted.
+type mutable struct {
+	net.Conn
+	muted *atomic.Bool
+}
+
+func (c mutable) Write(b []byte) (int, error) {
+	if c.muted.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func TestThreePodsKeepUpWithOneKeyThroughADeploy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		pods := []*pod{s.startPod(s.k, false), s.startPod(s.k, false), s.startPod(s.k, false)}
+		for i := range 900 {
+			if i%300 == 100 {
+				require.NoError(t, pods[i/300].Close())
+				pods[i/300] = s.startPod(s.k, false)
 			}
-			time.Sleep(time.Second)
-			if second%30 == 29 {
-				most = max(most, heap()-before)
-			}
+			require.NoError(t, s.order(t.Context(), pods[i%3].Journal, NoWait()))
+			time.Sleep(time.Second / 150)
+			require.Less(t, s.rows(), 150, "the orders of a second")
 		}
-		t.Logf("%d rows wait, and the heap has grown by at most %.1f MiB", db.n.Load(), float64(most)/(1<<20))
-		require.Less(t, most, int64(20<<20))
+		time.Sleep(100 * time.Millisecond)
+		s.requireInOrder(1, s.n)
+	})
+}
+
+func TestAnIdleSenderMakesFewQueries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		p := &process{w: s.w}
+		j, err := Open(t.Context(), s.cl, view{s.w.db, p}.database(), "orders")
+		require.NoError(t, err)
+		defer j.Close()
+		require.NoError(t, s.order(t.Context(), j))
+		time.Sleep(time.Second)
+		before := p.calls.Load()
+		time.Sleep(10 * time.Second)
+		require.Less(t, p.calls.Load()-before, int64(10*22))
 	})
 }

@@ -62,7 +62,7 @@ func TestPipeHandlesEachRecordOnce(t *testing.T) {
 		}
 		j := s.open() // sends what is left
 		defer j.abandon()
-		time.Sleep(lease)
+		time.Sleep(testLease)
 		require.Zero(t, s.rows())
 		s.requireInOrder(0, records-1)
 	})

@@ -3,7 +3,6 @@ package journal
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -12,11 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// Such a record in the database would stop the journal for ever.
+// Such a record in the database would block its keys for ever.
 func TestARecordThatCanNeverBeSentIsNotCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
@@ -34,37 +34,6 @@ func TestARecordThatCanNeverBeSentIsNotCommitted(t *testing.T) {
 			}, NoWait()), says)
 		}
 		require.Zero(t, s.rows())
-	})
-}
-
-func TestARowThatKafkaRefusesIsNamedAndCanBeGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newShop(t)
-		j := s.open(Producer(func(c *producer.Config) { c.MaxRequestSize = 2 << 20 })) // more than the topic takes
-		defer j.Close()
-		require.NoError(t, s.k.Stop(t.Context())) // so that the rows meet in one transaction
-		for range 5 {
-			require.NoError(t, s.order(t.Context(), j, NoWait()))
-		}
-		require.NoError(t, j.Do(t.Context(), func(_ context.Context, tx *Tx) error {
-			return tx.Submit(producer.Record{Topic: "orders", Value: make([]byte, 1100_000)})
-		}, NoWait()))
-		require.NoError(t, s.order(t.Context(), j, NoWait()))
-		require.NoError(t, s.k.Restart(t.Context()))
-		time.Sleep(10 * time.Second)
-		s.requireInOrder(1, 5)
-
-		own := j.current().member
-		refused, err := j.db.first(t.Context(), own.name, own.number)
-		require.NoError(t, err)
-		h, err := j.Health(t.Context())
-		require.NoError(t, err)
-		require.ErrorContains(t, h.Trouble, fmt.Sprintf("row n = %d: ", refused))
-		require.ErrorContains(t, h.Trouble, "MESSAGE_TOO_LARGE")
-
-		require.NoError(t, j.db.clear(t.Context(), own, refused))
-		require.NoError(t, s.order(t.Context(), j))
-		s.requireInOrder(1, s.n)
 	})
 }
 
@@ -88,9 +57,12 @@ func TestACommitWithoutRecordsAndWithoutAnAnswerIsUnknown(t *testing.T) {
 	}
 }
 
-type withoutDelete struct{ store }
+type withoutDelete struct{ senderStore }
 
-func (withoutDelete) clear(context.Context, member, int64) error {
+func (w withoutDelete) settle(ctx context.Context, name string, stamp int64, c change) error {
+	if len(c.sent) == 0 {
+		return w.senderStore.settle(ctx, name, stamp, c)
+	}
 	return errors.New("permission denied")
 }
 
@@ -98,17 +70,21 @@ func TestRowsThatCannotBeDeletedAreAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
 		var log wiretest.Log
-		db := view{s.w.db, &process{w: s.w}}
-		j, err := open(t.Context(), backend{withoutDelete{db}, db, db}, sessions{cl: s.cl}, "orders", DefaultConfig(), log.Logger(slog.LevelInfo), false)
+		cl, err := client.New(client.Cluster(s.k), client.Logger(log.Logger(slog.LevelWarn)))
+		require.NoError(t, err)
+		db := s.database()
+		db.store.senderStore = withoutDelete{db.store.senderStore}
+		j, err := Open(t.Context(), cl, db, "orders")
 		require.NoError(t, err)
 		require.NoError(t, s.order(t.Context(), j))
 		time.Sleep(30 * time.Second)
-		j.abandon()
-		require.Equal(t, 1, strings.Count(log.String(), `work="delete sent rows" error="permission denied"`), log.String())
+		require.Equal(t, 1, strings.Count(log.String(), `permission denied`), log.String())
+		s.requireInOrder(1, 1)
+		require.ErrorIs(t, cl.Close(), ErrPending)
 	})
 }
 
-// A committed row that its topic rejects would block all later ones.
+// A committed row that its topic rejects would block its keys.
 func TestObjectStorageDoesNotRaiseTheLimitOfARecord(t *testing.T) {
 	storage, large := producer.ObjectStorage(), producer.MaxRequestSize(16<<20)
 	for name, c := range map[string]struct {
@@ -122,8 +98,8 @@ func TestObjectStorageDoesNotRaiseTheLimitOfARecord(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			j := newShop(t).open(Producer(c.opts...))
 			defer j.abandon()
-			tx := &Tx{j: j}
-			require.ErrorIs(t, tx.Submit(producer.Record{Topic: "orders", Value: make([]byte, 2<<20)}), c.want, name)
+			_, err := j.newRow(0, []producer.Record{{Topic: "orders", Value: make([]byte, 2<<20)}})
+			require.ErrorIs(t, err, c.want, name)
 		})
 	}
 }

@@ -27,14 +27,20 @@ var errNoPartition = errors.New("a record names a partition that the topic does 
 
 // learn also waits while a topic has no leader at all.
 func (l session) learn(ctx context.Context, units []sending.Unit, waiting func(error)) error {
+	if len(units) == 0 {
+		return nil
+	}
 	cl, topics, began := l.k.cl, topicNames(units), time.Now()
 	l.track(began, topics)
-	if len(units) > 0 && units[0].Held != "" { // the metadata does not show by itself that a topic has more partitions
+	if units[0].Held != "" { // the metadata does not show by itself that a topic has more partitions
 		cl.RefreshMetadata()
 	}
 	for round := 1; ; round++ {
 		seam.NeedTopics(cl, topics...)
-		top := cl.Topology()
+		top, err := cl.AwaitTopics(ctx) // without names, it only fails for a closed client
+		if err != nil {
+			return err
+		}
 		at := slices.IndexFunc(topics, func(name string) bool { return isUndecided(top.Topic(name)) })
 		if at < 0 {
 			return nil
@@ -58,9 +64,7 @@ func (l session) track(now time.Time, topics []string) {
 		}
 		l.topics[name] = now
 	}
-	if len(topics) > 0 {
-		l.untrack(now.Add(-idleTopic))
-	}
+	l.untrack(now.Add(-idleTopic))
 }
 
 // untrack forgets the topics that were last used up to a time.

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -70,6 +71,10 @@ func TestARowThatCannotBeSentBlocksNoReaderAndIsNamed(t *testing.T) {
 			remove(s)
 			create(s, 2)
 		}, time.Second},
+		"a record that is too large": {producer.Record{Topic: "refunds", Value: make([]byte, 5000)}, func(s *shop, _ *Journal) {
+			spec := fakebroker.TopicSpec{Name: "refunds", Partitions: 1, Configs: map[string]string{"max.message.bytes": "4000"}}
+			require.NoError(s.t, s.k.CreateTopic(s.t.Context(), spec))
+		}, func(s *shop) { remove(s); create(s, 1) }, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -88,16 +93,24 @@ func TestARowThatCannotBeSentBlocksNoReaderAndIsNamed(t *testing.T) {
 					require.NoError(t, s.order(t.Context(), j, NoWait()))
 				}
 				require.NoError(t, s.refund(t.Context(), j, c.record, NoWait()))
-				row := fmt.Sprintf("row n = %d: ", j.numbers.used(0))
 				require.NoError(t, s.order(t.Context(), j, NoWait()))
 				time.Sleep(1100 * time.Millisecond)
 
 				block := s.longestBlock(28 * time.Second)
-				require.NotEmpty(t, log.Lines(row, "refunds"), log.String())
+				require.NotEmpty(t, log.Lines("are held", "refunds"), log.String())
 				block = max(block, s.longestBlock(time.Minute))
 				t.Logf("readers wait for at most %s", block)
 				require.LessOrEqual(t, block, c.block)
 				s.requireInOrder(1, s.n-2)
+				h, err := j.Health(t.Context())
+				require.NoError(t, err)
+				require.ErrorContains(t, h.Trouble, `topic "refunds"`)
+				require.Equal(t, []Held{{h.Held[0].Reason, 2}, {sending.Behind, 1}}, h.Held)
+				brief, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+				require.NoError(t, j.Do(brief, func(_ context.Context, tx *Tx) error {
+					return tx.Submit(producer.Record{Topic: "input", Key: []byte("k")})
+				}), "another key")
 
 				c.cure(s)
 				require.NoError(t, s.order(t.Context(), j))

@@ -22,8 +22,7 @@ var (
 )
 
 func ExampleDo() {
-	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders",
-		journal.ConnectInBackground(), journal.NumberFromClock())
+	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders")
 	if err != nil {
 		log.Fatal(err)
 	}
