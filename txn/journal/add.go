@@ -35,7 +35,7 @@ var errNilTx = errors.New("journal: the transaction is nil: begin one, or call D
 // refuses, a pool in place of a transaction, and a transaction of another database, even of a copy. After an error, it
 // has added none of the records: roll back.
 func (j *Journal) Add(ctx context.Context, tx Execer, records ...producer.Record) error {
-	if v := reflect.ValueOf(tx); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+	if v := reflect.ValueOf(tx); !v.IsValid() || (v.Kind() == reflect.Pointer && v.IsNil()) {
 		return errNilTx
 	}
 	if own, ok := tx.(*Tx); ok && own.j == j {
@@ -89,12 +89,13 @@ func (j *Journal) insertGiven(ctx context.Context, t inserter, r row, into *trac
 	if err == nil && !ok { // a restart, a failover or a restore changes the origin too
 		brief, cancel := context.WithTimeout(ctx, originPatience)
 		defer cancel()
-		if r.origin, err = j.readOrigin(brief); err != nil {
+		r.origin, err = j.readOrigin(brief)
+		if err != nil {
 			r.origin = j.mark()
 		}
 		ok, err = t.insert(ctx, r, into)
 	}
-	if ok || err != nil && !isMissingTable(err) {
+	if ok || (err != nil && !isMissingTable(err)) {
 		return err
 	}
 	return errors.Join(fmt.Errorf("journal %q: the transaction belongs to another database or schema; "+

@@ -82,7 +82,8 @@ func (tx *Tx) QueryContext(ctx context.Context, query string, args ...any) (rows
 	if _, err := tx.Tx.ExecContext(ctx, fmt.Sprintf(`SET LOCAL %s = '%s'`, q.setting, q.value)); err != nil {
 		return nil, err
 	}
-	if q.result, err = tx.Tx.QueryContext(ctx, query, args...); err != nil {
+	q.result, err = tx.Tx.QueryContext(ctx, query, args...)
+	if err != nil {
 		return nil, err
 	}
 	tx.busy.mu.Lock()
@@ -142,7 +143,8 @@ func (tx *Tx) occupy() (release func()) {
 	return sync.OnceFunc(func() {
 		var rows []row
 		b.mu.Lock()
-		if b.occupied--; b.occupied == 0 {
+		b.occupied--
+		if b.occupied == 0 {
 			rows, b.waiting = b.waiting, nil
 		}
 		b.mu.Unlock()

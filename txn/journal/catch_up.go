@@ -54,7 +54,8 @@ func (s *sender) claim(ctx context.Context) error {
 		s.warn("kafka journal: two releases run side by side", "error", errOlderRelease(running))
 	}
 	for {
-		if s.at, err = s.db.claim(ctx, s.name, 1+rand.Int64N(1<<62)); err != nil {
+		s.at, err = s.db.claim(ctx, s.name, 1+rand.Int64N(1<<62))
+		if err != nil {
 			return err
 		}
 		if found, err := s.db.abandoned(ctx, s.name); err != nil || !found {
@@ -79,7 +80,8 @@ var errOtherReceipts = errors.New("the topic of receipts does not have what was 
 func (s *sender) replay(ctx context.Context, p replay) (err error) {
 	var stored map[sending.ID]bool // nil if any id may be in the table
 	if p.own.offset-p.from > manyReceipts {
-		if stored, err = s.db.ids(ctx, s.name, maxKnownIDs); err != nil {
+		stored, err = s.db.ids(ctx, s.name, maxKnownIDs)
+		if err != nil {
 			return err
 		}
 	}
@@ -88,7 +90,8 @@ func (s *sender) replay(ctx context.Context, p replay) (err error) {
 	var failure error
 	err = s.kafka.receipts(ctx, p.from, func(r receipt) bool {
 		isLast := r.offset >= p.own.offset
-		if p.expects != nil && !r.is(*p.expects) || isLast && !r.is(p.own) {
+		isOtherFirst := p.expects != nil && !r.is(*p.expects)
+		if isOtherFirst || (isLast && !r.is(p.own)) {
 			failure = errOtherReceipts
 			return false
 		}
@@ -104,7 +107,7 @@ func (s *sender) replay(ctx context.Context, p replay) (err error) {
 		}
 		return failure == nil && !isLast
 	})
-	if err = cmp.Or(failure, err); err != nil || !p.hasGap {
+	if err := cmp.Or(failure, err); err != nil || !p.hasGap {
 		return err
 	}
 	return s.passGap(ctx, p.own)

@@ -12,8 +12,8 @@ import (
 // Database is a database with the tables of the journal. Postgres, SQLite and pgxjournal.Postgres make one.
 type Database struct {
 	store   backend
-	dialect dialect // for transactions that the program has begun
-	pgx     bool    // the store begins transactions of pgx
+	dialect writerDialect // for transactions that the program has begun
+	pgx     bool          // the store begins transactions of pgx
 }
 
 // backend is what the journal needs of a database. Its methods are safe for concurrent use. After an error, a change

@@ -36,7 +36,8 @@ func (j *Journal) do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	defer leave()
 	tx := j.newTx(ctx)
 	defer tx.abort(nil)
-	if tx.t, err = j.db.begin(tx.life); err != nil {
+	tx.t, err = j.db.begin(tx.life)
+	if err != nil {
 		return err
 	}
 	defer tx.t.Rollback() // after Commit it does nothing

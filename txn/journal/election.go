@@ -57,7 +57,8 @@ func (j *Journal) elect() {
 		}
 
 		j.report(err)
-		if failures++; time.Since(began) > 2*maxPause {
+		failures++
+		if time.Since(began) > 2*maxPause {
 			failures = 1
 		}
 		_ = wait.Sleep(j.life, j.backoff(failures))

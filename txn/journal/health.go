@@ -40,7 +40,8 @@ type Held struct {
 // Health queries the database. An Oldest of more than a few seconds means that records are not sent.
 func (j *Journal) Health(ctx context.Context) (Health, error) {
 	h, err := j.db.backlog(ctx, j.name)
-	h.Name, h.Sent, h.Transactions, h.Trouble = j.name, j.sentUnits.Load(), j.sentBatches.Load(), j.trouble()
+	h.Name, h.Trouble = j.name, j.trouble()
+	h.Sent, h.Transactions = j.sentUnits.Load(), j.sentBatches.Load()
 	var l lease
 	var older []string
 	if err == nil {

@@ -22,8 +22,8 @@ import (
 // Journal commits to a database and to Kafka. All methods may be called from any goroutine.
 type Journal struct {
 	db      backend
-	dialect dialect // of the Database
-	pgx     bool    // of the Database
+	dialect writerDialect // of the Database
+	pgx     bool          // of the Database
 	kafka   kafka
 	name    string
 	cfg     Config

@@ -20,7 +20,8 @@ import (
 func Postgres(db *sql.DB) Database { return postgresWith(newStdPool(db)) }
 
 func postgresWith(db driver.Pool) Database {
-	return sqlStore{db, &postgres{}, "PostgresSchema", postgresNow}.database()
+	p := &postgres{}
+	return sqlStore{db, p, p, p, "PostgresSchema", postgresNow}.database()
 }
 
 type postgres struct {

@@ -88,7 +88,8 @@ func (k brokers) writeReceipts(ctx context.Context, tx *txn.Tx, rows []sending.I
 		n, id := min(len(rows), receiptRows), 1+rand.Int64N(1<<62)
 		r := producer.Record{Topic: k.topic, Key: binary.BigEndian.AppendUint64(nil, uint64(id)),
 			Value: packIDs([]byte{receiptVersion}, rows[:n])}.To(0)
-		if rows = rows[n:]; len(rows) > 0 {
+		rows = rows[n:]
+		if len(rows) > 0 {
 			if err := tx.Submit(ctx, r, nil); err != nil {
 				return receipt{}, err
 			}

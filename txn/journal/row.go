@@ -189,7 +189,8 @@ func addRow(units []sending.Unit, n int64, id sending.ID, held string, keys, rec
 		u.Keys = append(u.Keys, binary.BigEndian.Uint64(keys))
 	}
 	var err error
-	if u.Records, err = decode(u.Records, records); err != nil {
+	u.Records, err = decode(u.Records, records)
+	if err != nil {
 		u.Flaw = "a row cannot be read: " + err.Error()
 	}
 	return units

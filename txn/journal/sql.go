@@ -14,7 +14,9 @@ import (
 // first appear, so shared statements keep that order.
 type sqlStore struct {
 	db driver.Pool
-	dialect
+	runner
+	writerDialect
+	senderDialect
 
 	schema string // the name of the constant that makes the tables
 	now    string // an expression for the time in milliseconds since 1970
@@ -22,14 +24,7 @@ type sqlStore struct {
 
 func (s sqlStore) database() Database {
 	_, std := s.db.(stdPool)
-	return Database{store: backend{s, s, s, s}, dialect: s.dialect, pgx: !std}
-}
-
-// dialect is the SQL that differs between databases.
-type dialect interface {
-	runner
-	writerDialect
-	senderDialect
+	return Database{store: backend{s, s, s, s}, dialect: s.writerDialect, pgx: !std}
 }
 
 // runner runs the journal's own statements, so that they conflict with no transaction of Do. It may repeat a statement
@@ -148,7 +143,7 @@ func (s sqlStore) origin(ctx context.Context, name string) (origin string, err e
 
 func (s sqlStore) begin(ctx context.Context) (transaction, error) {
 	tx, err := s.start(ctx, s.db)
-	return sqlTransaction{tx, s.dialect}, err
+	return sqlTransaction{tx, s.writerDialect}, err
 }
 
 func (s sqlStore) fate(ctx context.Context, name string, t trace, cause error) (fate, error) {
@@ -180,7 +175,7 @@ func (s sqlStore) writers(ctx context.Context) ([]string, error) { return s.open
 
 type sqlTransaction struct {
 	driver.Tx
-	dialect
+	writerDialect
 }
 
 func (t sqlTransaction) sqlTx() *sql.Tx {
@@ -190,7 +185,7 @@ func (t sqlTransaction) sqlTx() *sql.Tx {
 
 func (t sqlTransaction) insert(ctx context.Context, r row, into *trace) (ok bool, err error) {
 	if into == nil {
-		return sqlInserter{t.Exec, t.dialect}.insert(ctx, r, nil)
+		return sqlInserter{t.Exec, t.writerDialect}.insert(ctx, r, nil)
 	}
 	statement, args := t.insertRow(r, true)
 	err = t.Query(ctx, func(found driver.Row) error {
@@ -203,7 +198,7 @@ func (t sqlTransaction) insert(ctx context.Context, r row, into *trace) (ok bool
 // sqlInserter is a transaction of Add. It cannot query, so it fills in no trace.
 type sqlInserter struct {
 	exec driver.Exec
-	dialect
+	writerDialect
 }
 
 func (t sqlInserter) insert(ctx context.Context, r row, _ *trace) (bool, error) {

@@ -36,7 +36,7 @@ CREATE TABLE IF NOT EXISTS ottla_outbox_position (
 // SQLite lets one transaction write at a time. Open the database so that the others wait, instead of failing: with modernc.org/sqlite
 // that is "file:orders.db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)".
 func SQLite(db *sql.DB) Database {
-	return sqlStore{newStdPool(db), sqlite{}, "SQLiteSchema", sqliteNow}.database()
+	return sqlStore{newStdPool(db), sqlite{}, sqlite{}, sqlite{}, "SQLiteSchema", sqliteNow}.database()
 }
 
 type sqlite struct{}
@@ -144,7 +144,8 @@ func (s sqlite) change(ctx context.Context, db driver.Pool, name string, stamp i
 	err = s.atomically(ctx, db, func(ctx context.Context, q driver.Querier) error {
 		n, err := q.Exec(ctx, `UPDATE ottla_outbox_position SET stamp = $1, next = $2, receipt = $3, may_repeat = $4
 			WHERE name = $5 AND stamp = $6`, c.to.stamp, c.to.next, c.to.receipt, c.to.mayRepeat, name, stamp)
-		if ok = n == 1; !ok || err != nil {
+		ok = n == 1
+		if !ok || err != nil {
 			return err
 		}
 		for reason, ids := range byReason {

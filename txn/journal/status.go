@@ -28,13 +28,15 @@ func (s *status) saw(l lease, isOthers bool) {
 func (s *status) standBy() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failure, s.held, s.moved = nil, nil, time.Time{}
+	s.failure, s.held = nil, nil
+	s.moved = time.Time{}
 }
 
 func (s *status) progressed(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failure, s.moved, s.other = nil, now, lease{}
+	s.failure, s.other = nil, lease{}
+	s.moved = now
 }
 
 func (s *status) fail(err error) {

@@ -141,7 +141,8 @@ func (t *takeover) run(ctx context.Context) error {
 		}
 		if len(rows) > 0 && t.witnesses == nil {
 			t.j.log.Info("kafka journal: taking over the rows of an earlier release", "name", t.j.name, "process", processOf(t.holder))
-			if t.witnesses, err = t.j.kafka.witnesses(ctx, t.number, t.j.mark()); err != nil {
+			t.witnesses, err = t.j.kafka.witnesses(ctx, t.number, t.j.mark())
+			if err != nil {
 				return err
 			}
 		}

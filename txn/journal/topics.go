@@ -30,7 +30,8 @@ func (l session) learn(ctx context.Context, units []sending.Unit, waiting func(e
 	if len(units) == 0 {
 		return nil
 	}
-	cl, topics, began := l.k.cl, topicNames(units), time.Now()
+	cl, topics := l.k.cl, topicNames(units)
+	began := time.Now()
 	l.track(began, topics)
 	if units[0].Held != "" { // the metadata does not show by itself that a topic has more partitions
 		cl.RefreshMetadata()

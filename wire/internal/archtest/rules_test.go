@@ -116,7 +116,6 @@ var largeInterfaces = map[string]int{
 	"client/internal/hooks.Core":              15,
 	"consumer.source":                         18,
 	"fakebroker/internal/group.groupProtocol": 15,
-	"txn/journal.store":                       13,
 }
 
 // exportedMutexes are the types outside the public API that still export a mutex. Add none.

@@ -23,7 +23,7 @@ var otherDoublings = map[string]string{
 	"fakebroker/internal/heap/pages.go: p.backoff":                  "a number of pages",
 	"fakebroker/registry/internal/jsonschema/area.go: k":            "a bit mask",
 	"producer/internal/clock/clock.go: p.pace":                      "a number of records",
-	"txn/journal/sender.go: s.most":                                 "a number of rows",
+	"txn/journal/internal/sending/machine.go: m.bytes":              "a number of bytes",
 
 	"fakebroker/internal/raft/machine/end_quorum_epoch.go: m.o.BackoffMax >> (n - 1) << (position - 1)": "Kafka's " +
 		"order of successors; it does not grow with failures",

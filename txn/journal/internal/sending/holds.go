@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 // A unit that Kafka rejects is held, and so is each later one that shares a key with a held unit. Ordinary reads skip
@@ -13,8 +15,10 @@ import (
 // Behind is the reason of a unit that only waits for another.
 const Behind = "an earlier row with the same key is held"
 
+// sweeps begin early, because a topic that its first use creates is there soon.
+var sweeps = machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}
+
 const (
-	firstSweep, laterSweeps = 100 * time.Millisecond, time.Second // a topic that its first use creates is there soon
 	// The pause after a sweep grows with what it has read in vain, so that sweeps take about a tenth of the time.
 	pausePerRow, pausePerByte = 50 * time.Microsecond, 50 * time.Nanosecond
 	// patience is how long a reason must last to be reported.
@@ -41,12 +45,12 @@ func (s keySet) blocks(keys []uint64) bool {
 }
 
 type holds struct {
-	keys    keySet            // of all held units, and of those that the running sweep has sent; nil before the first sweep ends
-	causes  map[string]*cause // by reason
-	denied  map[string]string // the reason of each topic that rejects all records
-	sweep   *sweep            // nil between two sweeps
-	due     time.Time         // of the next sweep; zero if nothing is held
-	backoff time.Duration
+	keys   keySet            // of all held units, and of those that the running sweep has sent; nil before the first sweep ends
+	causes map[string]*cause // by reason
+	denied map[string]string // the reason of each topic that rejects all records
+	sweep  *sweep            // nil between two sweeps
+	due    time.Time         // of the next sweep; zero if nothing is held
+	inVain int               // sweeps in a row that have sent nothing
 }
 
 // cause is what is known of one reason. Each sweep tries one of its units, the probe, and the others follow its result.
@@ -159,7 +163,7 @@ func (h *holds) sent(u *Unit) {
 	if u.Held == "" {
 		return
 	}
-	h.backoff = 0
+	h.inVain = 0
 	if u.Held != Behind {
 		c := h.cause(u.Held)
 		c.result, c.probed = gone, Bottom
@@ -184,7 +188,7 @@ func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
 
 	switch s := h.sweep; {
 	case s == nil && h.due.IsZero():
-		h.due = now.Add(firstSweep)
+		h.due = now.Add(sweeps.First)
 	case s == nil:
 	case inSweep || u.N <= s.after: // otherwise the sweep is yet to meet it
 		s.keys.add(u.Keys)
@@ -211,11 +215,11 @@ func (h *holds) passed(now time.Time, p Page) {
 		c.last, c.result = Bottom, untried
 	}
 	if !s.kept {
-		h.backoff = 0
+		h.inVain = 0
 		return
 	}
-	h.backoff = min(max(2*h.backoff, firstSweep), laterSweeps)
-	h.due = now.Add(h.backoff + s.cost)
+	h.inVain++
+	h.due = now.Add(sweeps.Exact(h.inVain) + s.cost)
 }
 
 func (h *holds) lasting(now time.Time) (reasons []string) {

@@ -154,7 +154,8 @@ func (m *Machine) Got(now time.Time, p Page) {
 	if !m.read.Held && !m.floor.admits(p) {
 		return
 	}
-	m.page, m.todo, m.suspects = p, p.Units, 0
+	m.page, m.todo = p, p.Units
+	m.suspects = 0
 	if len(p.Units) == 0 {
 		m.endPage(now)
 	}
@@ -171,7 +172,7 @@ func (m *Machine) decide(absent Absent) (d Deliver) {
 	for i := range m.todo {
 		u := &m.todo[i]
 		reason, isProbe := m.holds.judge(u, m.read.Held, kept, absent)
-		isFull := len(d.Send) >= most || isProbe && len(d.Send) > 0
+		isFull := len(d.Send) >= most || (isProbe && len(d.Send) > 0)
 		if reason == "" && isFull {
 			break
 		}

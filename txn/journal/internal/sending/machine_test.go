@@ -1,0 +1,222 @@
+package sending
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// table drives a machine with rows in memory. Each unit has one record.
+type table struct {
+	m       *Machine
+	now     time.Time
+	units   []Unit
+	drawn   int64
+	open    []string
+	rejects func(Unit) (reason, denied string)
+	commit  time.Duration // of each Kafka transaction
+
+	sent                  []int64
+	aborts, marks, passed int // passed counts the units that reads have returned
+	lastRead              Read
+}
+
+func newTable() *table {
+	return &table{m: New(), now: time.Unix(1e9, 0), rejects: func(Unit) (string, string) { return "", "" }}
+}
+
+func (t *table) add(topic string, key uint64) {
+	t.drawn++
+	t.units = append(t.units, Unit{N: t.drawn, IDs: []ID{{byte(t.drawn), byte(t.drawn >> 8)}}, Keys: []uint64{key}, Bytes: 100,
+		Records: []producer.Record{{Topic: topic}}})
+}
+
+func (t *table) run(d time.Duration) {
+	for end := t.now.Add(d); t.now.Before(end); t.now = t.now.Add(time.Millisecond) {
+		switch step := t.m.Next(t.now, func(*producer.Record) string { return "" }).(type) {
+		case Read:
+			t.m.Got(t.now, t.read(step))
+		case Look:
+			t.m.Looked(t.open)
+		case Deliver:
+			t.deliver(step)
+		case Rest:
+			t.now = t.now.Add(step.For)
+		}
+	}
+}
+
+func (t *table) read(r Read) Page {
+	p := Page{Drawn: t.drawn}
+	if !r.Held {
+		t.lastRead = r
+	}
+	for _, u := range t.units {
+		if (u.Held != "") != r.Held || u.N <= r.After {
+			continue
+		}
+		if p.More = r.Bytes <= 0; p.More {
+			break
+		}
+		p.Units, r.Bytes = append(p.Units, u), r.Bytes-u.Bytes
+		t.passed++
+	}
+	return p
+}
+
+func (t *table) deliver(d Deliver) {
+	t.now = t.now.Add(t.commit)
+	for _, u := range d.Send {
+		if reason, denied := t.rejects(u); reason != "" {
+			t.aborts++
+			t.m.Rejected(reason, denied)
+			return
+		}
+	}
+	for _, u := range d.Send {
+		t.sent = append(t.sent, u.N)
+	}
+	t.units = slices.DeleteFunc(t.units, func(u Unit) bool {
+		return slices.ContainsFunc(d.Send, func(sent Unit) bool { return sent.N == u.N })
+	})
+	for _, m := range d.Hold {
+		t.marks++
+		t.units[slices.IndexFunc(t.units, func(u Unit) bool { return u.IDs[0] == m.IDs[0] })].Held = m.Reason
+	}
+	t.m.Delivered(t.now)
+}
+
+func (t *table) reject(reason string, numbers ...int64) {
+	t.rejects = func(u Unit) (string, string) {
+		if slices.Contains(numbers, u.N) {
+			return reason, ""
+		}
+		return "", ""
+	}
+}
+
+func TestHalvingFindsARejectedUnitAndOnlyItsKeyWaits(t *testing.T) {
+	db := newTable()
+	for i := range 512 {
+		db.add("orders", uint64(i%100))
+	}
+	db.reject("too large", 301)
+	db.run(50 * time.Millisecond)
+	require.Len(t, db.sent, 512-3)
+	require.LessOrEqual(t, db.aborts, 11)
+	require.Empty(t, db.m.Reasons(db.now), "it may pass")
+
+	db.run(time.Minute)
+	require.Equal(t, []string{"too large"}, db.m.Reasons(db.now))
+	require.Equal(t, 3, db.marks, "a row is marked once")
+
+	db.reject("")
+	db.run(2 * time.Second)
+	require.Equal(t, []int64{301, 401, 501}, db.sent[512-3:])
+	require.Empty(t, db.m.Reasons(db.now))
+}
+
+func TestATopicThatRejectsAllRecordsCostsOneAbortForEachSweep(t *testing.T) {
+	db := newTable()
+	db.rejects = func(u Unit) (string, string) {
+		if u.Records[0].Topic == "denied" {
+			return "no right", "denied"
+		}
+		return "", ""
+	}
+	for i := range 200 {
+		db.add([]string{"orders", "denied"}[i%2], uint64(i))
+		db.run(50 * time.Millisecond)
+	}
+	require.Len(t, db.sent, 100)
+	require.Less(t, db.aborts, 20)
+
+	db.reject("")
+	db.run(2 * time.Second)
+	require.Empty(t, db.units)
+}
+
+func TestEachUnitOfAReasonGetsItsAttempt(t *testing.T) {
+	db := newTable()
+	db.reject("too large", 1, 2, 3)
+	for i := range 3 {
+		db.add("orders", uint64(i))
+	}
+	db.run(5 * time.Second)
+	db.reject("too large", 1, 3)
+	db.run(4 * time.Second)
+	require.Equal(t, []int64{2}, db.sent)
+}
+
+func TestAKeyFollowsWhenAnOperatorDeletesItsFirstRow(t *testing.T) {
+	db := newTable()
+	db.reject("too large", 1)
+	db.add("orders", 7)
+	db.add("orders", 7)
+	db.run(5 * time.Second)
+	db.units = db.units[1:]
+	db.add("orders", 7)
+	db.run(2 * time.Second)
+	require.Equal(t, []int64{2, 3}, db.sent)
+}
+
+func TestManyHeldRowsMakeSweepsRarerAndDelayNoOthers(t *testing.T) {
+	db := newTable()
+	db.reject("too large", 1)
+	for range 5000 {
+		db.add("orders", 7)
+		db.units[len(db.units)-1].Bytes = 100_000
+	}
+	db.run(10 * time.Second)
+	before := db.passed
+	for range 600 {
+		db.add("orders", 8)
+		db.run(100 * time.Millisecond)
+		require.Len(t, db.units, 5000)
+	}
+	require.Less(t, db.passed-before, 4*5000)
+}
+
+func TestAFullSetOfKeysBlocksAll(t *testing.T) {
+	s := keySet{}
+	for k := range uint64(maxKeys + 10) {
+		s.add([]uint64{k})
+	}
+	require.True(t, s.blocks([]uint64{maxKeys + 5}))
+	require.Len(t, s, maxKeys)
+	require.False(t, s.blocks(nil), "records without a key have no order")
+}
+
+func TestTheFloorWaitsForOpenNumbersAndFallsWithTheSequence(t *testing.T) {
+	db := newTable()
+	db.drawn, db.open = 1, []string{"the transaction that has drawn 1"}
+	db.add("orders", 7)
+	db.run(time.Second)
+	require.Less(t, db.lastRead.After, int64(1))
+
+	db.open = nil
+	db.run(time.Second)
+	require.EqualValues(t, 2, db.lastRead.After)
+
+	db.drawn = 0
+	db.add("orders", 7)
+	db.run(100 * time.Millisecond)
+	require.Equal(t, []int64{2, 1}, db.sent)
+}
+
+func TestPagesGrowOnlyWhileKafkaIsQuick(t *testing.T) {
+	db := newTable()
+	for range 1000 {
+		db.add("orders", 7)
+		db.units[len(db.units)-1].Bytes = 50_000
+	}
+	db.run(20 * time.Millisecond)
+	require.Equal(t, maxBytes, db.lastRead.Bytes)
+	db.commit = 20 * time.Second
+	db.run(2 * time.Minute)
+	require.Equal(t, minBytes, db.lastRead.Bytes)
+}
