@@ -50,12 +50,13 @@ func (j *Journal) Add(ctx context.Context, tx Execer, records ...producer.Record
 	return j.add(ctx, sqlInserter{exec, j.dialect}, j.units.of(tx), records)
 }
 
-// isPool knows *sql.DB, the types that embed it, and GORM's pool of prepared statements.
+// isPool knows *sql.DB, the types that embed it, ent's client, and GORM's pool of prepared statements. A connection may
+// be in a transaction that a statement has begun.
 func isPool(tx Execer) bool {
 	switch tx.(type) {
-	case interface{ Commit() error }:
+	case interface{ Commit() error }, *sql.Conn:
 		return false
-	case interface{ Stats() sql.DBStats }, interface{ GetDBConn() (*sql.DB, error) }:
+	case interface{ Close() error }, interface{ GetDBConn() (*sql.DB, error) }:
 		return true
 	}
 	return false
