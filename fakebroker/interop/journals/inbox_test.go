@@ -79,7 +79,7 @@ type ledger struct {
 var firstInput = consumer.TopicPartition{Topic: "input"}
 
 func newLedger(t *testing.T, pg *server, driver string) *ledger {
-	l := &ledger{t: t, inboxPod: inboxPod{Driver: driver, Name: "shop", Group: "billing", Poison: -1, KillAt: -1}}
+	l := &ledger{t: t, inboxPod: inboxPod{Driver: driver, Name: "shop", Group: "billing", Poison: -1, HangAt: -1}}
 	l.newTables(pg)
 	l.newCluster()
 	return l
@@ -181,7 +181,7 @@ type inboxPod struct {
 	Kafka                    []string
 	Driver, DSN, Name, Group string
 	Poison                   int // the handler fails at this record
-	KillAt                   int // the process kills itself in the transaction of this record
+	HangAt                   int // the process kills itself in the transaction of this record
 }
 
 func (p inboxPod) run(ctx context.Context, log *slog.Logger, opts ...consumer.Option) error {
@@ -237,10 +237,7 @@ func (p inboxPod) connect(ctx context.Context) (journal.Database, func(), error)
 
 func (p inboxPod) statement(r consumer.Record) string {
 	n, _ := strconv.Atoi(string(r.Value))
-	if n == p.KillAt {
-		time.Sleep(300 * time.Millisecond) // for an automatic commit
-		self, _ := os.FindProcess(os.Getpid())
-		_ = self.Kill()
+	if n == p.HangAt {
 		select {}
 	}
 	if n == p.Poison {
@@ -475,13 +472,18 @@ func TestInboxPod(t *testing.T) {
 func (l *ledger) requireReplayOutlivesKills() {
 	killAt := func(n int) {
 		pod := l.inboxPod
-		pod.KillAt = n
+		pod.HangAt = n
 		text, err := json.Marshal(pod)
 		require.NoError(l.t, err)
 		cmd := exec.CommandContext(l.t.Context(), os.Args[0], "-test.run=^TestInboxPod$", "-test.timeout=1m")
 		cmd.Env = append(cmd.Environ(), inboxPodEnv+"="+string(text))
-		out, err := cmd.CombinedOutput()
-		require.EqualError(l.t, err, "signal: killed", "%s", out)
+		var out wiretest.Log
+		cmd.Stdout, cmd.Stderr = &out, &out
+		require.NoError(l.t, cmd.Start())
+		l.awaitChanges(between(0, n))
+		l.awaitOffset(int64(n))
+		require.NoError(l.t, cmd.Process.Kill())
+		require.EqualError(l.t, cmd.Wait(), "signal: killed", "%s", &out)
 		require.Equal(l.t, between(0, n), l.changes(l.t))
 		confirmed, err := strconv.Atoi(l.confirmed())
 		require.NoError(l.t, err)
