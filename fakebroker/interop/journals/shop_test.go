@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/assert"
@@ -44,8 +43,7 @@ type shop struct {
 	isSQLite bool // it then has no pool of pgx
 	way      way  // of inEach
 
-	tracer pgx.QueryTracer         // of the pools that connect makes; may be nil
-	wrap   func(net.Conn) net.Conn // their connections pass through it; may be nil
+	wrap func(net.Conn) net.Conn // the connections of the pools that connect makes pass through it; may be nil
 }
 
 const shopTables = `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL);
@@ -78,13 +76,13 @@ func TestPostgres(t *testing.T) {
 		"vanished writer":        (*shop).requireVanishedWriterBlocksNoRecord,
 		"crash in a commit":      (*shop).requireNoFateAfterACrash,
 	} {
-		t.Run(name, func(t *testing.T) { test(newShop(t, db, nil)) })
+		t.Run(name, func(t *testing.T) { test(newShop(t, db)) })
 	}
 }
 
 // newShop gives a test empty tables in the server, and a cluster.
-func newShop(t *testing.T, db *server, tracer pgx.QueryTracer, opts ...fakebroker.Option) *shop {
-	s := &shop{t: t, tracer: tracer}
+func newShop(t *testing.T, db *server, opts ...fakebroker.Option) *shop {
+	s := &shop{t: t}
 	s.connect(db.dsn())
 	s.exec(emptyTables)
 	s.k, s.cl = startCluster(t, append(opts, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1),
@@ -128,25 +126,26 @@ func inEach(t *testing.T, kinds []string, tests map[string]func(*shop), opts ...
 // shopOf returns a shop whose cluster creates no topic by itself.
 func shopOf(t *testing.T, kind string, opts ...fakebroker.Option) *shop {
 	s := &shop{t: t, isSQLite: kind == "sqlite", way: way{pgx: kind == "pgx"}}
-	s.newTables()
+	s.newDatabase()
+	s.exec(dialectOf(kind).schema + shopTables)
 	s.k, s.cl = startCluster(t, append(slices.Clip(opts), fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1), noNewTopics)...)
 	return s
 }
 
-func (s *shop) newTables() {
+func (s *shop) newDatabase() {
 	if s.isSQLite {
 		s.dsn = filepath.Join(s.t.TempDir(), "shop.db")
 		s.db = openSQLite(s.t, s.dsn)
-		s.exec(journal.SQLiteSchema + shopTables)
 		return
 	}
 	s.connect(newSchema(s.t))
-	s.exec(journal.PostgresSchema + shopTables)
 }
 
-func openSQLite(t *testing.T, file string) *sql.DB {
-	return openDatabase(t, "sqlite", "file:"+file+"?_txlock=immediate"+
-		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=foreign_keys(1)&_pragma=synchronous(off)")
+func openSQLite(t *testing.T, file string) *sql.DB { return openDatabase(t, "sqlite", sqliteDSN(file)) }
+
+func sqliteDSN(file string) string {
+	return "file:" + file + "?_txlock=immediate" +
+		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=foreign_keys(1)&_pragma=synchronous(off)"
 }
 
 const emptyTables = `DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables
@@ -154,7 +153,6 @@ const emptyTables = `DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journa
 func (s *shop) connect(dsn string) {
 	cfg, err := pgxpool.ParseConfig(dsn)
 	require.NoError(s.t, err)
-	cfg.ConnConfig.Tracer = s.tracer
 	if wrap := s.wrap; wrap != nil {
 		cfg.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
