@@ -19,7 +19,7 @@ func compare(ctx context.Context, broker *fakebroker.Cluster, file string) error
 	}
 	defer db.Close()
 	for waiting := 1; waiting > 0; time.Sleep(50 * time.Millisecond) { // the service sends what the killed ones have left
-		if err := db.QueryRow(`SELECT count(*) FROM ottla_journal`).Scan(&waiting); err != nil {
+		if err := db.QueryRow(`SELECT count(*) FROM ottla_outbox`).Scan(&waiting); err != nil {
 			return err
 		}
 	}

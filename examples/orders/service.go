@@ -37,8 +37,7 @@ func service(addr, kafka, database string, lease time.Duration) error {
 		return err
 	}
 	defer db.Close()
-	j, err := journal.Open(ctx, cl, tables, "orders",
-		journal.ConnectInBackground(), journal.NumberFromClock(), journal.Lease(lease))
+	j, err := journal.Open(ctx, cl, tables, "orders", journal.Lease(lease))
 	if err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ func TestJournalDatabases(t *testing.T) {
 			handlers.Wait()
 			h, err := all[1].Health(t.Context())
 			require.NoError(t, err)
-			require.Len(t, h.Members, 3, "%s", h)
+			require.NotEmpty(t, h.Sender, "%s", h)
 			for i := range 2 { // the second time the group begins again, and the database knows all records
 				c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())
 				require.NoError(t, err)
@@ -100,7 +100,7 @@ func TestJournalDatabases(t *testing.T) {
 				require.NoError(t, j.Close())
 				require.ErrorIs(t, j.Do(t.Context(), insertOrder(1, "")), journal.ErrClosed)
 			}
-			require.Zero(t, count(t, db, `SELECT count(*) FROM ottla_journal`))
+			require.Zero(t, count(t, db, `SELECT count(*) FROM ottla_outbox`))
 			require.Equal(t, 121, count(t, db, `SELECT count(*) FROM orders`))
 			records, err := k.TopicRecords(t.Context(), "orders", 121)
 			require.NoError(t, err)

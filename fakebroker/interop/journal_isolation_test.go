@@ -62,7 +62,7 @@ func (d isolated) connect(t *testing.T) *client.Client {
 	return cl
 }
 
-// open returns a journal with a client and a member of its own, as in another process.
+// open returns a journal with a client of its own, as in another process.
 func (d isolated) open(t *testing.T) *journal.Journal {
 	j, err := journal.Open(t.Context(), d.connect(t), journal.Postgres(d.db), "orders", journal.Lease(testTimeout))
 	require.NoError(t, err)
@@ -70,10 +70,10 @@ func (d isolated) open(t *testing.T) *journal.Journal {
 	return j
 }
 
-// The second transaction has its snapshot before the first commits, and the first one's process cannot send.
+// The second transaction has its snapshot before the first commits, and the sender is slow.
 func (d isolated) requireOrderOfKey(t *testing.T) {
 	first, second := d.open(t), d.open(t)
-	slow := d.k.Inject(fault.Produce().TransactionalID("journal-orders-1").Delay(300 * time.Millisecond).Times(1))
+	slow := d.k.Inject(fault.Produce().TransactionalID("journal-orders-sender").Delay(300 * time.Millisecond).Times(1))
 	require.NoError(t, second.Do(t.Context(), func(ctx context.Context, tx *journal.Tx) error {
 		if _, err := tx.ExecContext(ctx, d.begin); err != nil {
 			return err
@@ -109,7 +109,7 @@ func (d isolated) requireNoConflicts(t *testing.T) {
 		require.NoError(t, j.Close())
 	}
 	require.Equal(t, 200, count(t, d.db, `SELECT count(*) FROM orders`))
-	require.Zero(t, count(t, d.db, `SELECT count(*) FROM ottla_journal`))
+	require.Zero(t, count(t, d.db, `SELECT count(*) FROM ottla_outbox`))
 }
 
 // After a statement has failed, PostgreSQL answers COMMIT with ROLLBACK.

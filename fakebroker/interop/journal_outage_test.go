@@ -87,7 +87,7 @@ func (d *deployment) deploy() {
 func (d *deployment) killBetweenTransactions(kafka *process, adm *admin.Admin, db *sql.DB) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	eventually(d.t, "the journal is empty", func() bool { return count(d.t, db, `SELECT count(*) FROM ottla_journal`) == 0 })
+	eventually(d.t, "the journal is empty", func() bool { return count(d.t, db, `SELECT count(*) FROM ottla_outbox`) == 0 })
 	eventually(d.t, "the transactions are complete", func() bool {
 		all, err := adm.ListTransactions(d.t.Context(), admin.TransactionFilter{})
 		require.NoError(d.t, err)
@@ -145,14 +145,14 @@ func TestOrdersThroughAnOutage(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(kafka.kill)
 
-	back, backlog := time.Now(), count(t, db, `SELECT count(*) FROM ottla_journal`)
-	eventually(t, "the backlog is sent", func() bool { return count(t, db, `SELECT count(*) FROM ottla_journal`) < 50 })
+	back, backlog := time.Now(), count(t, db, `SELECT count(*) FROM ottla_outbox`)
+	eventually(t, "the backlog is sent", func() bool { return count(t, db, `SELECT count(*) FROM ottla_outbox`) < 50 })
 	drained := time.Since(back)
 	done.Store(true)
 	load.Wait()
-	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_journal`) == 0 })
-	t.Logf("%d orders and %d probes through an outage of %s; its %d rows were sent %s after it; %d members", orders.Load(),
-		probes.Load(), outage, backlog, drained.Round(time.Second/10), count(t, db, `SELECT count(*) FROM ottla_journal_member`))
+	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_outbox`) == 0 })
+	t.Logf("%d orders and %d probes through an outage of %s; its %d rows were sent %s after it", orders.Load(),
+		probes.Load(), outage, backlog, drained.Round(time.Second/10))
 
 	require.EqualValues(t, orders.Load(), count(t, db, `SELECT count(*) FROM orders`))
 	_, err = db.Exec(fmt.Sprintf(`CREATE VIEW accounts AS SELECT split_part(id, '-', 1) || '-' || split_part(id, '-', 2)::INT %% %d AS key,

@@ -45,17 +45,11 @@ func takeOrders(ctx context.Context, w job) error {
 	if err != nil {
 		return err
 	}
-	tables, opts := journal.Postgres(db), []journal.Option{journal.Lease(journalLease)}
+	tables := journal.Postgres(db)
 	if strings.HasPrefix(w.Way, "pgx") {
 		tables = pgxjournal.Postgres(pool)
 	}
-	if strings.HasSuffix(w.Way, "Commit") { // so that processes with and without them meet
-		opts = append(opts, journal.ConnectInBackground(), journal.NumberFromClock())
-	}
-	if w.OneSender {
-		opts = append(opts, journal.OneSender())
-	}
-	j, err := journal.Open(ctx, cl, tables, w.Name, opts...)
+	j, err := journal.Open(ctx, cl, tables, w.Name, journal.Lease(journalLease))
 	if err != nil {
 		return err
 	}
@@ -126,7 +120,7 @@ func workersSurvive(t *testing.T, addr string, n int, worker func(i int, w job) 
 
 	j, err := journal.Open(t.Context(), cl, journal.Postgres(db), w.Name, journal.Lease(journalLease)) // sends what the dead have left
 	require.NoError(t, err)
-	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_journal`) == 0 })
+	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_outbox`) == 0 })
 	require.NoError(t, j.Close())
 	compareAccounts(t, db, cl, topic)
 }

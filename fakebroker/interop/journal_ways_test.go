@@ -5,9 +5,9 @@ import (
 	"database/sql"
 	"fmt"
 	"os/exec"
-	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ottla-kafka/ottla/producer"
@@ -29,6 +29,7 @@ type accounts struct {
 // journalWays are the ways in which a process changes an account, and tells Kafka.
 var journalWays = map[string]func(accounts, context.Context, string) error{
 	"Do": accounts.do, "Commit": accounts.commit, "pgx Do": accounts.pgxDo, "pgx Commit": accounts.pgxCommit,
+	"Add": accounts.add, "pgx Add": accounts.pgxAdd,
 }
 
 // change returns the record for the result of nextVersion.
@@ -59,6 +60,32 @@ func (a accounts) commit(ctx context.Context, key string) error {
 		return err
 	}
 	return a.j.Commit(ctx, tx, []producer.Record{r})
+}
+
+func (a accounts) add(ctx context.Context, key string) error {
+	tx, err := a.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	r, err := a.change(key, tx.QueryRowContext(ctx, nextVersion, key))
+	if err != nil {
+		return err
+	}
+	if err := a.j.Add(ctx, tx, r); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+func (a accounts) pgxAdd(ctx context.Context, key string) error {
+	return pgx.BeginFunc(ctx, a.pool, func(tx pgx.Tx) error {
+		r, err := a.change(key, tx.QueryRow(ctx, nextVersion, key))
+		if err != nil {
+			return err
+		}
+		return pgxjournal.Add(ctx, a.j, tx, r)
+	})
 }
 
 func (a accounts) pgxDo(ctx context.Context, key string) error {
@@ -104,35 +131,6 @@ func TestJournalSurvivesInEachWay(t *testing.T) {
 	}
 }
 
-// One of the processes is of the last release, as in a rolling upgrade. In a rollback, that release replaces each process
-// that is killed. With OneSender there is a third process, so that the host has a guest. The test needs the git history.
-func TestJournalSurvivesBesideTheLastRelease(t *testing.T) {
-	long(t)
-	t.Parallel()
-	released := buildWithLastRelease(t, "journal")
-
-	upgrade := func(process, _ int) bool { return process == 0 }
-	for name, c := range map[string]struct {
-		processes int
-		isOld     func(process, starts int) bool
-	}{
-		"upgrade":                 {2, upgrade},
-		"rollback":                {2, func(_, starts int) bool { return starts > 2 }},
-		"upgrade with OneSender":  {3, upgrade},
-		"rollback with OneSender": {3, func(_, starts int) bool { return starts > 3 }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			present, starts := allJournalWays(), 0
-			workersSurvive(t, kafkaAddr, c.processes, func(i int, w job) *exec.Cmd {
-				if starts++; c.isOld(i, starts) {
-					t.Logf("process %d starts with the last release", i)
-					return exec.Command(released, w.Addr, w.State, w.Name, nextVersion)
-				}
-				w.OneSender = strings.HasSuffix(name, "OneSender")
-				return present(w)
-			})
-		})
-	}
+func allJournalWays() func(job) *exec.Cmd {
+	return inTurn("pgx Commit", "Do", "pgx Add", "Commit", "pgx Do", "Add")
 }
-
-func allJournalWays() func(job) *exec.Cmd { return inTurn("pgx Commit", "Do", "pgx Do", "Commit") }

@@ -29,7 +29,6 @@ type job struct {
 	Way            string // of a journal: one of journalWays; of a container: its way to read
 	ClientID       string // of a container
 	Static         bool   // a container has an instance id
-	OneSender      bool   // of a journal
 }
 
 // workerEnv makes the test's binary a worker: it has the job in JSON.

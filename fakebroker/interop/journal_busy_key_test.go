@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,16 +20,6 @@ import (
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-func TestJournalSurvivesItsProcessesWithOneSender(t *testing.T) {
-	long(t)
-	t.Parallel()
-	next := allJournalWays()
-	workersSurvive(t, kafkaAddr, 3, func(_ int, w job) *exec.Cmd {
-		w.OneSender = true
-		return next(w)
-	})
-}
 
 // Three pods take 200 orders a second with one key. The test prints how long the records take from the call of Do to a
 // reader, and requires only that each arrives once and in its pod's order. OTTLA_EFFORT sets the seconds.
@@ -61,7 +50,7 @@ func (b *busyKey) startPod() *journal.Journal {
 	require.NoError(b.t, err)
 	b.t.Cleanup(func() { db.Close() })
 	db.SetMaxIdleConns(10)
-	j, err := journal.Open(b.t.Context(), newClient(b.t, kafkaAddr), journal.Postgres(db), b.topic, journal.OneSender())
+	j, err := journal.Open(b.t.Context(), newClient(b.t, kafkaAddr), journal.Postgres(db), b.topic)
 	require.NoError(b.t, err)
 	return j
 }
@@ -109,7 +98,7 @@ func (b *busyKey) order(pod int, id string, opts ...journal.DoOption) error {
 	}, opts...)
 }
 
-// replacePods begins with the oldest one, which is the host.
+// replacePods begins with the oldest one, which is the sender.
 func (b *busyKey) replacePods(within time.Duration) {
 	for i := range b.pods {
 		time.Sleep(within / 5)
