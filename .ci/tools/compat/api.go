@@ -126,7 +126,7 @@ func breakageOf(pkg, change string) breakage {
 	b := breakage{change: pkg + ": " + change}
 	name := changedName.FindStringSubmatch(change)
 	switch {
-	case neededByModules[pkg] != nil:
+	case neededByModules[pkg] != nil && pkg != journalDriver:
 	case change == packageRemoved || name == nil:
 		b.names = []string{strings.TrimPrefix(pkg, modulePath+"/")}
 	case name[2] == "":

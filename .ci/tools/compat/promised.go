@@ -17,10 +17,13 @@ const (
 // them if the list is empty. A program may have a newer root module than its otelkafka, so no upgrade step excuses a
 // change here.
 var neededByModules = map[string][]string{
-	modulePath + "/consumer/seam":               {"Count"}, // otelkafka
-	modulePath + "/client/seam/wait":            {"Sleep"}, // pebblestore
-	modulePath + "/txn/journal/internal/driver": {},        // pgxjournal
+	modulePath + "/consumer/seam":    {"Count"}, // otelkafka
+	modulePath + "/client/seam/wait": {"Sleep"}, // pebblestore
+	journalDriver:                    {},        // pgxjournal
 }
+
+// journalDriver is the exception. A step may excuse a change of it, after which an older pgxjournal does not build.
+const journalDriver = modulePath + "/txn/journal/internal/driver"
 
 // codeSpan matches text in backquotes.
 var codeSpan = regexp.MustCompile("`([^`]+)`")

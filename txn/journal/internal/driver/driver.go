@@ -1,8 +1,8 @@
 // Package driver is what the journal needs of a library for SQL. Package journal implements it with database/sql, and
 // the module pgxjournal with pgx.
 //
-// A program may have a newer SDK than its pgxjournal. So treat this package as released: change and remove nothing,
-// and add no method to an interface.
+// A program may have a newer SDK than its pgxjournal. So treat this package as released: a change needs an upgrade
+// step, and must stop the build of the older pgxjournal. That includes a new method of an interface.
 package driver
 
 import "context"
