@@ -25,18 +25,27 @@ CREATE TABLE IF NOT EXISTS ottla_outbox_position (
 -- The functions fix their plans, which must not depend on the statistics of a table that is usually empty.
 
 -- Gives all rows of a transaction one number, inside its COMMIT, and so after all its locks. SET CONSTRAINTS can run it
--- earlier. It then defers itself again, and notes the statement: only a commit runs it twice in one.
+-- earlier. So unless the statement is a plain COMMIT, it updates the row as a probe. If that runs it one level deeper,
+-- it is immediate: it defers itself again, and voids the other rows' probes. Only a commit runs a probe at its own level.
 CREATE OR REPLACE FUNCTION ottla_outbox_number() RETURNS trigger LANGUAGE plpgsql
 SET search_path = pg_catalog SET enable_seqscan = off SET jit = off AS $$
 DECLARE
 	path TEXT := set_config('search_path', quote_ident(TG_TABLE_SCHEMA), true);
 	setting TEXT := 'ottla.number' || TG_RELID;
 	number BIGINT := NULLIF(current_setting(setting, true), '');
+	probe TEXT;
 BEGIN
-	IF lower(current_query()) <> 'commit' AND NEW.held IS DISTINCT FROM statement_timestamp()::TEXT THEN
-		SET CONSTRAINTS ottla_outbox_number DEFERRED;
-		UPDATE ottla_outbox SET held = statement_timestamp()::TEXT WHERE ctid = NEW.ctid;
-		RETURN NULL;
+	IF lower(current_query()) <> 'commit' THEN
+		probe := concat(current_setting(setting || 'round', true), ' ');
+		IF NEW.held = probe || (pg_trigger_depth() - 1) THEN
+			PERFORM set_config(setting || 'round', NEW.ctid::TEXT, true);
+			SET CONSTRAINTS ottla_outbox_number DEFERRED;
+			UPDATE ottla_outbox SET held = NULL WHERE ctid = NEW.ctid;
+			RETURN NULL;
+		ELSIF NEW.held IS DISTINCT FROM probe || pg_trigger_depth() THEN
+			UPDATE ottla_outbox SET held = probe || pg_trigger_depth() WHERE ctid = NEW.ctid;
+			RETURN NULL;
+		END IF;
 	END IF;
 	number := COALESCE(number, set_config(setting, nextval('ottla_journal_number')::TEXT, true)::BIGINT);
 	UPDATE ottla_outbox SET n = number, held = NULL WHERE ctid = NEW.ctid;

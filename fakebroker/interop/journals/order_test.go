@@ -32,13 +32,17 @@ func (s *shop) requireTheLockDecides() {
 	j, orders := s.open(s.way, shortLease), 0
 	for _, how := range s.doAndAdd() {
 		for _, around := range [][2]string{{nothing, nothing}, {immediate, nothing}, {nothing, immediate}, {immediate, immediate},
-			{nothing, `SAVEPOINT s;` + immediate + `; ROLLBACK TO s`}} {
+			{nothing, `SAVEPOINT s;` + immediate + `; ROLLBACK TO s`}, {nothing, immediate + ";" + immediate},
+			{nothing, `DO 'BEGIN FOR i IN 1..4 LOOP ` + immediate + `; END LOOP; END'`}} {
 			require.NoError(s.t, s.transact(j, how, func(w work) {
 				w.exec(around[0])
 				w.submit(fmt.Sprint(orders+2), fmt.Sprint(orders+3))
 				w.exec(around[1])
 				s.orders(j, 1)
 				w.exec(`UPDATE accounts SET version = version + 2`)
+				if how.added && orders%2 == 0 { // other ways to spell COMMIT
+					w.exec([]string{`END`, immediate + `; COMMIT;`}[orders/6%2])
+				}
 			}))
 			orders += 3
 		}

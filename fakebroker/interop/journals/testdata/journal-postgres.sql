@@ -20,18 +20,27 @@ CREATE TABLE IF NOT EXISTS ottla_outbox_position (
 -- The functions fix their plans, which must not depend on the statistics of a table that is usually empty.
 
 -- Gives all rows of a transaction one number, inside its COMMIT, and so after all its locks. SET CONSTRAINTS can run it
--- earlier. It then defers itself again, and notes the statement: only a commit runs it twice in one.
+-- earlier. So unless the statement is a plain COMMIT, it updates the row as a probe. If that runs it one level deeper,
+-- it is immediate: it defers itself again, and voids the other rows' probes. Only a commit runs a probe at its own level.
 CREATE OR REPLACE FUNCTION ottla_outbox_number() RETURNS trigger LANGUAGE plpgsql
 SET search_path = pg_catalog SET enable_seqscan = off SET jit = off AS $$
 DECLARE
 	path TEXT := set_config('search_path', quote_ident(TG_TABLE_SCHEMA), true);
 	setting TEXT := 'ottla.number' || TG_RELID;
 	number BIGINT := NULLIF(current_setting(setting, true), '');
+	probe TEXT;
 BEGIN
-	IF lower(current_query()) <> 'commit' AND NEW.held IS DISTINCT FROM statement_timestamp()::TEXT THEN
-		SET CONSTRAINTS ottla_outbox_number DEFERRED;
-		UPDATE ottla_outbox SET held = statement_timestamp()::TEXT WHERE ctid = NEW.ctid;
-		RETURN NULL;
+	IF lower(current_query()) <> 'commit' THEN
+		probe := concat(current_setting(setting || 'round', true), ' ');
+		IF NEW.held = probe || (pg_trigger_depth() - 1) THEN
+			PERFORM set_config(setting || 'round', NEW.ctid::TEXT, true);
+			SET CONSTRAINTS ottla_outbox_number DEFERRED;
+			UPDATE ottla_outbox SET held = NULL WHERE ctid = NEW.ctid;
+			RETURN NULL;
+		ELSIF NEW.held IS DISTINCT FROM probe || pg_trigger_depth() THEN
+			UPDATE ottla_outbox SET held = probe || pg_trigger_depth() WHERE ctid = NEW.ctid;
+			RETURN NULL;
+		END IF;
 	END IF;
 	number := COALESCE(number, set_config(setting, nextval('ottla_journal_number')::TEXT, true)::BIGINT);
 	UPDATE ottla_outbox SET n = number, held = NULL WHERE ctid = NEW.ctid;
@@ -101,14 +110,14 @@ IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = 'ottla_outbox'::REGCLASS A
 END IF;
 END $ottla$;
 INSERT INTO ottla_journal_position (name, topic, part, incarnation, next) VALUES ('shop', 'input', -1, 'new-group', 0);
-INSERT INTO ottla_journal_position (name, topic, part, incarnation, next) VALUES ('shop', 'input', 1, 'Bcdl8wcST-aP2ofgC2VF1w', 1);
-INSERT INTO ottla_journal_position (name, topic, part, incarnation, next) VALUES ('shop', 'input', 0, 'Bcdl8wcST-aP2ofgC2VF1w', 3);
+INSERT INTO ottla_journal_position (name, topic, part, incarnation, next) VALUES ('shop', 'input', 1, '4FW-Q6htS927_e8hrp-EYA', 1);
+INSERT INTO ottla_journal_position (name, topic, part, incarnation, next) VALUES ('shop', 'input', 0, '4FW-Q6htS927_e8hrp-EYA', 3);
 INSERT INTO ottla_outbox_sender (name, holder, expires, yields, trouble) VALUES ('shop', 'writer', 1, false, '');
-INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ('shop', 'YSzZBYYHRXWJ7bJZGnkq1g', 'F4BNB5Q3MIZC5TRVKZ4JQTI2U5');
-INSERT INTO ottla_outbox_position (name, stamp, next, receipt, may_repeat) VALUES ('shop', 3439954704915039572, 1, 544681136269124495, 0);
-INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xd7a3b3e941310000000001b92a14eda2', 'shop', 1, 'topic "refunds": UNKNOWN_TOPIC_OR_PARTITION (3): the broker does not have this topic or partition', 1799175979165, '\x1263fda55dc18fb3', '\x0107726566756e647300fbd8bed6c61b0568656c64096e6f20746f70696300');
-INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xd7a3b3e941310000000002e61d61d57d', 'shop', 2, 'an earlier row with the same key is held', 1799175979171, '\x1263fda55dc18fb3', '\x0107726566756e647300fbd8bed6c61b0568656c6407626568696e6400');
-INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xfcae8a10af2a00000000017be4e92072', 'shop', 3, NULL, 1799175979193, '\x05c39ef5b03c42ea', '\x01066f726465727302fbd8bed6c61b0573656e7405626f6f6b00');
-INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\x0b771950134300000000010949d5d1bd', 'shop', 4, NULL, 1799175979246, '\xb22f37c302087451b22f37c3020874510013ece7200429f6', '\x01066f726465727302fbd8bed6c61b07756e73656e740470656e020574726163650300ff046e756c6c00066f726465727301fbd8bed6c61b07756e73656e74010008696e766f6963657300fbd8bed6c61b0a746f6d6273746f6e650000');
-INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\x0b771950134300000000029881cf8f78', 'shop', 5, NULL, 1799175979252, NULL, '\x0108696e766f6963657300fbd8bed6c61b00076e6f206b657900');
+INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ('shop', 'BFkJ8LA-TO2UAXsrbFA3-g', 'DLGKZYEUFHBUTCFKFDJZE34J2H');
+INSERT INTO ottla_outbox_position (name, stamp, next, receipt, may_repeat) VALUES ('shop', 1070117371696138332, 1, 71170402413688345, 0);
+INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xe8189b9d2d120000000001aaf7d52a03', 'shop', 1, 'topic "refunds": UNKNOWN_TOPIC_OR_PARTITION (3): the broker does not have this topic or partition', 1799177084541, '\x1263fda55dc18fb3', '\x0107726566756e647300fbd8bed6c61b0568656c64096e6f20746f70696300');
+INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xe8189b9d2d1200000000024e4e250942', 'shop', 2, 'an earlier row with the same key is held', 1799177084547, '\x1263fda55dc18fb3', '\x0107726566756e647300fbd8bed6c61b0568656c6407626568696e6400');
+INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xbd5bc85d079d00000000018a2a95343e', 'shop', 3, NULL, 1799177084608, '\x05c39ef5b03c42ea', '\x01066f726465727302fbd8bed6c61b0573656e7405626f6f6b00');
+INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xc5640ef7e3b500000000012afee40817', 'shop', 4, NULL, 1799177084682, '\xb22f37c302087451b22f37c3020874510013ece7200429f6', '\x01066f726465727302fbd8bed6c61b07756e73656e740470656e020574726163650300ff046e756c6c00066f726465727301fbd8bed6c61b07756e73656e74010008696e766f6963657300fbd8bed6c61b0a746f6d6273746f6e650000');
+INSERT INTO ottla_outbox (id, name, n, held, created, keys, records) VALUES ('\xc5640ef7e3b500000000024fc8326534', 'shop', 5, NULL, 1799177084685, NULL, '\x0108696e766f6963657300fbd8bed6c61b00076e6f206b657900');
 SELECT setval('ottla_journal_number', 5);
