@@ -26,6 +26,7 @@ func TestAdd(t *testing.T) {
 	inEach(t, postgresKinds, map[string]func(*shop){
 		"GORM":              func(s *shop) { s.requireGORMIsJoined(false) },
 		"GORM, PrepareStmt": func(s *shop) { s.requireGORMIsJoined(true) },
+		"Commit of GORM":    (*shop).requireCommitTakesGORMsTransaction,
 		"BeginFunc":         (*shop).requireBeginFuncIsJoined,
 		"prepared":          (*shop).requirePreparedTransactionsArrive,
 	})
@@ -56,6 +57,21 @@ func (s *shop) requireGORMIsJoined(prepare bool) {
 	require.Equal(s.t, soldOut, orm.Transaction(func(tx *gorm.DB) error { place(tx, "lost"); return soldOut }))
 	require.ErrorContains(s.t, j.Add(s.t.Context(), orm.Statement.ConnPool, oneRecord...), "has got the pool")
 	s.requireOrders("1 2")
+	require.Equal(s.t, 2, s.count(`SELECT count(*) FROM orders`))
+}
+
+func (s *shop) requireCommitTakesGORMsTransaction() {
+	j := s.open(s.way)
+	for i, prepare := range []bool{false, true} {
+		tx := s.gorm(prepare).Begin()
+		require.NoError(s.t, tx.Create(&Order{ID: fmt.Sprint(i), Item: "ink"}).Error)
+		begun := tx.Statement.ConnPool
+		if prepared, ok := begun.(*gorm.PreparedStmtTX); ok {
+			begun = prepared.Tx
+		}
+		require.NoError(s.t, j.Commit(s.t.Context(), begun.(*sql.Tx), []producer.Record{update("a", fmt.Sprint(i))}))
+	}
+	s.requireOrders("0 1")
 	require.Equal(s.t, 2, s.count(`SELECT count(*) FROM orders`))
 }
 

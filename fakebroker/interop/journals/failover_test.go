@@ -81,7 +81,7 @@ func (f *failover) run(event func(*failover)) {
 	t := f.t
 	f.db = emptyServer(t)
 	f.db.exec(journal.PostgresSchema + shopTables + `CREATE ROLE shop LOGIN;` + rights +
-		`CREATE TABLE placed (id TEXT PRIMARY KEY, key TEXT, version INT); GRANT ALL ON placed TO shop`)
+		`CREATE TABLE placed (id TEXT PRIMARY KEY, key TEXT, version INT); GRANT ALL ON accounts, placed TO shop`)
 	f.address = newEndpoint(t, f.db)
 	f.k, f.cl = startCluster(t, fakebroker.Topic("orders", 3), fakebroker.Listen("127.0.0.1:0"))
 	f.kafka = f.k.Addrs()[0]

@@ -7,8 +7,6 @@ import (
 	"database/sql"
 	"errors"
 	"math"
-	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,10 +17,10 @@ import (
 	entsql "entgo.io/ent/dialect/sql"
 	"entgo.io/ent/dialect/sql/sqlgraph"
 	"entgo.io/ent/schema/field"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
-	gormpostgres "gorm.io/driver/postgres"
 	"gorm.io/gorm"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -43,19 +41,12 @@ func TestRecipesAreThoseOfTheManual(t *testing.T) {
 		found := strings.Contains(code, strings.Join(strings.Fields(withoutImports), " "))
 		require.True(t, found, "copy this block of outbox.md to recipes_test.go:\n%s", b[1])
 	}
+	require.Contains(t, page, rights)
 }
 
 func (s *shop) requireRecipesWork() {
 	ctx := s.t.Context()
-	require.NoError(s.t, sqlcRecipe(ctx, s.cl, s.pool, shopdb.New(s.pool)))
-
-	http.DefaultServeMux = http.NewServeMux() // for -count
 	require.NoError(s.t, openRecipe(ctx, s.cutOff().cl, s.db, func(j *journal.Journal) error {
-		for _, path := range []string{"/ready", "/live"} {
-			response := httptest.NewRecorder()
-			http.DefaultServeMux.ServeHTTP(response, httptest.NewRequest("GET", path, nil))
-			require.Equal(s.t, http.StatusOK, response.Code, path)
-		}
 		require.NoError(s.t, doRecipe(ctx, j))
 		s.exec(`UPDATE ottla_outbox SET created = created - 90000`)
 
@@ -68,21 +59,23 @@ func (s *shop) requireRecipesWork() {
 	}))
 
 	j := s.open(way{}, journal.Lease(3*time.Second))
+	require.NoError(s.t, sqlcRecipe(ctx, j, s.pool, shopdb.New(s.pool)))
+	begun, err := entsql.OpenDB(entdialect.Postgres, s.db).Tx(ctx)
+	require.NoError(s.t, err)
+	require.NoError(s.t, entRecipe(ctx, j, begun.(*entsql.Tx))) // ent's generated Tx passes both calls on to that
 	for _, prepare := range []bool{false, true} {
 		s.exec(`DELETE FROM orders WHERE id = '44'`)
-		orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: s.db}), &gorm.Config{PrepareStmt: prepare})
-		require.NoError(s.t, err)
-		require.NoError(s.t, gormRecipe(ctx, j, orm))
+		require.NoError(s.t, gormRecipe(ctx, j, s.gorm(prepare)))
 	}
 	require.Equal(s.t, 3, s.count(`SELECT count(*) FROM orders`))
-	s.read("orders", 4)
+	s.read("orders", 5)
 
 	s.exec(`ALTER TABLE invoices DROP CONSTRAINT invoices_pkey`) // order 44 came twice
 	c := s.consumer()
 	defer c.Close()
 	require.NoError(s.t, inboxRecipe(ctx, j, c))
-	require.Equal(s.t, 4, s.count(`SELECT count(*) FROM invoices`))
-	s.read("invoices", 4)
+	require.Equal(s.t, 5, s.count(`SELECT count(*) FROM invoices`))
+	s.read("invoices", 5)
 
 	s.requireInboxPassesABadRecord(j, c)
 }
@@ -110,12 +103,6 @@ func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*
 		return err
 	}
 	defer j.Close()
-	http.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
-		if err := db.PingContext(r.Context()); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		}
-	})
-	http.HandleFunc("GET /live", func(http.ResponseWriter, *http.Request) {})
 	return serve(j)
 }
 
@@ -131,34 +118,31 @@ func doRecipe(ctx context.Context, j *journal.Journal) (err error) {
 
 type CreateOrderParams = shopdb.CreateOrderParams
 
-func sqlcRecipe(ctx context.Context, cl *client.Client, pool *pgxpool.Pool, queries *shopdb.Queries) error {
-	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "orders")
-	if err != nil {
-		return err
-	}
-	defer j.Close()
-	return pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
+func sqlcRecipe(ctx context.Context, j *journal.Journal, pool *pgxpool.Pool, queries *shopdb.Queries) error {
+	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		if err := queries.WithTx(tx).CreateOrder(ctx, CreateOrderParams{ID: "43", Item: "pen"}); err != nil {
 			return err
 		}
-		return tx.Submit(producer.Record{Topic: "orders", Key: []byte("43"), Value: []byte("pen")})
-	}, journal.NoWait())
+		return pgxjournal.Add(ctx, j, tx, producer.Record{Topic: "orders", Key: []byte("43"), Value: []byte("pen")})
+	})
 }
 
 type Order struct{ ID, Item string }
 
 func gormRecipe(ctx context.Context, j *journal.Journal, orm *gorm.DB) error {
-	tx := orm.WithContext(ctx).Begin()
-	defer tx.Rollback()
-	if err := tx.Create(&Order{ID: "44", Item: "ink"}).Error; err != nil {
+	return orm.WithContext(ctx).Transaction(func(tx *gorm.DB) error {
+		if err := tx.Create(&Order{ID: "44", Item: "ink"}).Error; err != nil {
+			return err
+		}
+		return j.Add(ctx, tx.Statement.ConnPool, producer.Record{Topic: "orders", Key: []byte("44"), Value: []byte("ink")})
+	})
+}
+
+func entRecipe(ctx context.Context, j *journal.Journal, tx *entsql.Tx) error {
+	if err := j.Add(ctx, tx, producer.Record{Topic: "orders", Key: []byte("45"), Value: []byte("cap")}); err != nil {
 		return err
 	}
-	begun := tx.Statement.ConnPool
-	if prepared, ok := begun.(*gorm.PreparedStmtTX); ok { // with PrepareStmt
-		begun = prepared.Tx
-	}
-	records := []producer.Record{{Topic: "orders", Key: []byte("44"), Value: []byte("ink")}}
-	return j.Commit(ctx, begun.(*sql.Tx), records, journal.NoWait())
+	return tx.Commit()
 }
 
 type entDriver struct{ *entsql.Driver }

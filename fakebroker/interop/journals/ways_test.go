@@ -201,10 +201,11 @@ func (s *shop) requireSameRoundTrips() {
 
 // rights are those of the manual.
 const rights = `
-GRANT SELECT, INSERT, UPDATE ON ottla_journal_name, ottla_outbox_sender, ottla_outbox_position, ottla_journal_position TO shop;
+GRANT SELECT, INSERT, UPDATE ON ottla_journal_name, ottla_journal_position TO shop;
+GRANT SELECT, INSERT, UPDATE ON ottla_outbox_sender, ottla_outbox_position TO shop;
 GRANT SELECT, INSERT, UPDATE, DELETE ON ottla_outbox TO shop;
 GRANT USAGE ON SEQUENCE ottla_journal_number TO shop;
-GRANT ALL ON accounts TO shop;`
+`
 
 // The first process starts while Kafka is down, so a later one has to register the cluster.
 func (s *shop) requireOpenNamesTheMissingRights() {
