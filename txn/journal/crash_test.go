@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -45,10 +46,13 @@ func wayOf(seed uint64) way { return way{seed&1 > 0, seed&2 > 0, seed&4 > 0, see
 // Without any one of its safeguards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	wiretest.LongTest(t)
-	for _, safeguard := range []string{"receipts", "position", "position of holds", "numbers at the commit", "locks of the floor",
-		"era", "setting of a query"} {
+	for _, safeguard := range []string{"receipts", "position", "position of a retry", "position of a hold", "numbers at the commit",
+		"locks of the floor", "era", "setting of a query"} {
 		t.Run(safeguard, func(t *testing.T) {
 			for seed := range uint64(3000) {
+				if strings.HasPrefix(safeguard, "position of") && !wayOf(seed).rejects {
+					continue
+				}
 				if diff := play(t, seed, safeguard); diff != "" {
 					t.Logf("seed %d: %s", seed, diff)
 					return

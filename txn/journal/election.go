@@ -51,7 +51,7 @@ func (j *Journal) elect() {
 		}
 		if err == nil || errors.Is(err, ErrLeaseLost) {
 			j.began(nil)
-			j.status.standBy()
+			j.status.standBy(time.Now())
 			rest(j.life, j.cfg.poll(), j.electionDue)
 			continue
 		}
@@ -86,8 +86,9 @@ func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
 		return false, err
 	}
 	isOthers := l.holder != "" && l.holder != j.holder
-	j.status.saw(l, isOthers)
-	if isOthers && (!l.yields || j.kafka.cutOff(ctx, j.cfg.valid()/2)) {
+	j.status.saw(time.Now(), l, isOthers)
+	isOffered := l.yields && j.status.mayTake(time.Now(), j.cfg.Lease)
+	if isOthers && (!isOffered || j.kafka.cutOff(ctx, j.cfg.valid()/2)) {
 		return false, nil
 	}
 
@@ -110,9 +111,9 @@ func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
 // setLease yields if this process has been stuck for a while. It keeps trying until another one takes over, so a
 // trouble that all processes have interrupts nothing.
 func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
-	stalled, hasFailed := j.status.stalled(time.Now())
+	isStalled, hasFailed := j.status.stalled(time.Now(), j.cfg.valid())
 	l := lease{holder: j.holder}
-	l.yields = stalled >= j.cfg.valid() && (hasFailed || j.kafka.cutOff(ctx, j.cfg.valid()/3))
+	l.yields = isStalled && (hasFailed || j.kafka.cutOff(ctx, j.cfg.valid()/3))
 	if err := j.ownTrouble(); err != nil {
 		l.trouble = strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\x00", ""), "?") // a text column takes neither
 	}

@@ -24,6 +24,8 @@ type brokers struct {
 	name  string
 	topic string // of the receipts
 	opts  []txn.Option
+
+	probing *atomic.Bool // a request of cutOff has no response yet
 }
 
 func newBrokers(cl *client.Client, name string, cfg Config) brokers {
@@ -35,7 +37,7 @@ func newBrokers(cl *client.Client, name string, cfg Config) brokers {
 			c.Interceptors[i] = screened{in, topic}
 		}
 	}
-	return brokers{cl, name, topic, []txn.Option{cfg.session(), txn.Producer(screen)}}
+	return brokers{cl, name, topic, []txn.Option{cfg.session(), txn.Producer(screen)}, new(atomic.Bool)}
 }
 
 func (k brokers) cluster(ctx context.Context) (string, error) {
@@ -61,10 +63,17 @@ func (k brokers) cutOff(ctx context.Context, limit time.Duration) bool {
 	if slices.ContainsFunc(h.Waits, func(w client.Wait) bool { return w.Cause == "quota" }) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	_, err := k.cluster(ctx)
-	return err != nil
+	if k.probing.Swap(true) { // more requests would only queue behind that one, and delay the client's own
+		return true
+	}
+	responded := make(chan struct{})
+	go func() { // ends within the client's timeouts, or with ctx
+		defer k.probing.Store(false)
+		if _, err := k.cluster(ctx); err == nil {
+			close(responded)
+		}
+	}()
+	return !rest(ctx, limit, responded)
 }
 
 // isLost reports whether the wait is for a broker to which the client has no connection.

@@ -21,6 +21,7 @@ type memory struct {
 	mu sync.Mutex
 	tables
 	era   int
+	retry *tables     // from before the latest deletion of a held row
 	txs   []*memoryTx // by xid
 	locks map[string]*memoryTx
 	ever  map[string]bool // the orders that were committed, also those that a restore has lost
@@ -74,6 +75,10 @@ func (d *memory) backup() tables {
 func (d *memory) restore(backup tables) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.goBack(backup)
+}
+
+func (d *memory) goBack(backup tables) {
 	for _, t := range d.txs {
 		t.end(false)
 	}
@@ -116,12 +121,12 @@ func (v view) locked(ctx context.Context, f func()) error {
 	})
 }
 
-// write is a statement that the network may deliver long after its caller has given up.
-func (v view) write(ctx context.Context, f func() error) (err error) {
-	if v.p.chance(25*v.p.w.calm) != 0 {
+// write is a statement that the network delivers, once in so many, long after its caller has given up.
+func (v view) write(ctx context.Context, oneIn int, f func() error) (err error) {
+	if v.p.chance(oneIn) != 0 {
 		return errors.Join(v.locked(ctx, func() { err = f() }), err)
 	}
-	v.p.w.later(v.p.upTo(2*testLease), func() {
+	v.p.w.later(v.p.upTo(testLease>>v.p.w.draw(6)), func() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		_ = f()
@@ -201,7 +206,7 @@ func (v view) setLease(ctx context.Context, _ string, l lease, valid time.Durati
 
 func (v view) claim(ctx context.Context, _ string, stamp int64) (bookmark, error) {
 	b := new(bookmark)
-	if err := v.write(ctx, func() error { v.bookmark.stamp = stamp; *b = v.bookmark; return nil }); err != nil {
+	if err := v.write(ctx, 25*v.p.w.calm, func() error { v.bookmark.stamp = stamp; *b = v.bookmark; return nil }); err != nil {
 		return bookmark{}, err
 	}
 	return *b, nil
@@ -210,7 +215,11 @@ func (v view) claim(ctx context.Context, _ string, stamp int64) (bookmark, error
 func (v view) read(ctx context.Context, _ string, stamp int64, r sending.Read) (p sending.Page, err error) {
 	moved := false
 	err = v.locked(ctx, func() {
-		moved = v.bookmark.stamp != stamp && !v.ignoresStamp(r.Held)
+		if v.retry != nil && r.Held && v.p.chance(3) == 0 { // the rare moment at which only this read can notice
+			v.goBack(*v.retry)
+			v.retry = nil
+		}
+		moved = v.bookmark.stamp != stamp && !v.ignoresStamp("position of a retry", r.Held)
 		p.Drawn = v.drawn
 		for _, s := range v.rows {
 			if (s.held != "") != r.Held || s.n <= r.After {
@@ -229,15 +238,22 @@ func (v view) read(ctx context.Context, _ string, stamp int64, r sending.Read) (
 	return p, err
 }
 
-func (v view) ignoresStamp(ofHolds bool) bool {
-	return v.without == "position" || v.without == "position of holds" && ofHolds
+func (v view) ignoresStamp(safeguard string, applies bool) bool {
+	return v.without == "position" || v.without == safeguard && applies
 }
 
 func (v view) settle(ctx context.Context, _ string, stamp int64, c change) error {
-	return v.write(ctx, func() error {
+	onlyHolds, oneIn := len(c.sent) == 0 && len(c.hold) > 0, 25*v.p.w.calm
+	if onlyHolds {
+		oneIn = 2
+	}
+	return v.write(ctx, oneIn, func() error {
+		if v.p.w.restores && slices.ContainsFunc(v.rows, func(r saved) bool { return r.held != "" && slices.Contains(c.sent, r.id) }) {
+			v.retry = new(v.tables.clone())
+		}
 		if v.bookmark.stamp == stamp {
 			v.bookmark = c.to
-		} else if !v.ignoresStamp(len(c.sent) == 0 && len(c.hold) > 0) {
+		} else if !v.ignoresStamp("position of a hold", onlyHolds) {
 			return errMoved
 		}
 		v.rows = slices.DeleteFunc(v.rows, func(r saved) bool { return slices.Contains(c.sent, r.id) })

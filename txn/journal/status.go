@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 // status is how sending goes, as this process knows it.
@@ -12,31 +14,42 @@ type status struct {
 	failure error     // keeps this process from sending; nil once it has made progress
 	held    error     // why this process holds rows, as the sender
 	moved   time.Time // when it last made progress, or first asked for the lease; zero while another process sends
+	vain    int       // terms that have ended since its last progress
+	left    time.Time // when the latest term ended
 	other   lease     // of another process, at the latest look; zero if there is none
 }
 
-func (s *status) saw(l lease, isOthers bool) {
+func (s *status) saw(now time.Time, l lease, isOthers bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.other = lease{}
 	if isOthers {
-		s.other, s.moved = l, time.Time{}
+		s.other = l
+		s.leave(now)
 	}
 }
 
+// leave ends the term, if there is one. The caller holds s.mu.
+func (s *status) leave(now time.Time) {
+	if !s.moved.IsZero() {
+		s.vain, s.left = s.vain+1, now
+	}
+	s.moved = time.Time{}
+}
+
 // standBy notes that this process need not send.
-func (s *status) standBy() {
+func (s *status) standBy(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failure, s.held = nil, nil
-	s.moved = time.Time{}
+	s.leave(now)
 }
 
 func (s *status) progressed(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failure, s.other = nil, lease{}
-	s.moved = now
+	s.moved, s.vain = now, 0
 }
 
 func (s *status) fail(err error) {
@@ -51,14 +64,22 @@ func (s *status) setHeld(err error) {
 	s.held = err
 }
 
-// stalled returns for how long the sender has made no progress, and whether it has met an error meanwhile.
-func (s *status) stalled(now time.Time) (_ time.Duration, hasFailed bool) {
+// mayTake reports whether this process may replace a sender that yields. It waits longer after each term that it has
+// lost. So the others get their turn, and slow brokers cannot keep all processes from finishing a transaction.
+func (s *status) mayTake(now time.Time, lease time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now.Sub(s.left) >= machine.Backoff{First: 3 * lease, Most: 24 * lease}.Exact(max(s.vain, 1))
+}
+
+// stalled reports whether the sender has made no progress for long, and whether it has met an error meanwhile.
+func (s *status) stalled(now time.Time, long time.Duration) (isStalled, hasFailed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.moved.IsZero() {
 		s.moved = now
 	}
-	return now.Sub(s.moved), s.failure != nil
+	return now.Sub(s.moved) >= long, s.failure != nil
 }
 
 // troubles returns the fields of those names, and what the sender reports if that is another process.

@@ -80,7 +80,7 @@ const (
 	MaxRows = 10_000
 	// A session begins with small pages. Under a quota, a large one could outlast the transaction's timeout each time.
 	minBytes, maxBytes = 64 << 10, 4 << 20
-	quick, slow        = time.Second, 5 * time.Second // a delivery that lets pages grow; shrink
+	quick, slow        = 5 * time.Second, 20 * time.Second // a delivery that lets pages grow; shrink
 )
 
 // Machine is the state of one session's sender.

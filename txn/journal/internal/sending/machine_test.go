@@ -216,7 +216,7 @@ func TestPagesGrowOnlyWhileKafkaIsQuick(t *testing.T) {
 	}
 	db.run(20 * time.Millisecond)
 	require.Equal(t, maxBytes, db.lastRead.Bytes)
-	db.commit = 20 * time.Second
+	db.commit = 25 * time.Second
 	db.run(2 * time.Minute)
 	require.Equal(t, minBytes, db.lastRead.Bytes)
 }
