@@ -103,8 +103,7 @@ func (p *process) sendBursts(ctx context.Context, out *producer.Producer) {
 }
 
 func (p *process) journalEachRecord(ctx context.Context) error {
-	lease := journal.Lease(time.Minute) // its renewals cost CPU
-	j, err := journal.Open(ctx, p.client, journal.SQLite(p.cell.db), "orders", journal.ConnectInBackground(), lease)
+	j, err := journal.Open(ctx, p.client, journal.SQLite(p.cell.db), "orders")
 	if err != nil {
 		return err
 	}

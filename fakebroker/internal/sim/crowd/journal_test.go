@@ -7,6 +7,7 @@ import (
 	"database/sql"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/journaldb"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 )
@@ -14,7 +15,7 @@ import (
 func startJournal(l *life) []subject {
 	cl, own := l.client()
 	c := l.input(cl)
-	db := sql.OpenDB(newDatabase())
+	db := journaldb.New().DB
 	l.atEnd(db.Close)
 	j, err := journal.Open(context.Background(), cl, journal.SQLite(db), newID())
 	l.must(err)
@@ -52,6 +53,18 @@ func journalCalls(c *consumer.Consumer, db *sql.DB) table[*journal.Journal] {
 					return err
 				}
 				return l.result(r, nil)
+			},
+			"Add": func(l *life, j *journal.Journal) error {
+				ctx := l.ctx()
+				tx, err := db.BeginTx(ctx, nil)
+				if err != nil {
+					return err
+				}
+				defer tx.Rollback()
+				if err := j.Add(ctx, tx, l.record()); err != nil {
+					return err
+				}
+				return tx.Commit()
 			},
 			"Pipe": func(l *life, j *journal.Journal) error {
 				return j.Pipe(l.ctx(), c, func(_ context.Context, tx *journal.Tx, _ consumer.Record) error {

@@ -1,6 +1,8 @@
 //go:build explore
 
-package sdk
+// Package journaldb stands in for SQLite, for which this module has no driver. It knows only the statements of one
+// journal, so it tests the journal's use of Kafka and not its SQL.
+package journaldb
 
 import (
 	"context"
@@ -13,39 +15,44 @@ import (
 	"sync/atomic"
 )
 
-// database stands in for SQLite, for which this module has no driver. Like SQLite it runs one transaction at a time.
-// It knows only the journal's statements, so it tests the journal's use of Kafka and not its SQL.
-type database struct {
-	w       *world
-	db      *sql.DB
+// Database runs one transaction at a time, as SQLite does.
+type Database struct {
+	DB      *sql.DB
 	lock    chan struct{}
 	tables  tables
 	waiting atomic.Int64 // committed rows
 }
 
-func newDatabase(w *world) *database {
-	d := &database{w: w, lock: make(chan struct{}, 1), tables: newTables()}
-	d.db = sql.OpenDB(d)
+// New returns an empty database. The caller closes its DB.
+func New() *Database {
+	d := &Database{lock: make(chan struct{}, 1), tables: tables{positions: map[string]position{}}}
+	d.DB = sql.OpenDB(connector{d})
 	return d
 }
 
-func (d *database) Driver() driver.Driver                        { return nil }
-func (d *database) Connect(context.Context) (driver.Conn, error) { return &connection{d: d}, nil }
+// Waiting returns how many committed rows the outbox has.
+func (d *Database) Waiting() int64 { return d.waiting.Load() }
+
+type connector struct{ d *Database }
+
+func (connector) Driver() driver.Driver                          { return nil }
+func (c connector) Connect(context.Context) (driver.Conn, error) { return &connection{d: c.d}, nil }
 
 // connection is also its own transaction, which works on a copy of the tables.
 type connection struct {
-	d       *database
-	tables  *tables // nil outside a transaction
-	release func()
+	d      *Database
+	tables *tables // nil outside a transaction
 }
 
 func (c *connection) Prepare(string) (driver.Stmt, error) { return nil, errors.ErrUnsupported }
 func (c *connection) Begin() (driver.Tx, error)           { return nil, errors.ErrUnsupported }
 func (c *connection) Close() error                        { return nil }
 
-func (c *connection) BeginTx(ctx context.Context, _ driver.TxOptions) (_ driver.Tx, err error) {
-	if c.release, err = hold(ctx, c.d.lock); err != nil {
-		return nil, err
+func (c *connection) BeginTx(ctx context.Context, _ driver.TxOptions) (driver.Tx, error) {
+	select {
+	case c.d.lock <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 	c.tables = c.d.tables.clone()
 	return c, nil
@@ -59,7 +66,7 @@ func (c *connection) Commit() error {
 
 func (c *connection) Rollback() error {
 	c.tables = nil
-	c.release()
+	<-c.d.lock
 	return nil
 }
 
@@ -84,11 +91,9 @@ func (c *connection) execute(ctx context.Context, query string, named []driver.N
 	for _, a := range named {
 		args = append(args, a.Value)
 	}
-	query = strings.Join(strings.Fields(query), " ")
 	i := slices.IndexFunc(statements, func(s statement) bool { return strings.HasPrefix(query, s.prefix) })
 	if i < 0 {
-		c.d.w.fail("explorer: add this statement of the journal to statements", "", "%s", query)
-		return nil, errors.ErrUnsupported
+		panic("journaldb: add this statement of the journal to statements: " + query)
 	}
 	return statements[i].run(c.tables, query, args), nil
 }

@@ -1,36 +1,36 @@
 //go:build explore
 
-package sdk
+package journaldb
 
 import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 )
 
-// tables are the journal's tables for one name. They leave out the keys of rows, so the order across processes is not
-// checked.
+// tables are the journal's tables for one name. They never go back, and have no rows of earlier releases.
 type tables struct {
-	name      row
-	number    int64
-	members   map[int64]member
-	rows      []journalRow // by n
+	name      row // cluster and mark
+	lease     row // holder, yields and trouble
+	leasedTo  time.Time
+	bookmark  row         // stamp, next, receipt and may_repeat
+	rows      []outboxRow // by n and id
 	positions map[string]position
 }
 
-type member struct {
-	generation, expires int64
-	holder              string
+type outboxRow struct {
+	n, unit           int64
+	id, keys, records []byte
+	held              any // a string, or nil
+	created           time.Time
 }
 
-type journalRow struct {
-	member, n int64
-	records   []byte
-	created   time.Time
+// isIn reports whether a statement lists the row.
+func (r outboxRow) isIn(query string) bool {
+	return strings.Contains(query, fmt.Sprintf("x'%x'", r.id))
 }
 
 type position struct {
@@ -38,10 +38,8 @@ type position struct {
 	next        int64
 }
 
-func newTables() tables { return tables{members: map[int64]member{}, positions: map[string]position{}} }
-
 func (t tables) clone() *tables {
-	t.members, t.rows, t.positions = maps.Clone(t.members), slices.Clone(t.rows), maps.Clone(t.positions)
+	t.rows, t.positions = slices.Clone(t.rows), maps.Clone(t.positions)
 	return &t
 }
 
@@ -52,93 +50,79 @@ type statement struct {
 	run    func(t *tables, query string, args row) []row
 }
 
+func constant(value any) func(*tables, string, row) []row {
+	return func(*tables, string, row) []row { return []row{{value}} }
+}
+
+const era = "1"
+
+// The most frequent come first.
 var statements = []statement{
-	{"SELECT count(*) < 2 FROM sqlite_master", func(*tables, string, row) []row { return []row{{false}} }},
+	{"SELECT COALESCE(o.n, 0), ", (*tables).read},
+	{"SELECT holder, yields, trouble ", func(t *tables, _ string, _ row) []row { return only(t.lease, t.isLeased()) }},
+	{"INSERT INTO ottla_outbox_sender ", func(t *tables, _ string, a row) []row {
+		mayTake := !t.isLeased() || t.lease[0] == a[1] || (t.lease[1] == true && a[5] == true)
+		return change(mayTake, func() { t.lease, t.leasedTo = a[1:4], time.Now().Add(time.Duration(a[4].(int64))*time.Millisecond) })
+	}},
+	{"SELECT EXISTS (SELECT 1 FROM sqlite_master WHERE name = 'ottla_journal_member')", constant(false)},
+	{"SELECT EXISTS (SELECT 1 FROM sqlite_master WHERE name = 'ottla_outbox')", constant(true)},
 	{"INSERT INTO ottla_journal_name ", func(t *tables, _ string, a row) []row {
 		return change(t.name == nil, func() { t.name = a[1:] })
 	}},
-	{"SELECT cluster, mark ", func(t *tables, _ string, _ row) []row { return []row{t.name} }},
-	{"SELECT number, generation, holder, ", func(t *tables, _ string, _ row) (all []row) {
-		for _, n := range slices.Sorted(maps.Keys(t.members)) {
-			m := t.members[n]
-			all = append(all, row{n, m.generation, m.holder, m.expires == 0, m.expires < time.Now().UnixMilli()})
+	{"UPDATE ottla_journal_name ", func(t *tables, _ string, a row) []row {
+		return change(t.name[0] == "", func() { t.name = row{a[0], t.name[1]} })
+	}},
+	{"SELECT cluster, mark ", func(t *tables, _ string, _ row) []row { return only(t.name, t.name != nil) }},
+	{"SELECT COALESCE((SELECT mark ", constant("here")},
+	{"UPDATE ottla_outbox_sender ", constant(nil)},
+	{"INSERT INTO ottla_outbox_position ", func(t *tables, _ string, a row) []row {
+		return change(true, func() { t.bookmark = row{a[1], int64(0), int64(0), int64(0)} })
+	}},
+	{"UPDATE ottla_outbox_position SET stamp = $1 WHERE", func(t *tables, _ string, a row) []row {
+		if t.bookmark != nil {
+			t.bookmark = append(row{a[0]}, t.bookmark[1:]...)
 		}
-		return all
+		return only(t.bookmark, t.bookmark != nil)
 	}},
-	{"INSERT INTO ottla_journal_member ", func(t *tables, q string, a row) []row {
-		return change(t.is(a[1], int64(0)), func() { t.members[a[1].(int64)] = member{1, expiry(q), a[3].(string)} })
+	{"UPDATE ottla_outbox_position SET stamp = $1, ", func(t *tables, _ string, a row) []row {
+		return change(t.bookmark[0] == a[5], func() { t.bookmark = a[:4] })
 	}},
-	{"UPDATE ottla_journal_member SET generation ", func(t *tables, q string, a row) []row {
-		return change(t.is(a[2], a[3]), func() {
-			t.members[a[2].(int64)] = member{a[3].(int64) + 1, expiry(q), a[0].(string)}
-		})
+	{"SELECT may_repeat ", func(t *tables, _ string, _ row) []row {
+		return only(t.bookmark[min(3, len(t.bookmark)):], t.bookmark != nil)
 	}},
-	{"UPDATE ottla_journal_member SET expires ", func(t *tables, q string, a row) []row {
-		m := t.members[a[1].(int64)]
-		return change(t.is(a[1], a[2]), func() { t.members[a[1].(int64)] = member{m.generation, expiry(q), m.holder} })
-	}},
-	{"SELECT count(*) = 1 FROM ottla_journal_member ", func(t *tables, _ string, a row) []row {
-		return []row{{t.is(a[1], a[2])}}
-	}},
-	{"SELECT COALESCE(max((", func(t *tables, _ string, _ row) []row { // this database never goes back
-		return []row{{t.number, t.number}}
-	}},
-	{"UPDATE ottla_journal_number SET n = $1", func(t *tables, _ string, a row) []row {
-		return change(true, func() { t.number = a[0].(int64) })
-	}},
-	{"UPDATE ottla_journal_number ", func(t *tables, _ string, a row) []row {
-		if len(a) > 0 && !t.is(a[1], a[2]) {
-			return nil
-		}
-		t.number++
-		return []row{{t.number}}
-	}},
-	{"INSERT INTO ottla_journal (name, member, n, part, key, created, records)", func(t *tables, _ string, a row) []row {
-		return change(a[3] == int64(1), func() {
-			t.rows = append(t.rows, journalRow{a[1].(int64), a[2].(int64), slices.Clone(a[5].([]byte)), time.Now()})
-		})
-	}},
-	{"INSERT INTO ottla_journal (name, member, n, part, key, created) ", func(t *tables, _ string, a row) []row {
-		there := slices.ContainsFunc(t.rows, func(r journalRow) bool { return r.n == a[2] })
-		return change(!there, func() {}) // the journal rolls this insert back
-	}},
-	{"SELECT number, (SELECT max(n) ", func(*tables, string, row) []row { return nil }},
-	{"SELECT j.n, o.member, ", func(*tables, string, row) []row { return nil }},
-	{"SELECT n, records ", func(t *tables, _ string, a row) (all []row) {
-		for _, r := range t.rows {
-			if r.member == a[1] && r.n > a[2].(int64) && r.n <= a[3].(int64) && int64(len(all)) < a[4].(int64) {
-				all = append(all, row{r.n, r.records})
+	{"INSERT INTO ottla_outbox (", (*tables).insert},
+	{"UPDATE ottla_outbox SET held ", func(t *tables, q string, a row) []row {
+		for i, r := range t.rows {
+			if r.isIn(q) {
+				t.rows[i].held = a[0]
 			}
 		}
-		return all
+		return nil
 	}},
-	{"SELECT COALESCE(min(n), 0) ", func(t *tables, _ string, a row) []row {
-		if i := slices.IndexFunc(t.rows, func(r journalRow) bool { return r.member == a[1] }); i >= 0 {
-			return []row{{t.rows[i].n}}
-		}
-		return []row{{int64(0)}}
+	{"DELETE FROM ottla_outbox ", func(t *tables, q string, _ row) []row {
+		t.rows = slices.DeleteFunc(t.rows, func(r outboxRow) bool { return r.isIn(q) })
+		return nil
 	}},
-	{"SELECT member, count(*), ", func(t *tables, _ string, _ row) (all []row) {
-		for _, r := range t.rows {
-			if i := slices.IndexFunc(all, func(of row) bool { return of[0] == r.member }); i >= 0 {
-				all[i][1] = all[i][1].(int64) + 1
-			} else {
-				all = append(all, row{r.member, int64(1), time.Since(r.created).Milliseconds()})
-			}
-		}
-		return all
+	{"SELECT NULL, ", func(t *tables, q string, _ row) []row {
+		return append(t.each(func(r outboxRow) []row { return only(row{r.id, r.held}, r.isIn(q)) }), row{nil, era})
 	}},
-	{"DELETE FROM ottla_journal WHERE ", func(t *tables, _ string, a row) []row {
-		return change(true, func() {
-			t.rows = slices.DeleteFunc(t.rows, func(r journalRow) bool { return r.member == a[1] && r.n <= a[2].(int64) })
-		})
+	{"SELECT EXISTS (SELECT 1 FROM ottla_outbox ", func(t *tables, _ string, a row) []row {
+		return []row{{slices.ContainsFunc(t.rows, func(r outboxRow) bool {
+			return slices.Compare(a[0].([]byte), r.id) <= 0 && slices.Compare(r.id, a[1].([]byte)) <= 0
+		})}}
 	}},
-	{"SELECT COALESCE(min(part), -1) ", func(*tables, string, row) []row { return []row{{false}} }}, // no old rows
+	{"SELECT id FROM ottla_outbox ", func(t *tables, _ string, _ row) []row {
+		return t.each(func(r outboxRow) []row { return []row{{r.id}} })
+	}},
+	{"SELECT held, count(*), ", func(t *tables, _ string, _ row) []row { // each row is a group
+		return t.each(func(r outboxRow) []row { return []row{{r.held, int64(1), time.Since(r.created).Milliseconds()}} })
+	}},
+	{"SELECT COALESCE(min(part), -1) ", constant(false)}, // no old rows
 	{"INSERT INTO ottla_journal_position (", func(t *tables, _ string, a row) []row {
 		key := fmt.Sprint(a[1], " owner")
 		return change(t.positions[key].incarnation == "", func() { t.positions[key] = position{incarnation: a[2].(string)} })
 	}},
-	{"SELECT incarnation FROM ottla_journal_position ", func(t *tables, _ string, a row) []row {
+	{"SELECT incarnation ", func(t *tables, _ string, a row) []row {
 		return []row{{t.positions[fmt.Sprint(a[1], " owner")].incarnation}}
 	}},
 	{"INSERT INTO ottla_journal_position AS p ", func(t *tables, _ string, a row) []row {
@@ -172,26 +156,49 @@ func (t *tables) ownPosition(a row) (position, bool) {
 	return at, ok && isSameTopic
 }
 
-func (t *tables) is(number, generation any) bool {
-	return t.members[number.(int64)].generation == generation
+func (t *tables) isLeased() bool { return time.Now().Before(t.leasedTo) }
+
+func (t *tables) insert(_ string, a row) []row {
+	r := outboxRow{n: 1, unit: a[4].(int64), id: slices.Clone(a[1].([]byte)), keys: slices.Clone(a[2].([]byte)),
+		records: slices.Clone(a[3].([]byte)), created: time.Now()}
+	if len(t.rows) > 0 {
+		last := t.rows[len(t.rows)-1]
+		r.n = last.n
+		if last.unit != r.unit {
+			r.n++
+		}
+	}
+	t.rows = append(t.rows, r)
+	return []row{{era, int64(0)}}
+}
+
+func (t *tables) read(query string, a row) []row {
+	if t.bookmark[0] != a[2] {
+		return nil
+	}
+	ofHeld := strings.Contains(query, "IS NOT NULL")
+	return append([]row{{int64(0), nil, nil, nil, nil}}, t.each(func(r outboxRow) []row {
+		return only(row{r.n, r.id, r.held, r.keys, r.records}, (r.held != nil) == ofHeld && r.n > a[1].(int64))
+	})...)
+}
+
+func (t *tables) each(f func(outboxRow) []row) (all []row) {
+	for _, r := range t.rows {
+		all = append(all, f(r)...)
+	}
+	return all
+}
+
+func only(r row, exists bool) []row {
+	if !exists {
+		return nil
+	}
+	return []row{r}
 }
 
 func change(applies bool, apply func()) []row {
-	if !applies {
-		return nil
+	if applies {
+		apply()
 	}
-	apply()
-	return []row{{}}
-}
-
-var expires = regexp.MustCompile(`(INTEGER\) \+|expires =) (\d+)`)
-
-// expiry reads the end of a lease from a statement: a time from now, or a fixed one.
-func expiry(query string) int64 {
-	match := expires.FindStringSubmatch(query)
-	millis, _ := strconv.ParseInt(match[2], 10, 64)
-	if match[1] != "expires =" {
-		millis += time.Now().UnixMilli()
-	}
-	return millis
+	return only(row{}, applies)
 }

@@ -182,7 +182,7 @@ func (w *world) unsent() (f *finding) {
 			f = &finding{"progress: a transaction has no result", "", fmt.Sprintf("%d are under way", w.transactions)}
 		}
 	})
-	if rows := w.database.waiting.Load(); f == nil && rows > 0 {
+	if rows := w.database.Waiting(); f == nil && rows > 0 {
 		_, _ = w.process(0).openJournal(w.ctx) // it sends what a closed process has left; the rows show whether that works
 		f = &finding{"progress: rows stay in the journal", "", fmt.Sprintf("%d rows", rows)}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/journaldb"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
@@ -91,7 +92,7 @@ func (w *world) startCluster() bool {
 	if !w.must("start the cluster", err) {
 		return false
 	}
-	w.k, w.net, w.database = k, newNetwork(k, w.produceFailed), newDatabase(w)
+	w.k, w.net, w.database = k, newNetwork(k, w.produceFailed), journaldb.New()
 	w.input = topic{name: inputTopic, partitions: max(1, w.Partitions)}
 	w.output = topic{name: outputTopic, partitions: 2, configs: w.outputConfigs()}
 	w.create(1, &w.input, &w.output)

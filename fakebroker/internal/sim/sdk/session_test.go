@@ -73,7 +73,7 @@ func (p *process) openJournal(ctx context.Context) (j *journal.Journal, err erro
 	defer release()
 	w := p.w
 	if w.locked(func() { j = p.journal }); j == nil {
-		j, err = journal.Open(ctx, p.cl, journal.SQLite(w.database.db), "shop", journal.Producer(p.w.producerLimits))
+		j, err = journal.Open(ctx, p.cl, journal.SQLite(w.database.DB), "shop", journal.Producer(p.w.producerLimits))
 		w.locked(func() { p.journal = j })
 	}
 	return j, err
@@ -84,5 +84,7 @@ func (p *process) journalDo(ctx context.Context, fill func(func(producer.Record)
 	if err != nil {
 		return err
 	}
-	return j.Do(ctx, func(_ context.Context, tx *journal.Tx) error { return fill(tx.Submit) })
+	return j.Do(ctx, func(_ context.Context, tx *journal.Tx) error {
+		return fill(func(r producer.Record) error { return tx.Submit(r) })
+	})
 }

@@ -99,7 +99,7 @@ func (r *reader) readOnce(ctx context.Context, s step) error {
 			return err
 		}
 		return r.checkPipeEnd(s, j.Pipe(ctx, r.c, func(ctx context.Context, tx *journal.Tx, rec consumer.Record) error {
-			return r.handle(ctx, s, rec, tx.Submit)
+			return r.handle(ctx, s, rec, func(out producer.Record) error { return tx.Submit(out) })
 		}))
 	case "Pipe":
 		return r.pipe(ctx, s, func(session *txn.Session) error {

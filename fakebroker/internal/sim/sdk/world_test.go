@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/journaldb"
 )
 
 // The clients' limits are a sixth of the defaults or so, because each virtual second of a cluster costs CPU.
@@ -59,7 +60,7 @@ type world struct {
 	cancel   context.CancelFunc
 	began    time.Time
 	k        *fakebroker.Cluster
-	database *database
+	database *journaldb.Database
 	net      *network
 	work     sync.WaitGroup // all goroutines of the program
 
@@ -256,6 +257,6 @@ func (w *world) tearDown() {
 	_ = w.k.Kill(context.Background())
 	_ = w.k.Close()
 	within(time.Minute, w.work.Wait)
-	_ = w.database.db.Close()
+	_ = w.database.DB.Close()
 	time.Sleep(time.Minute) // timers of closed clients run out
 }
