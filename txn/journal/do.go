@@ -41,7 +41,8 @@ func (j *Journal) do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 		return err
 	}
 	defer tx.t.Rollback() // after Commit it does nothing
-	if tx.Tx = tx.t.sqlTx(); tx.Tx != nil {
+	tx.Tx = tx.t.sqlTx()
+	if tx.Tx != nil {
 		tx.unit = j.units.of(tx.Tx) // a library may pass that to Add
 	}
 	if err := f(ctx, tx); err != nil {

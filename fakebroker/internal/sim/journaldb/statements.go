@@ -129,7 +129,7 @@ var statements = []statement{
 		key := fmt.Sprint(a[1], " ", a[2])
 		at := t.positions[key]
 		to := position{cmp.Or(a[3].(string), at.incarnation), a[4].(int64)}
-		return change(at.next < to.next || at.incarnation != to.incarnation && at.incarnation != "", func() {
+		return change(at.next < to.next || (at.incarnation != to.incarnation && at.incarnation != ""), func() {
 			t.positions[key] = to
 		})
 	}},
