@@ -21,7 +21,7 @@ import (
 // Version 1 has only rows of the second kind, and one insert makes version 2 of it. No column changes, so an upgrade
 // needs no right to alter tables, and old and new processes of one group can run side by side.
 //
-// OneSender keeps its offers in this table too; see sql_offers.go.
+// Rows with the topic "/sender" are left from v0.6.0 and v0.7.0, and nothing reads them.
 
 // position is a group's next offset in one partition, as the database stores it.
 type position struct {

@@ -470,7 +470,7 @@ func TestInboxPod(t *testing.T) {
 
 // The pods die before the restore, at the first record of the replay, and in its middle.
 func (l *ledger) requireReplayOutlivesKills() {
-	killAt := func(n int) {
+	killAt := func(n int, notes ...string) {
 		pod := l.inboxPod
 		pod.HangAt = n
 		text, err := json.Marshal(pod)
@@ -485,17 +485,15 @@ func (l *ledger) requireReplayOutlivesKills() {
 		require.NoError(l.t, cmd.Process.Kill())
 		require.EqualError(l.t, cmd.Wait(), "signal: killed", "%s", &out)
 		require.Equal(l.t, between(0, n), l.changes(l.t))
-		confirmed, err := strconv.Atoi(l.confirmed())
-		require.NoError(l.t, err)
-		require.LessOrEqual(l.t, confirmed, n)
+		require.Contains(l.t, notes, l.confirmed())
 	}
 	l.process(10)
 	restore := l.backUp()
 	l.send(35)
-	killAt(40)
+	killAt(40, "40")
 	restore()
-	killAt(10)
-	killAt(25)
+	killAt(10, "10", "40") // an automatic commit may repeat the old note until a record is done
+	killAt(25, "25")
 	l.process(0)
 	require.Equal(l.t, between(0, 45), l.changes(l.t))
 }

@@ -1,4 +1,4 @@
-// Package journals tests that the journal tables of each release open. See client/docs/compatibility.md.
+// Package journals tests the outbox and the inbox with real databases, and that the tables of each release open.
 // It is apart from package interop, whose tests all need Apache Kafka.
 package journals
 
