@@ -22,12 +22,6 @@ func isConflict(err error) bool {
 	return state == "40001" || state == "40P01" // serialization failure, deadlock
 }
 
-// isTimeout reports whether lock_timeout or statement_timeout has ended a statement. A cancel looks the same.
-func isTimeout(err error) bool {
-	state := stateOf(err)
-	return state == "55P03" || state == "57014"
-}
-
 // isShutdown reports whether the server has ended the connection because it stops, or was told to.
 func isShutdown(err error) bool {
 	state := stateOf(err)
