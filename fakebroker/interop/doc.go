@@ -45,11 +45,9 @@
 //	                       transactions_transform_test.go kills and freezes processes that run Session.Transform
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
 //	                       groups_last_release_test.go deploys this tree into a group of the last release, and rolls it back
-//	journal_test.go        processes that share a journal in PostgreSQL are killed; database and topic are equal afterwards
-//	                       journal_databases_test.go has the SQL of each database and examples/orders
+//	journal_*_test.go      the outbox with PostgreSQL: its defaults, also with ACLs and PgBouncer; pods that are killed or frozen at
+//	                       each step; promotions and restores; the upgrade from v0.7.0; isolation levels; examples/orders
 //	sink*_test.go          examples/sink with PostgreSQL and with files, through crashes; its rate beside franz-go
-//	                       journal_isolation_test.go has each isolation level of PostgreSQL
-//	                       journal_ways_test.go has Commit, pgx and the last release; journal_outage_test.go an outage of Kafka
 //	journals/              stored journals, pgx, backlogs and the manual's recipes, without Apache Kafka
 //	streams_shop_test.go   processes of package stream are killed and frozen; streams_takeover_test.go continues the work of
 //	                       Kafka Streams, and streams_bench_test.go measures both: .ci/run streams

@@ -30,8 +30,12 @@ var dialects = map[string]struct {
 }{
 	"PostgreSQL": {func(t *testing.T) *sql.DB { return openDatabase(t, "pgx", startPostgres(t)) }, journal.Postgres, journal.PostgresSchema},
 	"SQLite": {func(t *testing.T) *sql.DB {
-		return openDatabase(t, "sqlite", "file:"+filepath.Join(t.TempDir(), "orders.db")+"?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)")
+		return openDatabase(t, "sqlite", sqliteDSN(filepath.Join(t.TempDir(), "orders.db")))
 	}, journal.SQLite, journal.SQLiteSchema},
+}
+
+func sqliteDSN(file string) string {
+	return "file:" + file + "?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)"
 }
 
 func openDatabase(t *testing.T, driver, dsn string) *sql.DB {

@@ -87,7 +87,7 @@ func (d *deployment) deploy() {
 func (d *deployment) killBetweenTransactions(kafka *process, adm *admin.Admin, db *sql.DB) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	eventually(d.t, "the journal is empty", func() bool { return count(d.t, db, `SELECT count(*) FROM ottla_outbox`) == 0 })
+	awaitEmptyOutbox(d.t, db)
 	eventually(d.t, "the transactions are complete", func() bool {
 		all, err := adm.ListTransactions(d.t.Context(), admin.TransactionFilter{})
 		require.NoError(d.t, err)
@@ -150,7 +150,7 @@ func TestOrdersThroughAnOutage(t *testing.T) {
 	drained := time.Since(back)
 	done.Store(true)
 	load.Wait()
-	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_outbox`) == 0 })
+	awaitEmptyOutbox(t, db)
 	t.Logf("%d orders and %d probes through an outage of %s; its %d rows were sent %s after it", orders.Load(),
 		probes.Load(), outage, backlog, drained.Round(time.Second/10))
 
@@ -158,5 +158,5 @@ func TestOrdersThroughAnOutage(t *testing.T) {
 	_, err = db.Exec(fmt.Sprintf(`CREATE VIEW accounts AS SELECT split_part(id, '-', 1) || '-' || split_part(id, '-', 2)::INT %% %d AS key,
 		count(*) AS version FROM orders GROUP BY 1`, customers))
 	require.NoError(t, err)
-	compareAccounts(t, db, cl, "orders")
+	compareAccounts(t, db, kafka.addr, "orders")
 }

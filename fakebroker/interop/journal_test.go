@@ -19,7 +19,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -59,7 +58,7 @@ func takeOrders(ctx context.Context, w job) error {
 		all.Go(func() {
 			for ctx.Err() == nil {
 				key := fmt.Sprint("account-", rand.IntN(journalKeys))
-				_ = journalWays[w.Way](accounts{j, db, pool, w.Out}, ctx, key) // the caller sees an error, and the test compares
+				_ = journalWays[w.Way](accounts{j, db, pool, w.Out, nextVersion}, ctx, key) // the caller sees an error, and the test compares
 			}
 		})
 	}
@@ -107,7 +106,7 @@ func workersSurvive(t *testing.T, addr string, n int, worker func(i int, w job) 
 	db, err := sql.Open("pgx", dsn)
 	require.NoError(t, err)
 	defer db.Close()
-	_, err = db.Exec(journal.PostgresSchema + `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL)`)
+	_, err = db.Exec(journal.PostgresSchema + accountsTable)
 	require.NoError(t, err)
 	cl := newClient(t, addr)
 	topic := fmt.Sprintf("journal-%08x", rand.Uint32())
@@ -120,9 +119,9 @@ func workersSurvive(t *testing.T, addr string, n int, worker func(i int, w job) 
 
 	j, err := journal.Open(t.Context(), cl, journal.Postgres(db), w.Name, journal.Lease(journalLease)) // sends what the dead have left
 	require.NoError(t, err)
-	eventually(t, "the journal is empty", func() bool { return count(t, db, `SELECT count(*) FROM ottla_outbox`) == 0 })
+	awaitEmptyOutbox(t, db)
 	require.NoError(t, j.Close())
-	compareAccounts(t, db, cl, topic)
+	compareAccounts(t, db, addr, topic)
 }
 
 // disturb runs n processes until there are enough orders, and does to them what happens to processes.
@@ -180,45 +179,4 @@ func count(t *testing.T, db *sql.DB, query string) (n int) {
 		}
 		require.True(t, strings.Contains(err.Error(), "terminat") || errors.Is(err, sql.ErrConnDone), "%v", err)
 	}
-}
-
-func compareAccounts(t *testing.T, db *sql.DB, cl *client.Client, topic string) {
-	want := map[string]int{}
-	rows, err := db.Query(`SELECT key, version FROM accounts`)
-	require.NoError(t, err)
-	defer rows.Close()
-	total := 0
-	for rows.Next() {
-		var key string
-		var version int
-		require.NoError(t, rows.Scan(&key, &version))
-		want[key] = version
-		total += version
-	}
-	require.NoError(t, rows.Err())
-
-	var records []consumer.Record
-	eventually(t, "the topic has all changes", func() bool { // the commit markers follow the acknowledgement
-		c, err := consumer.New(cl, consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd(),
-			consumer.Isolation(consumer.ReadCommitted))
-		require.NoError(t, err)
-		defer c.Close()
-		records = nil
-		for r, err := range c.Records(t.Context()) {
-			require.NoError(t, err)
-			records = append(records, r)
-		}
-		return len(records) >= total
-	})
-
-	got, differences := map[string]int{}, 0
-	for _, r := range records {
-		if got[string(r.Key)]++; string(r.Value) != fmt.Sprint(got[string(r.Key)]) {
-			if differences++; differences < 10 {
-				t.Errorf("%s: change %d is %s in the topic (partition %d, offset %d)", r.Key, got[string(r.Key)], r.Value, r.Partition, r.Offset)
-			}
-		}
-	}
-	t.Logf("database %d · topic %d · differences %d", total, len(records), differences)
-	require.Equal(t, want, got)
 }

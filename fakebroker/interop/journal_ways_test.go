@@ -3,7 +3,6 @@ package interop
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"os/exec"
 	"testing"
 
@@ -15,15 +14,18 @@ import (
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
 )
 
+const accountsTable = `CREATE TABLE accounts (key TEXT PRIMARY KEY, version INT NOT NULL);`
+
 const nextVersion = `INSERT INTO accounts (key, version) VALUES ($1, 1)
 	ON CONFLICT (key) DO UPDATE SET version = accounts.version + 1 RETURNING version`
 
 // accounts is a process's view of the table of that name.
 type accounts struct {
-	j     *journal.Journal
-	db    *sql.DB
-	pool  *pgxpool.Pool
-	topic string
+	j         *journal.Journal
+	db        *sql.DB
+	pool      *pgxpool.Pool
+	topic     string
+	statement string // changes the account $1, and returns the value of its record
 }
 
 // journalWays are the ways in which a process changes an account, and tells Kafka.
@@ -32,16 +34,16 @@ var journalWays = map[string]func(accounts, context.Context, string) error{
 	"Add": accounts.add, "pgx Add": accounts.pgxAdd,
 }
 
-// change returns the record for the result of nextVersion.
+// change returns the record for the result of the statement.
 func (a accounts) change(key string, row interface{ Scan(...any) error }) (producer.Record, error) {
-	var version int
-	err := row.Scan(&version)
-	return producer.Record{Topic: a.topic, Key: []byte(key), Value: fmt.Append(nil, version)}, err
+	var value string
+	err := row.Scan(&value)
+	return producer.Record{Topic: a.topic, Key: []byte(key), Value: []byte(value)}, err
 }
 
 func (a accounts) do(ctx context.Context, key string) error {
 	return a.j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
-		r, err := a.change(key, tx.QueryRowContext(ctx, nextVersion, key))
+		r, err := a.change(key, tx.QueryRowContext(ctx, a.statement, key))
 		if err != nil {
 			return err
 		}
@@ -55,7 +57,7 @@ func (a accounts) commit(ctx context.Context, key string) error {
 		return err
 	}
 	defer tx.Rollback()
-	r, err := a.change(key, tx.QueryRowContext(ctx, nextVersion, key))
+	r, err := a.change(key, tx.QueryRowContext(ctx, a.statement, key))
 	if err != nil {
 		return err
 	}
@@ -68,7 +70,7 @@ func (a accounts) add(ctx context.Context, key string) error {
 		return err
 	}
 	defer tx.Rollback()
-	r, err := a.change(key, tx.QueryRowContext(ctx, nextVersion, key))
+	r, err := a.change(key, tx.QueryRowContext(ctx, a.statement, key))
 	if err != nil {
 		return err
 	}
@@ -80,7 +82,7 @@ func (a accounts) add(ctx context.Context, key string) error {
 
 func (a accounts) pgxAdd(ctx context.Context, key string) error {
 	return pgx.BeginFunc(ctx, a.pool, func(tx pgx.Tx) error {
-		r, err := a.change(key, tx.QueryRow(ctx, nextVersion, key))
+		r, err := a.change(key, tx.QueryRow(ctx, a.statement, key))
 		if err != nil {
 			return err
 		}
@@ -90,7 +92,7 @@ func (a accounts) pgxAdd(ctx context.Context, key string) error {
 
 func (a accounts) pgxDo(ctx context.Context, key string) error {
 	return pgxjournal.Do(ctx, a.j, func(ctx context.Context, tx pgxjournal.Tx) error {
-		r, err := a.change(key, tx.QueryRow(ctx, nextVersion, key))
+		r, err := a.change(key, tx.QueryRow(ctx, a.statement, key))
 		if err != nil {
 			return err
 		}
@@ -104,7 +106,7 @@ func (a accounts) pgxCommit(ctx context.Context, key string) error {
 		return err
 	}
 	defer tx.Rollback(ctx)
-	r, err := a.change(key, tx.QueryRow(ctx, nextVersion, key))
+	r, err := a.change(key, tx.QueryRow(ctx, a.statement, key))
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,10 @@ import (
 func buildWithLastRelease(t *testing.T, program string) string {
 	baseline, err := os.ReadFile(root + "/fakebroker/testdata/released/baseline.txt")
 	require.NoError(t, err)
-	commit := strings.TrimSpace(string(baseline))
+	return buildWithRelease(t, strings.TrimSpace(string(baseline)), program)
+}
+
+func buildWithRelease(t *testing.T, commit, program string) string {
 	tree := t.TempDir()
 	const script = `git archive "$1" | tar -x -C "$2"
 		cp -R "fakebroker/interop/peers/testdata/$3" "$2/fakebroker/interop/worker"

@@ -23,12 +23,13 @@ type job struct {
 	Kind           string // of the worker
 	Addr           string
 	Group, In, Out string
-	Name           string // the same after a restart: its transactional id and client id
-	Protocol       string // of the group
-	State          string // a folder that outlives the worker; the database of a journal
-	Way            string // of a journal: one of journalWays; of a container: its way to read
-	ClientID       string // of a container
-	Static         bool   // a container has an instance id
+	Name           string      // the same after a restart: its transactional id and client id
+	Protocol       string      // of the group
+	State          string      // a folder that outlives the worker; the database of a journal
+	Way            string      // of a journal: one of journalWays; of a container: its way to read
+	ClientID       string      // of a container
+	Static         bool        // a container has an instance id
+	Trap           journalTrap // of a trapped pod
 }
 
 // workerEnv makes the test's binary a worker: it has the job in JSON.
@@ -37,7 +38,8 @@ const workerEnv = "OTTLA_INTEROP_WORKER"
 // goWorkers are those that live in this binary, as processes of their own. They end with a word on stderr when something
 // goes wrong that a restart is for.
 var goWorkers = map[string]func(context.Context, job) error{"ottla": copyWithOurs, "franz-go": copyWithFranz, "sarama": copyWithSarama, "journal": takeOrders,
-	"shop": runShop, "growth": runGrowth, "stream-bench": runStreamBench, "transform": copyWithTransform, "container": runContainer}
+	"trapped": takeOrdersUntilTrapped,
+	"shop":    runShop, "growth": runGrowth, "stream-bench": runStreamBench, "transform": copyWithTransform, "container": runContainer}
 
 // goWorker is the command that runs a job in this binary.
 func goWorker(j job) *exec.Cmd {
