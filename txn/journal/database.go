@@ -183,15 +183,7 @@ type link interface {
 	// absent returns what the metadata says now.
 	absent() sending.Absent
 	// commit writes the units and their receipts in one transaction, and returns the last receipt without its rows.
-	// After a rejection, nothing is committed and the session continues.
+	// After a sending.Rejection, nothing is committed and the session continues.
 	commit(ctx context.Context, units []sending.Unit) (receipt, error)
 	close()
 }
-
-// rejection is an error that the same record would get again.
-type rejection struct {
-	reason string // the same for all records with this cause
-	denied string // the topic, if it rejects all records
-}
-
-func (r rejection) Error() string { return r.reason }

@@ -81,13 +81,16 @@ func (j *Journal) report(err error) {
 
 // campaign takes or keeps the lease, if that is possible and this process reaches Kafka.
 func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
+	began := time.Now()
 	l, err := j.db.lease(ctx, j.name)
 	if err != nil {
 		return false, err
 	}
+	j.status.timed(time.Since(began))
 	isOthers := l.holder != "" && l.holder != j.holder
 	j.status.saw(time.Now(), l, isOthers)
-	isOffered := l.yields && j.status.mayTake(time.Now(), j.cfg.Lease)
+	isNoQuicker := l.trouble == errBusyPool.Error() && j.status.isSlowerThan(slowQuery/2)
+	isOffered := l.yields && !isNoQuicker && j.status.mayTake(time.Now(), j.cfg.Lease)
 	if isOthers && (!isOffered || j.kafka.cutOff(ctx, j.cfg.valid()/2)) {
 		return false, nil
 	}
@@ -108,14 +111,22 @@ func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
 	return j.setLease(ctx, isOthers)
 }
 
-// setLease yields if this process has been stuck for a while. It keeps trying until another one takes over, so a
-// trouble that all processes have interrupts nothing.
+// setLease yields if this process is slow, or has been stuck for a while. It keeps trying until another one takes over,
+// so a trouble that all processes have interrupts nothing.
 func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
 	isStalled, hasFailed := j.status.stalled(time.Now(), j.cfg.valid())
 	l := lease{holder: j.holder}
 	l.yields = isStalled && (hasFailed || j.kafka.cutOff(ctx, j.cfg.valid()/3))
-	if err := j.ownTrouble(); err != nil {
-		l.trouble = strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\x00", ""), "?") // a text column takes neither
+	trouble := j.ownTrouble()
+	if errors.Is(trouble, errBusyPool) && l.yields { // any process may do better
+		trouble = errors.New("the sender is cut off from Kafka")
+	}
+	if errors.Is(trouble, errBusyPool) {
+		l.yields = true
+		j.warn("kafka journal: records are late", "error", trouble)
+	}
+	if trouble != nil {
+		l.trouble = strings.ToValidUTF8(strings.ReplaceAll(trouble.Error(), "\x00", ""), "?") // a text column takes neither
 	}
 	return j.db.setLease(ctx, j.name, l, j.cfg.valid(), takes)
 }

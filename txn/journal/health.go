@@ -103,10 +103,14 @@ func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
 	}
 }
 
-// ownTrouble returns why this process cannot send, or nil.
+// ownTrouble returns why this process sends late or not at all, or nil.
 func (j *Journal) ownTrouble() error {
 	failure, _, _ := j.status.troubles()
-	return cmp.Or(failure, j.kafka.trouble())
+	err := cmp.Or(failure, j.kafka.trouble())
+	if err == nil && j.sends.Load() && j.status.isSlowerThan(slowQuery) {
+		return errBusyPool
+	}
+	return err
 }
 
 // trouble returns why all records wait, or nil.

@@ -25,7 +25,8 @@ type brokers struct {
 	topic string // of the receipts
 	opts  []txn.Option
 
-	probing *atomic.Bool // a request of cutOff has no response yet
+	compresses bool
+	probing    *atomic.Bool // a request of cutOff has no response yet
 }
 
 func newBrokers(cl *client.Client, name string, cfg Config) brokers {
@@ -37,7 +38,7 @@ func newBrokers(cl *client.Client, name string, cfg Config) brokers {
 			c.Interceptors[i] = screened{in, topic}
 		}
 	}
-	return brokers{cl, name, topic, []txn.Option{cfg.session(), txn.Producer(screen)}, new(atomic.Bool)}
+	return brokers{cl, name, topic, []txn.Option{cfg.session(), txn.Producer(screen)}, cfg.producer().Compression != producer.None, new(atomic.Bool)}
 }
 
 func (k brokers) cluster(ctx context.Context) (string, error) {
@@ -106,10 +107,10 @@ type session struct {
 func (l session) commit(ctx context.Context, units []sending.Unit) (last receipt, err error) {
 	ctx, stop := l.watchTopics(ctx, units)
 	defer stop()
-	var rejected atomic.Pointer[rejection]
+	var rejected atomic.Pointer[sending.Rejection]
 	note := func(ack producer.Ack, err error) {
 		if err != nil && ack.Topic != l.k.topic {
-			rejected.CompareAndSwap(nil, rejectionOf(ack.Topic, err))
+			rejected.CompareAndSwap(nil, l.k.rejectionOf(ack.Topic, err))
 		}
 	}
 	err = l.s.Do(ctx, func(ctx context.Context, tx *txn.Tx) (err error) {
@@ -140,14 +141,23 @@ var recordErrors = []error{producer.ErrRecordTooLarge, errcode.MessageTooLarge, 
 	errcode.InvalidTopicException, errcode.TopicAuthorizationFailed, errIntercepted}
 
 // rejectionOf returns nil if another attempt may succeed, or if the record has failed because of another.
-func rejectionOf(topic string, err error) *rejection {
+func (k brokers) rejectionOf(topic string, err error) *sending.Rejection {
 	at := slices.IndexFunc(recordErrors, func(e error) bool { return errors.Is(err, e) })
 	if at < 0 || errors.Is(err, txn.ErrAborted) {
 		return nil
 	}
-	r := &rejection{reason: reasonOf(topic, recordErrors[at])}
-	if errors.Is(err, errcode.TopicAuthorizationFailed) {
-		r.denied = topic
+	r := &sending.Rejection{Reason: reasonOf(topic, recordErrors[at]), Topic: topic}
+	switch recordErrors[at] {
+	case errcode.TopicAuthorizationFailed, errcode.InvalidTopicException:
+		r.Scope = sending.AllRecords
+	case errcode.InvalidRecord:
+		r.Scope = sending.Keyless
+	case producer.ErrRecordTooLarge:
+		r.Scope = sending.Larger
+	case errcode.MessageTooLarge, errcode.RecordListTooLarge:
+		if !k.compresses { // otherwise a larger record may well fit
+			r.Scope = sending.Larger
+		}
 	}
 	return r
 }

@@ -128,6 +128,9 @@ SELECT COALESCE(string_agg(format('GRANT %s ON %s TO %I;', rights, object, curre
 		unnest(string_to_array(needs, ' ')) r
 	WHERE NOT has_table_privilege(object, r) GROUP BY object
 	UNION ALL
+	SELECT 'EXECUTE', 'FUNCTION ' || f FROM unnest('{ottla_outbox_read, ottla_outbox_settle, ottla_outbox_left}'::TEXT[]) f
+	WHERE NOT has_function_privilege(to_regproc(f)::OID, 'EXECUTE')
+	UNION ALL
 	SELECT 'USAGE', 'SEQUENCE ottla_journal_number' WHERE NOT has_sequence_privilege('ottla_journal_number', 'USAGE')) lacks`
 
 func (p *postgres) inspect(ctx context.Context, db driver.Pool) (complete bool, grants string, err error) {

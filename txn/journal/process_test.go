@@ -30,6 +30,8 @@ type process struct {
 	faults bool
 	calls  atomic.Int64
 
+	poolWait atomic.Int64 // the time.Duration that each call waits for a connection
+
 	mu    sync.Mutex
 	dead  bool
 	until time.Time // it stands still
@@ -55,6 +57,9 @@ func (p *process) upTo(d time.Duration) time.Duration { return time.Duration(p.w
 // call sends a request to a server, where f serves it. The process may die or be suspended before and after it.
 func (p *process) call(ctx context.Context, f func() error) error {
 	p.calls.Add(1)
+	if d := time.Duration(p.poolWait.Load()); d > 0 && wait.Sleep(ctx, d) != nil {
+		return context.Cause(ctx)
+	}
 	if err := p.moment(ctx); err != nil {
 		return err
 	}

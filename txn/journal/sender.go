@@ -47,9 +47,13 @@ func (j *Journal) send(ctx context.Context) error {
 func (s *sender) perform(ctx context.Context, m *sending.Machine, step sending.Step) error {
 	switch step := step.(type) {
 	case sending.Read:
+		began := time.Now()
 		p, err := s.db.read(ctx, s.name, s.at.stamp, step)
 		if err != nil {
 			return err
+		}
+		if !p.More { // a full page takes its time anyway
+			s.status.timed(time.Since(began))
 		}
 		m.Got(time.Now(), p)
 		return s.link.learn(ctx, p.Units, s.status.fail)
@@ -60,8 +64,8 @@ func (s *sender) perform(ctx context.Context, m *sending.Machine, step sending.S
 		}
 	case sending.Deliver:
 		err := s.deliver(ctx, step)
-		if r, isRejected := errors.AsType[rejection](err); isRejected {
-			m.Rejected(r.reason, r.denied)
+		if r, isRejected := errors.AsType[sending.Rejection](err); isRejected {
+			m.Rejected(r)
 		} else if err != nil {
 			return err
 		} else {

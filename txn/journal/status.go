@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,12 +12,13 @@ import (
 // status is how sending goes, as this process knows it.
 type status struct {
 	mu      sync.Mutex
-	failure error     // keeps this process from sending; nil once it has made progress
-	held    error     // why this process holds rows, as the sender
-	moved   time.Time // when it last made progress, or first asked for the lease; zero while another process sends
-	vain    int       // terms that have ended since its last progress
-	left    time.Time // when the latest term ended
-	other   lease     // of another process, at the latest look; zero if there is none
+	failure error         // keeps this process from sending; nil once it has made progress
+	held    error         // why this process holds rows, as the sender
+	moved   time.Time     // when it last made progress, or first asked for the lease; zero while another process sends
+	vain    int           // terms that have ended since its last progress
+	left    time.Time     // when the latest term ended
+	query   time.Duration // the moving average of small queries, with their waits for the pool
+	other   lease         // of another process, at the latest look; zero if there is none
 }
 
 func (s *status) saw(now time.Time, l lease, isOthers bool) {
@@ -90,4 +92,24 @@ func (s *status) troubles() (failure, held, senders error) {
 		senders = fmt.Errorf("the sender, %s, reports: %s", processOf(s.other.holder), s.other.trouble)
 	}
 	return s.failure, s.held, senders
+}
+
+// slowQuery is the average above which a sender asks for a successor. The rows of all processes wait for several of
+// its queries, and those queue with the program's own.
+const slowQuery = 100 * time.Millisecond
+
+var errBusyPool = errors.New("the sender's queries are slow, or wait for a free connection of the pool; " +
+	"a process with quicker ones takes over if there is one")
+
+// timed limits the weight of a query, so that one slow query replaces no sender.
+func (s *status) timed(took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.query += (min(took, 4*slowQuery) - s.query) / 5
+}
+
+func (s *status) isSlowerThan(limit time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.query > limit
 }

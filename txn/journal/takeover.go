@@ -46,6 +46,10 @@ func (s sqlStore) members(ctx context.Context, name string) (all []member, err e
 		}, `SELECT number, generation, holder, expires, expires >= `+s.now+` FROM ottla_journal_member m WHERE name = $1
 			AND (expires <> 0 OR EXISTS (SELECT 1 FROM ottla_journal j WHERE j.name = m.name AND j.member = m.number)) ORDER BY number`, name)
 	})
+	if stateOf(err) == "42501" {
+		err = fmt.Errorf("%w; while the tables of v0.7.0 exist, the role needs SELECT and UPDATE on ottla_journal_member, "+
+			"and SELECT and DELETE on ottla_journal", err)
+	}
 	return all, err
 }
 

@@ -27,6 +27,8 @@ type cluster struct {
 	rejects  map[string]bool // the topics "missing", "denied" and "small", while they reject records
 }
 
+var scopes = map[string]sending.Scope{"denied": sending.AllRecords, "small": sending.Larger}
+
 // values are those with that key in the topic "orders".
 func (k *cluster) values(key string) (all []string) {
 	k.mu.Lock()
@@ -184,7 +186,7 @@ func (l *memoryLink) commit(ctx context.Context, units []sending.Unit) (r receip
 		k.end += 2 // with the marker
 		for _, record := range records {
 			if k.rejects[record.Topic] {
-				return rejection{record.Topic + " rejects it", map[string]string{"denied": "denied"}[record.Topic]}
+				return sending.Rejection{Reason: record.Topic + " rejects it", Topic: record.Topic, Scope: scopes[record.Topic]}
 			}
 		}
 		return nil

@@ -133,7 +133,7 @@ func (l session) findAbsent(units []sending.Unit, withReceipts bool) error {
 	for _, u := range units {
 		for i := range u.Records {
 			if reason := absent(&u.Records[i]); reason != "" {
-				return rejection{reason: reason}
+				return sending.Rejection{Reason: reason}
 			}
 		}
 	}

@@ -47,18 +47,42 @@ func (s keySet) blocks(keys []uint64) bool {
 type holds struct {
 	keys   keySet            // of all held units, and of those that the running sweep has sent; nil before the first sweep ends
 	causes map[string]*cause // by reason
-	denied map[string]string // the reason of each topic that rejects all records
+	topics topics            // that have rejected a record
 	sweep  *sweep            // nil between two sweeps
 	due    time.Time         // of the next sweep; zero if nothing is held
 	inVain int               // sweeps in a row that have sent nothing
 }
 
 // cause is what is known of one reason. Each sweep tries one of its units, the probe, and the others follow its result.
+// Every other probe is the smallest unit, which a raised limit frees first. The rest take the units in turn.
 type cause struct {
 	since  time.Time
-	probed int64 // the latest probe that failed; the next one is a later unit, which may have a better fate
-	last   int64 // the last unit that the running sweep has kept for this reason; Bottom if there is none
-	result result
+	probed int64 // the latest probe in turn that failed
+	aim    int64 // the smallest unit of the previous sweep, if this sweep is to try it; otherwise Bottom
+
+	// These are of the running sweep.
+	result   result
+	last     int64 // unit that it has kept for this reason; Bottom if there is none
+	smallest int64 // of those
+	bytes    int   // of that one
+}
+
+func (c *cause) isProbe(u *Unit) bool {
+	if c.aim != Bottom {
+		return c.result == untried && u.N >= c.aim
+	}
+	return c.result == untried && u.N > c.probed
+}
+
+// endSweep prepares the next one.
+func (c *cause) endSweep() {
+	if c.probed >= c.last {
+		c.probed = Bottom
+	}
+	if c.aim != Bottom {
+		c.smallest = Bottom
+	}
+	*c = cause{since: c.since, probed: c.probed, aim: c.smallest, last: Bottom}
 }
 
 // result is that of a cause's probe in the running sweep.
@@ -79,7 +103,7 @@ type sweep struct {
 
 // newHolds begins with a sweep, which learns the keys that are held.
 func newHolds() holds {
-	return holds{causes: map[string]*cause{}, denied: map[string]string{}, sweep: newSweep()}
+	return holds{causes: map[string]*cause{}, topics: topics{}, sweep: newSweep()}
 }
 
 func newSweep() *sweep { return &sweep{after: Bottom, keys: keySet{}} }
@@ -117,34 +141,20 @@ func (h *holds) judge(u *Unit, inSweep bool, kept keySet, absent Absent) (reason
 
 	if u.Held != "" && u.Held != Behind {
 		switch c := h.cause(u.Held); {
-		case c.result == untried && u.N > c.probed:
+		case c.isProbe(u):
 			return "", true
 		case c.result != gone:
 			return u.Held, false
 		}
 	}
-	for i := range u.Records {
-		if reason := h.denied[u.Records[i].Topic]; reason != "" {
-			return reason, false
-		}
-	}
-	return "", false
+	return h.topics.foretell(u), false
 }
 
 func (h *holds) cause(reason string) *cause {
 	if h.causes[reason] == nil {
-		h.causes[reason] = &cause{probed: Bottom, last: Bottom}
+		h.causes[reason] = &cause{probed: Bottom, aim: Bottom, last: Bottom}
 	}
 	return h.causes[reason]
-}
-
-// deny notes a topic that rejects all records, and reports whether that was unknown.
-func (h *holds) deny(topic, reason string) bool {
-	if topic == "" || h.denied[topic] != "" {
-		return false
-	}
-	h.denied[topic] = reason
-	return true
 }
 
 // rejected notes that Kafka has rejected a unit that was sent alone.
@@ -153,13 +163,17 @@ func (h *holds) rejected(u *Unit) {
 	case "", Behind:
 	case u.Flaw:
 		c := h.cause(u.Held)
-		c.result, c.probed = stays, u.N
+		c.result = stays
+		if c.aim == Bottom {
+			c.probed = u.N
+		}
 	default:
 		h.cause(u.Held).result = gone
 	}
 }
 
 func (h *holds) sent(u *Unit) {
+	h.topics.sent(u)
 	if u.Held == "" {
 		return
 	}
@@ -167,9 +181,6 @@ func (h *holds) sent(u *Unit) {
 	if u.Held != Behind {
 		c := h.cause(u.Held)
 		c.result, c.probed = gone, Bottom
-	}
-	for _, r := range u.Records {
-		delete(h.denied, r.Topic)
 	}
 }
 
@@ -180,6 +191,9 @@ func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
 	}
 	if reason != Behind {
 		c := h.cause(reason)
+		if c.last == Bottom || u.Bytes < c.bytes {
+			c.smallest, c.bytes = u.N, u.Bytes
+		}
 		c.last = max(c.last, u.N)
 		if c.since.IsZero() {
 			c.since = now
@@ -207,12 +221,9 @@ func (h *holds) passed(now time.Time, p Page) {
 
 	h.keys, h.sweep = s.keys, nil
 	maps.DeleteFunc(h.causes, func(_ string, c *cause) bool { return c.last == Bottom })
-	maps.DeleteFunc(h.denied, func(_, reason string) bool { return h.causes[reason] == nil })
+	h.topics.keepOnly(func(reason string) bool { return h.causes[reason] != nil })
 	for _, c := range h.causes {
-		if c.probed >= c.last {
-			c.probed = Bottom
-		}
-		c.last, c.result = Bottom, untried
+		c.endSweep()
 	}
 	if !s.kept {
 		h.inVain = 0

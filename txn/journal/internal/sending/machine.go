@@ -208,14 +208,14 @@ func (m *Machine) Delivered(now time.Time) {
 	m.advance(now)
 }
 
-// Rejected reports that Kafka has aborted a Deliver because of one of its records. denied names a topic that rejects
-// all records for this reason, or is empty. Halving finds the unit.
-func (m *Machine) Rejected(reason, denied string) {
-	isNews := m.holds.deny(denied, reason)
+// Rejected reports that Kafka has aborted a Deliver because of one of its records. Halving finds the unit.
+func (m *Machine) Rejected(r Rejection) {
+	isNews := m.holds.topics.deny(r)
 	switch {
 	case len(m.plan.send) == 1:
 		u := &m.todo[m.plan.send[0]]
-		u.Flaw, m.suspects = reason, 0
+		u.Flaw, m.suspects = r.Reason, 0
+		m.holds.topics.learn(u, r)
 		m.holds.rejected(u)
 	case !isNews:
 		m.suspects = len(m.plan.send)

@@ -17,8 +17,8 @@ type table struct {
 	units   []Unit
 	drawn   int64
 	open    []string
-	rejects func(Unit) (reason, denied string)
-	commit  time.Duration // of each Kafka transaction
+	rejects func(Unit) Rejection // without a reason if it does not
+	commit  time.Duration        // of each Kafka transaction
 
 	sent                  []int64
 	aborts, marks, passed int // passed counts the units that reads have returned
@@ -26,7 +26,7 @@ type table struct {
 }
 
 func newTable() *table {
-	return &table{m: New(), now: time.Unix(1e9, 0), rejects: func(Unit) (string, string) { return "", "" }}
+	return &table{m: New(), now: time.Unix(1e9, 0), rejects: func(Unit) Rejection { return Rejection{} }}
 }
 
 func (t *table) add(topic string, key uint64) {
@@ -71,9 +71,9 @@ func (t *table) read(r Read) Page {
 func (t *table) deliver(d Deliver) {
 	t.now = t.now.Add(t.commit)
 	for _, u := range d.Send {
-		if reason, denied := t.rejects(u); reason != "" {
+		if r := t.rejects(u); r.Reason != "" {
 			t.aborts++
-			t.m.Rejected(reason, denied)
+			t.m.Rejected(r)
 			return
 		}
 	}
@@ -91,11 +91,11 @@ func (t *table) deliver(d Deliver) {
 }
 
 func (t *table) reject(reason string, numbers ...int64) {
-	t.rejects = func(u Unit) (string, string) {
+	t.rejects = func(u Unit) Rejection {
 		if slices.Contains(numbers, u.N) {
-			return reason, ""
+			return Rejection{Reason: reason}
 		}
-		return "", ""
+		return Rejection{}
 	}
 }
 
@@ -122,11 +122,11 @@ func TestHalvingFindsARejectedUnitAndOnlyItsKeyWaits(t *testing.T) {
 
 func TestATopicThatRejectsAllRecordsCostsOneAbortForEachSweep(t *testing.T) {
 	db := newTable()
-	db.rejects = func(u Unit) (string, string) {
+	db.rejects = func(u Unit) Rejection {
 		if u.Records[0].Topic == "denied" {
-			return "no right", "denied"
+			return Rejection{"no right", "denied", AllRecords}
 		}
-		return "", ""
+		return Rejection{}
 	}
 	for i := range 200 {
 		db.add([]string{"orders", "denied"}[i%2], uint64(i))
@@ -148,7 +148,7 @@ func TestEachUnitOfAReasonGetsItsAttempt(t *testing.T) {
 	}
 	db.run(5 * time.Second)
 	db.reject("too large", 1, 3)
-	db.run(4 * time.Second)
+	db.run(7 * time.Second)
 	require.Equal(t, []int64{2}, db.sent)
 }
 
@@ -219,4 +219,71 @@ func TestPagesGrowOnlyWhileKafkaIsQuick(t *testing.T) {
 	db.commit = 25 * time.Second
 	db.run(2 * time.Minute)
 	require.Equal(t, minBytes, db.lastRead.Bytes)
+}
+
+// addRecord adds a unit with a key of its own.
+func (t *table) addRecord(r producer.Record) {
+	t.add(r.Topic, uint64(t.drawn))
+	u := &t.units[len(t.units)-1]
+	u.Records[0], u.Bytes = r, len(r.Value)
+}
+
+func (t *table) limitSize(most int) {
+	t.rejects = func(u Unit) Rejection {
+		if u.Bytes > most {
+			return Rejection{"too large", "orders", Larger}
+		}
+		return Rejection{}
+	}
+}
+
+func TestABurstOfRejectedRecordsCostsFewAborts(t *testing.T) {
+	good := producer.Record{Topic: "orders", Key: []byte("k"), Value: make([]byte, 10)}
+	for name, bad := range map[string]producer.Record{
+		"no key":    {Topic: "orders"},
+		"too large": {Topic: "orders", Key: []byte("k"), Value: make([]byte, 101)},
+	} {
+		db := newTable()
+		db.limitSize(100)
+		if bad.Key == nil {
+			db.rejects = func(u Unit) Rejection {
+				return map[bool]Rejection{true: {"invalid", "orders", Keyless}}[u.Records[0].Key == nil]
+			}
+		}
+		for range 200 {
+			db.addRecord(bad)
+			db.addRecord(good)
+		}
+		db.run(90 * time.Millisecond)
+		require.Len(t, db.sent, 200, name)
+		require.LessOrEqual(t, db.aborts, 10, name)
+
+		db.reject("")
+		db.run(3 * time.Second)
+		require.Empty(t, db.units, name)
+	}
+}
+
+func TestAnInvalidRecordHoldsNoOthersOfATopicThatTakesRecordsWithoutKeys(t *testing.T) {
+	db := newTable()
+	db.rejects = func(u Unit) Rejection {
+		return map[bool]Rejection{true: {"invalid", "orders", Keyless}}[u.N%10 == 1]
+	}
+	for range 100 {
+		db.addRecord(producer.Record{Topic: "orders"})
+		db.run(200 * time.Millisecond)
+	}
+	require.Len(t, db.sent, 90)
+}
+
+func TestARaisedLimitSoonFreesTheUnitsThatFit(t *testing.T) {
+	db := newTable()
+	db.limitSize(100)
+	for i := range 41 {
+		db.addRecord(producer.Record{Topic: "orders", Value: make([]byte, 1000-i/40*700)})
+	}
+	db.run(5 * time.Second)
+	db.limitSize(500)
+	db.run(3 * time.Second)
+	require.Equal(t, []int64{41}, db.sent)
 }

@@ -1,0 +1,57 @@
+package journal
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// startWithPool adds a pod. The poolWait of its process delays the pod's statements.
+func (s *shop) startWithPool() (*pod, *process) {
+	s.connect()
+	p := &process{w: s.w}
+	j, err := Open(s.t.Context(), s.cl, view{s.w.db, p}.database(), "orders")
+	require.NoError(s.t, err)
+	return &pod{Journal: j}, p
+}
+
+func TestASenderWithABusyPoolGivesWay(t *testing.T) {
+	for _, poolWait := range []time.Duration{200 * time.Millisecond, time.Second, 2 * time.Second, 6 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShop(t)
+			_, first := s.startWithPool()
+			_, second := s.startWithPool()
+			healthy, _ := s.startWithPool()
+			first.poolWait.Store(int64(poolWait))
+			second.poolWait.Store(int64(poolWait))
+
+			require.Less(t, s.serve(20*time.Second, healthy), 15*time.Second, poolWait)
+			require.True(t, healthy.sends.Load(), poolWait)
+			require.Zero(t, s.serve(40*time.Second, healthy), poolWait)
+			s.requireInOrder(1, s.n)
+			first.poolWait.Store(0)
+			second.poolWait.Store(0)
+		})
+	}
+}
+
+func TestASenderStaysIfAllPoolsAreBusyAndAllPodsSaySo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		sender, first := s.startWithPool()
+		other, second := s.startWithPool()
+		first.poolWait.Store(int64(300 * time.Millisecond))
+		second.poolWait.Store(int64(300 * time.Millisecond))
+		for range 60 {
+			require.NoError(t, s.order(t.Context(), other.Journal))
+			require.True(t, sender.sends.Load())
+		}
+		h, err := other.Health(t.Context())
+		require.NoError(t, err)
+		require.ErrorContains(t, h.Trouble, "free connection of the pool")
+		first.poolWait.Store(0)
+		second.poolWait.Store(0)
+	})
+}
