@@ -81,12 +81,10 @@ func (j *Journal) report(err error) {
 
 // campaign takes or keeps the lease, if that is possible and this process reaches Kafka.
 func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
-	began := time.Now()
-	l, err := j.db.lease(ctx, j.name)
+	l, err := j.readLease(ctx)
 	if err != nil {
 		return false, err
 	}
-	j.status.timed(time.Since(began))
 	isOthers := l.holder != "" && l.holder != j.holder
 	j.status.saw(time.Now(), l, isOthers)
 	isNoQuicker := l.trouble == errBusyPool.Error() && j.status.isSlowerThan(slowQuery/2)
@@ -111,24 +109,32 @@ func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
 	return j.setLease(ctx, isOthers)
 }
 
+// readLease is timed, because all processes run it.
+func (j *Journal) readLease(ctx context.Context) (lease, error) {
+	began := time.Now()
+	l, err := j.db.lease(ctx, j.name)
+	if err == nil {
+		j.status.timed(time.Since(began))
+	}
+	return l, err
+}
+
 // setLease yields if this process is slow, or has been stuck for a while. It keeps trying until another one takes over,
 // so a trouble that all processes have interrupts nothing.
 func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
 	isStalled, hasFailed := j.status.stalled(time.Now(), j.cfg.valid())
-	l := lease{holder: j.holder}
-	l.yields = isStalled && (hasFailed || j.kafka.cutOff(ctx, j.cfg.valid()/3))
+	l, valid := lease{holder: j.holder}, j.cfg.valid()
+	l.yields = isStalled && (hasFailed || j.kafka.cutOff(ctx, valid/3))
 	trouble := j.ownTrouble()
-	if errors.Is(trouble, errBusyPool) && l.yields { // any process may do better
-		trouble = errors.New("the sender is cut off from Kafka")
-	}
-	if errors.Is(trouble, errBusyPool) {
-		l.yields = true
+	if !l.yields && j.status.isSlowerThan(slowQuery) {
+		l.yields, trouble = true, errBusyPool
+		valid *= 6 // its renewals are late, and a process that is as slow would only start over
 		j.warn("kafka journal: records are late", "error", trouble)
 	}
 	if trouble != nil {
 		l.trouble = strings.ToValidUTF8(strings.ReplaceAll(trouble.Error(), "\x00", ""), "?") // a text column takes neither
 	}
-	return j.db.setLease(ctx, j.name, l, j.cfg.valid(), takes)
+	return j.db.setLease(ctx, j.name, l, valid, takes)
 }
 
 // serve runs one session, and renews the lease meanwhile.
@@ -141,6 +147,7 @@ func (j *Journal) serve() error {
 	go func() { // ends with term
 		defer close(renewed)
 		for wait.Sleep(term, j.cfg.step()) == nil {
+			_, _ = j.readLease(term) // a slow sender reads too seldom to notice that it is
 			ok, err := j.setLease(term, false)
 			if !j.failed("renew the lease", err) && !ok {
 				end(ErrLeaseLost)

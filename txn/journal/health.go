@@ -103,20 +103,20 @@ func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
 	}
 }
 
-// ownTrouble returns why this process sends late or not at all, or nil.
+// ownTrouble returns why this process cannot send, or nil.
 func (j *Journal) ownTrouble() error {
 	failure, _, _ := j.status.troubles()
-	err := cmp.Or(failure, j.kafka.trouble())
-	if err == nil && j.sends.Load() && j.status.isSlowerThan(slowQuery) {
-		return errBusyPool
-	}
-	return err
+	return cmp.Or(failure, j.kafka.trouble())
 }
 
 // trouble returns why all records wait, or nil.
 func (j *Journal) trouble() error {
 	_, _, senders := j.status.troubles()
-	return cmp.Or(senders, j.ownTrouble())
+	err := cmp.Or(senders, j.ownTrouble())
+	if err == nil && j.sends.Load() && j.status.isSlowerThan(slowQuery) {
+		return errBusyPool
+	}
+	return err
 }
 
 // waits leaves out Kafka's own trouble, which the client lists by itself.

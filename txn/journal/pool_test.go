@@ -1,11 +1,14 @@
 package journal
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // startWithPool adds a pod. The poolWait of its process delays the pod's statements.
@@ -27,7 +30,7 @@ func TestASenderWithABusyPoolGivesWay(t *testing.T) {
 			first.poolWait.Store(int64(poolWait))
 			second.poolWait.Store(int64(poolWait))
 
-			require.Less(t, s.serve(20*time.Second, healthy), 15*time.Second, poolWait)
+			require.Less(t, s.serve(20*time.Second, healthy), DefaultConfig().Lease, poolWait)
 			require.True(t, healthy.sends.Load(), poolWait)
 			require.Zero(t, s.serve(40*time.Second, healthy), poolWait)
 			s.requireInOrder(1, s.n)
@@ -37,21 +40,27 @@ func TestASenderWithABusyPoolGivesWay(t *testing.T) {
 	}
 }
 
-func TestASenderStaysIfAllPoolsAreBusyAndAllPodsSaySo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newShop(t)
-		sender, first := s.startWithPool()
-		other, second := s.startWithPool()
-		first.poolWait.Store(int64(300 * time.Millisecond))
-		second.poolWait.Store(int64(300 * time.Millisecond))
-		for range 60 {
-			require.NoError(t, s.order(t.Context(), other.Journal))
-			require.True(t, sender.sends.Load())
-		}
-		h, err := other.Health(t.Context())
-		require.NoError(t, err)
-		require.ErrorContains(t, h.Trouble, "free connection of the pool")
-		first.poolWait.Store(0)
-		second.poolWait.Store(0)
-	})
+func TestRecordsArriveIfAllPoolsAreBusyAndAllPodsSaySo(t *testing.T) {
+	for _, poolWait := range []time.Duration{300 * time.Millisecond, 3 * time.Second, 6 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShop(t)
+			sender, first := s.startWithPool()
+			other, second := s.startWithPool()
+			first.poolWait.Store(int64(poolWait))
+			second.poolWait.Store(int64(poolWait))
+			ctx, cancel := context.WithTimeout(t.Context(), 200*poolWait)
+			defer cancel()
+			for range 10 {
+				require.NoError(t, s.order(ctx, other.Journal), poolWait)
+			}
+			require.LessOrEqual(t, s.k.Requests(wire.KeyInitProducerId), int64(3), "sessions")
+			for _, p := range []*pod{sender, other} {
+				h, err := p.Health(t.Context())
+				require.NoError(t, err)
+				require.ErrorContains(t, h.Trouble, "free connection of the pool")
+			}
+			first.poolWait.Store(0)
+			second.poolWait.Store(0)
+		})
+	}
 }
