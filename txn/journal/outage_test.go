@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -10,10 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -272,4 +275,31 @@ func TestAnIdleSenderMakesFewQueries(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.Less(t, p.calls.Load()-before, int64(10*22))
 	})
+}
+
+// Round trips to Kafka take 6 ms.
+func TestTheSenderKeepsUpWithSharedKeys(t *testing.T) {
+	for _, c := range []struct{ pods, keys, perSecond int }{{10, 1000, 500}, {3, 10, 300}, {3, 1, 200}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShop(t)
+			s.k.Net().Delay(3 * time.Millisecond)
+			var pods []*pod
+			for range c.pods {
+				pods = append(pods, s.startPod(s.k, false))
+			}
+			orders := c.perSecond * wiretest.Amount(t, 1)
+			var calls sync.WaitGroup
+			for i := range orders {
+				r := producer.Record{Topic: "orders", Key: fmt.Append(nil, min(i%10, 1)*i%c.keys)} // one key has a tenth
+				calls.Go(func() {
+					assert.NoError(t, pods[i%c.pods].Do(t.Context(), func(_ context.Context, tx *Tx) error { return tx.Submit(r) }, NoWait()))
+				})
+				time.Sleep(time.Second / time.Duration(c.perSecond))
+			}
+			calls.Wait()
+			time.Sleep(100 * time.Millisecond)
+			require.Zero(t, s.rows(), "%+v", c)
+			require.Len(t, s.values(), orders)
+		})
+	}
 }
