@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -128,7 +129,6 @@ func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
 	trouble := j.ownTrouble()
 	if !l.yields && j.status.isSlowerThan(slowQuery) {
 		l.yields, trouble = true, errBusyPool
-		valid *= 6 // its renewals are late, and a process that is as slow would only start over
 		j.warn("kafka journal: records are late", "error", trouble)
 	}
 	if trouble != nil {
@@ -143,18 +143,33 @@ func (j *Journal) serve() error {
 	j.sends.Store(true)
 	defer j.sends.Store(false)
 	term, end := context.WithCancelCause(j.life)
-	renewed := make(chan struct{})
-	go func() { // ends with term
-		defer close(renewed)
+	var renewals sync.WaitGroup
+	renewals.Go(func() { // ends with term
+		// Renewals overlap, so that the waits for a busy pool do not add up and end the lease.
+		running := make(chan struct{}, maxRenewals)
 		for wait.Sleep(term, j.cfg.step()) == nil {
-			_, _ = j.readLease(term) // a slow sender reads too seldom to notice that it is
-			ok, err := j.setLease(term, false)
-			if !j.failed("renew the lease", err) && !ok {
-				end(ErrLeaseLost)
+			select {
+			case running <- struct{}{}:
+				renewals.Go(func() { // ends with term
+					defer func() { <-running }()
+					j.renew(term, end)
+				})
+			default:
 			}
 		}
-	}()
+	})
 	end(j.send(term))
-	<-renewed
+	renewals.Wait()
 	return context.Cause(term)
+}
+
+const maxRenewals = 8
+
+// renew also times a query, because a slow sender reads too seldom to notice that it is.
+func (j *Journal) renew(term context.Context, end context.CancelCauseFunc) {
+	ok, err := j.setLease(term, false)
+	if !j.failed("renew the lease", err) && !ok {
+		end(ErrLeaseLost)
+	}
+	_, _ = j.readLease(term)
 }

@@ -106,17 +106,23 @@ func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
 // ownTrouble returns why this process cannot send, or nil.
 func (j *Journal) ownTrouble() error {
 	failure, _, _ := j.status.troubles()
-	return cmp.Or(failure, j.kafka.trouble())
+	err := cmp.Or(failure, j.kafka.trouble())
+	if err != nil || !j.sends.Load() {
+		return err
+	}
+	if isStalled, _ := j.status.stalled(time.Now(), j.cfg.valid()); isStalled {
+		return errors.New("the sender waits for Kafka or the database, as for a partition without a leader; its log has the cause")
+	}
+	return nil
 }
 
 // trouble returns why all records wait, or nil.
 func (j *Journal) trouble() error {
 	_, _, senders := j.status.troubles()
-	err := cmp.Or(senders, j.ownTrouble())
-	if err == nil && j.sends.Load() && j.status.isSlowerThan(slowQuery) {
+	if j.sends.Load() && j.status.isSlowerThan(slowQuery) {
 		return errBusyPool
 	}
-	return err
+	return cmp.Or(senders, j.ownTrouble())
 }
 
 // waits leaves out Kafka's own trouble, which the client lists by itself.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -63,4 +64,36 @@ func TestRecordsArriveIfAllPoolsAreBusyAndAllPodsSaySo(t *testing.T) {
 			second.poolWait.Store(0)
 		})
 	}
+}
+
+func TestABusySenderThatDiesIsReplacedWithinTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		dies, first := s.startWithPool()
+		other, second := s.startWithPool()
+		first.poolWait.Store(int64(300 * time.Millisecond))
+		second.poolWait.Store(int64(300 * time.Millisecond))
+		time.Sleep(20 * time.Second)
+		dies.detach()
+		dies.abandon()
+		time.Sleep(DefaultConfig().Lease)
+		require.True(t, other.sends.Load())
+		first.poolWait.Store(0)
+		second.poolWait.Store(0)
+	})
+}
+
+func TestEachPodReportsASenderThatWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		pods := []*pod{s.startPod(s.k, false), s.startPod(s.k, false)}
+		rule := s.k.Inject(fault.Produce().Delay(20 * time.Second))
+		defer rule.Remove()
+		s.serve(10*time.Second, pods...)
+		for _, p := range pods {
+			h, err := p.Health(t.Context())
+			require.NoError(t, err)
+			require.ErrorContains(t, h.Trouble, "the sender waits for Kafka")
+		}
+	})
 }

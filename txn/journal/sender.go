@@ -65,7 +65,7 @@ func (s *sender) perform(ctx context.Context, m *sending.Machine, step sending.S
 	case sending.Deliver:
 		err := s.deliver(ctx, step)
 		if r, isRejected := errors.AsType[sending.Rejection](err); isRejected {
-			m.Rejected(r)
+			m.Rejected(time.Now(), r)
 		} else if err != nil {
 			return err
 		} else {

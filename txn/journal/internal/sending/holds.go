@@ -12,8 +12,13 @@ import (
 // them. A sweep walks through the held units in their order, and sends those whose cause is gone. It changes no row
 // whose reason stays, so a long wait costs the database no writes.
 
-// Behind is the reason of a unit that only waits for another.
-const Behind = "an earlier row with the same key is held"
+// These are the reasons of units that Kafka has not rejected.
+const (
+	Behind  = "an earlier row with the same key is held"
+	Suspect = "Kafka rejects other records of its topic, so the row waits for an attempt of its own"
+)
+
+func isCause(reason string) bool { return reason != "" && reason != Behind && reason != Suspect }
 
 // sweeps begin early, because a topic that its first use creates is there soon.
 var sweeps = machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}
@@ -123,6 +128,9 @@ func (h *holds) nextPage(now time.Time, othersHadTurn bool) (after int64, due bo
 
 // judge returns why a unit must stay, or "". A probe is sent alone. kept has the keys of earlier units of its plan.
 func (h *holds) judge(u *Unit, inSweep bool, kept keySet, absent Absent) (reason string, isProbe bool) {
+	if h.keys == nil { // the other rows wait for the first sweep, so it sends nothing
+		return u.Held, false
+	}
 	earlier := h.keys
 	if inSweep {
 		earlier = h.sweep.keys
@@ -139,7 +147,7 @@ func (h *holds) judge(u *Unit, inSweep bool, kept keySet, absent Absent) (reason
 		}
 	}
 
-	if u.Held != "" && u.Held != Behind {
+	if isCause(u.Held) {
 		switch c := h.cause(u.Held); {
 		case c.isProbe(u):
 			return "", true
@@ -159,9 +167,9 @@ func (h *holds) cause(reason string) *cause {
 
 // rejected notes that Kafka has rejected a unit that was sent alone.
 func (h *holds) rejected(u *Unit) {
-	switch u.Held {
-	case "", Behind:
-	case u.Flaw:
+	switch {
+	case !isCause(u.Held):
+	case u.Held == u.Flaw:
 		c := h.cause(u.Held)
 		c.result = stays
 		if c.aim == Bottom {
@@ -178,7 +186,7 @@ func (h *holds) sent(u *Unit) {
 		return
 	}
 	h.inVain = 0
-	if u.Held != Behind {
+	if isCause(u.Held) {
 		c := h.cause(u.Held)
 		c.result, c.probed = gone, Bottom
 	}
@@ -189,7 +197,7 @@ func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
 	if h.keys != nil {
 		h.keys.add(u.Keys)
 	}
-	if reason != Behind {
+	if isCause(reason) {
 		c := h.cause(reason)
 		if c.last == Bottom || u.Bytes < c.bytes {
 			c.smallest, c.bytes = u.N, u.Bytes
@@ -211,14 +219,9 @@ func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
 	}
 }
 
-// passed notes that all units of a sweep's page are sent or kept.
-func (h *holds) passed(now time.Time, p Page) {
-	s := h.sweep
-	if p.More {
-		s.after = p.Units[len(p.Units)-1].N
-		return
-	}
-
+// endSweep follows when the last held unit is sent or kept.
+func (h *holds) endSweep(now time.Time) {
+	s, wasFirst := h.sweep, h.keys == nil
 	h.keys, h.sweep = s.keys, nil
 	maps.DeleteFunc(h.causes, func(_ string, c *cause) bool { return c.last == Bottom })
 	h.topics.keepOnly(func(reason string) bool { return h.causes[reason] != nil })
@@ -231,6 +234,9 @@ func (h *holds) passed(now time.Time, p Page) {
 	}
 	h.inVain++
 	h.due = now.Add(sweeps.Exact(h.inVain) + s.cost)
+	if wasFirst {
+		h.due = now
+	}
 }
 
 func (h *holds) lasting(now time.Time) (reasons []string) {

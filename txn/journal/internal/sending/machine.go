@@ -3,6 +3,7 @@
 package sending
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
@@ -76,6 +77,9 @@ const (
 	// next Kafka transaction, and each call would wait for two.
 	maxGather = 10 * time.Millisecond
 
+	// maxAborts is enough to find one unit. A pause without any ends the count.
+	maxAborts, searchPause = 10, 10 * time.Second
+
 	// MaxRows is the limit of a page.
 	MaxRows = 10_000
 	// A session begins with small pages. Under a quota, a large one could outlast the transaction's timeout each time.
@@ -91,12 +95,16 @@ type Machine struct {
 	poll  time.Duration // the next wait, if there are no rows
 	rest  Rest          // is due before the next read
 
-	read     Read      // the latest
-	page     Page      // its result
-	todo     []Unit    // what is left of the page
-	plan     plan      // of the latest Deliver
-	began    time.Time // that Deliver
-	suspects int       // so many of the next units to send include one that Kafka rejects; 0 if none is known
+	read  Read      // the latest
+	page  Page      // its result
+	todo  []Unit    // what is left of the page
+	plan  plan      // of the latest Deliver
+	began time.Time // that Deliver
+
+	// So many of the next units to send include one that Kafka rejects; 0 if none is known. It is for the page, or for the sweep.
+	among, amongHeld int
+	aborts           int       // of units that were not held, with no long pause between them
+	aborted          time.Time // the latest of those
 }
 
 // plan is what a Deliver does with the first units of the page. It counts only once it has succeeded.
@@ -155,7 +163,7 @@ func (m *Machine) Got(now time.Time, p Page) {
 		return
 	}
 	m.page, m.todo = p, p.Units
-	m.suspects = 0
+	m.among = 0
 	if len(p.Units) == 0 {
 		m.endPage(now)
 	}
@@ -164,8 +172,8 @@ func (m *Machine) Got(now time.Time, p Page) {
 // decide plans the first units that are left. It ends where a unit must go into another Kafka transaction.
 func (m *Machine) decide(absent Absent) (d Deliver) {
 	most := len(m.todo)
-	if m.suspects > 0 {
-		most = max(m.suspects/2, 1)
+	if among := *m.search(); among > 0 {
+		most = max(among/2, 1)
 	}
 	m.plan = plan{}
 	kept := keySet{}
@@ -208,17 +216,56 @@ func (m *Machine) Delivered(now time.Time) {
 	m.advance(now)
 }
 
-// Rejected reports that Kafka has aborted a Deliver because of one of its records. Halving finds the unit.
-func (m *Machine) Rejected(r Rejection) {
-	isNews := m.holds.topics.deny(r)
+// Rejected reports that Kafka has aborted a Deliver because of one of its records.
+//
+// Halving finds the unit, and all other rows wait meanwhile. So if rejections keep coming, the search moves to the sweep,
+// which lets the other rows pass after each abort.
+func (m *Machine) Rejected(now time.Time, r Rejection) {
+	if now.Sub(m.aborted) > searchPause {
+		m.aborts = 0
+	}
+	if !m.read.Held {
+		m.aborts, m.aborted = m.aborts+1, now
+	}
+	isNews, left := m.holds.topics.deny(r), 0
 	switch {
 	case len(m.plan.send) == 1:
 		u := &m.todo[m.plan.send[0]]
-		u.Flaw, m.suspects = r.Reason, 0
+		u.Flaw, left = r.Reason, m.plan.units
+		*m.search() = 0
 		m.holds.topics.learn(u, r)
 		m.holds.rejected(u)
-	case !isNews:
-		m.suspects = len(m.plan.send)
+	case isNews:
+	case !m.read.Held && m.aborts > maxAborts && r.Topic != "":
+		m.suspect(r.Topic)
+	default:
+		*m.search() = len(m.plan.send)
+	}
+
+	if m.read.Held {
+		m.todo, m.page.More = m.todo[:left], true
+		if left > 0 { // rejected units come in runs, so the next ones go alone
+			m.amongHeld = 3
+		}
+	}
+}
+
+// search returns the state of the halving for the current page.
+func (m *Machine) search() *int {
+	if m.read.Held {
+		return &m.amongHeld
+	}
+	return &m.among
+}
+
+// suspect leaves the page's units with a record for the topic to the sweep.
+func (m *Machine) suspect(topic string) {
+	m.among = 0
+	for i := range m.todo {
+		u := &m.todo[i]
+		if u.Flaw == "" && slices.ContainsFunc(u.Records, func(r producer.Record) bool { return r.Topic == topic }) {
+			u.Flaw = Suspect
+		}
 	}
 }
 
@@ -229,7 +276,10 @@ func (m *Machine) advance(now time.Time) {
 	for _, v := range m.plan.keep {
 		m.holds.keep(now, &m.todo[v.at], v.reason, m.read.Held)
 	}
-	m.suspects = max(m.suspects-len(m.plan.send), 0)
+	*m.search() = max(*m.search()-len(m.plan.send), 0)
+	if m.read.Held {
+		m.holds.sweep.after = m.todo[m.plan.units-1].N
+	}
 	m.todo = m.todo[m.plan.units:]
 	if len(m.todo) == 0 {
 		m.endPage(now)
@@ -242,7 +292,9 @@ func (m *Machine) endPage(now time.Time) {
 	m.page, m.todo = Page{}, nil
 	switch {
 	case m.read.Held:
-		m.holds.passed(now, p)
+		if !p.More {
+			m.holds.endSweep(now)
+		}
 		return
 	case len(p.Units) > 0:
 		m.poll = MinPoll

@@ -73,7 +73,7 @@ func (t *table) deliver(d Deliver) {
 	for _, u := range d.Send {
 		if r := t.rejects(u); r.Reason != "" {
 			t.aborts++
-			t.m.Rejected(r)
+			t.m.Rejected(t.now, r)
 			return
 		}
 	}
@@ -286,4 +286,28 @@ func TestARaisedLimitSoonFreesTheUnitsThatFit(t *testing.T) {
 	db.limitSize(500)
 	db.run(3 * time.Second)
 	require.Equal(t, []int64{41}, db.sent)
+}
+
+func TestTheSearchForManyRejectedUnitsLetsOtherTopicsPass(t *testing.T) {
+	db := newTable()
+	db.commit = 100 * time.Millisecond
+	db.rejects = func(u Unit) Rejection {
+		isBad := u.Records[0].Topic == "dated" && u.N%4 > 0
+		return map[bool]Rejection{true: {Reason: "bad timestamp", Topic: "dated"}}[isBad]
+	}
+	for range 200 {
+		db.addRecord(producer.Record{Topic: "dated"})
+	}
+	for i := range 200 {
+		if i == 20 { // another process becomes the sender
+			db.m = New()
+		}
+		db.addRecord(producer.Record{Topic: "orders"})
+		for added := db.now; !slices.Contains(db.sent, db.drawn); db.run(time.Millisecond) {
+			require.Less(t, db.now.Sub(added), map[bool]time.Duration{true: 2 * time.Second, false: time.Second / 2}[i == 0])
+		}
+	}
+	db.run(time.Minute)
+	require.Len(t, db.sent, 200+50)
+	require.False(t, slices.ContainsFunc(db.units, func(u Unit) bool { return u.Held != "bad timestamp" }))
 }
