@@ -123,7 +123,7 @@ func TestALaterWindowWaitsForAPartitionThatLags(t *testing.T) {
 		}
 		require.Equal(t, 30, c.sumOf("all"))
 		require.Empty(t, c.log.Lines("dropped late records"))
-		require.Len(t, c.log.Lines("Window sums sends no results"), 1)
+		require.NotEmpty(t, c.log.Lines("Window sums sends no results"))
 	})
 }
 
@@ -160,9 +160,11 @@ func TestIdleEndsTheWaitForAPartitionThatStaysQuiet(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		require.Zero(t, c.sumOf("all"))
-		require.Len(t, c.log.Lines("Window sums sends no results"), 1)
-		time.Sleep(time.Hour)
-		require.Len(t, c.log.Lines("Window sums sends no results"), 2)
+		require.NotEmpty(t, c.log.Lines("Window sums sends no results"))
+		waits := p.cl.Metrics().Waits
+		require.NotEmpty(t, waits, "for the alerts")
+		require.ErrorContains(t, waits[0].Err, "Window sums sends no results")
+		require.Greater(t, time.Since(waits[0].Since), time.Minute)
 
 		_ = p.stop()
 		c.runFor(chain(time.Second), 20*time.Second)

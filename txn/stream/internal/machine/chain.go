@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -97,27 +98,25 @@ func (s *Schedule) isHeld() bool {
 	return sendsAtClose(s.Node) && c.due() <= s.due() && s.due() <= reached
 }
 
-// remindEvery is how often the warning about a held window is repeated. Its results may have stopped for good.
-const remindEvery = 3_600_000
-
-// heldWarning returns the warning about a held window if one is due, and otherwise "".
-func (s *Schedule) heldWarning(now int64) string {
-	switch {
-	case s.Silent || !s.isHeld():
-		s.warnAt = 0
-	case s.warnAt == 0:
-		s.warnAt = now + quietAfter
-	case s.warnAt <= now:
-		s.warnAt = now + remindEvery
-		var labels []string
-		for _, n := range s.Clock.stageTask.task.layout.Plan.windowsBefore(s.Node) {
-			if n.Window.Idle == 0 {
-				labels = append(labels, n.Label)
-			}
-		}
-		return fmt.Sprintf("%s sends no results until a window before it closes, in a partition that is quiet or lags. That "+
-			"partition needs a record from %s or later. To close such windows by the clock, set Windows.Idle of %s. Records "+
-			"that lag by more are then late", s.Node.Label, timeText(s.Clock.due()), strings.Join(labels, " and "))
+// heldProblem returns the problem of a window that has long been held. Its results may have stopped for good, so that
+// is a wait for the alerts, and no mere warning.
+func (s *Schedule) heldProblem(now int64) (_ Problem, found bool) {
+	if s.Silent || !s.isHeld() {
+		s.heldSince = 0
+		return Problem{}, false
 	}
-	return ""
+	s.heldSince = cmp.Or(s.heldSince, now)
+	if now-s.heldSince < quietAfter {
+		return Problem{}, false
+	}
+	var labels []string
+	for _, n := range s.Clock.stageTask.task.layout.Plan.windowsBefore(s.Node) {
+		if n.Window.Idle == 0 {
+			labels = append(labels, n.Label)
+		}
+	}
+	text := fmt.Sprintf("%s sends no results until a window before it closes, in a partition that is quiet or lags. That "+
+		"partition needs a record from %s or later. To close such windows by the clock, set Windows.Idle of %s. Records "+
+		"that lag by more are then late", s.Node.Label, timeText(s.Clock.due()), strings.Join(labels, " and "))
+	return Problem{Kind: s.Node.Label, Since: s.heldSince, Text: text}, true
 }

@@ -133,7 +133,7 @@ func (in *Input) watch(now int64) {
 
 // Problem is something that keeps a task from sending results.
 type Problem struct {
-	Kind  string // the same for as long as the problem lasts; empty if it is returned only when a warning is due
+	Kind  string // the same for as long as the problem lasts
 	Text  string
 	Since int64 // zero if it may be intended, so that one warning is enough
 }
@@ -155,8 +155,8 @@ func (t *Task) Problems(now int64) (list []Problem) {
 
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
-			if text := s.heldWarning(now); text != "" {
-				list = append(list, Problem{Text: text})
+			if p, found := s.heldProblem(now); found {
+				list = append(list, p)
 			}
 
 			active := func(in *Input) bool {

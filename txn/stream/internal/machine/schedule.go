@@ -64,7 +64,7 @@ type Schedule struct {
 	fired   order.Latest // the timers that have fired, to count the records that come after them
 
 	dueAtStart int64 // DueUpTo when the task was built
-	warnAt     int64 // when to warn that it waits for an earlier window; zero if it does not wait
+	heldSince  int64 // since when it waits for an earlier window; zero if it does not
 }
 
 // wallDelay returns how long after its time a row is due by the wall clock.

@@ -181,8 +181,6 @@ func (w *worker) checkProblems(t *task, now int64) {
 
 	for _, p := range t.core.Problems(now) {
 		switch {
-		case p.Kind == "":
-			w.log.Warn("kafka streams: "+p.Text, "task", t.number)
 		case p.Since == 0:
 			w.warnOnce(t, p.Kind, p.Text)
 		default:
