@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -27,8 +27,8 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 	defer done()
 	ctx, cancel := context.WithTimeoutCause(ctx, cfg.APITimeout, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, cfg.APITimeout))
 	defer cancel()
-	backoff := machine.Backoff{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
-	random := machine.NewRand(rand.Uint64())
+	delays := backoff.Exponential{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
+	random := backoff.NewRand(rand.Uint64())
 	errs, left := make([]error, n), make([]int, n)
 	for i := range left {
 		left[i] = i
@@ -55,7 +55,7 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 		}
 		work.Waiting(errs[left[0]])
 		a.cl.RefreshMetadata() // the client's metadata may be old
-		if wait.Sleep(ctx, backoff.After(round, &random)) != nil {
+		if wait.Sleep(ctx, delays.After(round, &random)) != nil {
 			interrupted(context.Cause(ctx), left, errs, errs)
 			break
 		}

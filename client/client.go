@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -60,7 +61,7 @@ type Client struct {
 	connClasses atomic.Uint32 // number of connection classes created
 
 	randMu sync.Mutex
-	rand   machine.Rand
+	rand   backoff.Rand
 }
 
 // New creates a client. It does not connect until a call needs a broker. The error lists everything that is wrong with
@@ -97,7 +98,7 @@ func New(opts ...Option) (*Client, error) {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	c.rand = machine.NewRand(seed)
+	c.rand = backoff.NewRand(seed)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.meta.init(c)
 	c.telemetry.init(c)
@@ -288,12 +289,12 @@ func (c internalAPI) Throttle(broker int32, p core.Purpose, key wire.Key, d time
 }
 
 // retryBackoff is the back-off between the attempts of a request.
-func (c *Client) retryBackoff() machine.Backoff {
-	return machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
+func (c *Client) retryBackoff() backoff.Exponential {
+	return backoff.Exponential{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
 }
 
 // jittered returns the back-off after a number of failures, with jitter.
-func (c *Client) jittered(b machine.Backoff, failures int) time.Duration {
+func (c *Client) jittered(b backoff.Exponential, failures int) time.Duration {
 	c.randMu.Lock()
 	defer c.randMu.Unlock()
 	return b.After(failures, &c.rand)

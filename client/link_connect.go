@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -80,7 +80,7 @@ func (l *link) startDial(ctx context.Context, cancel context.CancelCauseFunc, fa
 	l.trouble.dialing = time.Now()
 	l.mu.Unlock()
 
-	setup := machine.Backoff{First: l.c.cfg.SetupTimeout, Most: l.c.cfg.SetupTimeoutMax}
+	setup := backoff.Exponential{First: l.c.cfg.SetupTimeout, Most: l.c.cfg.SetupTimeoutMax}
 	limit := setup.Exact(failures + 1)
 	run := func() {
 		ctx, cancel := context.WithTimeoutCause(ctx, limit,
@@ -133,7 +133,7 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 
 // backOff notes a failure and sets when to try again.
 func (l *link) backOff(now time.Time, err error) {
-	b := machine.Backoff{First: l.c.cfg.ReconnectBackoff, Most: l.c.cfg.ReconnectBackoffMax}
+	b := backoff.Exponential{First: l.c.cfg.ReconnectBackoff, Most: l.c.cfg.ReconnectBackoffMax}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.failures++

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
@@ -70,7 +71,7 @@ func (m *metadata) init(c *Client) {
 		Backoff:     c.retryBackoff(),
 		Rebootstrap: c.cfg.Rebootstrap,
 		Trigger:     c.cfg.RebootstrapTrigger,
-		Rand:        machine.NewRand(c.rand.Uint64()),
+		Rand:        backoff.NewRand(c.rand.Uint64()),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/otlp"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -38,7 +39,7 @@ const lastPushLimit = time.Second
 
 func (t *telemetry) init(c *Client) {
 	t.c, t.turn = c, make(chan struct{}, 1)
-	t.machine.Rand = machine.NewRand(c.rand.Uint64())
+	t.machine.Rand = backoff.NewRand(c.rand.Uint64())
 	t.totals = pushedTotals{began: time.Now(), at: time.Now()}
 }
 

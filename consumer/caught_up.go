@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -33,7 +33,7 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 	err := w.checkEnds(ctx)
 	done := c.source.caughtUp(&w.ends)
 	// Polling here keeps all cost out of the reading loops.
-	polls := clientmachine.Backoff{First: time.Millisecond, Most: 100 * time.Millisecond}
+	polls := backoff.Exponential{First: time.Millisecond, Most: 100 * time.Millisecond}
 	for round := 1; err == nil; round++ {
 		err = w.halted()
 		if err != nil || done() {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember/internal/former"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
@@ -109,13 +109,13 @@ func (m *Member) removeWithRetries() error {
 	defer free()
 
 	of := m.cl.Config()
-	backoff := clientmachine.Backoff{First: of.RetryBackoff, Most: of.RetryBackoffMax}
+	delays := backoff.Exponential{First: of.RetryBackoff, Most: of.RetryBackoffMax}
 	coordinator := former.Coordinator{Client: m.cl, Group: m.cfg.GroupID, Broker: m.Coordinator(), Class: class}
 	err := error(errcode.CoordinatorNotAvailable)
 	if coordinator.Broker >= 0 {
 		err = m.removeAt(ctx, coordinator)
 	}
-	for attempt := 1; err != nil && !seam.Final(err) && wait.Sleep(ctx, wait.Backoff(backoff, attempt, of.Seed)) == nil; attempt++ {
+	for attempt := 1; err != nil && !seam.Final(err) && wait.Sleep(ctx, wait.Backoff(delays, attempt, of.Seed)) == nil; attempt++ {
 		coordinator.Broker, err = seam.FindCoordinator(ctx, m.cl, client.GroupCoordinator, m.cfg.GroupID)
 		if err == nil {
 			err = m.removeAt(ctx, coordinator)

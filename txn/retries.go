@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
@@ -13,7 +13,7 @@ import (
 
 // commitUntilKnown is Commit, repeated while the outcome is unknown. Its error is of class OutcomeUnknown only if ctx or
 // the session has ended.
-func (tx *Tx) commitUntilKnown(ctx context.Context, rand *machine.Rand) error {
+func (tx *Tx) commitUntilKnown(ctx context.Context, rand *backoff.Rand) error {
 	for attempt := 1; ; attempt++ {
 		err := tx.Commit(ctx)
 		if Class(err) != OutcomeUnknown || ctx.Err() != nil || errors.Is(err, ErrFenced) {
@@ -24,10 +24,10 @@ func (tx *Tx) commitUntilKnown(ctx context.Context, rand *machine.Rand) error {
 }
 
 // backOff waits after consecutive failures. Jitter spreads out the sessions that one rebalance has aborted.
-func (s *Session) backOff(ctx context.Context, failures int, rand *machine.Rand) {
+func (s *Session) backOff(ctx context.Context, failures int, rand *backoff.Rand) {
 	cfg := s.cl.Config()
-	backoff := machine.Backoff{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
-	_ = wait.Sleep(ctx, backoff.After(failures, rand)) // the next attempt checks ctx
+	delays := backoff.Exponential{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
+	_ = wait.Sleep(ctx, delays.After(failures, rand)) // the next attempt checks ctx
 }
 
 // logAbort warns of an abort, unless the session has logged its cause already.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
@@ -53,7 +53,7 @@ type requestSizer interface {
 type aborts struct {
 	count int
 	work  *clientseam.Work
-	rand  clientmachine.Rand
+	rand  backoff.Rand
 }
 
 // These are the types of those interfaces.
@@ -183,7 +183,7 @@ func (t *transactor) abortsOf(group string) *aborts {
 	defer t.mu.Unlock()
 	if t.groups[group] == nil {
 		work := clientseam.Track(t.s.cl, transactionWait(t.s.ID()))
-		t.groups[group] = &aborts{work: work, rand: clientmachine.NewRand(rand.Uint64())}
+		t.groups[group] = &aborts{work: work, rand: backoff.NewRand(rand.Uint64())}
 	}
 	return t.groups[group]
 }

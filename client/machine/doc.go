@@ -5,6 +5,5 @@
 // on map order. The time and a random seed are passed in, and deadlines are returned. So a simulation can repeat a run
 // from its seed, and tests need not sleep.
 //
-// Each machine has one driver in package client, which calls it under a lock or from one goroutine. The package is
-// public so that simulations can use it. Programs use package client.
+// Each machine has one driver in package client, which calls it under a lock or from one goroutine.
 package machine

@@ -5,23 +5,13 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
-
-// Waits double up to the most; the same seed varies them in the same way.
-func ExampleBackoff() {
-	b := machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}
-	for failures := range 6 {
-		fmt.Print(b.Exact(failures), " ")
-	}
-	one, two := machine.NewRand(1), machine.NewRand(1)
-	fmt.Println(b.After(3, &one) == b.After(3, &two))
-	// Output: 100ms 100ms 200ms 400ms 800ms 1s true
-}
 
 // Wishes for metadata are one wish, and attempts keep their distance.
 func ExampleRefresh() {
 	now := time.Unix(1000, 0)
-	r := machine.Refresh{MaxAge: 5 * time.Minute, Backoff: machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}}
+	r := machine.Refresh{MaxAge: 5 * time.Minute, Backoff: backoff.Exponential{First: 100 * time.Millisecond, Most: time.Second}}
 	r.Want()
 	r.Want()
 	fmt.Println(r.IsDue(now))

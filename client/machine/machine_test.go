@@ -1,13 +1,13 @@
 package machine_test
 
 import (
-	"math"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -15,58 +15,6 @@ import (
 var t0 = time.Unix(1_700_000_000, 0)
 
 func at(d time.Duration) time.Time { return t0.Add(d) }
-
-func TestBackoffDoublesWithinJitterAndEndsAtMost(t *testing.T) {
-	b := machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}
-	r := machine.NewRand(7)
-	for failures, exact := range []time.Duration{0, 100, 200, 400, 800, 1000, 1000} {
-		exact *= time.Millisecond
-		if failures > 0 {
-			require.Equal(t, exact, b.Exact(failures))
-		}
-		for range 100 {
-			d := b.After(failures, &r)
-			require.GreaterOrEqual(t, d, exact*8/10)
-			require.LessOrEqual(t, d, min(exact*12/10, time.Second))
-		}
-	}
-	require.Zero(t, machine.Backoff{}.After(5, &r))
-}
-
-func TestBackoffWithoutALimitDoesNotOverflow(t *testing.T) {
-	b := machine.Backoff{First: 100 * time.Millisecond, Most: math.MaxInt64}
-	r := machine.NewRand(7)
-	for failures := 2; failures < 200; failures++ {
-		require.GreaterOrEqual(t, b.Exact(failures), b.Exact(failures-1), "failure %d", failures)
-		require.GreaterOrEqual(t, b.After(failures, &r), b.Exact(failures)/4*3, "failure %d", failures)
-	}
-	require.Equal(t, b.Most, b.Exact(math.MaxInt))
-}
-
-func TestBackoffWithOddSettings(t *testing.T) {
-	for b, want := range map[machine.Backoff]time.Duration{
-		{}:                                       0,
-		{Most: time.Second}:                      0,
-		{First: -time.Second, Most: time.Second}: 0,
-		{First: time.Second}:                     time.Second,
-		{First: time.Second, Most: -time.Second}: time.Second,
-	} {
-		for _, failures := range []int{math.MinInt, 0, 1, 2, 64, 65, math.MaxInt} {
-			require.Equal(t, want, b.Exact(failures), "%+v after %d failures", b, failures)
-		}
-	}
-}
-
-func TestRandRepeatsFromItsSeed(t *testing.T) {
-	a := machine.NewRand(42)
-	b := a
-	for range 100 {
-		require.Equal(t, a.Uint64(), b.Uint64())
-		n := a.Intn(10)
-		require.Equal(t, n, b.Intn(10))
-		require.Less(t, n, 10)
-	}
-}
 
 func TestInflightAnswersInOrder(t *testing.T) {
 	var f machine.Inflight[string]
@@ -145,7 +93,7 @@ func TestFrameMemoryFollowsWhatArrives(t *testing.T) {
 }
 
 func TestRefreshCoalescesAndBacksOff(t *testing.T) {
-	r := machine.Refresh{MaxAge: 5 * time.Minute, Backoff: machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}, Rand: machine.NewRand(1)}
+	r := machine.Refresh{MaxAge: 5 * time.Minute, Backoff: backoff.Exponential{First: 100 * time.Millisecond, Most: time.Second}, Rand: backoff.NewRand(1)}
 	require.True(t, r.Due().IsZero(), "nobody asked")
 	require.False(t, r.IsDue(t0))
 	r.Want()
@@ -176,7 +124,7 @@ func TestRefreshCoalescesAndBacksOff(t *testing.T) {
 }
 
 func TestRefreshStartsOverAfterTheTrigger(t *testing.T) {
-	r := machine.Refresh{MaxAge: time.Minute, Backoff: machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}, Rebootstrap: true, Trigger: 10 * time.Second}
+	r := machine.Refresh{MaxAge: time.Minute, Backoff: backoff.Exponential{First: 100 * time.Millisecond, Most: time.Second}, Rebootstrap: true, Trigger: 10 * time.Second}
 	now, rounds := t0, 0
 	for r.Want(); !r.StartOver(now); rounds++ {
 		now = maxTime(now, r.Due())
@@ -201,7 +149,7 @@ func maxTime(a, b time.Time) time.Time {
 }
 
 func TestCandidatesAskTheConnectedFirstAndSeedsLast(t *testing.T) {
-	r := machine.NewRand(3)
+	r := backoff.NewRand(3)
 	got := machine.Brokers{Known: []int32{1, 2, 3}, Connected: []int32{2}, Seeds: []int32{-1}}.Candidates(true, false, &r)
 	require.EqualValues(t, 2, got[0])
 	require.ElementsMatch(t, []int32{1, 3}, got[1:3])
@@ -212,7 +160,7 @@ func TestCandidatesAskTheConnectedFirstAndSeedsLast(t *testing.T) {
 }
 
 func TestDoubtsAskAnotherBrokerOverFewConnections(t *testing.T) {
-	r := machine.NewRand(3)
+	r := backoff.NewRand(3)
 	b := machine.Brokers{Known: []int32{1, 2, 3}, Connected: []int32{1, 9}, Silent: []int32{2}, Doubted: []int32{1}}
 	require.Equal(t, []int32{3, 1, 9, 2}, b.Candidates(false, false, &r))
 	b = machine.Brokers{Known: []int32{1, 2, 3, 4, 5, 6}, Connected: []int32{1, 2, 3}, Doubted: []int32{1}}

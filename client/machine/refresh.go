@@ -3,6 +3,8 @@ package machine
 import (
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // Refresh decides when to request metadata. Calls of Want are coalesced: at most one attempt is in progress. Attempts
@@ -11,13 +13,13 @@ import (
 //	idle  --Want, WantNew, age-->  due  --Started-->  in flight  --Succeeded, Failed-->  idle
 type Refresh struct {
 	MaxAge  time.Duration
-	Backoff Backoff
+	Backoff backoff.Exponential
 	// With Rebootstrap, the client goes back to the bootstrap servers after attempts have failed for Trigger
 	// (KIP-1102).
 	Rebootstrap bool
 	Trigger     time.Duration
 
-	Rand Rand
+	Rand backoff.Rand
 
 	wanted    bool
 	fresh     bool // wanted for new topics, so no back-off applies
@@ -165,7 +167,7 @@ const maxDoubtConnections = 3
 //
 // If a broker is Doubted, another one goes first. Silent brokers go last: a frozen broker still accepts connections, so
 // trying it would cost another timeout.
-func (b Brokers) Candidates(rebootstrap, seedsOnly bool, r *Rand) []int32 {
+func (b Brokers) Candidates(rebootstrap, seedsOnly bool, r *backoff.Rand) []int32 {
 	var out []int32
 	add := func(ids []int32) { out = append(out, without(shuffled(ids, r), out)...) }
 	if !seedsOnly {
@@ -194,7 +196,7 @@ func without(ids, some []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(some, id) })
 }
 
-func shuffled(ids []int32, r *Rand) []int32 {
+func shuffled(ids []int32, r *backoff.Rand) []int32 {
 	ids = slices.Clone(ids)
 	for i := len(ids) - 1; i > 0; i-- {
 		j := r.Intn(i + 1)

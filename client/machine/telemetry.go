@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -18,7 +19,7 @@ import (
 //
 // A non-retriable error stops it.
 type Telemetry struct {
-	Rand Rand
+	Rand backoff.Rand
 
 	subscription message.GetTelemetrySubscriptionsResponse // the latest one; it has the client instance id
 	pushing      bool                                      // the next request is a push

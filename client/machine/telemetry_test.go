@@ -7,13 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 func TestTelemetryAsksAndPushes(t *testing.T) {
 	start := time.Unix(1_000_000, 0)
-	now, m := start, Telemetry{Rand: NewRand(1)}
+	now, m := start, Telemetry{Rand: backoff.NewRand(1)}
 	next := func() time.Duration {
 		require.False(t, m.Due().IsZero())
 		d := m.Due().Sub(now)

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/client/serde/internal/cache"
 )
@@ -162,9 +162,9 @@ func (r *Registry) register(ctx context.Context, subject string, s Schema, query
 // awaitVersion looks up a schema that was just registered, until a node has it or the Timeout is over.
 func (r *Registry) awaitVersion(ctx context.Context, s stored, query string) (stored, error) {
 	began := time.Now()
-	backoff := machine.Backoff{First: 50 * time.Millisecond, Most: time.Second}
+	delays := backoff.Exponential{First: 50 * time.Millisecond, Most: time.Second}
 	for failures := 1; ; failures++ {
-		if err := wait.Sleep(ctx, wait.Backoff(backoff, failures, 0)); err != nil {
+		if err := wait.Sleep(ctx, wait.Backoff(delays, failures, 0)); err != nil {
 			return stored{}, err
 		}
 		found, err := r.lookup(ctx, s.Subject, s.Schema, query)

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
@@ -47,13 +47,13 @@ func (r *Registry) Request(ctx context.Context, method, path string, body, respo
 		}
 	}
 	began := time.Now()
-	backoff := machine.Backoff{First: min(r.backoff, r.backoffMax), Most: r.backoffMax}
+	delays := backoff.Exponential{First: min(r.backoff, r.backoffMax), Most: r.backoffMax}
 	for retry := 0; ; retry++ {
 		failed := r.tryEndpoints(ctx, method, path, payload, response)
 		if failed == nil {
 			return nil
 		}
-		pause := max(wait.Backoff(backoff, retry+1, 0), r.shortestPause())
+		pause := max(wait.Backoff(delays, retry+1, 0), r.shortestPause())
 		if !failed.retriable() || retry == r.retries || pause >= r.timeout-time.Since(began) {
 			return failed
 		}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // Fetching from followers (KIP-392). A leader redirects a fetch to the replica in the consumer's rack, and sends no
@@ -36,8 +36,8 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 // avoidReplica goes back to the leader, because the preferred replica has failed.
 func (f *Fetcher) avoidReplica(p *partition, now time.Time, eff *Effects) {
 	p.replicaFailures++
-	backoff := machine.Backoff{First: min(firstReplicaBackoff, f.cfg.ReplicaExpiry), Most: f.cfg.ReplicaExpiry}
-	p.leaderOnlyUntil = now.Add(backoff.Exact(p.replicaFailures))
+	delays := backoff.Exponential{First: min(firstReplicaBackoff, f.cfg.ReplicaExpiry), Most: f.cfg.ReplicaExpiry}
+	p.leaderOnlyUntil = now.Add(delays.Exact(p.replicaFailures))
 	p.dropPreferred(eff)
 }
 

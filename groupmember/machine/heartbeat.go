@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -54,7 +54,7 @@ func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, id
 		return interval
 	}
 	p.idle++
-	return machine.Backoff{First: firstIdleInterval, Most: interval}.Exact(p.idle)
+	return backoff.Exponential{First: firstIdleInterval, Most: interval}.Exact(p.idle)
 }
 
 // Sooner shortens the wait that Answered has returned, so that the member learns of a change soon. now is when the
@@ -75,20 +75,20 @@ func (p *Pulse) Deadline(now time.Time) time.Time {
 // fail too.
 func (p *Pulse) Failed(now time.Time, err error, final bool) (Verdict, time.Duration) {
 	p.failures++
-	backoff := machine.Backoff{First: min(p.RetryBackoff, p.RetryBackoffMax), Most: p.RetryBackoffMax}.Exact(p.failures)
+	delay := backoff.Exponential{First: min(p.RetryBackoff, p.RetryBackoffMax), Most: p.RetryBackoffMax}.Exact(p.failures)
 	left := p.Deadline(now).Sub(now)
 	switch {
 	case left <= 0, errors.Is(err, errcode.UnknownMemberId), errors.Is(err, errcode.FencedMemberEpoch),
 		errors.Is(err, errcode.GroupIdNotFound) && p.Epoch > 0:
 		p.Epoch, p.Unsure = 0, true
-		return JoinAgain, backoff
+		return JoinAgain, delay
 	case errors.Is(err, errcode.UnreleasedInstanceId) && p.Unsure: // the member's own last session may still hold the id
 	case final:
 		return GiveUp, 0
 	}
 	var code errcode.Code
 	p.Unsure = p.Unsure || p.Epoch > 0 || !errors.As(err, &code)
-	return BeatAgain, min(backoff, left)
+	return BeatAgain, min(delay, left)
 }
 
 // Hint says what to do about a code that ends a member. It may be empty.

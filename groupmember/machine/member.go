@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // Config holds the settings of a Member. Package groupmember fills it from its own Config.
@@ -72,8 +72,8 @@ type rules interface {
 type Member struct {
 	cfg     Config
 	rules   rules
-	backoff machine.Backoff
-	rand    machine.Rand
+	backoff backoff.Exponential
+	rand    backoff.Rand
 
 	state  State
 	reason string // of the next transition
@@ -109,7 +109,7 @@ type Member struct {
 // New makes a member that does nothing before Started.
 func New(cfg Config) *Member {
 	m := &Member{
-		cfg: cfg, backoff: machine.Backoff{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}, rand: machine.NewRand(cfg.Seed),
+		cfg: cfg, backoff: backoff.Exponential{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}, rand: backoff.NewRand(cfg.Seed),
 		coordinator: -1, topics: slices.Clone(cfg.Topics), regex: cfg.Regex,
 	}
 	if cfg.Protocol == Classic {

@@ -5,19 +5,19 @@ import (
 	"slices"
 	"time"
 
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // backoff is the pause before attempt number failures+1: retry.backoff.ms
 // doubled each time up to retry.backoff.max.ms, 20 % more or less (KIP-580).
 func (m *Machine) backoff(failures int) time.Duration {
 	// The jitter may exceed the limit. Otherwise a limited number of retries would be used up sooner.
-	return clientmachine.Backoff{First: m.exactBackoff(failures), Most: math.MaxInt64}.After(1, &m.rand)
+	return backoff.Exponential{First: m.exactBackoff(failures), Most: math.MaxInt64}.After(1, &m.rand)
 }
 
 func (m *Machine) exactBackoff(failures int) time.Duration {
 	most := m.cfg.RetryBackoffMax
-	return clientmachine.Backoff{First: min(m.cfg.RetryBackoff, most), Most: most}.Exact(failures)
+	return backoff.Exponential{First: min(m.cfg.RetryBackoff, most), Most: most}.Exact(failures)
 }
 
 // retryAt returns when a partition of the broker is due again after that many failures. It joins a retry that is planned

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // Config has the settings that the machine needs. Package producer validates them.
@@ -41,7 +41,7 @@ type Config struct {
 // Machine is the state machine of one producer. Only one goroutine may use it at a time.
 type Machine struct {
 	cfg  Config
-	rand clientmachine.Rand
+	rand backoff.Rand
 
 	brokers []*broker // in order of first use, so that results do not depend on map order
 	// leaderless is a placeholder broker for partitions without a leader. It sends nothing, but lets their batches
@@ -70,7 +70,7 @@ type Machine struct {
 // New returns a machine. It learns of brokers and partitions from LeaderChanged events.
 func New(cfg Config) *Machine {
 	m := &Machine{cfg: cfg, producerID: -1, epoch: -1, expireAt: never, refreshAt: never}
-	m.rand = clientmachine.NewRand(cfg.Seed)
+	m.rand = backoff.NewRand(cfg.Seed)
 	m.leaderless = &broker{machine: m, id: -1, wakeAt: never}
 	return m
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
 )
@@ -64,7 +64,7 @@ func (j *Journal) shutDown(ctx context.Context) error {
 }
 
 // polls are the intervals at which a closing journal looks at its calls and rows.
-var polls = machine.Backoff{First: time.Millisecond, Most: sending.MaxPoll}
+var polls = backoff.Exponential{First: time.Millisecond, Most: sending.MaxPoll}
 
 // drain waits until no call runs, and the rows of this process are gone. It gives up on a database that keeps failing,
 // which the program may have closed.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
@@ -38,7 +38,7 @@ func within(ctx context.Context, limit time.Duration, f func(context.Context) er
 // persist calls f in a transaction, with twice the time in each round. That time counts only on a connection that has
 // just responded, so it does not grow during an outage.
 func persist(ctx context.Context, db driver.Pool, limit time.Duration, f func(context.Context, driver.Tx) error) error {
-	limits := machine.Backoff{First: limit, Most: math.MaxInt64 / 4}
+	limits := backoff.Exponential{First: limit, Most: math.MaxInt64 / 4}
 	for round := 2; ; round++ {
 		tx, err := beginOnAny(ctx, db, limit)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
@@ -22,7 +22,7 @@ const (
 
 // backoff returns the wait after failures in a row. Its jitter separates processes whose transactions conflict.
 func (j *Journal) backoff(failures int) time.Duration {
-	return wait.Backoff(machine.Backoff{First: minPause, Most: maxPause}, failures, j.cfg.seed)
+	return wait.Backoff(backoff.Exponential{First: minPause, Most: maxPause}, failures, j.cfg.seed)
 }
 
 // newHolder returns this process's host and pid, for Health, and a random text.

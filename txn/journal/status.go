@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // status is how sending goes, as this process knows it.
@@ -71,7 +71,7 @@ func (s *status) setHeld(err error) {
 func (s *status) mayTake(now time.Time, lease time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return now.Sub(s.left) >= machine.Backoff{First: 3 * lease, Most: 24 * lease}.Exact(max(s.vain, 1))
+	return now.Sub(s.left) >= backoff.Exponential{First: 3 * lease, Most: 24 * lease}.Exact(max(s.vain, 1))
 }
 
 // stalled reports whether the sender has made no progress for long, and whether it has met an error meanwhile.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
@@ -49,7 +49,7 @@ func (l session) learn(ctx context.Context, units []sending.Unit, waiting func(e
 		if time.Since(began) > newTopicPatience {
 			waiting(cmp.Or(l.k.trouble(), fmt.Errorf("topic %q: %w", topics[at], errcode.LeaderNotAvailable)))
 		}
-		if err := wait.Sleep(ctx, machine.Backoff{First: time.Millisecond, Most: topicPoll}.Exact(round)); err != nil {
+		if err := wait.Sleep(ctx, backoff.Exponential{First: time.Millisecond, Most: topicPoll}.Exact(round)); err != nil {
 			return err
 		}
 	}

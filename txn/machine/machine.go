@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -22,7 +22,7 @@ type Config struct {
 // Machine decides for one session. It belongs to one goroutine at a time.
 type Machine struct {
 	cfg  Config
-	rand clientmachine.Rand
+	rand backoff.Rand
 
 	state State
 	err   *Error // why it is Over
@@ -71,7 +71,7 @@ type transaction struct {
 
 // New returns a machine that waits for Started.
 func New(cfg Config) *Machine {
-	m := &Machine{cfg: cfg, rand: clientmachine.NewRand(cfg.Seed), producerID: -1, epoch: -1}
+	m := &Machine{cfg: cfg, rand: backoff.NewRand(cfg.Seed), producerID: -1, epoch: -1}
 	m.txn = slot{who: Coordinator{client.TransactionCoordinator, cfg.ID}, broker: -1}
 	m.group = slot{broker: -1}
 	return m

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -32,9 +32,9 @@ const soonFirst = 5 * time.Millisecond
 // backOff counts a failure, and starts the backoff before the next attempt.
 func (m *Machine) backOff(now time.Time, s *slot, v action) {
 	s.failures++
-	b := clientmachine.Backoff{First: m.cfg.RetryBackoff, Most: m.cfg.RetryBackoffMax}
+	b := backoff.Exponential{First: m.cfg.RetryBackoff, Most: m.cfg.RetryBackoffMax}
 	if v == retrySoon {
-		b = clientmachine.Backoff{First: min(soonFirst, m.cfg.RetryBackoff), Most: m.cfg.RetryBackoff}
+		b = backoff.Exponential{First: min(soonFirst, m.cfg.RetryBackoff), Most: m.cfg.RetryBackoff}
 	}
 	s.retryAt = now.Add(b.After(s.failures, &m.rand))
 }

@@ -16,8 +16,8 @@ import (
 	"unicode"
 
 	"github.com/ottla-kafka/ottla/client/internal/jwt"
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
@@ -35,7 +35,7 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 		TLSClientConfig: p.TLS.Clone(), TLSHandshakeTimeout: connect, ResponseHeaderTimeout: read, DisableKeepAlives: true, ForceAttemptHTTP2: true}
 	client := &http.Client{Transport: transport, Timeout: connect + read, CheckRedirect: checkRedirect}
 	began := time.Now()
-	backoff := machine.Backoff{First: first, Most: most}
+	delays := backoff.Exponential{First: first, Most: most}
 	attempts := 0
 	for round := 1; ; round++ {
 		_, err := p.pause.left(time.Now())
@@ -49,7 +49,7 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 				return t, nil
 			}
 		}
-		next := backoff.Exact(round) // with shorter waits, the last attempt would come earlier
+		next := delays.Exact(round) // with shorter waits, the last attempt would come earlier
 		if left, paused := p.pause.left(time.Now()); paused != nil {
 			next, err = max(next, left), paused
 		}

@@ -12,14 +12,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 var errEnded = errors.New("ended by the test")
 
 func TestJitterShortensAWaitByAtMostAFifth(t *testing.T) {
-	for _, b := range []machine.Backoff{
+	for _, b := range []backoff.Exponential{
 		{First: 100 * time.Millisecond, Most: time.Second},
 		{First: time.Nanosecond, Most: math.MaxInt64},
 		{First: time.Second, Most: -time.Second},
@@ -40,7 +40,7 @@ func TestJitterShortensAWaitByAtMostAFifth(t *testing.T) {
 func TestOnlyASeedRepeatsTheJitter(t *testing.T) {
 	waits := func(seed uint64) (all []time.Duration) {
 		for failures := range 8 {
-			all = append(all, wait.Backoff(machine.Backoff{First: time.Hour}, failures, seed))
+			all = append(all, wait.Backoff(backoff.Exponential{First: time.Hour}, failures, seed))
 		}
 		return all
 	}

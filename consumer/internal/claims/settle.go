@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/groups"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -68,7 +68,7 @@ func (g *Group) awaitSettled(after time.Duration) {
 	wanted := func() bool { return after == 0 || g.countClaims() == 0 }
 	for began := time.Now(); time.Since(began) < after && wanted() && wait.Sleep(g.ctx, after/20) == nil; {
 	}
-	pauses := clientmachine.Backoff{First: 250 * time.Millisecond, Most: 2 * time.Second}
+	pauses := backoff.Exponential{First: 250 * time.Millisecond, Most: 2 * time.Second}
 	var first int32 // the epoch that the others have to reach; members that come and go must not put the end off
 	for round := 1; wanted() && g.current().Generation().ID >= 0; round++ {
 		now := share{g.current().Generation(), g.countClaims()}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -89,7 +89,7 @@ func (s *session) maxBytes() int32 {
 func (s *session) maxWait(hasAcks bool) time.Duration {
 	most := min(s.c.cfg.MaxWait, s.c.lock/10)
 	if hasAcks || slices.ContainsFunc(s.parts, func(p *partition) bool { return p.Len() > 0 }) {
-		return clientmachine.Backoff{First: min(time.Millisecond, most), Most: most}.Exact(s.empty + 1)
+		return backoff.Exponential{First: min(time.Millisecond, most), Most: most}.Exact(s.empty + 1)
 	}
 	return most
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -207,8 +207,8 @@ func (s *session) backOff(tp client.TopicPartition, err error) {
 	}
 
 	s.failures++
-	backoff := clientmachine.Backoff{First: of.RetryBackoff, Most: of.RetryBackoffMax}
-	s.rest = time.Now().Add(wait.Backoff(backoff, s.failures, of.Seed))
+	delays := backoff.Exponential{First: of.RetryBackoff, Most: of.RetryBackoffMax}
+	s.rest = time.Now().Add(wait.Backoff(delays, s.failures, of.Seed))
 	seam.MeterOf(c.cfg.Client).FetchErrors.Add(1)
 	c.cfg.Note(machine.NoticeRetrying, tp, "share group "+c.cfg.Group, err)
 	c.cfg.Client.RefreshMetadata() // the leader may have moved

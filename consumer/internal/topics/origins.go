@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -291,12 +291,12 @@ func (o *Origins) sendNext(gather time.Duration) {
 // wait are then skipped, so it lasts at most a second.
 func StartBackoff(cl *client.Client, relative bool, failures int) time.Duration {
 	cfg := cl.Config()
-	backoff := clientmachine.Backoff{
+	delays := backoff.Exponential{
 		First: cmp.Or(cfg.RetryBackoff, time.Millisecond),
 		Most:  max(cfg.RetryBackoffMax, time.Second),
 	}
 	if relative {
-		backoff = clientmachine.Backoff{First: min(backoff.First, time.Second), Most: time.Second}
+		delays = backoff.Exponential{First: min(delays.First, time.Second), Most: time.Second}
 	}
-	return wait.Backoff(backoff, failures, cfg.Seed)
+	return wait.Backoff(delays, failures, cfg.Seed)
 }

@@ -14,7 +14,7 @@ import (
 // pure reports whether a package may only decide, and do no I/O.
 func pure(dir string) bool {
 	others := []string{"client/internal/liveness", "consumer/internal/dispatch", "consumer/internal/commits",
-		"consumer/internal/memory", "consumer/internal/ledger", "txn/internal/turns"}
+		"consumer/internal/memory", "consumer/internal/ledger", "txn/internal/turns", "client/seam/backoff"}
 	return path.Base(dir) == "machine" || slices.Contains(others, dir)
 }
 

@@ -36,7 +36,7 @@ func TestNoWaitIsDoubledByHand(t *testing.T) {
 			key := file.path + ": " + expr
 			seen[key] = true
 			if otherDoublings[key] == "" {
-				t.Errorf("%s is doubled by hand: use a Backoff of client/machine or fakebroker/internal/wait", key)
+				t.Errorf("%s is doubled by hand: use client/seam/backoff or fakebroker/internal/wait", key)
 			}
 		}
 	}

@@ -10,14 +10,14 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // retryBackoff spaces the lookups of the topic, and the attempts to restore it.
-var retryBackoff = machine.Backoff{First: 50 * time.Millisecond, Most: 5 * time.Second}
+var retryBackoff = backoff.Exponential{First: 50 * time.Millisecond, Most: 5 * time.Second}
 
 // lastLookTimeout is how long Close waits to learn whether the topic exists. The cluster may have stopped.
 const lastLookTimeout = 200 * time.Millisecond

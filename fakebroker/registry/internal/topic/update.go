@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 	"github.com/ottla-kafka/ottla/producer"
@@ -116,7 +116,7 @@ func (l *Log) take(ctx context.Context) error {
 	for {
 		if l.losses > 0 {
 			first := min(max(l.took, time.Millisecond), maxPause)
-			pause := machine.Backoff{First: first, Most: maxPause}.Exact(min(l.losses, 10) + 1)
+			pause := backoff.Exponential{First: first, Most: maxPause}.Exact(min(l.losses, 10) + 1)
 			// The jitter is wide, because one registry must finish its write before the other fences it again.
 			if err := wait.Sleep(ctx, pause/2+rand.N(pause)); err != nil {
 				return err

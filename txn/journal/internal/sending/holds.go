@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 )
 
 // A unit that Kafka rejects is held, and so is each later one that shares a key with a held unit. Ordinary reads skip
@@ -21,7 +21,7 @@ const (
 func isCause(reason string) bool { return reason != "" && reason != Behind && reason != Suspect }
 
 // sweeps begin early, because a topic that its first use creates is there soon.
-var sweeps = machine.Backoff{First: 100 * time.Millisecond, Most: time.Second}
+var sweeps = backoff.Exponential{First: 100 * time.Millisecond, Most: time.Second}
 
 const (
 	// The pause after a sweep grows with what it has read in vain, so that sweeps take about a tenth of the time.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -350,8 +350,8 @@ func (w *worker) abort(cause error) {
 		w.warn(0, "a transaction was aborted, and its work is done again", "error", cause)
 	}
 	w.aborts++
-	backoff := clientmachine.Backoff{First: 50 * time.Millisecond, Most: 5 * time.Second}
-	w.pausedUntil = clock() + wait.Backoff(backoff, w.aborts, w.cl.Config().Seed).Milliseconds()
+	delays := backoff.Exponential{First: 50 * time.Millisecond, Most: 5 * time.Second}
+	w.pausedUntil = clock() + wait.Backoff(delays, w.aborts, w.cl.Config().Seed).Milliseconds()
 	w.rollBack(txn.Class(cause) != txn.Abortable)
 }
 

@@ -1,4 +1,5 @@
-package machine
+// Package backoff computes the waits between attempts. It is pure, so state machines can use it. Applications do not.
+package backoff
 
 import (
 	"math"
@@ -26,19 +27,19 @@ func (r *Rand) Float64() float64 { return float64(r.Uint64()>>11) / (1 << 53) }
 // Intn draws from [0, n). It panics unless n is positive.
 func (r *Rand) Intn(n int) int {
 	if n <= 0 {
-		panic("machine: Intn of a number below one")
+		panic("backoff: Intn of a number below one")
 	}
 	return int(r.Uint64() % uint64(n))
 }
 
-// Backoff is Kafka's exponential back-off (KIP-580). The first wait is First, and each further one is twice as long, up
+// Exponential is Kafka's exponential back-off (KIP-580). The first wait is First, and each further one is twice as long, up
 // to Most. A jitter of 20 % keeps clients from retrying at the same moment.
-type Backoff struct{ First, Most time.Duration }
+type Exponential struct{ First, Most time.Duration }
 
 const jitter = 0.2
 
 // After returns the wait after a number of failures, with jitter. It is zero without failures.
-func (b Backoff) After(failures int, r *Rand) time.Duration {
+func (b Exponential) After(failures int, r *Rand) time.Duration {
 	if failures <= 0 || b.First <= 0 {
 		return 0
 	}
@@ -52,7 +53,7 @@ func (b Backoff) After(failures int, r *Rand) time.Duration {
 
 // Exact is the wait after so many failures without jitter. It is First for one failure or fewer, and also if Most is
 // below First. It is never negative.
-func (b Backoff) Exact(failures int) time.Duration {
+func (b Exponential) Exact(failures int) time.Duration {
 	if b.First <= 0 {
 		return 0
 	}
