@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/client/seam/backoff"
 	"github.com/ottla-kafka/ottla/wire"

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/fresh"
 	"github.com/ottla-kafka/ottla/client/internal/liveness"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/client/internal/window"
-	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 // conn is a connection that has negotiated API versions and authenticated. The link's goroutine writes to it, and a

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
 

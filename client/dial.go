@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
 

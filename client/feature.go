@@ -1,6 +1,6 @@
 package client
 
-import "github.com/ottla-kafka/ottla/client/machine"
+import "github.com/ottla-kafka/ottla/client/internal/machine"
 
 // Feature returns the level of a feature of the cluster, such as "transaction.version" (KIP-584). Level 0 means that
 // the feature is off or unknown. The epoch increases whenever any feature changes. ok is false before the first

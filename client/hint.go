@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )

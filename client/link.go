@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/client/internal/window"
-	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 type linkKey struct {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/internal/machine"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 

@@ -7,7 +7,7 @@ import (
 	"iter"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 var errNoDeliveries = errors.New("consumer: Deliveries and Confirm need a group: set Group or ShareGroup")

@@ -8,8 +8,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // deliveryTracker is a claim as Deliveries sees it. A record is done when it is accepted or rejected. In its work, an

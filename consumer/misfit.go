@@ -8,8 +8,8 @@ import (
 	"sort"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // This file holds back the partition of a record whose schema does not fit the program; see retry.IsMisfit. Run keeps

@@ -12,8 +12,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // A pump takes records from the fetch reader, and adds them to a buffer for each claim. Its sink hands them out from

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // ownLetters returns a function that reports whether Run or a pipe reads a topic of its own letters by accident. The

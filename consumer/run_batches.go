@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // RunBatches is like [Consumer.Run], but for handlers that process many records at once, such as one INSERT into a

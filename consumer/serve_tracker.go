@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // server is the state of one call of Serve. It is the sink of its pump, and has one goroutine for each claim.

@@ -3,9 +3,9 @@ package consumer
 import (
 	"context"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // A source is where a consumer gets its partitions from. New chooses one: ungrouped, following, grouped or shared. Its

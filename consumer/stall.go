@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // StallAction says what happens when a record takes longer than [MaxPollInterval].

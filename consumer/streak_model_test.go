@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // streakModel drives a streak.Work at random, beside a model that has only a key and a state for each record. A record

@@ -3,7 +3,7 @@ package consumer
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // Where is a position in a partition: [Earliest], [Latest], an offset or a time. Use it with [From], [AssignAt] and

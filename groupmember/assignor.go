@@ -2,7 +2,7 @@ package groupmember
 
 import (
 	"github.com/ottla-kafka/ottla/groupmember/internal/assignor"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // Assignor distributes the partitions of topics over the members of a group. Only ProtocolClassic uses it: one member, the

@@ -3,7 +3,7 @@ package groupmember
 import (
 	"context"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // claim is one period in which this member owns a partition.

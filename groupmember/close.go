@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // Close ends the member. It gives up all partitions, waits for work and commits on them to finish, and leaves the group, so that

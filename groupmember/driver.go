@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // step passes an event to the machine. Contexts of revoked or lost partitions end before it returns. Other goroutines

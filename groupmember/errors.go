@@ -3,7 +3,7 @@ package groupmember
 import (
 	"errors"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // The errors of calls, and the causes (context.Cause) with which the contexts of partitions and members end.

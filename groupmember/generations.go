@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // Lifetime has the partitions that a rebalance brought. Generations yields it.

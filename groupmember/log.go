@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // report logs what a step did to the membership: assignments and revocations at level Info, losses at level Warn. A

@@ -3,7 +3,7 @@ package groupmember
 import (
 	"sync/atomic"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // State is what a member is doing, in one word for logs and status pages: Stable, Unknown, FindingCoordinator, Joining,

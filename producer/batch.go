@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // errAbandoned is why records failed after Abandon.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // Every error for a record matches [ErrNotWritten] or [ErrOutcomeUnknown]. Most also match one of the other errors

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // Flush sends all buffered records immediately. It waits until each record has been acknowledged or has failed, and its

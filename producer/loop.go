@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // loop drives the state machine. Other goroutines put work into its inbox.

@@ -3,7 +3,7 @@ package producer
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // failRecords carries out a partial result, and returns the event for the machine's next step. now is the time of the

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 

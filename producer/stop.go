@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // StopOnFailure stops the producer at the first record that fails, whatever the cause. Each partition then contains the

@@ -2,7 +2,7 @@ package producer
 
 import (
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 )
 
 // A topic may be deleted and created again between two metadata refreshes. The producer keeps this state by topic name,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 )
 
 // Close ends the session. It aborts an open transaction. If a commit is in progress, Close waits for the broker's

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 	"github.com/ottla-kafka/ottla/txn/internal/turns"
-	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
 // beginInTurn begins a transaction when the queue chooses this call. Only the call that has the turn watches the

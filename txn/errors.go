@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 

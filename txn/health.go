@@ -8,7 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 )
 
 // A session that has ended blocks work only while the program still calls it. The program may instead have made a new

@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/txn/internal/hooks"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/groupmember"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 )
 
 // The offset of a quiet partition must be committed again, or it expires. A loop with Session.Consume begins no

@@ -13,8 +13,8 @@ import (
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer/seam"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 	"github.com/ottla-kafka/ottla/txn/internal/turns"
-	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
 // Session is a transactional producer. A transactional id has only one session at a time: a new session fences the

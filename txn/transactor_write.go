@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
-	producermachine "github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -204,7 +203,7 @@ func (r *trialResults) take() (accepted map[int]bool, named map[int]error) {
 
 // namesRecord reports whether the error of a record's callback is a rejection of that very record.
 func namesRecord(err error) bool {
-	if errors.As(err, new(*Error)) || errors.As(err, new(*producermachine.DoomedError)) { // both have another record's code
+	if errors.As(err, new(*Error)) || errors.As(err, new(*seam.DoomedError)) { // both have another record's code
 		return false
 	}
 	if named, found := errors.AsType[*producer.RecordError](err); found {

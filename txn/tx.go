@@ -12,7 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/seam"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	"github.com/ottla-kafka/ottla/txn/internal/machine"
 )
 
 // Tx is one transaction. Its methods may be called from any goroutine. Once it is committed or aborted, it

@@ -7,9 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
-	"github.com/ottla-kafka/ottla/groupmember/internal/assignor"
 	"github.com/ottla-kafka/ottla/groupmember/internal/hooks"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
 // Owned marks a member as owned by a consumer. The client then closes only the consumer, which closes the member.
@@ -66,11 +64,3 @@ func SendingOffsets(g groupmember.Generation, group string,
 	}
 	return func() {}
 }
-
-// Kafka's assignors, as package machine takes them.
-var (
-	Range             machine.Assignor = assignor.Range{}
-	RoundRobin        machine.Assignor = assignor.RoundRobin{}
-	Sticky            machine.Assignor = assignor.Sticky{}
-	CooperativeSticky machine.Assignor = assignor.CooperativeSticky{}
-)

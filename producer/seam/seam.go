@@ -10,11 +10,15 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
+	"github.com/ottla-kafka/ottla/producer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // ErrOver is the cause when the record's transaction takes no more records: it ends, has ended, or has failed.
 var ErrOver = hooks.ErrOver
+
+// DoomedError is the error of a record that fails because another batch of its transaction has failed.
+type DoomedError = machine.DoomedError
 
 // Hooks are the callbacks from a transactional producer to its owner. Doom describes a failed batch, which forces the
 // transaction to abort.

@@ -16,7 +16,7 @@ import (
 //
 //	when it was sent and when its response came, in ms, and its bytes | what Sender concludes | what pace concludes
 //
-// This test writes the second column, and TestPaceScripts of producer/machine the third. OTTLA_UPDATE=1 rewrites them;
+// This test writes the second column, and TestPaceScripts of producer/internal/machine the third. OTTLA_UPDATE=1 rewrites them;
 // run one package at a time.
 func TestScripts(t *testing.T) { wiretest.Stories(t, play) }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/closing"
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // Close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // This file has the transitions in the life of a claim: assigned, started, revoked, drained, released, or lost. Each

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // This file has the steps that hand records to the application, or decide which come next. A loop takes them straight

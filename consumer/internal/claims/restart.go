@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/output"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // When a Transform ends with uncommitted output, the position of its claim is past records that have had no effect, and

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // The driver may hold the later records of a partition back, with Partition.StartsBefore. They wait here, first attempts

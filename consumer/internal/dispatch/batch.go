@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // endCheckEvery is how often a batch that waits checks whether more records can come. Nothing announces that a

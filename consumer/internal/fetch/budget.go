@@ -8,8 +8,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // This file has the fetches that wait for the client's memory budget.

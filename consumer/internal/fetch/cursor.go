@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 

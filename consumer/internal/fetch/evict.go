@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // evict drops the buffered data of partitions that are paused or at their end offset; it is fetched again later.

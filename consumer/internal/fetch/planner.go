@@ -3,7 +3,7 @@ package fetch
 import (
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // GatherFor returns how long changes of single partitions wait for more of them, before work that visits all of

@@ -3,7 +3,7 @@ package fetch
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // item is an entry of the reader's queue: a new delivery, or a partly read chunk that was put back.

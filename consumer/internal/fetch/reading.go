@@ -2,7 +2,7 @@ package fetch
 
 import (
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 

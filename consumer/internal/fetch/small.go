@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // This file applies memory.Topics to the fetches.

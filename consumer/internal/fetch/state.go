@@ -3,7 +3,7 @@ package fetch
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
 

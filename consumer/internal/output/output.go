@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client/seam/aside"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/producer"
 )
 

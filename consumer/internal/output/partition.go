@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // Partition holds the uncommitted output of one input partition. The zero value is empty.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/aside"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )

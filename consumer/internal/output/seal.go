@@ -2,7 +2,7 @@ package output
 
 import (
 	"github.com/ottla-kafka/ottla/client/seam/aside"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // This file says which list goes with which output. The invariant: the committed offset and its list name exactly the

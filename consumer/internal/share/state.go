@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // MemberID returns the id of the member, or "" before it has joined.

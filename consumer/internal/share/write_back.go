@@ -10,7 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/configs"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/producer"
 )
 

@@ -3,7 +3,7 @@ package streak
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 const (

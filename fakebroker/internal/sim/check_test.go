@@ -10,7 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	machine "github.com/ottla-kafka/ottla/groupmember/seam/explore"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 

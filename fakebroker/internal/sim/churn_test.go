@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
-	"github.com/ottla-kafka/ottla/groupmember/seam"
+	machine "github.com/ottla-kafka/ottla/groupmember/seam/explore"
 )
 
 // fleet is what kinds of members a run has.
@@ -22,17 +21,17 @@ type fleet struct {
 // fleets are the kinds of groups there are. The seed decides between assignors of one kind.
 var fleets = []fleet{
 	{"eager", "uniform", func(w *world, cfg *machine.Config) {
-		list := []machine.Assignor{seam.Range, seam.RoundRobin, seam.Sticky}
+		list := []machine.Assignor{machine.Range, machine.RoundRobin, machine.Sticky}
 		cfg.Protocol, cfg.Assignors = machine.Classic, list[w.Seed%3:w.Seed%3+1]
 	}},
 	{"cooperative", "uniform", func(_ *world, cfg *machine.Config) {
-		cfg.Protocol, cfg.Assignors = machine.Classic, []machine.Assignor{seam.CooperativeSticky}
+		cfg.Protocol, cfg.Assignors = machine.Classic, []machine.Assignor{machine.CooperativeSticky}
 	}},
 	// A fleet on its way from eager to cooperative, as KIP-429 wants it done.
 	{"rolling", "uniform", func(w *world, cfg *machine.Config) {
-		cfg.Protocol, cfg.Assignors = machine.Classic, []machine.Assignor{seam.CooperativeSticky}
+		cfg.Protocol, cfg.Assignors = machine.Classic, []machine.Assignor{machine.CooperativeSticky}
 		if clockwork.Chance(w.fault, 2) {
-			cfg.Assignors = append(cfg.Assignors, seam.Range)
+			cfg.Assignors = append(cfg.Assignors, machine.Range)
 		}
 	}},
 	{"consumer", "uniform,range", func(w *world, cfg *machine.Config) {
@@ -43,7 +42,7 @@ var fleets = []fleet{
 	{"mixed", "uniform,range", func(w *world, cfg *machine.Config) {
 		if cfg.Protocol = machine.Consumer; clockwork.Chance(w.fault, 2) {
 			cfg.Protocol = machine.Classic
-			cfg.Assignors = []machine.Assignor{[]machine.Assignor{seam.Range, seam.CooperativeSticky}[w.Seed%2]}
+			cfg.Assignors = []machine.Assignor{[]machine.Assignor{machine.Range, machine.CooperativeSticky}[w.Seed%2]}
 		}
 	}},
 }

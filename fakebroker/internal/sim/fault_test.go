@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	machine "github.com/ottla-kafka/ottla/groupmember/seam/explore"
 )
 
 // menu is what can go wrong in a seed. A clean one has only what a group has to bear without repeating a record: members

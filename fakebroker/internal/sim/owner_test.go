@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	cm "github.com/ottla-kafka/ottla/consumer/machine"
+	cm "github.com/ottla-kafka/ottla/consumer/seam/explore"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	machine "github.com/ottla-kafka/ottla/groupmember/seam/explore"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -24,7 +24,7 @@ const (
 	retryAfter  = 100 * time.Millisecond
 )
 
-// owner is the driver of consumer/machine's Claim and Work: it reads what the member is given, processes it, and commits
+// owner is the driver of consumer/internal/machine's Claim and Work: it reads what the member is given, processes it, and commits
 // what is done, in the order that package consumer has.
 type owner struct {
 	n       *node

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	machine "github.com/ottla-kafka/ottla/groupmember/seam/explore"
 	"github.com/ottla-kafka/ottla/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 // BenchmarkLargeGroup assigns 5,000 partitions to 500 members, of whom one has just come.

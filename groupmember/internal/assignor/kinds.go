@@ -1,6 +1,6 @@
 package assignor
 
-import "github.com/ottla-kafka/ottla/groupmember/machine"
+import "github.com/ottla-kafka/ottla/groupmember/internal/machine"
 
 // Range is Kafka's RangeAssignor.
 type Range struct{ eager }

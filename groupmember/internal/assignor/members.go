@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 )
 
 type (

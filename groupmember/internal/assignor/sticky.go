@@ -3,7 +3,7 @@ package assignor
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/groupmember/machine"
+	"github.com/ottla-kafka/ottla/groupmember/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
 

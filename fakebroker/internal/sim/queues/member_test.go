@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	machine "github.com/ottla-kafka/ottla/consumer/seam/explore"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
-	producing "github.com/ottla-kafka/ottla/producer/machine"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	producing "github.com/ottla-kafka/ottla/producer/seam/explore"
+	machine "github.com/ottla-kafka/ottla/txn/seam/explore"
 )
 
 // offsetsPart stands beside the partitions of out.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
-	"github.com/ottla-kafka/ottla/txn/machine"
+	machine "github.com/ottla-kafka/ottla/txn/seam/explore"
 )
 
 // menu is what can go wrong in a seed.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -22,11 +22,11 @@ type batch struct {
 
 // splitBatches returns the whole batches of a partition's response.
 func splitBatches(p *message.FetchResponsePartitionData, codecs *compress.Decompressor) (list []batch, _ error) {
-	var aborted []machine.Aborted
+	var aborted []seam.Aborted
 	for _, a := range p.AbortedTransactions {
-		aborted = append(aborted, machine.Aborted{ProducerID: a.ProducerId, FirstOffset: a.FirstOffset})
+		aborted = append(aborted, seam.Aborted{ProducerID: a.ProducerId, FirstOffset: a.FirstOffset})
 	}
-	filter := machine.NewAbortedFilter(aborted)
+	filter := seam.NewAbortedFilter(aborted)
 	for rest := p.Records; ; {
 		bytes, after, err := record.Next(rest)
 		if errors.Is(err, record.ErrPartial) {
