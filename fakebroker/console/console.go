@@ -17,10 +17,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // Console is a web console. It is an http.Handler for the path "/". Pages hold a stream open, so its server must have no ReadTimeout.

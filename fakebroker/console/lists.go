@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 )
 
 // The most rows in a table, in the sidebar and in search results. So no page grows with the cluster.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 )
 
 // subjectData is the page of a subject: two versions side by side, and the result of checking a typed schema.

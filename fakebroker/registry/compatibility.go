@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/schema"
 )
 
 // config returns the effective configuration of a subject. Its level is never empty.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
 )
 
 // Config holds the settings of a registry. Options change it.

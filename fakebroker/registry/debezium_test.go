@@ -154,7 +154,7 @@ func TestDebeziumsProtobuf(t *testing.T) {
 	text := strings.Replace(recording.Schemas[1].Text, "import ", `import "confluent/meta.proto"; import `, 1)
 	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(protocompile.CompositeResolver{
 		&protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(map[string]string{"o.proto": text})},
-		&protocompile.SourceResolver{ImportPaths: []string{"internal/protobuf/include"}}})}
+		&protocompile.SourceResolver{ImportPaths: []string{"../internal/registry/protobuf/include"}}})}
 	files, err := compiler.Compile(t.Context(), "o.proto")
 	require.NoError(t, err)
 	envelope := files[0].Messages().ByName("Envelope")

@@ -3,7 +3,7 @@ package registry
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
 )
 
 // writable returns an error if the subject is in a read-only mode.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
 )
 
 // entriesByID returns the entries with the id in the path, deleted ones last. The parameter "subject" selects the

@@ -8,9 +8,9 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // withClient starts a registry, and a client that reaches it without a socket.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/avro"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/jsonschema"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/protobuf"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/avro"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/jsonschema"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/protobuf"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/schema"
 )
 
 var schemaTypes = []string{"JSON", "PROTOBUF", "AVRO"}

@@ -13,7 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 

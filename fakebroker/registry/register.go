@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/protobuf"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/topic"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/protobuf"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/schema"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/topic"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks/schemaids"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/topic"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/topic"
 )
 
 // Registry is a schema registry. It is an http.Handler: serve it with net/http, at any path that http.StripPrefix removes.

@@ -3,7 +3,7 @@ package registry
 import (
 	"slices"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/catalog"
 )
 
 // pick returns one version of a list, or nil. deleted allows a soft deleted version, but never as the latest.

@@ -6,6 +6,6 @@
 //	Every     limits how often a warning is logged
 //	Inbox     a queue of calls for one goroutine
 //
-// The package starts no goroutine. Pure machines do not import it: they use [machine.Backoff], which gets its
+// The package starts no goroutine. Pure machines do not import it: they use [backoff.Exponential], which gets its
 // randomness as an argument.
 package wait

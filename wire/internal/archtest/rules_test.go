@@ -22,7 +22,7 @@ const serdes = "client/serde"
 var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples",
 	"fakebroker/internal/tools/schemajson", "fakebroker/internal/tools/loss", "fakebroker/internal/tools/switchboard", "fakebroker/internal/tools/whole",
 	"fakebroker/internal/tools/records", "fakebroker/internal/tools/facts", "fakebroker/internal/tools/datatypes", "fakebroker/streamtest",
-	"fakebroker/internal/days", "fakebroker/internal/sim/baddays", "fakebroker/internal/sim/pauses"}
+	"fakebroker/internal/registry", "fakebroker/internal/days", "fakebroker/internal/sim/baddays", "fakebroker/internal/sim/pauses"}
 
 // brokerLayers are the packages below fakebroker/internal, lowest first. Each may import lower layers and its own
 // subpackages.
@@ -74,10 +74,10 @@ var modules = map[string][]string{
 	"golang.org/x/term":                          {"fakebroker/cmd"}, // reads a password without echo
 	"github.com/schollz/progressbar/v3":          {"fakebroker/cmd", "examples"},
 	// Schema libraries, for the registry and the serde of each format. An importer of client links none of them.
-	"github.com/twmb/avro":                     {"fakebroker/registry", "client/serde/avroserde", testFiles},
-	"github.com/bufbuild/protocompile":         {"fakebroker/registry", "client/serde/protoserde", testFiles},
-	"google.golang.org/protobuf":               {"fakebroker/registry", "client/serde/protoserde", testFiles},
-	"github.com/santhosh-tekuri/jsonschema/v6": {"fakebroker/registry", "client/serde/jsonserde", testFiles},
+	"github.com/twmb/avro":                     {"fakebroker/registry", "fakebroker/internal/registry", "client/serde/avroserde", testFiles},
+	"github.com/bufbuild/protocompile":         {"fakebroker/registry", "fakebroker/internal/registry", "client/serde/protoserde", testFiles},
+	"google.golang.org/protobuf":               {"fakebroker/registry", "fakebroker/internal/registry", "client/serde/protoserde", testFiles},
+	"github.com/santhosh-tekuri/jsonschema/v6": {"fakebroker/registry", "fakebroker/internal/registry", "client/serde/jsonserde", testFiles},
 }
 
 const testFiles = "*_test.go"

@@ -21,7 +21,7 @@ var otherDoublings = map[string]string{
 	"fakebroker/internal/group/assignor/sticky.go: bits":            "a bit mask",
 	"fakebroker/cmd/ottla/internal/records/consume_ranges.go: step": "a number of offsets",
 	"fakebroker/internal/heap/pages.go: p.backoff":                  "a number of pages",
-	"fakebroker/registry/internal/jsonschema/area.go: k":            "a bit mask",
+	"fakebroker/internal/registry/jsonschema/area.go: k":            "a bit mask",
 	"producer/internal/clock/clock.go: p.pace":                      "a number of records",
 	"txn/journal/internal/sending/machine.go: m.bytes":              "a number of bytes",
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // State is a snapshot of a cluster. It is immutable, with everything in it. Lists are sorted by name or id.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // idleTimeout is how long polling continues after the last call of Look or Fresh.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // Type converts a key or a value to JSON and back. It is safe for concurrent use. A *seam.Frame is one.

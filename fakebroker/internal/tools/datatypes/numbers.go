@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // number is what Java's IntegerSerializer, LongSerializer, FloatSerializer or DoubleSerializer writes: big-endian bytes.

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	. "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 func parse(t *testing.T, text string) Filter {

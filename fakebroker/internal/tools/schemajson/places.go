@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 )
 
 // Place is a subject of the target that may hold a schema, with the schema's version in a subject of the source.

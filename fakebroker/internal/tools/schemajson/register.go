@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // schemaBody is the request that registers, checks or looks up a schema.

@@ -8,7 +8,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
 

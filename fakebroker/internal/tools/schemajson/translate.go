@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/serde"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
 // Translator finds the ids that the schemas of one registry have in another. It is not safe for concurrent use.

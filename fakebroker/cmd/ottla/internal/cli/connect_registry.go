@@ -7,7 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 )
 
 // RegistryClient returns a client of the connection's schema registry. It does not connect.
