@@ -23,8 +23,8 @@ import (
 //	      two        a backslash at the end joins two lines
 //	\t \n \r \f \uXXXX mean the same as in Java
 //
-// If a key occurs more than once, its last value is used. The file may be UTF-8, ISO-8859-1 or UTF-16, and up to 16 MiB
-// long.
+// If a key occurs more than once, its last value is used. The file may be UTF-8, or UTF-16 with a byte order mark,
+// and up to 16 MiB long.
 //
 // Unlike Java, ReadProperties rejects a line that cannot be a property. For example, it rejects a private key that was
 // pasted over several lines without a backslash at the end of each. Errors give line numbers but never quote the file,
@@ -36,7 +36,10 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 	}
 	properties := map[string]string{}
 	var stray []string // numbers of lines
-	for number, line := range logicalLines(asUTF8(data)) {
+	for number, line := range logicalLines(string(data)) {
+		if err := text.CheckLine([]byte(line)); err != nil {
+			return nil, fmt.Errorf("properties line %d %w", number, err)
+		}
 		rawKey, rawValue, signed := splitProperty(line)
 		key, keyErr := unescape(rawKey)
 		value, valueErr := unescape(rawValue)
@@ -104,18 +107,6 @@ func logicalLines(source string) iter.Seq2[int, string] {
 			yield(first, joined.String())
 		}
 	}
-}
-
-// asUTF8 reads data as UTF-8 or, failing that, as ISO-8859-1, whose bytes are the first 256 characters.
-func asUTF8(data []byte) string {
-	if utf8.Valid(data) {
-		return string(data)
-	}
-	var b strings.Builder
-	for _, c := range data {
-		b.WriteRune(rune(c))
-	}
-	return b.String()
 }
 
 func trimBlanks(line string) string { return strings.TrimLeft(line, " \t\f") }

@@ -33,7 +33,7 @@ func TestPropertiesFilesAreReadAsJavaReadsThem(t *testing.T) {
 		`a=\t\n\r\f\q\"\u00e9\ud83d\ude00`: {"a": "\t\n\r\fq\"é😀"},
 		`a=\ud83dx`:                        {"a": "\ufffdx"},
 		"a=é":                              {"a": "é"},
-		"a=\xe9":                           {"a": "é"},
+		"# caf\xe9\na=pässword":            {"a": "pässword"},
 		"\ufeffa=b":                        {"a": "b"},
 		"=b":                               {"": "b"},
 	} {
@@ -46,6 +46,10 @@ func TestPropertiesFilesAreReadAsJavaReadsThem(t *testing.T) {
 func TestBrokenPropertiesFilesSayWhere(t *testing.T) {
 	_, err := client.ReadProperties(strings.NewReader("a=b\n\npassword=\\u12secret\n"))
 	require.EqualError(t, err, `properties line 3: \u must be followed by four hexadecimal digits`)
+	_, err = client.ReadProperties(strings.NewReader("a=b\npassword=p\xe4ssword\n"))
+	require.EqualError(t, err, "properties line 2 is not UTF-8: save the file as UTF-8")
+	_, err = client.ReadProperties(strings.NewReader("a\x00=\x00b\x00"))
+	require.ErrorContains(t, err, "line 1 has a NUL byte")
 	gone := errors.New("disk gone")
 	_, err = client.ReadProperties(iotest.ErrReader(gone))
 	require.ErrorIs(t, err, gone)

@@ -53,7 +53,6 @@ func TestEveryWayToWriteALoginGivesTheSameOne(t *testing.T) {
 		"Java":            java,
 		"CRLF and a mark": "\ufeff" + strings.ReplaceAll(java, "\n", "\r\n"),
 		"UTF-16":          "\xff\xfe" + strings.Join(strings.Split(java, ""), "\x00") + "\x00",
-		"unmarked UTF-16": "\x00" + strings.Join(strings.Split(java, ""), "\x00"),
 		"blanks":          strings.ReplaceAll(java, "\n", " \t\n\n  "),
 		"comments":        "# sasl.mechanism=GSSAPI\n" + java + "! security.protocol=SSL\n",
 		"lower case":      strings.NewReplacer("SASL_SSL", "sasl_ssl", "PLAIN", "plain").Replace(java),

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"maps"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/text"
@@ -15,8 +14,8 @@ import (
 // from the next login on.
 func TokenFile(name string) func(context.Context) (Token, error) {
 	return func(context.Context) (Token, error) {
-		data, err := text.ReadFile(name)
-		return Token{Value: Secret(strings.TrimSpace(string(data))), cheap: true}, err
+		value, err := text.ReadValue(name)
+		return Token{Value: Secret(value), cheap: true}, err
 	}
 }
 

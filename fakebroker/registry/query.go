@@ -140,8 +140,8 @@ func (q *query) body(into any) error {
 	if err != nil {
 		return fail(badRequest, "The body cannot be read: %v", err)
 	}
-	if !utf8.Valid(b) { // the JSON decoder would store U+FFFD
-		return fail(badRequest, "The body is not UTF-8: save the file as UTF-8")
+	if err := text.Check(b); err != nil { // the JSON decoder would store U+FFFD
+		return fail(badRequest, "The body cannot be read: %v", err)
 	}
 	err = q.decode(b, into)
 	if err == nil {

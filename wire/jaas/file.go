@@ -39,6 +39,11 @@ func parseFile(source string) (map[string][]string, error) {
 	if err != nil {
 		return nil, atLine(offset, err)
 	}
+	for _, t := range tokens { // comments may be in any encoding
+		if err := text.CheckLine([]byte(t.text)); err != nil {
+			return nil, fmt.Errorf("line %d %w", 1+strings.Count(source[:t.offset], "\n"), err)
+		}
+	}
 	sections := make(map[string][]string)
 	for len(tokens) > 0 {
 		name := tokens[0]

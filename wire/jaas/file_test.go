@@ -52,12 +52,13 @@ func TestFilesAreReadInEveryLayout(t *testing.T) {
 
 func TestErrorsOfFilesHaveALineAndNoText(t *testing.T) {
 	for source, want := range map[string]string{
-		`a.Plain required password="canary";`:         "line 1: expected a section",
-		"A {\n a.B required password=\"canary\"\n};":  "line 2: the entry must end with a semicolon",
-		"A {\n a.B required\n password=\"canary;\n};": "line 3: has a quote that is not closed",
-		"A {\n a.B required password=canary#1;\n};":   "line 2: has a value that must be in quotes",
-		"\nA { a.B required password=canary;":         "line 2: the section has no closing }",
-		"A { };\nA { };":                              "line 2: an earlier section has the same name",
+		`a.Plain required password="canary";`:                     "line 1: expected a section",
+		"A {\n a.B required password=\"canary\"\n};":              "line 2: the entry must end with a semicolon",
+		"A {\n a.B required\n password=\"canary;\n};":             "line 3: has a quote that is not closed",
+		"A {\n a.B required password=canary#1;\n};":               "line 2: has a value that must be in quotes",
+		"\nA { a.B required password=canary;":                     "line 2: the section has no closing }",
+		"// \xfc\nA {\n a.B required password=\"canary\xe4\"; };": "line 3 is not UTF-8",
+		"A { };\nA { };": "line 2: an earlier section has the same name",
 	} {
 		_, err := parseFile(source)
 		require.ErrorContains(t, err, want)

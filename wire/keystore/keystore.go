@@ -54,7 +54,7 @@ func format(data []byte) string {
 			return "PKCS12"
 		}
 		return "DER"
-	case bytes.Contains(decodePEMText(data), []byte(pemBegin)):
+	case bytes.Contains(bytes.ReplaceAll(data, []byte{0}, nil), []byte(pemBegin)): // UTF-16 has a NUL in each letter
 		return "PEM"
 	}
 	return ""

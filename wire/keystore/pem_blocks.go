@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/wire/text"
@@ -34,12 +35,13 @@ func (b pemBlock) isKey() bool {
 	return false
 }
 
-// decodePEMText converts UTF-16. Data that is not all text stays as it is: some tools end a PEM file with a NUL.
-func decodePEMText(data []byte) []byte {
-	if decoded, err := text.Decode(data); err == nil {
-		return decoded
+// decodePEMText drops the NUL with which some tools end a PEM file. In UTF-16 that takes the conversion first.
+func decodePEMText(data []byte) ([]byte, error) {
+	converted, err := io.ReadAll(text.NewReader(bytes.NewReader(data)))
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(converted, []byte("\n")), err)
 	}
-	return data
+	return text.Decode(bytes.TrimRight(converted, "\x00"))
 }
 
 // pemFiller is what may stand between the characters of base64. The escapes come from JSON and from variables.
@@ -49,8 +51,12 @@ var pemFiller = strings.NewReplacer(`\n`, "", `\r`, "", `\`, "", " ", "", "\t", 
 // pemBlocks returns the certificates and private keys of a text. Unlike encoding/pem, it accepts any white space, as
 // Kafka does: a value in a properties file has lost its line ends. A damaged block is an error that quotes nothing.
 func pemBlocks(data []byte) ([]pemBlock, error) {
+	data, err := decodePEMText(data)
+	if err != nil {
+		return nil, err
+	}
 	var blocks []pemBlock
-	for rest := withoutComments(decodePEMText(data)); ; {
+	for rest := withoutComments(data); ; {
 		_, after, found := strings.Cut(rest, pemBegin)
 		if !found {
 			return blocks, nil
@@ -68,7 +74,6 @@ func pemBlocks(data []byte) ([]pemBlock, error) {
 		}
 		block.legacyEncrypted = strings.Contains(body, "DEK-Info:")
 		if !block.legacyEncrypted {
-			var err error
 			encoded := strings.TrimRight(pemFiller.Replace(body), "=")
 			block.der, err = base64.RawStdEncoding.DecodeString(encoded)
 			if err != nil {

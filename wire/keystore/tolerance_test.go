@@ -47,6 +47,14 @@ func TestPEMIsReadInEveryLayout(t *testing.T) {
 	}
 }
 
+func TestPEMInAnotherEncodingNamesTheCause(t *testing.T) {
+	wide := inUTF16(string(file(t, "alice.pem")))
+	_, err := File{}.Read([]byte(wide[2:]), true)
+	require.ErrorContains(t, err, "line 1 has a NUL byte")
+	_, err = File{}.Read([]byte(inUTF16("a\n")+"\x00\xd8"+wide[2:]), true)
+	require.ErrorContains(t, err, "line 2: the UTF-16 has half a character")
+}
+
 func TestDamagedPEMIsNamedAndNotQuoted(t *testing.T) {
 	for source, want := range map[string]string{
 		"-----BEGIN PRIVATE KEY-----\ncanary": "block 1 (PRIVATE KEY) has no END line",

@@ -1,95 +1,73 @@
 package text
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/binary"
+	"errors"
 	"io"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// NewReader returns a reader for a stream of records of any length. It drops a byte order mark at the start and
-// converts UTF-16 to UTF-8. All other bytes pass unchanged, line ends included. UTF-32 and broken UTF-16 are errors.
-//
-// Without a mark, a stream counts as UTF-16 if its first line, or its first eight characters, are ASCII in UTF-16.
-// The reader waits for more input only while the first bytes fit several encodings, so it suits a terminal or a pipe.
-func NewReader(r io.Reader) io.Reader { return &streamReader{source: r} }
-
-// unmarkedSize is how many bytes decide whether a stream without a mark is UTF-16.
-const unmarkedSize = 16
+// NewReader returns a reader for a stream of any length. It drops a byte order mark at the start, and converts UTF-16
+// that has one. Half a character of UTF-16 is an error. All other bytes pass unchanged, so give each line to
+// [CheckLine]. The reader does not wait for the bytes after a line, so it suits a terminal or a pipe.
+func NewReader(r io.Reader) io.Reader { return &streamReader{source: bufio.NewReader(r)} }
 
 type streamReader struct {
-	source  io.Reader
-	decoded io.Reader // nil until the encoding is known
+	source  *bufio.Reader
+	decoded io.Reader // nil until the first byte has arrived
 }
 
 func (s *streamReader) Read(p []byte) (int, error) {
-	if len(p) == 0 {
-		return 0, nil
-	}
 	if s.decoded == nil {
-		s.decoded = detect(s.source)
+		first, err := s.source.Peek(1)
+		if err != nil {
+			return 0, err
+		}
+		// The decoder waits for three bytes, and a typed "y\n" has two. So it gets only what may begin with a mark.
+		s.decoded = s.source
+		if strings.IndexByte("\xef\xfe\xff", first[0]) >= 0 {
+			s.decoded = transform.NewReader(s.source, &strict{Transformer: unicode.BOMOverride(transform.Nop)})
+		}
 	}
 	return s.decoded.Read(p)
 }
 
-// detect reads as much of source as it takes to know the encoding, and returns a reader of the decoded stream.
-func detect(source io.Reader) io.Reader {
-	head := make([]byte, 0, 4096)
-	for undecided(head) {
-		n, err := source.Read(head[len(head):cap(head)])
-		head = head[:len(head)+n]
-		if err != nil {
-			source = failedReader{err} // a terminal would wait again after it has reported the end
-			break
-		}
-	}
-	order, markSize, err := marked(head)
-	if err != nil {
-		return failedReader{err}
-	}
-	for _, candidate := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if _, certain := fitsUTF16(head, candidate); certain {
-			order = candidate
-		}
-	}
-	rest := io.MultiReader(bytes.NewReader(head[markSize:]), source)
-	if order == nil {
-		return rest
-	}
-	return newUTF16Reader(rest, order, markSize)
+var errHalfCharacter = errors.New("the UTF-16 has half a character: save the file as UTF-8")
+
+// strict stops where its decoder has replaced half a character of UTF-16 with U+FFFD. x/text has no option for that.
+type strict struct {
+	transform.Transformer
+	begun, isUTF16 bool // set when the decoder has taken its first bytes
 }
 
-// undecided reports whether the bytes after head can still change the encoding.
-func undecided(head []byte) bool {
-	for _, mark := range []string{markUTF8, markUTF16BE, markUTF32LE, markUTF32BE} {
-		if len(head) < len(mark) && strings.HasPrefix(mark, string(head)) {
-			return true
+func (s *strict) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = s.Transformer.Transform(dst, src, atEOF)
+	if !s.begun && nSrc > 0 {
+		s.begun = true
+		s.isUTF16 = bytes.HasPrefix(src, []byte("\xff\xfe")) || bytes.HasPrefix(src, []byte("\xfe\xff"))
+	}
+	decoded := dst[:nDst]
+	if !s.isUTF16 || !bytes.Contains(decoded, []byte("\ufffd")) {
+		return nDst, nSrc, err
+	}
+	// The text may have a U+FFFD of its own. The walk is backwards, because src may begin with the mark.
+	for end := nSrc; len(decoded) > 0 && end > 0; {
+		r, size := utf8.DecodeLastRune(decoded)
+		start := max(0, end-2*utf16.RuneLen(r))
+		if end%2 == 1 { // a single byte at the end
+			start = end - 1
 		}
-	}
-	little, certainlyLittle := fitsUTF16(head, binary.LittleEndian)
-	big, certainlyBig := fitsUTF16(head, binary.BigEndian)
-	return (little && !certainlyLittle) || (big && !certainlyBig)
-}
-
-// fitsUTF16 reports whether head may be the start of ASCII text in UTF-16, and whether it is long enough to be sure.
-func fitsUTF16(head []byte, order binary.ByteOrder) (fits, certain bool) {
-	low := 0 // the position of the ASCII byte in a code unit
-	if order == binary.BigEndian {
-		low = 1
-	}
-	for i, b := range head {
-		switch {
-		case i%2 == low && !isTextASCII(b), i%2 != low && b != 0:
-			return false, false
-		case i < 2 && b == '\n': // an empty first line, which must not wait for the next one
-			return false, false
-		case i%2 == 1 && (head[i-1+low] == '\n' || i+1 == unmarkedSize):
-			return true, true
+		decoded = decoded[:len(decoded)-size]
+		if unit := string(src[start:end]); r == utf8.RuneError && unit != "\xfd\xff" && unit != "\xff\xfd" {
+			nDst, err = len(decoded), errHalfCharacter
 		}
+		end = start
 	}
-	return true, false
+	return nDst, nSrc, err
 }
-
-type failedReader struct{ err error }
-
-func (f failedReader) Read([]byte) (int, error) { return 0, f.err }

@@ -9,42 +9,67 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
+	"unicode/utf8"
 )
 
 // maxSize is far above any configuration file, schema or bundle of certificates. It stops a data file or a device
 // that was named by mistake.
 const maxSize = 16 << 20
 
-const markUTF8 = "\xef\xbb\xbf"
+// mark is the byte order mark in UTF-8.
+const mark = "\ufeff"
 
 var errTooLarge = fmt.Errorf("the text is larger than the limit of %d MiB: is this the right file?", maxSize>>20)
 
-// Decode returns data as UTF-8 with "\n" at the ends of lines. It converts UTF-16, with or without a byte order mark,
-// and the line ends "\r\n" and "\r". It drops a byte order mark at the start of any line, because joined files have
-// one for each part. The result may share memory with data, which is never changed.
-//
-// Bytes that are not UTF-8 are kept: the caller knows whether its format allows ISO 8859-1. UTF-32, broken UTF-16 and
-// binary data (a NUL byte) are errors. No error quotes the text, which may hold a secret.
-func Decode(data []byte) ([]byte, error) {
-	order, markSize, err := marked(data)
-	if err != nil {
-		return nil, err
-	}
+// These errors continue a sentence whose subject is a line.
+var (
+	errNUL = errors.New("has a NUL byte, as binary data, UTF-32 and UTF-16 without a byte order mark do: " +
+		"save the file as UTF-8")
+	errNotUTF8 = errors.New("is not UTF-8: save the file as UTF-8")
+)
+
+// CheckLine returns an error if a line has a NUL byte or is not UTF-8. Put a subject such as "line 3" before it.
+func CheckLine(line []byte) error {
 	switch {
-	case order != nil:
-		data, err = io.ReadAll(newUTF16Reader(bytes.NewReader(data[markSize:]), order, markSize))
-		if err != nil {
-			return nil, err
+	case bytes.IndexByte(line, 0) >= 0:
+		return errNUL
+	case !utf8.Valid(line):
+		return errNotUTF8
+	}
+	return nil
+}
+
+// Check calls [CheckLine] for each line of a decoded text. Its error names the line.
+func Check(decoded []byte) error {
+	number := 0
+	for line := range bytes.Lines(decoded) {
+		number++
+		if err := CheckLine(line); err != nil {
+			return fmt.Errorf("line %d %w", number, err)
 		}
-	case markSize == 0:
-		data = decodeUnmarked(data)
 	}
-	data = normalizeLines(data)
-	if at := bytes.IndexByte(data, 0); at >= 0 {
-		line := 1 + bytes.Count(data[:at], []byte("\n"))
-		return nil, fmt.Errorf("line %d has a NUL byte: this is binary data, or a mix of UTF-8 and UTF-16", line)
+	return nil
+}
+
+// Decode converts data as [NewReader] does, and ends each line with "\n" instead of "\r\n" or "\r". It drops a byte
+// order mark at the start of any line, because joined files have one for each part. A NUL byte is an error. Errors
+// name the line and never quote the text, which may hold a secret.
+//
+// Bytes that are not UTF-8 are kept, because they do no harm in a comment. Give the rest to [CheckLine], or all of a
+// format without comments to [Check].
+func Decode(data []byte) ([]byte, error) {
+	decoded, err := io.ReadAll(NewReader(bytes.NewReader(data)))
+	decoded = normalizeLines(decoded)
+	before, _, hasNUL := bytes.Cut(decoded, []byte{0})
+	line := 1 + bytes.Count(before, []byte("\n"))
+	switch {
+	case hasNUL:
+		return nil, fmt.Errorf("line %d %w", line, errNUL)
+	case err != nil:
+		return nil, fmt.Errorf("line %d: %w", line, err)
 	}
-	return data, nil
+	return decoded, nil
 }
 
 // Read reads r to its end and decodes it as [Decode] does. It stops with an error after 16 MiB.
@@ -76,26 +101,25 @@ func ReadFile(name string) ([]byte, error) {
 	return data, err
 }
 
+// ReadValue reads a file that holds one value, such as a token or a password, and trims the white space around it.
+func ReadValue(name string) (string, error) {
+	data, err := ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	if err := Check(data); err != nil {
+		return "", &fs.PathError{Op: "read", Path: name, Err: err}
+	}
+	return strings.TrimSpace(string(data)), nil
+}
+
 // normalizeLines ends every line with "\n" and drops the byte order marks at the starts of lines.
 func normalizeLines(data []byte) []byte {
-	mark := []byte(markUTF8)
-	if bytes.IndexByte(data, '\r') < 0 && !bytes.Contains(data, mark) {
-		return data
-	}
-	out := make([]byte, 0, len(data))
-	for len(data) > 0 {
-		for bytes.HasPrefix(data, mark) {
-			data = data[len(mark):]
-		}
-		end := bytes.IndexAny(data, "\r\n")
-		if end < 0 {
-			return append(out, data...)
-		}
-		out = append(append(out, data[:end]...), '\n')
-		if bytes.HasPrefix(data[end:], []byte("\r\n")) {
-			end++
-		}
-		data = data[end+1:]
+	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+	data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+	out := data[:0]
+	for line := range bytes.Lines(data) {
+		out = append(out, bytes.TrimLeft(line, mark)...)
 	}
 	return out
 }

@@ -28,13 +28,13 @@ func inUTF16(s string, order binary.AppendByteOrder) (out []byte) {
 func encodings(s string) map[string][]byte {
 	return map[string][]byte{
 		"UTF-8": []byte(s), "UTF-8 with a mark": []byte("\ufeff" + s),
-		"UTF-16LE": inUTF16(s, binary.LittleEndian), "UTF-16LE with a mark": inUTF16("\ufeff"+s, binary.LittleEndian),
-		"UTF-16BE": inUTF16(s, binary.BigEndian), "UTF-16BE with a mark": inUTF16("\ufeff"+s, binary.BigEndian),
+		"UTF-16LE with a mark": inUTF16("\ufeff"+s, binary.LittleEndian),
+		"UTF-16BE with a mark": inUTF16("\ufeff"+s, binary.BigEndian),
 	}
 }
 
 func TestEveryEncodingAndLineEndGivesTheSameText(t *testing.T) {
-	for _, want := range []string{"", "a", "k=v\n", "\n\nname=Jürgen 🙂\n\n# 設定\nlast"} {
+	for _, want := range []string{"", "a", "k=v\n", "\ufffd🙂\ufffd", "\n\nname=Jürgen 🙂\n\n# 設定\nlast"} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
 			for name, data := range encodings(strings.ReplaceAll(want, "\n", end)) {
 				before := string(data)
@@ -55,16 +55,29 @@ func TestDecodeKeepsLatin1AndDropsTheMarksOfJoinedFiles(t *testing.T) {
 
 func TestDecodeNamesWhatItCannotRead(t *testing.T) {
 	for data, want := range map[string]string{
-		"\xff\xfe\x00\x00a\x00\x00\x00":    "UTF-32",
-		"\x00\x00\xfe\xff\x00\x00\x00a":    "UTF-32",
-		"\xff\xfea\x00b":                   "half a character at byte 4",
-		"\xff\xfea\x00\x00\xd8b\x00":       "half a character at byte 4",
-		"\xfe\xed\xfe\xed\x00\x00\x00\x02": "line 1 has a NUL byte",
-		"first=line\nsecond=line\nx\x00\n": "line 3 has a NUL byte",
+		"\xff\xfe\x00\x00a\x00\x00\x00":             "UTF-32",
+		"\x00\x00\xfe\xff\x00\x00\x00a":             "UTF-32",
+		"a\x00\n\x00":                               "UTF-16 without a byte order mark",
+		"\xff\xfea\x00b":                            "line 1: the UTF-16 has half a character",
+		"\xfe\xff\xff\xfd\x00\n\xdc\x00\x00\n\x00a": "line 2: the UTF-16 has half a character",
+		"\xff\xfea\x00\x00\xd8b\x00":                "line 1: the UTF-16 has half a character",
+		"\xfe\xed\xfe\xed\x00\x00\x00\x02":          "line 1 has a NUL byte",
+		"first=line\nsecond=line\nx\x00\n":          "line 3 has a NUL byte",
 	} {
 		_, err := Decode([]byte(data))
 		require.ErrorContains(t, err, want, "%q", data)
 	}
+}
+
+func TestAValueMustBeUTF8(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "password")
+	require.NoError(t, os.WriteFile(name, inUTF16("\ufeff pässword\r\n", binary.LittleEndian), 0o600))
+	value, err := ReadValue(name)
+	require.NoError(t, err)
+	require.Equal(t, "pässword", value)
+	require.NoError(t, os.WriteFile(name, []byte("\np\xe4ssword\n"), 0o600))
+	_, err = ReadValue(name)
+	require.EqualError(t, err, "read "+name+": line 2 is not UTF-8: save the file as UTF-8")
 }
 
 func allocated(f func()) uint64 {
@@ -100,7 +113,7 @@ func TestSizeLimit(t *testing.T) {
 
 func TestDecodeAllocatesLinearly(t *testing.T) {
 	cost := func(lines int) uint64 {
-		data := inUTF16(strings.Repeat("key=value\r\n", lines), binary.LittleEndian)
+		data := inUTF16(mark+strings.Repeat("key=value\r\n", lines), binary.LittleEndian)
 		return allocated(func() { _, _ = Decode(data) })
 	}
 	require.Less(t, cost(50_000), 15*cost(5_000))
@@ -119,7 +132,7 @@ func TestStreamsAreDecodedHoweverTheyArrive(t *testing.T) {
 
 func TestOtherStreamsPassUnchanged(t *testing.T) {
 	for _, want := range []string{"", "\xef\xbb", "\xff", "\xfc\r\n", "\x00\x00\x00\x00\x01a\n", "a\x00b\n",
-		"a\n\ufeffb"} {
+		"a\n\ufeffb", "\xff\ufffd"} {
 		got, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(want))))
 		require.NoError(t, err)
 		require.Equal(t, want, string(got))
@@ -128,7 +141,7 @@ func TestOtherStreamsPassUnchanged(t *testing.T) {
 
 func TestAStreamReturnsALineWithoutWaitingForTheNext(t *testing.T) {
 	for sent, want := range map[string]string{"\n": "\n", "a\n": "a\n", "ab": "ab", "\ufeffa": "a", "\xff\xfea\x00": "a",
-		"a\x00\n\x00": "a\n"} {
+		"\xff\xfea\x00\n\x00": "a\n"} {
 		var waited waitDetector
 		got := make([]byte, len(want))
 		_, err := io.ReadFull(NewReader(io.MultiReader(iotest.OneByteReader(strings.NewReader(sent)), &waited)), got)
@@ -161,7 +174,7 @@ func FuzzText(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if decoded, err := Decode(data); err == nil {
-			require.False(t, bytes.ContainsAny(decoded, "\r\x00") || bytes.HasPrefix(decoded, []byte(markUTF8)))
+			require.False(t, bytes.ContainsAny(decoded, "\r\x00") || bytes.HasPrefix(decoded, []byte(mark)))
 		}
 		whole, wholeErr := io.ReadAll(NewReader(bytes.NewReader(data)))
 		single, singleErr := io.ReadAll(NewReader(iotest.OneByteReader(bytes.NewReader(data))))

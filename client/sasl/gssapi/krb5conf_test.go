@@ -87,7 +87,8 @@ func TestKrb5ConfIsReadInEveryLayout(t *testing.T) {
 
 func TestErrorsOfKrb5ConfHaveALineAndNoText(t *testing.T) {
 	for conf, want := range map[string]string{
-		"[realms]\ncanary":                           "f:2: expected NAME = VALUE",
+		"[realms]\ncanary": "f:2: expected NAME = VALUE",
+		"# \xfc\n[libdefaults]\ndefault_realm = canary\xe4": "f:3: the line is not UTF-8",
 		"[realms]\n}":                                "f:2: this } has no {",
 		"[libdefaults]\nforwardable = canary":        "f:2: forwardable must be true or false",
 		"[libdefaults]\nclockskew = canary":          "f:2: clockskew must be a duration",

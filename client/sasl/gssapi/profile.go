@@ -65,6 +65,9 @@ func (p *profile) read(file string) error {
 			return fmt.Errorf("%s:%d: %w", file, number, err)
 		}
 		if found {
+			if err := text.CheckLine([]byte(r.group + r.name + r.value)); err != nil {
+				return fmt.Errorf("%s:%d: the line %w", file, number, err)
+			}
 			r.place = fmt.Sprintf("%s:%d", file, number)
 			p.relations = append(p.relations, r)
 		}

@@ -59,8 +59,7 @@ func (a *Assertion) validate() error {
 // make reads or signs an assertion.
 func (a *Assertion) make(now time.Time, withID bool) (string, error) {
 	if a.File != "" {
-		data, err := text.ReadFile(a.File)
-		return strings.TrimSpace(string(data)), err
+		return text.ReadValue(a.File)
 	}
 	if strings.Contains(a.KeyFile, "-----BEGIN") { // the error of ReadFile would print the key
 		return "", errors.New("the assertion's key file is PEM text, but it must be the name of a file")
@@ -103,12 +102,12 @@ func (a *Assertion) parts(algorithm string, now time.Time, withID bool) (header,
 	if a.TemplateFile == "" {
 		return header, claims, nil
 	}
-	data, err := text.ReadFile(a.TemplateFile)
+	value, err := text.ReadValue(a.TemplateFile)
 	if err != nil {
 		return nil, nil, err
 	}
 	var template struct{ Header, Payload map[string]any }
-	if err := json.Unmarshal(data, &template); err != nil {
+	if err := json.Unmarshal([]byte(value), &template); err != nil {
 		return nil, nil, fmt.Errorf("%s must be JSON, as in {\"header\": {}, \"payload\": {}}: %w", a.TemplateFile, err)
 	}
 	maps.Copy(header, template.Header)

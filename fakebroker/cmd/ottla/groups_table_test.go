@@ -25,14 +25,16 @@ func TestASavedTableOfOffsetsUndoesAReset(t *testing.T) {
 			"billing  orders  0          2               3               1    a,b-1        /10.0.0.1  a,b\n" +
 			"billing  orders  1          -               0               -    -            -          -\n",
 		"Topic,Partition,Committed\norders,0,2\n",
-		"Topic;Partition;End;Committed;Commit time\norders;0;3;2;1\n",
+		"Topic;Partition;End;Committed;Lag\norders;0;3;2;1\n",
 	} {
 		k.commit(t, "billing", "orders", 0)
 		succeeds(t, restore(table)...)
 		require.Equal(t, saved, succeeds(t, "groups", "offsets", "billing"), table)
 	}
 
-	for _, header := range []string{"Current offset,New offset", "Committed,Target", "Commit time,Lag", "Start offset,End offset"} {
-		require.Contains(t, fails(t, cli.ExitUsage, restore("Topic,Partition,"+header+"\norders,0,1,3\n")...), "which column has the offsets")
+	for _, header := range []string{"Current offset,New offset", "Committed,Target", "Commit time,Lag", "Start offset,End offset",
+		"Committed,End offset", "Offset,Wanted"} {
+		require.Contains(t, fails(t, cli.ExitUsage, restore("Topic,Partition,"+header+"\norders,0,1,3\n")...),
+			"expected the header [GROUP,]TOPIC,PARTITION,OFFSET")
 	}
 }

@@ -150,15 +150,14 @@ func savedForms(clean string) map[string]string {
 		return string(b)
 	}
 	return map[string]string{
-		"clean":                  clean,
-		"CRLF":                   crlf,
-		"CR":                     strings.ReplaceAll(clean, "\n", "\r"),
-		"no last line end":       strings.TrimSuffix(clean, "\n"),
-		"mark":                   "\ufeff" + crlf,
-		"marks of joined files":  "\ufeff" + strings.ReplaceAll(strings.TrimSuffix(clean, "\n"), "\n", "\n\ufeff"),
-		"UTF-16":                 encode(binary.LittleEndian, "\ufeff"+crlf),
-		"UTF-16, big-endian":     encode(binary.BigEndian, "\ufeff"+clean),
-		"UTF-16, without a mark": encode(binary.LittleEndian, clean),
+		"clean":                 clean,
+		"CRLF":                  crlf,
+		"CR":                    strings.ReplaceAll(clean, "\n", "\r"),
+		"no last line end":      strings.TrimSuffix(clean, "\n"),
+		"mark":                  "\ufeff" + crlf,
+		"marks of joined files": "\ufeff" + strings.ReplaceAll(strings.TrimSuffix(clean, "\n"), "\n", "\n\ufeff"),
+		"UTF-16":                encode(binary.LittleEndian, "\ufeff"+crlf),
+		"UTF-16, big-endian":    encode(binary.BigEndian, "\ufeff"+clean),
 	}
 }
 
@@ -187,8 +186,9 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"rpk":             "orders 0 10\norders  1 0\n",
 		"other order":     "Offset;Topic;Partition\n10;orders;0\n0;orders;1\n",
 		"one more column": "group,topic,partition,offset,lag\nbilling,orders,0,10,2\n,,,,\nbilling,orders,1,0,0\n",
-		"new offset":      "Topic,Partition,Committed,New offset\norders,0,3,10\norders,1,0,0\n",
-		"only a start":    "Topic,Partition,Start offset\norders,0,10\norders,1,0\n",
+		"empty column":    "\tTOPIC\tpartition\tOffset\n\t\t\t\n\torders\t0\t10\n\torders\t1\t0\n",
+		"empty first row": ";;\norders;0;10\norders;1;0\n",
+		"wide title":      "Offsets, as of Monday;by Ann;draft\n;;\ntopic;partition;offset\norders;0;10\norders;1;0\n",
 		"title":           "Offsets of billing\nExported,Monday\n\ntopic,partition,offset\norders,0,10\norders,1,0\n",
 		"repeated row":    "orders,0,10\norders,1,0\norders,0,10\n",
 	})
@@ -196,23 +196,24 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		code, out, errs := typed(t, "", reset(content)...)
 		require.Equal(t, []any{0, "orders,0,10\norders,1,0\n", ""}, []any{code, out, errs}, form)
 	}
-	_, out, errs := typed(t, "", reset("Topic,Partition,Committed,End offset\norders,0,10,12\norders,1,0,0\n")...)
-	require.Equal(t, "orders,0,10\norders,1,0\n", out)
-	require.Contains(t, errs, `from the column "Committed", because "End offset" seems`)
-	_, _, errs = typed(t, "", reset("Billing,orders,1,0\nbilling,orders,0,99\n")...)
+	_, _, errs := typed(t, "", reset("Billing,orders,1,0\nbilling,orders,0,99\n")...)
 	require.Contains(t, errs, `skipped 1 row of group "Billing"`)
 	require.Contains(t, errs, "it moves to 12, not to 99")
 	for content, want := range map[string]string{
-		"orders,0,1\n\norders,0,2\n":                        ":3: orders-0 has the offset 2 here, and 1",
-		"topic,partition,offset,end-offset\norders,1,0,5\n": ":1: expected [GROUP,]TOPIC,PARTITION,OFFSET",
-		"topic,offset,partition\norders,1,200,0\n":          ":2: the row has 4 columns, and the header has 3",
-		"topic,partition,at,log-end-offset\norders,1,0,5\n": `"log-end-offset" seems to describe the log`,
-		strings.Repeat(",", 100_000):                        ":1: the line has 100000 bytes",
-		"orders,0\norders,1,0\n":                            ":1: the row has 2 columns",
-		"orders;0;1.234\n":                                  `"1.234" is not a whole number`,
-		"orders,0\n":                                        "the row has 2 columns",
-		"z\xfcrich,orders,0,1\n":                            "not UTF-8",
-		"":                                                  "no offsets of group billing",
+		"orders,0,1\n\norders,0,2\n":                            ":3: orders-0 has the offset 2 here, and 1",
+		"topic,partition,offset,end-offset\norders,1,0,5\n":     `:1: the column "end-offset" is unknown: expected the header`,
+		"Topic,Partition,Committed,New offset\norders,0,3,10\n": `:1: both "Committed" and "New offset" may be`,
+		"Offsets\ntopic,partition,lag\norders,0,3\n":            ":2: no column has the offsets",
+		"Topic,Partition,Start offset\norders,0,10\n":           `:1: the column "Start offset" is unknown`,
+		"orders,0,x\ntopic,partition,offset\norders,1,0\n":      `:1: expected [GROUP,]TOPIC,PARTITION,OFFSET: "x"`,
+		"o\x00,\x000\x00":                          "line 1 has a NUL byte",
+		"topic,offset,partition\norders,1,200,0\n": ":2: the row has 4 columns, and the header has 3",
+		strings.Repeat(",", 100_000):               ":1: the line has 100000 bytes",
+		"orders,0\norders,1,0\n":                   ":1: the row has 2 columns",
+		"orders;0;1.234\n":                         `"1.234" is not a whole number`,
+		"orders,0\n":                               "the row has 2 columns",
+		"z\xfcrich,orders,0,1\n":                   "not UTF-8",
+		"":                                         "no offsets of group billing",
 	} {
 		require.Contains(t, fails(t, cli.ExitUsage, reset(content)...), want)
 	}
@@ -230,6 +231,11 @@ func TestAPasswordIsReadAsPeopleSaveIt(t *testing.T) {
 		code, _, errs := typed(t, forms[form], append([]string{"users", "set", user}, login("admin", "secret")...)...)
 		require.Zero(t, code, errs)
 		succeeds(t, append([]string{"topics", "list"}, login(user, "open sesame")...)...)
+	}
+	for input, want := range map[string]string{forms["UTF-16"][2:]: "line 1 has a NUL byte", "s\xe9same\n": "line 1 is not UTF-8"} {
+		code, _, errs := typed(t, input, append([]string{"users", "set", "cyd"}, login("admin", "secret")...)...)
+		require.Equal(t, cli.ExitUsage, code)
+		require.Contains(t, errs, want)
 	}
 }
 

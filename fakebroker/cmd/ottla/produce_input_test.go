@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -50,11 +51,14 @@ func producing(t *testing.T) func(input string, flags ...string) []string {
 
 func TestProduceReadsTextAsPeopleSaveIt(t *testing.T) {
 	produce, want := producing(t), []string{"k1=from Zürich 😀", "k1= two "}
-	for form, input := range savedForms("k1:from Zürich 😀\nk1: two \n") {
+	lines := savedForms("k1:from Zürich 😀\nk1: two \n")
+	delete(lines, "CR") // see TestProduceNamesTheLineInAnotherEncoding
+	for form, input := range lines {
 		require.Equal(t, want, produce(input, "-k", ":"), form)
 	}
 	const first, second = `{"key":"k1","value":"from Zürich 😀"}`, `{"KEY":"k1","Value":" two "}`
 	forms := savedForms(first + "\n" + second + "\n")
+	delete(forms, "CR")
 	forms["blank lines"] = "\n " + first + " \n\n\t\n" + second + "\n\n"
 	forms["numbers"] = `{"partition":0.0,"timestamp":"1700000000000",` + first[1:] + "\n" + second
 	forms["array"] = "[\n  " + first + ",\n  " + second + "\n]\n[]\n"
@@ -65,6 +69,7 @@ func TestProduceReadsTextAsPeopleSaveIt(t *testing.T) {
 	}
 	require.Equal(t, want, produce("\nk1\tfrom Zürich 😀\n \nk1\t two \n\n", "-k", `\t`))
 	require.Equal(t, want, produce("", "-K:", fileWith(t, savedForms("k1:from Zürich 😀\nk1: two \n")["UTF-16"])))
+	require.Equal(t, []string{"<nil>=MSH\rPID"}, produce("MSH\rPID\r\n"), "a CR within a line is data")
 	require.Equal(t, []string{"a=b"}, produce(`a\tb`, "-k", `\t`), "the data has the backslash itself")
 	require.Equal(t, []string{"a=b"}, produce(`a\|b`, "-k", `\|`))
 	require.Equal(t, []string{"k=a", "k="}, produce("a\n\n", "--key", "k"))
@@ -72,15 +77,67 @@ func TestProduceReadsTextAsPeopleSaveIt(t *testing.T) {
 		`[{"key":7,"value":{"id": 1.10}},{"value":["}\"\\"]},{"key":"k"},{"value":"\\ud800"}]`, "--input", "json"))
 }
 
-func TestProducePassesBinaryDataUnchanged(t *testing.T) {
+func TestRawInputPassesBinaryDataUnchanged(t *testing.T) {
 	produce := producing(t)
 	for _, line := range []string{"Z\xfcrich", "\x00\x00\x00\x00\x07\x02a", "\xff\xfe\x01", "\xfe\xff\x00\x01\x00A",
 		"\xff\xfe\x00\xd8\x00\x00", "\x00\x00\xfe\xff\x00", "a\x00\x01\x00", "a\rb", "\xff\xd8\xff\xe0"} {
 		require.Equal(t, []string{"<nil>=" + line, "<nil>=\xef\xbb\xbf\xff"},
-			produce(line+"\n\xef\xbb\xbf\xff\n"), "%q", line)
+			produce(line+"\n\xef\xbb\xbf\xff\n", "--input", "raw"), "%q", line)
 	}
 	require.Equal(t, []string{"<nil>=\xff\xfea\x00", "<nil>=\x00\ufeffb\r"},
 		produce("\xff\xfea\x00\n\x00\ufeffb\r\n", "--input", "raw"))
+}
+
+func TestProduceNamesTheLineInAnotherEncoding(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 1))
+	const indented = "{\"value\":\"a\"}\n{\n\"value\":\"Zürich\"\n}\n"
+	wide := savedForms(indented)["UTF-16"]
+	for _, input := range []string{"lines", "jsonl", "json-values"} {
+		for content, want := range map[string]string{
+			strings.Replace(indented, "ü", "\xfc", 1): ":3: the line is not UTF-8",
+			wide[2:]: ":1: the line has a NUL byte",
+			"\xff\xfe\x00\x00{\x00\x00\x00\n\x00\x00\x00":    ":1: the line has a NUL byte",
+			strings.Replace(wide, "\xfc\x00", "\x00\xd8", 1): ":3: the UTF-16 has half a character",
+		} {
+			errs := fails(t, cli.ExitFailed, "produce", "orders", "--input", input, fileWith(t, content))
+			require.Contains(t, errs, want, input)
+		}
+	}
+	for _, content := range []string{"a\rb\r", "a\rb", strings.Repeat("a\r", 1<<20)} {
+		require.Contains(t, fails(t, cli.ExitFailed, "produce", "orders", fileWith(t, content)), ":1: the lines end with CR alone")
+	}
+	require.Empty(t, k.stored(t, "orders", 0))
+}
+
+// typist is an input that says it is a terminal.
+type typist struct{ io.Reader }
+
+func (typist) Stat() (fs.FileInfo, error) { return &terminal{}, nil }
+
+func TestProduceWritesAShortLineWithoutWaitingForMore(t *testing.T) {
+	for _, c := range []struct{ typed, input, want string }{{"y\n", "lines", "y"}, {"\n", "lines", ""}, {"7\n", "json-values", "7"},
+		{"\ufeffy\r\n", "lines", "y"}, {"\xff\xfey\x00\n\x00", "lines", "y"}} {
+		for _, isTerminal := range []bool{false, true} {
+			k := startBroker(t, fakebroker.Topic("orders", 1))
+			pipe, typing := io.Pipe()
+			var stdin io.Reader = pipe
+			if isTerminal {
+				stdin = typist{pipe}
+			}
+			require.Equal(t, isTerminal, cli.IsTerminal(stdin))
+			code := make(chan int)
+			go func() {
+				code <- run(t.Context(), []string{"produce", "orders", "--input", c.input},
+					cli.Streams{In: stdin, Out: io.Discard, Err: io.Discard})
+			}()
+			_, err := io.WriteString(typing, c.typed)
+			require.NoError(t, err)
+			require.Eventually(t, func() bool { return len(k.stored(t, "orders", 0)) > 0 }, time.Minute, time.Millisecond, "%q", c.typed)
+			require.NoError(t, typing.Close())
+			require.Zero(t, <-code)
+			require.Equal(t, []string{"<nil>=" + c.want}, k.stored(t, "orders", 0))
+		}
+	}
 }
 
 func TestAFileWithAMistakeWritesNothing(t *testing.T) {

@@ -69,6 +69,7 @@ var modules = map[string][]string{
 	"software.sslmate.com/src/go-pkcs12":         {"wire/keystore"},
 	"github.com/jcmturner/gokrb5/v8":             {"client/sasl/gssapi", "fakebroker/internal/security"},
 	"golang.org/x/sys":                           {"fakebroker/internal/vfs", testFiles}, // calls of Windows
+	"golang.org/x/text":                          {"wire/text"},                          // xdg-go/scram needs it anyway
 	"github.com/stretchr/testify":                {testFiles},
 	"github.com/alecthomas/kong":                 {"fakebroker/cmd"},
 	"golang.org/x/term":                          {"fakebroker/cmd"}, // reads a password without echo

@@ -108,8 +108,7 @@ func CurrentProfile() (string, error) {
 	if _, err := os.Stat(file); err != nil {
 		return "", nil
 	}
-	name, err := text.ReadFile(file)
-	return strings.TrimSpace(string(name)), err
+	return text.ReadValue(file)
 }
 
 // SetCurrentProfile makes a profile the current one. With "" none is.

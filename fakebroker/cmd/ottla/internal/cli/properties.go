@@ -3,8 +3,10 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"strings"
@@ -60,12 +62,21 @@ var foreignProperties = map[string]string{
 // yamlBlock matches a key without a value, followed by an item of a list or by an indented key.
 var yamlBlock = lazy.Regexp(`(?m)^[\w-]+:[ \r]*\n( *- | +[\w-]+:\s)`)
 
-// ReadText reads a text file. The name "-" stands for stdin, unless that is nil.
-func ReadText(name string, stdin io.Reader) ([]byte, error) {
+// ReadText reads a text file, all of which must be valid. The name "-" stands for stdin, unless that is nil.
+func ReadText(name string, stdin io.Reader) (data []byte, err error) {
 	if name == "-" && stdin != nil {
-		return text.Read(stdin)
+		name = "stdin"
+		data, err = text.Read(stdin)
+	} else {
+		data, err = text.ReadFile(name)
 	}
-	return text.ReadFile(name)
+	if err == nil {
+		err = text.Check(data)
+	}
+	if _, named := errors.AsType[*fs.PathError](err); err != nil && !named {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return data, err
 }
 
 // ReadProperties reads a properties file that is not a profile. Its errors name the file.

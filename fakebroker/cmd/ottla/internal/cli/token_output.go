@@ -28,7 +28,10 @@ var (
 
 // parseToken reads the output of a token command. Its errors never repeat the output, which may be a secret.
 func parseToken(output []byte, now time.Time) (t sasl.Token, err error) {
-	decoded, _ := text.Read(bytes.NewReader(output)) // binary output has no token
+	decoded, err := text.Decode(output)
+	if err != nil {
+		return sasl.Token{}, fmt.Errorf("has printed %d bytes that are no token: %w", len(output), err)
+	}
 	value := strings.TrimSpace(string(decoded))
 	if m := pythonPair().FindStringSubmatch(value); m != nil {
 		value = m[1]

@@ -68,11 +68,11 @@ func (s *Setup) takeOrRead(name string) (string, error) {
 	if file == "" {
 		return value, nil
 	}
-	data, err := text.ReadFile(s.relocate(file))
+	value, err := text.ReadValue(s.relocate(file))
 	if err != nil {
 		return "", fmt.Errorf("%s_FILE: %w", name, err)
 	}
-	return strings.TrimSpace(string(data)), nil
+	return value, nil
 }
 
 // setDefault sets a property that is not set yet.
@@ -134,9 +134,7 @@ func (s *Setup) apacheTLS() error {
 		}
 		value, err := s.find(name, apacheSecrets)
 		if err == nil && strings.HasSuffix(v.key, ".password") {
-			var data []byte
-			data, err = text.ReadFile(value)
-			value = strings.TrimSpace(string(data))
+			value, err = text.ReadValue(value)
 		}
 		switch {
 		case err == nil:

@@ -219,7 +219,11 @@ func (c *ACLsCmd) remove(ctx context.Context, s *cli.Session, on []resourceACLs)
 			what = "remove ACLs: \n " + formatEntries(r.rules) + " from"
 		}
 		s.Printf("Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
-		if reply, _ := replies.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(reply), "y") {
+		reply, _ := replies.ReadString('\n') // no reply means no
+		if err := text.CheckLine([]byte(reply)); err != nil {
+			return cli.Usagef("kafka-acls: the reply on stdin %w", err)
+		}
+		if !strings.EqualFold(strings.TrimSpace(reply), "y") {
 			return nil
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -105,10 +104,10 @@ func readPassword(std cli.Streams) (string, error) {
 	if !lines.Scan() && errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return "", errors.New("the first line is longer than 64 KiB: expected a password")
 	}
-	if !utf8.Valid(lines.Bytes()) {
-		return "", errors.New("the password is not UTF-8: save it as UTF-8")
+	if err := cmp.Or(lines.Err(), text.Check(lines.Bytes())); err != nil {
+		return "", err
 	}
-	return strings.TrimRight(lines.Text(), "\r"), lines.Err()
+	return strings.TrimRight(lines.Text(), "\r"), nil
 }
 
 // usersDeleteCmd deletes users, after it has shown them.

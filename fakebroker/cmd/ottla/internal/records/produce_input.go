@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // position is the line on which a record begins.
@@ -25,7 +26,6 @@ type input struct {
 	reader io.Reader
 	file   *os.File // to close; nil for stdin
 	size   int64    // -1 unless it is a regular file
-	noted  bool     // its encoding has been reported
 }
 
 // inputs are the sources of one produce, in the order of the command line.
@@ -109,12 +109,7 @@ func (s *inputs) parse(ctx context.Context, list []*input, verb string,
 			progress.Set(done, verb)
 		}}
 		if !s.parser.raw() {
-			var converted bool
-			source, converted = decodeText(source)
-			if converted && !in.noted {
-				in.noted = true
-				fmt.Fprintf(s.parser.stderr, "ottla: %s is UTF-16: its records are written as UTF-8\n", in.name)
-			}
+			source = text.NewReader(source)
 		}
 		err := s.parser.parse(in.name, source, func(rec producer.Record, at position) error {
 			if ctx.Err() != nil {

@@ -85,6 +85,9 @@ func (v *valueReader) next() ([]byte, error) {
 	}
 
 	text, err := v.readValue()
+	if notText := v.checkLines(text); notText != nil {
+		return nil, notText
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +99,19 @@ func (v *valueReader) next() ([]byte, error) {
 		return nil, fmt.Errorf("the value that begins here is not JSON: %w", err)
 	}
 	return value.Bytes(), nil
+}
+
+// checkLines moves start to the first line of a value that is in another encoding.
+func (v *valueReader) checkLines(text []byte) error {
+	number := v.start
+	for line := range bytes.Lines(text) {
+		if err := checkText(line); err != nil {
+			v.start = number
+			return err
+		}
+		number++
+	}
+	return nil
 }
 
 func (v *valueReader) skipToValue() error {
@@ -115,7 +131,8 @@ func (v *valueReader) skipToValue() error {
 	}
 }
 
-// readValue reads to the end of a value, and leaves its syntax to the caller.
+// readValue reads to the end of a value, and leaves its syntax to the caller. If the value has no end, it
+// returns what it has read, whose encoding may be the cause.
 func (v *valueReader) readValue() (text []byte, _ error) {
 	var inString, escaped bool
 	depth := 0
@@ -126,13 +143,14 @@ func (v *valueReader) readValue() (text []byte, _ error) {
 		case err == io.EOF && inWord:
 			return text, nil
 		case err == io.EOF:
-			return nil, errIncomplete
-		case err != nil:
+			return text, errIncomplete
+		case err != nil: // such as broken UTF-16, which is in this line
+			v.start = v.line
 			return nil, err
 		case inWord && strings.IndexByte(jsonBlanks+"]", b) >= 0, inWord && v.inArray && b == ',':
 			return text, v.source.UnreadByte()
 		case b == '\n' && inString:
-			return nil, fmt.Errorf("a string has no closing quote on line %d", v.line)
+			return text, fmt.Errorf("a string has no closing quote on line %d", v.line)
 		case b == '\n':
 			v.line++
 		}

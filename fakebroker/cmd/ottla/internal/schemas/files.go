@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -128,11 +127,6 @@ func readSchema(name string, io cli.Streams) (string, error) {
 		return "", err
 	case len(bytes.TrimSpace(b)) == 0: // an empty schema would register the last version again
 		return "", fmt.Errorf("%s is empty", name)
-	}
-	for i, line := range bytes.Split(b, []byte("\n")) {
-		if !utf8.Valid(line) {
-			return "", fmt.Errorf("%s: line %d is not UTF-8: save the file as UTF-8", name, i+1)
-		}
 	}
 	return string(b), nil
 }
