@@ -233,7 +233,7 @@ func TestMetadataIsRefreshedWhenItIsOld(t *testing.T) {
 		peer.SetTopic("orders", 1, 1) // a broker that is behind
 		c.RefreshMetadata()
 		time.Sleep(time.Second)
-		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 1, 7, nil)
+		seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: wiretest.TopicID("orders"), Partition: 0, Leader: 1, Epoch: 7}}, nil)
 		synctest.Wait()
 		stop()
 		c.RefreshMetadata()

@@ -20,9 +20,6 @@ func init() {
 		t := &cl.(*Client).waits
 		return &t.Table, &t.log
 	}
-	hooks.SimilarTopic = func(ctx context.Context, cl any, name string) string {
-		return similarTopic(ctx, cl.(*Client), name)
-	}
 	hooks.IssueAndWait = func(ctx context.Context, cl any, broker int32, p core.Purpose, call *core.Call) (core.Reply, error) {
 		return cl.(*Client).issueAndWait(ctx, broker, p, call)
 	}

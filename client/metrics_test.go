@@ -59,8 +59,8 @@ func TestLeaderHintsAreObserved(t *testing.T) {
 		_, err := c.AwaitTopics(t.Context(), "orders")
 		require.NoError(t, err)
 		synctest.Wait() // until the observer has seen the response too
-		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 2, 2, nil)
-		seam.LearnLeader(c, wiretest.TopicID("orders"), 0, 1, 1, nil) // an older epoch, which is ignored
+		seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: wiretest.TopicID("orders"), Partition: 0, Leader: 2, Epoch: 2}}, nil)
+		seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: wiretest.TopicID("orders"), Partition: 0, Leader: 1, Epoch: 1}}, nil) // an older epoch, which is ignored
 		seen.mu.Lock()
 		defer seen.mu.Unlock()
 		require.Len(t, seen.topologies, 2)

@@ -159,7 +159,8 @@ var causeHints = map[string]string{
 	waits.MissingTopic: "create the topic, or check its name",
 }
 
-// similarTopic is seam.SimilarTopic.
+// similarTopic returns the existing topic whose name is nearest to name, for a "did you mean". It sends a Metadata
+// request. The result is empty if no name is near or no broker responds.
 func similarTopic(ctx context.Context, c *Client, name string) string {
 	req := message.NewMetadataRequest()
 	req.Topics = nil // all

@@ -46,7 +46,7 @@ func (c *Consumer) interceptAll(list []Record, pinned bool) {
 	}
 
 	// A counter changes no record, but the raw form is still needed. A handler may edit the headers, and its dead
-	// letter must not show that. A retry is counted only if its letter is marked as raw, also by v0.6.0.
+	// letter must not show that. A retry is counted only if its letter is marked as raw.
 	switch {
 	case c.group == nil: // it writes no letters
 	case pinned:

@@ -122,14 +122,8 @@ func OnTopology(cl *client.Client, f func(*client.Topology)) (stop func()) {
 	return hooks.Of(cl).OnTopology(func(t any) { f(t.(*client.Topology)) })
 }
 
-// LearnLeader applies a new leader that a Produce or Fetch response names (KIP-951). brokers has the leader's address.
-// It ignores a leader epoch that is not newer. For several partitions use LearnLeaders.
-func LearnLeader(cl *client.Client, topicID wire.UUID, partition, leader, epoch int32, brokers []client.Node) {
-	LearnLeaders(cl, []LeaderHint{{TopicID: topicID, Partition: partition, Leader: leader, Epoch: epoch}}, brokers)
-}
-
-// LearnLeaders is LearnLeader for all hints of a response. Each call copies the partitions of the topics that it
-// changes.
+// LearnLeaders applies the new leaders that a Produce or Fetch response names (KIP-951). brokers has their addresses.
+// It ignores a leader epoch that is not newer. Each call copies the partitions of the topics that it changes.
 func LearnLeaders(cl *client.Client, hints []LeaderHint, brokers []client.Node) {
 	if len(hints) == 0 {
 		return

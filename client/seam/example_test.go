@@ -134,15 +134,15 @@ func ExampleOnTopology() {
 }
 
 // Produce and Fetch responses may name the new leader (KIP-951), which saves a Metadata request.
-func ExampleLearnLeader() {
+func ExampleLearnLeaders() {
 	ctx, peer, c, end := connected(2, nil)
 	defer end()
 	peer.SetTopic("orders", 4, 1)
 	top, _ := c.AwaitTopics(ctx, "orders")
 	id := top.Topic("orders").ID
-	seam.LearnLeader(c, id, 0, 2, 5, []client.Node{{ID: 2, Host: "broker-2", Port: 9092}})
+	seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: id, Partition: 0, Leader: 2, Epoch: 5}}, []client.Node{{ID: 2, Host: "broker-2", Port: 9092}})
 	fmt.Println(c.Topology().Leader("orders", 0))
-	seam.LearnLeader(c, id, 0, 1, 3, nil) // an older epoch: ignored
+	seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: id, Partition: 0, Leader: 1, Epoch: 3}}, nil) // an older epoch: ignored
 	fmt.Println(c.Topology().Leader("orders", 0))
 	// Output:
 	// 2 5 true

@@ -61,7 +61,6 @@ type Transactional interface {
 	FlushWait(ctx context.Context) error
 	Warm(ctx context.Context, topics ...string) error
 	Partitions(ctx context.Context, topic string) (int32, error)
-	Config() producer.Config
 	Close(ctx context.Context) error
 }
 

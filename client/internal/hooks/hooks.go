@@ -62,9 +62,6 @@ var AddKnownTopics func(cl any, names []string)
 // PartialUpdate is seam.PartialUpdate.
 var PartialUpdate func(topology any) (topics []string, partial bool)
 
-// SimilarTopic is seam.SimilarTopic.
-var SimilarTopic func(ctx context.Context, cl any, name string) string
-
 // Order is the stage in which Client.Close closes a producer, consumer, group member or session.
 type Order int
 

@@ -37,11 +37,6 @@ type Assertion struct {
 	// Life is how long the assertion is valid, 5 minutes if zero. Early is how long before now that begins, for clocks that differ
 	// (claim.exp.seconds and claim.nbf.seconds).
 	Life, Early time.Duration
-	// Unique has no effect: each assertion gets a claim jti of its own, which Keycloak requires. Only with Java's properties does
-	// that depend on claim.jti.include.
-	//
-	// Deprecated: leave it out.
-	Unique bool
 	// TemplateFile has more of the header and the claims, as {"header": {"kid": "1"}, "payload": {"tenant": "a"}} (template.file).
 	TemplateFile string
 }

@@ -18,11 +18,11 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
-// Test compares the file KEYS.md in the test's directory with Text. With update it writes the file. The page names the
+// Test compares the file KEYS.md in the test's directory with the page for keys. With update it writes the file. The page names the
 // command that writes it. If the file names another command there, Test keeps that one.
 func Test[C any](t *testing.T, update bool, keys property.Table[C]) {
 	t.Helper()
-	text, err := Text(keys)
+	text, err := render(keys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,8 +50,8 @@ const usualCommand = "go test -run Keys -update"
 
 var commandLine = regexp.MustCompile("(?m)^A test writes this page: `(.+)`\\.$")
 
-// Text returns the page for a table. It reads the Go files of the current directory to find the options' names.
-func Text[C any](keys property.Table[C]) (string, error) {
+// render returns the page for a table. It reads the Go files of the current directory to find the options' names.
+func render[C any](keys property.Table[C]) (string, error) {
 	pkg, options, err := exported()
 	if err != nil {
 		return "", err
