@@ -97,7 +97,7 @@
 //	contents.go        a new version changes what passes a repartition
 //	keys.go            which topic decides where the key of a store's row goes, to check partitioners
 //	starts.go          which inputs are new, and so begin at StartAt
-//	older_releases.go  tasks of earlier releases share the group, and sort less
+//	mixed_versions.go  tasks of other versions share the group, and sort less
 //	takeover.go        the offsets are those of Kafka Streams
 //
 // # Invariants

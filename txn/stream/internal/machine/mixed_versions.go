@@ -4,7 +4,7 @@ import "slices"
 
 // Tasks of earlier releases may share the group, or take a task over. The first release does not sort, and the next one
 // keeps the order of each writer. Each refuses a commit that it could not continue, so a task makes none while one of
-// them is there. The notes of the last commits say who is; see run/older_releases.go.
+// them is there. The notes of the last commits say who is; see run/mixed_versions.go.
 
 // Sorted returns the repartition topics that this program sorts. The tasks topic is among them if a record may overtake
 // another of its writer, in any topic.
