@@ -133,22 +133,6 @@ func ExampleOnTopology() {
 	// Output: led by 2
 }
 
-// Produce and Fetch responses may name the new leader (KIP-951), which saves a Metadata request.
-func ExampleLearnLeaders() {
-	ctx, peer, c, end := connected(2, nil)
-	defer end()
-	peer.SetTopic("orders", 4, 1)
-	top, _ := c.AwaitTopics(ctx, "orders")
-	id := top.Topic("orders").ID
-	seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: id, Partition: 0, Leader: 2, Epoch: 5}}, []client.Node{{ID: 2, Host: "broker-2", Port: 9092}})
-	fmt.Println(c.Topology().Leader("orders", 0))
-	seam.LearnLeaders(c, []seam.LeaderHint{{TopicID: id, Partition: 0, Leader: 1, Epoch: 3}}, nil) // an older epoch: ignored
-	fmt.Println(c.Topology().Leader("orders", 0))
-	// Output:
-	// 2 5 true
-	// 2 5 true
-}
-
 // A failover moves many leaders. All hints of one response make one new topology.
 func ExampleLearnLeaders() {
 	ctx, peer, c, end := connected(2, nil)

@@ -1,8 +1,8 @@
 package config
 
 import (
+	"encoding/json"
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -106,14 +106,31 @@ func TestPasswordsAreNeitherDescribedNorPrintedInErrors(t *testing.T) {
 	l, err := NewLayers(map[string]string{"ssl.key.password": "canary", "listener.name.x.ssl.key.password": "canary"})
 	require.NoError(t, err)
 	l = l.With(map[string]string{"some.plugin.secret": "canary"}, nil)
-	for _, d := range l.DescribeBroker(nil) {
-		if strings.Contains(d.Name, "ssl.key.password") || d.Name == "some.plugin.secret" {
-			require.True(t, d.Sensitive)
-			require.Nil(t, d.Value)
-			for _, s := range d.Synonyms {
-				require.Nil(t, s.Value)
-			}
+
+	described := l.DescribeBroker(nil)
+	all, err := json.Marshal(described)
+	require.NoError(t, err)
+	require.NotContains(t, string(all), "canary", "neither as a value nor as a synonym")
+	var hidden []string
+	for _, d := range described {
+		if d.Sensitive && d.Value == nil {
+			hidden = append(hidden, d.Name)
 		}
+	}
+	require.Subset(t, hidden, []string{"ssl.key.password", "listener.name.x.ssl.key.password", "some.plugin.secret"})
+
+	errorOf := func(name, value string) error {
+		_, err := NewLayers(map[string]string{name: value})
+		return err
+	}
+	for named, err := range map[string]error{
+		"num.partitions":   errorOf("num.partitions", "3ssl.key.password=canary"), // a stray backslash has joined two lines
+		"ssl.key.pasword":  errorOf("ssl.key.pasword", "canary"),
+		"server propert":   errorOf("canary", ""), // a password on a line of its own
+		"ssl.key.password": l.CheckBroker(map[string]string{"ssl.key.password": "canary"}, true),
+	} {
+		require.ErrorContains(t, err, named)
+		require.NotContains(t, err.Error(), "canary")
 	}
 }
 
