@@ -3,6 +3,22 @@
 //
 // The tests here hold Ottla to limits, in virtual time. The benchmark in interop/bench/pauses runs the same events on
 // Apache Kafka, beside other clients.
+//
+// The table has the longest wait of a record in seconds, as the median of five runs on Ottla's broker. A cluster needs
+// about 9 s to replace a broker. If that broker is also the active controller, an unresponsive host costs about 12 s.
+//
+//	event                             KIP-848  classic  share group  Pipe  stream
+//	a member joins                    0.16     0.05     0.01         0.28  0.23
+//	three members become twelve       0.16     0.08     0.01         0.26  0.26
+//	a member leaves                   0.35     0.72     1.0          0.44  0.38
+//	the members are replaced in turn  0.33     0.48     0.40         0.43  0.44
+//	the brokers restart in turn       0.22     0.22     0.68         0.34  0.40
+//	a broker is killed                9.3      9.2      8.8          9.1   8.7
+//	a broker's host stops responding  8.7      9.0      8.6          10.1  9.9
+//
+// To measure them:
+//
+//	OTTLA_EFFORT=full go test -v ./fakebroker/internal/sim/pauses -timeout 1h
 package pauses
 
 import (
