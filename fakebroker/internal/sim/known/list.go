@@ -29,7 +29,7 @@ var failures = []Failure{{
 	Kind:     "truth: Health has no problem while a partition stands still cut",
 	Evidence: "work waits cause=connection",
 	Measure:  UnreportedSeconds,
-	AtMost:   43, // it lasts until the cut ends, after 42 s
+	AtMost:   43, // it lasts until the cut ends
 }, {
 	Cause: "A large transaction has filled a thin link, so later records have waited for most of their timeout. " +
 		"They expire just after the link recovers, before the producer has sent them.",
@@ -44,7 +44,7 @@ var failures = []Failure{{
 	Kind:     "progress: a record expires on a link that could take it",
 	Evidence: "no request could be sent",
 	Measure:  UnexplainedRecords,
-	AtMost:   10, // 8 of 415
+	AtMost:   10,
 }, {
 	Cause: "While a job with UntilEnd waits for its retries, over half of a MemoryBudget of 64 KiB stays in use. " +
 		"The fetch of its retry topic waits for that memory.",
@@ -61,7 +61,7 @@ var failures = []Failure{{
 	Kind:     "safety: skipped without an error",
 	Evidence: "waits for memory",
 	Measure:  UnhandledRecords,
-	AtMost:   25, // 21 to 23 of 156
+	AtMost:   25,
 }, {
 	// It shows in a few of a hundred runs with -cpu 4. The first member could mark the other partitions as pending. But
 	// it does not own them, so it could overwrite the offset of another member.
