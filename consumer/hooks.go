@@ -14,7 +14,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 func init() { hooks.Of, hooks.ForTests = core{}, core{} }
@@ -83,8 +82,6 @@ func (core) Claim(of any) *claims.Claim { return of.(*Claim).claim }
 func (core) ReadLater(c, r any, after time.Duration) bool {
 	return c.(*Consumer).readLater(r.(*Record), after)
 }
-
-func (core) TopicID(r any) wire.UUID { return r.(*Record).topicID() }
 
 func (core) Letter(r any, topic, group string, attempts int, cause error) producer.Record {
 	return letter.Dead(forLetter(r.(*Record)), topic, group, attempts, cause)

@@ -25,7 +25,7 @@ import (
 func (fl *fleet) intake(opts ...consumer.Option) (*consumer.Consumer, seam.Intake) {
 	fl.t.Helper()
 	c := fl.member(append([]consumer.Option{consumer.AutoCommit(time.Second)}, opts...)...)
-	in, err := seam.IntakeOf(c)
+	in, err := seam.IntakeFor(c, "")
 	require.NoError(fl.t, err)
 	return c, in
 }
@@ -67,7 +67,7 @@ func TestIntakeHandsOutAgainWhatWasNotSettled(t *testing.T) {
 		require.ErrorIs(t, c.CommitOffsets(within(t, time.Minute), nil), consumer.ErrInTransaction)
 		c.CommitAsync(func(err error) { require.ErrorIs(t, err, consumer.ErrInTransaction) })
 		require.ErrorIs(t, c.Run(within(t, time.Minute), func(context.Context, consumer.Record) error { return nil }), consumer.ErrInTransaction)
-		_, err := seam.IntakeOf(c)
+		_, err := seam.IntakeFor(c, "")
 		require.ErrorIs(t, err, consumer.ErrBusy)
 
 		require.NoError(t, in.Rewind(within(t, time.Minute)))

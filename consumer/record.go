@@ -8,7 +8,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -58,17 +57,11 @@ func (r Record) TopicPartition() TopicPartition {
 // offsets again. So store the id wherever an offset identifies a record. It is "" without [Group], in a retry topic, and
 // before Kafka 2.8.
 func (r Record) TopicID() string {
-	if id := r.topicID(); !id.IsZero() {
-		return id.String()
+	in := r.claim
+	if in == nil || in.Group.Config.Serves != nil || in.TopicID.IsZero() {
+		return ""
 	}
-	return ""
-}
-
-func (r *Record) topicID() (id wire.UUID) {
-	if in := r.claim; in != nil && in.Group.Config.Serves == nil {
-		id = in.TopicID
-	}
-	return id
+	return in.TopicID.String()
 }
 
 // Forward returns a record to send to another topic, with the key, value, headers and timestamp of r. To change the

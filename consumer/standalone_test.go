@@ -251,7 +251,7 @@ func TestAssignedConsumerFeedsTransactions(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		a := fl.alone([]int32{0})
-		in, err := seam.IntakeOf(a)
+		in, err := seam.IntakeFor(a, "")
 		require.NoError(t, err)
 		require.Equal(t, []int64{0, 1, 2}, fl.poll(a, 3))
 		p, err := in.Portion()

@@ -201,7 +201,7 @@ func Example_intake() {
 		return
 	}
 	defer s.Close()
-	in, err := seam.IntakeOf(c)
+	in, err := seam.IntakeFor(c, "billing-1")
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -10,7 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/groupmember"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Portion is the consumed offsets that one transaction commits, with the group id and generation.
@@ -62,12 +61,10 @@ type Intake interface {
 	Release()
 }
 
-// IntakeOf lets transactions commit a consumer's offsets, until Release. It fails with ErrNoGroup without a group, and
-// with ErrBusy if there is an Intake already, or Run or Serve is running. It joins the group if the consumer
-// subscribes. With manually assigned partitions there is no generation, so the group cannot fence a zombie (KIP-447).
-func IntakeOf(c *consumer.Consumer) (Intake, error) { return IntakeFor(c, "") }
-
-// IntakeFor is IntakeOf for the transactions with this id. While they wait for the cluster, the consumer is not Stuck.
+// IntakeFor lets the transactions with this id commit a consumer's offsets, until Release. While they wait for the
+// cluster, the consumer is not Stuck. It fails with ErrNoGroup without a group, and with ErrBusy if there is an Intake
+// already, or Run or Serve is running. It joins the group if the consumer subscribes. With manually assigned partitions
+// there is no generation, so the group cannot fence a zombie (KIP-447).
 func IntakeFor(c *consumer.Consumer, transactionalID string) (Intake, error) {
 	in, err := hooks.Of.Intake(c, transactionalID)
 	if err != nil {
@@ -76,7 +73,7 @@ func IntakeFor(c *consumer.Consumer, transactionalID string) (Intake, error) {
 	return in, nil
 }
 
-// AwaitCommits waits for the non-transactional commits that began before IntakeOf. Call it before a transaction sends
+// AwaitCommits waits for the non-transactional commits that began before IntakeFor. Call it before a transaction sends
 // offsets. Of two commits the coordinator keeps the one that it received last, even if the other one's transaction ends
 // later.
 func AwaitCommits(ctx context.Context, in Intake) error {
@@ -102,7 +99,3 @@ func UnjoinedOwners(cl *client.Client, group string,
 // StoresOffsets says that the caller keeps the consumer's offsets in a database. The default of OnTopicReplaced is then
 // ReplacedStop, and the commits carry a Note.
 func StoresOffsets(c *consumer.Consumer) { hooks.Of.StoresOffsets(c) }
-
-// TopicIDOf returns the id of the topic that a record was read from, which may be deleted by now. It is zero if the
-// consumer has no group, or the broker has no topic ids.
-func TopicIDOf(r consumer.Record) wire.UUID { return hooks.Of.TopicID(&r) }

@@ -162,8 +162,8 @@ func (in *input) process(ctx context.Context, r consumer.Record) error {
 // transact repeats the transaction until the record is done, or handle fails.
 func (in *input) transact(ctx context.Context, r consumer.Record) error {
 	j := in.j
-	if id := seam.TopicIDOf(r); !id.IsZero() { // not from metadata, which may already have a newer topic of this name
-		in.at.incarnation = id.String()
+	if id := r.TopicID(); id != "" { // not from metadata, which may already have a newer topic of this name
+		in.at.incarnation = id
 	}
 	in.at.next = r.Offset + 1
 	defer in.work.Moved()

@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Core is the internal API of package consumer. c is a *consumer.Consumer, and r a *consumer.Record. Package seam
@@ -25,7 +24,6 @@ type Core interface {
 	StoresOffsets(c any)
 	Claim(of any) *claims.Claim // of is a *consumer.Claim
 	ReadLater(c, r any, after time.Duration) bool
-	TopicID(r any) wire.UUID
 	Letter(r any, topic, group string, attempts int, cause error) producer.Record
 	MergeRows(cfg, open any) // cfg is a *consumer.Config; see NewMergedTable
 
