@@ -192,8 +192,8 @@ func (cl *Claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 			cl.noteMissed(cause)
 		}
 		delete(cl.Group.claims, cl.TopicPartition)
-		if x := cl.Group.txn; x != nil && cl.Cell != nil && cl.Cell.InProgress() {
-			x.lose(cl)
+		if cl.Group.committer.get() == byTransactions && cl.Cell != nil && cl.Cell.InProgress() {
+			cl.Group.txn.lose(cl)
 		}
 		cl.closeTracker(cause)
 		cl.releaseHeld()

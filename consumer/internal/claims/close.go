@@ -86,7 +86,7 @@ func (g *Group) takeFailure() (failure error) {
 // noteUncommitted makes a graceful stop fail if partitions with finished records are lost during it, or in an outage that
 // lasts until then. g.mu is held.
 func (g *Group) noteUncommitted(lost []TopicPartition, cause error) {
-	if g.txn != nil {
+	if g.committer.get() == byTransactions {
 		return
 	}
 	offsets := map[TopicPartition]Offset{}

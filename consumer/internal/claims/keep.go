@@ -166,7 +166,7 @@ func (g *Group) takeOwed() (parts []TopicPartition) {
 
 // keepAsNobody succeeds if the group has members, whose offsets do not expire.
 func (g *Group) keepAsNobody(ctx context.Context, parts []TopicPartition) error {
-	if g.transactional.Load() {
+	if g.committer.get().transactional() {
 		return errUnfenced
 	}
 	for {

@@ -23,7 +23,7 @@ type missed struct {
 // held.
 func (cl *Claim) noteMissed(cause error) {
 	g := cl.Group
-	transacted := g.txn != nil || cl.Held != nil
+	transacted := g.committer.get() == byTransactions || cl.Held != nil
 	commitsManually := !transacted && (!cl.pumped() || !g.Config.AutoCommit || cl.confirmable)
 	if cl.Cell == nil || cl.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually

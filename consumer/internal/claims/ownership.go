@@ -172,7 +172,7 @@ func (g *Group) beginDrain(parts []TopicPartition, cause error) (claims []*Claim
 			claims = append(claims, cl)
 		}
 	}
-	if g.txn != nil && slices.ContainsFunc(claims, (*Claim).inUse) {
+	if g.committer.get() == byTransactions && slices.ContainsFunc(claims, (*Claim).inUse) {
 		g.txn.revoking(cause)
 	}
 	return claims
@@ -195,7 +195,7 @@ func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, 
 			cl.freeze(cl.done(), cause)
 		}
 		cl.step(ev, cause)
-		if ev == machine.ClaimOverdue && g.txn != nil {
+		if ev == machine.ClaimOverdue && g.committer.get() == byTransactions {
 			g.txn.lose(cl)
 		}
 		if cl.alive() {
@@ -212,11 +212,12 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 	defer g.order.Unlock()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	by := g.committer.get()
 	for _, cl := range claims {
 		// Without a membership, only a transaction notices that another consumer has taken over. A plain commit of the
 		// position at which the transactions have stopped would undo that consumer's work.
-		leftByTransactions := g.transacted && g.Manual() && cl.start.IsZero()
-		if cl.step(machine.ClaimReleased, cause).Commit && g.txn == nil && !leftByTransactions {
+		unfenced := by == leftByTransactions && g.Manual() && cl.start.IsZero()
+		if cl.step(machine.ClaimReleased, cause).Commit && by != byTransactions && !unfenced {
 			cl.addCommit(offsets, (*commits.Partition).Final)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // TrackDelivery records that a batch is about to be delivered; how says which of its records then count as in progress.
 // While transactions commit the offsets, all of them do, until their transaction ends.
 func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *TopicGeneration {
-	keep := g.inTxn.Load()
+	keep := g.committer.get() == byTransactions
 	batch.Holds, batch.Skips = how, nil
 	if keep {
 		batch.Holds = fetch.HoldAll
@@ -61,7 +61,7 @@ func (g *Group) MarkDone() {
 		g.mu.Unlock()
 	}
 
-	if g.inTxn.Load() {
+	if g.committer.get() == byTransactions {
 		g.Wake() // a revocation may have withdrawn a record just before its delivery
 		return
 	}
@@ -88,7 +88,9 @@ func (g *Group) NoteReader(keepPump bool) {
 	}
 	g.readerID = id
 	g.SetReadErr(nil)
-	g.transacted = g.txn != nil
+	if g.committer.get() == leftByTransactions {
+		g.committer.set(betweenTransactions)
+	}
 	g.mu.Unlock()
 }
 

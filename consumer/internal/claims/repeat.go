@@ -50,7 +50,8 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 			continue
 		}
 		lookup := commits.Lookup{Found: o, Reading: cl.reading(), Owned: cl.owned()}
-		lookup.InTransaction = g.transactional.Load() && cl.Held == nil // the sender of Transform takes a Repeat at once
+		// The sender of Transform takes a Repeat at once.
+		lookup.InTransaction = g.committer.get().transactional() && cl.Held == nil
 		c := cl.commits().AfterLookup(time.Now(), lookup)
 		if c.Reason != commits.None && cl.Held != nil {
 			cl.leaveToSender(c, o)
@@ -69,7 +70,7 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 	}
 
 	outcome := make(chan struct{})
-	if g.txn != nil {
+	if g.committer.get() == byTransactions {
 		g.txn.clear = outcome
 	}
 	g.mu.Unlock()

@@ -72,6 +72,7 @@ func (g *Group) dropOutput() {
 	}
 	g.startInBackground(successors)
 	g.sender = nil
+	g.committer.set(betweenTransactions)
 }
 
 // restartForOutput returns the restart that follows if the claim's output is dropped. g.mu is held.
@@ -152,11 +153,4 @@ func (cl *Claim) restartAt(found Offset) (at start, differs bool) {
 	at = start{from: machine.AtPosition(from), committed: commits.PositionOf(found), list: list}
 	undone := cl.commits().UndoneBy(now, found) != nil // perhaps only in its list
 	return at, from.Offset >= 0 && (from.Offset != found.At || undone)
-}
-
-// InTransaction reports whether the application may not commit, because transactions do.
-func (g *Group) InTransaction() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.txn != nil || g.sender != nil
 }

@@ -53,7 +53,7 @@ func (cl *Claim) outputList() *aside.List {
 	switch {
 	case cl.Held != nil:
 		return cl.Held.List()
-	case cl.Group.txn != nil && list != nil && list.Transactional:
+	case cl.Group.committer.get() == byTransactions && list != nil && list.Transactional:
 		return list
 	}
 	return nil

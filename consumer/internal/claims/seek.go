@@ -36,7 +36,7 @@ func (cl *Claim) steer(ev machine.Event) {
 	}
 
 	cl.start = seek.To
-	if g.txn != nil && cl.Cell != nil && cl.Cell.InProgress() {
+	if g.committer.get() == byTransactions && cl.Cell != nil && cl.Cell.InProgress() {
 		cl.loop.beforeSeek = new(cl.txnSpan())
 	}
 	kept := cl.listAfterSeek(seek.To)
@@ -129,7 +129,7 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if (!g.Config.AutoCommit && g.sender == nil) || g.txn != nil {
+	if by := g.committer.get(); (!g.Config.AutoCommit && by != bySender) || by == byTransactions {
 		return nil
 	}
 	claims = slices.DeleteFunc(slices.Clone(claims), func(cl *Claim) bool { return g.byHand[cl.Topic] })
@@ -159,7 +159,7 @@ func (cl *Claim) limitCommits(to where) {
 	switch {
 	case exact && (!cl.pumped() || target.Offset < done.Offset): // a loop may yet finish the records before the target
 		cl.limit = &target
-	case cl.Group.txn == nil: // a transaction has the results of the records in progress, and must commit them
+	case cl.Group.committer.get() != byTransactions: // a transaction must commit its records in progress
 		cl.limit = &done
 	}
 }
@@ -193,7 +193,7 @@ func (cl *Claim) readAgain(to position) bool {
 	case cl.Cell == nil || cl.Cell.Position().Offset <= to.Offset:
 		return false
 	default:
-		if g.txn != nil {
+		if g.committer.get() == byTransactions {
 			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
 		}
 		kept := cl.outputList()

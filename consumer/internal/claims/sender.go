@@ -73,7 +73,7 @@ func startSender(g *Group, t Transactions) *sender {
 func (g *Group) currentSender() (*sender, []*Claim) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.sender == nil {
+	if g.committer.get() != bySender {
 		return nil, nil
 	}
 	return g.sender, g.sorted()
@@ -221,7 +221,7 @@ func (s *sender) noteBacklog(x *transaction, began time.Time, failure error) {
 
 // hurryOutput reports whether output waits for a commit, and makes that urgent. g.mu is held.
 func (g *Group) hurryOutput() bool {
-	if g.sender == nil {
+	if g.committer.get() != bySender {
 		return false
 	}
 	for _, cl := range g.claims {

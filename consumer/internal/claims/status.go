@@ -49,7 +49,7 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 		noStart = progress.Alarm
 	}
 
-	if g.sender != nil {
+	if g.committer.get() == bySender {
 		if backlog := g.sender.backlog.Load(); backlog != nil {
 			list = append(list, *backlog)
 		}

@@ -68,7 +68,7 @@ func (t *loopTracker) Status() Status {
 	if cell == nil || !cell.InProgress() {
 		return Status{}
 	}
-	if g.txn != nil {
+	if g.committer.get() == byTransactions {
 		return Status{Busy: !g.Idle() || len(g.txn.watches) > 0}
 	}
 	end := min(cell.Position().Offset, t.cl.deliveredEnd) // markers may follow the last record
