@@ -219,14 +219,11 @@ func (s *sender) noteBacklog(x *transaction, began time.Time, failure error) {
 	s.backlog.Store(&o)
 }
 
-// hurryOutput reports whether output waits for a commit, and makes that urgent. g.mu is held.
-func (g *Group) hurryOutput() bool {
-	if g.committer.get() != bySender {
-		return false
-	}
-	for _, cl := range g.claims {
+// hurry reports whether output waits for a commit, and makes that urgent. g.mu is held.
+func (s *sender) hurry() bool {
+	for _, cl := range s.g.claims {
 		if cl.Held != nil && cl.Held.awaitsCommit() && cl.transactionErr() == nil {
-			signal(g.sender.urgent)
+			signal(s.urgent)
 			return true
 		}
 	}

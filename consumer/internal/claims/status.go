@@ -120,7 +120,7 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 		}
 	}
 
-	outputWaits := g.hurryOutput()
+	outputWaits := g.committer.get() == bySender && g.sender.hurry()
 	g.mu.Unlock()
 
 	m := g.current()
