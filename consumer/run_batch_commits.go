@@ -2,31 +2,25 @@ package consumer
 
 import (
 	"context"
-	"math"
 	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
-
-// A gate keeps a partition from starting a call while its finished records are not committed.
-type gate struct {
-	startsBefore uint64 // for dispatch.Partition
-	closings     int    // a commit opens the gate only if it has not been closed again meanwhile
-}
 
 // batchCommitter commits for PerPartition. It has its own goroutine, so that a worker can write another partition
 // meanwhile, and one request serves all batches that have ended. The engine's mutex protects it.
 type batchCommitter struct {
-	e      *engine
-	closed map[*runTracker]struct{} // the partitions whose gate is closed
-	wake   chan struct{}            // capacity 1
+	e     *engine
+	gates *dispatch.Gates[Record]
+	wake  chan struct{} // capacity 1
 }
 
 // startCommitter commits each batch of e until stop is called.
 func startCommitter(e *engine) (stop func()) {
-	e.committer = &batchCommitter{e: e, closed: map[*runTracker]struct{}{}, wake: make(chan struct{}, 1)}
+	e.committer = &batchCommitter{e: e, gates: dispatch.NewGates[Record](), wake: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(e.live)
 	var running sync.WaitGroup
 	running.Go(func() { e.committer.run(ctx) })
@@ -36,22 +30,21 @@ func startCommitter(e *engine) (stop func()) {
 	}
 }
 
-// track gives a new partition its gate. It begins closed, because the last commit of an earlier call of RunBatches may
-// have failed.
+// track makes a new partition wait for its first commit.
 func (b *batchCommitter) track(t *runTracker) {
-	t.gate = &gate{startsBefore: math.MaxUint64}
-	t.part.StartsBefore = func() uint64 { return t.gate.startsBefore }
-	b.close(t, 0)
+	b.gates.Add(&t.part)
+	b.notify()
 }
 
-// close keeps the records of a partition from starting until the next commit. seq is the first one that is not finished.
-func (b *batchCommitter) close(t *runTracker, seq uint64) {
-	t.gate.closings++
-	if t.gate.startsBefore != math.MaxUint64 {
-		return // it is closed, and the committer will look again
+// finished makes a partition wait for the commit of a record that is done.
+func (b *batchCommitter) finished(j *job) {
+	wasOpen := b.gates.Close(j.From, j.Seq+1)
+	if wasOpen { // otherwise run looks again by itself
+		b.notify()
 	}
-	t.gate.startsBefore = seq
-	b.closed[t] = struct{}{}
+}
+
+func (b *batchCommitter) notify() {
 	select {
 	case b.wake <- struct{}{}:
 	default:
@@ -79,36 +72,18 @@ func (b *batchCommitter) run(ctx context.Context) {
 	}
 }
 
-// waiting returns gate.closings of the partitions that wait for a commit. No lock is held.
-func (b *batchCommitter) waiting() map[*runTracker]int {
+// waiting returns the partitions that wait for a commit. No lock is held.
+func (b *batchCommitter) waiting() dispatch.Closings[Record] {
 	b.e.mu.Lock()
 	defer b.e.mu.Unlock()
-	closings := make(map[*runTracker]int, len(b.closed))
-	for t := range b.closed {
-		if t.active() {
-			closings[t] = t.gate.closings
-		} else {
-			delete(b.closed, t)
-		}
-	}
-	return closings
+	return b.gates.Waiting(func(c dispatch.Claim) bool { return c.(*runTracker).active() })
 }
 
-// open takes the outcome of a commit that began after those closings, and reports whether it has succeeded for one of the
-// partitions. No lock is held.
-func (b *batchCommitter) open(closings map[*runTracker]int, errorOf func(TopicPartition) error) (some bool) {
+// open is dispatch.Gates.Open, and starts the records that have waited for it. No lock is held.
+func (b *batchCommitter) open(closings dispatch.Closings[Record], errorOf func(TopicPartition) error) (some bool) {
 	b.e.mu.Lock()
 	defer b.e.mu.Unlock()
-	for t, n := range closings {
-		if errorOf(t.TopicPartition) != nil {
-			continue
-		}
-		some = true
-		if t.gate.closings == n {
-			t.gate.startsBefore = math.MaxUint64
-			delete(b.closed, t)
-		}
-	}
+	some = b.gates.Open(closings, func(c dispatch.Claim) bool { return errorOf(c.(*runTracker).TopicPartition) == nil })
 	now := time.Now()
 	b.e.freed.Notify()
 	b.e.queue.Readmit(now)

@@ -107,7 +107,7 @@ func (t *runTracker) retryAdvice(limited bool) string {
 	case limited:
 		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; return Permanent, or set a higher " +
 			"DeadLettersPerMinute, only if the records themselves are bad; if all records fail, return Unavailable"
-	case t.gate != nil:
+	case t.e.committer != nil:
 		return "return Permanent if the record is bad, and Unavailable if the store takes no record"
 	case t.ledger != nil:
 		return "'ottla groups describe' lists the records that wait"
@@ -119,7 +119,7 @@ func (t *runTracker) retryAdvice(limited bool) string {
 
 // lacksSetAside reports whether the program could let other keys continue with SetAside, and does not.
 func (t *runTracker) lacksSetAside() bool {
-	possible := t.gate == nil && t.e.autoCommit
+	possible := t.e.committer == nil && t.e.autoCommit
 	return possible && t.ledger == nil && t.e.c.cfg.retriesOf == nil
 }
 

@@ -29,7 +29,6 @@ type runTracker struct {
 	held       *claims.Held      // the output of a transform, or nil
 	outputWait progress.Obstacle // see waitingOutput; as of the last check
 
-	gate       *gate // nil without PerPartition
 	written    written
 	closesGaps dispatch.Drain
 	failed     failedRecord // see noteFailure
@@ -155,8 +154,8 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	} else if j.Done && t.active() {
 		t.work.Finish(j.Seq)
 	}
-	if t.gate != nil && j.Done {
-		t.e.committer.close(t, j.Seq+1)
+	if t.e.committer != nil && j.Done {
+		t.e.committer.finished(j)
 	}
 	if j.Handled {
 		t.written.next = j.Offset + 1
