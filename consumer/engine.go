@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"math"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -10,8 +9,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
-	"github.com/ottla-kafka/ottla/consumer/internal/machine"
-	"github.com/ottla-kafka/ottla/producer"
 )
 
 // engine is the state of one call of Run or RunBatches. It is the driver of its queue: workers take the records from
@@ -19,6 +16,7 @@ import (
 type engine struct {
 	pump
 	plan
+	mode
 	delayed bool        // the engine reads retry topics: records wait until they are due
 	begun   func()      // called once the engine owns the reader; may be nil
 	room    workerFreed // nil outside of a share group
@@ -26,12 +24,6 @@ type engine struct {
 	asideRoom ledger.Room
 	committer *batchCommitter // nil without PerPartition
 	freed     wait.Signal     // records have left the memory; see limitReading
-
-	// invoke calls the application's handler, with the attempt number in ctx. left is the batch as a handler of batches
-	// has left it. No lock is held.
-	invoke func(ctx context.Context, u *unit, call []job) (left []Record, err error)
-	// deliverLetters returns an error for each letter, or nil. No lock is held.
-	deliverLetters func(ctx context.Context, jobs []*job, letters []producer.Record, by *worker) []error
 
 	queue   *dispatch.Queue[Record]
 	alarm   *time.Timer // calls onAlarm
@@ -70,29 +62,29 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	e.init(ctx, c, e)
 	setsAside := p.run.aside > 0 && !e.delayed
 
-	cfg := dispatch.Config[Record]{Describe: describeRecord, Outage: c.retrier, Workers: p.run.Concurrency}
-	e.invoke, e.deliverLetters = e.invokeEach, e.produceLetters
+	cfg := queueConfig{Describe: describeRecord, Outage: c.retrier, Workers: p.run.Concurrency}
+	useSingleRecords(e)
 	if e.batch != nil {
-		e.invoke = e.invokeBatch
-		cfg.Batch, e.order = e.batchConfig(), p.run.batchOrder()
+		useBatches(e, &cfg)
+	}
+	if e.run.perPartition {
+		usePerPartition(e, &cfg)
+	}
+	if e.owner.cfg.Group.StoredOffset != nil {
+		useStoredOffset(e)
 	}
 	if e.transform != nil {
-		e.invoke, e.deliverLetters = e.invokeTransform, e.holdLetters
-		e.transactions = &claims.Transactions{Transform: p.transform.Transform, Readmit: e.readmit, Reject: e.rejectOutput,
-			SetsAside: setsAside, SharesSession: e.delayed || p.run.retryTopics != nil}
+		useTransform(e, &claims.Transactions{Transform: p.transform.Transform, SetsAside: setsAside,
+			SharesSession: e.delayed || p.run.retryTopics != nil})
 	}
 	if e.delayed {
-		// The owner's group never takes a mutex of the retry topics while it holds its own.
-		paused := func(r *Record) bool { return e.owner.group.Paused(r.TopicPartition()) }
-		cfg.Delay = &dispatch.Delay[Record]{Unwrap: e.unwrap, Paused: paused}
+		useDelays(e, &cfg)
 	}
 	if e.policy.Released {
-		cfg.Spares = e.sparesOthers
+		useShareGroup(e, &cfg)
 	}
 	if setsAside {
-		e.asideRoom.Limit = p.run.aside
-		cfg.MaxRetries = (p.run.Concurrency + 1) / 2
-		cfg.Failed = inheritedAttempts
+		useSetAside(e, &cfg)
 	}
 	e.queue = dispatch.New(cfg)
 	context.AfterFunc(e.live, e.dismissIdle) // a panic of an interceptor skips stopWorkers
@@ -103,22 +95,16 @@ func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 // the handlers and commits what they have finished.
 func (e *engine) runInGroup() error {
 	defer e.end(nil)
-	if e.run.perPartition {
-		e.c.driver.Step(machine.AdoptionEnded{})
-		limitReading(e)
-		defer startCommitter(e)()
-	}
-	if e.checksStored {
-		defer checkIdle(e)()
+	for _, start := range e.beforeInstall {
+		defer start(e)()
 	}
 	leave, err := e.install(e.live, readMode{})
 	if err != nil {
 		return err
 	}
 	defer leave()
-	defer reportLimit(e)()
-	if e.transform != nil {
-		defer e.watchTransform()()
+	for _, start := range e.afterInstall {
+		defer start(e)()
 	}
 	if e.quit != nil {
 		defer context.AfterFunc(e.quit, func() { e.end(context.Cause(e.quit)) })()
@@ -127,23 +113,7 @@ func (e *engine) runInGroup() error {
 		e.begun()
 	}
 
-	most, _ := e.bufferLimits()
-	err = e.stopWorkers(e.feed(most, e.endsWith))
+	err = e.stopWorkers(e.feed(e.maxRecords, e.endsWith))
 	e.stopOther(err)
 	return e.finish(err)
-}
-
-// bufferLimits returns how many unfinished records and bytes one claim may have. RunBatches needs space for all running
-// batches and one more.
-func (e *engine) bufferLimits() (records, size int) {
-	o, size := e.run, e.c.cfg.MaxPartitionBytes
-	if e.batch == nil {
-		return o.Buffer, size
-	}
-	running := o.Concurrency
-	if e.order == machine.Serial {
-		running = 1
-	}
-	all := func(one int) int { return int(min(float64(one)*(float64(running)+1), math.MaxInt32)) }
-	return max(o.Buffer, all(o.BatchRecords)), max(size, all(o.BatchBytes))
 }

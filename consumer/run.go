@@ -87,8 +87,7 @@ type plan struct {
 	quit      context.Context         // with retry topics: ends when one of the engines has failed
 	giveUp    context.CancelCauseFunc // cancels quit
 
-	checksStored bool // see continuesStored
-	autoCommit   bool // finished records are committed without a call of the application
+	autoCommit bool // finished records are committed without a call of the application
 }
 
 // run executes Run or RunBatches.
@@ -105,7 +104,6 @@ func (c *Consumer) run(ctx context.Context, p plan) error {
 
 	p.owner, p.policy = c, p.run.policy()
 	p.leavesOut = c.ownLetters(p.run.retries(), p.run.DeadLetter)
-	p.checksStored = c.cfg.Group.StoredOffset != nil
 	if p.run.graceful {
 		return c.runGracefully(ctx, p)
 	}

@@ -18,9 +18,12 @@ type batchCommitter struct {
 	wake  chan struct{} // capacity 1
 }
 
+func newBatchCommitter(e *engine) *batchCommitter {
+	return &batchCommitter{e: e, gates: dispatch.NewGates[Record](), wake: make(chan struct{}, 1)}
+}
+
 // startCommitter commits each batch of e until stop is called.
 func startCommitter(e *engine) (stop func()) {
-	e.committer = &batchCommitter{e: e, gates: dispatch.NewGates[Record](), wake: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(e.live)
 	var running sync.WaitGroup
 	running.Go(func() { e.committer.run(ctx) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
@@ -80,12 +81,9 @@ func (c *Consumer) wrapBatch(handle call[[]Record]) call[[]Record] {
 	return handle
 }
 
-// batchOrder returns the order of RunBatches. Concurrent batches, SetAside and retry topics all exist to let records
-// overtake a slow or failing one.
+// batchOrder returns the order of batches that mix partitions. Concurrent batches, SetAside and retry topics all exist
+// to let records overtake a slow or failing one.
 func (o *RunOptions) batchOrder() machine.Order {
-	if o.perPartition {
-		return machine.Serial
-	}
 	if o.Concurrency == 1 && o.aside == 0 && len(o.retries()) == 0 {
 		return machine.ByPartition
 	}
@@ -100,13 +98,17 @@ func (e *engine) batchConfig() *dispatch.Batch {
 	if e.run.retryTopics != nil {
 		b.Crowded = budget / 4
 	}
-	if e.run.perPartition {
-		b.PerPartition, b.Room = true, e.run.room(budget)
-	}
 	if untilEnd || budget > 0 {
 		b.NoMore = func() bool { return e.c.driver.Starved() || (untilEnd && e.hasAll()) }
 	}
 	return b
+}
+
+// batchBuffer returns how many unfinished records and bytes one claim may have. It needs space for so many running
+// batches and one more.
+func batchBuffer(e *engine, running int) (records, size int) {
+	all := func(one int) int { return int(min(float64(one)*(float64(running)+1), math.MaxInt32)) }
+	return max(e.run.Buffer, all(e.run.BatchRecords)), max(e.c.cfg.MaxPartitionBytes, all(e.run.BatchBytes))
 }
 
 // hasAll reports whether UntilEnd lets no more records arrive. e.mu is held.
@@ -119,15 +121,15 @@ func (e *engine) hasAll() bool {
 	return true
 }
 
-// flushes reports whether the waiting records fit into one batch. If so, they are processed before their partition is
-// released. A larger backlog is left to the next owner, so that it does not delay the rebalance. e.mu is held.
-func (e *engine) flushes(of *runTracker) bool {
-	if e.batch == nil || e.delayed {
-		return false
-	}
-	if e.run.perPartition {
-		return of.work.Backlog().Offered <= e.run.BatchRecords
-	}
+// neverFlushes is mode.flushes where no record waits for a batch to fill, or records wait until they are due.
+func neverFlushes(*runTracker) bool { return false }
+
+// fitsOneBatch is mode.flushes for PerPartition.
+func fitsOneBatch(t *runTracker) bool { return t.work.Backlog().Offered <= t.e.run.BatchRecords }
+
+// allFitOneBatch is mode.flushes for batches that mix partitions.
+func allFitOneBatch(of *runTracker) bool {
+	e := of.e
 	records := 0
 	for _, t := range e.trackers {
 		records += t.base().work.Backlog().Offered

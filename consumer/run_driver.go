@@ -146,8 +146,8 @@ func (e *engine) retire(w *worker) {
 	e.room.notify()
 }
 
-// handleOrExit is handle. If the handler calls runtime.Goexit, Run ends with a RecordError. A panic is not recovered.
-// No lock is held.
+// handleOrExit is handleCall. If the handler calls runtime.Goexit, Run ends with a RecordError. A panic is not
+// recovered. No lock is held.
 func (e *engine) handleOrExit(ctx context.Context, u *unit, call []job, o *outcome) {
 	returned := false
 	defer func() {
@@ -166,10 +166,6 @@ func (e *engine) handleOrExit(ctx context.Context, u *unit, call []job, o *outco
 		e.retire(o.by)
 		e.finished(time.Now(), u, call, o) // starts another worker in place of this one
 	}()
-	if e.checksStored {
-		handleStored(ctx, e, u, call, o)
-	} else {
-		e.handle(ctx, u, call, o)
-	}
+	e.handleCall(ctx, e, u, call, o)
 	returned = true
 }

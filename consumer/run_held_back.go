@@ -91,10 +91,7 @@ func warnOfSlowKey(t *runTracker) {
 		return
 	}
 
-	hint := "the record at that offset has the key; make its calls quicker, or choose a finer key"
-	if t.lacksSetAside() {
-		hint += ", or use SetAside to let other keys continue"
-	}
+	hint := "the record at that offset has the key; make its calls quicker, or choose a finer key" + t.e.advice.slowKey
 	seam.Warn(t.e.c.cl, 0, "kafka consumer: a slow or hot key delays the other keys of its partition",
 		"group", t.e.c.cfg.Group.ID, "topic", t.Topic, "partition", t.Partition, "offset", first.Item.Offset, "hint", hint)
 }
@@ -102,26 +99,44 @@ func warnOfSlowKey(t *runTracker) {
 // retryAdvice says what helps if a record that has failed holds the partition back. limited means that only the limit on
 // dead letters keeps it.
 func (t *runTracker) retryAdvice(limited bool) string {
-	const inOutage = "return Unavailable only if all records fail, because it stops all keys"
-	switch {
-	case limited:
+	if limited {
 		return t.e.run.limit.String() + ", which keeps it from becoming a dead letter; return Permanent, or set a higher " +
 			"DeadLettersPerMinute, only if the records themselves are bad; if all records fail, return Unavailable"
-	case t.e.committer != nil:
-		return "return Permanent if the record is bad, and Unavailable if the store takes no record"
-	case t.ledger != nil:
-		return "'ottla groups describe' lists the records that wait"
-	case t.lacksSetAside():
-		return "for long waits use SetAside with more Attempts, or RetryTopic; " + inOutage
 	}
-	return "for long waits use RetryTopic; " + inOutage
+	return t.e.advice.failing
 }
 
-// lacksSetAside reports whether the program could let other keys continue with SetAside, and does not.
-func (t *runTracker) lacksSetAside() bool {
-	possible := t.e.committer == nil && t.e.autoCommit
-	return possible && t.ledger == nil && t.e.c.cfg.retriesOf == nil
+// advice has the remedies for a partition that is held back. They name only options that the program could add.
+type advice struct {
+	failing     string // for a record that keeps failing
+	slowKey     string // ends the hint for a slow or hot key
+	stopsOthers string // ends the hint for a call that has let the buffer fill
 }
+
+const (
+	adviseUnavailable = "return Unavailable only if all records fail, because it stops all keys"
+	adviseBuffer      = ", and raise Buffer to let other keys continue"
+)
+
+var (
+	adviceToSetAside = advice{
+		failing:     "for long waits use SetAside with more Attempts, or RetryTopic; " + adviseUnavailable,
+		slowKey:     ", or use SetAside to let other keys continue",
+		stopsOthers: ", and use SetAside to let other keys continue",
+	}
+	adviceWithoutSetAside = advice{
+		failing:     "for long waits use RetryTopic; " + adviseUnavailable,
+		stopsOthers: adviseBuffer,
+	}
+	adviceWithSetAside = advice{
+		failing:     "'ottla groups describe' lists the records that wait",
+		stopsOthers: adviseBuffer,
+	}
+	advicePerPartition = advice{
+		failing:     "return Permanent if the record is bad, and Unavailable if the store takes no record",
+		stopsOthers: adviseBuffer,
+	}
+)
 
 // failedRecord is what a job knew after its last failure. The job itself belongs to its worker during the next call.
 type failedRecord struct {
@@ -169,10 +184,8 @@ func (t *runTracker) whyHeldBack(now time.Time, first machine.Job[Record]) (stri
 		return "", nil
 	case keepsFailing:
 		return fmt.Sprintf(attemptRuns+"; %s", failed.attempts+1, t.retryAdvice(failed.limited)), failed.err
-	case stopsOthers && t.lacksSetAside():
-		return t.hangAdvice() + ", and use SetAside to let other keys continue", nil
 	case stopsOthers:
-		return t.hangAdvice() + ", and raise Buffer to let other keys continue", nil
+		return t.hangAdvice() + t.e.advice.stopsOthers, nil
 	case callAge >= hangsAfter:
 		return t.hangAdvice(), nil
 	}

@@ -1,6 +1,10 @@
 package consumer
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
+)
 
 // PerPartition makes each batch of [Consumer.RunBatches] the next records of one partition. A batch is committed before
 // the next one of its partition starts. So a crash repeats at most one batch of each partition, from the same offset,
@@ -29,6 +33,13 @@ func (o *RunOptions) room(budget int64) int64 {
 		return min(room, budget/4)
 	}
 	return room
+}
+
+// startPerPartition commits each batch until stop is called. A recreated topic repeats its offsets, so none is adopted.
+func startPerPartition(e *engine) (stop func()) {
+	e.c.driver.Step(machine.AdoptionEnded{})
+	limitReading(e)
+	return startCommitter(e)
 }
 
 // limitReading makes the pump wait while the batches have too many records. A memory budget does that by itself.

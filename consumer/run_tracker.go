@@ -37,14 +37,9 @@ type runTracker struct {
 
 func (e *engine) track(b buffer) tracker {
 	t := &runTracker{buffer: b, e: e, confirmed: map[int64]bool{}, held: b.Held}
-	t.maxRecords, t.maxBytes = e.bufferLimits()
+	t.maxRecords, t.maxBytes = e.maxRecords, e.maxBytes
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
-	if t.held != nil {
-		t.part.StartsBefore = t.held.StartsBefore
-	}
-	if e.committer != nil {
-		e.committer.track(t)
-	}
+	e.admit(t)
 	t.reread, t.written = reread{since: time.Now()}, written{next: b.StoredAtStart}
 	if e.asideRoom.Limit > 0 {
 		t.ledger = ledger.New(&e.asideRoom)
@@ -59,12 +54,7 @@ func trackerOf(j *job) *runTracker { return j.From.Claim.(*runTracker) }
 func (t *runTracker) add(list []Record, size, more int) {
 	e, now := t.e, time.Now()
 	t.noteArrivals(list)
-	if e.batch == nil && !e.delayed {
-		t.makeRoom(size / len(list))
-		t.work.Add(list, size, e.queue.Quick() && e.open() && len(list)+more >= streak.Worth)
-	} else {
-		t.addTimed(now, list)
-	}
+	e.addRecords(t, now, list, size, more)
 	t.changed(now)
 	e.spawn(now)
 }
@@ -79,15 +69,26 @@ func (t *runTracker) makeRoom(recordSize int) {
 	}
 }
 
-// addTimed adds records with the time of their arrival, or in a retry topic with the time when they are due.
-func (t *runTracker) addTimed(now time.Time, list []Record) {
+// addAtOnce is mode.addRecords for records that may start at once, in a streak if the handler is quick.
+func addAtOnce(t *runTracker, _ time.Time, list []Record, size, more int) {
+	t.makeRoom(size / len(list))
+	t.work.Add(list, size, t.e.queue.Quick() && t.e.open() && len(list)+more >= streak.Worth)
+}
+
+// addForBatches is mode.addRecords for records whose BatchWait begins now.
+func addForBatches(t *runTracker, now time.Time, list []Record, _, _ int) {
 	for i := range list {
-		r, at := &list[i], now
-		if t.e.delayed {
-			at = t.e.wakeTime(r, now)
-		}
-		key, size, next := describeRecord(r)
-		t.work.OfferAt(at, key, *r, size, next)
+		key, size, next := describeRecord(&list[i])
+		t.work.OfferAt(now, key, list[i], size, next)
+	}
+}
+
+// addUntilDue is mode.addRecords for the records of a retry topic.
+func addUntilDue(t *runTracker, now time.Time, list []Record, _, _ int) {
+	for i := range list {
+		at := t.e.wakeTime(&list[i], now)
+		key, size, next := describeRecord(&list[i])
+		t.work.OfferAt(at, key, list[i], size, next)
 	}
 }
 

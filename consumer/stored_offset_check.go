@@ -88,13 +88,13 @@ func noteStored(ctx context.Context, t *runTracker) {
 	}
 }
 
-// handleStored is engine.handle with those checks around it.
+// handleStored is handle with those checks around it.
 func handleStored(ctx context.Context, e *engine, u *unit, call []job, o *outcome) {
 	t := trackerOf(&call[0])
 	continues, err := continuesStored(ctx, t)
 	switch {
 	case continues:
-		e.handle(ctx, u, call, o)
+		handle(ctx, e, u, call, o)
 	case err != nil && ctx.Err() == nil:
 		e.handleFailure(ctx, call, nil, Unavailable(err), o)
 	}
