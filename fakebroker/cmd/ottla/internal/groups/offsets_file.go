@@ -145,6 +145,8 @@ func rows(content string, separator rune) iter.Seq2[int, []string] {
 	}
 }
 
+var topicName = lazy.Regexp(`^[\w.-]+$`)
+
 // isOffsetRow reports whether cells are [GROUP,]TOPIC,PARTITION and one more, which may be a wrong offset.
 func isOffsetRow(cells []string) bool {
 	if len(cells) != 3 && len(cells) != 4 {
@@ -185,6 +187,9 @@ func (f offsetsFile) add(cells []string) error {
 		return errors.New("the group is empty: expected GROUP,TOPIC,PARTITION,OFFSET")
 	case len(cells) == 4:
 		group, cells = cells[0], cells[1:]
+	case len(cells) == 1:
+		return fmt.Errorf("%.50q is one cell: expected [GROUP,]TOPIC,PARTITION,OFFSET, with commas, semicolons, tabs or blanks. "+
+			"A title needs that header below it", cells[0])
 	case len(cells) != 3:
 		return fmt.Errorf("the row has %s: expected [GROUP,]TOPIC,PARTITION,OFFSET", cli.Count(len(cells), "column"))
 	}
@@ -192,6 +197,9 @@ func (f offsetsFile) add(cells []string) error {
 	offset, wrongOffset := when.Int(strings.TrimSuffix(cells[2], ".0"), 64)
 	if err := cmp.Or(wrongPartition, wrongOffset); err != nil {
 		return fmt.Errorf("expected [GROUP,]TOPIC,PARTITION,OFFSET: %w", err)
+	}
+	if !topicName().MatchString(cells[0]) {
+		return fmt.Errorf("expected [GROUP,]TOPIC,PARTITION,OFFSET: %.50q is not the name of a topic", cells[0])
 	}
 	tp := admin.TopicPartition{Topic: cells[0], Partition: partition}
 	if earlier, ok := f[group][tp]; ok && earlier != offset {

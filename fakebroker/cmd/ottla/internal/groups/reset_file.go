@@ -19,6 +19,10 @@ func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, name str
 	}
 	for _, group := range groups {
 		offsets := file.take(group)
+		if len(offsets) == 0 && len(file) > 0 { // %+q shows how two names differ that look the same
+			return nil, cli.Usagef("--from-file: %s has no offsets of group %+q, but of others, such as %+.50q",
+				name, group, slices.Min(slices.Collect(maps.Keys(file))))
+		}
 		if len(offsets) == 0 {
 			return nil, cli.Usagef("--from-file: %s has no offsets of group %s", name, group)
 		}

@@ -40,11 +40,18 @@ func readMoves(name string, stdin io.Reader) (moves []move, err error) {
 		return nil, err
 	}
 	var file assignmentFile
-	switch err := json.Unmarshal(data, &file); {
+	err = json.Unmarshal(data, &file)
+	syntax, notJSON := errors.AsType[*json.SyntaxError](err)
+	field, wrongType := errors.AsType[*json.UnmarshalTypeError](err)
+	lineAt := func(offset int64) int { return 1 + bytes.Count(data[:max(0, offset-1)], []byte("\n")) }
+	switch {
 	case bytes.Contains(data, []byte("Proposed partition reassignment")):
 		return nil, fmt.Errorf("%s has the whole output of --generate: keep only the JSON that you want", name)
-	case err != nil && !json.Valid(data):
-		return nil, fmt.Errorf("%s is not JSON: %w", name, err)
+	case notJSON:
+		return nil, fmt.Errorf("%s is not JSON: line %d: %w", name, lineAt(syntax.Offset), err)
+	case wrongType && field.Field != "":
+		return nil, fmt.Errorf("%s is no list of partitions: line %d: %s cannot be this %s: expected %s",
+			name, lineAt(field.Offset), field.Field, field.Value, exampleAssignment)
 	case err != nil || len(file.Partitions) == 0 || file.Version > 1:
 		return nil, fmt.Errorf("%s is no list of partitions: expected %s", name, exampleAssignment)
 	}
