@@ -61,6 +61,8 @@ func TestReassignSpreadsLeadersAndReadsKafkasJSON(t *testing.T) {
 	for content, say := range map[string]string{
 		"":                                       "is not JSON",
 		good + good:                              "is not JSON",
+		"{\n\"version\": 1,\n}":                  "is not JSON: line 3: invalid character",
+		"\n" + entry(`"partition":"0"`):          "line 2: partitions.partition cannot be this string",
 		`{"topics":[{"topic":"orders"}]}`:        "is no list of partitions",
 		entry(`"replicas":[1]`):                  "entry 1: expected a topic, a partition and replicas",
 		entry(`"partition":0,"replicas":[]`):     "entry 1: expected a topic, a partition and replicas",

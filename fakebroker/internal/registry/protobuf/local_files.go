@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,9 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -147,9 +150,28 @@ func readLimited(path string) ([]byte, error) {
 	return data, err
 }
 
+// stringOrComment also matches strings, because // in a string begins no comment.
+var stringOrComment = lazy.Regexp(`"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|//.*|(?s:/\*.*?\*/)`)
+
+// checkOutsideComments refuses bytes that are not UTF-8, which the compiler would replace in a default or a json_name.
+func checkOutsideComments(data []byte) error {
+	if utf8.Valid(data) { // the expression is slow
+		return nil
+	}
+	return text.Check(stringOrComment().ReplaceAllFunc(data, func(part []byte) []byte {
+		if part[0] == '/' {
+			return bytes.ToValidUTF8(part, nil)
+		}
+		return part
+	}))
+}
+
 func (f *localFiles) keepText(name string, data []byte) error {
 	data, err := text.Decode(data)
 	if err != nil {
+		return err
+	}
+	if err := checkOutsideComments(data); err != nil {
 		return err
 	}
 	content := string(data)

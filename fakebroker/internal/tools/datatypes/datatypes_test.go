@@ -128,12 +128,13 @@ func TestAnErrorNamesTheFileOrTheCandidates(t *testing.T) {
 	write(t, "deep/c.proto", []byte(`import "nowhere.proto";`))
 	for file, want := range map[string]string{
 		alone: `order.proto imports "shop/common/money.proto", which is not found`,
-		write(t, "partial.pb", shoptest.Bytes(t, partial)):             `imports "shop/common/money.proto", which the descriptor set lacks`,
-		write(t, "a.proto", []byte(`import "deep/b.proto";`)):          `b.proto: line 2, column 19: syntax error`,
-		write(t, "d.proto", []byte(`import "deep/c.proto";`)):          `c.proto imports "nowhere.proto"`,
-		write(t, "picture.png", []byte("\x89PNG\r\n\x1a\n\x00\x00")):   "picture.png is neither a .proto file nor a descriptor set",
-		write(t, "empty.proto", nil):                                   "it is empty",
-		write(t, "new.proto", []byte(`edition = "2024"; message A{}`)): "new.proto: edition 2024 is not supported",
+		write(t, "partial.pb", shoptest.Bytes(t, partial)):                                                                     `imports "shop/common/money.proto", which the descriptor set lacks`,
+		write(t, "a.proto", []byte(`import "deep/b.proto";`)):                                                                  `b.proto: line 2, column 19: syntax error`,
+		write(t, "d.proto", []byte(`import "deep/c.proto";`)):                                                                  `c.proto imports "nowhere.proto"`,
+		write(t, "picture.png", []byte("\x89PNG\r\n\x1a\n\x00\x00")):                                                           "picture.png is neither a .proto file nor a descriptor set",
+		write(t, "latin1.proto", []byte("// \xf6\nmessage M { /* \xf6\n*/ optional string s = 1 [json_name = \"//\xf6\"]; }")): "line 3 is not UTF-8",
+		write(t, "empty.proto", nil):                                                                                           "it is empty",
+		write(t, "new.proto", []byte(`edition = "2024"; message A{}`)):                                                         "new.proto: edition 2024 is not supported",
 		"missing.proto": "missing.proto",
 		t.TempDir():     "has no .proto file",
 	} {
