@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // server is the state of one call of Serve. It is the sink of its pump, and has one goroutine for each claim.
@@ -20,6 +21,10 @@ type server struct {
 const (
 	serveBuffer = 1000 // records that may wait for one handler
 	maxErrors   = 16   // errors of its partition that may wait for one handler
+
+	// longestStreak limits for how long a handler gets records without a lock or a clock for each. A call in a streak counts
+	// from the streak's start, so it seems that much longer at most.
+	longestStreak = 10 * time.Millisecond
 )
 
 func serve(ctx context.Context, c *Consumer, handle func(context.Context, *Claim) error) error {
@@ -76,7 +81,7 @@ func (s *server) findStall(w *claims.StallWatch, now time.Time) (found *claims.S
 			})
 		}
 		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.Limit {
-			found, id = &claims.Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}, t.id
+			found, id = &claims.Stall{TopicPartition: t.TopicPartition, Offset: t.offsetInHand(), For: now.Sub(t.since)}, t.id
 			t.since = now // report it again only after another limit
 		}
 	}
@@ -96,23 +101,44 @@ type serveTracker struct {
 	began    bool   // the handler has requested a record
 	returned bool   // the handler has returned
 	errs     []*fetch.Failed
-	since    time.Time // when the handler got its record; zero if it has none
-	seq      uint64    // of that record
-	offset   int64
+	since    time.Time // when the handler got its record or its streak; zero if it has none
+	seq      uint64    // of that record, unless it is in a streak
+	offset   int64     // the same
+
+	streak      *streak.Streak[Record] // has the handler's record, or is nil; only the handler's goroutine sets it
+	streakTimer *time.Timer            // cuts it after longestStreak
+}
+
+func (t *serveTracker) offsetInHand() int64 {
+	if t.streak != nil {
+		return t.streak.Started().Offset
+	}
+	return t.offset
 }
 
 func (t *serveTracker) hasRecord() bool { return !t.since.IsZero() }
 
-func (t *serveTracker) add(list []Record, size, _ int) {
+func (t *serveTracker) add(list []Record, size, more int) {
 	// The limit of fetching ahead is divided among the handlers, since each of them needs records of its own.
 	t.s.c.driver.SetReaders(len(t.s.trackers))
 	t.maxBytes = t.s.c.driver.Share()
-	t.work.Add(list, size, false)
+	t.work.Add(list, size, len(list)+more >= streak.Worth)
 	t.throttle(t.work.Bytes())
-	t.wake()
+	t.signal()
 }
 
+// wake makes next decide about the handler's next record, even in a streak.
 func (t *serveTracker) wake() {
+	t.work.Spread()
+	t.signal()
+}
+
+func (t *serveTracker) cutStreak() {
+	defer t.lock()()
+	t.work.Spread()
+}
+
+func (t *serveTracker) signal() {
 	select {
 	case t.more <- struct{}{}:
 	default:
@@ -143,6 +169,7 @@ func (t *serveTracker) Reset() {
 
 func (t *serveTracker) Close(cause error) {
 	defer t.lock()()
+	t.work.Spread()
 	t.close()
 	for _, f := range t.errs {
 		t.s.c.driver.RepeatHalt(f)
@@ -175,6 +202,7 @@ func (t *serveTracker) ended(err error) (unread bool) {
 	if err == nil && wanted && !t.interrupted {
 		t.finishRecord()
 	}
+	t.endStreak()
 	t.returned, t.since = true, time.Time{}
 
 	if err != nil && wanted {
@@ -191,7 +219,11 @@ func (t *serveTracker) ended(err error) (unread bool) {
 // loop implements servedPartition.
 func (t *serveTracker) loop(ctx context.Context, yield func(Record, error) bool) {
 	for r, ok, err := t.next(ctx); ok; r, ok, err = t.next(ctx) {
-		if !yield(r, err) {
+		more := yield(r, err)
+		for more && t.streakContinues(ctx) {
+			more = yield(*t.streak.Item(), nil)
+		}
+		if !more {
 			t.interrupted = ctx.Err() != nil
 			return
 		}
@@ -199,6 +231,16 @@ func (t *serveTracker) loop(ctx context.Context, yield func(Record, error) bool)
 	if t.s.ctx.Err() != nil {
 		<-t.handling.Done() // so that the handler finds the cause in its ctx after the loop
 	}
+}
+
+// streakContinues finishes the handler's record and starts the next one, if both are in a streak. No lock is held.
+func (t *serveTracker) streakContinues(ctx context.Context) bool {
+	if t.streak == nil || t.s.c.pausedAll.Load() {
+		return false
+	}
+	// These contexts end without the pump's mutex. Each other reason to stop cuts the streak.
+	ended := ctx.Err() != nil || t.s.live.Err() != nil || t.Ownership.Err() != nil
+	return !ended && t.streak.Next()
 }
 
 // next finishes the handler's record, and waits for the next record or error. ok is false when the loop must end.
@@ -221,10 +263,7 @@ func (t *serveTracker) next(ctx context.Context) (r Record, ok bool, err error) 
 			t.errs = t.errs[1:]
 			return noRecord(t.TopicPartition), true, s.c.partitionError(f)
 		case t.work.Ready() && !s.c.pausedAll.Load():
-			job, _ := t.work.Take()
-			t.seq, t.offset = job.Seq, job.Item.Offset
-			t.since = time.Now()
-			return job.Item, true, nil
+			return t.take(), true, nil
 		}
 
 		s.mu.Unlock()
@@ -234,6 +273,29 @@ func (t *serveTracker) next(ctx context.Context) (r Record, ok bool, err error) 
 		}
 		s.mu.Lock()
 	}
+}
+
+// take starts the next record, which is the first of a streak if many wait.
+func (t *serveTracker) take() Record {
+	t.since, t.streak = time.Now(), t.work.Begin()
+	if t.streak != nil {
+		resetTimer(&t.streakTimer, longestStreak, t.cutStreak)
+		return *t.streak.Item()
+	}
+	job, _ := t.work.Take()
+	t.seq, t.offset = job.Seq, job.Item.Offset
+	return job.Item
+}
+
+// endStreak makes the handler's record a single one.
+func (t *serveTracker) endStreak() {
+	if t.streak == nil {
+		return
+	}
+	t.streakTimer.Stop()
+	t.offset = t.streak.Item().Offset
+	t.seq, _ = t.streak.End()
+	t.streak = nil
 }
 
 // markDone implements servedPartition.
@@ -247,6 +309,7 @@ func (t *serveTracker) finishRecord() {
 	if !t.hasRecord() {
 		return
 	}
+	t.endStreak()
 	if !t.head.since.IsZero() && t.head.seq == t.seq { // only a record that a check has seen can have been slow
 		t.s.longest = max(t.s.longest, time.Since(t.since))
 	}
