@@ -79,7 +79,7 @@ func addAtOnce(t *runTracker, _ time.Time, list []Record, size, more int) {
 func addForBatches(t *runTracker, now time.Time, list []Record, _, _ int) {
 	for i := range list {
 		key, size, next := describeRecord(&list[i])
-		t.work.OfferAt(now, key, list[i], size, next)
+		t.work.OfferAt(now, key, &list[i], size, next)
 	}
 }
 
@@ -88,7 +88,7 @@ func addUntilDue(t *runTracker, now time.Time, list []Record, _, _ int) {
 	for i := range list {
 		at := t.e.wakeTime(&list[i], now)
 		key, size, next := describeRecord(&list[i])
-		t.work.OfferAt(at, key, list[i], size, next)
+		t.work.OfferAt(at, key, &list[i], size, next)
 	}
 }
 

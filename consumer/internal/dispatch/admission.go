@@ -32,7 +32,7 @@ func (p *Partition[T]) admitsNext() bool {
 		return true
 	}
 	admitted := false
-	p.Work.TakeBatch(p.Work.Backlog().At, func(j machine.Job[T], _ int) bool {
+	p.Work.TakeBatch(p.Work.Backlog().At, func(j machine.Job[*T], _ int) bool {
 		admitted = j.Seq < limit
 		return false // takes nothing
 	})

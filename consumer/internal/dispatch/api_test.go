@@ -132,7 +132,7 @@ func (s *simulation) run(d time.Duration) {
 func (s *simulation) begin(m *member) bool {
 	if !m.part.Work.Ready() {
 		key, size, next := describe(&m.offered)
-		m.part.Work.OfferAt(s.now, key, m.offered, size, next)
+		m.part.Work.OfferAt(s.now, key, &m.offered, size, next)
 		m.offered++
 		m.Enqueue(s.now, &m.part)
 	}

@@ -88,13 +88,13 @@ func (q *Queue[T]) gather(now time.Time, u *Unit[T]) {
 			u.Jobs = slices.Grow(u.Jobs, min(int(fit)+1, limit.Records-len(u.Jobs)))
 		}
 		startsBefore := p.startsBefore()
-		p.Work.TakeBatch(now, func(j machine.Job[T], size int) bool {
+		p.Work.TakeBatch(now, func(j machine.Job[*T], size int) bool {
 			if j.Seq >= startsBefore {
 				return false
 			}
 			full = len(u.Jobs) == limit.Records || (len(u.Jobs) > 0 && size > limit.Bytes-bytes)
 			if !full {
-				q.add(u, p, j.Seq, &j.Item)
+				q.add(u, p, j.Seq, j.Item)
 				bytes += size
 			}
 			return !full

@@ -41,7 +41,7 @@ func newRig(cfg dispatch.Config[int64], records int64) *rig {
 	r.part.Work = streak.NewWork(machine.Position{}, machine.ByKey, &streak.Shared[int64]{Describe: describe})
 	for offset := range records {
 		key, size, next := describe(&offset)
-		r.part.Work.OfferAt(r.now, key, offset, size, next)
+		r.part.Work.OfferAt(r.now, key, &offset, size, next)
 	}
 	r.Enqueue(r.now, &r.part)
 	return r

@@ -1,34 +1,61 @@
 package machine
 
-// fifo is a queue that keeps its array: in steady state it allocates nothing.
+// fifo is a queue in a ring. In steady state it neither allocates nor moves its items.
 type fifo[T any] struct {
-	items []T
-	head  int // index of the first item; the slots before it are free
+	ring  []T // the free slots are zero
+	head  int // index of the first item
+	count int
 }
 
-func (q *fifo[T]) len() int { return len(q.items) - q.head }
+func (q *fifo[T]) len() int { return q.count }
 
 // at returns the i-th item.
-func (q *fifo[T]) at(i int) *T { return &q.items[q.head+i] }
+func (q *fifo[T]) at(i int) *T { return &q.ring[q.index(i)] }
 
-func (q *fifo[T]) push(v T) { q.items = append(q.items, v) }
+func (q *fifo[T]) index(i int) int {
+	if i >= len(q.ring)-q.head {
+		return i + q.head - len(q.ring)
+	}
+	return i + q.head
+}
 
-// drop removes the first n items. It moves the rest to the start once half of the array is free.
+// push appends a zero item, for the caller to fill.
+func (q *fifo[T]) push() *T {
+	if q.count == len(q.ring) {
+		q.resize(q.count + q.count/2 + 1)
+	}
+	q.count++
+	return q.at(q.count - 1)
+}
+
+// drop removes the first n items.
 func (q *fifo[T]) drop(n int) {
-	clear(q.items[q.head : q.head+n])
-	q.head += n
-	if q.head == len(q.items) || (q.head >= 32 && 2*q.head >= len(q.items)) {
-		left := copy(q.items, q.items[q.head:])
-		clear(q.items[left:])
-		q.items, q.head = q.items[:left], 0
+	q.zero(0, n)
+	q.head, q.count = q.index(n), q.count-n
+	if q.count == 0 { // so that light traffic stays in the same few cache lines
+		q.head = 0
 	}
 }
 
 // truncate keeps only the first n items.
 func (q *fifo[T]) truncate(n int) {
-	clear(q.items[q.head+n:])
-	q.items = q.items[:q.head+n]
+	q.zero(n, q.count)
+	q.count = n
+}
+
+func (q *fifo[T]) zero(from, to int) {
+	var none T
+	for i := from; i < to; i++ {
+		*q.at(i) = none
+	}
 }
 
 // shrink moves the items to an array that just fits.
-func (q *fifo[T]) shrink() { q.items, q.head = append([]T(nil), q.items[q.head:]...), 0 }
+func (q *fifo[T]) shrink() { q.resize(q.count) }
+
+func (q *fifo[T]) resize(slots int) {
+	ring := make([]T, slots)
+	n := copy(ring[:q.count], q.ring[q.head:])
+	copy(ring[n:q.count], q.ring)
+	q.ring, q.head = ring, 0
+}

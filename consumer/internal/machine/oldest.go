@@ -16,7 +16,7 @@ func (o *oldest) len() int { return o.rising.len() + len(o.others) }
 
 func (o *oldest) push(seq uint64) {
 	if n := o.rising.len(); n == 0 || *o.rising.at(n - 1) < seq {
-		o.rising.push(seq)
+		*o.rising.push() = seq
 		return
 	}
 	o.others = append(o.others, seq)
@@ -45,7 +45,14 @@ func (o *oldest) pop() {
 }
 
 func (o *oldest) deleteFunc(del func(uint64) bool) {
-	o.rising.truncate(len(slices.DeleteFunc(o.rising.items[o.rising.head:], del)))
+	kept := 0
+	for i := range o.rising.len() {
+		if seq := *o.rising.at(i); !del(seq) {
+			*o.rising.at(kept) = seq
+			kept++
+		}
+	}
+	o.rising.truncate(kept)
 	o.others = slices.DeleteFunc(o.others, del)
 	heap.Init(&o.others)
 }

@@ -22,7 +22,11 @@ import (
 // The frontier is the position below which all records are finished. T is the driver's type for a record. Work is not
 // safe for concurrent use.
 type Work[T any] struct {
+	// KeyOf returns the key that Offer got for a record. If it is set, ByPartition looks at keys only after a failure.
+	KeyOf func(*T) []byte
+
 	order    Order
+	keyed    bool // with ByPartition and KeyOf: the records are in the queues of their keys; see sortByKey
 	barrier  barrier
 	tasks    fifo[task[T]] // in the order of the log; the first one is not finished
 	first    uint64        // sequence number of the first task
@@ -51,8 +55,8 @@ type task[T any] struct {
 	size   int
 	at     time.Time
 	next   Position
-	queue  *keyQueue
-	later  uint64 // the next record of the queue, if it has one
+	queue  *keyQueue // nil if it waits for no other record
+	later  uint64    // the next record of the queue, if it has one
 	state  taskState
 	blocks bool // see Work.Block
 }
@@ -60,7 +64,6 @@ type task[T any] struct {
 // keyQueue is the queue of unfinished records with one key hash. The first ones may be running.
 type keyQueue struct {
 	key   uint32
-	named bool   // it is in Work.queues; false for a record without a key
 	count int    // of its records
 	last  uint64 // its newest record
 	next  uint64 // its first record that is not taken, if taken < count
@@ -68,6 +71,9 @@ type keyQueue struct {
 	open  int    // how many taken records are not finished
 	bytes int    // of the records that are not finished
 }
+
+// begun reports whether there is a queue, and some of its records are taken.
+func (q *keyQueue) begun() bool { return q != nil && q.taken > 0 }
 
 // Job is a record to process.
 type Job[T any] struct {
@@ -82,25 +88,37 @@ func NewWork[T any](from Position, order Order) *Work[T] {
 
 // Offer adds the next record of the partition, with its size in bytes. next is the position after it.
 func (w *Work[T]) Offer(key []byte, item T, size int, next Position) {
-	w.OfferAt(time.Time{}, key, item, size, next)
+	w.OfferAt(time.Time{}, key, &item, size, next)
 }
 
 // OfferAt is Offer with a time, for Backlog and TakeBatch. A time before that of the previous record is raised to it.
-func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Position) {
-	q, n := w.queueOf(key), w.tasks.len()
+func (w *Work[T]) OfferAt(at time.Time, key []byte, item *T, size int, next Position) {
+	n := w.tasks.len()
 	if n > 0 && w.tasks.at(n-1).at.After(at) {
 		at = w.tasks.at(n - 1).at
 	}
-	w.tasks.push(task[T]{item: item, size: size, at: at, next: next, queue: q})
+	t := w.tasks.push()
+	t.item, t.size = *item, size
+	t.at, t.next = at, next
 	w.bytes += size
+	w.lineUp(w.first+uint64(n), t, w.queueOf(key))
+}
+
+// lineUp makes a record the newest of a queue, which may be nil.
+func (w *Work[T]) lineUp(seq uint64, t *task[T], q *keyQueue) {
+	t.state, t.queue = offered, q
 	w.backlog.Offered++
-	q.bytes += size
-	seq := w.first + uint64(n)
+	if q == nil {
+		w.admitAlone(seq, t)
+		return
+	}
+
+	q.bytes += t.size
 	if q.taken == q.count {
 		q.next = seq
 	}
-	if t := w.task(q.last); q.count > 0 && t != nil {
-		t.later = seq
+	if last := w.task(q.last); q.count > 0 && last != nil {
+		last.later = seq
 	}
 	q.last = seq
 	q.count++
@@ -108,8 +126,15 @@ func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Posit
 		w.admit(q)
 	} else if q.taken == 0 {
 		w.backlog.Free++
-		w.backlog.FreeBytes += size
+		w.backlog.FreeBytes += t.size
 	}
+}
+
+// admitAlone makes a record without a queue runnable.
+func (w *Work[T]) admitAlone(seq uint64, t *task[T]) {
+	w.backlog.Free++
+	w.backlog.FreeBytes += t.size
+	w.ready.push(seq)
 }
 
 // admit makes a queue's records runnable, from q.next on.
@@ -120,10 +145,10 @@ func (w *Work[T]) admit(q *keyQueue) {
 	w.ready.push(q.next)
 }
 
-// queueOf returns the queue for a key. Keys with the same hash share a queue, which costs only concurrency.
+// queueOf returns the queue for a key, or nil. Keys with the same hash share a queue, which costs only concurrency.
 func (w *Work[T]) queueOf(key []byte) *keyQueue {
-	if key == nil && w.order != Serial {
-		return w.newQueue(keyQueue{})
+	if (key == nil && w.order != Serial) || w.ignoresKeys() {
+		return nil
 	}
 	var h uint32
 	if w.order != Serial {
@@ -131,7 +156,7 @@ func (w *Work[T]) queueOf(key []byte) *keyQueue {
 	}
 	q := w.queues[h]
 	if q == nil {
-		q = w.newQueue(keyQueue{key: h, named: true})
+		q = w.newQueue(keyQueue{key: h})
 		w.queues[h] = q
 	}
 	return q
@@ -153,9 +178,7 @@ func (w *Work[T]) newQueue(as keyQueue) *keyQueue {
 
 // free recycles an empty queue.
 func (w *Work[T]) free(q *keyQueue) {
-	if q.named {
-		delete(w.queues, q.key)
-	}
+	delete(w.queues, q.key)
 	if len(w.spare) < maxSpare {
 		w.spare = append(w.spare, q)
 	}
@@ -163,6 +186,7 @@ func (w *Work[T]) free(q *keyQueue) {
 
 // Take starts a record; ok is false when there is none that may be started now.
 func (w *Work[T]) Take() (job Job[T], ok bool) {
+	w.chooseKeys()
 	if !w.Ready() {
 		return job, false
 	}
@@ -174,15 +198,19 @@ func (w *Work[T]) Take() (job Job[T], ok bool) {
 func (w *Work[T]) start(seq uint64) *task[T] {
 	w.ready.pop()
 	t := w.task(seq)
-	q := t.queue
-	if q.taken == 0 {
-		w.backlog.Free -= q.count
-		w.backlog.FreeBytes -= q.bytes
+	if q := t.queue; q == nil {
+		w.backlog.Free--
+		w.backlog.FreeBytes -= t.size
+	} else {
+		if q.taken == 0 {
+			w.backlog.Free -= q.count
+			w.backlog.FreeBytes -= q.bytes
+		}
+		q.next = t.later
+		q.taken++
+		q.open++
 	}
 	t.state = running
-	q.next = t.later
-	q.taken++
-	q.open++
 	w.running++
 	w.backlog.Offered--
 	w.started = max(w.started, seq+1)
@@ -191,26 +219,31 @@ func (w *Work[T]) start(seq uint64) *task[T] {
 
 // TakeBatch starts records in the order of the log, while accept returns true and their time is not after now. It skips
 // keys that have a running record. Do not call Again for these records.
-func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) bool) {
+func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[*T], size int) bool) {
+	w.chooseKeys()
+	w.takeWhile(func(seq uint64, t *task[T]) bool { return !t.at.After(now) && accept(Job[*T]{seq, &t.item}, t.size) })
+}
+
+func (w *Work[T]) takeWhile(accept func(seq uint64, t *task[T]) bool) {
 	begun := 0 // queues that are ready although some of their records are taken
 	for w.Ready() {
 		seq := w.ready.peek()
 		t := w.task(seq)
-		if t.at.After(now) || !accept(Job[T]{seq, t.item}, t.size) {
+		if !accept(seq, t) {
 			break
 		}
 		q := t.queue
-		if q.taken > 0 {
+		if q.begun() {
 			begun--
 		}
 		w.start(seq)
-		if q.taken < q.count {
+		if q != nil && q.taken < q.count {
 			w.ready.push(q.next)
 			begun++
 		}
 	}
 	if begun > 0 {
-		w.ready.deleteFunc(func(seq uint64) bool { return w.task(seq).queue.taken > 0 })
+		w.ready.deleteFunc(func(seq uint64) bool { return w.task(seq).queue.begun() })
 	}
 }
 
@@ -233,16 +266,8 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	if t.blocks {
 		w.unblock(t)
 	}
-	q := t.queue
-	q.bytes -= t.size
-	q.open--
-	if q.open == 0 {
-		q.count -= q.taken
-		if q.count > 0 {
-			w.admit(q)
-		} else {
-			w.free(q)
-		}
+	if t.queue != nil {
+		w.leave(t.queue, t.size)
 	}
 	if seq < w.first {
 		before := w.Frontier()
@@ -250,6 +275,21 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 		return w.Frontier() != before
 	}
 	return w.advance() && w.Aside() == 0
+}
+
+// leave takes a finished record out of its queue.
+func (w *Work[T]) leave(q *keyQueue, size int) {
+	q.bytes -= size
+	q.open--
+	if q.open > 0 {
+		return
+	}
+	q.count -= q.taken
+	if q.count > 0 {
+		w.admit(q)
+	} else {
+		w.free(q)
+	}
 }
 
 // advance drops the finished records at the start of the buffer, and reports whether there were any.
@@ -266,6 +306,7 @@ func (w *Work[T]) advance() bool {
 
 // Fail marks a running record as failed. It and later records with its key wait for Again.
 func (w *Work[T]) Fail(seq uint64) {
+	w.sortByKey()
 	if t := w.task(seq); t != nil && t.state == running {
 		t.state = failed
 		w.running--
@@ -274,12 +315,18 @@ func (w *Work[T]) Fail(seq uint64) {
 
 // Again lets a failed record be taken once more.
 func (w *Work[T]) Again(seq uint64) {
-	if t := w.task(seq); t != nil && t.state == failed {
-		t.state = offered
-		w.backlog.Offered++
-		t.queue.next = seq
-		w.admit(t.queue)
+	t := w.task(seq)
+	if t == nil || t.state != failed {
+		return
 	}
+	t.state = offered
+	w.backlog.Offered++
+	if t.queue == nil {
+		w.admitAlone(seq, t)
+		return
+	}
+	t.queue.next = seq
+	w.admit(t.queue)
 }
 
 // Drain drops the records after the last one that was ever started. Once the rest is finished, the frontier covers all
@@ -290,16 +337,18 @@ func (w *Work[T]) Drain() {
 		t := w.tasks.at(i)
 		w.bytes -= t.size
 		w.backlog.Offered--
-		t.queue.bytes -= t.size
-		t.queue.count--
-		if t.queue.taken == 0 {
+		if t.queue != nil {
+			t.queue.bytes -= t.size
+			t.queue.count--
+		}
+		if !t.queue.begun() {
 			w.backlog.Free--
 			w.backlog.FreeBytes -= t.size
 		}
 	}
 	w.tasks.truncate(min(keep, w.tasks.len()))
 	for i := range w.tasks.len() {
-		if t := w.tasks.at(i); t.state != finished {
+		if t := w.tasks.at(i); t.state != finished && t.queue != nil {
 			t.queue.last = w.first + uint64(i)
 		}
 	}
@@ -310,7 +359,8 @@ func (w *Work[T]) Drain() {
 // Restart drops all records after a seek. Running records are ignored when they finish. The frontier is unknown (-1)
 // until a new record is finished.
 func (w *Work[T]) Restart() {
-	*w = Work[T]{order: w.order, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: nowhere}
+	*w = Work[T]{KeyOf: w.KeyOf, order: w.order, first: w.first + uint64(w.tasks.len()), started: w.started,
+		queues: map[uint32]*keyQueue{}, frontier: nowhere}
 }
 
 // Shrink frees the memory that is kept for more records than there are now.

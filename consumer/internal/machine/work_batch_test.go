@@ -23,7 +23,7 @@ func TestBatchesKeepKeysApartAndTheBacklogIsExact(t *testing.T) {
 			switch n := rnd.IntN(20); {
 			case n < 11:
 				key := byte(rnd.IntN(5))
-				w.OfferAt(start.Add(time.Duration(len(keys))), []byte{key}, len(keys), int(key)+1, Position{int64(len(keys) + 1), -1})
+				w.OfferAt(start.Add(time.Duration(len(keys))), []byte{key}, new(len(keys)), int(key)+1, Position{int64(len(keys) + 1), -1})
 				keys, states = append(keys, key), append(states, offered)
 			case n < 15:
 				most, due := 1+rnd.IntN(6), rnd.IntN(len(keys)+3)
@@ -34,7 +34,8 @@ func TestBatchesKeepKeysApartAndTheBacklogIsExact(t *testing.T) {
 					}
 				}
 				var batch []Job[int]
-				w.TakeBatch(start.Add(time.Duration(due)), func(j Job[int], _ int) bool {
+				w.TakeBatch(start.Add(time.Duration(due)), func(taken Job[*int], _ int) bool {
+					j := Job[int]{taken.Seq, *taken.Item}
 					if len(batch) == most {
 						return false
 					}

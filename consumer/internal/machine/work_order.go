@@ -21,9 +21,48 @@ type barrier struct {
 	overtaken uint64 // the records before this one never block
 }
 
+// ignoresKeys reports whether no record is in the queue of its key. As long as each batch is finished before the next
+// one is taken, the order of the log keeps that of the keys, and the queues would be a third of what a record costs.
+func (w *Work[T]) ignoresKeys() bool { return w.order == ByPartition && w.KeyOf != nil && !w.keyed }
+
+// chooseKeys decides before records are taken whether their keys matter: only if others are taken already.
+func (w *Work[T]) chooseKeys() {
+	untouched := w.backlog.Offered == w.tasks.len() && w.started <= w.first && w.Aside() == 0
+	switch {
+	case !untouched:
+		w.sortByKey()
+	case w.keyed:
+		w.keyed = false
+		w.lineUpAgain()
+	}
+}
+
+// sortByKey puts the records into the queues of their keys, if these were ignored so far.
+func (w *Work[T]) sortByKey() {
+	if w.ignoresKeys() {
+		w.keyed = true
+		w.lineUpAgain()
+	}
+}
+
+// lineUpAgain rebuilds the queues. No record has failed, so the unfinished ones before w.started all run.
+func (w *Work[T]) lineUpAgain() {
+	clear(w.queues)
+	w.ready.deleteFunc(func(uint64) bool { return true })
+	w.backlog, w.running = Backlog{}, 0
+	for i := range w.tasks.len() {
+		if t := w.tasks.at(i); t.state != finished {
+			w.lineUp(w.first+uint64(i), t, w.queueOf(w.KeyOf(&t.item)))
+		}
+	}
+	started := w.started
+	w.takeWhile(func(seq uint64, _ *task[T]) bool { return seq < started })
+}
+
 // Block notes that a running record needs another call. With ByPartition, no later record starts until it is finished
 // or overtaken.
 func (w *Work[T]) Block(seq uint64) {
+	w.sortByKey()
 	b := &w.barrier
 	if w.order != ByPartition || seq < b.overtaken {
 		return

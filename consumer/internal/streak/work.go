@@ -2,6 +2,7 @@ package streak
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
@@ -20,6 +21,11 @@ type Shared[T any] struct {
 	// Describe returns the arguments of machine.Work.Offer for a record.
 	Describe func(*T) (key []byte, size int, next machine.Position)
 	spare    [][]T
+}
+
+func (s *Shared[T]) keyOf(item *T) []byte {
+	key, _, _ := s.Describe(item)
+	return key
 }
 
 func (s *Shared[T]) array() (items []T) {
@@ -57,7 +63,9 @@ type Work[T any] struct {
 
 // NewWork is machine.NewWork.
 func NewWork[T any](from machine.Position, order machine.Order, shared *Shared[T]) *Work[T] {
-	return &Work[T]{Work: machine.NewWork[T](from, order), shared: shared}
+	w := &Work[T]{Work: machine.NewWork[T](from, order), shared: shared}
+	w.KeyOf = shared.keyOf
+	return w
 }
 
 // Add copies the next records of the partition, which have that size together. With quick, it keeps them for a streak.
@@ -79,7 +87,7 @@ func (w *Work[T]) Add(items []T, bytes int, quick bool) {
 func (w *Work[T]) offer(items []T) {
 	for i := range items {
 		key, size, next := w.shared.Describe(&items[i])
-		w.Offer(key, items[i], size, next)
+		w.OfferAt(time.Time{}, key, &items[i], size, next)
 	}
 }
 
