@@ -44,6 +44,7 @@ type Table[K comparable, V any] struct {
 // registry, the table waits.
 //
 // opts are consumer options, as for [New]. They cannot set a group, topics, a start position or an isolation level.
+// The decoders get one record at a time, in order, unless you pass [DecodeConcurrently].
 func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic string,
 	key Decoder[K], value Decoder[V], opts ...Option) (*Table[K, V], error) {
 	follower, err := loadTable(ctx, cl, topic, opts, key != nil && value != nil, func(cfg *Config) *table.Store {
@@ -59,6 +60,13 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 	}
 	return &Table[K, V]{cl, follower}, nil
 }
+
+// DecodeConcurrently lets a [Table] decode on all cores (GOMAXPROCS), so that it loads faster with a costly decoder such
+// as [JSON]. Both decoders must then be safe for concurrent use, and must not depend on the order of their calls. The
+// records are still applied in order. Interceptors still get them one at a time and in order, but ahead of the decoders.
+//
+// The option is only for [NewTable], and [New] refuses it.
+func DecodeConcurrently() Option { return func(c *Config) { c.decodeConcurrently = true } }
 
 // loadTable is the part of NewTable that is not compiled again for each K and V. newStore makes the rows of a pass, and
 // may change its configuration.

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"reflect"
+	"runtime"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -18,17 +21,30 @@ type tableSource struct {
 	c         *Consumer
 	pass      *table.Pass
 	rows      *table.Store
+	window    tableWindow
 	intercept func(*decoding.Sampled) // may be nil
+
+	// These parts need no copy: their decoder makes one, before the next record is read.
+	lendsKey, lendsValue bool
 }
 
 func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, rows *table.Store) (table.Source, error) {
-	var intercept func(*decoding.Sampled)
+	s, cores := &tableSource{pass: pass, rows: rows}, 1
+	if cfg.decodeConcurrently {
+		cores = runtime.GOMAXPROCS(0)
+	}
+	s.window = tableWindow{source: s, cores: cores, limit: cores}
+	key, value := rows.Decoders()
+	s.lendsKey, s.lendsValue = cores == 1 && isString(key), cores == 1 && isString(value)
 	if cfg.mergeRows == nil && len(cfg.Interceptors) > 0 { // one that builds the rows must see no sample
-		intercept = forSamples(func(r Record) Record { return intercepted(cfg.Interceptors, r) })
+		s.intercept = forSamples(func(r Record) Record { return s.c.intercept(r) })
 	}
 
-	c, err := New(cl, func(own *Config) {
+	var err error
+	s.c, err = New(cl, func(own *Config) {
 		*own = *cfg
+		own.decodeConcurrently = false
+		own.ReuseMemory = len(cfg.Interceptors) == 0 // decoders get copies, but an interceptor may keep the original
 		own.OnEvent = func(e Event) {
 			switch e.Kind {
 			case EventReset, EventTruncated, EventReplaced:
@@ -39,19 +55,89 @@ func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, rows *tab
 			}
 		}
 	})
-	return &tableSource{c, pass, rows, intercept}, err
+	return s, err
+}
+
+// isString reports whether a decoder is String. Go cannot compare functions, but the address of their code shows that.
+func isString(decoder any) bool {
+	return reflect.ValueOf(decoder).Pointer() == reflect.ValueOf(String).Pointer()
 }
 
 func (s *tableSource) Read(ctx context.Context) {
-	for r, err := range s.c.Records(ctx) {
-		switch {
-		case err != nil:
+	leave, err := s.c.enter(ctx, readMode{})
+	if err != nil {
+		s.pass.ReadFailed(err)
+		return
+	}
+	defer leave()
+
+	take := func(r Record, _ error) bool {
+		s.take(ctx, &r)
+		return true
+	}
+	for {
+		rd, failed, err := s.c.reader.Next(ctx, s.window.empty()) // no record waits for others to arrive
+		if rd != nil {
+			if s.rows.IsLoaded() { // the large buffers of the load must not circulate for ever
+				rd.Keep()
+			}
+			s.c.yieldBatch(rd, take)
+			continue
+		}
+		s.flush(ctx)
+		if err != nil {
 			s.pass.ReadFailed(err)
-		case r.Key == nil:
-			s.pass.SkipKeyless(r.Partition, r.Offset)
-		default: // a row may point into its bytes, and must not keep a whole response in memory
-			r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-			s.apply(ctx, r)
+			return
+		}
+		if failed != nil {
+			s.pass.ReadFailed(s.c.partitionError(failed))
+		}
+	}
+}
+
+// take passes a record to the window.
+func (s *tableSource) take(ctx context.Context, r *Record) {
+	if r.Key == nil {
+		s.pass.SkipKeyless(r.Partition, r.Offset)
+	} else {
+		s.detach(r)
+		s.window.add(r)
+	}
+	if s.window.full() || s.window.empty() {
+		s.flush(ctx)
+	}
+}
+
+// flush empties the window, and tells CaughtUp that the records up to the positions are done.
+func (s *tableSource) flush(ctx context.Context) {
+	s.window.flush(ctx)
+	s.c.requested()
+}
+
+// detach copies what a row may point into. The buffer of a response is used again, and is too large to keep.
+func (s *tableSource) detach(r *Record) {
+	if !s.lendsKey {
+		r.Key = bytes.Clone(r.Key)
+	}
+	if !s.lendsValue {
+		r.Value = bytes.Clone(r.Value)
+	}
+	if s.c.cfg.ReuseMemory && !(s.lendsKey && s.lendsValue) {
+		detachValues(r.Headers)
+	}
+}
+
+// detachValues gives the values of headers one allocation of their own.
+func detachValues(headers Headers) {
+	size := 0
+	for _, h := range headers {
+		size += len(h.Value)
+	}
+	space := make([]byte, 0, size)
+	for i, h := range headers {
+		if h.Value != nil {
+			space = append(space, h.Value...)
+			headers[i].Value, space = slices.Clip(space), space[len(space):]
 		}
 	}
 }
@@ -77,37 +163,51 @@ func (s *tableSource) Outage() error {
 
 func (s *tableSource) Close() { _ = s.c.Close() } // without a group there is no commit that could fail
 
-// apply decodes a record into the rows. It waits out an outage of a decoder, until ctx ends.
-func (s *tableSource) apply(ctx context.Context, r Record) {
-	change := table.Change{RawKey: r.Key, Tombstone: r.Value == nil,
-		From: table.Origin{Timestamp: r.Timestamp.UnixMilli(), Partition: r.Partition}}
-	decode := func() retry.Decision {
-		change.Err = s.decode(&r, "key", r.Key, s.rows.DecodeKey)
-		change.NoKey = change.Err != nil
-		if !change.NoKey && !change.Tombstone {
-			change.Err = s.decode(&r, "value", r.Value, s.rows.DecodeValue)
-		}
-		if retry.IsMisfit(change.Err) { // a newer record may replace it, and a table has no dead letters to protect
-			return retry.Decision{Action: retry.Stop, Err: change.Err}
-		}
-		return retry.Decoded(change.Err)
+// decode calls the decoders once. Several goroutines may do so, each for another record.
+func (s *tableSource) decode(r *tableRecord) {
+	_, err := r.row.DecodeKey(r.Topic, r.Headers, r.Key)
+	r.noKey = err != nil
+	if err == nil && r.Value != nil {
+		_, err = r.row.DecodeValue(r.Topic, r.Headers, r.Value)
 	}
-	d := decode()
-	if d.AwaitsOutage() {
-		d = s.c.retrier.WaitOut(ctx, d, decode, r.TopicPartition(), r.Offset)
-	}
-	if !d.AwaitsOutage() && s.rows.Apply(change) {
-		s.pass.LacksRow(change.Err)
+	r.decision = retry.Decision{}
+	if err != nil {
+		r.decision = s.decide(r, err)
 	}
 }
 
-func (s *tableSource) decode(r *Record, part string, data []byte, decode table.Decoder) error {
-	_, err := decode(r.Topic, r.Headers, data)
-	if err == nil {
-		return nil
+// decide says what follows the error of a decoder.
+func (s *tableSource) decide(r *tableRecord, err error) retry.Decision {
+	failure, decode := &DecodeError{r.Record, "value", err}, r.row.DecodeValue
+	if r.noKey {
+		failure.Part, decode = "key", r.row.DecodeKey
 	}
-	if !retry.IsMisfit(err) {
-		s.pass.Look(decoding.Failure{Topic: r.Topic, Key: part == "key", Err: err, Intercept: s.intercept}, decode)
+	failure.Record.Key, failure.Record.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // one may be lent
+
+	if retry.IsMisfit(err) { // a newer record may replace it, and a table has no dead letters to protect
+		return retry.Decision{Action: retry.Stop, Err: failure}
 	}
-	return &DecodeError{*r, part, err}
+	s.pass.Look(decoding.Failure{Topic: r.Topic, Key: r.noKey, Err: err, Intercept: s.intercept}, decode)
+	return retry.Decoded(failure)
+}
+
+// awaitDecoder decodes a record again while a decoder reports an outage, until ctx ends.
+func (s *tableSource) awaitDecoder(ctx context.Context, r *tableRecord) {
+	if !r.decision.AwaitsOutage() {
+		return
+	}
+	again := func() retry.Decision {
+		s.decode(r)
+		return r.decision
+	}
+	s.c.retrier.WaitOut(ctx, r.decision, again, r.TopicPartition(), r.Offset)
+}
+
+// apply stores what the decoders have made of a record, unless that is an outage.
+func (s *tableSource) apply(r *tableRecord) {
+	change := table.Change{Row: r.row, RawKey: r.Key, Tombstone: r.Value == nil, NoKey: r.noKey, Err: r.decision.Err,
+		From: table.Origin{Timestamp: r.Timestamp.UnixMilli(), Partition: r.Partition}}
+	if !r.decision.AwaitsOutage() && s.rows.Apply(change) {
+		s.pass.LacksRow(change.Err)
+	}
 }

@@ -10,31 +10,43 @@ import (
 
 // Store has the newest value of each key.
 type Store struct {
-	// The decoders keep their results for Apply. One goroutine calls all three.
-	DecodeKey, DecodeValue Decoder
-
 	mu    sync.RWMutex
 	rows  anyRows
 	ready bool
 	bad   map[string]error // by the bytes of the key: why its newest record cannot be decoded
 }
 
-// Decoder keeps what it decodes.
+// Row keeps what the decoders make of one record, for Apply. It can then take the next record.
+type Row interface {
+	DecodeKey(topic string, headers producer.Headers, data []byte) (struct{}, error)
+	DecodeValue(topic string, headers producer.Headers, data []byte) (struct{}, error)
+	set(c Change, ready bool) bool
+}
+
+// Decoder is a method of a Row.
 type Decoder = decoding.Decoder[struct{}]
 
 type anyRows interface {
-	set(c Change, ready bool) bool
+	newRow() Row
+	decoders() (key, value any)
 	len() int
 	dropTombstones()
 }
 
 type rows[K comparable, V any] struct {
+	decodeKey   decoding.Decoder[K]
+	decodeValue decoding.Decoder[V]
+
 	byKey map[K]row[V]
 	// deleted remembers tombstones, because an older value of the key may arrive later from another partition. Once the
 	// table is loaded, only tombstones of keys that have changed partitions are added.
 	deleted map[K]Origin
+}
 
-	key   K // as last decoded
+// decoded implements Row.
+type decoded[K comparable, V any] struct {
+	of    *rows[K, V]
+	key   K
 	value V
 }
 
@@ -55,8 +67,9 @@ func (o Origin) olderThan(have Origin) bool {
 	return o.Partition != have.Partition && o.Timestamp < have.Timestamp
 }
 
-// Change is the record that the decoders have had last.
+// Change is a record that the decoders have had.
 type Change struct {
+	Row       Row
 	RawKey    []byte
 	From      Origin
 	Tombstone bool
@@ -66,23 +79,31 @@ type Change struct {
 
 // NewStore returns an empty Store.
 func NewStore[K comparable, V any](key decoding.Decoder[K], value decoding.Decoder[V]) *Store {
-	t := &rows[K, V]{byKey: map[K]row[V]{}, deleted: map[K]Origin{}}
-	return &Store{DecodeKey: into(&t.key, key), DecodeValue: into(&t.value, value), rows: t, bad: map[string]error{}}
+	t := &rows[K, V]{decodeKey: key, decodeValue: value, byKey: map[K]row[V]{}, deleted: map[K]Origin{}}
+	return &Store{rows: t, bad: map[string]error{}}
 }
 
-//go:noinline // or each caller compiles the closure again
-func into[T any](result *T, decode decoding.Decoder[T]) Decoder {
-	return func(topic string, headers producer.Headers, data []byte) (none struct{}, err error) {
-		*result, err = decode(topic, headers, data)
-		return none, err
-	}
+// NewRow returns a Row for this Store.
+func (t *Store) NewRow() Row { return t.rows.newRow() }
+
+// Decoders returns the arguments of NewStore.
+func (t *Store) Decoders() (key, value any) { return t.rows.decoders() }
+
+func (d *decoded[K, V]) DecodeKey(topic string, headers producer.Headers, data []byte) (none struct{}, err error) {
+	d.key, err = d.of.decodeKey(topic, headers, data)
+	return none, err
+}
+
+func (d *decoded[K, V]) DecodeValue(topic string, headers producer.Headers, data []byte) (none struct{}, err error) {
+	d.value, err = d.of.decodeValue(topic, headers, data)
+	return none, err
 }
 
 // Apply stores a decoded record. It returns true if the table is loaded and this is its only undecodable record.
 func (t *Store) Apply(c Change) (firstBad bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !c.NoKey && !t.rows.set(c, t.ready) {
+	if !c.NoKey && !c.Row.set(c, t.ready) {
 		return false
 	}
 	if c.Err == nil || c.Tombstone {
@@ -95,28 +116,34 @@ func (t *Store) Apply(c Change) (firstBad bool) {
 }
 
 // set changes a row, unless the record is older than what is known.
-func (t *rows[K, V]) set(c Change, ready bool) bool {
-	old, had := t.byKey[t.key]
+func (d *decoded[K, V]) set(c Change, ready bool) bool {
+	t := d.of
+	key, value := d.key, d.value
+	*d = decoded[K, V]{of: t} // an idle Row must not keep a replaced value in memory
+
+	old, had := t.byKey[key]
 	if had && c.From.olderThan(old.from) {
 		return false
 	}
-	if tombstone, ok := t.deleted[t.key]; ok && c.From.olderThan(tombstone) {
+	if tombstone, ok := t.deleted[key]; ok && c.From.olderThan(tombstone) {
 		return false
 	}
 	if !c.Tombstone && c.Err == nil {
-		t.byKey[t.key] = row[V]{t.value, c.From}
-		delete(t.deleted, t.key)
+		t.byKey[key] = row[V]{value, c.From}
+		delete(t.deleted, key)
 		return true
 	}
-	delete(t.byKey, t.key)
+	delete(t.byKey, key)
 	if !ready || (had && old.from.Partition != c.From.Partition) {
-		t.deleted[t.key] = c.From
+		t.deleted[key] = c.From
 	}
 	return true
 }
 
-func (t *rows[K, V]) len() int        { return len(t.byKey) }
-func (t *rows[K, V]) dropTombstones() { t.deleted = map[K]Origin{} }
+func (t *rows[K, V]) newRow() Row                { return &decoded[K, V]{of: t} }
+func (t *rows[K, V]) decoders() (key, value any) { return t.decodeKey, t.decodeValue }
+func (t *rows[K, V]) len() int                   { return len(t.byKey) }
+func (t *rows[K, V]) dropTombstones()            { t.deleted = map[K]Origin{} }
 
 // Loaded marks the table as loaded, and drops the remembered tombstones.
 func (t *Store) Loaded() {
@@ -124,6 +151,13 @@ func (t *Store) Loaded() {
 	defer t.mu.Unlock()
 	t.rows.dropTombstones()
 	t.ready = true
+}
+
+// IsLoaded reports whether Loaded was called.
+func (t *Store) IsLoaded() bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.ready
 }
 
 // Get returns the value of a key. K and V are those of NewStore.

@@ -17,6 +17,7 @@ import (
 // otherDoublings are the statements that look like a doubling wait, and are something else. Each key is a file and the
 // expression that doubles.
 var otherDoublings = map[string]string{
+	"consumer/table_window.go: w.limit":                             "a number of records",
 	"examples/inorder/retry.go: time.Second << (q.Failures - 1)":    "a user's program; its state keeps the count",
 	"fakebroker/internal/group/assignor/sticky.go: bits":            "a bit mask",
 	"fakebroker/cmd/ottla/internal/records/consume_ranges.go: step": "a number of offsets",
