@@ -79,22 +79,27 @@ func (l *copyLoad) withFranz(ctx context.Context, group string) {
 		kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	require.NoError(l.b, err)
 	defer cl.Close()
+	franzByPartition(ctx, cl, func(partition int32, queue <-chan []*kgo.Record) {
+		var waiting []*kgo.Record
+		for more := range queue {
+			for waiting = append(waiting, more...); len(waiting) >= l.batch; waiting = waiting[l.batch:] {
+				_ = l.write(partition, waiting[l.batch-1].Offset+1, l.batch, func(i int) ([]any, error) {
+					return []any{waiting[i].Key, waiting[i].Value}, nil
+				})
+			}
+		}
+	})
+}
+
+// franzByPartition polls until ctx ends. Each partition has a goroutine that calls write with the queue of its records.
+func franzByPartition(ctx context.Context, cl *kgo.Client, write func(partition int32, queue <-chan []*kgo.Record)) {
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	queues := make([]chan []*kgo.Record, copyPartitions)
 	for partition := range queues {
 		queues[partition] = make(chan []*kgo.Record, 5)
 		defer close(queues[partition])
-		writers.Go(func() {
-			var waiting []*kgo.Record
-			for more := range queues[partition] {
-				for waiting = append(waiting, more...); len(waiting) >= l.batch; waiting = waiting[l.batch:] {
-					_ = l.write(int32(partition), waiting[l.batch-1].Offset+1, l.batch, func(i int) ([]any, error) {
-						return []any{waiting[i].Key, waiting[i].Value}, nil
-					})
-				}
-			}
-		})
+		writers.Go(func() { write(int32(partition), queues[partition]) })
 	}
 	for ctx.Err() == nil {
 		cl.PollFetches(ctx).EachPartition(func(p kgo.FetchTopicPartition) {

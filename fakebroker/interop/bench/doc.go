@@ -17,8 +17,8 @@
 //
 // # Tuning
 //
-// Build this command, or the command ottla for a row of brokers, before your change. With -before, the old build takes
-// part as one more client or broker. The targets ottla and kfake need no Java:
+// Build this command before your change, or the command ottla for the rows of brokers and the rows cmd. With -before,
+// the old build takes part as one more client or broker. The targets ottla and kfake need no Java:
 //
 //	go build -C fakebroker/interop -o /tmp/before ./bench
 //	go run -C fakebroker/interop ./bench -before /tmp/before -target ottla -clients ottla -rows run -profile /tmp/p
@@ -93,6 +93,52 @@
 //     metrics, and spans for sending and processing. kotel also has a span for receiving, and otelkafka has histograms
 //     of durations. Beside Run, franz-go has its plain loop. A client fails without metrics, or with fewer spans than
 //     records.
+//
+// # Every way in and out
+//
+// The rows way have the other calls of the SDK, and the rows cmd have the command ottla. Each comes with small and with
+// large records, on one broker with 12 partitions, and with default settings. franz-go writes the input, uncompressed.
+//
+//	go run -C fakebroker/interop ./bench -rows 'way-*,cmd-*' -shape orders
+//
+// These rows take their records from -shape, not from -payload. Tune with orders, and check the result with parcels:
+//
+//   - Orders are flat JSON of the row's size, in ASCII. They have 10,000 keys, or one each for a table, and no headers.
+//   - Parcels are nested JSON of one to four times that size, with floats, maps, blanks and escapes. Each has a binary
+//     key of its own, and three headers.
+//
+// In Avro and Protobuf, the same documents take fewer bytes. The command ottla serves their schema registry.
+//
+// Handlers are empty, and franz-go is the peer of the rows way:
+//
+//   - Beside RunBatches, it polls up to 2,000 records, which is the size of both clients' batches.
+//   - Beside Serve and a typed Run, it gives each partition of a poll a goroutine, and waits for all of them. Beside
+//     PerPartition, that goroutine also commits after each batch.
+//   - In a share group, it accepts each record in its plain loop.
+//   - Beside a Table, it fills a map on one goroutine. Both clocks start with the creation of the client.
+//   - It decodes and encodes with encoding/json, twmb/avro, or generated Protobuf code, and with the header of its
+//     package sr. It never asks the registry while it reads.
+//
+// A row cmd measures a whole process, which prints to a file. Its peak memory is at least that of the small process
+// that starts it. The flag -profile does not cover it.
+//
+//   - produce --input jsonl restores a dump. Its baseline, the client lines, writes the same values from plain lines.
+//   - consume --output jsonl has kcat -J as its peer, if that is installed. Its last fetch waits for 10 ms in place
+//     of 500.
+//   - consume --filter 'customer > 9' takes nearly all orders, and half of the parcels. Its baseline prints all values.
+//   - copy and consume --decode have a loop of franz-go as their peer, since kcat copies no headers and has no
+//     Protobuf. That loop gets the schema, but no Go type, and prints the JSON of the format's library.
+//
+// Each record must come once, in its partition's order except with Run. Each row of a table is compared. Decoded
+// values, printed lines, and the records of an output topic must add up to the checksum of the input.
+//
+// Three Go benchmarks complete these rows. The first two start PostgreSQL and Apache Kafka, and have five rounds
+// beside franz-go, with small and large records. They are the inbox, and PerPartition with COPY. The third compares a
+// Serde to its library alone:
+//
+//	go test -C fakebroker/interop -run '^$' -bench Inbox/orders -benchtime 1x .    # or Inbox/parcels
+//	go test -C fakebroker/interop -run '^$' -bench Sink -benchtime 1x .
+//	go test -run '^$' -bench Overhead ./client/serde
 //
 // # A service
 //

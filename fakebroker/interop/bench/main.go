@@ -38,7 +38,7 @@ func run(ctx context.Context, args []string, out, log io.Writer) error {
 	}
 	if o.list {
 		for _, r := range o.rows {
-			fmt.Fprintf(out, "%-22s %s\n", r.Name, r.Title)
+			fmt.Fprintf(out, "%-26s %s\n", r.Name, r.Title)
 		}
 		return nil
 	}

@@ -23,7 +23,7 @@ func (s *session) compareClients(ctx context.Context, r row) error {
 		if err := s.startTarget(ctx, max(r.nodes, 1)); err != nil {
 			return err
 		}
-		if r.job.Partitions < 1000 { // compareClientsOn writes to such a topic first
+		if r.job.Partitions < 1000 && r.few > 0 { // compareClientsOn writes to a wider topic first
 			if err := s.warm(ctx, s.onDisk, r, r.few); err != nil {
 				return err
 			}
@@ -71,6 +71,9 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 			continue
 		case name == "confluent":
 			program = s.programs.confluent
+		case name == kcat && !hasKcat():
+			s.say("kcat is left out: it is not installed")
+			continue
 		case slices.Contains(floorClients, name):
 			if floor.Fits(st.row.job) && (name == report.Skeleton || r.compressed()) {
 				contenders = append(contenders, st.floor(name))
@@ -81,7 +84,10 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 			contenders = append(contenders, st.client(name, name, program))
 		}
 	}
-	if s.beforeBench != "" {
+	switch {
+	case r.job.Way.IsCommand() && s.beforeOttla != "":
+		contenders = append(contenders, st.client(report.Before, report.Before, s.programs.self))
+	case !r.job.Way.IsCommand() && s.beforeBench != "":
 		contenders = append(contenders, st.client(report.Before, report.Ottla, s.beforeBench))
 	}
 	return s.compare(ctx, r, s.target, contenders)
@@ -91,7 +97,7 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 func (st *stage) client(name, client, program string) contender {
 	s, records := st.session, st.row.few
 	switch client {
-	case report.Ottla, report.Transform, report.Batches, st.row.Reference:
+	case report.Ottla, report.Before, report.Transform, report.Batches, st.row.Reference:
 		records = st.row.job.Records
 	case "kafka-go":
 		records = cmp.Or(st.row.fewest, records)
@@ -100,6 +106,9 @@ func (st *stage) client(name, client, program string) contender {
 		r.Stored, err = st.play(ctx, client, s.scaled(records), func(j work.Job) (err error) {
 			j.Profile = s.profileOf(r)
 			j.Workers = j.Workers && client == report.Ottla // no peer has them
+			if client == report.Before {
+				j.Client, j.Ottla = report.Ottla, s.beforeOttla
+			}
 			r.Figures, err = work.InChild(ctx, program, j)
 			return err
 		})

@@ -12,12 +12,13 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/internal/shapes"
 )
 
 var (
 	usualClients = []string{
 		report.Ottla, "franz-go", "confluent", "sarama", "kafka-go", report.Transform, report.Pipe, report.Batches,
-		franzByPartition, franzByHash,
+		franzByPartition, franzByHash, report.Lines, kcat,
 	}
 	floorClients = []string{report.Skeleton, report.Codec}
 	targets      = []string{"kafka", "ottla", "kfake"}
@@ -28,6 +29,7 @@ type options struct {
 	rows        []row
 	clients     []string
 	payloads    []string
+	shapes      []string
 	rounds      int
 	scale       float64
 	target      string
@@ -47,6 +49,7 @@ func parse(args []string) (*options, error) {
 	clients := fs.String("clients", strings.Join(usualClients, ","),
 		"the `names` of clients; skeleton and codec add the floor")
 	payloads := fs.String("payload", "", "text or events (default: text, and also events where a codec is at work)")
+	shape := fs.String("shape", string(shapes.Orders), "the records of the rows way and cmd: orders or parcels")
 	before := fs.String("before", "", "an older `binary` of this command or of ottla, or both with a comma")
 	fs.IntVar(&o.rounds, "rounds", 5, "how often each row is measured; 0 only reports the results in -out")
 	fs.Float64Var(&o.scale, "scale", 1, "multiplies the numbers of records")
@@ -59,10 +62,12 @@ func parse(args []string) (*options, error) {
 	fs.Parse(args)
 
 	o.clients, o.payloads = split(*clients), split(*payloads)
+	o.shapes = split(*shape)
 	errs := []error{
 		o.chooseRows(split(*rows)), o.chooseBefore(split(*before)),
 		oneOf("-clients", slices.Concat(usualClients, floorClients), o.clients...),
 		oneOf("-payload", []string{work.Text, work.Events}, o.payloads...),
+		oneOf("-shape", shapes.Names, o.shapes...),
 		oneOf("-target", targets, o.target),
 	}
 	switch {
@@ -70,6 +75,8 @@ func parse(args []string) (*options, error) {
 		errs = append(errs, fmt.Errorf("unexpected argument %q: choose rows with -rows", fs.Arg(0)))
 	case (len(o.rows) == 0 && errs[0] == nil) || len(o.clients) == 0:
 		errs = append(errs, errors.New("-rows and -clients must not be empty"))
+	case len(o.shapes) == 0:
+		errs = append(errs, errors.New("-shape must not be empty"))
 	case o.rounds < 0:
 		errs = append(errs, fmt.Errorf("-rounds is %d, and must not be negative", o.rounds))
 	case o.rounds == 0 && o.out == "":
@@ -137,6 +144,8 @@ func (o *options) chooseBefore(files []string) error {
 func (o *options) payloadsOf(r row) []string {
 	switch {
 	case r.measures == aStart:
+	case r.job.Way != "":
+		return o.shapes
 	case len(o.payloads) > 0:
 		return o.payloads
 	case r.compressed():

@@ -42,7 +42,8 @@ func (s *session) build(ctx context.Context) (err error) {
 	}
 	needs := func(target string) bool { return s.has(aClient) && s.target == target }
 	p.ottla = s.ottla
-	if p.ottla == "" && (needs("ottla") || s.has(aBroker, aStart, threeNodes)) {
+	needsOttla := needs("ottla") || s.has(aBroker, aStart, threeNodes) || slices.ContainsFunc(s.rows, row.needsCommand)
+	if p.ottla == "" && needsOttla {
 		p.ottla, err = s.goBuild(ctx, "ottla", "fakebroker/cmd/ottla", "0")
 		if err != nil {
 			return err
@@ -60,7 +61,8 @@ func (s *session) build(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if s.has(aClient) && slices.Contains(s.clients, "confluent") {
+	withConfluent := func(r row) bool { return r.measures == aClient && r.admits("confluent") }
+	if slices.ContainsFunc(s.rows, withConfluent) && slices.Contains(s.clients, "confluent") {
 		p.confluent, err = s.buildConfluent(ctx)
 	}
 	return err

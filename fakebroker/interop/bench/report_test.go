@@ -125,6 +125,8 @@ func TestWrongCommandLinesAreExplained(t *testing.T) {
 		"-clients franz":                       `-clients has no "franz": choose from ottla, franz-go`,
 		"-clients ottla,ottla":                 `-clients has "ottla" twice`,
 		"-payload xml":                         `-payload has no "xml"`,
+		"-shape text":                          `-shape has no "text": choose from orders, parcels`,
+		"-shape ,":                             "-shape must not be empty",
 		"-target java":                         `-target has no "java"`,
 		"-scale 0":                             "-scale is 0",
 		"-rounds -1":                           "must not be negative",

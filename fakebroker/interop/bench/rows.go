@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -32,7 +33,7 @@ type row struct {
 	nodes      int  // aClient: the target has so many nodes, on disk; zero for the usual target
 }
 
-// production reports whether the row is one of productionRows.
+// production reports whether the row is one of productionRows or wayRows.
 func (r row) production() bool { return r.nodes > 0 }
 
 // compressed reports whether the kind of payload matters for the row.
@@ -40,7 +41,12 @@ func (r row) compressed() bool {
 	return r.measures == aClient && (r.job.Codec != "none" || (r.reads() && r.inputCodec != "none"))
 }
 
-func (r row) reads() bool { return r.job.Kind == work.Consume || r.job.Kind == work.Pipeline }
+func (r row) reads() bool {
+	return r.job.Kind == work.Consume || r.job.Kind == work.Pipeline || r.job.Kind == work.Copy
+}
+
+// needsCommand reports whether a row of clients runs the command ottla, if only for its schema registry.
+func (r row) needsCommand() bool { return r.job.Way.IsCommand() || r.job.Format.HasSchema() }
 
 func (r row) transacts() bool { return r.job.Kind == work.Pipeline || r.job.Kind == work.Enrich }
 
@@ -49,6 +55,9 @@ func (r row) callsOut() bool { return r.job.Kind == work.Enrich || r.job.Kind ==
 
 // admits reports whether a client takes part in the row.
 func (r row) admits(client string) bool {
+	if client == report.Lines || client == kcat {
+		return client == r.Reference
+	}
 	if r.production() {
 		return client == report.Ottla || client == r.Reference
 	}
@@ -79,7 +88,9 @@ func rate(ratio float64) report.Goal { return report.Goal{Figure: report.Rate, R
 func allRows() (rows []row) {
 	add := func(name, title string, r row, goals ...report.Goal) {
 		reference := map[subject]string{aClient: "franz-go", aBroker: "kfake", aStart: "kfake", threeNodes: "kafka"}
-		r.Row = report.Row{Name: name, Title: title, Reference: reference[r.measures], Goals: goals, Mean: r.Mean}
+		r.Name, r.Title = name, title
+		r.Goals = goals
+		r.Reference = cmp.Or(r.Reference, reference[r.measures])
 		r.ShowsCores = r.production()
 		r.ShowsRate = r.callsOut() && r.job.Rate == 0
 		rows = append(rows, r)
@@ -91,6 +102,8 @@ func allRows() (rows []row) {
 	serviceRows(add)
 	enrichRows(add)
 	consumeRows(add)
+	wayRows(add)
+	commandRows(add)
 	productionRows(add)
 	brokerRows(add)
 	return rows

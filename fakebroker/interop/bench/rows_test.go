@@ -53,6 +53,9 @@ func tinySession(t *testing.T, args ...string) (*session, *brokers.Cluster) {
 func TestEachRowRuns(t *testing.T) {
 	sample := []string{"handler", "send", "produce-tls", "exactly-once", "consume-1k-lz4", "service-live-busy"}
 	for _, r := range allRows() {
+		if r.job.Way != "" { // TestWays has them
+			continue
+		}
 		t.Run(r.Name, func(t *testing.T) {
 			t.Parallel()
 			names := "ottla,franz-go,skeleton,codec"

@@ -144,7 +144,7 @@ func (s *session) record(r report.Result, failure error) error {
 		s.failed++
 		r.Error, outcome = failure.Error(), "FAILED: "+failure.Error()
 	}
-	s.say("%-22s %-6s %d %-9s %s", r.Row, r.Payload, r.Round, r.Subject, outcome)
+	s.say("%-26s %-7s %d %-9s %s", r.Row, r.Payload, r.Round, r.Subject, outcome)
 	s.results = append(s.results, r)
 	return report.Append(s.out, r)
 }

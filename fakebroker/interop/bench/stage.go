@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/brokers"
@@ -19,6 +20,8 @@ type stage struct {
 	inputs  map[int]string // by the number of records: a consumer reads a whole topic, so that it fetches no more
 	output  string         // if all jobs share one
 	made    []string       // the topics to delete at the end
+
+	registry *brokers.Cluster // if the row has schemas
 }
 
 // newStage waits until the cluster is ready. The caller must call close.
@@ -32,15 +35,40 @@ func (s *session) newStage(ctx context.Context, r row, c *brokers.Cluster) (*sta
 		return nil, err
 	}
 	topics.Unreplicated = r.production() // followers would take cores from the client
-	return &stage{session: s, row: r, cluster: c, topics: topics, inputs: map[int]string{}}, nil
+	st := &stage{session: s, row: r, cluster: c, topics: topics, inputs: map[int]string{}}
+	if err := st.prepareWay(ctx); err != nil {
+		return nil, errors.Join(err, st.close(ctx))
+	}
+	return st, nil
+}
+
+// prepareWay gives the job of a way what it needs beside the brokers.
+func (st *stage) prepareWay(ctx context.Context) (err error) {
+	s, j := st.session, &st.row.job
+	if j.Way.IsCommand() {
+		j.Ottla = s.programs.ottla
+		j.Dir, err = os.MkdirTemp(s.dir, "files-")
+	}
+	if err != nil || !j.Format.HasSchema() {
+		return err
+	}
+	st.registry, err = brokers.Start(ctx, s.programs.ottla, "registry", "serve", "--bootstrap-server", j.Addr)
+	if err != nil {
+		return err
+	}
+	j.Registry = "http://" + st.registry.Addr
+	return st.registry.AwaitPort(ctx)
 }
 
 func (st *stage) close(ctx context.Context) (err error) {
 	defer st.topics.Close()
+	if st.registry != nil {
+		st.registry.Stop()
+	}
 	if len(st.made) > 0 {
 		err = st.topics.Delete(ctx, st.made...)
 	}
-	return err
+	return errors.Join(err, os.RemoveAll(st.row.job.Dir))
 }
 
 // fill makes a topic that stays until close, and has franz-go write to it.
@@ -51,6 +79,9 @@ func (st *stage) fill(ctx context.Context, codec string, records int) (string, e
 	j.Output = st.session.newName()
 	j.Codec = codec
 	j.Records, j.Rate = records, 0
+	if j.Way != "" {
+		j.Way = work.Fill
+	}
 	if err := st.topics.Create(ctx, j.Output, j.Partitions); err != nil {
 		return "", err
 	}
@@ -68,6 +99,11 @@ func (st *stage) job(ctx context.Context, client string, records int) (j work.Jo
 	j.Output = st.output
 	if j.Group != "" || st.row.transacts() {
 		j.Group = st.session.newName()
+	}
+	if j.Way == work.Share {
+		if err := st.topics.ShareFromStart(ctx, j.Group); err != nil {
+			return j, err
+		}
 	}
 	if st.row.reads() && (st.inputs[records] == "" || j.Rate > 0) {
 		written := records * max(j.Backlog, 1)

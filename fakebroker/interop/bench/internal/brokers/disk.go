@@ -101,7 +101,9 @@ func (d OnDisk) properties(i int, ports []int, data string) string {
 			address(ports[3*i+2]), filepath.Join(d.Certificate.Dir, keyStore))
 	}
 	groups := "group.initial.rebalance.delay.ms=0\ngroup.consumer.assignment.interval.ms=0\n" +
-		"group.consumer.assignor.offload.enable=false"
+		"group.consumer.assignor.offload.enable=false\n" +
+		"group.share.min.heartbeat.interval.ms=200\ngroup.share.heartbeat.interval.ms=200\n" +
+		"group.share.assignment.interval.ms=0"
 	if d.DefaultGroups {
 		groups = ""
 	}
@@ -114,6 +116,8 @@ func (d OnDisk) properties(i int, ports []int, data string) string {
 		fmt.Sprint("offsets.topic.replication.factor=", d.Nodes), "offsets.topic.num.partitions=4",
 		fmt.Sprint("transaction.state.log.replication.factor=", d.Nodes), "transaction.state.log.num.partitions=4",
 		"transaction.state.log.min.isr=1",
+		fmt.Sprint("share.coordinator.state.topic.replication.factor=", d.Nodes),
+		"share.coordinator.state.topic.min.isr=1", "share.coordinator.state.topic.num.partitions=4",
 		groups,
 		// A deleted topic frees its disk space at once.
 		"log.segment.delete.delay.ms=50", "log.initial.task.delay.ms=100",

@@ -78,6 +78,24 @@ func (t *Topics) Delete(ctx context.Context, names ...string) error {
 	return err
 }
 
+// ShareFromStart lets a new share group begin at the start of its topics. It waits until a broker knows that.
+func (t *Topics) ShareFromStart(ctx context.Context, group string) error {
+	change := admin.ConfigChange{Resource: admin.GroupConfigs(group), Name: "share.auto.offset.reset", Value: "earliest"}
+	if _, err := t.adm.AlterConfigs(ctx, change); err != nil {
+		return err
+	}
+	return t.retry(ctx, func(ctx context.Context) error {
+		found, err := t.adm.DescribeConfigs(ctx, change.Resource)
+		if err != nil {
+			return err
+		}
+		if value, _ := found[0].Get(change.Name); value != change.Value {
+			return fmt.Errorf("the group %s still has %s=%s", group, change.Name, value)
+		}
+		return nil
+	})
+}
+
 // Records returns the sum of a topic's end offsets.
 func (t *Topics) Records(ctx context.Context, name string, partitions int) (sum int, err error) {
 	all := make([]admin.TopicPartition, partitions)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/floor"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/ways"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 )
 
@@ -14,6 +15,9 @@ var all = map[string]work.Client{
 
 // Run does a job with the client that it names.
 func Run(j work.Job, m *work.Meter) error {
+	if j.Way != "" {
+		return ways.Run(j, m)
+	}
 	switch j.Client {
 	case "skeleton":
 		return floor.Skeleton(j, m)

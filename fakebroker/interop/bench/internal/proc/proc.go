@@ -29,12 +29,21 @@ func Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 // Output runs a child to its end and returns its standard output. An error includes the end of what it printed.
 func Output(cmd *exec.Cmd) ([]byte, error) {
 	var out bytes.Buffer
-	var log tail
-	cmd.Stdout, cmd.Stderr = &out, &log
-	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("%s: %w: %s%s", filepath.Base(cmd.Path), err, bytes.TrimSpace(log), &out)
+	cmd.Stdout = &out
+	if err := Run(cmd); err != nil {
+		return nil, fmt.Errorf("%w%s", err, &out)
 	}
 	return out.Bytes(), nil
+}
+
+// Run runs a child to its end. An error includes the end of its standard error.
+func Run(cmd *exec.Cmd) error {
+	var log tail
+	cmd.Stderr = &log
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, bytes.TrimSpace(log))
+	}
+	return nil
 }
 
 // Server is a child that runs until it is stopped.

@@ -40,3 +40,8 @@ func PeakMemory(pid int) (int64, error) {
 	}
 	return kib << 10, nil
 }
+
+// PeakMemoryOf is PeakMemory for a child that has ended. Linux counts its parent's memory at its start too.
+func PeakMemoryOf(state *os.ProcessState) int64 {
+	return int64(state.SysUsage().(*syscall.Rusage).Maxrss) << 10
+}

@@ -4,6 +4,7 @@ package proc
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 	"time"
 )
@@ -17,3 +18,6 @@ func CPU(int) (time.Duration, error) { return 0, errNotLinux }
 
 // PeakMemory needs Linux.
 func PeakMemory(int) (int64, error) { return 0, errNotLinux }
+
+// PeakMemoryOf needs Linux.
+func PeakMemoryOf(*os.ProcessState) int64 { return 0 }

@@ -20,6 +20,7 @@ const (
 	Transform = "transform" // Session.Transform, in a row where Ottla runs Pipe
 	Pipe      = "pipe"      // Pipe, in a row where Ottla runs Session.Transform
 	Batches   = "batches"   // PipeBatches with workers of its own, in such a row
+	Lines     = "lines"     // the same command of Ottla with plain lines, as a baseline
 )
 
 // Row says how a row of the benchmark is reported.
@@ -147,7 +148,7 @@ func (c *comparison) bestPeer(f *Figure) (best string) {
 	}
 	highest := 0.0
 	for _, peer := range subjects(c.results) {
-		if slices.Contains([]string{Ottla, Before, Skeleton, Codec, Transform, Pipe, Batches}, peer) {
+		if slices.Contains([]string{Ottla, Before, Skeleton, Codec, Transform, Pipe, Batches, Lines}, peer) {
 			continue
 		}
 		if ratio := c.ratios(Ottla, peer, f).median(); ratio > highest {

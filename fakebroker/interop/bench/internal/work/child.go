@@ -81,7 +81,7 @@ func Do(c Client, j Job, m *Meter) error {
 	case Send:
 		return send(c, j, m)
 	case Consume:
-		return consume(c, j, m)
+		return DoConsume(c.Consume, j, m)
 	case Pipeline:
 		return pipeline(c, j, m)
 	case Latency:

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// consume reads a topic of j.Records records. CPU time counts from the creation of the client, and wall time from the
-// first record, unless the job has WallFromStart.
-func consume(c Client, j Job, m *Meter) error {
+// DoConsume reads a topic of j.Records records. CPU time counts from the creation of the client, and wall time from
+// the first record, unless the job has WallFromStart.
+func DoConsume(read func(context.Context, Job, Handler) error, j Job, m *Meter) error {
 	end := make(outcome, 1)
 	handle := checking(j, m, end)
-	if j.Pool {
+	if j.Pool || j.Way == Share || j.Way == TypedRun {
 		handle = checkingOnce(j, m, end)
 	}
 	if j.Handler && !j.Workers {
@@ -23,7 +23,7 @@ func consume(c Client, j Job, m *Meter) error {
 		m.Start()
 	}
 	go func() {
-		end.set(fmt.Errorf("the consumer has stopped: %w", c.Consume(context.Background(), j, handle)))
+		end.set(fmt.Errorf("the consumer has stopped: %w", read(context.Background(), j, handle)))
 	}()
 	return <-end
 }
@@ -43,15 +43,19 @@ func checking(j Job, m *Meter, end outcome) Handler {
 	var seen atomic.Int64
 	next := make([]int64, max(j.Partitions, customers)) // by partition, or by key
 	keyOrder := j.Workers || j.Handler
+	stride := 1
+	if j.Way != "" { // partitions run side by side with empty handlers, so each gets a cache line
+		stride = 8
+	}
 	live := countLive(j, m, end)
 	return func(partition int32, offset int64, key, value []byte) {
-		lane := int(partition)
+		lane := int(partition) * stride
 		if keyOrder {
 			lane = customerOf(key)
 		}
 		want := next[lane]
 		outOfOrder := offset < want || (offset > want && !keyOrder)
-		if outOfOrder || len(value) != j.Size {
+		if outOfOrder || !j.fits(value) {
 			end.set(fmt.Errorf("partition %d: got offset %d with %d bytes, expected offset %d with %d bytes",
 				partition, offset, len(value), want, j.Size))
 		}
@@ -77,7 +81,7 @@ func checkingOnce(j Job, m *Meter, end outcome) Handler {
 	return func(partition int32, offset int64, _, value []byte) {
 		bit := uint64(1) << (offset % 64)
 		before := bits[int(partition)*words+int(offset/64)].Or(bit)
-		if before&bit != 0 || len(value) != j.Size {
+		if before&bit != 0 || !j.fits(value) {
 			end.set(fmt.Errorf("partition %d: got offset %d with %d bytes, expected it once with %d bytes",
 				partition, offset, len(value), j.Size))
 		}

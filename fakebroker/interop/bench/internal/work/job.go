@@ -20,6 +20,7 @@ const (
 	Latency  Kind = "latency"  // produce at a fixed rate, and read the records back
 	Enrich   Kind = "enrich"   // a pipeline whose handler waits, while its input is written and its output is read
 	Service  Kind = "service"  // a consumer whose handler calls an HTTP API
+	Copy     Kind = "copy"     // a command writes the records of one topic to another
 )
 
 // The settings that all clients share.
@@ -41,7 +42,7 @@ type Job struct {
 	Partitions int
 	Records    int
 	Size       int    // of a value
-	Payload    string // Text or Events
+	Payload    string // Text or Events; with a Way, a shape
 	Keys       Keys   `json:",omitempty"`
 	Codec      string // none, lz4, zstd or snappy; franz-go also has gzip
 	Linger     time.Duration
@@ -61,6 +62,13 @@ type Job struct {
 	ByPartition   bool  `json:",omitempty"` // franz-go handles the partitions of a poll side by side
 	Traced        bool  `json:",omitempty"` // the client has its plugin for OpenTelemetry, and records have two headers
 	WallFromStart bool  `json:",omitempty"` // a consumer's wall time counts from the creation of its client too
+
+	Way        Way    `json:",omitempty"`
+	Format     Format `json:",omitempty"`
+	UniqueKeys bool   `json:",omitempty"` // no two records of a shape have the same key
+	Registry   string `json:",omitempty"` // the URL of a schema registry
+	Ottla      string `json:",omitempty"` // the binary of the command
+	Dir        string `json:",omitempty"` // for the files that commands read and print
 }
 
 // TLS returns the configuration for the job's connections, or nil without TLS.

@@ -3,6 +3,7 @@ package work
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"runtime"
 	"runtime/pprof"
 	"time"
@@ -53,6 +54,20 @@ func (m *Meter) Stop(records int) {
 			m.note(errors.Join(pprof.Lookup("allocs").WriteTo(f, 0), f.Close()))
 		}
 	}
+}
+
+// Run measures a program in place of this process. Its peak memory is at least that of this process so far.
+func (m *Meter) Run(cmd *exec.Cmd, records int) error {
+	began := time.Now()
+	if err := proc.Run(cmd); err != nil {
+		return err
+	}
+	state := cmd.ProcessState
+	m.figures = Figures{
+		Records: records, CPU: (state.UserTime() + state.SystemTime()).Seconds(), Wall: time.Since(began).Seconds(),
+		PeakMemory: proc.PeakMemoryOf(state),
+	}
+	return nil
 }
 
 // restartWall leaves the time so far out of the wall time, such as the wait to join a group. Its CPU time still counts.
