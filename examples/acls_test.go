@@ -136,8 +136,7 @@ func sendTo(topic string) securedProgram {
 }
 
 func inGroup(protocol string) []consumer.Option {
-	return []consumer.Option{consumer.Group("billing"), consumer.From(consumer.Earliest),
-		consumer.Properties(map[string]string{"group.protocol": protocol})}
+	return []consumer.Option{consumer.Group("billing"), consumer.Properties(map[string]string{"group.protocol": protocol})}
 }
 
 func readOrder(opts ...consumer.Option) securedProgram {
