@@ -35,13 +35,18 @@ func (b pemBlock) isKey() bool {
 	return false
 }
 
-// decodePEMText drops the NUL with which some tools end a PEM file. In UTF-16 that takes the conversion first.
+// decodePEMText drops the NUL with which some tools end a PEM file, also where such files were joined. In UTF-16 that
+// takes the conversion first.
 func decodePEMText(data []byte) ([]byte, error) {
 	converted, err := io.ReadAll(text.NewReader(bytes.NewReader(data)))
 	if err != nil {
 		return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(converted, []byte("\n")), err)
 	}
-	return text.Decode(bytes.TrimRight(converted, "\x00"))
+	lines := bytes.Split(converted, []byte("\n"))
+	for i, line := range lines {
+		lines[i] = bytes.Trim(line, "\x00\r")
+	}
+	return text.Decode(bytes.Join(lines, []byte("\n")))
 }
 
 // pemFiller is what may stand between the characters of base64. The escapes come from JSON and from variables.

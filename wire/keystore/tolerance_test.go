@@ -32,6 +32,7 @@ func TestPEMIsReadInEveryLayout(t *testing.T) {
 		"CRLF": ends("\r\n"), "CR": ends("\r"), "a property": ends(" "), "no line ends": ends(""), "indented": ends("\n \t"),
 		"empty lines": ends("\n\n"), "escapes": ends(`\n`), "backslashes": ends(" \\\n"), "a mark": "\ufeff" + clean,
 		"UTF-16": inUTF16(ends("\r\n")), "a NUL at the end": clean + "\x00",
+		"joined NULs":  strings.ReplaceAll(clean, "-----\n-----", "-----\n\x00-----") + "\x00\n",
 		"joined":       strings.ReplaceAll(clean, "-----\n-----", "----------"),
 		"joined marks": strings.ReplaceAll(clean, "-----BEGIN", "\ufeff-----BEGIN"),
 		"other text": "Bag Attributes\n  subject=Jürgen\n-----BEGIN EC PARAMETERS-----\nBggq\n-----END EC " +

@@ -37,4 +37,20 @@ func TestASavedTableOfOffsetsUndoesAReset(t *testing.T) {
 		require.Contains(t, fails(t, cli.ExitUsage, restore("Topic,Partition,"+header+"\norders,0,1,3\n")...),
 			"expected the header [GROUP,]TOPIC,PARTITION,OFFSET")
 	}
+
+	const above = ":1: the line may hold offsets, but the header is below it"
+	for table, want := range map[string]string{
+		"billing orders 0 1 3 2\nGROUP TOPIC PARTITION COMMITTED END LAG\n":              above, // sorted
+		"orders,1,0\ntopic,offset,partition\n":                                           above,
+		"1;orders;0\noffset;topic;partition\n0;orders;1\n":                               above,
+		"orders,0,1\ntopic;partition;offset\norders;1;0\n":                               above, // joined
+		"billing orders 0 1 3 2\ntopic,partition,offset\norders,1,0\n":                   above,
+		"TOPIC PARTITION COMMITTED END LAG\norders 0           3 2\n":                    ":2: the row has 4 columns, and the header has 5",
+		"Topic Partition End offset Lag\norders 0 3 2\n":                                 ":2: the row has 4 columns, and the header has 5",
+		"Topic Name,Partition ID,Offset\norders,0,1\n":                                   "A header must have the columns TOPIC and PARTITION",
+		"TOPIC PARTITION OFFSET LAG\norders 0 1 2\ntopic,partition,offset\norders,1,0\n": ":2: the line may hold offsets",
+	} {
+		require.Contains(t, fails(t, cli.ExitUsage, restore(table)...), want, table)
+	}
+	require.Equal(t, saved, succeeds(t, "groups", "offsets", "billing"))
 }

@@ -190,6 +190,7 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"empty first row": ";;\norders;0;10\norders;1;0\n",
 		"wide title":      "Offsets, as of Monday;by Ann;draft\n;;\ntopic;partition;offset\norders;0;10\norders;1;0\n",
 		"title":           "Offsets of billing\nExported,Monday\n\ntopic,partition,offset\norders,0,10\norders,1,0\n",
+		"dated title":     "\"Black Friday\" offsets\nAs of January 5, 2027\nSaved 5 January 2027\ntopic,partition,offset\norders,0,10\norders,1,0\n",
 		"repeated row":    "orders,0,10\norders,1,0\norders,0,10\n",
 	})
 	for form, content := range forms {
@@ -205,7 +206,7 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"Topic,Partition,Committed,New offset\norders,0,3,10\n": `:1: both "Committed" and "New offset" may be`,
 		"Offsets\ntopic,partition,lag\norders,0,3\n":            ":2: no column has the offsets",
 		"Topic,Partition,Start offset\norders,0,10\n":           `:1: the column "Start offset" is unknown`,
-		"orders,0,x\ntopic,partition,offset\norders,1,0\n":      `:1: expected [GROUP,]TOPIC,PARTITION,OFFSET: "x"`,
+		"orders,0,x\ntopic,partition,offset\norders,1,0\n":      ":1: the line may hold offsets",
 		"o\x00,\x000\x00":                          "line 1 has a NUL byte",
 		"topic,offset,partition\norders,1,200,0\n": ":2: the row has 4 columns, and the header has 3",
 		strings.Repeat(",", 100_000):               ":1: the line has 100000 bytes",

@@ -44,20 +44,23 @@ func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (o
 	if err != nil {
 		return nil, err
 	}
-	content, err := withoutComments(name, string(data))
+	lines, err := withoutComments(name, string(data))
 	if err != nil {
 		return nil, err
 	}
-	separator, inTitle := separatorOf(content)
+	top, separator := findHeader(lines)
+	if top < 0 {
+		separator = separatorOfRows(strings.Join(lines, "\n"))
+	} else if err := dropTitle(name, lines, top, separator); err != nil {
+		return nil, err
+	}
+
 	file, uncommitted := offsetsFile{}, 0
 	var last header
-	for line, cells := range rows(content, separator) {
-		inTitle = inTitle && !isHeader(cells) && !isOffsetRow(cells)
-		switch {
-		case inTitle:
-		case isHeader(cells):
-			last, err = parseHeader(cells)
-		default:
+	for line, cells := range rows(strings.Join(lines, "\n"), separator) {
+		if isHeader(cells) {
+			last, err = parseHeader(cells, separator)
+		} else {
 			err = file.addRow(last, cells)
 		}
 		if errors.Is(err, errUncommitted) {
@@ -79,44 +82,36 @@ const maxRow = 64 << 10
 var skippedLine = lazy.Regexp(`^(#+(\s|$)|sep=.?$|(Warning: )?Consumer group '.*' (has no active members|is rebalancing)\.$)`)
 
 // withoutComments leaves an empty line for each comment, which keeps the numbers of the others.
-func withoutComments(name, content string) (string, error) {
+func withoutComments(name, content string) ([]string, error) {
 	lines := strings.Split(content, "\n")
 	for i, line := range lines {
 		if len(line) > maxRow {
-			return "", fmt.Errorf("%s:%d: the line has %d bytes, and the limit is %d: expected [GROUP,]TOPIC,PARTITION,OFFSET",
+			return nil, fmt.Errorf("%s:%d: the line has %d bytes, and the limit is %d: expected [GROUP,]TOPIC,PARTITION,OFFSET",
 				name, i+1, len(line), maxRow)
 		}
 		if skippedLine().MatchString(strings.TrimSpace(line)) {
 			lines[i] = ""
 		}
 	}
-	return strings.Join(lines, "\n"), nil
+	return lines, nil
 }
 
 // separators are those of spreadsheets, and the blanks between the columns of a tool's table.
 const separators = ",;\t "
 
-// separatorOf returns the separator of the header or, without one, that of the first row. Only one fits a row,
-// because a topic's name has none of them.
-func separatorOf(content string) (separator rune, hasHeader bool) {
-	for _, separator := range separators {
-		for _, cells := range rows(content, separator) {
-			if isHeader(cells) {
-				return separator, true
-			}
-		}
-	}
+// separatorOfRows returns the separator of the first row. Only one fits, because a topic's name has none of them.
+func separatorOfRows(content string) rune {
 	for _, separator := range separators {
 		for _, cells := range rows(content, separator) {
 			if isOffsetRow(cells) {
-				return separator, false
+				return separator
 			}
 			if strings.Trim(strings.Join(cells, ""), separators) != "" { // ";;" is an empty row
 				break
 			}
 		}
 	}
-	return ',', false
+	return ','
 }
 
 // rows yields each row that is not empty, with the number of its line, and without the empty cells at its end.
@@ -143,6 +138,14 @@ func rows(content string, separator rune) iter.Seq2[int, []string] {
 			}
 		}
 	}
+}
+
+// cellsOf returns nil for an empty line.
+func cellsOf(line string, separator rune) []string {
+	for _, cells := range rows(line, separator) {
+		return cells
+	}
+	return nil
 }
 
 var topicName = lazy.Regexp(`^[\w.-]+$`)
@@ -195,6 +198,9 @@ func (f offsetsFile) add(cells []string) error {
 	}
 	partition, wrongPartition := parsePartition(cells[1])
 	offset, wrongOffset := when.Int(strings.TrimSuffix(cells[2], ".0"), 64)
+	if strings.Contains(columnName(cells[1]), "partition") {
+		return fmt.Errorf("%.50q is not the number of a partition. A header must have the columns TOPIC and PARTITION", cells[1])
+	}
 	if err := cmp.Or(wrongPartition, wrongOffset); err != nil {
 		return fmt.Errorf("expected [GROUP,]TOPIC,PARTITION,OFFSET: %w", err)
 	}

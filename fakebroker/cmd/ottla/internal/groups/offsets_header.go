@@ -6,12 +6,14 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // header is a row of a file of offsets that names the columns.
 type header struct {
 	order []int // the indexes of [GROUP,]TOPIC,PARTITION,OFFSET
 	width int
+	least int // the fewest cells of a row
 }
 
 var (
@@ -37,7 +39,55 @@ func isHeader(cells []string) bool {
 	return has("topic") && has("partition") && !isOffsetRow(cells) // a group may be called topic
 }
 
-func parseHeader(cells []string) (header, error) {
+// findHeader returns the index of the first header, or -1, and its separator.
+func findHeader(lines []string) (int, rune) {
+	for _, separator := range separators {
+		top := slices.IndexFunc(lines, func(line string) bool {
+			return strings.Contains(strings.ToLower(line), "partition") && isHeader(cellsOf(line, separator))
+		})
+		if top >= 0 {
+			return top, separator
+		}
+	}
+	return -1, 0
+}
+
+// dropTitle empties the lines above the header, which is lines[top]. In a sorted or joined file they are rows, and
+// nothing says which columns those have.
+func dropTitle(name string, lines []string, top int, separator rune) error {
+	h, err := parseHeader(cellsOf(lines[top], separator), separator)
+	if err != nil {
+		return fmt.Errorf("%s:%d: %w", name, top+1, err)
+	}
+	for i, line := range lines[:top] {
+		if h.fits(cellsOf(line, separator)) || hasTwoNumbersInARow(line) {
+			return fmt.Errorf(`%s:%d: the line may hold offsets, but the header is below it, in line %d. `+
+				`Move it below the header, or begin it with "# " if it is a title`, name, i+1, top+1)
+		}
+	}
+	clear(lines[:top])
+	return nil
+}
+
+func isNumber(cell string) bool {
+	_, err := when.Int(strings.TrimSuffix(cell, ".0"), 64)
+	return err == nil
+}
+
+// hasTwoNumbersInARow finds a partition and its offset in a row of another table.
+func hasTwoNumbersInARow(line string) bool {
+	for _, separator := range separators {
+		cells := cellsOf(line, separator)
+		for i := 1; i < len(cells); i++ {
+			if isNumber(cells[i-1]) && isNumber(cells[i]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func parseHeader(cells []string, separator rune) (header, error) {
 	wanted := []string{"group", "topic", "partition", "offset"}
 	index := map[string]int{}
 	for i, cell := range cells {
@@ -66,12 +116,22 @@ func parseHeader(cells []string) (header, error) {
 			h.order = append(h.order, i)
 		}
 	}
+	h.least = slices.Max(h.order) + 1
+	if separator == ' ' { // an empty cell leaves no trace, so those after it would move to the wrong column
+		h.least = h.width
+	}
 	return h, nil
+}
+
+// fits reports whether cells have a topic and a partition in their columns. "As of January 5, 2027" has no topic.
+func (h header) fits(cells []string) bool {
+	topic, partition := h.order[len(h.order)-3], h.order[len(h.order)-2]
+	return max(topic, partition) < len(cells) && topicName().MatchString(cells[topic]) && isNumber(cells[partition])
 }
 
 // arrange returns the cells of a row in the usual order.
 func (h header) arrange(cells []string) (ordered []string, _ error) {
-	if len(cells) > h.width || len(cells) <= slices.Max(h.order) {
+	if len(cells) > h.width || len(cells) < h.least {
 		return nil, fmt.Errorf("the row has %s, and the header has %d", cli.Count(len(cells), "column"), h.width)
 	}
 	for _, at := range h.order {
