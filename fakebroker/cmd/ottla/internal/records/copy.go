@@ -177,18 +177,19 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 	}
 
 	submit := func(r *consumer.Record) error {
+		place := placeOf(r)
 		out, wanted, err := j.convert(reading, r)
 		if wanted && err == nil {
 			err = cmp.Or(j.checkPlacement(r.Key != nil), j.checkAge(r))
 		}
 		if wanted && err == nil {
-			err = topic.check(out, placeOf(r))
+			err = topic.check(out, place)
 		}
 		if wanted && err == nil {
-			err = at.submit(reading, p, r, out, stop)
+			err = at.submit(reading, p, r, place, out, stop)
 		}
 		if err != nil {
-			return fmt.Errorf("%v: %w", placeOf(r), err)
+			return fmt.Errorf("%v: %w", place, err)
 		}
 		if wanted && order != nil {
 			order.add(r)

@@ -76,7 +76,8 @@ func (p *copyProgress) finish(ranges []facts.Range) {
 }
 
 // submit waits for room in the window, and submits the copy of r. If that is not written, it calls stop.
-func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *consumer.Record, out producer.Record, stop func()) error {
+func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *consumer.Record, place position,
+	out producer.Record, stop func()) error {
 	record := &pendingRecord{partition: r.Partition, offset: r.Offset, passed: p.passed, size: sizeOf(r)}
 	for ctx.Err() == nil && !p.enqueue(record) {
 		select {
@@ -89,7 +90,6 @@ func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *con
 		return context.Cause(ctx)
 	}
 
-	place := placeOf(r)
 	return to.Submit(ctx, out, func(ack producer.Ack, err error) {
 		p.tally.addResult(ack, err, place)
 		if err != nil {

@@ -78,9 +78,8 @@ func (j *copyJob) checkPolicy() error {
 
 // checkAge refuses a record that the target would delete at once, and the source keeps.
 func (j *copyJob) checkAge(r *consumer.Record) error {
-	from, to := j.plan.sourceConfigs, j.plan.targetConfigs
-	if j.AllowLoss || !to.expires(r.Timestamp) || from.isPast(r.Timestamp) {
+	if j.AllowLoss || !j.plan.targetLimits.expires(r.Timestamp) || j.plan.sourceLimits.isPast(r.Timestamp) {
 		return nil
 	}
-	return to.expiredError(j.To, r.Timestamp)
+	return j.plan.targetConfigs.expiredError(j.To, r.Timestamp)
 }

@@ -36,19 +36,6 @@ func (c topicConfigs) compacts() bool           { return strings.Contains(c.valu
 func (c topicConfigs) deletes() bool            { return strings.Contains(c.value("cleanup.policy"), "delete") }
 func (c topicConfigs) mayCompact() bool         { return c.value("cleanup.policy") == "" || c.compacts() }
 
-// limit returns a numeric config, or the largest number if it sets no limit or is unknown.
-func (c topicConfigs) limit(name string) int64 { return parseLimit(c.value(name)) }
-
-// isPast reports whether a timestamp is older than the topic's retention.
-func (c topicConfigs) isPast(t time.Time) bool {
-	return c.deletes() && !t.IsZero() && time.Since(t).Milliseconds() > c.limit("retention.ms")
-}
-
-// expires reports whether retention may delete a new record with this timestamp at once.
-func (c topicConfigs) expires(t time.Time) bool {
-	return c.isPast(t) && c.value("message.timestamp.type") != "LogAppendTime"
-}
-
 func (c topicConfigs) expiredError(topic string, t time.Time) error {
 	return fmt.Errorf("a record of %s is older than retention.ms=%s of topic %s, so it may be deleted at once: "+
 		"raise that config, or add --allow-loss", t.UTC().Format(time.RFC3339), c.value("retention.ms"), topic)
@@ -199,7 +186,8 @@ func (j *copyJob) prepareTarget(ctx context.Context) (*target, error) {
 			t.Name, cli.Count(t.Partitions, "partition"), t.Configs["cleanup.policy"])
 	}
 	topic := &target{topic: partition.Topic{Name: j.To, Partitions: int32(len(j.plan.target.Partitions))},
-		producer: j.to.Producer, io: j.to.Streams, flag: "-X", configs: j.plan.targetConfigs, warnedOfKey: j.KeepPartitions}
+		producer: j.to.Producer, io: j.to.Streams, flag: "-X", configs: j.plan.targetConfigs,
+		limits: j.plan.targetLimits, warnedOfKey: j.KeepPartitions}
 	if j.other != nil {
 		topic.flag = "--to-property"
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"math"
-	"strconv"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -23,6 +21,7 @@ type target struct {
 	topic    partition.Topic
 	producer producer.Config
 	configs  topicConfigs // of the topic; empty if the user may not describe them
+	limits   topicLimits
 	io       cli.Streams
 	flag     string // that sets a property of the producer
 
@@ -40,24 +39,11 @@ func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bo
 			t.configs[setting.Name] = setting
 		}
 	}
+	t.limits = t.configs.limits()
 
 	likeRegistry := t.topic.Partitions == 1 && t.configs.value("cleanup.policy") == "compact"
 	s.WarnOf(ctx, loss.Change{Writes: []string{topic.Name}, MayHoldSchemas: likeRegistry})
 	return t
-}
-
-// limit returns a numeric config of the topic, or the largest number if it sets no limit.
-func (t *target) limit(key string) int64 { return parseLimit(t.configs.value(key)) }
-
-func parseLimit(value string) int64 {
-	if value == "" { // ParseInt would allocate an error for each record
-		return math.MaxInt64
-	}
-	n, err := strconv.ParseInt(value, 10, 64)
-	if err != nil || n < 0 {
-		return math.MaxInt64
-	}
-	return n
 }
 
 // check returns an error for a record of a file that cannot be written.
@@ -68,7 +54,7 @@ func (t *target) check(rec producer.Record, at position) error {
 	if err := t.checkSize(rec); err != nil {
 		return err
 	}
-	if rec.Key == nil && t.configs.compacts() {
+	if rec.Key == nil && t.limits.compacts {
 		return errors.New("the topic is compacted, so each record needs a key: add -k SEP or --key, or a key in JSON")
 	}
 	return t.checkTime(rec.Timestamp, at)
@@ -139,7 +125,7 @@ func (t *target) checkSize(rec producer.Record) error {
 		return fmt.Errorf("the record has %d bytes with its overhead, and the limit is %d: %s", size, limit, advice)
 	}
 	compressed := t.producer.Compression != "" && t.producer.Compression != "none" // the broker measures the result
-	switch topicLimit := t.limit("max.message.bytes"); {
+	switch topicLimit := t.limits.maxMessageBytes; {
 	case size > int64(t.producer.MaxRequestSize):
 		return tooLarge(int64(t.producer.MaxRequestSize),
 			"raise "+t.flag+" max.request.size=N and the topic's max.message.bytes")
@@ -147,32 +133,32 @@ func (t *target) checkSize(rec producer.Record) error {
 		return tooLarge(t.producer.BufferMemory, "raise "+t.flag+" buffer.memory=N")
 	case size > topicLimit && !compressed:
 		return tooLarge(topicLimit, "raise the topic's max.message.bytes, or compress with -z")
-	case size > t.limit("segment.bytes") && !compressed:
-		return tooLarge(t.limit("segment.bytes"), "raise the topic's segment.bytes, or compress with -z")
+	case size > t.limits.segmentBytes && !compressed:
+		return tooLarge(t.limits.segmentBytes, "raise the topic's segment.bytes, or compress with -z")
 	}
 	return nil
 }
 
 // checkTime also warns, once, of a record that retention may delete at once.
 func (t *target) checkTime(timestamp time.Time, at position) error {
-	if timestamp.IsZero() || t.configs.value("message.timestamp.type") == "LogAppendTime" {
+	if timestamp.IsZero() || t.limits.logAppendTime {
 		return nil
 	}
 	age := time.Now().UnixMilli() - timestamp.UnixMilli()
 	text := func() string { return timestamp.UTC().Format(time.RFC3339) }
 	for _, rule := range []struct {
-		key      string
-		distance int64
+		key             string
+		distance, limit int64
 	}{
-		{"message.timestamp.before.max.ms", age},
-		{"message.timestamp.after.max.ms", -age},
-		{"message.timestamp.difference.max.ms", max(age, -age)}, // before Apache Kafka 4
+		{"message.timestamp.before.max.ms", age, t.limits.maxBefore},
+		{"message.timestamp.after.max.ms", -age, t.limits.maxAfter},
+		{"message.timestamp.difference.max.ms", max(age, -age), t.limits.maxDifference}, // before Apache Kafka 4
 	} {
-		if limit := t.limit(rule.key); rule.distance > limit {
-			return fmt.Errorf("the timestamp %s is too far from now: the topic has %s=%d", text(), rule.key, limit)
+		if rule.distance > rule.limit {
+			return fmt.Errorf("the timestamp %s is too far from now: the topic has %s=%d", text(), rule.key, rule.limit)
 		}
 	}
-	if !t.warnedOfAge && t.configs.expires(timestamp) {
+	if !t.warnedOfAge && t.limits.expires(timestamp) {
 		t.warnedOfAge = true
 		t.io.Notef("%v: the timestamp %s is older than the topic's retention.ms=%s, "+
 			"so the record may be deleted at once", at, text(), t.configs.value("retention.ms"))
