@@ -115,7 +115,8 @@
 //   - Beside Serve and a typed Run, it gives each partition of a poll a goroutine, and waits for all of them. Beside
 //     PerPartition, that goroutine also commits after each batch.
 //   - In a share group, it accepts each record in its plain loop.
-//   - Beside a Table, it fills a map on one goroutine. Both clocks start with the creation of the client.
+//   - Beside a Table, it fills a map on one goroutine. Both clocks start with the creation of the client. The Table
+//     of JSON has DecodeConcurrently.
 //   - It decodes and encodes with encoding/json, twmb/avro, or generated Protobuf code, and with the header of its
 //     package sr. It never asks the registry while it reads.
 //

@@ -52,7 +52,7 @@ func (v values) JSON(payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tree.Append(nil), nil
+	return tree.Append(make([]byte, 0, 3*len(payload))), nil
 }
 
 // Payload implements schema.Values.
@@ -78,8 +78,10 @@ func (c *converter) toJSON(n *node, value any) (*ordered.Value, error) {
 		return &ordered.Value{Text: "null"}, nil
 	case bool:
 		return &ordered.Value{Kind: ordered.Bool, Text: strconv.FormatBool(value)}, nil
-	case int32, int64:
-		return jsonNumber(fmt.Sprint(value)), nil
+	case int32:
+		return jsonNumber(strconv.Itoa(int(value))), nil
+	case int64:
+		return jsonNumber(strconv.FormatInt(value, 10)), nil
 	case float32:
 		return jsonFloat(float64(value), 32), nil
 	case float64:
@@ -93,7 +95,7 @@ func (c *converter) toJSON(n *node, value any) (*ordered.Value, error) {
 		}
 		return jsonString(string(runes)), nil
 	case []any:
-		out := &ordered.Value{Kind: ordered.Array}
+		out := &ordered.Value{Kind: ordered.Array, Items: make([]*ordered.Value, 0, len(value))}
 		for _, item := range value {
 			converted, err := c.toJSON(n.items, item)
 			if err != nil {
@@ -121,7 +123,7 @@ func (c *converter) objectToJSON(n *node, value map[string]any) (*ordered.Value,
 			fields = append(fields, field{name: key, kind: n.items})
 		}
 	}
-	out := &ordered.Value{Kind: ordered.Object}
+	out := &ordered.Value{Kind: ordered.Object, Members: make([]ordered.Member, 0, len(fields))}
 	for _, f := range fields {
 		converted, err := c.toJSON(f.kind, value[f.name])
 		if err != nil {

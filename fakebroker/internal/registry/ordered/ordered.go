@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // limits bound the memory and the time that one text takes.
@@ -248,13 +249,17 @@ func (v *Value) Sorted() *Value {
 
 // AppendString writes a JSON string with the escapes that JSON needs, and no others.
 func AppendString(b []byte, s string) []byte {
-	b = append(b, '"')
-	for _, r := range s { // the parser has already replaced invalid UTF-8
+	plain := 0
+	for plain < len(s) && isPlain(s[plain]) {
+		plain++
+	}
+	b = append(append(b, '"'), s[:plain]...)
+	for _, r := range s[plain:] { // the parser has already replaced invalid UTF-8
 		switch {
 		case r == '"' || r == '\\':
 			b = append(b, '\\', byte(r))
 		case r >= ' ':
-			b = append(b, string(r)...)
+			b = utf8.AppendRune(b, r)
 		default:
 			if i := strings.IndexRune("\b\t\n\f\r", r); i >= 0 {
 				b = append(b, '\\', "btnfr"[i])
@@ -264,4 +269,10 @@ func AppendString(b []byte, s string) []byte {
 		}
 	}
 	return append(b, '"')
+}
+
+// isPlain reports whether a byte is a character that JSON writes as it is.
+func isPlain(c byte) bool {
+	escaped := c < ' ' || c == '"' || c == '\\'
+	return c < utf8.RuneSelf && !escaped
 }

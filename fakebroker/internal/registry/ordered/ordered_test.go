@@ -28,3 +28,12 @@ func TestSyntaxErrorsPointAtTheWrongByte(t *testing.T) {
 		require.ErrorContains(t, err, fmt.Sprintf("line %d, column %d: ", len(lines), len(lines[len(lines)-1])+1), marked)
 	}
 }
+
+func TestAStringHasOnlyTheEscapesThatJSONNeeds(t *testing.T) {
+	for s, want := range map[string]string{
+		"": `""`, "a <b>/\x7f": "\"a <b>/\x7f\"", `a"b\c`: `"a\"b\\c"`, "a\n\x1fb": `"a\n\u001Fb"`,
+		"aé📦\t": `"aé📦\t"`, "a\xffb": "\"a\ufffdb\"",
+	} {
+		require.Equal(t, "x"+want, string(AppendString([]byte("x"), s)))
+	}
+}

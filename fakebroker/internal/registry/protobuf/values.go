@@ -89,11 +89,43 @@ func (v *Message) Known(payload []byte) (text []byte, omitted string, err error)
 	if err := (proto.UnmarshalOptions{Resolver: v.types}).Unmarshal(payload, m); err != nil {
 		return nil, "", err
 	}
-	if err := types.wrapUnknown(m); err != nil {
-		return nil, "", err
+	if !isPlain(m, 0) {
+		if err := types.wrapUnknown(m); err != nil {
+			return nil, "", err
+		}
+		omitted = types.unknownFields(m)
 	}
-	text, err = protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, Resolver: types}.Marshal(m)
-	return text, types.unknownFields(m), err
+	// Unmarshal has checked the required fields.
+	options := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, AllowPartial: true, Resolver: types}
+	text, err = options.Marshal(m)
+	return text, omitted, err
+}
+
+// isPlain reports whether a message has no Any and no unknown field, and is far from maxValueDepth. Most records are,
+// and this walk costs much less than those of protorange, which would find nothing in them.
+func isPlain(m protoreflect.Message, depth int) bool {
+	plain := depth < maxValueDepth/10 && len(m.GetUnknown()) == 0 && m.Descriptor().FullName() != "google.protobuf.Any"
+	if !plain {
+		return false
+	}
+	m.Range(func(f protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+		switch {
+		case f.Message() == nil, f.IsMap() && f.MapValue().Message() == nil:
+		case f.IsMap():
+			value.Map().Range(func(_ protoreflect.MapKey, entry protoreflect.Value) bool {
+				plain = isPlain(entry.Message(), depth+1)
+				return plain
+			})
+		case f.IsList():
+			for i, list := 0, value.List(); plain && i < list.Len(); i++ {
+				plain = isPlain(list.Get(i).Message(), depth+1)
+			}
+		default:
+			plain = isPlain(value.Message(), depth+1)
+		}
+		return plain
+	})
+	return plain
 }
 
 // unknownFields names the first few fields that the schema lacks, at any depth.

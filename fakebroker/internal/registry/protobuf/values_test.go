@@ -17,16 +17,18 @@ func firstMessage(t *testing.T, text string) *Message {
 }
 
 func TestFieldsThatTheSchemaLacksAreNamed(t *testing.T) {
-	v := firstMessage(t, `message A { repeated B list = 1; map<int32, B> map = 2; google.protobuf.Any any = 3; }
-		message B { int32 n = 1; }`)
+	v := firstMessage(t, `message A { repeated B list = 1; map<int32, B> map = 2; google.protobuf.Any any = 3;
+		B one = 4; map<int32, int32> counts = 5; } message B { int32 n = 1; }`)
 	for payload, want := range map[string]string{
-		"\x0a\x02\x08\x07":                    "",
-		"\x48\x01\x48\x02":                    "field 9 of A",
-		"\x08\x01":                            "field 1 of A", // of another type
-		"\x0a\x04\x08\x07\x10\x01":            "field 2 of B",
-		"\x12\x04\x12\x02\x18\x01":            "field 3 of B",
-		"\x1a\x09\x0a\x03x/B\x12\x02\x20\x01": "field 4 of B",
-		"\x1a\x09\x0a\x03x/C\x12\x02\x20\x01": "", // its bytes are shown
+		"\x0a\x02\x08\x07":                         "",
+		"\x48\x01\x48\x02":                         "field 9 of A",
+		"\x08\x01":                                 "field 1 of A", // of another type
+		"\x0a\x04\x08\x07\x10\x01":                 "field 2 of B",
+		"\x0a\x02\x10\x01\x0a\x00":                 "field 2 of B", // in the first of two
+		"\x22\x02\x28\x01\x2a\x04\x08\x01\x10\x02": "field 5 of B",
+		"\x12\x04\x12\x02\x18\x01":                 "field 3 of B",
+		"\x1a\x09\x0a\x03x/B\x12\x02\x20\x01":      "field 4 of B",
+		"\x1a\x09\x0a\x03x/C\x12\x02\x20\x01":      "", // its bytes are shown
 	} {
 		_, omitted, err := v.Known([]byte(payload))
 		require.NoError(t, err)
@@ -59,4 +61,13 @@ func (v *Message) JSON(payload []byte) ([]byte, error) {
 		return nil, errors.New("the schema lacks " + omitted)
 	}
 	return text, err
+}
+
+func TestAMissingRequiredFieldIsRefused(t *testing.T) {
+	s, err := Parse(`syntax = "proto2"; message A { optional B b = 1; } message B { required int32 n = 1; }`, nil)
+	require.NoError(t, err)
+	v, _, err := s.Values([]byte{0})
+	require.NoError(t, err)
+	_, _, err = v.Known([]byte("\x0a\x00"))
+	require.ErrorContains(t, err, "required field B.n not set")
 }

@@ -92,7 +92,7 @@ func (t *typed[T]) addTo(got *tally, r *kgo.Record) error {
 }
 
 func (t *typed[T]) loadTable(ctx context.Context, j work.Job, m *work.Meter) error {
-	table, err := load(ctx, j, m, consumer.JSON[T], t.parse)
+	table, err := load(ctx, j, m, consumer.JSON[T], t.parse, consumer.DecodeConcurrently())
 	if err != nil {
 		return err
 	}
