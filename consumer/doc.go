@@ -1,11 +1,10 @@
 // Package consumer reads records from Kafka, alone or as a member of a consumer group.
 //
-//	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
+//	cl, err := client.New(client.Seeds("localhost:9092"))
 //	if err != nil {
 //		return err
 //	}
-//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-//		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 //	if err != nil {
 //		return errors.Join(err, cl.Close())
 //	}
@@ -17,8 +16,8 @@
 // [New] creates a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
 // [Record], and retries the record if the handler returns an error. A record that keeps failing goes to the [DeadLetter]
 // topic (DLQ). With [SetAside], one key can wait for hours while the other keys continue. When ctx is canceled, running
-// handlers get the [GracePeriod] to finish; Run then commits and leaves the group. The options above suit a normal
-// service in production.
+// handlers get the [GracePeriod] to finish; Run then commits and leaves the group. The defaults protect your records.
+// To keep a service available when a handler hangs or panics, add [HandlerTimeout] and [RecoverPanics].
 //
 // # Ways to read
 //

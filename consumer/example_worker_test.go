@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// A worker with the options that suit a normal service.
+// A worker with a dead-letter topic and a graceful shutdown.
 func Example() {
 	// A real program connects with client.Seeds instead of starting a broker.
 	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.Topic("orders-dead", 1))
@@ -21,7 +21,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer k.Close()
-	cl, err := client.New(client.Cluster(k), client.CloseTimeout(4*time.Second))
+	cl, err := client.New(client.Cluster(k))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -38,8 +38,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		log.Fatal(err)
 	}

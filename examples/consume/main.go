@@ -22,13 +22,12 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
+	cl, err := client.New(client.Seeds("localhost:9092"))
 	if err != nil {
 		log.Fatal(err)
 	}
 
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		log.Fatal(err)
 	}

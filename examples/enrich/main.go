@@ -5,7 +5,7 @@
 //	ottla dev --topic orders:3 --topic customers:3 --topic enriched --topic enrich-dead
 //	echo '{"id":1}={"name":"Ann"}' | ottla produce customers -k =
 //	echo '{"id":7}={"customer_id":1,"item":"book"}' | ottla produce orders -k =
-//	ottla consume enriched -o start --isolation read_committed -f '%k %s\n'
+//	ottla consume enriched -o start -f '%k %s\n'
 package main
 
 import (

@@ -47,7 +47,7 @@ func compare(ctx context.Context, broker *fakebroker.Cluster, file string) error
 		return err
 	}
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Topics("orders"), consumer.Isolation(consumer.ReadCommitted), consumer.UntilEnd())
+	c, err := consumer.New(cl, consumer.Topics("orders"), consumer.UntilEnd())
 	if err != nil {
 		return err
 	}

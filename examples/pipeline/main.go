@@ -20,7 +20,7 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	cl, err := client.New(client.Seeds("localhost:9092"), client.CloseTimeout(4*time.Second))
+	cl, err := client.New(client.Seeds("localhost:9092"))
 	if err != nil {
 		log.Fatal(err)
 	}

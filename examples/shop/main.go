@@ -4,7 +4,7 @@
 //	ottla dev --topic orders:3 --topic customers:3 --topic revenue --topic reminders --topic shop-dead
 //	echo 'ann={"Country":"NZ"}' | ottla produce customers -k =
 //	echo 'ann={"ID":"7","Cents":900,"Paid":true}' | ottla produce orders -k =
-//	ottla consume revenue reminders --isolation read_committed -f '%t %k %s\n'
+//	ottla consume revenue reminders -f '%t %k %s\n'
 //
 // An hour's revenue comes two minutes after its end.
 package main

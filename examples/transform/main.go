@@ -4,7 +4,7 @@
 //	ottla dev --topic orders:3 --topic priced-orders:3 --topic orders-dead:1
 //	go run ./examples/transform
 //	echo '{"ID":"1","Item":"book","Count":2}' | ottla produce orders
-//	ottla consume priced-orders -o start --isolation read_committed
+//	ottla consume priced-orders -o start
 package main
 
 import (

@@ -3,7 +3,7 @@
 //
 //	ottla dev --topic lines:3 --topic counts:3
 //	echo to be or not to be | ottla produce lines
-//	ottla consume counts -o start --isolation read_committed -f '%k %s\n'
+//	ottla consume counts -o start -f '%k %s\n'
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command worker is a complete consumer for production. It has the options of the README's worker, and adds readiness
-// and liveness probes.
+// Command worker is a complete consumer for production. To the README's worker, it adds what keeps a service
+// available: time limits, recovery from panics, and readiness and liveness probes.
 //
 //	ottla dev --topic orders:6 --topic orders-dead
 //	go run ./examples/worker

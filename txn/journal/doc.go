@@ -36,7 +36,7 @@
 //   - If one transaction has committed before another begins its COMMIT, its records come first for each key. That
 //     covers any two that lock a common row, wherever they call Submit.
 //   - Every isolation level of the database works; see Postgres.
-//   - Readers need isolation.level=read_committed.
+//   - Readers need isolation.level=read_committed, which is the default of package consumer.
 //   - With [NoWait], Do returns when the database has committed. It then works while Kafka is down, as Open does.
 //   - A transaction with a record that Kafka rejects is held, and so are later ones with its keys. They follow once the
 //     cause is gone. A warning and [Journal.Health] name it.

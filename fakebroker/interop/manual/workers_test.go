@@ -24,10 +24,13 @@ import (
 
 // usualOptions are the options of the one worker that all pages show.
 var usualOptions = []string{
-	"client.CloseTimeout(4*time.Second)",
 	`consumer.Group("billing")`, `consumer.Topics("orders")`,
-	"consumer.HandlerTimeout(10*time.Second)", "consumer.RecoverPanics()",
 	`consumer.DeadLetter("orders-dead")`, "consumer.GracePeriod(20*time.Second)",
+}
+
+// forAvailability are the options that the production checklist adds.
+var forAvailability = []string{
+	"client.CloseTimeout(4*time.Second)", "consumer.HandlerTimeout(10*time.Second)", "consumer.RecoverPanics()",
 }
 
 // workers are the places from which a reader copies a worker. In a page, it is the first block that has the text.
@@ -39,10 +42,11 @@ var workers = []struct {
 	{file: "consumer/doc.go"},
 	{file: "consumer/example_worker_test.go"},
 	{file: "examples/consume/main.go"},
-	{file: "examples/worker/main.go"},
+	{file: "examples/worker/main.go", adds: forAvailability},
 	{file: "client/docs/consuming.md", text: "c.Run("},
-	{file: "client/docs/production.md", text: "c.Run("},
-	{file: "client/docs/production.md", text: "os.Hostname", adds: []string{"client.ClientID(pod)", "consumer.RemoveFormerMembers()"}},
+	{file: "client/docs/production.md", text: "c.Run(", adds: forAvailability},
+	{file: "client/docs/production.md", text: "os.Hostname",
+		adds: slices.Concat(forAvailability, []string{"client.ClientID(pod)", "consumer.RemoveFormerMembers()"})},
 	{file: "fakebroker/docs/days.md", text: "c.Run("},
 }
 
