@@ -16,7 +16,7 @@ import (
 //
 //	err := c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
 //		return insert(ctx, batch)
-//	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
+//	}, consumer.DeadLetter("orders-dead"))
 //
 // handle is called when a batch reaches [BatchRecords] or [BatchBytes], or when a record has waited for [BatchWait]. It
 // is also called with a smaller batch when [UntilEnd] reaches the end of the log, or when [client.MemoryBudget] has no
