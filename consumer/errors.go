@@ -47,7 +47,7 @@ var (
 
 	// ErrTruncated matches a *TruncatedError: records that were read are not in the log any more.
 	ErrTruncated = machine.ErrTruncated
-	// ErrOutOfRange matches a *RangeError: the offset is not in the log, and From is Fail.
+	// ErrOutOfRange matches a *RangeError: the offset is not in the log, and From is Fail or a sink stored it.
 	ErrOutOfRange = machine.ErrOutOfRange
 	// ErrTopicReplaced matches a *ReplacedError: the topic was deleted and created again.
 	ErrTopicReplaced = machine.ErrTopicReplaced
@@ -74,7 +74,8 @@ func (e *TruncatedError) Error() string { return e.text }
 // Is makes errors.Is(err, [ErrTruncated]) true.
 func (e *TruncatedError) Is(target error) bool { return target == ErrTruncated }
 
-// RangeError says that a requested offset is not in the log, and [From] is [Fail]. It matches [ErrOutOfRange].
+// RangeError says that a requested offset is not in the log, and [From] is [Fail] or the offset came from
+// [StoredOffset]. It matches [ErrOutOfRange].
 type RangeError struct {
 	TopicPartition
 	Offset   int64 // the requested offset
