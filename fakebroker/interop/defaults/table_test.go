@@ -18,7 +18,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // cases are the rows of the table. Each returns the text of its cell, in which a bad outcome is bold.
@@ -198,9 +197,9 @@ func (t *trial) committed() int64 {
 }
 
 func (t *trial) lostResponse() string {
-	t.k.Inject(fault.Produce().Topic(topic).LoseResponse().Times(1))
+	lost := t.k.Inject(fault.Produce().Topic(topic).LoseResponse().Times(1))
 	require.NoError(t, t.tested.send(t.ctx, t.k.Addrs()[0], "book"))
-	require.Greater(t, t.k.Requests(wire.KeyProduce), int64(1), "the client has not tried again")
+	require.EqualValues(t, 1, lost.Hits())
 
 	stored, err := t.k.Records(topic, 0, 0)
 	require.NoError(t, err)
