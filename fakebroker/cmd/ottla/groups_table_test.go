@@ -24,6 +24,8 @@ func TestASavedTableOfOffsetsUndoesAReset(t *testing.T) {
 			"GROUP    TOPIC   PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  CONSUMER-ID  HOST       CLIENT-ID\n" +
 			"billing  orders  0          2               3               1    a,b-1        /10.0.0.1  a,b\n" +
 			"billing  orders  1          -               0               -    -            -          -\n",
+		"TOPIC   PARTITION  COMMITTED  END  LAG  CLIENT-ID                HOST\n" +
+			"orders  0          2          3    1    bill@pod-1 (my client)  /10.0.0.1\n",
 		"Topic,Partition,Committed\norders,0,2\n",
 		"Topic;Partition;End;Committed;Lag\norders;0;3;2;1\n",
 	} {
@@ -47,6 +49,7 @@ func TestASavedTableOfOffsetsUndoesAReset(t *testing.T) {
 		"billing orders 0 1 3 2\ntopic,partition,offset\norders,1,0\n":                   above,
 		"TOPIC PARTITION COMMITTED END LAG\norders 0           3 2\n":                    ":2: the row has 4 columns, and the header has 5",
 		"Topic Partition End offset Lag\norders 0 3 2\n":                                 ":2: the row has 4 columns, and the header has 5",
+		"TOPIC PARTITION COMMITTED LAG\norders 0 1 200 2\n":                              ":2: the row has 5 columns, and the header has 4",
 		"Topic Name,Partition ID,Offset\norders,0,1\n":                                   "A header must have the columns TOPIC and PARTITION",
 		"TOPIC PARTITION OFFSET LAG\norders 0 1 2\ntopic,partition,offset\norders,1,0\n": ":2: the line may hold offsets",
 	} {

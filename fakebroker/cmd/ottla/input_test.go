@@ -190,7 +190,7 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"empty first row": ";;\norders;0;10\norders;1;0\n",
 		"wide title":      "Offsets, as of Monday;by Ann;draft\n;;\ntopic;partition;offset\norders;0;10\norders;1;0\n",
 		"title":           "Offsets of billing\nExported,Monday\n\ntopic,partition,offset\norders,0,10\norders,1,0\n",
-		"dated title":     "\"Black Friday\" offsets\nAs of January 5, 2027\nSaved 5 January 2027\ntopic,partition,offset\norders,0,10\norders,1,0\n",
+		"dated title":     "\"Black Friday\" offsets\nAs of January 5, 2027\nSaved 5 January 2027\nOffsets as of Jan 5 2027\nBackup,2027\ntopic,partition,offset\norders,0,10\norders,1,0\n",
 		"repeated row":    "orders,0,10\norders,1,0\norders,0,10\n",
 	})
 	for form, content := range forms {

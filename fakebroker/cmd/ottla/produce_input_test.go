@@ -49,6 +49,15 @@ func producing(t *testing.T) func(input string, flags ...string) []string {
 	}
 }
 
+func TestProduceSaysOnceThatItConvertsUTF16(t *testing.T) {
+	startBroker(t, fakebroker.Topic("orders", 1))
+	for form, notes := range map[string]int{"UTF-16": 1, "UTF-16, big-endian": 1, "mark": 0} {
+		code, _, errs := typed(t, "", "produce", "orders", fileWith(t, savedForms("a\nb\n")[form]))
+		require.Zero(t, code, errs)
+		require.Equal(t, notes, strings.Count(errs, "is UTF-16: its records are written as UTF-8"), form)
+	}
+}
+
 func TestProduceReadsTextAsPeopleSaveIt(t *testing.T) {
 	produce, want := producing(t), []string{"k1=from Zürich 😀", "k1= two "}
 	lines := savedForms("k1:from Zürich 😀\nk1: two \n")

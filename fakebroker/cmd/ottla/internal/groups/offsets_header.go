@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ type header struct {
 	order []int // the indexes of [GROUP,]TOPIC,PARTITION,OFFSET
 	width int
 	least int // the fewest cells of a row
+	most  int
 }
 
 var (
@@ -60,7 +62,7 @@ func dropTitle(name string, lines []string, top int, separator rune) error {
 		return fmt.Errorf("%s:%d: %w", name, top+1, err)
 	}
 	for i, line := range lines[:top] {
-		if h.fits(cellsOf(line, separator)) || hasTwoNumbersInARow(line) {
+		if h.fits(cellsOf(line, separator)) || isRowOfAnotherTable(line) {
 			return fmt.Errorf(`%s:%d: the line may hold offsets, but the header is below it, in line %d. `+
 				`Move it below the header, or begin it with "# " if it is a title`, name, i+1, top+1)
 		}
@@ -74,12 +76,17 @@ func isNumber(cell string) bool {
 	return err == nil
 }
 
-// hasTwoNumbersInARow finds a partition and its offset in a row of another table.
-func hasTwoNumbersInARow(line string) bool {
+// isRowOfAnotherTable looks for a partition and its offset. A date in a sentence has two numbers too, so a line that is
+// longer than [GROUP,]TOPIC,PARTITION,OFFSET needs a third, as the tools' tables have.
+func isRowOfAnotherTable(line string) bool {
 	for _, separator := range separators {
-		cells := cellsOf(line, separator)
-		for i := 1; i < len(cells); i++ {
-			if isNumber(cells[i-1]) && isNumber(cells[i]) {
+		cells, numbers := cellsOf(line, separator), 0
+		for _, cell := range cells {
+			numbers++
+			if !isNumber(cell) {
+				numbers = 0
+			}
+			if numbers == 3 || (numbers == 2 && len(cells) <= 4) {
 				return true
 			}
 		}
@@ -110,28 +117,31 @@ func parseHeader(cells []string, separator rune) (header, error) {
 	if _, ok := index["offset"]; !ok {
 		return header{}, fmt.Errorf("no column has the offsets: %s", expectedHeader)
 	}
-	h := header{width: len(cells)}
+	h := header{width: len(cells), most: len(cells)}
 	for _, name := range wanted {
 		if i, ok := index[name]; ok {
 			h.order = append(h.order, i)
 		}
 	}
 	h.least = slices.Max(h.order) + 1
-	if separator == ' ' { // an empty cell leaves no trace, so those after it would move to the wrong column
-		h.least = h.width
+	if separator == ' ' {
+		if slices.ContainsFunc(cells[h.least:], func(cell string) bool { return columnName(cell) == "client-id" }) {
+			h.most = math.MaxInt // a client's id may have blanks
+		}
+		h.least = h.width // an empty cell leaves no trace, so those after it would move to the wrong column
 	}
 	return h, nil
 }
 
-// fits reports whether cells have a topic and a partition in their columns. "As of January 5, 2027" has no topic.
+// fits reports whether cells reach all columns, with a topic and a partition in theirs.
 func (h header) fits(cells []string) bool {
 	topic, partition := h.order[len(h.order)-3], h.order[len(h.order)-2]
-	return max(topic, partition) < len(cells) && topicName().MatchString(cells[topic]) && isNumber(cells[partition])
+	return slices.Max(h.order) < len(cells) && topicName().MatchString(cells[topic]) && isNumber(cells[partition])
 }
 
 // arrange returns the cells of a row in the usual order.
 func (h header) arrange(cells []string) (ordered []string, _ error) {
-	if len(cells) > h.width || len(cells) < h.least {
+	if len(cells) > h.most || len(cells) < h.least {
 		return nil, fmt.Errorf("the row has %s, and the header has %d", cli.Count(len(cells), "column"), h.width)
 	}
 	for _, at := range h.order {

@@ -26,6 +26,16 @@ type input struct {
 	reader io.Reader
 	file   *os.File // to close; nil for stdin
 	size   int64    // -1 unless it is a regular file
+	head   []byte   // the first two bytes that were read
+}
+
+// revealsUTF16 takes the bytes that were just read. It reports true once, even if the input is read twice.
+func (in *input) revealsUTF16(read []byte) bool {
+	if len(in.head) == 2 {
+		return false
+	}
+	in.head = append(in.head, read[:min(len(read), 2-len(in.head))]...)
+	return string(in.head) == "\xff\xfe" || string(in.head) == "\xfe\xff"
 }
 
 // inputs are the sources of one produce, in the order of the command line.
@@ -104,8 +114,11 @@ func (s *inputs) parse(ctx context.Context, list []*input, verb string,
 		if in.size < 0 {
 			source = &interruptibleReader{ctx: ctx, source: source}
 		}
-		source = countingReader{source, func(n int) {
-			done += int64(n)
+		source = watchedReader{source, func(read []byte) {
+			if !s.parser.raw() && in.revealsUTF16(read) { // binary data can begin with a mark too
+				fmt.Fprintf(s.parser.stderr, "ottla: %s is UTF-16: its records are written as UTF-8\n", in.name)
+			}
+			done += int64(len(read))
 			progress.Set(done, verb)
 		}}
 		if !s.parser.raw() {
@@ -138,14 +151,14 @@ func totalSize(list []*input) (total int64) {
 	return total
 }
 
-type countingReader struct {
+type watchedReader struct {
 	source io.Reader
-	count  func(n int)
+	watch  func(read []byte)
 }
 
-func (c countingReader) Read(p []byte) (int, error) {
-	n, err := c.source.Read(p)
-	c.count(n)
+func (w watchedReader) Read(p []byte) (int, error) {
+	n, err := w.source.Read(p)
+	w.watch(p[:n])
 	return n, err
 }
 
