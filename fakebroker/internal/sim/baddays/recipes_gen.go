@@ -44,8 +44,7 @@ func (proc *process) submit(ctx context.Context, p submitter, r producer.Record,
 
 // From client/docs/consuming.md.
 func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer.Handler) error {
-	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}
