@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"runtime"
 	"slices"
 	"time"
 
@@ -31,7 +30,7 @@ type tableSource struct {
 func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, rows *table.Store) (table.Source, error) {
 	s, cores := &tableSource{pass: pass, rows: rows}, 1
 	if cfg.decodeConcurrently {
-		cores = runtime.GOMAXPROCS(0)
+		cores = cfg.processor.NumCores()
 	}
 	s.window = tableWindow{source: s, cores: cores, limit: cores}
 	key, value := rows.Decoders()

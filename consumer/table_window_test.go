@@ -23,10 +23,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// withCores is withFleet on that many cores.
-func withCores(t *testing.T, cores, partitions int, f func(*testing.T, *fleet), opts ...fakebroker.Option) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cores))
-	withFleet(t, partitions, f, opts...)
+// withCores is withFleet on that many threads. A seed allows only one, so f also gets an option with that many cores.
+func withCores(t *testing.T, n, partitions int, f func(*testing.T, *fleet, consumer.Option), opts ...fakebroker.Option) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(n))
+	withFleet(t, partitions, func(t *testing.T, fl *fleet) { f(t, fl, withProcessor(n, nil)) }, opts...)
 }
 
 // numbered returns n rows, whose keys and values count from 0.
@@ -93,12 +93,12 @@ func moody() consumer.Decoder[int] {
 func TestATableHasTheSameRowsAndErrorsWithOneCoreAndWith16(t *testing.T) {
 	good := append(slices.Repeat([]string{"ok", "ok", "ok", "slow", ""}, 20), "down")
 	for _, seed := range wiretest.Seeds(t, 2) {
-		for _, cores := range []int{1, 16} {
-			withCores(t, cores, 3, func(t *testing.T, fl *fleet) {
-				where := fmt.Sprintf("seed %d, %d cores", seed, cores)
+		for _, n := range []int{1, 16} {
+			withCores(t, n, 3, func(t *testing.T, fl *fleet, cores consumer.Option) {
+				where := fmt.Sprintf("seed %d, %d cores", seed, n)
 				h := &tableHistory{rand.New(rand.NewPCG(seed, 0)), 0, map[string]int{}, map[string]bool{}}
 				open := func() (*consumer.Table[string, int], error) {
-					return consumer.NewTable(within(t, time.Hour), fl.cl, "orders", consumer.String, moody(), consumer.DecodeConcurrently())
+					return consumer.NewTable(within(t, time.Hour), fl.cl, "orders", consumer.String, moody(), cores, consumer.DecodeConcurrently())
 				}
 				requireBad := func(err error) {
 					require.ErrorContains(t, err, fmt.Sprintf("the newest record of %d key(s)", len(h.bad)), where)
@@ -128,7 +128,7 @@ func TestATableHasTheSameRowsAndErrorsWithOneCoreAndWith16(t *testing.T) {
 }
 
 func TestATableDecodesConcurrentlyOnlyWithTheOption(t *testing.T) {
-	withCores(t, 4, 1, func(t *testing.T, fl *fleet) {
+	withCores(t, 4, 1, func(t *testing.T, fl *fleet, cores consumer.Option) {
 		fl.put(numbered(40)...)
 		var mu sync.Mutex
 		var calls, want []string
@@ -144,7 +144,7 @@ func TestATableDecodesConcurrentlyOnlyWithTheOption(t *testing.T) {
 		}
 		load := func(option consumer.Option) time.Duration {
 			began := time.Now()
-			table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, slow, option,
+			table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, slow, cores, option,
 				consumer.Intercept(func(r *consumer.Record) { note("intercept " + string(r.Value)) }))
 			require.NoError(t, err)
 			require.Equal(t, 40, table.Len())
@@ -174,7 +174,7 @@ func TestOnlyATableDecodesConcurrently(t *testing.T) {
 }
 
 func TestARowWaitsForNoLaterRecord(t *testing.T) {
-	withCores(t, 4, 1, func(t *testing.T, fl *fleet) {
+	withCores(t, 4, 1, func(t *testing.T, fl *fleet, cores consumer.Option) {
 		goOn := make(chan struct{})
 		defer close(goOn)
 		decode := func(_ string, _ consumer.Headers, data []byte) (int, error) {
@@ -183,7 +183,7 @@ func TestARowWaitsForNoLaterRecord(t *testing.T) {
 			}
 			return strconv.Atoi(string(data))
 		}
-		table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, decode, consumer.DecodeConcurrently())
+		table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, decode, cores, consumer.DecodeConcurrently())
 		require.NoError(t, err)
 		fl.put(row("alone", "1"))
 		time.Sleep(time.Millisecond)
@@ -197,7 +197,7 @@ func TestARowWaitsForNoLaterRecord(t *testing.T) {
 }
 
 func TestOneRecordOfAConcurrentTableProbesAnOutage(t *testing.T) {
-	withCores(t, 4, 1, func(t *testing.T, fl *fleet) {
+	withCores(t, 4, 1, func(t *testing.T, fl *fleet, cores consumer.Option) {
 		fl.put(numbered(1000)...)
 		up, refused := time.Now().Add(time.Minute), atomic.Int32{}
 		decode := func(_ string, _ consumer.Headers, data []byte) (int, error) {
@@ -208,9 +208,9 @@ func TestOneRecordOfAConcurrentTableProbesAnOutage(t *testing.T) {
 			}
 			return n, err
 		}
-		_, err := consumer.NewTable(within(t, time.Second), fl.cl, "orders", consumer.String, decode, consumer.DecodeConcurrently())
+		_, err := consumer.NewTable(within(t, time.Second), fl.cl, "orders", consumer.String, decode, cores, consumer.DecodeConcurrently())
 		require.ErrorContains(t, err, "503 from the registry")
-		table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, decode, consumer.DecodeConcurrently())
+		table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, decode, cores, consumer.DecodeConcurrently())
 		require.NoError(t, err)
 		require.Equal(t, 1000, table.Len())
 		require.NoError(t, table.Err())
@@ -219,14 +219,14 @@ func TestOneRecordOfAConcurrentTableProbesAnOutage(t *testing.T) {
 }
 
 func TestAConcurrentTableWithASlowDecoderIsLoadedOnce(t *testing.T) {
-	withCores(t, 2, 1, func(t *testing.T, fl *fleet) {
+	withCores(t, 2, 1, func(t *testing.T, fl *fleet, cores consumer.Option) {
 		write(t, fl.cl, "prices", 0, 300)
 		var calls atomic.Int64
 		slow := func(string, consumer.Headers, []byte) (int, error) {
 			time.Sleep(time.Second)
 			return int(calls.Add(1)), nil
 		}
-		_, err := consumer.NewTable(within(t, 3*time.Minute), fl.cl, "prices", consumer.String, slow, consumer.DecodeConcurrently())
+		_, err := consumer.NewTable(within(t, 3*time.Minute), fl.cl, "prices", consumer.String, slow, cores, consumer.DecodeConcurrently())
 		require.NoError(t, err)
 		require.EqualValues(t, 300, calls.Load())
 	}, fakebroker.TopicWith(fakebroker.TopicSpec{Name: "prices", Partitions: 1,
@@ -234,7 +234,7 @@ func TestAConcurrentTableWithASlowDecoderIsLoadedOnce(t *testing.T) {
 }
 
 func TestDecodersAndInterceptorsOfATableMayKeepWhatTheyGet(t *testing.T) {
-	withCores(t, 2, 1, func(t *testing.T, fl *fleet) {
+	withCores(t, 2, 1, func(t *testing.T, fl *fleet, cores consumer.Option) {
 		keep := func(_ string, h consumer.Headers, data []byte) ([][]byte, error) {
 			return [][]byte{data, h[0].Value, h[1].Value, h[2].Value, h[3].Value}, nil
 		}
@@ -251,7 +251,7 @@ func TestDecodersAndInterceptorsOfATableMayKeepWhatTheyGet(t *testing.T) {
 
 		intercept := consumer.Intercept(func(r *consumer.Record) { seen = append(seen, r.Value) })
 		for i, option := range []consumer.Option{nil, consumer.DecodeConcurrently(), intercept} {
-			table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, keep, option,
+			table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, keep, cores, option,
 				consumer.MaxPartitionBytes(110_000))
 			require.NoError(t, err)
 			require.True(t, reflect.DeepEqual(want, maps.Collect(table.All())), "table %d", i)
