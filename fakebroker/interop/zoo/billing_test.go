@@ -37,13 +37,12 @@ type Store interface {
 
 // Billing is the whole service. main passes its brokers, its database, and the mux of its HTTP server.
 func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.ServeMux) error {
-	cl, err := client.New(kafka, client.CloseTimeout(4*time.Second))
+	cl, err := client.New(kafka)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.HandlerTimeout(10*time.Second), consumer.RecoverPanics())
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
 	if err != nil {
 		return err
 	}
