@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -23,7 +22,7 @@ type tableSource struct {
 	window    tableWindow
 	intercept func(*decoding.Sampled) // may be nil
 
-	// These parts need no copy: their decoder makes one, before the next record is read.
+	// These parts need no copy: their decoder makes one.
 	lendsKey, lendsValue bool
 }
 
@@ -34,7 +33,7 @@ func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, rows *tab
 	}
 	s.window = tableWindow{source: s, cores: cores, limit: cores}
 	key, value := rows.Decoders()
-	s.lendsKey, s.lendsValue = cores == 1 && isString(key), cores == 1 && isString(value)
+	s.lendsKey, s.lendsValue = isString(key), isString(value)
 	if cfg.mergeRows == nil && len(cfg.Interceptors) > 0 { // one that builds the rows must see no sample
 		s.intercept = forSamples(func(r Record) Record { return s.c.intercept(r) })
 	}
@@ -43,7 +42,6 @@ func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, rows *tab
 	s.c, err = New(cl, func(own *Config) {
 		*own = *cfg
 		own.decodeConcurrently = false
-		own.ReuseMemory = len(cfg.Interceptors) == 0 // decoders get copies, but an interceptor may keep the original
 		own.OnEvent = func(e Event) {
 			switch e.Kind {
 			case EventReset, EventTruncated, EventReplaced:
@@ -77,9 +75,6 @@ func (s *tableSource) Read(ctx context.Context) {
 	for {
 		rd, failed, err := s.c.reader.Next(ctx, s.window.empty()) // no record waits for others to arrive
 		if rd != nil {
-			if s.rows.IsLoaded() { // the large buffers of the load must not circulate for ever
-				rd.Keep()
-			}
 			s.c.yieldBatch(rd, take)
 			continue
 		}
@@ -113,31 +108,13 @@ func (s *tableSource) flush(ctx context.Context) {
 	s.c.requested()
 }
 
-// detach copies what a row may point into. The buffer of a response is used again, and is too large to keep.
+// detach copies what a row may point into. A row must not keep a whole response in memory.
 func (s *tableSource) detach(r *Record) {
 	if !s.lendsKey {
 		r.Key = bytes.Clone(r.Key)
 	}
 	if !s.lendsValue {
 		r.Value = bytes.Clone(r.Value)
-	}
-	if s.c.cfg.ReuseMemory && !(s.lendsKey && s.lendsValue) {
-		detachValues(r.Headers)
-	}
-}
-
-// detachValues gives the values of headers one allocation of their own.
-func detachValues(headers Headers) {
-	size := 0
-	for _, h := range headers {
-		size += len(h.Value)
-	}
-	space := make([]byte, 0, size)
-	for i, h := range headers {
-		if h.Value != nil {
-			space = append(space, h.Value...)
-			headers[i].Value, space = slices.Clip(space), space[len(space):]
-		}
 	}
 }
 

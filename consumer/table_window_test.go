@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -257,5 +258,21 @@ func TestDecodersAndInterceptorsOfATableMayKeepWhatTheyGet(t *testing.T) {
 			require.True(t, reflect.DeepEqual(want, maps.Collect(table.All())), "table %d", i)
 		}
 		require.True(t, slices.EqualFunc(values, seen, bytes.Equal))
+	})
+}
+
+// A service loads its tables one after the other, so what each keeps adds up.
+func TestALoadedTableKeepsNoBuffersOfItsLoad(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		value := strings.Repeat("x", 10_000)
+		fl.put(slices.Repeat([]producer.Record{row("key", value)}, 400)...)
+		before := liveHeap()
+		for _, option := range []consumer.Option{nil, consumer.DecodeConcurrently()} {
+			table, err := consumer.NewTable(t.Context(), fl.cl, "orders", consumer.String, consumer.String, option)
+			require.NoError(t, err)
+			require.Equal(t, 1, table.Len())
+		}
+		time.Sleep(time.Second)
+		require.Less(t, liveHeap()-before, int64(1<<20))
 	})
 }

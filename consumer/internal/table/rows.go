@@ -153,13 +153,6 @@ func (t *Store) Loaded() {
 	t.ready = true
 }
 
-// IsLoaded reports whether Loaded was called.
-func (t *Store) IsLoaded() bool {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.ready
-}
-
 // Get returns the value of a key. K and V are those of NewStore.
 func Get[K comparable, V any](t *Store, key K) (V, bool) {
 	t.mu.RLock()
