@@ -174,7 +174,7 @@ func TestMistakesAreErrorsThatPrintNoSecret(t *testing.T) {
 		"security.protocol=SSL\nssl.key.location=-----BEGIN canary -----END": "must be the name of a file",
 		strings.Repeat(`{"canary": 1}`+"\n", 2000): "lines 1, 2, 3, 4, 5 and more: " +
 			"expected KEY=VALUE; is this a properties file?",
-		"\xfe\xed\xfe\xed\x00\x00\x00\x02canary": "this is binary data",
+		"\xfe\xed\xfe\xed\x00\x00\x00\x02canary": "line 1 has a NUL byte, as binary data",
 	} {
 		_, _, err := configFrom(t, file)
 		require.ErrorContains(t, err, want)
