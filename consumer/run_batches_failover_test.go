@@ -94,6 +94,7 @@ func TestFailingBatchesKeepTheOrderOfKeysThroughAFailoverAndRebalances(t *testin
 						return cancel
 					}
 					leave := join()
+					defer leave()
 					time.Sleep(500 * time.Millisecond)
 					defer join()()
 					require.NoError(t, fl.k.Kill(t.Context(), int32(1+seed%3)))
