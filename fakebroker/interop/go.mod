@@ -10,7 +10,7 @@ require (
 	github.com/chromedp/cdproto v0.160.12
 	github.com/chromedp/chromedp v0.24.2
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/ottla-kafka/ottla v0.7.0
+	github.com/ottla-kafka/ottla v0.8.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/segmentio/kafka-go v0.4.51
 	github.com/stretchr/testify v1.12.1
