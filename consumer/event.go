@@ -154,6 +154,10 @@ func (c *Consumer) warnIfHalted() {
 
 // text describes an event in one line, without topic and partition.
 func (e *Event) text() string {
+	if e.Kind == EventReplaced { // the error's advice is only for a consumer that stops, and its EventHalted follows
+		return e.Reason
+	}
+
 	s := e.Reason
 	if e.Old.Offset >= 0 || e.New.Offset >= 0 {
 		s += fmt.Sprintf(": offset %d -> %d", e.Old.Offset, e.New.Offset)

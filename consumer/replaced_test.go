@@ -78,7 +78,7 @@ func TestALoopReadsARecreatedTopicUnlessItMayStoreOffsets(t *testing.T) {
 		for _, away := range []time.Duration{0, 30 * time.Second} {
 			t.Run(fmt.Sprint(name, " ", away), func(t *testing.T) {
 				withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
-					cl, _ := logging(t, fl.k, slog.LevelWarn)
+					cl, log := logging(t, fl.k, slog.LevelWarn)
 					defer cl.Close()
 					reader, err := consumer.New(cl, c.options...)
 					require.NoError(t, err)
@@ -95,6 +95,8 @@ func TestALoopReadsARecreatedTopicUnlessItMayStoreOffsets(t *testing.T) {
 						}
 					}
 					require.Equal(t, c.want, fresh.len())
+					require.NotEmpty(t, log.Lines("the topic was deleted and created again"))
+					require.Equal(t, c.want == 0, len(log.Lines("restart or seek")) > 0, "advice is for a consumer that has stopped")
 					if c.want == 0 {
 						require.ErrorIs(t, cl.Live(), consumer.ErrTopicReplaced)
 						require.NoError(t, reader.SeekToBeginning())
