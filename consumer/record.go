@@ -67,6 +67,9 @@ func (r Record) TopicID() string {
 // Forward returns a record to send to another topic, with the key, value, headers and timestamp of r. To change the
 // headers, append to them or replace them.
 //
+// Kafka's retention counts from the timestamp. If r can be older than the retention of that topic, set Timestamp to the
+// zero Time, which stands for now.
+//
 // The result shares its bytes with r. A producer copies them when you send the record. With [ReuseMemory], send it
 // before you request the next record.
 func (r Record) Forward(topic string) producer.Record {

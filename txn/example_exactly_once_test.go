@@ -24,8 +24,15 @@ func billing(ctx context.Context, cl *client.Client) error {
 	}
 	defer c.Close()
 	return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
-		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
+		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: capitals(r.Value)}, nil)
 	})
+}
+
+func capitals(value []byte) []byte {
+	if value == nil {
+		return nil // a tombstone stays one
+	}
+	return bytes.ToUpper(value)
 }
 
 // The function billing is a whole exactly-once pipeline.

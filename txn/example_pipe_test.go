@@ -1,7 +1,6 @@
 package txn_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +67,7 @@ func ExampleSession_Pipe() {
 	}
 	defer s.Close()
 	err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
-		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
+		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: capitals(r.Value)}, nil)
 	}, txn.CommitEvery(30*time.Second), txn.CommitRecords(3), txn.OnCommit(func(records int) {
 		fmt.Println(records, "orders are billed")
 		interrupt()
@@ -296,7 +295,7 @@ func ExampleSession_Transform() {
 	defer s.Close()
 
 	err = s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
-		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}}, nil
+		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: capitals(r.Value)}}, nil
 	}, consumer.Concurrency(64), consumer.GracePeriod(20*time.Second))
 	fmt.Println(err)
 	// Output:

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOrdersSurviveALostResponse(t *testing.T) {
-	k := fakebroker.Start(t, fakebroker.Topic("orders", 1)) // in memory; starts in milliseconds
+	k := fakebroker.Start(t, fakebroker.Topic("orders", 1)) // starts in milliseconds
 	k.Inject(fault.Produce().Topic("orders").LoseResponse().Times(1))
 
 	cl, _ := client.New(client.Cluster(k))

@@ -41,8 +41,10 @@ func capitals(ctx context.Context, cl *client.Client) error {
 	}
 	defer s.Close()
 	return s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
-		out := r.Forward("out") // copies key, value and headers
-		out.Value = bytes.ToUpper(r.Value)
+		out := producer.Record{Topic: "out", Key: r.Key}
+		if r.Value != nil { // keeps tombstones
+			out.Value = bytes.ToUpper(r.Value)
+		}
 		return []producer.Record{out}, nil
 	}, consumer.GracePeriod(10*time.Second))
 }

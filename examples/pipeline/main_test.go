@@ -54,3 +54,31 @@ func TestPipelineGoesOnWhereItStopped(t *testing.T) {
 	}
 	require.Equal(t, want, got)
 }
+
+// Retention would delete an output with the input's timestamp at once, and an empty value would not delete its key.
+func TestAnOldTombstoneBecomesANewOne(t *testing.T) {
+	ctx, end := context.WithTimeout(t.Context(), time.Minute)
+	defer end()
+	k := fakebroker.Start(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1),
+		fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fakebroker.Config("log.retention.ms", "-1"))
+	cl, err := client.New(client.Cluster(k))
+	require.NoError(t, err)
+	defer cl.Close()
+	p, err := producer.New(cl)
+	require.NoError(t, err)
+	_, err = p.Send(ctx, producer.Record{Topic: "in", Key: []byte("1"), Timestamp: time.Now().AddDate(0, -1, 0)})
+	require.NoError(t, err)
+	c, err := consumer.New(cl, consumer.Topics("out"), consumer.From(consumer.Earliest))
+	require.NoError(t, err)
+
+	running, stop := context.WithCancel(ctx)
+	ended := make(chan error, 1)
+	go func() { ended <- capitals(running, cl) }()
+	out, err := c.Poll(ctx, 1)
+	stop()
+	require.NoError(t, <-ended)
+
+	require.NoError(t, err)
+	require.Nil(t, out[0].Value)
+	require.WithinDuration(t, time.Now(), out[0].Timestamp, time.Hour)
+}

@@ -184,7 +184,7 @@ func badRecordRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consum
 	return j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
 		quantity, err := strconv.Atoi(string(r.Value))
 		if err != nil {
-			return tx.Submit(r.Forward("orders-dead"))
+			return tx.Submit(producer.Record{Topic: "orders-dead", Key: r.Key, Value: r.Value, Headers: r.Headers})
 		}
 		_, err = tx.ExecContext(ctx, `UPDATE stock SET sold = sold + $1`, quantity)
 		return err

@@ -5,7 +5,6 @@
 package baddays
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -247,7 +246,7 @@ func (proc *process) transform(ctx context.Context, cl *client.Client, s transfo
 // From client/docs/transactions.md.
 func (proc *process) pipe(ctx context.Context, c *consumer.Consumer, s *txn.Session) error {
 	return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
-		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
+		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: r.Value}, nil)
 	}, txn.DeadLetter("orders-dead"))
 }
 
