@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -125,6 +126,66 @@ func TestTheSuccessesBeforeAnOutageAreNoEvidence(t *testing.T) {
 			time.Sleep(80 * time.Second)
 			require.InDelta(t, 10, len(fl.all("dead")), 1, "batches: %v", batches)
 		}, fakebroker.Topic("dead", 1))
+	}
+}
+
+// asAWhole returns a handler that fails a batch if one of its records fails, and does not say which.
+func (l *tally) asAWhole(fails func(consumer.Record) bool) func(context.Context, []consumer.Record) error {
+	return func(ctx context.Context, batch []consumer.Record) error {
+		if slices.ContainsFunc(batch, fails) {
+			return errWrite
+		}
+		for _, r := range batch {
+			l.add(r)
+		}
+		return nil
+	}
+}
+
+// One record is bad. The others of its batch fail with it, while later records succeed. Then the outage begins.
+func TestTheFailuresOfABatchAreNoEvidenceAgainstAllItsRecords(t *testing.T) {
+	for name, c := range map[string]struct {
+		opts    []consumer.RunOption
+		beginAt int // the outage begins after so many successes
+	}{
+		"before the split": {[]consumer.RunOption{consumer.Concurrency(2)}, 4000},
+		"with RetryTopic": {[]consumer.RunOption{consumer.Concurrency(2), consumer.Attempts(10),
+			consumer.RetryTopic("retry", time.Second)}, 4000},
+		"during the split": {nil, 1000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				sendSteadily(t, fl.cl, "orders", 6000, 1)
+				var l tally
+				handle := l.asAWhole(func(r consumer.Record) bool { return r.Offset == 1500 || l.len() >= c.beginAt })
+				batching(t, fl.member(quiet), handle, append(c.opts, consumer.BatchRecords(2000), consumer.DeadLetter("dead"))...)
+				time.Sleep(70 * time.Second)
+				require.InDelta(t, 15, len(fl.all("dead")), 5)
+			}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
+		})
+	}
+}
+
+func TestTheGoodPartsOfABatchAreEvidenceAgainstItsBadRecords(t *testing.T) {
+	for name, opts := range map[string][]consumer.RunOption{
+		"in order":     nil,
+		"Concurrency":  {consumer.Concurrency(4)},
+		"PerPartition": {consumer.PerPartition()},
+		"RetryTopic":   {consumer.RetryTopic("retry", time.Second)},
+	} {
+		for _, partitions := range []int{1, 3} {
+			t.Run(fmt.Sprint(name, " ", partitions), func(t *testing.T) {
+				withFleet(t, partitions, func(t *testing.T, fl *fleet) {
+					sendSteadily(t, fl.cl, "orders", 1800, 1)
+					var l tally
+					batching(t, fl.member(quiet), l.asAWhole(oneInTwelve),
+						append(opts, consumer.BatchRecords(2000), consumer.DeadLetter("dead"))...)
+					time.Sleep(100 * time.Second)
+					l.once(t, 1650)
+					require.Len(t, fl.all("dead"), 150)
+				}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
+			})
+		}
 	}
 }
 

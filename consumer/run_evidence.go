@@ -36,7 +36,7 @@ func creditCall(e *engine, call []job) {
 // of the batch, because an outage that begins in its middle spares only the earlier records. each is nil if whole is
 // the failure of all.
 func noteResults(e *engine, call []job, whole retry.Failure, each []retry.Failure, by *worker) {
-	running := inOtherCalls(e, by)
+	running, together := inOtherCalls(e, by), each == nil && len(call) > 1
 	for i := range call {
 		j, f := &call[i], whole
 		if each != nil {
@@ -48,7 +48,7 @@ func noteResults(e *engine, call []job, whole retry.Failure, each []retry.Failur
 		case f.Err == nil:
 			e.c.retrier.Credit(j.Record.Topic, 1)
 		default:
-			j.Doubt = e.c.retrier.Doubt(j.Record.Topic, j.Doubt, running)
+			j.Doubt = e.c.retrier.Doubt(j.Record.Topic, j.Doubt, running, together)
 		}
 	}
 }

@@ -50,8 +50,9 @@ func (r *Retrier) Retrying(topic string, d *retry.Doubt) {
 	}
 }
 
-// Doubt is retry.Evidence.Open for a record of a topic. running is how many records are in other calls.
-func (r *Retrier) Doubt(topic string, d *retry.Doubt, running int) *retry.Doubt {
+// Doubt is retry.Evidence.Open for a record of a topic. running is how many records are in other calls. together says
+// that its batch has failed as a whole.
+func (r *Retrier) Doubt(topic string, d *retry.Doubt, running int, together bool) *retry.Doubt {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now, t := time.Now(), r.counted(topic)
@@ -59,7 +60,12 @@ func (r *Retrier) Doubt(topic string, d *retry.Doubt, running int) *retry.Doubt 
 		t = r.startCounting(now, topic)[topic]
 	}
 	t.failedAt = now
-	return t.evidence.Open(now, d, t.successes.Load()+int64(running))
+
+	count := t.successes.Load() + int64(running)
+	if together {
+		return t.evidence.OpenTogether(now, d, count)
+	}
+	return t.evidence.Open(now, d, count)
 }
 
 // Watch counts the successes of topics from now on. Their retries may have first failed before this process began.

@@ -11,7 +11,7 @@ import (
 
 func TestASuccessTakesNoLockAfterAFailure(t *testing.T) {
 	r := New(nil, nil)
-	d := r.Doubt("orders", nil, 0)
+	d := r.Doubt("orders", nil, 0, false)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Credit("orders", 7)
@@ -25,8 +25,8 @@ func TestTopicsWithoutARecentFailureAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := New(nil, nil)
 		for i := range manyTopics + 100 {
-			r.Doubt(fmt.Sprint("tenant-", i), nil, 0)
-			r.Doubt("orders", nil, 0)
+			r.Doubt(fmt.Sprint("tenant-", i), nil, 0, false)
+			r.Doubt("orders", nil, 0, false)
 			time.Sleep(time.Minute)
 		}
 		require.Less(t, len(*r.topics.Load()), 200)

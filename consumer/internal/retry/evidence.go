@@ -17,11 +17,17 @@ import (
 //	record a         From [==========            ) To          uses the first ten
 //	record b              From [.....==========       ) To     skips those of a
 //	record c                           From [..======)  To     has too few, and is tried again
+//
+// A batch that fails as a whole has a bad record, but may have only one. So its records may use only the last few
+// successes from before they fail alone. Those are usually the good parts of the batch.
 
 const (
 	// successesPerRecord is the evidence for giving up one record. One would not do, because a handler also succeeds in
 	// an outage, with the records that it ignores.
 	successesPerRecord = 10
+	// inherited is how many successes a record keeps from the time in which it failed with its batch. If an outage begins
+	// meanwhile, they give up ten good records. With fewer, bad records that are close together would wait.
+	inherited = 10 * successesPerRecord
 	// maxUsed bounds Evidence.used. It is reached with some fifty full buffers of which a twelfth is bad.
 	maxUsed = 4096
 	// maxFailures bounds Evidence.failures. Thinning leaves under 3,000 for any count.
@@ -33,13 +39,15 @@ const (
 // A Doubt belongs to a record that has failed, and may not be at fault. It has the successes that can speak against the
 // record.
 type Doubt struct {
-	// Since is when the record first failed, perhaps in another process.
+	// Since is when the record first failed, perhaps in another process. A failure of its whole batch only counts
+	// until the next failure.
 	Since time.Time
 	// To is the count of successes when its latest attempt began. The driver sets it.
 	To int64
 
-	from int64
-	in   *Evidence // nil before Open
+	from     int64
+	in       *Evidence // nil before Open
+	together bool      // it has failed only with its whole batch so far
 }
 
 // Evidence says which successes of one topic have served to give a record up. The zero value is ready to use.
@@ -60,6 +68,11 @@ type failure struct {
 // Open returns the doubt of a record that has just failed. d is its doubt so far, or nil. count is the number of
 // successes, plus the records that are in other calls: those began before this failure, so they prove nothing.
 func (e *Evidence) Open(now time.Time, d *Doubt, count int64) *Doubt {
+	if d != nil && d.together {
+		d.Since, d.together = now, false
+		d.from = max(d.from, d.To-inherited)
+		e.noteFailure(now, count)
+	}
 	if d != nil && d.in == e {
 		return d
 	}
@@ -76,6 +89,14 @@ func (e *Evidence) Open(now time.Time, d *Doubt, count int64) *Doubt {
 	if first < len(e.failures) { // otherwise the clock of its first process is ahead
 		d.from = e.failures[first].count
 	}
+	return d
+}
+
+// OpenTogether is Open for a record whose batch has failed as a whole.
+func (e *Evidence) OpenTogether(now time.Time, d *Doubt, count int64) *Doubt {
+	neverAlone := d == nil || d.together
+	d = e.Open(now, d, count)
+	d.together = neverAlone
 	return d
 }
 
