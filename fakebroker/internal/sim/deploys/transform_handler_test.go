@@ -78,6 +78,11 @@ type secondCall struct{}
 // outcome returns the error of a call.
 func (p *process) outcome(ctx context.Context, in *input) error {
 	if err := p.obstacle(in); err != nil {
+		// The failures of a whole batch use up the attempts of all its records. So a flaky record may not save its
+		// failure for a later call, which can be its last.
+		if p.way() == "TransformBatches" && p.release.Batches == "whole" {
+			in.called.Store(true)
+		}
 		return err
 	}
 	first := !in.called.Swap(true)
