@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -336,5 +338,24 @@ func TestAViewAnswersWhileTheBrokersAreAway(t *testing.T) {
 		n, _ := view.Get("k0")
 		require.EqualValues(t, 1, n)
 		time.Sleep(time.Minute) // until the network is back
+	})
+}
+
+// A Codec for JSON cannot read a binary float. Without the Codec, an int64 would take the float's bits.
+func TestACodecDoesNotHideThatRowsAreBinaryNumbers(t *testing.T) {
+	counter := func(in *stream.Stream[string, string]) {
+		stream.Fold(in, "sums", func(n int64, _ string) int64 { return n + 1 })
+	}
+	floats := func(in *stream.Stream[string, string]) {
+		stream.Fold(in, "sums", func(n float64, _ string) float64 { return n + 1 })
+	}
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.send("in", "k", "v")
+		c.runFor(describe(floats), time.Second)
+		for _, key := range []string{"other", "another"} {
+			c.send("in", key, "v")
+			c.runFor(describe(counter, stream.Codec(producer.JSON[int64], consumer.JSON[int64])), time.Second)
+		}
+		require.ErrorContains(t, c.run(describe(counter)).failure(t), "the values were float64, and are now int64")
 	})
 }

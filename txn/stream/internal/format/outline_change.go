@@ -42,6 +42,16 @@ func adviceIfUnsure(what string) string {
 		"stream.Codec(producer.JSON[T], consumer.JSON[T])"
 }
 
+// After returns the outline to note when a type of the outline now has taken over rows of old. A deploy with a Codec
+// vouches for another type of text. But a binary number stays one in the rows that nobody writes again.
+func After(old, now string) string {
+	isText := old == textOutline || isJSON(old)
+	if now != codecOutline || isText || old == "" || isDigest(old) {
+		return now
+	}
+	return old
+}
+
 // KeyChange says why keys of the outline now would not have the bytes of those of old, and how to keep them. It returns
 // "" if they may.
 func KeyChange(old, now string) string {

@@ -34,8 +34,17 @@ func (o Outlines) change(old Outlines) (change string) {
 	return change
 }
 
-// findOutlineNotes prepares the notes once, for all commits.
-func (p *Plan) findOutlineNotes() {
+// after returns the outlines to note for a store that has rows of the old ones.
+func (o Outlines) after(old Outlines) Outlines {
+	o.Key, o.Values = format.After(old.Key, o.Key), slices.Clone(o.Values)
+	for i := range min(len(o.Values), len(old.Values)) {
+		o.Values[i] = format.After(old.Values[i], o.Values[i])
+	}
+	return o
+}
+
+// FindOutlineNotes prepares the notes for all further commits, from the last one of each task. No task may run.
+func (p *Plan) FindOutlineNotes(commits []Metadata) {
 	var notes [][]string
 	add := func(topic string, o Outlines) {
 		if o.Key != "" || len(o.Values) > 0 {
@@ -43,7 +52,11 @@ func (p *Plan) findOutlineNotes() {
 		}
 	}
 	for _, s := range p.Stores {
-		add(s.Topic, s.Outlines)
+		o := s.Outlines
+		for _, m := range commits {
+			o = o.after(m.outlinesOfRows(s))
+		}
+		add(s.Topic, o)
 	}
 	for _, f := range p.Inputs {
 		if f.Writer != nil {
@@ -79,16 +92,21 @@ func (m Metadata) outlinesOf(topic string) (o Outlines, ok bool) {
 	return o, false
 }
 
+// outlinesOfRows returns the outlines of the rows that a commit has for a store. They are empty if there are none.
+func (m Metadata) outlinesOfRows(s *Store) Outlines {
+	rows := m.notes[rowsNote+s.Name]
+	// Without rows, nothing is lost. The rows of another kind must be deleted anyway; see CheckStores.
+	if (len(rows) >= 2 && rows[1] == 0) || m.Stores[s.Name].Kind != s.Kind {
+		return Outlines{}
+	}
+	o, _ := m.outlinesOf(s.Topic)
+	return o
+}
+
 // CheckTypes fails if the program would misread the rows of a task's commit.
 func (p *Plan) CheckTypes(m Metadata) error {
 	for _, s := range p.Stores {
-		rows := m.notes[rowsNote+s.Name]
-		// Without rows, nothing is lost. The rows of another kind must be deleted anyway; see CheckStores.
-		if (len(rows) >= 2 && rows[1] == 0) || m.Stores[s.Name].Kind != s.Kind {
-			continue
-		}
-		old, _ := m.outlinesOf(s.Topic)
-		if change := s.Outlines.change(old); change != "" {
+		if change := s.Outlines.change(m.outlinesOfRows(s)); change != "" {
 			return fmt.Errorf("the store %q has rows that this program would lose or misread: %s. Or reset the "+
 				"application with %s", s.Name, change, p.ResetCommand())
 		}

@@ -166,7 +166,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findWindows()
 	p.findUnusedNulls()
 	p.findContents()
-	p.findOutlineNotes()
+	p.FindOutlineNotes(nil)
 	return p, p.check()
 }
 

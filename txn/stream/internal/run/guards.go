@@ -29,6 +29,7 @@ func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, of
 		}
 		maps.Copy(last, m.Stores)
 	}
+	plan.FindOutlineNotes(commits)
 	if slices.ContainsFunc(commits, plan.HasNoRoomForOutlines) {
 		cl.Logger().Warn("kafka streams: the last commit had no room to describe the stored types, so Run cannot notice "+
 			"a change of them. Split the application, so that each part has fewer stores and inputs", "application", plan.App)
