@@ -25,6 +25,14 @@ type Event struct {
 	Cents int64  `json:"cents"`
 }
 
+// decode refuses a tombstone, which consumer.JSON would turn into an empty event.
+func decode(topic string, headers consumer.Headers, data []byte) (Event, error) {
+	if data == nil {
+		return Event{}, errors.New("a tombstone is no event")
+	}
+	return consumer.JSON[Event](topic, headers, data)
+}
+
 // Row is an event with its record.
 type Row = consumer.TypedRecord[string, Event]
 
@@ -68,7 +76,7 @@ func run(ctx context.Context) error {
 	}
 	c, err := consumer.New(cl, options...)
 	if err == nil {
-		err = consumer.NewTyped(c, consumer.String, consumer.JSON[Event]).RunBatches(ctx, write,
+		err = consumer.NewTyped(c, consumer.String, decode).RunBatches(ctx, write,
 			consumer.PerPartition(), consumer.Concurrency(4), consumer.BatchRecords(*records), consumer.BatchWait(*wait),
 			consumer.DeadLetter("events-dead"), consumer.GracePeriod(20*time.Second))
 	}

@@ -89,7 +89,8 @@ func (db DB) Write(ctx context.Context, batch []Row) error {
 		return consumer.Permanent(err)
 	}
 	// No record is to blame if the server lacks resources, or if it cannot even write nothing.
-	_, down := db.pool.Exec(ctx, `INSERT INTO events (key) SELECT NULL WHERE false; UPDATE positions SET next = 0 WHERE false`)
+	_, down := db.pool.Exec(ctx, `INSERT INTO events (key, item, cents) SELECT NULL, NULL, NULL WHERE false;
+		UPDATE positions SET next = 0 WHERE false`)
 	if class == "53" || down != nil {
 		return consumer.Unavailable(err)
 	}

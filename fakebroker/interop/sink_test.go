@@ -117,7 +117,7 @@ func (s *sinks) hasEachOnce(n int64) {
 }
 
 // writeEvents writes events with the cents 0, 1 and so on until stop, which returns their number. Every thousandth is
-// followed by a record that is no JSON.
+// followed by a record that is no JSON, and by a tombstone.
 func writeEvents(t *testing.T, cl *client.Client) (stop func() int64) {
 	p, err := producer.New(cl)
 	require.NoError(t, err)
@@ -130,6 +130,7 @@ func writeEvents(t *testing.T, cl *client.Client) (stop func() int64) {
 			assert.NoError(t, p.Submit(context.Background(), r, nil))
 			if n%1000 == 500 {
 				assert.NoError(t, p.Submit(context.Background(), producer.Record{Topic: "events", Value: []byte("no JSON")}, nil))
+				assert.NoError(t, p.Submit(context.Background(), producer.Record{Topic: "events", Key: r.Key}, nil))
 			}
 			if n%20 == 0 {
 				time.Sleep(10 * time.Millisecond)
@@ -154,10 +155,14 @@ func createEventTopics(t *testing.T, addr string) *client.Client {
 }
 
 func setReadOnly(t *testing.T, dsn, to string) {
+	executeEach(t, dsn, "ALTER SYSTEM SET default_transaction_read_only = "+to, "SELECT pg_reload_conf()")
+}
+
+func executeEach(t *testing.T, dsn string, statements ...string) {
 	db, err := sql.Open("pgx", dsn)
 	require.NoError(t, err)
 	defer db.Close()
-	for _, statement := range []string{"ALTER SYSTEM SET default_transaction_read_only = " + to, "SELECT pg_reload_conf()"} {
+	for _, statement := range statements {
 		_, err := db.Exec(statement)
 		require.NoError(t, err)
 	}
@@ -222,6 +227,11 @@ func TestTheSinkExampleWritesEachRowOnceThroughCrashes(t *testing.T) {
 	setReadOnly(t, dsn, "on")
 	time.Sleep(45 * time.Second)
 	setReadOnly(t, dsn, "off")
+	table.awaitRows(2000)
+
+	executeEach(t, dsn, "ALTER TABLE events RENAME item TO article") // a broken migration, for as long
+	time.Sleep(45 * time.Second)
+	executeEach(t, dsn, "ALTER TABLE events RENAME article TO item")
 	table.awaitRows(2000)
 
 	require.NoError(t, ended(kafka))
