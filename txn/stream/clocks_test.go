@@ -333,6 +333,7 @@ func TestJoinWaitsGraceForItsRowOrCountsTheMiss(t *testing.T) {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {
 			app := joinOwnRow(stream.Grace(grace))
 			c.run(app)
+			time.Sleep(time.Second) // a first fetch after the first row would find both in a backlog, and sort them
 			for i := range 20 {
 				time.Sleep(200 * ms)
 				made := time.Now().Add(-5 * ms)
