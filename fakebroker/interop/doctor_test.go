@@ -126,7 +126,7 @@ func TestDoctorFindsMistakesInServerProperties(t *testing.T) {
 func compareTokenTools(t *testing.T, addr string, login []string) {
 	conf := filepath.Join(t.TempDir(), "client.properties")
 	require.NoError(t, os.WriteFile(conf, []byte(strings.Join(login, "\n")), 0o600))
-	varying := regexp.MustCompile(`\S{22}\b|\S{80,}|\d{4}-\d\d-\d\dT\d\d:\d\d`) // ids, HMACs and dates
+	varying := regexp.MustCompile(`\S{80,}|[\w-]{22}|\d{4}-\d\d-\d\dT\d\d:\d\d`) // HMACs, ids and dates
 	ours := func(args ...string) string {
 		r := run(t, exec.Command(ottlaBin, append([]string{"kafka-delegation-tokens", "--bootstrap-server", addr, "--command-config", conf}, args...)...), "")
 		require.Zero(t, r.code, r.stderr)
