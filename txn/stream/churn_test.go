@@ -149,7 +149,7 @@ func (c *churn) play() {
 	writer.Wait()
 	require.NoError(t, wait())
 
-	time.Sleep(c.shop.windows.Size)
+	time.Sleep(c.shop.windows.Size + 2*time.Second) // and the default of Windows.Grace
 	want, either := c.shop.results(inputs, time.Now())
 	for _, country := range countries { // a last sale in each country closes its windows
 		c.write(input{customer: "last", value: Customer{country}})
