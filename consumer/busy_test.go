@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -62,6 +64,13 @@ func (a *limitedAPI) admit(r consumer.Record) error {
 	a.tokens--
 	a.running++
 	return nil
+}
+
+// firstCalls returns how many records had their first call before any call ended.
+func (a *limitedAPI) firstCalls() (n int) {
+	times := slices.Collect(maps.Values(a.refusedAt))
+	first := slices.MinFunc(times, time.Time.Compare)
+	return len(slices.DeleteFunc(times, func(at time.Time) bool { return at.Sub(first) >= apiLatency }))
 }
 
 func (a *limitedAPI) handle(_ context.Context, r consumer.Record) error {
@@ -461,7 +470,9 @@ func TestARecordOfTheSlowerOfTwoAPIsDoesNotStarve(t *testing.T) {
 				}, consumer.Concurrency(64))
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 
-				assert.Less(t, slow.longest, 45*time.Second, "about 32 records share two calls a second")
+				// The slow topic starts with half of the workers, or with up to all if its records arrive first.
+				sharing := time.Duration(max(slow.firstCalls(), 32))
+				assert.Less(t, slow.longest, sharing*45*time.Second/32, "%d records share two calls a second", sharing)
 				assert.Greater(t, quick.done.len(), 17_000)
 			}, fakebroker.Topic("limited", 3))
 		})

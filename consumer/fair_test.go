@@ -100,7 +100,9 @@ func TestATopicWithSlowCallsDoesNotTakeAllWorkers(t *testing.T) {
 
 				mails.Store(0)
 				orders.isBelow(t, time.Second, fl.writeQuickRecords(60))
-				assert.Greater(t, int(mails.Load()), (15-tc.yields)*(fl.fairSeconds()+4), "no other worker is kept idle for the orders")
+				// Half of the workers make a call a second on average, and each may make one less.
+				calls := (15-tc.yields)*(fl.fairSeconds()+4) - tc.yields
+				assert.Greater(t, int(mails.Load()), calls, "no other worker is kept idle for the orders")
 			}, fakebroker.Topic("mails", 6), fakebroker.Topic("retry", 1))
 		})
 	}
