@@ -46,10 +46,10 @@ var expectations = []struct {
 
 	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
 	{"too_few_replicas full_disk", "send pipe", must(cluster), ""}, // Run can still read
-	{"open_transaction", "pipe", must(cluster), ""},                // the others read uncommitted records
-	{"slow_broker", "send", must(sends), ""},                       // the records are written, but after their deadline
-	{"slow_broker", "pipe", may(cluster), ""},                      // a transaction takes about 30 s
-	{"new_ca", "send", may(access), ""},                            // its records wait for less than 90 s
+	{"open_transaction", "in_memory retries set_aside pipe", must(cluster), ""},
+	{"slow_broker", "send", must(sends), ""},  // the records are written, but after their deadline
+	{"slow_broker", "pipe", may(cluster), ""}, // a transaction takes about 30 s
+	{"new_ca", "send", may(access), ""},       // its records wait for less than 90 s
 	{"lost_right expired_login missing_topic new_ca", "", must(access), ""},
 
 	{"poison_record hung_call hot_key", "set_aside", must(key, lags), ""}, // a record is lag until it is set aside
