@@ -456,6 +456,32 @@ func TestTheWarningNamesARefusedJob(t *testing.T) {
 	}
 }
 
+// The cause "handler" fires a critical alert. Under a shared limit, a record can be refused for a while by chance.
+func TestARefusedRecordIsBlamedLaterUnderASharedLimit(t *testing.T) {
+	for perSecond, blamedEarly := range map[float64]bool{1e6: true, 10: false} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			fl.slowJobs("orders", 2000)
+			cl, log := logging(t, fl.k, slog.LevelWarn)
+			defer cl.Close()
+			c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"))
+			require.NoError(t, err)
+			api := &limitedAPI{perSecond: perSecond}
+			running(t, c, func(ctx context.Context, r consumer.Record) error {
+				if r.Offset == 3 {
+					return busyFor(0)
+				}
+				return api.handle(ctx, r)
+			})
+
+			blamed := func() bool { return len(log.Lines("its calls are refused, while later ones")) > 0 }
+			time.Sleep(time.Minute)
+			assert.Equal(t, blamedEarly, blamed(), log.String())
+			time.Sleep(time.Minute)
+			assert.True(t, blamed(), log.String())
+		})
+	}
+}
+
 func TestARecordOfTheSlowerOfTwoAPIsDoesNotStarve(t *testing.T) {
 	for _, retryAfter := range []time.Duration{time.Second, 0} {
 		t.Run(retryAfter.String(), func(t *testing.T) {

@@ -69,6 +69,9 @@ func (e *engine) warnHeldBack(now time.Time) {
 					return "it is a retry of topic " + j.Record.Topic + ", which no member reads; " +
 						"the handler gets it if none returns within SessionTimeout", nil
 				}
+				if retry.IsBusy(j.Err) && limited && now.Sub(t.head.since) < quotaPeriod {
+					return "", nil // under a limit that all share, it may only have had bad luck
+				}
 				if retry.IsBusy(j.Err) {
 					return "its calls are refused, while later ones have succeeded; " + refusedAdvice, j.Err
 				}
