@@ -109,8 +109,9 @@ func TestCostAfterABacklog(t *testing.T) {
 	}
 }
 
-// timeInserts returns the medians. The shops take turns, so that other load slows both.
-func timeInserts(shops [2]*shop, journals [2]*journal.Journal, w way) (medians [2]time.Duration) {
+// timeInserts returns the lowest deciles, because other load can interrupt most inserts. The shops take turns, so that
+// it slows both.
+func timeInserts(shops [2]*shop, journals [2]*journal.Journal, w way) (deciles [2]time.Duration) {
 	var times [2][]time.Duration
 	for i := range 300 {
 		s, began := shops[i%2], time.Time{}
@@ -122,9 +123,9 @@ func timeInserts(shops [2]*shop, journals [2]*journal.Journal, w way) (medians [
 	}
 	for i := range times {
 		slices.Sort(times[i])
-		medians[i] = times[i][len(times[i])/2]
+		deciles[i] = times[i][len(times[i])/10]
 	}
-	return medians
+	return deciles
 }
 
 func (s *shop) requireNothingWasCompiled() {
