@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -67,7 +68,7 @@ func ExampleSession_Pipe() {
 	}
 	defer s.Close()
 	err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
-		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: capitals(r.Value)}, nil)
+		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: invoiceOf(r.Value)}, nil)
 	}, txn.CommitEvery(30*time.Second), txn.CommitRecords(3), txn.OnCommit(func(records int) {
 		fmt.Println(records, "orders are billed")
 		interrupt()
@@ -272,6 +273,13 @@ func ExamplePipeTyped() {
 	// CHAIR
 }
 
+func invoiceOf(order []byte) []byte {
+	if order == nil {
+		return nil // a tombstone stays one
+	}
+	return bytes.ToUpper(order)
+}
+
 // untilInvoices returns a ctx that is canceled when n invoices have been printed. A service would use a signal instead.
 func untilInvoices(cl *client.Client, n int) context.Context {
 	ctx, interrupt := context.WithCancel(context.Background())
@@ -295,7 +303,7 @@ func ExampleSession_Transform() {
 	defer s.Close()
 
 	err = s.Transform(ctx, c, func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
-		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: capitals(r.Value)}}, nil
+		return []producer.Record{{Topic: "invoices", Key: r.Key, Value: invoiceOf(r.Value)}}, nil
 	}, consumer.Concurrency(64), consumer.GracePeriod(20*time.Second))
 	fmt.Println(err)
 	// Output:

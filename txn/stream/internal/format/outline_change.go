@@ -46,7 +46,8 @@ func adviceIfUnsure(what string) string {
 // vouches for another type of text. But a binary number stays one in the rows that nobody writes again.
 func After(old, now string) string {
 	isText := old == textOutline || isJSON(old)
-	if now != codecOutline || isText || old == "" || isDigest(old) {
+	isUnknown := old == "" || isDigest(old)
+	if now != codecOutline || isText || isUnknown {
 		return now
 	}
 	return old
