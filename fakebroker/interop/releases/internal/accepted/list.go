@@ -13,4 +13,10 @@ var Prices = []Price{{
 	Areas:  []string{"consumer"}, Measures: []string{"other requests", "megabytes on the link"},
 	Needs:     []string{"program=share", "fault1.kind=database", "fault1.error=plain"},
 	MostTimes: 5,
+}, {
+	Name:   "a share member writes jobs back before it stops",
+	Reason: "The broker would drop the jobs that are in their last delivery.",
+	Areas:  []string{"consumer", "typed"}, Measures: []string{"seconds to stop"},
+	Needs:     []string{"program=share", "poison=*", "slow=*"},
+	MostAdded: 10,
 }}

@@ -78,8 +78,14 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 	}
 
 	keepsOrder := p.is("RunBatches") && !slices.Contains(set, "Concurrency") && !slices.Contains(set, "RetryTopic")
-	if keepsOrder && p.unmarked() > 0 && !draw.Chance("BatchErrors", 0.5) {
+	if keepsOrder && (p.unmarked() > 0 || p.hasMisfits()) {
 		list = step(list, "Concurrency(2)", consumer.Concurrency(2))
+	}
+
+	sharesWorkers := p.is("Run") && len(p.topics) > 1 && !slices.Contains(set, "Concurrency")
+	failsSlowly := p.network.slowdown.takes >= time.Second && p.schemas != nil && p.undecodable() > 0
+	if sharesWorkers && failsSlowly {
+		list = step(list, "Concurrency(32)", consumer.Concurrency(32))
 	}
 	return list
 }
@@ -92,7 +98,7 @@ func (p *pod) upgradePipe(list []txn.PipeOption, set []string) []txn.PipeOption 
 	return list
 }
 
-// undecodable returns the number of a share group's jobs that are garbage, or of a type that the service does not read.
+// undecodable returns the number of records that are garbage, or of a type that the service does not read.
 func (f *fixture) undecodable() (records int) {
 	for _, it := range f.items {
 		if it.garbage || f.schemas.roleOf(it) != wanted {
@@ -100,6 +106,12 @@ func (f *fixture) undecodable() (records int) {
 		}
 	}
 	return records
+}
+
+// hasMisfits reports whether the service's schema cannot read an older version that is written.
+func (f *fixture) hasMisfits() bool {
+	isOld := func(it *item) bool { return it.version == 1 }
+	return f.schemas != nil && f.schemas.readerVersion == 3 && slices.ContainsFunc(f.items, isOld)
 }
 
 // unmarked returns the number of records that always fail with an error that is not Permanent.
