@@ -483,6 +483,7 @@ func TestARefusedRecordIsBlamedLaterUnderASharedLimit(t *testing.T) {
 }
 
 func TestARecordOfTheSlowerOfTwoAPIsDoesNotStarve(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, retryAfter := range []time.Duration{time.Second, 0} {
 		t.Run(retryAfter.String(), func(t *testing.T) {
 			withFleet(t, 3, func(t *testing.T, fl *fleet) {

@@ -167,6 +167,7 @@ func TestTheFailuresOfABatchAreNoEvidenceAgainstAllItsRecords(t *testing.T) {
 }
 
 func TestTheGoodPartsOfABatchAreEvidenceAgainstItsBadRecords(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, opts := range map[string][]consumer.RunOption{
 		"in order":     nil,
 		"Concurrency":  {consumer.Concurrency(4)},
@@ -290,6 +291,7 @@ func TestAnOutageDropsNoJob(t *testing.T) {
 }
 
 func TestAWrongGoTypeDropsNoJobAndIsReported(t *testing.T) {
+	wiretest.LongTest(t)
 	share(t, 3000, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		own, log := logging(t, k, slog.LevelWarn)
 		defer own.Close()

@@ -57,6 +57,7 @@ func (fl *fleet) requireRetryTopics(want ...string) {
 }
 
 func TestARenamedRetryTopicIsDrainedAfterTheDeploy(t *testing.T) {
+	wiretest.LongTest(t)
 	protocols := wiretest.Effort(t, []string{"consumer"}, groupProtocols)
 	withWaitingRetries(t, protocols, func(t *testing.T, fl *fleet, protocol consumer.Option, old *consumer.Consumer) {
 		due, l := time.Now().Add(time.Hour-30*time.Second), &tally{}

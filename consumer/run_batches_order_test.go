@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // offsetSink stores its rows together with each partition's next offset, and skips the records below that offset.
@@ -202,6 +203,7 @@ func TestOtherPartitionsDoNotWaitForAFailedBatch(t *testing.T) {
 }
 
 func TestOneBatchAtATimeKeepsUpWithOneBadRecordIn50(t *testing.T) {
+	wiretest.LongTest(t)
 	const seconds, limit = 600, 150 * time.Second
 	isBad := func(r consumer.Record) bool {
 		n, _ := strconv.Atoi(string(r.Value))

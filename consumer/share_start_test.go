@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestWhereANewShareGroupStarts(t *testing.T) {
@@ -47,6 +48,7 @@ func TestWhereANewShareGroupStarts(t *testing.T) {
 }
 
 func TestNewShareMembersThatStartTogetherGetEachJobOnce(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, apart := range []time.Duration{0, time.Millisecond, 7 * time.Millisecond, 30 * time.Millisecond} {
 		withFleet(t, 3, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 700)

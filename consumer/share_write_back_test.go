@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const firstOffsetHeader = "__share.first.offset"
@@ -66,6 +67,7 @@ var waysToStop = map[string]func(t *testing.T, c *consumer.Consumer){
 }
 
 func TestDeploysDropNoJob(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, read := range waysToStop {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 2, func(t *testing.T, fl *fleet) {

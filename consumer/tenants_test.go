@@ -14,9 +14,11 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestHangingTenantsDelayNoOther(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, option := range map[string]consumer.RunOption{
 		"the defaults": nil, "SetAside": consumer.SetAside(1 << 20), "RetryTopic": consumer.RetryTopic("retry", 20*time.Second),
 	} {

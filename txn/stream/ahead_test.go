@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // withAnyTimestamp runs f with topics that take any timestamp, as before Kafka 4.0.
@@ -61,6 +62,7 @@ func TestWindowsCloseIfAllTimestampsAreAhead(t *testing.T) {
 
 // As with change data capture, whose records have the times of the database's commits.
 func TestAFastClockCostsNoRecordOfAnInputThatLags(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, test := range map[string]struct {
 		every, fastEvery int // seconds
 		option           stream.Option

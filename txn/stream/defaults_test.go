@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/hooks"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // countsBy writes the count of each window to "out", as text.
@@ -31,6 +32,7 @@ func (c *cluster) sumOf(key string) (sum int) {
 }
 
 func TestOneFastClockCostsNoOtherRecord(t *testing.T) {
+	wiretest.LongTest(t)
 	for name, test := range map[string]struct {
 		before        int // punctual records
 		restarts      bool
@@ -94,6 +96,7 @@ func TestOneFastClockFiresNoTimerAndExpiresNoRow(t *testing.T) {
 }
 
 func TestWindowsCloseIfTheApplicationsClockIsALittleBehind(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, repartitioned := range []bool{false, true} {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {
 			app := stream.New("app")

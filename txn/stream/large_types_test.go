@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A wideRow has an outline of more than 1,000 bytes, with T at its third level.
@@ -65,6 +66,7 @@ func TestARenamedFieldOfALargeRowIsRefused(t *testing.T) {
 
 // The other notes of 90 stores leave room only for digests.
 func TestARowWithoutRoomForItsOutlineMustNotChange(t *testing.T) {
+	wiretest.LongTest(t)
 	const stores = 90
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.sendHundred()
@@ -83,6 +85,7 @@ func TestARowWithoutRoomForItsOutlineMustNotChange(t *testing.T) {
 }
 
 func TestARenamedFieldIsRefusedAmongManyStores(t *testing.T) {
+	wiretest.LongTest(t)
 	for _, stores := range []int{130, 200} {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {
 			c.send("in", "k", "v")

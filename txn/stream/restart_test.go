@@ -70,6 +70,7 @@ func TestAKilledContainerIsBackWithinSecondsOnOlderBrokers(t *testing.T) {
 }
 
 func TestTwoLiveContainersShareAClientID(t *testing.T) {
+	wiretest.LongTest(t)
 	eachService(t, func(s *service) {
 		s.open()
 		first := s.start("shared", "pod-a")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // The versions of a stored row.
@@ -213,6 +214,7 @@ func TestAStructForAMapAndAnIntegerForAFloatAreRefused(t *testing.T) {
 
 // The repartition topic is empty at the new version's start, but the old one would write more.
 func TestARenamedFieldIsRefusedWhileTheOldVersionRuns(t *testing.T) {
+	wiretest.LongTest(t)
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		c.send("in", "k", "v")
 		old := c.run(passer(total{1}, true))
