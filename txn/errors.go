@@ -60,8 +60,9 @@ var (
 	// ErrAborted means that a record or an offset was not sent because the transaction was aborted.
 	ErrAborted = errors.New("transaction was aborted")
 	// ErrTimedOut means that the transaction was open for longer than transaction.timeout.ms, so the broker aborted it.
-	// The session is still usable, unless the error also matches ErrFenced. That is so before Apache Kafka 3.0. Before
-	// 4.0 (transaction.version 2), it is so if the request that begins or ends the transaction has had no response.
+	// The session is still usable, unless the error also matches ErrFenced. That is so with Apache Kafka 4.0.0, and
+	// before 3.0. Before 4.0 (transaction.version 2), it is so if the request that begins or ends the transaction has had
+	// no response.
 	ErrTimedOut = machine.ErrTimedOut
 	// ErrClosed means that the session was closed.
 	ErrClosed = errors.New("transactional session is closed")

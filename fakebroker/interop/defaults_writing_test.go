@@ -105,32 +105,54 @@ func TestDefaultsOutliveATransactionTimeout(t *testing.T) {
 func sessionOutlivesTimeout(t *testing.T, cl *client.Client, addr string) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	const topic = "defaults-timeout"
-	createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: 1, Replicas: 1})
-	start := func() *txn.Session {
-		s, err := txn.New(ctx, newClient(t, addr), topic, txn.TransactionTimeout(5*time.Second))
-		require.NoError(t, err)
-		return s
-	}
-	former := start()
+	createTopic(t, cl, admin.NewTopic{Name: timeoutTopic, Partitions: 1, Replicas: 1})
+	former := startHastySession(ctx, t, addr)
 	timeOut := func() *txn.Tx {
-		tx, err := former.Begin(ctx)
-		require.NoError(t, err)
-		require.NoError(t, sendValue(topic, "overdue")(ctx, tx))
-		committedValues(t, cl, topic) // it waits until the coordinator has aborted the transaction
-		err = tx.Commit(ctx)
-		require.ErrorIs(t, err, txn.ErrTimedOut)
+		tx, err := commitOverdue(ctx, t, cl, former)
 		require.Equal(t, txn.Abortable, txn.Class(err), "%v", err)
 		return tx
 	}
 
 	require.NoError(t, timeOut().Abort(ctx))
-	require.NoError(t, former.Do(ctx, sendValue(topic, "former")))
+	require.NoError(t, former.Do(ctx, sendValue(timeoutTopic, "former")))
 
 	tx := timeOut()
-	successor := start()
+	successor := startHastySession(ctx, t, addr)
 	_ = tx.Abort(ctx) // it may be fenced already
-	require.ErrorIs(t, former.Do(ctx, sendValue(topic, "zombie")), txn.ErrFenced)
-	require.NoError(t, successor.Do(ctx, sendValue(topic, "successor")))
-	require.Equal(t, []string{"former", "successor"}, committedValues(t, cl, topic))
+	require.ErrorIs(t, former.Do(ctx, sendValue(timeoutTopic, "zombie")), txn.ErrFenced)
+	require.NoError(t, successor.Do(ctx, sendValue(timeoutTopic, "successor")))
+	require.Equal(t, []string{"former", "successor"}, committedValues(t, cl, timeoutTopic))
+}
+
+// sessionEndsAtTimeout is for brokers that leave a session no way to go on. The error must not blame another instance.
+func sessionEndsAtTimeout(t *testing.T, cl *client.Client, addr string) {
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	defer cancel()
+	createTopic(t, cl, admin.NewTopic{Name: timeoutTopic, Partitions: 1, Replicas: 1})
+	_, err := commitOverdue(ctx, t, cl, startHastySession(ctx, t, addr))
+	var fence *txn.FencedError
+	require.ErrorAs(t, err, &fence)
+	require.Equal(t, txn.FencedByTimeout, fence.By, "%v", err)
+
+	require.NoError(t, startHastySession(ctx, t, addr).Do(ctx, sendValue(timeoutTopic, "successor")))
+	require.Equal(t, []string{"successor"}, committedValues(t, cl, timeoutTopic))
+}
+
+const timeoutTopic = "defaults-timeout"
+
+func startHastySession(ctx context.Context, t *testing.T, addr string) *txn.Session {
+	s, err := txn.New(ctx, newClient(t, addr), timeoutTopic, txn.TransactionTimeout(5*time.Second))
+	require.NoError(t, err)
+	return s
+}
+
+// commitOverdue returns a transaction that has timed out, and the error of its commit.
+func commitOverdue(ctx context.Context, t *testing.T, cl *client.Client, s *txn.Session) (*txn.Tx, error) {
+	tx, err := s.Begin(ctx)
+	require.NoError(t, err)
+	require.NoError(t, sendValue(timeoutTopic, "overdue")(ctx, tx))
+	committedValues(t, cl, timeoutTopic) // it waits until the coordinator has aborted the transaction
+	err = tx.Commit(ctx)
+	require.ErrorIs(t, err, txn.ErrTimedOut)
+	return tx, err
 }

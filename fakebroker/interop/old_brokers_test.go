@@ -50,7 +50,9 @@ func TestOldBrokers(t *testing.T) {
 			} {
 				t.Run(part.name, func(t *testing.T) { part.test(t, cl, broker.addr) })
 			}
-			if since(version, "3.0") { // the first with DescribeTransactions
+			if version == "4.0.0" { // it skips an epoch when it aborts
+				t.Run("timeout", func(t *testing.T) { sessionEndsAtTimeout(t, cl, broker.addr) })
+			} else if since(version, "3.0") { // the first with DescribeTransactions
 				t.Run("timeout", func(t *testing.T) { sessionOutlivesTimeout(t, cl, broker.addr) })
 			}
 			if since(version, "3.9") {

@@ -97,11 +97,13 @@ func (m *Machine) described(now time.Time, e *Answered, resp *message.DescribeTr
 // transaction must be known to have begun, and no EndTxn can have ended it. Before its timeout, only a new instance or
 // an administrator aborts it.
 func (m *Machine) mayOutliveTimeout() bool {
-	stillOpen := m.tx.sure && !m.tx.mayHaveEnded
 	isLate := m.tx.fence != nil && m.tx.fence.open >= m.cfg.Timeout
 	canBump := m.bumps && !m.implicit
-	return stillOpen && isLate && canBump
+	return m.stillOpen() && isLate && canBump
 }
+
+// stillOpen reports whether the transaction has begun at the coordinator, and no EndTxn of the session has ended it.
+func (m *Machine) stillOpen() bool { return m.tx.sure && !m.tx.mayHaveEnded }
 
 // outliveTimeout takes the epoch with which the coordinator has aborted the transaction, only to request the next one.
 // That request fails if a new instance has registered meanwhile. One that is still registering fences the session as
@@ -130,6 +132,9 @@ func (m *Machine) fenceError(s *message.DescribeTransactionsResponseTransactionS
 // transaction in the same way, but then takes its own epoch; the state becomes Empty, or that of its first transaction.
 // In between, only the local clock tells the two apart. An administrator looks like a new instance, except that it
 // registers a different transaction timeout.
+//
+// With transaction.version 2, Apache Kafka 4.0.0 bumps the epoch by two (KAFKA-19367). That explains the end of the
+// session, but is no proof to go on: on other brokers, a new instance with an older protocol can have that epoch.
 func (m *Machine) blame(s *message.DescribeTransactionsResponseTransactionState, open time.Duration) Cause {
 	late := open >= m.cfg.Timeout
 	if s == nil {
@@ -141,7 +146,8 @@ func (m *Machine) blame(s *message.DescribeTransactionsResponseTransactionState,
 	moved := int(s.ProducerEpoch) - int(m.epoch)
 	sameID := s.ProducerId == m.producerID
 	aborted := s.TransactionState == "CompleteAbort" || s.TransactionState == "PrepareAbort" || s.TransactionState == "PrepareEpochFence"
-	abortedInPlace := sameID && aborted && moved == 1
+	bumpedTwice := moved == 2 && m.implicit && m.stillOpen()
+	abortedInPlace := sameID && aborted && (moved == 1 || bumpedTwice)
 	switch {
 	case abortedInPlace && late:
 		return Timeout

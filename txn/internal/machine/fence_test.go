@@ -41,3 +41,28 @@ func TestBlame(t *testing.T) {
 	require.Equal(t, Timeout, m.blame(nil, 2*time.Minute), "our own clock, where the coordinator cannot be asked")
 	require.Equal(t, Unknown, m.blame(nil, time.Second))
 }
+
+// Apache Kafka 4.0.0 raises the epoch twice for an abort of its own.
+func TestBlameWithTwoEpochsForAnAbort(t *testing.T) {
+	const late = 70 * time.Second
+	for _, x := range []struct {
+		what                         string
+		implicit, sure, mayHaveEnded bool
+		epoch                        int16
+		open                         time.Duration
+		by                           Cause
+	}{
+		{"the coordinator aborted what took too long", true, true, false, 6, late, Timeout},
+		{"a new instance is aborting it", true, true, false, 6, time.Second, NewInstance},
+		{"a new instance has aborted ours, and one of its own", true, true, false, 7, late, NewInstance},
+		{"the same before transaction.version 2", false, true, false, 6, late, NewInstance},
+		{"ours never began, and a new instance has aborted its own", true, false, false, 6, late, NewInstance},
+		{"our abort has taken one epoch", true, true, true, 6, late, NewInstance},
+	} {
+		m := New(Config{ID: "tx", Timeout: time.Minute})
+		m.producerID, m.epoch, m.implicit = 7, 4, x.implicit
+		m.tx.sure, m.tx.mayHaveEnded = x.sure, x.mayHaveEnded
+		s := &message.DescribeTransactionsResponseTransactionState{ProducerId: 7, ProducerEpoch: x.epoch, TransactionState: "CompleteAbort"}
+		require.Equal(t, x.by, m.blame(s, x.open), x.what)
+	}
+}
