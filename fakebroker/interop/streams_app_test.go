@@ -65,12 +65,12 @@ func (a streamApp) fill(t testing.TB, records func(send func(topic, key, value s
 	require.NoError(t, p.Shutdown(t.Context()))
 }
 
-// committed returns the sum of the group's offsets in some topics, or in all.
+// committed returns the sum of the group's offsets in some topics.
 func (a streamApp) committed(t testing.TB, topics ...string) (sum int64) {
 	offsets, err := admin.New(a.cl).ListGroupOffsetsNow(t.Context(), a.name)
 	require.NoError(t, err)
 	for _, o := range offsets {
-		if len(topics) == 0 || slices.Contains(topics, strings.TrimPrefix(o.Topic, a.topic(""))) {
+		if slices.Contains(topics, strings.TrimPrefix(o.Topic, a.topic(""))) {
 			sum += max(o.Offset, 0)
 		}
 	}

@@ -297,7 +297,8 @@ func measureStream(b *testing.B, cl *client.Client, name string, in streamInput)
 			b.Fatal("the process makes no progress")
 		}
 	}
-	awaitWhileAlive(b, "all is committed", func() bool { return out.committed(b) == int64(in.records) }, p)
+	inputs := []string{in.topic, in.topic + "-a", in.topic + "-b"} // the group also has offsets of internal topics
+	awaitWhileAlive(b, "all is committed", func() bool { return out.committed(b, inputs...) == int64(in.records) }, p)
 	c = streamCost{cpu: cpu[2] - cpu[1], before: cpu[1] - cpu[0], mib: peakMiB(b, cmd.Process.Pid)}
 	if *streamProfile != "" {
 		defer p.stop()
