@@ -24,13 +24,15 @@ func step[O any](list []O, words string, option O) []O {
 	return append(list, option)
 }
 
-// nowDefault adds an option that has become the default. Some upgraded programs drop it, and must work as before.
-func nowDefault(list []consumer.Option, words string, option consumer.Option) []consumer.Option {
-	if !draw.Chance("dropsDefaults", 0.5) {
-		return append(list, option)
-	}
-	draw.Say("After the upgrade it no longer sets %s.", words)
-	if upgraded {
+// with adds an option to both sides. It is for the steps of earlier upgrades, which the last release needs too.
+func with[O any](list []O, words string, option O) []O {
+	draw.Say("It sets %s.", words)
+	return append(list, option)
+}
+
+// maybeDefault adds an option that is the default, for half of the programs.
+func maybeDefault(list []consumer.Option, option consumer.Option) []consumer.Option {
+	if draw.Chance("dropsDefaults", 0.5) {
 		return list
 	}
 	return append(list, option)
@@ -40,7 +42,7 @@ func nowDefault(list []consumer.Option, words string, option consumer.Option) []
 func (p *pod) upgradeClient(list []client.Option, set []string) []client.Option {
 	isDistant := p.network.roundTrip+p.network.slowdown.ofFetches() > 100*time.Millisecond
 	if !slices.Contains(set, "MemoryBudget") && !p.produces() && isDistant {
-		list = step(list, "MemoryBudget(0)", client.MemoryBudget(0))
+		list = with(list, "MemoryBudget(0)", client.MemoryBudget(0))
 	}
 	return list
 }
@@ -49,22 +51,22 @@ func (p *pod) upgradeClient(list []client.Option, set []string) []client.Option 
 func (p *pod) withStart(list []consumer.Option) []consumer.Option {
 	switch {
 	case p.fromLatest:
-		return step(list, "From(Latest)", consumer.From(consumer.Latest))
+		return with(list, "From(Latest)", consumer.From(consumer.Latest))
 	case p.is("share"): // the group's config has the start
 		return list
 	}
-	return nowDefault(list, "From(Earliest)", consumer.From(consumer.Earliest))
+	return maybeDefault(list, consumer.From(consumer.Earliest))
 }
 
 // withIsolation adds the options that say whether a group waits for transactions.
 func (p *pod) withIsolation(list []consumer.Option) []consumer.Option {
 	switch {
 	case p.abortAt > 0:
-		return step(list, "Isolation(ReadUncommitted)", consumer.Isolation(consumer.ReadUncommitted))
+		return with(list, "Isolation(ReadUncommitted)", consumer.Isolation(consumer.ReadUncommitted))
 	case p.noIsolation:
 		return list
 	}
-	return nowDefault(list, "Isolation(ReadCommitted)", consumer.Isolation(consumer.ReadCommitted))
+	return maybeDefault(list, consumer.Isolation(consumer.ReadCommitted))
 }
 
 // upgradeRun adds the steps for Run and RunBatches. set has the names of the options that the program has chosen.
@@ -74,18 +76,18 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 		needEvidence += p.undecodable()
 	}
 	if !slices.Contains(set, "DeadLettersPerMinute") && needEvidence > len(p.items)/12 {
-		list = step(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0))
+		list = with(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0))
 	}
 
 	keepsOrder := p.is("RunBatches") && !slices.Contains(set, "Concurrency") && !slices.Contains(set, "RetryTopic")
 	if keepsOrder && (p.unmarked() > 0 || p.hasMisfits()) {
-		list = step(list, "Concurrency(2)", consumer.Concurrency(2))
+		list = with(list, "Concurrency(2)", consumer.Concurrency(2))
 	}
 
 	sharesWorkers := p.is("Run") && len(p.topics) > 1 && !slices.Contains(set, "Concurrency")
 	failsSlowly := p.network.slowdown.takes >= time.Second && p.schemas != nil && p.undecodable() > 0
 	if sharesWorkers && failsSlowly {
-		list = step(list, "Concurrency(32)", consumer.Concurrency(32))
+		list = with(list, "Concurrency(32)", consumer.Concurrency(32))
 	}
 	return list
 }
@@ -93,7 +95,7 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 // upgradePipe is upgradeRun for Pipe and PipeBatches.
 func (p *pod) upgradePipe(list []txn.PipeOption, set []string) []txn.PipeOption {
 	if !slices.Contains(set, "DeadLettersPerMinute") && p.unmarked() > 10 {
-		list = step(list, "DeadLettersPerMinute(0)", txn.DeadLettersPerMinute(0))
+		list = with(list, "DeadLettersPerMinute(0)", txn.DeadLettersPerMinute(0))
 	}
 	return list
 }
