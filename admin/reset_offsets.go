@@ -32,7 +32,7 @@ type ResetRow struct {
 	Err        error
 
 	list    committedList
-	replays string // the group, if the row has a list and the reset is to a time or to the beginning
+	replays bool // the reset is to a time or to the beginning
 }
 
 // String returns the partition with the committed and the new offset, or the error.
@@ -177,8 +177,9 @@ func (r *ResetRow) chooseOffset(to Where, listed int64) {
 // Execute commits the offsets of the plan. If a row has an error, it commits nothing; drop such rows first to go on without
 // them.
 //
-// An offset that stays or moves forward keeps its list of consumer.SetAside, so finished records are not processed again.
-// See ResetRow.Note. To drop such a list, use AlterGroupOffsets.
+// A committed offset may have a list of unfinished records; see consumer.SetAside. A reset to a time or to Earliest drops
+// that list, so all records from the new offset on are processed. Any other reset keeps it if the offset stays or moves
+// forward, so that you can skip a record without repeating the finished ones. See ResetRow.Note.
 func (p ResetPlan) Execute(ctx context.Context, a *Admin) ([]AlteredOffset, error) {
 	offsets := make(map[TopicPartition]NewOffset, len(p.Rows))
 	var errs []error

@@ -133,28 +133,21 @@ func (a *Admin) findLists(ctx context.Context, rows []ResetRow, committed []Grou
 	}
 }
 
-// markReplays marks the rows with a list, if the plan is of a kind with which operators replay records.
+// markReplays marks the rows if the plan is of a kind with which operators replay records.
 func (p *ResetPlan) markReplays() {
 	toTime := p.To.kind == inLog && p.To.n >= 0
 	for i := range p.Rows {
-		if r := &p.Rows[i]; r.list.valid != nil && (toTime || p.To == Earliest) {
-			r.replays = p.Group
-		}
+		p.Rows[i].replays = toTime || p.To == Earliest
 	}
-}
-
-// howToReplay names the reset that replays the finished records, and skips no waiting one. That has to drop the list,
-// which a move before the committed offset does. The first offset of a log has none before it.
-func (r ResetRow) howToReplay() string {
-	command := fmt.Sprintf("ottla groups reset-offsets %s --topic %s:%d", r.replays, r.Topic, r.Partition)
-	if r.Committed > r.Start {
-		return fmt.Sprintf("to replay all records since offset %d and skip none, run '%s --shift-by -1' instead", r.Committed-1, command)
-	}
-	return fmt.Sprintf("to replay all records and skip none, run '%s --to-latest' and then the same with --to-earliest instead", command)
 }
 
 // keptList returns the list for the new offset, or nil. It is derived each time, since callers may change Offset.
-func (r ResetRow) keptList() *aside.List { return r.list.valid.From(r.Offset) }
+func (r ResetRow) keptList() *aside.List {
+	if r.replays { // the group would skip the very records that it is to process again
+		return nil
+	}
+	return r.list.valid.From(r.Offset)
+}
 
 // keptText returns the metadata for the new offset. A full list can grow by a byte when it moves. Cutting a transactional
 // one would repeat output, so that gives up its counts of attempts first.
@@ -164,16 +157,11 @@ func (r ResetRow) keptText() (text string, whole bool) {
 	if whole || !kept.Transactional {
 		return text, whole
 	}
-
-	for i := range kept.Entries {
-		kept.Entries[i].Attempts = 0
-	}
-	return kept.Text(aside.MaxText)
+	return kept.WithoutAttempts().Text(aside.MaxText)
 }
 
-// Note says what the reset does to a group that uses consumer.SetAside: which waiting records it skips, and whether
-// finished ones are processed again. If a reset by time would replay none of them, it names the command that does. It is
-// empty if the committed offset has no list of such records.
+// Note says what the reset does to a group that has committed a list of unfinished records (see consumer.SetAside): which
+// waiting records it skips, and whether finished ones are processed again. It is empty if the committed offset has no list.
 func (r ResetRow) Note() string {
 	var parts []string
 	if warning := r.warning(); warning != "" {
@@ -182,9 +170,6 @@ func (r ResetRow) Note() string {
 	if kept := r.keptList(); kept != nil {
 		parts = append(parts, fmt.Sprintf("the list of SetAside is kept, so the finished records before offset %d "+
 			"are not processed again", kept.End))
-		if r.replays != "" {
-			parts = append(parts, r.howToReplay()+r.list.ifTransactional(", which repeats their output"))
-		}
 	}
 	return strings.Join(parts, "; ")
 }
@@ -207,6 +192,10 @@ func (r ResetRow) warning() string {
 	var parts []string
 	if skipped := waitingBefore(list, r.Offset); skipped != "" {
 		parts = append(parts, "the reset skips what waits at "+skipped)
+	}
+	if r.replays && r.Offset < list.End {
+		parts = append(parts, fmt.Sprintf("the reset drops the list of SetAside, so the finished records from offset %d to %d "+
+			"are processed again%s", r.Offset, list.End-1, repeats))
 	}
 	if _, whole := r.keptText(); !whole {
 		parts = append(parts, "the last entries of the list do not fit, so the records after them are processed again"+repeats)
@@ -250,7 +239,7 @@ func waitingBefore(list *aside.List, offset int64) string {
 func (a *Admin) logWarnings(plan ResetPlan) {
 	rows := slices.DeleteFunc(slices.Clone(plan.Rows), func(r ResetRow) bool { return r.Err != nil || r.warning() == "" })
 	if len(rows) > 0 {
-		a.cl.Logger().Warn("kafka admin: a reset skips or repeats records of a group that uses SetAside",
+		a.cl.Logger().Warn("kafka admin: a reset skips or repeats records of a group that has a list of SetAside",
 			"group", plan.Group, "partitions", len(rows), "first", rows[0].TopicPartition.String(), "effect", rows[0].warning())
 	}
 }

@@ -123,8 +123,7 @@ func TestAResetKeepsTheListOfSetAsideUnlessItMovesBack(t *testing.T) {
 	}
 }
 
-func TestAResetByTimeNamesTheCommandThatReplays(t *testing.T) {
-	const command = "'ottla groups reset-offsets billing --topic orders:0 "
+func TestAResetByTimeReplaysTheFinishedRecords(t *testing.T) {
 	note := func(g *asideGroup, to admin.Where) string {
 		plan, err := g.adm.PlanReset(g.Context(), "billing", to)
 		require.NoError(g, err)
@@ -144,21 +143,15 @@ func TestAResetByTimeNamesTheCommandThatReplays(t *testing.T) {
 	}
 
 	withRelease("within the log", func(g *asideGroup, released time.Time) {
-		require.Contains(g, note(g, admin.At(released)), "since offset 4 and skip none, run "+command+"--shift-by -1'")
-		require.NotContains(g, note(g, admin.AtOffset(6)), "replay", "that skips a record on purpose")
-		require.NotContains(g, note(g, admin.Earliest), "replay")
+		require.Contains(g, note(g, admin.At(released)), "drops the list of SetAside, so the finished records from offset 50 to 99")
+		require.Contains(g, note(g, admin.AtOffset(6)), "is kept", "that skips a record on purpose")
 
-		reset(g, admin.ShiftBy(-1))
-		require.Len(g, g.run(), 96)
+		reset(g, admin.At(released))
+		require.Len(g, g.run(), 50)
 	})
-	withRelease("at its first offset", func(g *asideGroup, released time.Time) {
+	withRelease("at its first offset", func(g *asideGroup, _ time.Time) {
 		_, err := g.adm.DeleteRecords(g.Context(), map[admin.TopicPartition]int64{{Topic: "orders"}: 5})
 		require.NoError(g, err)
-		for _, to := range []admin.Where{admin.At(released), admin.Earliest} {
-			require.Contains(g, note(g, to), command+"--to-latest' and then the same with --to-earliest")
-		}
-
-		reset(g, admin.Latest)
 		reset(g, admin.Earliest)
 		require.Len(g, g.run(), 95)
 	})

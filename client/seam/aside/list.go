@@ -99,3 +99,16 @@ func (l *List) Before(offset int64) *List {
 	shorter.End = min(shorter.End, offset)
 	return shorter.From(shorter.Start)
 }
+
+// WithoutAttempts returns the list without its counts of attempts, which makes it shorter.
+func (l *List) WithoutAttempts() *List {
+	if l == nil {
+		return nil
+	}
+	shorter := *l
+	shorter.Entries = slices.Clone(l.Entries)
+	for i := range shorter.Entries {
+		shorter.Entries[i].Attempts = 0
+	}
+	return &shorter
+}
