@@ -28,6 +28,12 @@ const (
 	// inherited is how many successes a record keeps from the time in which it failed with its batch. If an outage begins
 	// meanwhile, they give up ten good records. With fewer, bad records that are close together would wait.
 	inherited = 10 * successesPerRecord
+	// patience is for how long records may wait although others succeed. That is either an outage of a handler that
+	// ignores some records, or a topic of which over an eleventh is bad, and no client can tell which. But an outage
+	// ends by itself, and bad records would stop their partitions for hours.
+	patience = 10 * time.Minute
+	// shortageEnds is after how long without such a record the next one begins a new shortage.
+	shortageEnds = time.Minute
 	// maxUsed bounds Evidence.used. It is reached with some fifty full buffers of which a twelfth is bad.
 	maxUsed = 4096
 	// maxFailures bounds Evidence.failures. Thinning leaves under 3,000 for any count.
@@ -54,6 +60,8 @@ type Doubt struct {
 type Evidence struct {
 	used     []span    // sorted, without overlaps
 	failures []failure // sorted by both fields
+
+	shortSince, shortUntil time.Time // of the latest shortage; see Doubt.outlasts
 }
 
 // span is the successes from one number up to, and without, another.
@@ -148,4 +156,18 @@ func (d *Doubt) prove() bool {
 		e.used = e.used[1:]
 	}
 	return true
+}
+
+// outlasts takes a record that has to wait for lack of evidence. It reports whether the topic has been short of that for so
+// long that a success may serve any number of records. Without successes, as in a total outage, it never does. d may be nil.
+func (d *Doubt) outlasts(now time.Time) bool {
+	if d == nil || d.in == nil || d.To-d.from < successesPerRecord {
+		return false
+	}
+	e := d.in
+	if now.Sub(e.shortUntil) > shortageEnds {
+		e.shortSince = now
+	}
+	e.shortUntil = now
+	return now.Sub(e.shortSince) > patience
 }

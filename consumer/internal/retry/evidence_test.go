@@ -179,3 +179,22 @@ func TestWhichRetriesGoThroughTheBroker(t *testing.T) {
 		require.Equal(t, c.release, d.Release, name)
 	}
 }
+
+func TestSuccessesServeAllRecordsAfterAShortageOfTenMinutes(t *testing.T) {
+	var e Evidence
+	l := limiter{Limit: Limit{Records: 1, ByEvidence: true}}
+	permitted := func(from, until time.Duration, successes int64) (n int) {
+		for at := from; at < until; at += time.Second {
+			if l.permits(noon.Add(at), Failure{}, Record{Doubt: doubtOf(&e, 0, successes)}) {
+				n++
+			}
+		}
+		return n
+	}
+	const minute = time.Minute
+	require.Equal(t, 30, permitted(0, 30*minute, 9), "in a total outage, only the limit applies")
+	require.Equal(t, 1+10, permitted(30*minute, 40*minute, 10))
+	require.InDelta(t, 60, permitted(40*minute, 41*minute, 10), 3)
+	require.Equal(t, 1, permitted(41*minute, 42*minute, 9), "a record still needs its successes")
+	require.Equal(t, 5, permitted(44*minute, 49*minute, 10), "a new shortage begins after a pause")
+}
