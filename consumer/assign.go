@@ -104,8 +104,8 @@ func (p PartitionState) String() string {
 	return s
 }
 
-// Lag returns End minus Position, or -1 if either is unknown. With [SetAside], records after Position that are already
-// finished are not counted.
+// Lag returns End minus Position, or -1 if either is unknown. If [Consumer.Run] has left a record behind, the finished
+// records after it are not counted; see [Buffer].
 func (p PartitionState) Lag() int64 {
 	if p.Position < 0 || p.End < 0 {
 		return -1
@@ -123,9 +123,9 @@ func (c *Consumer) lag() (out []seam.Lag) {
 	now := time.Now()
 	for _, p := range c.Partitions() {
 		l := seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: p.Lag(), Group: c.cfg.Group.ID,
-			Age: c.monitor.progress.Age(p.TopicPartition, p.Position, now), SetAside: p.ahead.SetAside}
-		if l.SetAside > 0 {
-			l.SetAsideAge = l.Age
+			Age: c.monitor.progress.Age(p.TopicPartition, p.Position, now)}
+		if p.ahead.KeysWait && p.ahead.SetAside > 0 {
+			l.SetAside, l.SetAsideAge = p.ahead.SetAside, l.Age
 			l.Age = c.monitor.progress.Age(p.TopicPartition, p.ahead.BufferStart, now)
 		}
 		if l.Lag >= 0 {

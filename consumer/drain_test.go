@@ -60,7 +60,9 @@ func TestOneKeyDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
 				began := time.Now()
 				require.NoError(t, c.Close())
 				require.Less(t, time.Since(began), 7*time.Second)
-				require.Len(t, log.Lines("will be processed again", "orders-0 offset"), 1)
+				listed := name == "failing" // so the next owner skips the finished records
+				require.Equal(t, listed, fl.metadata() != "")
+				require.Equal(t, listed, len(log.Lines("will be processed again", "orders-0 offset")) == 0)
 			}, fakebroker.Topic("dead", 1))
 		})
 	}

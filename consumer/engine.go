@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/ledger"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
 // engine is the state of one call of Run or RunBatches. It is the driver of its queue: workers take the records from
@@ -21,7 +22,9 @@ type engine struct {
 	begun   func()      // called once the engine owns the reader; may be nil
 	room    workerFreed // nil outside of a share group
 
+	aside     asideRule
 	asideRoom ledger.Room
+	keysOnly  retry.KeysOnly  // what the handler's BatchErrors have shown
 	committer *batchCommitter // nil without PerPartition
 	freed     wait.Signal     // records have left the memory; see limitReading
 
@@ -60,7 +63,8 @@ func originOf(j *job) origin { return j.From.Claim.(origin) }
 func newEngine(ctx context.Context, c *Consumer, p plan) *engine {
 	e := &engine{plan: p, delayed: c.cfg.retriesOf != nil, workers: map[*worker]struct{}{}}
 	e.init(ctx, c, e)
-	setsAside := p.run.aside > 0 && !e.delayed
+	e.aside = chooseAside(&p, e.delayed)
+	setsAside := e.aside == asideToReadAhead
 
 	cfg := queueConfig{Describe: describeRecord, Outage: c.retrier, Workers: p.run.Concurrency}
 	useSingleRecords(e)

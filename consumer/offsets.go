@@ -66,8 +66,8 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 
 // Lag returns how many offsets the consumer is behind the end of each partition. The number of records may be lower,
 // because transaction markers and records removed by compaction also occupy offsets. Partitions without a position are
-// omitted from the result. Lag sends requests to the brokers; use [Consumer.Partitions] for the last known values. With
-// [SetAside], finished records that follow an unfinished one are not counted.
+// omitted from the result. Lag sends requests to the brokers; use [Consumer.Partitions] for the last known values. If
+// [Consumer.Run] has left a record behind, the finished records after it are not counted; see [Buffer].
 func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	if c.shares() {
 		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)

@@ -38,7 +38,8 @@ import (
 //
 //   - With [BatchErrors], only the records that it names have failed. When one of them is retried, later records with
 //     the same key are delivered again too, to keep their order. If a later record of its partition has not failed,
-//     only the key waits for the retry. To keep the partition in order, mark those later records with [ErrNotTried].
+//     only the key waits for the retry. From then on, that also applies to a failed record at the end of a batch of
+//     that topic. To keep the partition in order, always mark those later records with [ErrNotTried].
 //   - With an ordinary error, the same batch is tried up to [Attempts] times. After that, or immediately if the error
 //     is [Permanent], RunBatches splits the batch in half, tries each half, and keeps splitting the halves that fail.
 //     Only a record that fails alone goes to a retry topic or the dead-letter topic.

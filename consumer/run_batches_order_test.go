@@ -269,3 +269,64 @@ func TestOneBatchAtATimeKeepsUpWithOneBadRecordIn50(t *testing.T) {
 		})
 	}
 }
+
+// Each batch has ten records. The handler's results for its first calls are given, and all later calls succeed.
+func TestWhichFailuresHoldAPartitionOnceAHandlerHasPassedARecord(t *testing.T) {
+	passes, last := consumer.BatchErrors{3: errWrite}, consumer.BatchErrors{9: errWrite}
+	all := consumer.BatchErrors{}
+	for i := range 10 {
+		all[i] = errWrite
+	}
+	for name, of := range map[string]struct {
+		first, second error
+		holds         bool
+	}{
+		"the last record":          {passes, last, false},
+		"the whole batch":          {passes, errWrite, true},
+		"each record":              {passes, all, true},
+		"ErrNotTried":              {passes, failFrom(8, 10, errWrite), true},
+		"it has passed a dead one": {consumer.BatchErrors{3: consumer.Permanent(errWrite)}, last, true},
+		"it has passed none":       {last, last, true}, // so it may be storing its last offset
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.distinctBacklog(40)
+				var starts []int64
+				stop := batching(t, fl.member(), func(_ context.Context, batch []consumer.Record) error {
+					starts = append(starts, batch[0].Offset)
+					switch {
+					case slices.Contains(starts[:len(starts)-1], batch[0].Offset):
+					case batch[0].Offset == 0:
+						return of.first
+					case batch[0].Offset == 10:
+						return of.second
+					}
+					return nil
+				}, consumer.BatchRecords(10), consumer.RetryBackoff(5*time.Second), toDeadTopic)
+				fl.awaitOrders()
+				require.ErrorIs(t, stop(), context.Canceled)
+				between := starts[slices.Index(starts, 10)+1 : slices.Index(starts, 20)]
+				retried := slices.ContainsFunc(between, func(at int64) bool { return at >= 10 })
+				require.Equal(t, of.holds, retried, "the first offsets of the calls: %v", starts)
+			}, withDeadTopic)
+		})
+	}
+}
+
+func TestASinkThatStoresItsLastOffsetSurvivesTwoFailuresOfALastRecord(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.distinctBacklog(3000)
+		s, failures := &offsetSink{next: map[int32]int64{}}, map[int64]int{}
+		err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
+			last := len(batch) - 1
+			if failures[batch[last].Offset]++; failures[batch[last].Offset] <= 2 {
+				s.store(batch[:last])
+				return consumer.BatchErrors{last: errWrite}
+			}
+			s.store(batch)
+			return nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, 3000, s.rows)
+	})
+}

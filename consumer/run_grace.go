@@ -14,7 +14,7 @@ import (
 // finish, and are then canceled too. Run then commits the finished records and closes the consumer. It returns nil
 // unless something has failed.
 //
-// A record whose call was canceled is delivered again. So are the later records of its partition, unless you use
+// A record whose call was canceled is delivered again. The later records of its partition may be too, unless you use
 // [SetAside]. With [UntilEnd], stopping before the end of the log returns an error that wraps the cause of ctx.
 //
 // Run returns at most 5 s after the grace period, even if Kafka is down or a handler ignores its ctx. In those cases,

@@ -49,7 +49,10 @@ func (e *engine) warnHeldBack(now time.Time) {
 		trackerOf(j).noteFailure(j)
 	}
 	for _, t := range trackersOf[*runTracker](&e.pump) {
-		if t.ledger != nil {
+		if t.ledger != nil && t.full {
+			t.changed(now) // another partition may have made room
+		}
+		if t.readsAhead() {
 			t.checkAside(now)
 		}
 		_, misfit := misfits[t.TopicPartition]
@@ -79,15 +82,16 @@ func (e *engine) warnHeldBack(now time.Time) {
 			}
 			return t.whyHeldBack(now, first)
 		})
-		if !limited && t.slowKey.Check(now, t.full && e.open() && t.part.AwaitsFewKeys()) {
-			warnOfSlowKey(t)
+		delays := t.full && t.part.AwaitsFewKeys()
+		if !limited && t.slowKey.Check(now, e.open() && (delays || t.keyFallsBehind())) {
+			warnOfSlowKey(t, delays)
 		}
 	}
 }
 
-// warnOfSlowKey warns of a partition that moves at the pace of one key. No single record need be unfinished for long
-// then. It is no wait, so it fails no probe and fires no alert.
-func warnOfSlowKey(t *runTracker) {
+// warnOfSlowKey warns of a partition whose commits move at the pace of one key. No single record need be unfinished for
+// long then. It is no wait, so it fails no probe and fires no alert. delays says that the other keys have to wait too.
+func warnOfSlowKey(t *runTracker, delays bool) {
 	first, some := t.work.First()
 	explained := cmp.Or(t.head.why.Err, t.outputWait.Err, t.noRoom) != nil
 	if !some || explained {
@@ -95,7 +99,11 @@ func warnOfSlowKey(t *runTracker) {
 	}
 
 	hint := "the record at that offset has the key; make its calls quicker, or choose a finer key" + t.e.advice.slowKey
-	seam.Warn(t.e.c.cl, 0, "kafka consumer: a slow or hot key delays the other keys of its partition",
+	message := "kafka consumer: a slow or hot key falls behind, and will delay the other keys of its partition"
+	if delays {
+		message = "kafka consumer: a slow or hot key delays the other keys of its partition"
+	}
+	seam.Warn(t.e.c.cl, 0, message,
 		"group", t.e.c.cfg.Group.ID, "topic", t.Topic, "partition", t.Partition, "offset", first.Item.Offset, "hint", hint)
 }
 
@@ -181,9 +189,9 @@ func (t *runTracker) whyHeldBack(now time.Time, first machine.Job[Record]) (stri
 		return "it waits for a call from before the last Seek; give the handler a time limit", nil
 	case isRetry && retry.IsBusy(failed.err) && callAge < hangsAfter:
 		return "", nil // it waits for its turn, and the limit has a wait of its own
-	case t.ledger != nil && t.ledger.Attempts(offset) > 0:
+	case t.readsAhead() && t.ledger.Attempts(offset) > 0:
 		return fmt.Sprintf(attemptRuns, t.ledger.Attempts(offset)+1), nil
-	case t.ledger != nil && w == nil:
+	case t.readsAhead() && w == nil:
 		return "", nil
 	case keepsFailing:
 		return fmt.Sprintf(attemptRuns+"; %s", failed.attempts+1, t.retryAdvice(failed.limited)), failed.err

@@ -155,7 +155,8 @@ func TestHandlersThatTurnSlowGetFullConcurrency(t *testing.T) {
 
 func TestHandlersThatTurnQuickGetStreaks(t *testing.T) {
 	const slow, probe = 200, 3 * turn
-	withRecords(t, probe+200, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
+	const early = 20 * 97 // whole rounds of the keys
+	withRecords(t, early, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
 		seen := newCalls(t)
 		running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
 			if r.Offset < slow || r.Offset == probe {
@@ -163,6 +164,8 @@ func TestHandlersThatTurnQuickGetStreaks(t *testing.T) {
 			}
 			return nil
 		}))
+		time.Sleep(time.Minute) // until no slow call is left behind
+		write(t, fl.cl, "orders", early, probe+200-early)
 		time.Sleep(time.Minute)
 		require.Equal(t, probe+200, seen.len())
 		d, _ := seen.after(0, 15)

@@ -41,7 +41,7 @@ func (e *engine) track(b buffer) tracker {
 	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
 	e.admit(t)
 	t.reread, t.written = reread{since: time.Now()}, written{next: b.StoredAtStart}
-	if e.asideRoom.Limit > 0 {
+	if e.aside != asideNever {
 		t.ledger = ledger.New(&e.asideRoom)
 	}
 	e.queue.Join(&t.part, t.Topic)
@@ -80,6 +80,9 @@ func addForBatches(t *runTracker, now time.Time, list []Record, _, _ int) {
 	for i := range list {
 		key, size, next := describeRecord(&list[i])
 		t.work.OfferAt(now, key, &list[i], size, next)
+		if list[i].Offset < t.reread.end { // the former owner has let later records pass it
+			t.work.OvertakeAll()
+		}
 	}
 }
 
@@ -147,6 +150,8 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	switch {
 	case j.Handled || j.Processed:
 		t.work.Overtake(j.Seq)
+	case !j.Done && j.OnlyKey:
+		t.work.Unblock(j.Seq)
 	case !j.Done:
 		t.work.Block(j.Seq)
 	}
@@ -205,7 +210,7 @@ func (t *runTracker) Status() claims.Status {
 	if s.HeldBack.Err == nil {
 		s.HeldBack = t.outputWait
 	}
-	if !t.gapsListed {
+	if !t.gapsListed && !t.listsLeftBehind() {
 		s.Finished = t.part.Finished() + t.work.Aside() // a record that is set aside stands for the finished ones after it
 	}
 	s.WaitsOnPurpose = t.waitsOnPurpose(now) || q.Deferred(&t.part)
@@ -255,7 +260,7 @@ func (t *runTracker) Drain() {
 	if t.work.Len() == records { // a list would take a dropped record for a finished one
 		t.knownAtDrain = known
 	}
-	t.gapsListed = t.ledger != nil && output.Fits(t.list(t.work.Frontier().Offset), t.listRoom())
+	t.gapsListed = t.readsAhead() && output.Fits(t.list(t.work.Frontier().Offset), t.listRoom())
 	if t.gapsListed && !flushes {
 		return // no call starts
 	}
@@ -277,7 +282,10 @@ func (t *runTracker) gaps() dispatch.Gaps {
 		}
 		return true
 	})
-	return dispatch.Gaps{Records: t.work.Len(), OfOneKey: longest}
+	if t.ledger != nil {
+		longest += t.ledger.MostOfOneKey()
+	}
+	return dispatch.Gaps{Records: t.work.Len() + t.work.Aside(), OfOneKey: longest}
 }
 
 func (t *runTracker) Reset() {

@@ -50,7 +50,7 @@ func (t *runTracker) Seal() {
 	}
 
 	now := output.Progress{Done: t.work.Frontier(), Unfinished: firstUnfinished(t)}
-	if t.ledger != nil && now.Done.Offset >= 0 && !t.work.HasStreaks() { // a streak finishes records without the lock
+	if t.readsAhead() && now.Done.Offset >= 0 && !t.work.HasStreaks() { // a streak finishes records without the lock
 		now.List = t.list(now.Done.Offset)
 	}
 	t.held.Seal(now, t.listRoom())

@@ -142,8 +142,8 @@ func behindFailures(m *monitor, now time.Time, known []progress.Obstacle) (list 
 	}
 
 	for _, p := range m.Partitions() {
-		if p.ahead.Finished > 0 {
-			continue // with SetAside, that would be the age of a waiting key
+		if p.ahead.KeysWait && p.ahead.Finished > 0 {
+			continue // that would be the age of a waiting key
 		}
 		age := m.progress.Age(p.TopicPartition, p.Position, now)
 		if p.Lag() > 0 && age >= vagueAfter && !m.waitsOnPurpose(p) {

@@ -68,6 +68,53 @@ func TestWithSetAsideNoKeyDelaysTheOutputOfOthers(t *testing.T) {
 	}
 }
 
+// The amount is the seconds of traffic.
+func TestByDefaultOutputIsOnlyAsLateAsTheRetriesBeforeIt(t *testing.T) {
+	wiretest.LongTest(t)
+	seconds, isBad := wiretest.Amount(t, 60), func(n int) bool { return n%500 == 7 }
+	inFlow(t, 2, 1, strconv.Itoa, func(t *testing.T, x *flow) {
+		x.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+			if isBad(numberOf(r)) {
+				return nil, errCall
+			}
+			out, err := writeFlowOutput(ctx, r)
+			out[0].Key = []byte("all") // so the flow checks the order of the whole partition
+			return out, err
+		}, consumer.DeadLetter("dead"))
+		for range seconds/5 + 8 {
+			time.Sleep(5 * time.Second)
+			require.Empty(t, (&keyOutage{plant: x.plant}).metadata())
+		}
+
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		for n := range 100 * seconds {
+			delay, arrived := x.delays[n]
+			require.Equal(t, !isBad(n), arrived, "number %d", n)
+			require.Less(t, delay, 40*time.Second, "number %d", n)
+		}
+	})
+}
+
+func TestByDefaultARestartBesideAFailingKeyRepeatsNoOutput(t *testing.T) {
+	inKeyOutage(t, 100, func(key int) bool { return key == 7 }, func(t *testing.T, o *keyOutage) {
+		o.write(3000)
+		var calls atomic.Int64
+		w := o.pod("a").transform(func(ctx context.Context, r consumer.Record) ([]producer.Record, error) {
+			calls.Add(1)
+			return o.handle(ctx, r)
+		}, patient...)
+		time.Sleep(5 * time.Second)
+		require.Greater(t, calls.Load(), int64(3500), "the other keys have gone on")
+		require.Len(t, o.outcome(), 7, "their output has waited")
+		require.NoError(t, w.stop())
+		require.Empty(t, o.metadata())
+
+		o.pod("a").transform(o.handle, patient...)
+		o.requireExact()
+	})
+}
+
 // A keyOutage lets the numbers of some keys fail until it ends. The key of a number is that modulo keys.
 type keyOutage struct {
 	*plant

@@ -22,11 +22,12 @@ type Lister interface {
 	Ahead() Ahead
 }
 
-// Ahead says how far Run with SetAside has got beyond the frontier. It is zero without that option.
+// Ahead says how far Run has got beyond the frontier. It is zero unless a list would let the next owner skip that far.
 type Ahead struct {
 	Finished    int64 // offsets after the frontier that need no more processing
 	SetAside    int64 // records
 	BufferStart int64 // the offset after those
+	KeysWait    bool  // the program has the option SetAside, so it means keys to wait, and their age is no lag
 }
 
 // Ahead returns that for a partition.

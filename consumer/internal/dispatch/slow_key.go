@@ -9,6 +9,24 @@ func (p *Partition[T]) AwaitsFewKeys() bool {
 	return !p.Work.Ready() && (finished > all/2 || (finished > 0 && p.Work.Running() == 1))
 }
 
+// fewUnfinished says when slow calls have left their records behind: at most one in so many of the buffer is unfinished.
+// Evenly spread keys also drift apart, but by far less. Reading on would only let them drift further, and a stop would
+// have to wait for the last one.
+const fewUnfinished = 8
+
+// FinishedTakeRoom reports whether the buffer mostly holds finished records, which only wait for some that are left
+// behind. failing says that a record waits for another attempt. If most records do, that is an outage, in which further
+// records would only fail too.
+func (p *Partition[T]) FinishedTakeRoom(failing bool) bool {
+	share := fewUnfinished
+	if failing {
+		share = 2
+	}
+	few := func(finished, all int) bool { return (all-finished)*share < all }
+	finished := p.Work.Finished()
+	return few(finished.Records, p.Work.Len()) || few(finished.Bytes, p.Work.Bytes())
+}
+
 const (
 	slowKeyAfter = 30 * time.Second
 	// refillTime is how long the other keys may run, each time the buffer is filled again. It spans one check.

@@ -45,6 +45,9 @@ func (f *Filter) End() int64 {
 	return f.list.End
 }
 
+// MostlyFinished reports whether the list has more finished records than unfinished ones.
+func (f *Filter) MostlyFinished() bool { return f != nil && 2*f.list.Waiting < f.list.End-f.list.Start }
+
 // Finished reports whether a former owner has finished a record. key is as Kafka has it.
 func (f *Filter) Finished(offset int64, key []byte) bool {
 	if offset >= f.End() || offset < f.list.Start {

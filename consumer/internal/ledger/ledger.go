@@ -1,9 +1,9 @@
 // Package ledger decides which records Run may set aside, and builds and reads the lists of package aside. It has no
 // goroutine, lock or clock.
 //
-// When waiting keys fill a partition's buffer, Run moves their records out of it, and reads on. The committed offset stays
+// When waiting records keep a partition's buffer full, Run moves them out of it, and reads on. The committed offset stays
 // at the first unfinished record, and its list lets the next owner skip the finished ones. When the memory or the list is
-// full, the partition stops as it does without the option.
+// full, the partition stops.
 package ledger
 
 import (
@@ -40,19 +40,24 @@ type Room struct {
 	since sinceSuccess
 }
 
+// Used returns the memory of all records that are set aside.
+func (r *Room) Used() int { return r.used }
+
 // A Ledger counts the records that one partition has set aside.
 type Ledger struct {
 	room      *Room
 	groups    map[group][]kept // in the order of their offsets
 	bytes     int
 	listBytes int           // about what their entries need
-	attempts  map[int64]int // that have failed, of all unfinished records
+	newest    int64         // the offset that was last set aside
+	attempts  map[int64]int // that have failed, of all unfinished records; zero if a failure has not counted as one
 }
 
 type kept struct {
 	offset int64
 	seq    uint64 // tells it from a record that has its offset after a truncation
 	bytes  int
+	near   bool // its entry needs only one byte
 }
 
 // New returns an empty ledger.
@@ -73,6 +78,8 @@ func (l *Ledger) Clear() {
 type Limits struct {
 	Partitions int
 	Text       int // bytes of one list
+	// NoAttempts says that a list may leave the attempts out. The records of a failed batch then need a third of the room.
+	NoAttempts bool
 }
 
 // The errors of Add.
@@ -84,8 +91,17 @@ var (
 // hashFrom is the number of a key's records from which one entry with its hash is shorter than their offsets.
 const hashFrom = 3
 
-// entryBytes returns what a record adds to a list that has so many others of its key.
-func entryBytes(others int) int { return [...]int{3, 2, 2, 0}[min(others, hashFrom)] }
+// nearOffsets is the distance to the entry before, below which an entry without attempts takes one byte.
+const nearOffsets = 32
+
+// entryBytes returns about what the records of a group need in a list.
+func entryBytes(records []kept) int {
+	isFar := func(k kept) bool { return !k.near }
+	if len(records) < hashFrom && !slices.ContainsFunc(records, isFar) {
+		return len(records)
+	}
+	return [...]int{0, 3, 5, 7}[min(len(records), hashFrom)]
+}
 
 // Add sets a record aside, which has that sequence in machine.Work and takes so many bytes.
 func (l *Ledger) Add(r Record, seq uint64, bytes int, limits Limits) error {
@@ -97,15 +113,28 @@ func (l *Ledger) Add(r Record, seq uint64, bytes int, limits Limits) error {
 
 	g := r.group()
 	others := l.groups[g]
+	k := kept{r.Offset, seq, bytes, limits.NoAttempts && r.Offset-l.newest < nearOffsets}
 	forEntries := limits.Text * 3 / 5 // Base64 leaves three quarters, of which the buffer's records get a fifth
-	more := entryBytes(len(others))
+	more := 0
+	if len(others) < hashFrom {
+		more = entryBytes(append(slices.Clone(others), k)) - entryBytes(others)
+	}
 	if more > 0 && l.listBytes+more > forEntries {
 		return ErrList
 	}
 
-	l.groups[g] = slices.Insert(others, firstFrom(others, r.Offset), kept{r.Offset, seq, bytes})
+	l.groups[g] = slices.Insert(others, firstFrom(others, r.Offset), k)
+	l.newest = r.Offset
 	l.count(bytes, more)
 	return nil
+}
+
+// MostOfOneKey returns the highest number of records that one key has set aside.
+func (l *Ledger) MostOfOneKey() (n int) {
+	for _, records := range l.groups {
+		n = max(n, len(records))
+	}
+	return n
 }
 
 // firstFrom returns the index of the first record at or after an offset.
@@ -122,7 +151,9 @@ func (l *Ledger) count(bytes, listBytes int) {
 
 // Finish takes any record that is finished.
 func (l *Ledger) Finish(r Record, seq uint64) {
-	delete(l.attempts, r.Offset)
+	if l.Failing() { // most calls find nothing to do here, and must cost next to nothing
+		delete(l.attempts, r.Offset)
+	}
 	if len(l.groups) == 0 {
 		return
 	}
@@ -133,30 +164,38 @@ func (l *Ledger) Finish(r Record, seq uint64) {
 	if i < 0 {
 		return
 	}
-	l.count(-list[i].bytes, -entryBytes(len(list)-1))
+	bytes, before := list[i].bytes, entryBytes(list)
 	copy(list[1:], list[:i])
+	l.count(-bytes, entryBytes(list[1:])-before)
 	l.groups[g] = list[1:]
 	if len(list) == 1 {
 		delete(l.groups, g)
 	}
 }
 
-// Failed notes how many attempts of an unfinished record have failed.
+// Failed notes that a call for a record has failed, and how many of its attempts have.
 func (l *Ledger) Failed(offset int64, attempts int) {
 	if attempts > 0 {
 		l.room.since.noteFailure(failure{l, offset}, l.attempts[offset] == 0)
 	}
-	l.noteAttempts(offset, attempts)
+	l.attempts[offset] = max(attempts, l.attempts[offset])
 }
 
-func (l *Ledger) noteAttempts(offset int64, attempts int) {
-	if attempts > l.attempts[offset] {
-		l.attempts[offset] = attempts
-	}
+// Failing reports whether a call has failed for any unfinished record.
+func (l *Ledger) Failing() bool { return len(l.attempts) > 0 }
+
+// HasFailed is Failing for one record.
+func (l *Ledger) HasFailed(offset int64) bool {
+	_, failed := l.attempts[offset]
+	return failed
 }
 
 // Inherit notes the attempts of a former owner, for a record that has arrived.
-func (l *Ledger) Inherit(f *Filter, offset int64) { l.noteAttempts(offset, f.offsets[offset]) }
+func (l *Ledger) Inherit(f *Filter, offset int64) {
+	if attempts := f.offsets[offset]; attempts > l.attempts[offset] {
+		l.attempts[offset] = attempts
+	}
+}
 
 // Attempts returns how many attempts of an unfinished record have failed.
 func (l *Ledger) Attempts(offset int64) int { return l.attempts[offset] }

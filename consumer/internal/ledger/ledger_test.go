@@ -60,7 +60,9 @@ func (h *history) own() *aside.List {
 			w.Finish(j.Seq)
 			h.finished[j.Item.Offset] = true
 		case step == 5:
-			w.SetAside(func(seq uint64, r *Record) bool { return l.Add(*r, seq, 2, Limits{1, aside.MaxText}) == nil })
+			w.SetAside(func(seq uint64, r *Record, _ bool) bool {
+				return l.Add(*r, seq, 2, Limits{Partitions: 1, Text: aside.MaxText}) == nil
+			})
 		}
 	}
 
@@ -97,7 +99,7 @@ func TestAListIsExactOrErrsTowardsRepeats(t *testing.T) {
 }
 
 func TestAFullListTakesMoreRecordsOfItsKeys(t *testing.T) {
-	l, limits := New(&Room{Limit: 1 << 20}), Limits{1, aside.MaxText}
+	l, limits := New(&Room{Limit: 1 << 20}), Limits{Partitions: 1, Text: aside.MaxText}
 	n := 0
 	add := func(key int) error {
 		n++

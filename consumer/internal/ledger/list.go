@@ -52,11 +52,13 @@ func (l *Ledger) List(log uint32, start int64, b Buffer, former *aside.List) *as
 
 	if unread != nil {
 		list.Waiting = max(list.Waiting, former.Waiting)
-	} else if list.Waiting == list.End-start && len(l.attempts) == 0 {
+	} else if list.Waiting == list.End-start && !slices.ContainsFunc(list.Entries, hasAttempts) {
 		return nil
 	}
 	return list.From(start)
 }
+
+func hasAttempts(e aside.Entry) bool { return e.Attempts > 0 }
 
 func (l *Ledger) waitingBefore(end int64, buffered []Record) map[group]*waiting {
 	groups := map[group]*waiting{}

@@ -37,6 +37,7 @@ type Work[T any] struct {
 	aside    asideTasks[T]
 	running  int
 	bytes    int    // of all tasks
+	finished Amount // the tasks that only wait for the frontier
 	started  uint64 // one more than the highest sequence that was ever taken
 	backlog  Backlog
 }
@@ -274,7 +275,12 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 		w.aside.remove(seq)
 		return w.Frontier() != before
 	}
-	return w.advance() && w.Aside() == 0
+	if seq > w.first {
+		w.finished.add(1, t.size)
+		return false
+	}
+	w.dropFirst()
+	return w.Aside() == 0
 }
 
 // leave takes a finished record out of its queue.
@@ -292,16 +298,19 @@ func (w *Work[T]) leave(q *keyQueue, size int) {
 	}
 }
 
-// advance drops the finished records at the start of the buffer, and reports whether there were any.
-func (w *Work[T]) advance() bool {
+// dropFirst takes the first task out of the buffer, with the finished ones that follow it.
+func (w *Work[T]) dropFirst() {
 	n := 0
-	for ; n < w.tasks.len() && w.tasks.at(n).state == finished; n++ {
-		w.frontier = w.tasks.at(n).next
-		w.bytes -= w.tasks.at(n).size
+	for ; n < w.tasks.len() && (n == 0 || w.tasks.at(n).state == finished); n++ {
+		t := w.tasks.at(n)
+		w.frontier = t.next
+		w.bytes -= t.size
+		if n > 0 {
+			w.finished.add(-1, -t.size)
+		}
 	}
 	w.tasks.drop(n)
 	w.first += uint64(n)
-	return n > 0
 }
 
 // Fail marks a running record as failed. It and later records with its key wait for Again.
@@ -403,6 +412,14 @@ func (w *Work[T]) Len() int { return w.tasks.len() }
 // Bytes returns the total size of the records that Len counts.
 func (w *Work[T]) Bytes() int { return w.bytes }
 
+// An Amount is a number of records, and their size.
+type Amount struct{ Records, Bytes int }
+
+func (a *Amount) add(records, bytes int) { a.Records, a.Bytes = a.Records+records, a.Bytes+bytes }
+
+// Finished returns the finished ones among the records that Len counts. An earlier record keeps them in the buffer.
+func (w *Work[T]) Finished() Amount { return w.finished }
+
 // Running returns the number of records that are being processed.
 func (w *Work[T]) Running() int { return w.running }
 
@@ -412,7 +429,7 @@ func (w *Work[T]) Has(seq uint64) bool { return w.task(seq) != nil }
 // First returns the oldest unfinished record. ok is false if there is none.
 func (w *Work[T]) First() (job Job[T], ok bool) {
 	if w.Aside() > 0 {
-		t := w.aside.byOffset[0]
+		t := w.aside.oldest
 		return Job[T]{t.seq, t.item}, true
 	}
 	if w.tasks.len() == 0 {

@@ -6,16 +6,23 @@ import "container/heap"
 // pass it. But it leaves the buffer: Len and Bytes no longer count it, nor the finished records after it.
 
 // SetAside moves the oldest record out of the buffer, if there is one and accept agrees. accept may change the item.
-func (w *Work[T]) SetAside(accept func(seq uint64, item *T) bool) bool {
-	if w.tasks.len() == 0 || !accept(w.first, &w.tasks.at(0).item) {
+// taken says that Take has returned the record.
+func (w *Work[T]) SetAside(accept func(seq uint64, item *T, taken bool) bool) bool {
+	w.sortByKey() // later, that would miss the record
+	if w.tasks.len() == 0 {
 		return false
 	}
 	t := w.tasks.at(0)
+	if !accept(w.first, &t.item, t.state != offered) {
+		return false
+	}
 	heap.Push(&w.aside, &asideTask[T]{task: *t, seq: w.first})
-	t.state = finished
-	w.advance()
+	w.dropFirst()
 	return true
 }
+
+// IsAside reports whether a record is set aside.
+func (w *Work[T]) IsAside(seq uint64) bool { return seq < w.first && w.aside.find(seq) != nil }
 
 // Aside returns how many records are set aside.
 func (w *Work[T]) Aside() int { return len(w.aside.byOffset) }
@@ -56,12 +63,16 @@ type asideTask[T any] struct {
 	task[T]
 	seq   uint64
 	index int // in asideTasks.byOffset
+
+	older, newer *asideTask[T] // by sequence
 }
 
 // asideTasks implements heap.Interface. After a truncation, a later record can have a lower offset.
 type asideTasks[T any] struct {
 	byOffset []*asideTask[T]
 	bySeq    map[uint64]*asideTask[T]
+
+	oldest, newest *asideTask[T]
 }
 
 func (a *asideTasks[T]) find(seq uint64) *task[T] {
@@ -97,6 +108,22 @@ func (a *asideTasks[T]) Push(x any) {
 	}
 	t.index = a.Len()
 	a.byOffset, a.bySeq[t.seq] = append(a.byOffset, t), t
+	a.link(a.newest, t)
+	a.link(t, nil)
+}
+
+// link makes two tasks neighbours. nil stands for an end of the list.
+func (a *asideTasks[T]) link(older, newer *asideTask[T]) {
+	if older != nil {
+		older.newer = newer
+	} else {
+		a.oldest = newer
+	}
+	if newer != nil {
+		newer.older = older
+	} else {
+		a.newest = older
+	}
 }
 
 func (a *asideTasks[T]) Pop() any {
@@ -105,5 +132,6 @@ func (a *asideTasks[T]) Pop() any {
 	a.byOffset[last] = nil
 	a.byOffset = a.byOffset[:last]
 	delete(a.bySeq, t.seq)
+	a.link(t.older, t.newer)
 	return t
 }

@@ -92,6 +92,22 @@ func (w *Work[T]) Overtake(seq uint64) {
 	}
 }
 
+// OvertakeAll is Overtake for all records that were offered so far.
+func (w *Work[T]) OvertakeAll() {
+	if n := w.tasks.len(); n > 0 {
+		w.Overtake(w.first + uint64(n) - 1)
+	}
+}
+
+// Unblock notes that a running record needs another call, and that only its key has to wait for it. Unlike after Overtake,
+// Block still applies to it.
+func (w *Work[T]) Unblock(seq uint64) {
+	w.sortByKey()
+	if t := w.task(seq); t != nil && t.blocks {
+		w.unblock(t)
+	}
+}
+
 // Blocked reports whether a record keeps all later ones from starting.
 func (w *Work[T]) Blocked() bool { return w.barrier.count > 0 }
 
@@ -99,9 +115,14 @@ func (w *Work[T]) unblock(t *task[T]) {
 	b := &w.barrier
 	t.blocks = false
 	b.count--
-	for b.count > 0 && !w.task(b.first).blocks {
+	for b.count > 0 && !w.blocks(b.first) {
 		b.first++
 	}
+}
+
+func (w *Work[T]) blocks(seq uint64) bool {
+	t := w.task(seq)
+	return t != nil && t.blocks // between the records that are set aside, the finished ones are gone
 }
 
 // Ready reports whether Take would return a record. A record before the barrier may start: it has waited for its key,
