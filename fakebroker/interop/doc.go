@@ -45,6 +45,7 @@
 //	                       transactions_transform_test.go kills and freezes processes that run Session.Transform
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
 //	                       groups_last_release_test.go deploys this tree into a group of the last release, and rolls it back
+//	                       groups_bad_records_test.go has workers that keep up beside bad records
 //	journal_*_test.go      the outbox with PostgreSQL: its defaults, also with ACLs and PgBouncer; pods that are killed or frozen at
 //	                       each step; promotions and restores; the upgrade from v0.7.0; isolation levels; examples/orders
 //	sink*_test.go          examples/sink with PostgreSQL and with files, through crashes; its rate beside franz-go

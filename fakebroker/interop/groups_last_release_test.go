@@ -35,6 +35,16 @@ func TestAGroupSurvivesADeployFromTheLastReleaseAndARollback(t *testing.T) {
 			allowed := newRollout(t, addr, protocol, "released").deployAndRollBack(released, released)
 			repeats := newRollout(t, addr, protocol, "mixed").deployAndRollBack(released, present)
 			assert.LessOrEqual(t, repeats, allowed, "repeated records")
+
+			// Bad records make this tree commit lists, which the last release has to read.
+			for name, from := range map[string]string{"mixed-bad": released, "present-bad": present} {
+				r := newRollout(t, addr, protocol, name)
+				r.badEvery = 499
+				repeats = r.deployAndRollBack(from, present)
+				if from == present {
+					assert.LessOrEqual(t, repeats, allowed, "repeated records beside bad ones")
+				}
+			}
 		})
 	}
 }
@@ -55,6 +65,7 @@ type rollout struct {
 	protocol admin.GroupType
 	name     string // of the group and the topic
 	pods     []*rolloutPod
+	badEvery int // one record in so many has the value "bad" instead; zero for none
 
 	mu       sync.Mutex
 	handled  map[string]int // by value
@@ -69,6 +80,7 @@ type rolloutPod struct {
 func newRollout(t *testing.T, addr string, protocol admin.GroupType, name string) *rollout {
 	r := &rollout{T: t, cl: newClient(t, addr), addr: addr, protocol: protocol, name: "rollout-" + name, handled: map[string]int{}}
 	createTopic(t, r.cl, admin.NewTopic{Name: r.name, Partitions: rolloutPartitions, Replicas: 1})
+	createTopic(t, r.cl, admin.NewTopic{Name: r.name + "-dead", Partitions: 1, Replicas: 1})
 	return r
 }
 
@@ -103,14 +115,24 @@ func (r *rollout) deployAndRollBack(from, to string) (repeats int) {
 	}
 
 	assert.Zero(r, r.replayed, "records of the history that a later pod has handled")
+	bad := 0
 	for i := range records {
+		if r.isBad(i) {
+			bad++
+			continue
+		}
 		times := r.handled[fmt.Sprint(i)]
 		require.NotZero(r, times, "record %d of %d is lost", i, records)
 		repeats += times - 1
 	}
-	r.Logf("%s: %d records, %d repeated", r.name, records, repeats)
+	ends, err := admin.New(r.cl).ListOffsets(r.Context(), admin.Latest, admin.TopicPartition{Topic: r.name + "-dead"})
+	require.NoError(r, err)
+	require.GreaterOrEqual(r, ends[0].Offset, int64(bad), "dead letters")
+	r.Logf("%s: %d records, %d repeated; %d bad, %d dead letters", r.name, records, repeats, bad, ends[0].Offset)
 	return repeats
 }
+
+func (r *rollout) isBad(n int) bool { return r.badEvery > 0 && n%r.badEvery == 3 }
 
 func (r *rollout) start(binary string, replaces bool) *rolloutPod {
 	pod := new(rolloutPod)
@@ -153,6 +175,9 @@ func (r *rollout) write(ctx context.Context, p *producer.Producer) (records int)
 	stored := func(_ producer.Ack, err error) { assert.NoError(r, err) }
 	for ; ctx.Err() == nil; records++ {
 		record := producer.Record{Topic: r.name, Value: fmt.Append(nil, records)}
+		if r.isBad(records) {
+			record.Value = []byte("bad")
+		}
 		assert.NoError(r, p.Submit(context.Background(), record.To(int32(records%(rolloutPartitions-1))), stored))
 		time.Sleep(2 * time.Millisecond)
 	}

@@ -42,7 +42,7 @@ var expectations = []struct {
 	// fault says why the client's metrics do not allow the right alert. Delete the row with the fault.
 	fault string
 }{
-	{"poison_record", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
+	{"poison_record bad_thousandth", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
 
 	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
 	{"too_few_replicas full_disk", "send pipe", must(cluster), ""}, // Run can still read
@@ -62,6 +62,7 @@ var expectations = []struct {
 	{"limited_api", "set_aside", must(lags, key), ""},            // a key that is far behind is set aside
 	{"limited_api", "", must(lags), ""},
 	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
+	{"bad_thousandth", "", must(dead, handler), ""},               // a record that is retried for 30 s holds the commits back
 	{"bad_deploy", "", must(dead), ""},
 	{"retention_passes", "in_memory retries set_aside pipe", must(skips), ""},
 	{"hot_key_and_deploy", "in_memory retries pipe", may(lags), ""}, // the new owner counts from zero

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
+	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
 // day is a day of the cluster or of the application.
@@ -39,6 +40,8 @@ var ofApplication = []day{
 	{Day: handlerDay("database_down", days.All, "database"), call: databaseDown},
 	{Day: handlerDay("database_slow", days.All, "database"), call: databaseSlow},
 	{Day: handlerDay("poison_record", withKey(poisonKey), "database"), call: poison},
+	{Day: days.Day{Name: "bad_thousandth", Trouble: rush, Shape: crowd, Touches: isThousandth, Errors: []string{"database"}},
+		call: rejectThousandth},
 	{Day: handlerDay("bad_deploy", days.All, "database"), call: badDeploy},
 	{Day: handlerDay("hung_call", withKey(poisonKey)), call: hang},
 	{Day: days.Day{Name: "hot_key", Trouble: days.Wait, Shape: heat, Touches: withKey(hotKey)}, call: lockHotRow},
@@ -74,7 +77,7 @@ func (d *day) fits(p *program, s *days.Service) bool {
 	switch {
 	case d.registryDown:
 		return p.topics[0] == topic
-	case d.call != nil && d.Shape == nil:
+	case d.call != nil && !d.is("hot_key"):
 		return p.calls
 	}
 	return d.Fits == nil || d.Fits(s)
@@ -135,6 +138,33 @@ func exhaustedAPI(context.Context, *Cell, *days.Record) error {
 
 func poison(_ context.Context, c *Cell, rec *days.Record) error {
 	if rec.Key != poisonKey {
+		return nil
+	}
+	c.note(rec, func(f *fate) { f.bad = true })
+	return errBad
+}
+
+// rush makes so many records that those after a bad one fill a buffer of 1,000 before its attempts are used up.
+func rush(r *days.Run) {
+	const each = 5 * time.Second
+	for range days.Length / each {
+		r.Feed(250)
+		time.Sleep(each)
+	}
+}
+
+// crowd gives each record a key of its own, all in one partition.
+func crowd(rec *days.Record) {
+	topic := &partition.Topic{Partitions: 3}
+	for rec.Key = "key-" + rec.ID; partition.Default.Partition(topic, []byte(rec.Key), nil) > 0; {
+		rec.Key += "x"
+	}
+}
+
+func isThousandth(_ *days.Run, rec *days.Record) bool { return strings.HasSuffix(rec.ID, "000") }
+
+func rejectThousandth(_ context.Context, c *Cell, rec *days.Record) error {
+	if !isThousandth(c.Run, rec) {
 		return nil
 	}
 	c.note(rec, func(f *fate) { f.bad = true })

@@ -39,6 +39,7 @@ func (p program) withSetAside(seed uint64) program {
 		if !r.has("ManualCommit") {
 			r.Aside = pick(d, 0, 4<<10, 1<<20, 1<<20) // the second is soon used up
 		}
+		r.NoBuffer = r.Aside == 0 && (seed+uint64(i))%3 > 0
 	}
 	return p
 }

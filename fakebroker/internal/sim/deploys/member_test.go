@@ -80,6 +80,7 @@ func (m *member) options() []consumer.Option {
 	with(w.shares(), consumer.ShareGroup(group))
 	with(!w.shares(), consumer.Group(group), consumer.OnCommit(w.checkCommit), consumer.SessionTimeout(sessionTimeout))
 	with(w.Latest, consumer.From(consumer.Latest))
+	with(m.release.NoBuffer, consumer.MaxPartitionBytes(16))
 	with(w.Static, consumer.InstanceID(m.name))
 	with(w.Removes, consumer.RemoveFormerMembers())
 	with(w.Group == "classic", consumer.Assignors("range"))
@@ -115,7 +116,10 @@ func (m *member) runOptions() []consumer.RunOption {
 		list = append(list, consumer.RetryTopic(m.release.Retry, retryDelay))
 	}
 	if m.w.KeyIsDown {
-		list = append(list, consumer.SetAside(m.release.Aside), consumer.Buffer(2), consumer.Attempts(10_000))
+		list = append(list, consumer.SetAside(m.release.Aside), consumer.Attempts(10_000))
+	}
+	if m.w.KeyIsDown && !m.release.NoBuffer {
+		list = append(list, consumer.Buffer(2))
 	}
 	return list
 }

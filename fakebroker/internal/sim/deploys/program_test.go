@@ -39,6 +39,7 @@ type release struct {
 	Beside    string        // the method that another goroutine calls
 	Takes     time.Duration // for one record, or five times as long
 	Aside     int           // the bytes of SetAside
+	NoBuffer  bool          // it sets no Buffer, and so few bytes fill the default one that records are left behind
 	Fails     bool          // the first attempt of one record in three
 	Then      string        // what follows its traffic: seek, replace, or later: records ask for a long delay
 

@@ -128,7 +128,11 @@ func (p *process) open(ctx context.Context) bool {
 		p.session.Store(s)
 	}
 	if p.consumer.Load() == nil && ctx.Err() == nil {
-		c, err := consumer.New(p.cl, p.options()...)
+		opts := p.options()
+		if p.leavesBehind() {
+			opts = append(opts, consumer.MaxPartitionBytes(64))
+		}
+		c, err := consumer.New(p.cl, opts...)
 		require.NoError(p.w.t, err)
 		p.consumer.Store(c)
 	}

@@ -145,12 +145,17 @@ func (p *process) setsAside() bool {
 	return p.way() != "Pipe" && p.release.Aside != nil && p.release.Aside[p.pod] > 0
 }
 
+// leavesBehind reports whether the process sets no Buffer. So few bytes then fill the default one that records leave it.
+func (p *process) leavesBehind() bool {
+	return p.way() != "Pipe" && p.release.Buffer > 4 && !p.setsAside()
+}
+
 func (p *process) waitOptions() []consumer.RunOption {
 	list := []consumer.RunOption{consumer.DeadLettersPerMinute(p.release.LetterLimit)}
 	if p.w.Down == "error" {
 		list = append(list, consumer.Attempts(math.MaxInt32), consumer.RetryBackoffMax(5*sec))
 	}
-	if p.release.Buffer > 0 {
+	if p.release.Buffer > 0 && !p.leavesBehind() {
 		list = append(list, consumer.Buffer(p.release.Buffer))
 	}
 	if p.setsAside() {

@@ -1,5 +1,6 @@
-// Command member reads a topic in a group of the same name, and sets nothing else. It prints the value of each record
-// that it has handled. groups_last_release_test.go builds it with this tree and with the last release.
+// Command member reads a topic in a group of the same name, and sets nothing else but a dead-letter topic. It fails for
+// the value "bad", and prints each other one.
+// groups_last_release_test.go builds it with this tree and with the last release.
 package main
 
 import (
@@ -32,9 +33,12 @@ func main() {
 	context.AfterFunc(signalled, func() { _ = c.Close() }) // the client's Close has the same error
 	err = c.Run(context.Background(), func(_ context.Context, r consumer.Record) error {
 		time.Sleep(20 * time.Millisecond) // so that each rebalance meets records in progress
+		if string(r.Value) == "bad" {
+			return errors.New("the record is bad")
+		}
 		_, err := fmt.Println(string(r.Value))
 		return err
-	})
+	}, consumer.DeadLetter(name+"-dead"))
 	if signalled.Err() == nil {
 		log.Fatal(errors.Join(errors.New("the call of Run has ended without a signal"), err))
 	}
