@@ -64,16 +64,16 @@ func (r Record) TopicID() string {
 	return in.TopicID.String()
 }
 
-// Forward returns a record to send to another topic, with the key, value, headers and timestamp of r. To change the
-// headers, append to them or replace them.
+// Forward returns a record to send to another topic, with the key, value and headers of r. To change the headers,
+// append to them or replace them.
 //
-// Kafka's retention counts from the timestamp. If r can be older than the retention of that topic, set Timestamp to the
-// zero Time, which stands for now.
+// The producer gives the result the current time, because Kafka's retention counts from the timestamp. To keep the time
+// of r, set Timestamp.
 //
 // The result shares its bytes with r. A producer copies them when you send the record. With [ReuseMemory], send it
 // before you request the next record.
 func (r Record) Forward(topic string) producer.Record {
-	return producer.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
+	return producer.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers}
 }
 
 // TimestampType says who set the timestamp of a record (message.timestamp.type).

@@ -61,6 +61,7 @@ func TestRecordsAreForwardedAsTheyAre(t *testing.T) {
 				}
 				read("orders", func(r consumer.Record) {
 					f := r.Forward("copy")
+					f.Timestamp = r.Timestamp
 					f.Headers = append(f.Headers, producer.Header{Key: "from", Value: []byte(r.Topic)})
 					require.NoError(t, p.Submit(ctx, f, nil))
 				}, opts...)
@@ -70,11 +71,29 @@ func TestRecordsAreForwardedAsTheyAre(t *testing.T) {
 				for i, r := range got {
 					w := want[i]
 					w.Headers = append(w.Headers[:len(w.Headers):len(w.Headers)], producer.Header{Key: "from", Value: []byte("orders")})
+					require.Equal(t, w.Timestamp, r.Timestamp)
+					w.Timestamp = time.Time{}
 					require.Equal(t, w, r.Forward("orders"))
 				}
 			}, fakebroker.Topic("orders", 1), fakebroker.Topic("copy", 1))
 		})
 	}
+}
+
+func TestRetentionCountsFromWhenARecordIsForwarded(t *testing.T) {
+	onBroker(t, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		old := consumer.Record{Value: []byte("order"), Timestamp: time.Now().Add(-10 * 24 * time.Hour)}
+		sentAt := time.Now()
+		_, err = p.Send(t.Context(), old.Forward("copy"))
+		require.NoError(t, err)
+		time.Sleep(10 * time.Minute) // two checks of retention
+
+		c, err := consumer.New(cl, consumer.Topics("copy"), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		require.WithinDuration(t, sentAt, take(t, c, 1)[0].Timestamp, time.Second)
+	}, fakebroker.Topic("copy", 1))
 }
 
 // A handler needs no broker to be tested.

@@ -135,7 +135,9 @@ func TestARollingDeployOfTransformRepeatsNoCall(t *testing.T) {
 				w := p.pod(fmt.Sprint("pod-", len(pods)), consumer.GroupProtocol(protocol))
 				pods = append(pods, w.transform(func(_ context.Context, r consumer.Record) ([]producer.Record, error) {
 					time.Sleep(time.Duration(numberOf(r)%7) * 20 * time.Millisecond)
-					return []producer.Record{r.Forward("out")}, nil
+					out := r.Forward("out")
+					out.Timestamp = r.Timestamp // the reader measures from it
+					return []producer.Record{out}, nil
 				}, consumer.GracePeriod(20*time.Second)))
 			}
 			deploy()

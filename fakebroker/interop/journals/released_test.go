@@ -196,7 +196,9 @@ func committedLines(ctx context.Context, t require.TestingT, cl *client.Client) 
 	lines := map[string]string{}
 	for r, err := range c.Records(ctx) {
 		require.NoError(t, err)
-		line := lineOf(r.Forward(r.Topic).To(r.Partition))
+		sent := r.Forward(r.Topic).To(r.Partition)
+		sent.Timestamp = r.Timestamp
+		line := lineOf(sent)
 		lines[strings.Fields(line)[0]] += line
 	}
 	return lines
