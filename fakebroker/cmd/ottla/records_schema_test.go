@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -100,5 +101,27 @@ func TestAGroupCommitsNothingThatTheRegistryKeptFromBeingPrinted(t *testing.T) {
 		"\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=ann:sesame\n")
 	consume := []string{"consume", "orders", "-e", "-g", "billing", "--decode", "--command-config", file}
 	require.Contains(t, fails(t, cli.ExitFailed, append(consume, "-X", "basic.auth.user.info=ann:barley")...), "401")
+	require.Equal(t, "7\n", succeeds(t, consume...))
+}
+
+func TestAGroupCommitsNothingThatASignalKeptFromBeingPrinted(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 1))
+	k.send(t, "orders", noon, "\x00\x00\x00\x00\x01\x0e")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if !strings.HasSuffix(q.URL.Path, "/ids/1") {
+			return
+		}
+		if ctx.Err() == nil {
+			interrupt()
+			panic(http.ErrAbortHandler)
+		}
+		io.WriteString(w, `{"schema":"\"int\""}`)
+	}))
+	defer site.Close()
+	consume := []string{"consume", "orders", "-e", "-g", "billing", "--decode", "-r", site.URL}
+	silent := cli.Streams{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard}
+	require.Equal(t, cli.ExitInterrupted, run(ctx, consume, silent))
 	require.Equal(t, "7\n", succeeds(t, consume...))
 }
