@@ -64,13 +64,13 @@ var uses = map[string]func(ctx context.Context, c *consumer.Consumer, enough fun
 		return n
 	},
 	"Records": func(ctx context.Context, c *consumer.Consumer, enough func()) (n int) {
+		defer c.Commit(context.WithoutCancel(ctx)) // it finishes its last record despite the cancellation
 		for _, err := range c.Records(ctx) {
 			if err != nil {
 				return n
 			}
 			if n++; n == 20 {
 				enough()
-				time.Sleep(time.Millisecond) // the loop hears of it from another goroutine
 			}
 		}
 		return n
@@ -86,6 +86,7 @@ var uses = map[string]func(ctx context.Context, c *consumer.Consumer, enough fun
 		return n
 	},
 	"Poll": func(ctx context.Context, c *consumer.Consumer, enough func()) (n int) {
+		defer c.Commit(context.WithoutCancel(ctx))
 		for {
 			rs, err := c.Poll(ctx, 4)
 			if err != nil {

@@ -16,7 +16,12 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
 // Commit marks all records that [Consumer.Records], [Consumer.Batches] or [Consumer.Poll] has returned so far as
 // processed, including the loop's current record, and commits their offsets. With [Consumer.Run] and [Consumer.Serve]
-// it commits the records that their handlers have finished.
+// it commits the records that their handlers have finished. If ctx is already done, Commit marks nothing, because the
+// cancellation may have interrupted your work.
+//
+// A loop that calls Commit may be collecting records. So if the loop continues, the consumer logs a warning, and makes
+// no more automatic commits, not even in Close. Set [ManualCommit] to turn them off from the start, or [AutoCommit] to
+// keep them.
 //
 // It retries until ctx is done, for at most default.api.timeout.ms. If the commit fails, the next one
 // (or [Consumer.Close]) includes the same records.
@@ -26,13 +31,10 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 // can continue.
 func (c *Consumer) Commit(ctx context.Context) error {
 	g, err := c.joinedFor(ctx, "commit")
-	if err == nil {
-		return g.Commit(ctx)
+	if err != nil {
+		return err
 	}
-	if ctx.Err() != nil && c.group != nil {
-		c.group.MarkAllDone()
-	}
-	return err
+	return g.Commit(ctx)
 }
 
 // CommitAsync is like [Consumer.Commit], but does not wait. It calls done, which may be nil, with the result. done must

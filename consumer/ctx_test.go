@@ -93,17 +93,21 @@ func TestContextThatHasEndedStartsNothing(t *testing.T) {
 	}
 }
 
-// A read or a commit marks the delivered records as done, even if its ctx has ended. So a loop that ends this way
-// repeats nothing.
-func TestContextThatHasEndedLeavesDoneWhatIsDone(t *testing.T) {
+// A read or a commit whose ctx has ended leaves the delivered records in progress, and the earlier ones done.
+func TestContextThatHasEndedFinishesNothing(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *consumer.Consumer) error{
-		"Poll":   func(ctx context.Context, c *consumer.Consumer) error { _, err := c.Poll(ctx, 1); return err },
-		"Commit": func(ctx context.Context, c *consumer.Consumer) error { return c.Commit(ctx) },
+		"Poll":    func(ctx context.Context, c *consumer.Consumer) error { _, err := c.Poll(ctx, 1); return err },
+		"Commit":  func(ctx context.Context, c *consumer.Consumer) error { return c.Commit(ctx) },
+		"Confirm": func(ctx context.Context, c *consumer.Consumer) error { return c.Confirm(ctx) },
+		"Records": func(ctx context.Context, c *consumer.Consumer) error { return loop(ctx, c.Records(ctx), nop) },
+		"Run":     func(ctx context.Context, c *consumer.Consumer) error { return c.Run(ctx, nop) },
+		"Serve":   func(ctx context.Context, c *consumer.Consumer) error { return waysToRead["Serve"](ctx, c, nop) },
 	} {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 10)
 			c := fl.member(consumer.AutoCommit(time.Hour))
 			require.Equal(t, []int64{0, 1, 2}, fl.poll(c, 3))
+			require.Equal(t, []int64{3, 4}, fl.poll(c, 2))
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
 			require.ErrorIs(t, call(ctx, c), context.Canceled, name)
@@ -136,7 +140,7 @@ func TestContextThatHasEndedInsideHandlersAndTransactions(t *testing.T) {
 			return nil
 		}), context.Canceled)
 		require.NoError(t, c.Shutdown(context.Background()))
-		require.Equal(t, map[int32]int64{0: 5}, fl.committed(0))
+		require.Equal(t, map[int32]int64{0: 4}, fl.committed(0))
 	})
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)

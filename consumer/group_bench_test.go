@@ -56,7 +56,7 @@ func BenchmarkGroupRecords100(b *testing.B) {
 	b.ResetTimer()
 	n := int64(0)
 	rerun(b, c, n)
-	for _, err := range c.Records(context.Background()) {
+	for _, err := range c.Records(b.Context()) { // a ctx that can end is checked for each record
 		if n++; err != nil || n >= int64(b.N) {
 			break
 		}

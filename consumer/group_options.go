@@ -87,9 +87,13 @@ func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = 
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits
-// are on by default; [ManualCommit] turns them off.
+// are on by default; [ManualCommit] turns them off. So does a loop's own [Consumer.Commit], unless you pass this option,
+// or set enable.auto.commit or auto.commit.interval.ms.
 func AutoCommit(every time.Duration) Option {
-	return func(c *Config) { c.Group.AutoCommit, c.Group.AutoCommitInterval = true, every }
+	return func(c *Config) {
+		c.Group.AutoCommit, c.Group.AutoCommitInterval = true, every
+		c.autoCommitSet = true
+	}
 }
 
 // ManualCommit switches automatic commits off (enable.auto.commit=false). Only your own calls, such as
@@ -105,7 +109,8 @@ func OnAssigned(f func(ctx context.Context, parts []TopicPartition)) Option {
 }
 
 // OnRevoked sets a function that is called before the member gives up partitions, once their records in progress are
-// finished. It may call [Consumer.Commit].
+// finished. It may call [Consumer.Commit], which leaves the automatic commits on. During [Consumer.Close], that call
+// does not include the record or the poll at which a loop has ended.
 func OnRevoked(f func(ctx context.Context, parts []TopicPartition)) Option {
 	return func(c *Config) { c.Group.OnRevoked = f }
 }

@@ -10,6 +10,9 @@ import (
 
 // This file has what Records, Batches and Poll share. In a group they track the records in progress. A delivered record
 // is done when the application requests more. A partition is released only when none of its records is in progress.
+//
+// A request whose ctx has ended finishes nothing. The cancellation may have interrupted the work on the delivered
+// records, and a loop that logs its errors still requests more.
 
 // readMode says what kind of call reads.
 type readMode struct {
@@ -18,17 +21,7 @@ type readMode struct {
 	implicit   bool // it accepts the records of a share group for the application
 }
 
-// checkReadContext returns the cause if ctx has ended, for calls that request records. Such a call still marks the
-// records of the previous one as done.
-func (c *Consumer) checkReadContext(ctx context.Context) error {
-	if ctx.Err() != nil && c.group != nil && c.reader.Enter() {
-		c.group.MarkDone()
-		c.reader.Leave()
-	}
-	return context.Cause(ctx)
-}
-
-// checkContext returns an error that names op if ctx has ended. It marks no records as done.
+// checkContext returns an error that names op if ctx has ended.
 func (c *Consumer) checkContext(ctx context.Context, op string) error {
 	switch {
 	case ctx.Err() == nil:
@@ -75,7 +68,7 @@ func (c *Consumer) enterUntil(ctx context.Context, offsets map[TopicPartition]in
 // takeReader acquires the reader for one loop or Poll, and joins the group if necessary.
 func (c *Consumer) takeReader(ctx context.Context, mode readMode) (leave func(), err error) {
 	g := c.group
-	err = c.checkReadContext(ctx)
+	err = context.Cause(ctx)
 	switch {
 	case err != nil:
 	case c.shares():
@@ -116,9 +109,11 @@ func (c *Consumer) requested() {
 	}
 }
 
-// next marks the delivered records as done, and returns the next batch for a loop.
+// next marks the delivered records as done unless ctx has ended, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
-	c.requested()
+	if ctx.Err() == nil {
+		c.requested()
+	}
 	rd, failed, err := c.reader.Next(ctx, wait)
 	return rd, failed, c.namingOpenTransaction(ctx, err)
 }

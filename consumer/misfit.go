@@ -77,7 +77,7 @@ func (c *Consumer) yieldShared(ctx context.Context, offer func(Record) (more boo
 			l.keep(d, misfit)
 		case !more:
 			return nil
-		default:
+		case ctx.Err() == nil: // otherwise the end of the loop releases it
 			d.Accept()
 		}
 	}

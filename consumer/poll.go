@@ -13,7 +13,7 @@ import (
 // other partitions.
 //
 // With [UntilEnd], Poll returns io.EOF at the end. In a group, each call marks the records of the previous call as
-// processed. To collect larger batches, use [Consumer.RunBatches].
+// processed, unless ctx is already done. To collect larger batches, use [Consumer.RunBatches].
 func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords

@@ -14,8 +14,9 @@ import (
 // An error for one partition is yielded with a [Record] that identifies the partition. If the loop continues, it gets
 // the records of the other partitions; see [FailFast].
 //
-// With [ShareGroup], a record is accepted when the loop requests the next one. If you break out of the loop, the
-// current record is released, so it is delivered again.
+// In a group, a record is done when the loop requests the next one, unless ctx is done by then. With [ShareGroup], a
+// record that is done is accepted. If you break out of the loop or ctx is done, the current record is released, so it
+// is delivered again.
 //
 // You may break out of the loop. The next loop, [Consumer.Batches] or [Consumer.Poll] continues after the last record
 // that was yielded.
@@ -75,7 +76,7 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 			if !yield(r, c.partitionError(failed)) || c.cfg.FailFast {
 				return
 			}
-		case !c.yieldBatch(rd, yield):
+		case !c.yieldBatch(ctx, rd, yield):
 			return
 		}
 	}
@@ -83,8 +84,10 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 
 // yieldBatch delivers the rest of a batch. It returns false if the application has left the loop. It stops early, with
 // true, after a seek, pause or cancellation.
-func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool) bool {
+func (c *Consumer) yieldBatch(ctx context.Context, rd *fetch.Reading, yield func(Record, error) bool) bool {
 	out := templateOf(rd, c.delivering(rd, fetch.HoldLast))
+	// Stopped learns of a cancellation a moment too late for a group, where taking a record finishes the previous one.
+	checksCtx := rd.Holds == fetch.HoldLast && ctx.Done() != nil
 	for crosses := rd.CrossesEnd(); !(crosses && c.reader.AtEnd(rd)) && rd.Take(); {
 		out.Key, out.Value = rd.It.KeyValue()
 		out.Timestamp, out.Headers = out.rest(&rd.It)
@@ -95,7 +98,7 @@ func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool)
 		} else if !yield(c.intercept(out.Record), nil) {
 			return false
 		}
-		if c.reader.Stopped(rd) {
+		if c.reader.Stopped(rd) || (checksCtx && ctx.Err() != nil) {
 			return true
 		}
 	}

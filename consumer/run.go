@@ -66,7 +66,7 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 // applyRunOptions also fails if ctx has ended, unless that is a graceful stop.
 func (c *Consumer) applyRunOptions(ctx context.Context, o *RunOptions, opts []RunOption) error {
 	invalid := o.apply(opts)
-	if ended := c.checkReadContext(ctx); ended != nil && !o.graceful {
+	if ended := context.Cause(ctx); ended != nil && !o.graceful {
 		return ended
 	}
 	return invalid

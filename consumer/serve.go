@@ -21,6 +21,8 @@ type servedPartition interface {
 	loop(ctx context.Context, yield func(Record, error) bool)
 	// markDone finishes the handler's record.
 	markDone()
+	// isStopping reports whether Serve is about to return.
+	isStopping() bool
 }
 
 // TopicPartition returns the partition. Any goroutine may call it.
@@ -35,18 +37,22 @@ func (cl *Claim) Ending() context.Context { return cl.claim.Ending }
 // partition or has lost it, and when ctx is done. After an error the loop may continue.
 //
 // A record counts as processed when the loop requests the next one. If you break out of the loop and the handler
-// returns nil, the current record counts as processed too. But if you break out after ctx, the handler's ctx or the
-// context from [Claim.Ending] is done, the current record is delivered again. In that case, call [Claim.Commit] if you
-// have processed it.
+// returns nil, the current record counts as processed too. But once ctx or the handler's ctx is done, the current
+// record is delivered again. So it is if you break out after the context from [Claim.Ending] is done. In those cases,
+// call [Claim.Commit] if you have processed the record.
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) { cl.p.loop(ctx, yield) }
 }
 
 // Commit marks the last record that was yielded as processed, and commits the processed records of this partition. It
-// waits and retries as [Consumer.Commit] does. If the member no longer owns the partition, the error says why.
+// treats ctx as [Consumer.Commit] does, and ends the automatic commits in the same way, but only for this topic. If the
+// member no longer owns the partition, the error says why.
 func (cl *Claim) Commit(ctx context.Context) error {
+	if err := cl.c.checkContext(ctx, "commit"); err != nil {
+		return err
+	}
 	cl.p.markDone()
-	offset, err := cl.claim.DoneOffset()
+	offset, err := cl.claim.RequestedOffset(cl.p.isStopping())
 	if err != nil || offset.At < 0 {
 		return err
 	}
@@ -71,7 +77,7 @@ func (cl *Claim) Commit(ctx context.Context) error {
 // that error. If it returns nil, the member stops reading the partition, logs a warning, and reports the problem in
 // [Consumer.Health]. Serve also returns for the same reasons as [Consumer.Run].
 func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Claim) error) error {
-	if err := c.checkReadContext(ctx); err != nil {
+	if err := context.Cause(ctx); err != nil {
 		return err
 	}
 	if handle == nil {

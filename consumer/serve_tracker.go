@@ -95,7 +95,7 @@ type serveTracker struct {
 	handling       context.Context // passed to the handler; ends with the claim, or with Serve
 	cancelHandling context.CancelCauseFunc
 	more           chan struct{} // capacity 1: wakes the handler
-	interrupted    bool          // the handler has left a loop whose ctx had ended; only its goroutine uses this
+	interrupted    bool          // a loop has ended with its ctx, and a record in hand; only its goroutine uses this
 
 	id       string // of the handler's goroutine
 	began    bool   // the handler has requested a record
@@ -239,8 +239,14 @@ func (t *serveTracker) streakContinues(ctx context.Context) bool {
 		return false
 	}
 	// These contexts end without the pump's mutex. Each other reason to stop cuts the streak.
-	ended := ctx.Err() != nil || t.s.live.Err() != nil || t.Ownership.Err() != nil
+	ended := t.isCanceled(ctx) || t.s.live.Err() != nil || t.Ownership.Err() != nil
 	return !ended && t.streak.Next()
+}
+
+// isCanceled reports whether a cancellation may have interrupted the work on the handler's record. That work can use
+// the ctx of Serve, or the handler's, which ends a moment after it.
+func (t *serveTracker) isCanceled(ctx context.Context) bool {
+	return ctx.Err() != nil || t.s.ctx.Err() != nil
 }
 
 // next finishes the handler's record, and waits for the next record or error. ok is false when the loop must end.
@@ -248,6 +254,10 @@ func (t *serveTracker) next(ctx context.Context) (r Record, ok bool, err error) 
 	s := t.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if t.hasRecord() && t.isCanceled(ctx) {
+		t.interrupted = true
+		return r, false, nil
+	}
 	t.finishRecord()
 	if !t.began {
 		t.began = true
@@ -303,6 +313,9 @@ func (t *serveTracker) markDone() {
 	defer t.lock()()
 	t.finishRecord()
 }
+
+// isStopping implements servedPartition.
+func (t *serveTracker) isStopping() bool { return t.s.live.Err() != nil || t.s.ctx.Err() != nil }
 
 // finishRecord marks the handler's record as done.
 func (t *serveTracker) finishRecord() {

@@ -75,7 +75,7 @@ func (s *tableSource) Read(ctx context.Context) {
 	for {
 		rd, failed, err := s.c.reader.Next(ctx, s.window.empty()) // no record waits for others to arrive
 		if rd != nil {
-			s.c.yieldBatch(rd, take)
+			s.c.yieldBatch(ctx, rd, take)
 			continue
 		}
 		s.flush(ctx)

@@ -53,7 +53,8 @@ func (j job) run(ctx context.Context) error {
 	}
 	c, err := consumer.New(cl, consumer.Group(j.Group), consumer.Topics(j.In),
 		consumer.SessionTimeout(10*time.Second), consumer.HeartbeatInterval(200*time.Millisecond),
-		consumer.InstanceID(j.Name), consumer.GroupProtocol("classic"))
+		consumer.InstanceID(j.Name), consumer.GroupProtocol("classic"),
+		consumer.ManualCommit()) // for atLeastOnce, which collects records; transactions ignore it
 	if err != nil {
 		return err
 	}

@@ -115,6 +115,7 @@ func (cl *Claim) forgetRecords() {
 	cl.inherited = nil
 	if cl.limit == nil { // otherwise the final commit still has to go up to that
 		cl.commits().ForgetConfirmed()
+		cl.commits().ForgetRequested()
 	}
 }
 

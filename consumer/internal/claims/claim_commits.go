@@ -25,7 +25,7 @@ func (cl *Claim) read() position {
 
 func (cl *Claim) progress() commits.Progress {
 	done := cl.done()
-	now := commits.Progress{Done: done, DoneOrConfirmed: done, Read: cl.limited(cl.read()), ByHand: cl.Group.byHand[cl.Topic]}
+	now := commits.Progress{Done: done, DoneOrConfirmed: done, Read: cl.limited(cl.read()), ByHand: cl.Group.commitsByHand(cl.Topic)}
 	if t, running := cl.tracker.(Unordered); running && cl.limit == nil && cl.commits().Confirmed().Offset >= 0 {
 		now.DoneOrConfirmed = t.Confirmed()
 	}

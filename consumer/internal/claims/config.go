@@ -30,6 +30,8 @@ type Config struct {
 	From, Start where
 	// FromIsDefault means that the program has not chosen to read old records, so those are worth a warning.
 	FromIsDefault bool
+	// AutoCommitIsChosen means that the program has set AutoCommit itself, so a loop's Commit leaves it on.
+	AutoCommitIsChosen bool
 	// KeepOffsets is the retention of the offsets after the consumer has given their partitions up, or zero.
 	KeepOffsets time.Duration
 

@@ -106,6 +106,8 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 			"group", g.Config.ID, "partitions", topics.Format(lost), "cause", cause)
 	}
 	if f := g.Config.OnLost; f != nil && len(lost) > 0 {
+		g.givingUp.Add(1)
+		defer g.givingUp.Add(-1)
 		callBack(&g.Config, "OnLost", func() { f(g.ctx, lost, cause) })
 	}
 }
@@ -153,6 +155,8 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 		g.Config.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.Config.ID, "partitions", topics.Format(parts))
 	}
 	if f := g.Config.OnRevoked; f != nil && len(parts) > 0 {
+		g.givingUp.Add(1)
+		defer g.givingUp.Add(-1)
 		callBack(&g.Config, "OnRevoked", func() { f(g.ctx, parts) })
 	}
 }

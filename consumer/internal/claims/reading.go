@@ -21,8 +21,15 @@ func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *TopicGener
 		batch.Keep()
 	}
 
+	endsAutomatic := false
+	defer func() { // after the unlock, because the logger may block
+		if endsAutomatic {
+			g.warnOfLoopCommit()
+		}
+	}()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	endsAutomatic = !keep && g.loop.Read()
 	if n := len(g.delivered); !keep && (n == 0 || g.delivered[n-1] != batch.Cell) {
 		g.delivered = append(g.delivered, batch.Cell)
 	}
@@ -49,11 +56,7 @@ func (g *Group) MarkDoneAndRejoin() {
 		g.SetReadErr(nil)
 		g.current().Resume()
 	}
-	g.MarkDone()
-}
 
-// MarkDone marks all delivered records as done. The caller has the reader.
-func (g *Group) MarkDone() {
 	g.Tick()
 	if g.Config.AutoCommit && g.anyMissed.Load() {
 		g.mu.Lock()

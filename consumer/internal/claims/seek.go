@@ -132,7 +132,7 @@ func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
 	if by := g.committer.get(); (!g.Config.AutoCommit && by != bySender) || by == byTransactions {
 		return nil
 	}
-	claims = slices.DeleteFunc(slices.Clone(claims), func(cl *Claim) bool { return g.byHand[cl.Topic] })
+	claims = slices.DeleteFunc(slices.Clone(claims), func(cl *Claim) bool { return g.commitsByHand(cl.Topic) })
 
 	open := map[TopicPartition]int64{}
 	for _, cl := range claims {

@@ -36,7 +36,8 @@ const (
 	Rest Reason = "rest"
 
 	// Final is the last commit before a partition is given up, and when Run or Serve returns. It has the offset of
-	// Automatic, or without automatic commits that of Rest. There is none while transactions commit the offsets.
+	// Automatic, or without automatic commits that of Rest. If a loop has ended them, it repeats the loop's last Commit,
+	// unless that has succeeded. There is none while transactions commit the offsets.
 	Final Reason = "final"
 
 	// Repeat is the offset that the broker already holds, with its metadata. It is committed when the partition starts,
@@ -112,7 +113,11 @@ func (p *Partition) Automatic(now Progress) Commit {
 	if to.Offset < 0 && now.List == nil && !aside.IsTransactional(p.list) {
 		to = p.committed
 	}
-	return p.moveTo(Automatic, now.listed(to), p.replays || now.Read.Offset < p.committed.Offset)
+	return p.moveTo(Automatic, now.listed(to), p.mayGoBack(now))
+}
+
+func (p *Partition) mayGoBack(now Progress) bool {
+	return p.replays || now.Read.Offset < p.committed.Offset
 }
 
 // Rest returns that commit.
@@ -123,8 +128,12 @@ func (p *Partition) Rest(now Progress) Commit {
 // Final returns that commit.
 func (p *Partition) Final(now Progress) Commit {
 	c := p.Rest(now)
-	if p.settings.AutoCommit && !now.ByHand {
+	switch {
+	case !p.settings.AutoCommit:
+	case !now.ByHand:
 		c = p.Automatic(now)
+	case p.requested != nil && p.requested.Offset <= now.Done.Offset: // an offset reset can have moved Done back
+		c = p.moveTo(Final, now.listed(*p.requested), p.mayGoBack(now))
 	}
 	if c.Reason != None {
 		c.Reason = Final

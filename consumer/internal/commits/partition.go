@@ -53,6 +53,8 @@ type stored struct {
 	replacedBy wire.UUID
 	// ofTransaction is the last committed offset, if a transaction has committed it.
 	ofTransaction *Offset
+	// requested is the position of the application's last Commit until the broker has accepted it, or nil.
+	requested *Position
 
 	doubts  doubts
 	refusal refusal
@@ -109,6 +111,12 @@ func (p *Partition) SoughtBack() { p.replays = true }
 // Queued is called before a commit is queued, so that no repeat of an older offset follows it.
 func (p *Partition) Queued() { p.active = true }
 
+// Requested takes the position that the application's Commit is about to send. Final repeats it if that fails.
+func (p *Partition) Requested(at Position) { p.requested = &at }
+
+// ForgetRequested is called after a seek.
+func (p *Partition) ForgetRequested() { p.requested = nil }
+
 // Stored takes an offset that the broker has accepted. progress is only called after a seek.
 func (p *Partition) Stored(o Offset, progress func() Progress) {
 	p.committed, p.list = PositionOf(o), listOf(o)
@@ -116,14 +124,18 @@ func (p *Partition) Stored(o Offset, progress func() Progress) {
 	if p.ofTransaction != nil && p.ofTransaction.At != o.At {
 		p.ofTransaction = nil
 	}
+	if p.requested != nil && p.requested.Offset <= o.At {
+		p.requested = nil
+	}
 	if p.replays { // this may be a commit from before the seek
 		now := progress()
 		p.replays = o.At > max(now.Done.Offset, p.confirmedUpTo(now).Offset)
 	}
 }
 
-// Chosen follows Stored if the application has chosen the offset. An earlier seek then moves it back no more.
-func (p *Partition) Chosen() { p.replays = false }
+// Chosen follows Stored if the application has chosen the offset. An earlier seek then moves it back no more,
+// and an earlier Commit is not repeated.
+func (p *Partition) Chosen() { p.replays, p.requested = false, nil }
 
 // Responded takes the outcome of a commit. refused is its error if that will not pass by itself, and otherwise nil.
 func (p *Partition) Responded(now time.Time, refused error, isRepeat bool) {

@@ -63,6 +63,12 @@ func (p *player) command(t *testing.T, words []string) string {
 		p.progress.Done, p.progress.DoneOrConfirmed = at, at
 	case "confirm":
 		p.Confirm(at)
+	case "by-hand":
+		p.progress.ByHand = true
+	case "requested":
+		p.Requested(at)
+	case "chosen":
+		p.Chosen()
 	case "stored":
 		p.Stored(OffsetOf(at), func() Progress { return p.progress })
 	case "no-response":
