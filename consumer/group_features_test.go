@@ -125,7 +125,7 @@ func TestErrorOfServesHandlerEndsServe(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		bad := errors.New("bad")
-		a := fl.member()
+		a := fl.member(consumer.AutoCommit(5 * time.Second)) // the handler commits only once
 		var ended atomic.Int64
 		err := a.Serve(context.Background(), func(ctx context.Context, claim *consumer.Claim) error {
 			defer ended.Add(1)

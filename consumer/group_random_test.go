@@ -91,6 +91,7 @@ func readRound(t *testing.T, rnd *rand.Rand, ctx context.Context, a *consumer.Co
 				time.Sleep(wait)
 				note(r)
 			}
+			_ = claim.Commit(context.WithoutCancel(ctx)) // it has finished its last record despite the cancellation
 			return nil
 		}))
 	}
@@ -145,6 +146,7 @@ func TestRandomFleetProcessesEverythingOnce(t *testing.T) {
 					if mode == "poll" { // Close cannot know whether what Poll returned is done
 						cancel()
 						group.Wait()
+						_ = c.Commit(context.Background()) // a failure would show as a repeat
 					}
 					require.NoError(t, c.Shutdown(context.Background()))
 					group.Wait()

@@ -83,7 +83,8 @@ func TestCallbacksThatEndTheirGoroutineHarmNothing(t *testing.T) {
 		}
 		a := fl.member(consumer.OnAssigned(reported("assigned")), consumer.OnRevoked(reported("revoked")), consumer.OnEvent(func(consumer.Event) { gone("event") }),
 			consumer.OnLost(func(context.Context, []consumer.TopicPartition, error) { gone("lost") }),
-			consumer.OnStall(func(consumer.Stall) { gone("stall") }), consumer.MaxPollInterval(time.Minute), consumer.StallPolicy(consumer.StallWarn))
+			consumer.OnStall(func(consumer.Stall) { gone("stall") }), consumer.MaxPollInterval(time.Minute), consumer.StallPolicy(consumer.StallWarn),
+			consumer.AutoCommit(5*time.Second))
 		require.Equal(t, []int64{0, 1, 2}, fl.poll(a, 3))
 		a.CommitAsync(func(error) { gone("commit") })
 		time.Sleep(2 * time.Minute)

@@ -71,6 +71,8 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 			consumer.From(want.From)(&want)
 		case "heartbeat.interval.ms":
 			consumer.HeartbeatInterval(want.Group.HeartbeatInterval)(&want)
+		case "enable.auto.commit", "auto.commit.interval.ms":
+			consumer.AutoCommit(want.Group.AutoCommitInterval)(&want)
 		case "fetch.max.bytes":
 			consumer.MaxBytes(want.MaxBytes)(&want)
 		case "max.partition.fetch.bytes":
@@ -102,11 +104,12 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 	consumer.Isolation(consumer.ReadCommitted)(&want)
 	want.From = consumer.ByDuration(90 * time.Minute)
 	want.APITimeout, want.MaxDecompressed = 12*time.Millisecond, 13
+	consumer.AutoCommit(60 * time.Millisecond)(&want)
 	want.Group.ID, want.Group.AutoCommit, want.Group.Protocol, want.Group.Assignors = "g", false, "consumer", []string{"sticky", "range"}
 	g := &want.Group
 	g.InstanceID, g.RemoteAssignor, g.SessionTimeout = "i", "uniform", 9*time.Second
 	consumer.HeartbeatInterval(700 * time.Millisecond)(&want)
-	g.MaxPollInterval, g.AutoCommitInterval, want.ExcludeInternal = 80*time.Second, 60*time.Millisecond, false
+	g.MaxPollInterval, want.ExcludeInternal = 80*time.Second, false
 	require.Equal(t, want, c)
 	consumer.Topics("orders")(&c)
 	require.NoError(t, c.Validate())

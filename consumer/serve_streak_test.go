@@ -37,7 +37,7 @@ func TestWhatHappensInAStreakOfServeCountsFromTheNextRecordOn(t *testing.T) {
 			assert.NoError(t, s.c.Seek(s.claim.TopicPartition(), consumer.AtOffset(turn+300)))
 		}, turn + 300, end},
 		"PauseAll": {func(_ *testing.T, s scene) { s.c.PauseAll() }, -1, turn + 1},
-		"cancel":   {func(_ *testing.T, s scene) { s.cancel() }, -1, turn + 1},
+		"cancel":   {func(_ *testing.T, s scene) { s.cancel() }, -1, turn},
 		"Close": {func(_ *testing.T, s scene) {
 			go func() { _ = s.c.Close() }()
 			<-s.claim.Ending().Done()
@@ -45,7 +45,8 @@ func TestWhatHappensInAStreakOfServeCountsFromTheNextRecordOn(t *testing.T) {
 		}, -1, turn + 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withRecords(t, end, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
+			withRecords(t, end, func(t *testing.T, fl *fleet, _ *consumer.Consumer) {
+				c := fl.member(consumer.AutoCommit(5 * time.Second)) // so that a Commit leaves them on
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				previous, next := int64(-1), int64(-1)
