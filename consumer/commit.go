@@ -39,6 +39,9 @@ func (c *Consumer) Commit(ctx context.Context) error {
 
 // CommitAsync is like [Consumer.Commit], but does not wait. It calls done, which may be nil, with the result. done must
 // not block. If there is nothing to commit, or the consumer has no group, done may run before CommitAsync returns.
+//
+// CommitAsync has no ctx, so it always marks the records as processed. Do not call it if a cancellation has interrupted
+// your work on them.
 func (c *Consumer) CommitAsync(done func(error)) {
 	if done == nil {
 		done = func(error) {}
