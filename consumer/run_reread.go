@@ -13,7 +13,7 @@ import (
 // reread is the state of that, with or without the option.
 type reread struct {
 	since time.Time // when the tracker was made
-	end   int64     // of the inherited list, as of the last status: the group's mutex protects the list itself
+	end   int64     // of the inherited list, as of the last status or arrival: the group's mutex protects the list itself
 }
 
 // leftToReread returns how many offsets of the inherited list are not read yet. With a full buffer it returns zero,
