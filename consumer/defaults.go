@@ -16,9 +16,6 @@ func (c *Config) resolve(of client.Config) {
 	c.replacedIsDefault = c.OnTopicReplaced == 0
 	c.OnTopicReplaced = cmp.Or(c.OnTopicReplaced, c.defaultReplaced())
 
-	if c.ShareGroup != "" { // only the group's config share.isolation.level counts
-		c.Isolation = ReadUncommitted
-	}
 	// Committed records may follow an open transaction. A program that stops at the last stable offset misses them, so
 	// it must have chosen that.
 	c.endIsolation = ReadUncommitted

@@ -325,14 +325,17 @@ func TestALoneBadJobStaysAndIsReported(t *testing.T) {
 		require.NotEmpty(t, own.Metrics().Waits)
 		require.Zero(t, own.Metrics().DeadLetters)
 
-		write(t, cl, "orders", 1, 10)
-		time.Sleep(15 * time.Second)
-		require.EqualValues(t, 1, own.Metrics().DeadLetters)
+		write(t, cl, "orders", 1, 100)
+		time.Sleep(5 * time.Minute)
+		l.once(t, 100)
+		require.Zero(t, own.Metrics().DeadLetters, "the success of other jobs drops none")
+		require.Contains(t, fmt.Sprint(own.Metrics().Waits), "offset 0 ")
+		require.Contains(t, fmt.Sprint(own.Metrics().Waits), "there is no dead-letter topic")
 	})
 }
 
 // The broker delivers only 2,000 records from the first unfinished one on. When those are done, no evidence can come.
-func TestBadJobsDoNotStopAQueueThatWorks(t *testing.T) {
+func TestBadJobsDoNotStopAQueueWithADeadLetterTopic(t *testing.T) {
 	for name, c := range map[string]struct {
 		bad     func(consumer.Record) bool
 		timeout time.Duration
@@ -344,7 +347,8 @@ func TestBadJobsDoNotStopAQueueThatWorks(t *testing.T) {
 		"one that fails after the rest": {func(r consumer.Record) bool { return r.Offset == 3 }, 5 * time.Second, 3, 5999},
 	} {
 		t.Run(name, func(t *testing.T) {
-			share(t, 6000, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+			share(t, 6000, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+				require.NoError(t, k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "dead", Partitions: 1}))
 				var l tally
 				for range c.members {
 					running(t, sharer(t, cl), l.failing(func(r consumer.Record) bool {
@@ -353,7 +357,7 @@ func TestBadJobsDoNotStopAQueueThatWorks(t *testing.T) {
 							time.Sleep(c.timeout)
 						}
 						return c.bad(r)
-					}))
+					}), consumer.DeadLetter("dead"))
 				}
 				time.Sleep(time.Minute)
 				l.once(t, c.good)

@@ -87,6 +87,8 @@ func (core) Letter(r any, topic, group string, attempts int, cause error) produc
 	return letter.Dead(forLetter(r.(*Record)), topic, group, attempts, cause)
 }
 
+func (core) KeepGroupConfigs(cfg any) { cfg.(*Config).keepsGroupConfigs = true }
+
 func (core) MergeRows(cfg, open any) { cfg.(*Config).mergeRows = open }
 
 func (core) AddCounter(cfg any, count func(string, int32, int)) { cfg.(*Config).addCounter(count) }

@@ -48,7 +48,7 @@ func (c *Consumer) interceptAll(list []Record, pinned bool) {
 	// A counter changes no record, but the raw form is still needed. A handler may edit the headers, and its dead
 	// letter must not show that. A retry is counted only if its letter is marked as raw.
 	switch {
-	case c.group == nil: // it writes no letters
+	case c.group == nil && !c.shares(): // it writes no letters
 	case pinned:
 		keepRaw(list)
 	default:

@@ -29,13 +29,13 @@ import (
 // call whose partition this member no longer owns. If handle returns nil after Run's ctx was canceled, the record still
 // counts as done. With [GracePeriod], the running calls get time to finish before their ctx is canceled.
 //
-// With [ShareGroup], returning nil accepts the record, and a [Permanent] error rejects it. After any other error, the
-// member keeps the record and retries it. After as many attempts as the group allows deliveries, Run gives the record
-// up by the rule of [DeadLetter]. If the group has no dead-letter topic, only the success of other records counts, even
-// for a record that cannot be decoded. A record that Run may not give up is released once, so that another member can
-// try it. Run renews the record's lock while handle runs, for at most [MaxPollInterval]. If the lock is lost, the ctx
-// of handle is canceled with ErrLost. In a share group, Run returns an error if you pass Attempts or DeadLetter; set
-// the corresponding group configs on the brokers instead.
+// With [ShareGroup], returning nil accepts the record. After an error, the member keeps the record and retries it.
+// After as many attempts as the group allows deliveries, the record goes to the topic of [DeadLetter], or else to the
+// group's own dead-letter topic, by the rule of DeadLetter. Without either topic, Run drops a record only for a
+// [Permanent] error, and keeps retrying all others, even one that cannot be decoded. Such a record is released once, so
+// that another member can try it. Run renews the record's lock while handle runs, for at most [MaxPollInterval]. If the
+// lock is lost, the ctx of handle is canceled with ErrLost. In a share group, Run returns an error if you pass Attempts;
+// set the group's config share.delivery.count.limit instead.
 //
 // Run returns in these cases:
 //   - ctx is done, or the consumer is closed (ErrClosed).

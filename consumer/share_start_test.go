@@ -82,11 +82,11 @@ func TestAShareGroupThatReturnsKeepsItsOffsetsAndReadsANewTopic(t *testing.T) {
 	}, fakebroker.Topic("refunds", 1))
 }
 
-func TestARunningShareGroupSaysThatItSkipsANewTopic(t *testing.T) {
+func TestAnOlderShareGroupSaysThatItSkipsANewTopic(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "refunds", 0, 100)
 		var l tally
-		running(t, sharer(t, fl.cl), l.handle)
+		running(t, sharer(t, fl.cl, consumer.From(consumer.Latest)), l.handle) // it leaves the config unset
 		time.Sleep(10 * time.Second)
 		cl, log := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
@@ -147,5 +147,19 @@ func TestAShareMemberClosesWhileItWaitsToStart(t *testing.T) {
 		time.AfterFunc(time.Second, func() { closed <- c.Close() })
 		require.ErrorIs(t, c.Run(within(t, 2*time.Second), failAll), consumer.ErrClosed)
 		require.NoError(t, <-closed)
+	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}
+
+func TestAShareGroupGetsAllJobsOfATopicThatIsCreatedLater(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, err := consumer.New(fl.cl, consumer.ShareGroup("billing"), consumer.Topics("orders", "jobs"))
+		require.NoError(t, err)
+		var l tally
+		running(t, c, l.handle)
+		time.Sleep(time.Minute)
+		require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "jobs", Partitions: 2}))
+		write(t, fl.cl, "jobs", 0, 10)
+		time.Sleep(time.Minute)
+		l.once(t, 10)
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
 }

@@ -221,7 +221,6 @@ func TestShareGroupRefusesWhatItHasNoUseFor(t *testing.T) {
 		require.Regexp(t, key+".*cannot be combined with ShareGroup: .", err)
 	}
 	require.ErrorIs(t, c.Commit(t.Context()), consumer.ErrSharing)
-	require.ErrorContains(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { return nil }, consumer.DeadLetter("dead")), "errors.deadletterqueue.topic.name")
 }
 
 // The group sends an assignment only once, unless the heartbeat repeats the subscription.

@@ -190,7 +190,8 @@ func TestWhichJobsAreNotWrittenBack(t *testing.T) {
 			require.NoError(t, err)
 			fl.put(jobs...)
 		}, "the topic is compacted"},
-		"a transaction": {func(t *testing.T, fl *fleet) {
+		"a transaction that may be aborted": {func(t *testing.T, fl *fleet) {
+			configure(t, fl.cl, "share.isolation.level", "read_uncommitted")
 			require.NoError(t, fl.begin("shop", jobs...).Commit(t.Context()))
 		}, "its transaction"},
 		"no right to write": {func(_ *testing.T, fl *fleet) {
@@ -216,6 +217,46 @@ func TestWhichJobsAreNotWrittenBack(t *testing.T) {
 					require.Len(t, log.Lines("drops a record", offset, c.reason), 1)
 				}
 			})
+		})
+	}
+}
+
+func TestDeploysDropNoCommittedJobOfATransaction(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		configure(t, fl.cl, "share.delivery.count.limit", "2")
+		require.NoError(t, fl.begin("shop", row("a", "aborted")).Abort(t.Context()))
+		require.NoError(t, fl.begin("shop", row("b", "1"), row("c", "2")).Commit(t.Context()))
+		stopTwice(t, fl.cl)
+		require.Zero(t, fl.cl.Metrics().DeadLetters)
+		require.ElementsMatch(t, []string{"1", "2"}, drained(t, sharer(t, fl.cl)))
+	})
+}
+
+// A copy is not transactional, so it would turn an aborted job into a committed one.
+func TestAnAbortedJobIsNotWrittenBackAfterAChangeOfTheIsolation(t *testing.T) {
+	for _, levels := range [][2]string{{"read_uncommitted", "read_committed"}, {"read_committed", "read_uncommitted"}} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			configure(t, fl.cl, "share.delivery.count.limit", "2")
+			configure(t, fl.cl, "share.isolation.level", levels[0])
+			c := sharer(t, fl.cl)
+			ctx, deliveries := within(t, time.Minute), 0
+			_, _ = c.PollDeliveries(within(t, 10*time.Second), 1)
+			if levels[0] == "read_committed" {
+				configure(t, fl.cl, "share.isolation.level", levels[1])
+			}
+			require.NoError(t, fl.begin("shop", row("a", "aborted")).Abort(t.Context()))
+			for d, err := range c.Deliveries(ctx) {
+				require.NoError(t, err)
+				deliveries++
+				if d.Count == 2 {
+					break
+				}
+				d.Release()
+			}
+			configure(t, fl.cl, "share.isolation.level", levels[1])
+			require.NoError(t, c.Close())
+			require.Equal(t, 2, deliveries)
+			require.Empty(t, drained(t, fl.member(quiet)), levels)
 		})
 	}
 }

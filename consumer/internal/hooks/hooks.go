@@ -25,6 +25,7 @@ type Core interface {
 	Claim(of any) *claims.Claim // of is a *consumer.Claim
 	ReadLater(c, r any, after time.Duration) bool
 	Letter(r any, topic, group string, attempts int, cause error) producer.Record
+	KeepGroupConfigs(cfg any)
 	MergeRows(cfg, open any) // cfg is a *consumer.Config; see NewMergedTable
 
 	AddCounter(cfg any, count func(topic string, partition int32, records int)) // see Count

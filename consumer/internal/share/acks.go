@@ -42,11 +42,18 @@ const maxRefused = 1000
 
 // Acknowledge queues the acknowledgement of a record. Any goroutine may call it.
 func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
-	c, now := l.Item.part.s.c, time.Now()
 	if kind == machine.Accept {
-		c.cfg.Accepted()
+		l.Item.part.s.c.cfg.Accepted()
 	}
+	queueAcknowledgement(l, kind)
+}
 
+// Moved accepts a record that is in the dead-letter topic of Run, which is no success of the handler. If the record
+// were rejected, the brokers might write a second dead letter.
+func Moved(l *Acquisition) { queueAcknowledgement(l, machine.Accept) }
+
+func queueAcknowledgement(l *Acquisition, kind machine.AnswerKind) {
+	c, now := l.Item.part.s.c, time.Now()
 	c.mu.Lock()
 	defer c.unlock()
 	if kind == machine.Renew {
@@ -54,9 +61,6 @@ func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
 		l.Item.renewedAfter = now.Sub(l.Item.since)
 	} else {
 		c.pace.Finished(now)
-	}
-	if kind == machine.Accept {
-		l.Item.part.newestAccepted = max(l.Item.part.newestAccepted, l.Offset)
 	}
 	if kind == machine.Accept && l.Item.reader.Calls == nil {
 		c.longest = max(c.longest, now.Sub(l.Item.since))

@@ -19,6 +19,10 @@ type Config struct {
 	Subscribed *atomic.Pointer[topics.Subscription]
 	Earliest   bool // the partitions that the group has never had start at their first record
 
+	ReadCommitted     bool          // the member sets the group's isolation, unless the group has chosen one
+	KeepsGroupConfigs bool          // the member sets no config of the group
+	BlockedAfter      time.Duration // how long an open transaction may block a partition before that is a wait; 0 reports none
+
 	Rack, AcquireMode        string
 	MaxPollRecords           int
 	Grows                    bool // fetches may be larger than MaxPollRecords

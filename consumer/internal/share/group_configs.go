@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -9,48 +10,91 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/configs"
 )
 
-// groupConfigs has the configs of the share group that decide what follows a failure.
+const (
+	isolationKey     = "share.isolation.level"
+	startKey         = "share.auto.offset.reset"
+	deliveryLimitKey = "share.delivery.count.limit"
+	windowKey        = "share.partition.max.record.locks"
+	deadLettersKey   = "errors.deadletterqueue.topic.name"
+
+	readCommitted = "read_committed"
+
+	// configsTimeout limits a lookup by a member that runs.
+	configsTimeout = 5 * time.Second
+)
+
+// groupConfigs has what the member knows of its group's configs. A stored value never changes.
 type groupConfigs struct {
-	deliveryLimit  int  // share.delivery.count.limit
-	window         int  // share.partition.max.record.locks
-	hasDeadLetters bool // errors.deadletterqueue.topic.name is set
+	isolation, start configs.GroupValue
+	deliveryLimit    int
+	window           int   // how many records a partition delivers from its first unfinished one on
+	hasDeadLetters   bool  // the brokers write dead letters
+	unreadable       error // why the brokers have refused the last lookup, or nil
 }
 
 // defaultGroupConfigs are those of Apache Kafka. They stand if the member may not read the group's configs.
 var defaultGroupConfigs = groupConfigs{deliveryLimit: 5, window: 2000}
+
+func (g *groupConfigs) readsCommitted() bool { return g.isolation.Text == readCommitted }
 
 // halfWindow returns half of the records that a broker delivers from the first unfinished one of a partition on. Other
 // members may have had the rest.
 func (c *Consumer) halfWindow() int64 { return int64(c.group.Load().window / 2) }
 
 // groupConfig returns a config of the share group, or "" if it cannot be read.
-func (c *Consumer) groupConfig(key string) string { return c.readGroupConfigs(key)[key] }
-
-// readGroupConfigs returns configs of the share group, or none if they cannot be read.
-func (c *Consumer) readGroupConfigs(keys ...string) map[string]string {
-	ctx, cancel := context.WithTimeout(c.ctx, 5*time.Second)
+func (c *Consumer) groupConfig(key string) string {
+	ctx, cancel := context.WithTimeout(c.ctx, configsTimeout)
 	defer cancel()
-	values, _ := configs.OfGroup(ctx, c.cfg.Client, c.cfg.Group, keys...)
-	return values
+	values, _ := configs.OfGroup(ctx, c.cfg.Client, c.cfg.Group, key)
+	return values[key].Text
 }
 
-// followGroupConfigs looks the configs up now and then.
-func (c *Consumer) followGroupConfigs() {
-	const deliveryLimit, window = "share.delivery.count.limit", "share.partition.max.record.locks"
-	const deadLetters = "errors.deadletterqueue.topic.name"
-	for pause := time.Duration(0); wait.Sleep(c.ctx, pause) == nil; pause = 5 * time.Minute {
-		values := c.readGroupConfigs(deliveryLimit, window, deadLetters)
-		if len(values) == 0 {
-			continue
-		}
-		g := *c.group.Load()
-		if n, err := strconv.Atoi(values[deliveryLimit]); err == nil {
-			g.deliveryLimit = n
-		}
-		if n, err := strconv.Atoi(values[window]); err == nil {
-			g.window = n
-		}
-		g.hasDeadLetters = values[deadLetters] != ""
-		c.group.Store(&g)
+// refreshGroupConfigs looks the configs up. After an error, the last known values stand.
+func (c *Consumer) refreshGroupConfigs(ctx context.Context) error {
+	values, err := configs.OfGroup(ctx, c.cfg.Client, c.cfg.Group,
+		isolationKey, startKey, deliveryLimitKey, windowKey, deadLettersKey)
+	if isTemporary(err) || (err != nil && ctx.Err() != nil) {
+		return err
 	}
+
+	g := *c.group.Load()
+	g.unreadable = err
+	if err == nil {
+		g.isolation, g.start = values[isolationKey], values[startKey]
+		g.hasDeadLetters = values[deadLettersKey].Text != ""
+	}
+	if n, err := strconv.Atoi(values[deliveryLimitKey].Text); err == nil {
+		g.deliveryLimit = n
+	}
+	if n, err := strconv.Atoi(values[windowKey].Text); err == nil {
+		g.window = n
+	}
+	c.group.Store(&g)
+	return err
+}
+
+// followGroupConfigs looks the configs up now and then. The start has done so first.
+func (c *Consumer) followGroupConfigs() {
+	for wait.Sleep(c.ctx, 5*time.Minute) == nil {
+		ctx, cancel := context.WithTimeout(c.ctx, configsTimeout)
+		_ = c.refreshGroupConfigs(ctx)
+		cancel()
+	}
+}
+
+// setGroupConfig sets a config that the group has no value for. of returns the config's field.
+func (c *Consumer) setGroupConfig(ctx context.Context, key, value string, of func(*groupConfigs) *configs.GroupValue) error {
+	g := *c.group.Load()
+	switch {
+	case c.cfg.KeepsGroupConfigs || of(&g).Set:
+		return nil
+	case g.unreadable != nil: // it might overwrite an operator's choice
+		return fmt.Errorf("read %s: %w", key, g.unreadable)
+	}
+	if err := configs.SetForGroup(ctx, c.cfg.Client, c.cfg.Group, key, value); err != nil {
+		return fmt.Errorf("set %s: %w", key, err)
+	}
+	*of(&g) = configs.GroupValue{Text: value, Set: true}
+	c.group.Store(&g)
+	return nil
 }

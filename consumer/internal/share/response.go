@@ -183,7 +183,7 @@ func (s *session) addAcquired(p *partition, r result) {
 	meter := seam.MeterOf(c.cfg.Client)
 	meter.FetchedRecords.Add(int64(len(r.acquisitions)))
 	meter.Topic(p.Topic, c.cfg.Group).FetchedRecords.Add(int64(len(r.acquisitions)))
-	s.empty = 0
+	s.empty, p.deliveredAt = 0, time.Now()
 	c.ready = append(c.ready, r.fetchedSet)
 	c.waiting += len(r.acquisitions)
 	c.watchLocks(r.acquisitions[0].Until.Add(-c.lock / 2))

@@ -50,7 +50,7 @@ type partition struct {
 	sent   []machine.Answer // acknowledgements in the request in flight
 	newest int64            // the highest offset that a reader has taken
 
-	newestAccepted int64 // the highest offset that the application has accepted
+	deliveredAt time.Time // when a fetch last acquired records
 
 	failure error     // of its last fetch
 	failing time.Time // since when its fetches have failed

@@ -44,8 +44,8 @@ func (c *Consumer) Fetched() (list []client.TopicPartition) {
 	return list
 }
 
-// Obstacles returns the partitions that cannot be fetched, and the records that take long. Those that the application
-// renews itself count only if its handler fails.
+// Obstacles returns the partitions that cannot be fetched or are blocked, and the records that take long. Those that the
+// application renews itself count only if its handler fails.
 func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.Obstacle) {
 	inOutage, calls := now.Sub(c.cfg.WaitedUntil()) < progress.ReportAfter, c.calls()
 	top := c.cfg.Client.Topology()
@@ -68,6 +68,8 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 			}
 		}
 	}
+
+	list = append(list, c.blockedPartitions()...)
 
 	reported := map[*partition]bool{}
 	for l := range c.acquisitions {

@@ -81,6 +81,9 @@ func (w *Walk) read(batch []byte) error {
 	if err := s.batches.Open(it, batch, h, s.limits); err != nil {
 		return err
 	}
+	if h.Transactional() {
+		s.c.warnOfIsolation(w.part.TopicPartition)
+	}
 	if !h.Control() {
 		fetch.ReportBatch(s.c.cfg.Client.Config().OnBatch, w.part.TopicPartition, it, len(batch))
 		w.records.Append(w, w.part.TopicPartition, &h, it)

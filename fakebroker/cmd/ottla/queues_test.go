@@ -47,3 +47,24 @@ func TestAQueueFromTheShell(t *testing.T) {
 		require.Contains(t, fails(t, cli.ExitUsage, words(line)...), want)
 	}
 }
+
+func TestConsumeSetsOnlyTheConfigsOfANewShareGroup(t *testing.T) {
+	startBroker(t)
+	file := filepath.Join(t.TempDir(), "file")
+	run := func(line string) string {
+		t.Helper()
+		return succeeds(t, strings.Fields(strings.ReplaceAll(line, "FILE", file))...)
+	}
+	require.NoError(t, os.WriteFile(file, []byte("a\nb\n"), 0o644))
+	run("topics create jobs")
+	run("produce jobs FILE")
+	run("kafka-share-groups --reset-offsets --group old --topic jobs --to-earliest --execute")
+	before := run("groups config old")
+	require.Regexp(t, "share.isolation.level +read_uncommitted", before)
+	run("consume jobs --share-group old -n 1")
+	run("kafka-console-share-consumer --topic jobs --group old --max-messages 1")
+	require.Equal(t, before, run("groups config old"))
+
+	run("consume jobs --share-group new -n 1")
+	require.Regexp(t, "(?s)share.auto.offset.reset +earliest.*share.isolation.level +read_committed", run("groups config new"))
+}

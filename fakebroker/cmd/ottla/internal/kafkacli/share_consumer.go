@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
 )
@@ -91,6 +92,7 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 		timer := time.AfterFunc(quiet, func() { stop(io.EOF) })
 		defer timer.Stop()
 		s.Consumer.From = cmp.Or(s.Consumer.From, consumer.Latest) // as Kafka's tool, it leaves the start to the group's config
+		seam.KeepGroupConfigs(&s.Consumer)
 		n, err := records.ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"),
 			[]string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
 				timer.Reset(quiet)

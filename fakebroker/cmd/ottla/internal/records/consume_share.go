@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
@@ -36,9 +37,12 @@ func (c *ConsumeCmd) checkShare() error {
 func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) error {
 	c.Logger = cli.WarningLogger(std.Err)
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
-		err := c.beforeJoining(ctx, s, c.ShareGroup)
+		isNew, err := c.beforeJoining(ctx, s, c.ShareGroup)
 		if err != nil {
 			return err
+		}
+		if !isNew { // a look at a queue must not change what its service gets
+			seam.KeepGroupConfigs(&s.Consumer)
 		}
 		_, err = ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
 			return cmp.Or(show.record(ctx, &d.Record), show.flush())
