@@ -15,6 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 )
 
 // These tests show on Apache Kafka that a consumer which sets nothing gives no good record up. Short backoffs stand in
@@ -160,5 +162,136 @@ func TestDefaultsWriteBackTheJobsThatAStopWouldDrop(t *testing.T) {
 	require.NotEmpty(t, copies)
 	for _, r := range copies {
 		require.Equal(t, string(r.Key), string(r.Headers.Get("__share.first.offset")))
+	}
+}
+
+// The tenant is down until each of its jobs has had twice its attempts, while all other jobs succeed.
+func TestDefaultsDropNoJobOfATenantThatIsDown(t *testing.T) {
+	s := newChanging(t)
+	jobs := s.topic("jobs", 1)
+	s.write(jobs, 0, 1000)
+	var tenant, others jobStore
+	others.up.Store(true)
+	var retried sync.Map
+	var waiting atomic.Int64
+	c, cl := s.shareMember(jobs)
+	s.run(c, func(ctx context.Context, r consumer.Record) error {
+		if r.Offset%20 != 7 {
+			return others.insert(ctx, r)
+		}
+		if consumer.Attempt(ctx) >= 10 {
+			if _, known := retried.LoadOrStore(r.Offset, true); !known {
+				waiting.Add(1)
+			}
+		}
+		return tenant.insert(ctx, r)
+	}, consumer.RetryBackoff(100*time.Millisecond), consumer.RetryBackoffMax(time.Second))
+	defer c.Close()
+	s.await("further attempts", func() bool { return waiting.Load()+cl.Metrics().DeadLetters >= 50 })
+	require.Zero(t, cl.Metrics().DeadLetters)
+	tenant.up.Store(true)
+	s.await("all jobs", func() bool { return tenant.n.Load() == 50 && others.n.Load() == 950 })
+}
+
+func TestAShareGroupWritesDeadLetters(t *testing.T) {
+	s := newChanging(t)
+	jobs, dead := s.topic("jobs", 1), s.topic("dead", 1)
+	s.write(jobs, 0, 3000) // more than a partition delivers beyond a bad job
+	var store jobStore
+	store.up.Store(true)
+	c, cl := s.shareMember(jobs)
+	s.run(c, func(ctx context.Context, r consumer.Record) error {
+		if r.Offset%1000 == 7 {
+			return errStoreDown
+		}
+		return store.insert(ctx, r)
+	}, consumer.DeadLetter(dead))
+	s.await("all jobs", func() bool { return store.n.Load() == 2997 && cl.Metrics().DeadLetters == 3 })
+	require.NoError(t, c.Close())
+	letters := s.recordsOf(dead)
+	require.Len(t, letters, 3)
+	require.Equal(t, s.name, string(letters[0].Headers.Get(consumer.HeaderDeadGroup)))
+}
+
+// transact writes jobs in one transaction, which it commits or aborts.
+func (s *changing) transact(topic string, n int, commit bool) {
+	session, err := txn.New(s.ctx, s.cl, s.name)
+	require.NoError(s, err)
+	defer session.Close()
+	tx, err := session.Begin(s.ctx)
+	require.NoError(s, err)
+	for i := range n {
+		_, err := tx.Send(s.ctx, producer.Record{Topic: topic, Key: fmt.Append(nil, commit, i)})
+		require.NoError(s, err)
+	}
+	if commit {
+		require.NoError(s, tx.Commit(s.ctx))
+	} else {
+		require.NoError(s, tx.Abort(s.ctx))
+	}
+}
+
+func TestDefaultsSkipAbortedJobsAndReadALaterTopic(t *testing.T) {
+	s := newChanging(t)
+	jobs, later := s.topic("jobs", 1), s.topic("later", 1)
+	s.transact(jobs, 10, false)
+	s.transact(jobs, 1, true)
+	s.write(later, 0, 300)
+	var aborted, committed, ofLater atomic.Int64
+	handle := func(_ context.Context, r consumer.Record) error {
+		switch {
+		case r.Topic == later:
+			ofLater.Add(1)
+		case r.Offset < 10:
+			aborted.Add(1)
+		default:
+			committed.Add(1)
+		}
+		return nil
+	}
+	first, _ := s.shareMember(jobs)
+	s.run(first, handle)
+	defer first.Close()
+	s.await("the committed job", func() bool { return committed.Load() == 1 })
+
+	next, err := consumer.New(s.cl, consumer.ShareGroup(s.name), consumer.Topics(jobs, later))
+	require.NoError(t, err)
+	s.run(next, handle)
+	defer next.Close()
+	s.await("the jobs of the later topic", func() bool { return ofLater.Load() == 300 })
+	require.Zero(t, aborted.Load())
+}
+
+func TestAStopSavesTransactionalJobsInTheirLastDelivery(t *testing.T) {
+	for name, toDeadLetter := range map[string]bool{"written back": false, "dead letters": true} {
+		t.Run(name, func(t *testing.T) {
+			s := newChanging(t)
+			jobs, dead := s.topic("jobs", 1), s.topic("dead", 1)
+			_, err := s.admin.AlterConfigs(s.ctx,
+				admin.ConfigChange{Resource: admin.GroupConfigs(s.name), Name: "share.delivery.count.limit", Value: "2"})
+			require.NoError(t, err)
+			s.transact(jobs, 1, true)
+			var option consumer.RunOption
+			if toDeadLetter {
+				option = consumer.DeadLetter(dead)
+			}
+			for range 2 {
+				var called atomic.Bool
+				c, _ := s.shareMember(jobs)
+				s.run(c, func(context.Context, consumer.Record) error {
+					called.Store(true)
+					return consumer.Unavailable(errStoreDown)
+				}, option)
+				s.await("a call", called.Load)
+				require.NoError(t, c.Close())
+			}
+
+			if toDeadLetter {
+				require.Len(t, s.recordsOf(dead), 1)
+				require.Len(t, s.recordsOf(jobs), 1)
+				return
+			}
+			s.drainQueue(jobs, 1, 1)
+		})
 	}
 }
