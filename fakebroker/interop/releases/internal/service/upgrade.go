@@ -75,8 +75,14 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 	if p.is("share") && p.schemas != nil {
 		needEvidence += p.undecodable()
 	}
-	if !slices.Contains(set, "DeadLettersPerMinute") && needEvidence > len(p.items)/12 {
-		list = with(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0))
+	hasLimit := slices.Contains(set, "DeadLettersPerMinute")
+	if !hasLimit && needEvidence > len(p.items)/12 {
+		list, hasLimit = with(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0)), true
+	}
+
+	hasBadJobs := p.is("share") && needEvidence > 0
+	if hasBadJobs && !hasLimit {
+		list = step(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
 	}
 
 	keepsOrder := p.is("RunBatches") && !slices.Contains(set, "Concurrency") && !slices.Contains(set, "RetryTopic")

@@ -163,7 +163,7 @@ func (f *fixture) readOutput() {
 		topics = f.topics
 	case f.pipes():
 		topics = []string{outputTopic, deadLetterTopic}
-	case f.is("Run", "RunBatches"):
+	case f.is("Run", "RunBatches", "share"):
 		topics = []string{deadLetterTopic}
 	default:
 		return
