@@ -10,7 +10,7 @@ import (
 // intercept passes a record through the interceptors. They get a pointer to a copy, so that records of loops without
 // interceptors need not be on the heap.
 func (c *Consumer) intercept(r Record) Record {
-	if c.group != nil { // it may become a letter, which has the record as it was
+	if c.mayWriteLetters() { // a letter has the record as it was
 		r.raw = new(forLetter(&r))
 		r.raw.Raw, r.Headers = true, slices.Clone(r.Headers)
 	}
@@ -23,6 +23,9 @@ func (c *Consumer) intercept(r Record) Record {
 	defer c.intercepting.Unlock()
 	return intercepted(c.cfg.Interceptors, r)
 }
+
+// mayWriteLetters reports whether a record may become a dead letter or a retry record.
+func (c *Consumer) mayWriteLetters() bool { return c.group != nil || c.shares() }
 
 func intercepted(interceptors []Interceptor, r Record) Record {
 	p := &r
@@ -48,7 +51,7 @@ func (c *Consumer) interceptAll(list []Record, pinned bool) {
 	// A counter changes no record, but the raw form is still needed. A handler may edit the headers, and its dead
 	// letter must not show that. A retry is counted only if its letter is marked as raw.
 	switch {
-	case c.group == nil && !c.shares(): // it writes no letters
+	case !c.mayWriteLetters():
 	case pinned:
 		keepRaw(list)
 	default:

@@ -82,6 +82,18 @@ func TestTheDeadLettersOfAShareGroup(t *testing.T) {
 	}, deadJobs)
 }
 
+func TestTheDeadLetterOfAJobHasNoChangeOfAnInterceptor(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.put(row("k", "encrypted"))
+		decrypt := consumer.Intercept(func(r *consumer.Record) { r.Value = []byte("secret") })
+		running(t, sharer(t, fl.cl, decrypt), failAll, toDeadJobs)
+		time.Sleep(20 * time.Second)
+		dead := fl.all("dead")
+		require.Len(t, dead, 1)
+		require.Equal(t, "encrypted", string(dead[0].Value))
+	}, deadJobs)
+}
+
 func TestAnOutageMakesFewDeadLettersInAShareGroup(t *testing.T) {
 	for name, c := range map[string]struct {
 		deliveries string

@@ -91,7 +91,8 @@ func (c *Consumer) quietPartitions(since time.Time) map[client.TopicPartition]in
 		for _, p := range s.parts {
 			_, known := c.blocked[p.TopicPartition]
 			awaited := c.idle > 0 || known // a busy member fetches nothing, so all its partitions are quiet
-			if awaited && p.wanted && p.failure == nil && p.deliveredAt.Before(since) {
+			fetchable := p.wanted && p.failure == nil
+			if awaited && fetchable && p.deliveredAt.Before(since) {
 				quiet[p.TopicPartition] = offsets.Latest
 			}
 		}
