@@ -88,7 +88,7 @@ func (b *bench) checkReports(want reports) {
 	}
 	assert.Equal(b.t, want, byTopic, "the counters by topic")
 
-	if b.shares { // the last delivery has EventFailed too, and only the broker writes dead letters
+	if b.shares && b.deadLetter == "" { // a rejected job has EventFailed too, and no dead letter
 		want = reports{retries: want.retries + want.deadLetters}
 	}
 	if b.hasEvents {
@@ -173,7 +173,8 @@ var forms = []struct {
 		return txn.TransformTyped(b.ctx, b.session(), b.typed(), transformerOf[typedRecord](b), consumer.DeadLetter(b.deadLetter))
 	}},
 	{rowShare, "share group", true, func(b *bench) error {
-		return b.consumer(consumer.ShareGroup("q"), consumer.Use(b.withGoodJobs)).Run(b.ctx, handlerOf[consumer.Record](b))
+		c := b.consumer(consumer.ShareGroup("q"), consumer.Use(b.withGoodJobs))
+		return c.Run(b.ctx, handlerOf[consumer.Record](b), consumer.DeadLetter(b.deadLetter))
 	}},
 	{rowPipe, "Pipe", true, func(b *bench) error {
 		return b.session().Pipe(b.ctx, b.consumer(), txHandlerOf[*txn.Tx, consumer.Record](b), txn.DeadLetter(b.deadLetter))
@@ -213,7 +214,7 @@ var forms = []struct {
 	}},
 }
 
-// withGoodJobs lets ten other jobs succeed between the attempts. A share group gives no job up without them.
+// withGoodJobs lets ten other jobs succeed between the attempts. That must not make a share group drop the job.
 func (b *bench) withGoodJobs(next consumer.Handler) consumer.Handler {
 	return func(ctx context.Context, r consumer.Record) error {
 		if r.Offset > 0 {
@@ -302,13 +303,19 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			cell = "waits"
 			return
 		}
+		if b.shares && s.cl.Metrics().DeadLetters == 0 {
+			require.WithinDuration(t, time.Now(), calls[len(calls)-1], 15*time.Second, "the retries continue")
+			b.checkReports(reports{retries: int64(len(calls))})
+			cell = "stays"
+			return
+		}
 		for i := range calls {
 			require.Equal(t, i+1, attempts[i])
 			if i > 0 && consumer.RetryDelay(failure) > 0 {
 				require.WithinRange(t, calls[i], calls[i-1].Add(retryDelay), calls[i-1].Add(2*retryDelay))
 			}
 		}
-		fate := "given up"
+		fate := "dropped"
 		if errors.Is(err, errHandler) {
 			fate = "ends"
 		} else if s.hasDeadLetter() {
@@ -380,7 +387,7 @@ func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
 				return cells + "\n"
 			}
 			want := "| " + form.row + " |" + row("")
-			if !slices.Contains([]string{rowShare, rowJournal, rowTable}, form.row) {
+			if !slices.Contains([]string{rowJournal, rowTable}, form.row) {
 				want += "| the same with `DeadLetter` |" + row("dead")
 			}
 			require.True(t, strings.Contains(strings.ReplaceAll(string(page), "\r", ""), want), "handler-errors.md lacks:\n%s", want)

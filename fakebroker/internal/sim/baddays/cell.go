@@ -51,7 +51,7 @@ type Cell struct {
 
 // fate is what has happened to a record, apart from being done.
 type fate struct {
-	refused      bool // the handler has failed for it
+	permanent    bool // the handler has returned Permanent for it
 	bad          bool // that was because of the record itself
 	admitted     bool // limitedAPI has taken it
 	dead, parked time.Duration

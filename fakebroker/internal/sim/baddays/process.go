@@ -178,7 +178,7 @@ func (p *process) tryDatabase(ctx context.Context, batch []consumer.Record) erro
 			continue
 		}
 		if err := c.day.call(ctx, c, rec); err != nil {
-			c.note(rec, func(f *fate) { f.refused = true })
+			c.note(rec, func(f *fate) { f.permanent = f.permanent || consumer.IsPermanent(err) })
 			return err
 		}
 	}

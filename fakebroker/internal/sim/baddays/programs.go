@@ -91,7 +91,8 @@ var recipes = []program{
 	{name: "pool", member: inGroup, topics: twoTopics, dead: "orders-dead", calls: true, main: reading(runPool)},
 	{name: "pool_share", member: inShareGroup, topics: twoTopics, dead: "orders-dead", calls: true,
 		main: reading(runPool)},
-	{name: "run_share", member: inShareGroup, topics: twoTopics, calls: true, main: reading((*process).runJobs)},
+	{name: "run_share", member: inShareGroup, topics: twoTopics, dead: "jobs-dead", calls: true,
+		main: reading((*process).runJobs)},
 	{name: "graceful_share", member: inShareGroup, topics: twoTopics, calls: true,
 		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 			return runGracefully(ctx, p.client, c, handle)

@@ -52,10 +52,10 @@ func describe(records []*days.Record, what string) string {
 		len(records), what, rec.ID, rec.Key, rec.Topic, rec.Partition, clock(rec.Due), clock(rec.Done))
 }
 
-// givenUp reports whether Kafka has deleted a record, or a share group has stopped delivering it.
+// givenUp reports whether Kafka has deleted a record, or a share group has dropped it as its handler wished.
 func (c *Cell) givenUp(rec *days.Record) bool {
 	f := c.fates[rec]
-	return rec.Deleted || (c.program.member == inShareGroup && rec.Times == 0 && f.refused && f.dead == 0)
+	return rec.Deleted || (c.program.member == inShareGroup && rec.Times == 0 && f.permanent && f.dead == 0)
 }
 
 func (c *Cell) lost() string {

@@ -224,7 +224,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 
 // From client/docs/queues.md.
 func (proc *process) runJobs(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-	return c.Run(ctx, handle)
+	return c.Run(ctx, handle, consumer.DeadLetter("jobs-dead"))
 }
 
 // From client/docs/transactions.md.

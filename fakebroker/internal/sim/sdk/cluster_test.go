@@ -71,7 +71,7 @@ func (w *world) startCluster() bool {
 	if w.shares() {
 		for who := range w.processes {
 			opts = append(opts, fakebroker.GroupConfig(groupNames[who], "share.auto.offset.reset", "earliest"))
-			if w.Committed {
+			if w.Committed && who%2 == 1 { // the members of the other groups set it
 				opts = append(opts, fakebroker.GroupConfig(groupNames[who], "share.isolation.level", "read_committed"))
 			}
 		}

@@ -22,7 +22,7 @@ func (s setup) writesLetters(way step) bool {
 	if strings.HasPrefix(way.How, "Pipe") {
 		return s.pipeLetters()
 	}
-	return way.runs() && s.DeadLetter && !s.shares()
+	return way.runs() && s.DeadLetter
 }
 
 func (w *world) deadLetterTopic() *topic {

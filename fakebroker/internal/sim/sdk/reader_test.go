@@ -117,6 +117,8 @@ func (r *reader) options() []consumer.Option {
 	with(w.Intercept, consumer.Intercept(intercept))
 	with(w.plants("an interceptor runs twice"), consumer.Intercept(intercept))
 	with(w.Reuse && !w.shares(), consumer.ReuseMemory())
+	with(w.Committed, consumer.Isolation(consumer.ReadCommitted))
+	with(!w.Committed || w.plants("aborted records are read"), consumer.Isolation(consumer.ReadUncommitted))
 	if w.shares() {
 		return append(opts, consumer.ShareGroup(r.sub.group), consumer.Topics(inputTopic))
 	}
@@ -125,8 +127,6 @@ func (r *reader) options() []consumer.Option {
 	with(true, consumer.From(from[w.From]))
 	with(w.Adopt, consumer.OnTopicReplaced(consumer.ReplacedAdopt))
 	with(!w.Adopt, consumer.OnTopicReplaced(consumer.ReplacedStop))
-	with(w.Committed, consumer.Isolation(consumer.ReadCommitted))
-	with(!w.Committed || w.plants("aborted records are read"), consumer.Isolation(consumer.ReadUncommitted))
 	with(w.UntilEnd, consumer.UntilEnd())
 	with(w.hasGroup(), consumer.Group(r.sub.group), consumer.AutoCommit(sec), consumer.OnCommit(r.committed))
 	with(w.hasGroup(), consumer.MaxUnacknowledged(w.Buffer))

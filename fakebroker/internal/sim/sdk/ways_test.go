@@ -164,7 +164,7 @@ func (r *reader) runOptions(o *consumer.RunOptions) {
 	if w.NoLimit || w.plants("records are given up without evidence") {
 		consumer.DeadLettersPerMinute(0)(o)
 	}
-	if w.DeadLetter && !w.shares() {
+	if w.DeadLetter {
 		o.DeadLetter = deadTopic
 	}
 }
