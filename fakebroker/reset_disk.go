@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 )
@@ -17,12 +16,6 @@ import (
 var logDirFiles = []string{storage.LockFile, checkpoint.MetaPropertiesFile, checkpoint.CleanShutdownFile,
 	checkpoint.RecoveryPointFile, checkpoint.HighWatermarkFile, checkpoint.LogStartFile, checkpoint.CleanerFile,
 	"bootstrap.checkpoint"} // Apache Kafka writes the last one
-
-var partitionDirName = lazy.Regexp(`^[\w.-]+-\d+(\.[0-9a-f]+-(delete|future|stray))?$`)
-
-// partitionFileName matches the files of a partition or of the metadata log, with suffixes such as .tmp and .deleted.
-var partitionFileName = lazy.Regexp(`^(\d{20}(-\d{10})?\.[a-z]+|(leader-epoch|purged-offset)-checkpoint|` +
-	`partition\.metadata|quorum-state|catching-up|\d+-\d+\.orphan)(\.\w+)*$`)
 
 // logDirsOnDisk returns the log dirs of brokers, unless they are in memory.
 func logDirsOnDisk(brokers ...*broker) (dirs []string) {
@@ -34,7 +27,7 @@ func logDirsOnDisk(brokers ...*broker) (dirs []string) {
 	return dirs
 }
 
-// brokerFiles returns the paths in a log dir. It fails if one of them may belong to somebody else.
+// brokerFiles returns the paths of a broker's files in a log dir. It fails if a file there may belong to somebody else.
 func brokerFiles(dir string) (paths []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -42,30 +35,38 @@ func brokerFiles(dir string) (paths []string, err error) {
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		if e.IsDir() && partitionDirName().MatchString(e.Name()) {
-			if err := checkPartitionDir(path); err != nil {
+		switch {
+		case e.IsDir() && e.Name() == "lost+found": // the log dir is a mount point
+		case e.IsDir() && storage.IsLogDirName(e.Name()):
+			isLog, err := hasLog(path)
+			if err != nil {
 				return nil, err
 			}
-		} else if !slices.Contains(logDirFiles, strings.TrimSuffix(e.Name(), ".tmp")) {
+			if isLog {
+				paths = append(paths, path)
+			}
+		case !e.IsDir() && slices.Contains(logDirFiles, strings.TrimSuffix(e.Name(), ".tmp")):
+			paths = append(paths, path)
+		default:
 			return nil, foreignFile(path)
 		}
-		paths = append(paths, path)
 	}
 	return paths, nil
 }
 
-// checkPartitionDir fails unless a directory has only a partition's files. A name such as backup-2026 proves nothing.
-func checkPartitionDir(dir string) error {
+// hasLog reports whether a directory has the files of a log, and fails if it has any other. A name such as backup-2026
+// proves nothing.
+func hasLog(dir string) (bool, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) { // a running broker may have removed it
-		return err
+		return false, err
 	}
 	for _, e := range entries {
-		if e.IsDir() || !partitionFileName().MatchString(e.Name()) {
-			return foreignFile(filepath.Join(dir, e.Name()))
+		if e.IsDir() || !storage.IsLogFile(e.Name()) {
+			return false, foreignFile(filepath.Join(dir, e.Name()))
 		}
 	}
-	return nil
+	return len(entries) > 0, nil
 }
 
 func foreignFile(path string) error {

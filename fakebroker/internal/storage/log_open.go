@@ -110,6 +110,9 @@ func (l *Log) open(opts LogOptions, now time.Time) (fresh bool, err error) {
 			if err := checkCase(l.fs, l.dir); err != nil {
 				return false, err
 			}
+			if err := checkNotUsers(l.fs, l.dir); err != nil {
+				return false, err
+			}
 		}
 	}
 	infos, err := l.fs.List(l.dir)
@@ -179,7 +182,9 @@ func (l *Log) removeLeftovers(infos []vfs.Info) ([]int64, error) {
 	for _, info := range infos {
 		switch ext := filepath.Ext(info.Name); ext {
 		case deletedSuffix, cleanedSuffix, ".tmp":
-			stale = append(stale, info.Name)
+			if IsLogFile(info.Name) {
+				stale = append(stale, info.Name)
+			}
 		case swapSuffix:
 			swaps = append(swaps, info.Name)
 		case logSuffix:

@@ -235,7 +235,7 @@ func (m *Manager) CreateIn(dir wire.UUID, p TopicPartition, topicID wire.UUID, c
 	opts.probablyNew = true
 	l, err := m.openNew(opts, now)
 	if err != nil {
-		if !errors.Is(err, errOtherCase) { // the disk is fine
+		if !errors.Is(err, errOtherCase) && !errors.Is(err, errUsersDir) { // the disk is fine
 			m.failWrite(d, "new log of "+p.String(), err)
 		}
 		return nil, err

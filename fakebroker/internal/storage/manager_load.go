@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
@@ -13,7 +12,7 @@ import (
 
 // LoadLogs finds the logs in the log dirs, and gives each its topic's config. After an unclean shutdown it recovers
 // them. Otherwise each is opened on first use (log_lazy_open.go). Logs whose topic id no longer exists become strays.
-// Tick later removes the directories of deleted logs.
+// Tick later removes the directories of deleted logs. The user's directories are skipped (ownership.go).
 func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) error {
 	if err := m.formatBlankDirs(now); err != nil {
 		return err
@@ -63,11 +62,11 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			continue
 		}
 		dir := vfs.Join(d.path, info.Name)
-		if strings.HasSuffix(info.Name, deleteDirSuffix) {
+		if _, ok := parseRetiredDirName(info.Name, deleteDirSuffix); ok {
 			d.pendingDeletes = append(d.pendingDeletes, deletedDir{due: millis(now), path: dir})
 			continue
 		}
-		if p, ok := parseFutureName(info.Name); ok {
+		if p, ok := parseRetiredDirName(info.Name, futureDirSuffix); ok {
 			*moves = append(*moves, interrupted{partition: p, to: d, futureDir: dir})
 			continue
 		}
@@ -76,6 +75,16 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			continue // this also skips -stray directories
 		}
 		id, ok := m.belongs(p)
+		end, closed := recovery[p]
+		if !ok || !closed { // otherwise the metadata and the checkpoint are proof, and a start need not list each log
+			content, err := contentOf(m.opts.FS, dir)
+			if err != nil {
+				return err
+			}
+			if content == otherFiles || (content == noFiles && !ok) {
+				continue
+			}
+		}
 		if !ok || (m.opts.MultiBroker && m.foreign(dir, id)) {
 			strays = true
 			if err := m.setAside(dir, p); err != nil {
@@ -87,7 +96,6 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			topic, cfg = p.Topic, config(p.Topic)
 		}
 		opts := m.logOptions(d, dir, p, id, cfg)
-		end, closed := recovery[p]
 		opts.Clean = d.clean
 		opts.RecoveryPoint = end
 		opts.LogStartOffset = starts[p]

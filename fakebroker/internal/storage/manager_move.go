@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -147,16 +146,6 @@ type interrupted struct {
 	partition TopicPartition
 	to        *logDir
 	futureDir string
-}
-
-// parseFutureName returns the partition of a -future directory.
-func parseFutureName(name string) (TopicPartition, bool) {
-	name, future := strings.CutSuffix(name, futureDirSuffix)
-	at := strings.LastIndexByte(name, '.')
-	if !future || at < 0 {
-		return TopicPartition{}, false
-	}
-	return parseDirName(name[:at])
 }
 
 // resumeMoves restarts the moves that the last run did not finish. It does nothing while a log dir is offline, because

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
@@ -49,6 +50,19 @@ func retiredDirName(p TopicPartition, unique wire.UUID, why string) string {
 		topic = topic[:maxDirName-len(suffix)]
 	}
 	return topic + suffix
+}
+
+// parseRetiredDirName is the reverse of retiredDirName. Only the unique id shows that a broker has made the name.
+func parseRetiredDirName(name, suffix string) (TopicPartition, bool) {
+	name, found := strings.CutSuffix(name, suffix)
+	at := strings.LastIndexByte(name, '.')
+	if !found || at < 0 {
+		return TopicPartition{}, false
+	}
+	if id, err := hex.DecodeString(name[at+1:]); err != nil || len(id) != len(wire.UUID{}) {
+		return TopicPartition{}, false
+	}
+	return parseDirName(name[:at])
 }
 
 // parseDirName returns the partition that a directory's name stands for.
