@@ -95,6 +95,7 @@
 // If most voters have lost their disks, a static quorum waits for all voters and copies the longest metadata log, which may
 // lack the newest changes. A dynamic one has no active controller until the directories are restored. If all have, they
 // found a cluster with a new id, which old directories refuse. So give each controller of a dynamic quorum --join.
+// A voter that has partitions but no metadata founds no cluster without --new-cluster.
 // A dynamic quorum stores host names, so change those of one controller at a time.
 //
 // To remove a broker, move its replicas with 'ottla topics reassign', stop it, and run 'ottla brokers unregister'. Until

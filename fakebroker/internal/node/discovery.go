@@ -8,7 +8,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/channel"
@@ -64,7 +63,14 @@ func (n *Node) prepareDiscovery() (search, error) {
 	switch {
 	case o.Peers.NewCluster && !votes && !n.founder:
 		return nil, errors.New("--new-cluster is for a node in --voters, or for one with --controller and without --join")
-	case o.Peers.NewCluster, n.founder && (o.Peers.NewAddress || n.hasMetadata()), !n.founder && known != "", votes && len(static) == 1:
+	case o.Peers.NewCluster:
+		o.ClusterID = known
+		return nil, nil
+	case n.founder && (o.Peers.NewAddress || n.hasMetadata()), votes && len(static) == 1:
+		o.ClusterID = known
+		return nil, n.checkMayFound()
+	case votes && n.partitionsWithoutMetadata() != "": // it searches even with an id, or such voters would elect each other
+	case !n.founder && known != "":
 		o.ClusterID = known
 		return nil, nil
 	case !n.founder && !votes:
@@ -142,6 +148,8 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		switch {
 		case missing < 0 && reader != nil:
 			n.waitFor(holdup{lostMetadata(reader), true})
+		case missing < 0 && l != nil && n.partitionsWithoutMetadata() != "":
+			return "", n.checkMayFound()
 		case missing < 0 && mayFound:
 			return "", nil
 		case l != nil:
@@ -213,8 +221,8 @@ func (n *Node) listenForCluster(ctx context.Context, l *discoveryServer) (string
 		why := ""
 		if c := cmp.Or(l.voter.Load(), l.reader.Load()); c != nil {
 			why = lostMetadata(c)
-		} else if dir := n.dirWithPartitions(); dir != "" {
-			why = fmt.Sprintf("%s has partitions, and %s has no metadata: %s", dir, n.metadataPath(), restoreOrJoin)
+		} else if problem := n.partitionsWithoutMetadata(); problem != "" {
+			why = problem + ": " + restoreOrJoin
 		}
 		if why == "" && over {
 			n.o.Logger.Warn("no cluster has called this controller, so it founds one. If it belongs to a cluster already, "+
@@ -244,13 +252,8 @@ func lostMetadata(c *caller) string {
 // dirWithPartitions returns a log dir that has the log of a topic, or "".
 func (n *Node) dirWithPartitions() string {
 	for _, dir := range n.o.Dirs {
-		all, _ := n.o.FS.List(dir) // opening the directory reports errors
-		for _, entry := range all {
-			_, err := strconv.Atoi(entry.Name[strings.LastIndexByte(entry.Name, '-')+1:])
-			isPartition := entry.Dir && err == nil && strings.Contains(entry.Name, "-")
-			if isPartition && !strings.HasPrefix(entry.Name, storage.MetadataTopic) {
-				return dir
-			}
+		if storage.HasPartitions(n.o.FS, dir) {
+			return dir
 		}
 	}
 	return ""

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -127,4 +128,53 @@ func TestTheFirstDynamicVoterNamesTheSafeFlags(t *testing.T) {
 		require.Contains(t, first.log.warnings(), "start it with --join node-2:9093,node-3:9093")
 		require.NotContains(t, c.all[1].log.warnings(), "--join")
 	})
+}
+
+func TestVotersWithPartitionsDoNotFoundANewCluster(t *testing.T) {
+	for _, voters := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newHosts(t, voters, false)
+			c.start(c.all...)
+			c.awaitReady(c.all...)
+			c.create("orders", []int32{1, 2, 3}[:voters])
+			c.stop(c.all...)
+			for _, h := range c.all {
+				require.NoError(t, h.disk.RemoveAll(metadataLog("/data")))
+			}
+			c.start(c.all...)
+			time.Sleep(time.Minute)
+			var refusals error
+			for _, h := range c.all {
+				require.Nil(t, h.node.Load())
+				require.True(t, hasOrders(h.disk))
+				c.kill(h)
+				refusals = errors.Join(refusals, h.err)
+			}
+			require.ErrorContains(t, refusals, "has no metadata log: check the mounts and --data. --new-cluster founds")
+
+			c.all[0].adjust = func(o *Options) { o.Peers.NewCluster = true }
+			c.start(c.all...)
+			c.awaitReady(c.all...)
+		})
+	}
+}
+
+func TestAVoterWithPartitionsGetsItsMetadataFromTheOthers(t *testing.T) {
+	for _, lost := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newHosts(t, 3, false)
+			c.found()
+			id := c.orders().ID
+			c.stop(c.all...)
+			for _, h := range c.all[:lost] {
+				require.NoError(t, h.disk.RemoveAll(metadataLog("/data")))
+			}
+			c.start(c.all...)
+			c.awaitReady(c.all...)
+			require.Equal(t, id, c.orders().ID)
+			for _, h := range c.all {
+				require.True(t, hasOrders(h.disk))
+			}
+		})
+	}
 }

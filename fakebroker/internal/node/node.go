@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,8 +65,12 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		}
 	}
 	var find search
-	err := n.checkNotZooKeeper()
-	if err == nil && o.Peers != nil {
+	err := cmp.Or(n.checkNotZooKeeper(), n.checkMetadataPath())
+	switch {
+	case err != nil:
+	case o.Peers == nil:
+		err = n.checkMayFound()
+	default:
 		find, err = n.prepareDiscovery()
 	}
 	if err != nil {
