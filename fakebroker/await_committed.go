@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
-	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -105,43 +103,10 @@ func nextRecord(ctx context.Context, log *storage.Log, from int64) (int64, error
 }
 
 func findRecord(log *storage.Log, from int64) (int64, error) {
-	for next := from; ; {
-		data, err := log.Read(next, 1<<16, storage.BoundStable, true)
-		if err != nil || data.Records.Len == 0 {
-			return -1, err
-		}
-		raw, err := data.AppendBatches(nil)
-		if err != nil {
-			return -1, err
-		}
-		aborted := slices.Clone(data.Aborted)
-		for len(raw) > 0 {
-			var batch []byte
-			batch, raw, err = record.Next(raw)
-			if err != nil {
-				return -1, err
-			}
-			it, err := record.Open(batch, record.ReadOptions{Decompressor: new(compress.Decompressor)})
-			if err != nil {
-				return -1, err
-			}
-			h := it.Header()
-			covers := func(a storage.AbortedTxn) bool {
-				return a.ProducerID == h.ProducerID && a.FirstOffset <= h.BaseOffset
-			}
-			if h.Control() { // it ends the producer's transaction
-				aborted = slices.DeleteFunc(aborted, covers)
-				continue
-			}
-			if h.Transactional() && slices.ContainsFunc(aborted, covers) {
-				continue
-			}
-			for r := range it.All() {
-				if r.Offset >= from {
-					return r.Offset, nil
-				}
-			}
-		}
-		next = data.NextOffset
-	}
+	reader, found := logReader{bound: storage.BoundStable, size: 1 << 16}, int64(-1)
+	err := reader.each(log, from, func(r record.Record) bool {
+		found = r.Offset
+		return false
+	})
+	return found, err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -33,7 +34,8 @@ func (k *Cluster) DeadLetters(ctx context.Context, group string) ([]DeadLetter, 
 	}
 	var records []record.Record
 	if newestImage(k).Topic(topic) != nil { // the first dead letter may create it
-		records, err = k.TopicRecords(ctx, topic, 0)
+		// The broker writes letters without a transaction, and that of another producer must not hide them.
+		records, err = k.topicRecords(ctx, topic, 0, storage.BoundHighWatermark)
 	}
 	var all []DeadLetter
 	for _, r := range records {

@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -101,20 +100,8 @@ func (k *Cluster) Records(topic string, partition int32, from int64) ([]record.R
 	if err != nil {
 		return nil, err
 	}
-	var all []record.Record
-	for next := max(from, log.LogStartOffset()); ; {
-		data, err := log.Read(next, 1<<20, storage.BoundHighWatermark, true)
-		if err == nil && data.Records.Len == 0 {
-			return all, nil
-		}
-		if err == nil {
-			all, err = appendRecords(all, &data, from)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("fakebroker: read %s-%d at %d: %w", topic, partition, next, err)
-		}
-		next = data.NextOffset
-	}
+	reader := logReader{bound: storage.BoundHighWatermark, size: 1 << 20}
+	return reader.appendAll(nil, log, from)
 }
 
 // TopicRecords waits until a topic has n records, in any partitions, and returns all its records. Use it to check what a program has
@@ -122,43 +109,69 @@ func (k *Cluster) Records(topic string, partition int32, from int64) ([]record.R
 //
 //	records, err := k.TopicRecords(ctx, "orders", 1)
 //
-// Like Records, it includes the records of open and aborted transactions. The topic need not exist yet.
-func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []record.Record, err error) {
+// It sees what a consumer with read_committed sees: the records of a transaction count once it is committed. The topic
+// need not exist yet.
+func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) ([]record.Record, error) {
+	return k.topicRecords(ctx, topic, n, storage.BoundStable)
+}
+
+// topicRecords is TopicRecords for the records below a bound.
+func (k *Cluster) topicRecords(ctx context.Context, topic string, n int, bound storage.Bound) ([]record.Record, error) {
 	defer k.reporter.waiting("%s in topic %s", report.Count(n, "record"), topic)()
 	if err := k.AwaitTopic(ctx, topic); err != nil {
 		return nil, err
 	}
+	var last topicContent
 	for {
 		seen := make(map[*server.Broker]int64)
-		found, err := fromDisk(ctx, func() ([]record.Record, error) {
+		found, err := fromDisk(ctx, func() (topicContent, error) {
 			eachServer(k, nil, func(b *server.Broker) { seen[b] = b.Replicas().Extent(topic) })
-			return k.ledRecords(topic)
+			return k.ledRecords(topic, bound)
 		})
 		if err == nil {
-			all = found
-			if len(all) >= n {
-				return all, nil
+			last = found
+			if len(last.records) >= n {
+				return last.records, nil
 			}
 			err = race(ctx, k, func(ctx context.Context, b *server.Broker) error {
-				return b.Replicas().AwaitGrowth(ctx, topic, seen[b])
+				return b.Replicas().AwaitGrowth(ctx, topic, seen[b]) // the marker of a commit is growth too
 			})
 		}
 		if err != nil {
-			return all, fmt.Errorf("fakebroker: topic %s has %d of %d records: %w", topic, len(all), n, err)
+			return last.records, fmt.Errorf("fakebroker: topic %s has %d of %d records%s: %w",
+				topic, len(last.records), n, last.hidden, err)
 		}
 	}
 }
 
+// topicContent is the result of reading a topic.
+type topicContent struct {
+	records []record.Record
+	hidden  string // for an error: what else the topic has, or ""
+}
+
 // ledRecords returns the records of those partitions of a topic that have a leader.
-func (k *Cluster) ledRecords(topic string) (all []record.Record, err error) {
+func (k *Cluster) ledRecords(topic string, bound storage.Bound) (c topicContent, err error) {
+	reader := logReader{bound: bound, size: 1 << 20}
 	for p := range newestImage(k).Topic(topic).Count() {
-		some, err := k.Records(topic, p, 0)
-		if err != nil && !errors.Is(err, errNoLeader) {
-			return nil, err
+		log, err := partitionLog(k, topic, p)
+		if errors.Is(err, errNoLeader) {
+			continue
 		}
-		all = append(all, some...)
+		if err == nil {
+			c.records, err = reader.appendAll(c.records, log, 0)
+		}
+		if err != nil {
+			return topicContent{}, err
+		}
+		if pending := unsettled(log); pending != "" {
+			c.hidden = fmt.Sprintf(", and %s-%d has %s", topic, p, pending)
+		}
 	}
-	return all, nil
+	if reader.aborted > 0 {
+		c.hidden += fmt.Sprintf(", and %s of aborted transactions", report.Count(reader.aborted, "record"))
+	}
+	return c, nil
 }
 
 // errNoLeader means that a partition exists, and no running broker leads it.
@@ -188,36 +201,4 @@ func partitionLog(k *Cluster, topic string, partition int32) (*storage.Log, erro
 		return nil, fmt.Errorf("fakebroker: partition %s-%d does not exist", topic, partition)
 	}
 	return log, nil
-}
-
-// appendRecords appends the records of the whole batches of a read, and releases it.
-func appendRecords(all []record.Record, data *storage.FetchData, from int64) ([]record.Record, error) {
-	raw, err := data.AppendBatches(nil)
-	if err != nil {
-		return all, err
-	}
-	var d compress.Decompressor
-	for len(raw) > 0 {
-		batch, rest, err := record.Next(raw)
-		if err != nil {
-			return all, err
-		}
-		raw = rest
-		it, err := record.Open(batch, record.ReadOptions{Decompressor: &d})
-		if err != nil {
-			return all, err
-		}
-		if h := it.Header(); h.Control() {
-			continue
-		}
-		for r := range it.All() {
-			if r.Offset >= from {
-				all = append(all, r)
-			}
-		}
-		if err := it.Err(); err != nil {
-			return all, err
-		}
-	}
-	return all, nil
 }

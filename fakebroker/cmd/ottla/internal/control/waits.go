@@ -12,7 +12,7 @@ type recordsRequest struct {
 }
 
 type recordCount struct {
-	Count int `json:"count" need:"" doc:"All records of the topic, with those of open and aborted transactions."`
+	Count int `json:"count" need:"" doc:"All records of the topic that a consumer with read_committed gets."`
 }
 
 func (s *session) awaitRecords(ctx context.Context, in recordsRequest) (recordCount, error) {
