@@ -56,3 +56,19 @@ func TestServicesHaveTheirDefaults(t *testing.T) {
 		require.EqualValues(t, errcode.MessageTooLarge, got.Responses[0].PartitionResponses[0].ErrorCode)
 	})
 }
+
+func TestTheProfilesOfSomeServicesCreateNoTopics(t *testing.T) {
+	for name, creates := range map[string]bool{
+		"msk": false, "msk-serverless": false, "msk-serverless+quirks": false, "confluent-cloud": false,
+		"redpanda": false, "3.9": true,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := connect(t, fakebroker.Start(t, fakebroker.Profile(name)))
+				partitionsOf(c, "missing") // this request allows the creation
+				synctest.Wait()
+				require.Equal(t, creates, len(partitionsOf(c, "missing")) > 0)
+			})
+		})
+	}
+}

@@ -28,6 +28,7 @@ var services = []service{
 	}},
 	{"msk-serverless", "3.9", func(p *Profile) {
 		p.LoginsPerSecond = 100
+		p.Properties = map[string]string{"auto.create.topics.enable": "false"}
 		p.MostMessageBytes = 8 << 20
 		p.FixedCleanupPolicy = true
 		p.TopicConfigs = []string{"cleanup.policy", "compression.type", "max.message.bytes", "message.timestamp.type",
@@ -35,7 +36,7 @@ var services = []service{
 	}},
 	{"confluent-cloud", "", func(p *Profile) { // a Basic cluster
 		p.Replicas = 3
-		p.Properties = map[string]string{"max.connections": "1000"}
+		p.Properties = map[string]string{"max.connections": "1000", "auto.create.topics.enable": "false"}
 	}},
 	{"redpanda", "3.1", func(p *Profile) {
 		p.UnsortedAborts = true
