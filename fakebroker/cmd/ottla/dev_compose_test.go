@@ -114,3 +114,18 @@ func TestDevNamesTheVariableThatIsWrong(t *testing.T) {
 		})
 	}
 }
+
+func TestTheConsoleNeedsATokenIfClientsOfKafkaLogIn(t *testing.T) {
+	const tls = "--config listeners=SSL://localhost:1 "
+	for args, needsToken := range map[string]bool{
+		"": false, "--tls dir": false, tls: false, tls + "--config ssl.client.auth=none": false,
+		"--sasl ann:secret": true, "--config listeners=SASL_PLAINTEXT://localhost:1": true,
+		tls + "--config ssl.client.auth=required":                   true,
+		tls + "--config listener.name.ssl.ssl.client.auth=required": true,
+		"--tls dir --config ssl.client.auth=required":               true,
+	} {
+		c, err := settled(t, nil, strings.Fields(args))
+		require.NoError(t, err, args)
+		require.Equal(t, needsToken, c.Token != "", args)
+	}
+}

@@ -131,9 +131,19 @@ Data in memory, gone at the end keep it: --data DIR
 
 func TestDevWithLoginsKeepsItsSchemas(t *testing.T) {
 	data := t.TempDir()
-	d := dev(t, nil, "--brokers", "1", "--data", data, "--topic", "orders", "--sasl", "ann:secret", "--acl", "--superuser", "ann")
+	d := dev(t, nil, "--brokers", "1", "--data", data, "--topic", "orders:1", "--sasl", "ann:secret", "--acl", "--superuser", "ann")
 	d.works(t, client.SASL(sasl.Plain(sasl.User("ann", "secret")))).Close()
-	require.Contains(t, fetched(t, d.at["Console"], ""), "orders")
+	console, token, ok := strings.Cut(d.at["Console"], "/?token=")
+	require.True(t, ok, d.summary)
+	for header, status := range map[string]int{"": http.StatusForbidden, "Bearer " + token: http.StatusOK} {
+		q, err := http.NewRequest("GET", console+"/api/topics/orders/records/0/0", nil)
+		require.NoError(t, err)
+		q.Header.Set("Authorization", header)
+		response, err := http.DefaultClient.Do(q)
+		require.NoError(t, err)
+		response.Body.Close()
+		require.Equal(t, status, response.StatusCode)
+	}
 	d.interrupt(t)
 
 	d = dev(t, nil, "--brokers", "1", "--data", data, "--no-console", "--log-level", "info")

@@ -139,7 +139,7 @@ func (s *Setup) apacheTLS() error {
 		switch {
 		case err == nil:
 			s.setDefault(v.key, value, v.variable)
-		case strings.Contains(v.key, "truststore") && !s.checksClients(): // the image does not open it either
+		case strings.Contains(v.key, "truststore") && !s.ChecksClients(): // the image does not open it either
 			s.warn("without effect, because the file is missing and clients need no certificate: %s", v.variable)
 		default:
 			errs = append(errs, fmt.Errorf("the file of %s %w, or set KAFKA_%s", v.variable, err,
@@ -149,8 +149,8 @@ func (s *Setup) apacheTLS() error {
 	return errors.Join(errs...)
 }
 
-// checksClients reports whether any listener asks for the certificates of clients.
-func (s *Setup) checksClients() bool {
+// ChecksClients reports whether any listener asks for the certificates of clients.
+func (s *Setup) ChecksClients() bool {
 	for key, value := range s.Properties {
 		if strings.HasSuffix(key, "ssl.client.auth") && value != "none" {
 			return true
@@ -177,7 +177,7 @@ func (s *Setup) bitnamiTLS() error {
 		return nil
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(s.Properties)), hasKey) {
-		if s.Properties["ssl.client.auth"] == "" && !s.checksClients() {
+		if s.Properties["ssl.client.auth"] == "" && !s.ChecksClients() {
 			s.warn("clients need no certificate, although Bitnami's default asks for one: " +
 				"set KAFKA_TLS_CLIENT_AUTH to required or none")
 		}

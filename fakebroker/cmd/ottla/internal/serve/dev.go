@@ -25,7 +25,7 @@ type DevCmd struct {
 	RegistryPort uint16 `default:"8081" help:"TCP port of the registry. 0 takes a free one, and so does --port 0."`
 	NoConsole    bool   `help:"Run no console."`
 	ConsolePort  uint16 `default:"8080" help:"TCP port of the console. 0 takes a free one, and so does --port 0."`
-	Token        string `env:"OTTLA_CONSOLE_TOKEN" help:"Secret that opens the console. Default: none on loopback, otherwise a random one"`
+	Token        string `env:"OTTLA_CONSOLE_TOKEN" help:"Secret that opens the console. Default: a random one; none on loopback if Kafka needs no login"`
 	Secrets      string `placeholder:"DIR" help:"The directory with the key stores, password files and JAAS file that your compose file mounts into the container."`
 	Container    bool   `env:"OTTLA_CONTAINER" help:"Use the defaults for a container, as the image does: listen on all addresses, run one broker that advertises localhost, keep the data in /var/lib/kafka/data, and respond to 'ottla health'."`
 	HealthSocket

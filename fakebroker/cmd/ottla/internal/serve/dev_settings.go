@@ -167,7 +167,7 @@ func (c *DevCmd) settleSites(m compose.Machine) (err error) {
 	}
 	if !c.NoConsole {
 		c.console.addrs = []string{net.JoinHostPort(c.host(), port("console-port", c.ConsolePort, ""))}
-		if c.Token == "" && m.Locate(c.host()) != compose.Loopback {
+		if c.Token == "" && (c.clientsLogIn() || m.Locate(c.host()) != compose.Loopback) {
 			c.Token = rand.Text()
 		}
 	}
@@ -190,6 +190,16 @@ func (c *DevCmd) settleSites(m compose.Machine) (err error) {
 	}
 	c.registry.addrs = slices.Compact(c.registry.addrs)
 	return nil
+}
+
+// clientsLogIn reports whether Kafka's clients need a password or a certificate. The console needs neither, so without a
+// token it would show the records to every user of this machine.
+func (c *DevCmd) clientsLogIn() bool {
+	usesTLS, usesSASL := security.ListenersUse(c.Config)
+	if usesSASL || strings.Join(c.Sasl, "") != "" {
+		return true
+	}
+	return (usesTLS || c.TLS != "") && c.Setup.ChecksClients()
 }
 
 // RegistryAddrs returns the addresses on which the registry listens.
