@@ -68,7 +68,7 @@ func (c *consumerGroup) watchRegexes(now time.Time) {
 	c.m.timers.set(key, due)
 }
 
-// resolveRegexes matches the group's regular expressions against all topics. A changed result bumps the group epoch.
+// resolveRegexes matches the group's regular expressions against all topics. A new or changed result bumps the group epoch.
 func (c *consumerGroup) resolveRegexes(now time.Time, out *coordinator.Result) {
 	offset, _ := c.m.env.Image.Offset()
 	all := maps.Clone(c.regexes)
@@ -87,7 +87,7 @@ func (c *consumerGroup) resolveRegexes(now time.Time, out *coordinator.Result) {
 		if before != nil && slices.Equal(before.topics, matched) {
 			continue
 		}
-		bump = bump || before != nil || len(matched) > 0
+		bump = true // even without topics, because a member may still have those of its earlier pattern
 		all[pattern] = &resolvedRegex{topics: matched, version: offset, at: now.UnixMilli()}
 		out.Record(&logrecord.ConsumerGroupRegularExpressionKey{GroupId: c.g.id, RegularExpression: pattern},
 			&logrecord.ConsumerGroupRegularExpressionValue{Topics: matched, Version: offset, Timestamp: now.UnixMilli()}, 0)

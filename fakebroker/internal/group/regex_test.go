@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -21,4 +22,26 @@ func TestRegexMatchesWholeTopicNames(t *testing.T) {
 			require.Equal(t, matches, b.m.protocolOf("g").subscribed("plain"))
 		})
 	}
+}
+
+func TestAMemberLosesItsPartitionsWhenItsNewPatternMatchesNothing(t *testing.T) {
+	b := newBench(t, nil)
+	join := joinConsumerRequest("g", "a")
+	join.SubscribedTopicNames, join.SubscribedTopicRegex = nil, new("orders.*")
+	epoch := b.consumerHeartbeat(join).MemberEpoch
+	b.pass(2 * time.Second)
+	r := b.consumerHeartbeat(heartbeatRequest("g", "a", epoch))
+	require.Len(t, partitionsOf(r), 6)
+
+	change := heartbeatRequest("g", "a", r.MemberEpoch)
+	change.SubscribedTopicRegex = new("returns.*")
+	r = b.consumerHeartbeat(change)
+	assignment := r.Assignment
+	b.pass(2 * time.Second)
+	r = b.consumerHeartbeat(heartbeatRequest("g", "a", r.MemberEpoch))
+	require.Zero(t, r.ErrorCode)
+	assignment = cmp.Or(r.Assignment, assignment)
+	require.NotNil(t, assignment, "the member has got no new assignment")
+	require.Empty(t, assignment.TopicPartitions)
+	require.Equal(t, b.durable("g"), b.replayed().durable("g"))
 }
