@@ -96,6 +96,9 @@ func (b *broker) properties() error {
 		"process.roles":             "broker,controller",
 		"controller.listener.names": "CONTROLLER",
 		"log.dirs":                  strings.Join(b.dirs, ","),
+
+		// With Apache Kafka's 3 s, each test of a classic group would wait that long. Its compose examples set 0 too.
+		"group.initial.rebalance.delay.ms": "0",
 	}
 	maps.Copy(b.layers, s.replication())
 	if s.profile != nil {

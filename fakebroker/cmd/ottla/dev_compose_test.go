@@ -84,7 +84,8 @@ func TestAFlagWinsOverAVariableAndThatOverTheFile(t *testing.T) {
 		append(strings.Fields("--config num.io.threads=3 --data /b --brokers 2 --port 11 --registry-port 12 --listen 0.0.0.0"), file))
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"log.retention.hours": "1", "num.partitions": "2", "num.io.threads": "3", "listener.name.a_b-c.max.connections": "5",
-		"listeners": "PLAINTEXT://0.0.0.0:11", "advertised.listeners": "PLAINTEXT://:11"}, c.Config)
+		"listeners": "PLAINTEXT://0.0.0.0:11", "advertised.listeners": "PLAINTEXT://:11",
+		"group.initial.rebalance.delay.ms": "3000"}, c.Config)
 	require.Equal(t, 2, c.Brokers)
 	require.Equal(t, []string{"0.0.0.0:12"}, c.RegistryAddrs())
 	require.NotEmpty(t, c.Token, "a console beyond loopback")

@@ -116,3 +116,23 @@ func TestCommandsSayWhichPropertiesHaveNoEffect(t *testing.T) {
 	require.Contains(t, errs, "are left out: TLSv1\n")
 	require.NotContains(t, errs, "metadata.max.age.ms", "advice for services")
 }
+
+func TestOnlyAPropertiesFileKeepsKafkasDelayForNewGroups(t *testing.T) {
+	const key = "group.initial.rebalance.delay.ms"
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "server.properties")
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+		return name
+	}
+	for want, args := range map[string][]string{
+		"0":    nil,
+		"3000": {file("num.partitions=2\n")},
+		"7":    {file(key + "=7\n")},
+		"8":    {file("num.partitions=2\n"), "--config", key + "=8"},
+	} {
+		s := startServe(t, args...)
+		require.Contains(t, succeeds(t, "kafka-configs", "--bootstrap-server", s.addr, "--describe", "--all", "--broker", "1"),
+			" "+key+"="+want+" ")
+		s.terminate(t)
+	}
+}

@@ -22,6 +22,9 @@ import (
 
 const defaultPort = 9092
 
+// initialDelayKey delays the first rebalance of a classic group. Package fakebroker sets it to 0.
+const initialDelayKey = "group.initial.rebalance.delay.ms"
+
 // read returns the properties of the file, of the variables of 'ottla dev', and of --config. The later ones win.
 // The values are trimmed, and the warnings name the keys that are left out.
 func (c *Cmd) read() (all map[string]string, warnings []string, err error) {
@@ -35,6 +38,9 @@ func (c *Cmd) read() (all map[string]string, warnings []string, err error) {
 		all, err = client.ReadProperties(f)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", c.Properties, err)
+		}
+		if _, set := all[initialDelayKey]; !set { // the file describes a node of Apache Kafka, so its default applies
+			all[initialDelayKey] = "3000"
 		}
 	}
 	if c.dev != nil {
