@@ -25,7 +25,7 @@ func join(t *testing.T, a *admin.Admin, group string, opts ...groupmember.Option
 // A group of KIP-848 is administered as a classic one is, on a broker and with real members.
 func TestConsumerGroupsAreAdministered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := groupBroker(t, fakebroker.Topic("orders", 2))
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 2))
 		a := adminOf(t, k)
 		produce(t, k, "orders", 0, time.Now(), time.Now())
 		m := join(t, a, "g", groupmember.Protocol(groupmember.ProtocolConsumer), groupmember.InstanceID("till-1"), groupmember.Rack("r1"))
@@ -77,7 +77,7 @@ func TestRemovedMembersJoinAgain(t *testing.T) {
 	for name, protocol := range map[string]groupmember.GroupProtocol{"classic": groupmember.ProtocolClassic, "consumer": groupmember.ProtocolConsumer} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 2)))
+				a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 2)))
 				m := join(t, a, "g", groupmember.Protocol(protocol))
 				claim := m.Claim(tp("orders", 0))
 				rows, err := a.RemoveMembers(t.Context(), "g", "a bad day", admin.MemberIdentity{ID: m.Generation().MemberID}, admin.MemberIdentity{ID: "nobody"})

@@ -14,7 +14,7 @@ import (
 )
 
 func TestCommittedOffsetsAreListedAlteredAndDeleted(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 12), fakebroker.Topic("users", 1)))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 12), fakebroker.Topic("users", 1)))
 	none, err := a.ListGroupOffsets(t.Context(), "g")
 	require.NoError(t, err, "a group that does not exist has committed nothing")
 	require.Empty(t, none)
@@ -52,7 +52,7 @@ func TestCommittedOffsetsAreListedAlteredAndDeleted(t *testing.T) {
 
 // Members would go on with what they have in memory and commit over it.
 func TestOffsetsOfAGroupWithMembersAreNotTouched(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 1)))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 1)))
 	classicMember(t, a.Client(), "busy", "", "orders", 0)
 	_, err := a.AlterGroupOffsets(t.Context(), "busy", offsets("orders", 5))
 	require.ErrorIs(t, err, errcode.UnknownMemberId)
@@ -74,7 +74,7 @@ func TestOffsetsOfAGroupWithMembersAreNotTouched(t *testing.T) {
 
 func TestOffsetsAreResetToEveryPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := groupBroker(t, fakebroker.Topic("orders", 1))
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 		a := adminOf(t, k)
 		first := time.Now().Add(-time.Hour).Truncate(time.Millisecond)
 		produce(t, k, "orders", 0, first, first.Add(time.Minute), first.Add(2*time.Minute), time.Now(), time.Now(), time.Now())
@@ -122,7 +122,7 @@ func TestOffsetsAreResetToEveryPlace(t *testing.T) {
 }
 
 func TestResetChangesNothingWhenARowFails(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 2)))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 2)))
 	_, err := a.PlanReset(t.Context(), "new", admin.Latest)
 	require.ErrorContains(t, err, "name the partitions")
 	_, err = a.PlanReset(t.Context(), "new", admin.Where{})
@@ -148,7 +148,7 @@ func TestResetChangesNothingWhenARowFails(t *testing.T) {
 }
 
 func TestLagIsToldForWhatIsCommittedOrAssigned(t *testing.T) {
-	k := groupBroker(t, fakebroker.Topic("orders", 4))
+	k := fakebroker.Start(t, fakebroker.Topic("orders", 4))
 	a := adminOf(t, k)
 	for p := range int32(3) {
 		produce(t, k, "orders", p, time.Now(), time.Now(), time.Now())

@@ -47,12 +47,6 @@ func classicMember(t *testing.T, cl *client.Client, group, instance, topic strin
 	return joined.MemberId
 }
 
-// groupBroker is a broker where the first member of a group does not wait for others.
-func groupBroker(t *testing.T, opts ...fakebroker.Option) *fakebroker.Cluster {
-	t.Helper()
-	return fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Config("group.initial.rebalance.delay.ms", "0")}, opts...)...)
-}
-
 // offsets are what AlterGroupOffsets takes, for partitions 0, 1, ... of a topic.
 func offsets(topic string, list ...int64) map[admin.TopicPartition]admin.NewOffset {
 	m := map[admin.TopicPartition]admin.NewOffset{}
@@ -63,7 +57,7 @@ func offsets(topic string, list ...int64) map[admin.TopicPartition]admin.NewOffs
 }
 
 func TestGroupsAreListedByStateTypeAndProtocol(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 2)))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 2)))
 	classicMember(t, a.Client(), "busy", "", "orders", 0, 1)
 	_, err := a.AlterGroupOffsets(t.Context(), "asleep", offsets("orders", 0))
 	require.NoError(t, err)
@@ -95,7 +89,7 @@ func TestGroupsAreListedByStateTypeAndProtocol(t *testing.T) {
 }
 
 func TestClassicGroupsAreDescribedWithMembersAndAssignments(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 3)), client.ClientID("shop"))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 3)), client.ClientID("shop"))
 	id := classicMember(t, a.Client(), "busy", "till-1", "orders", 2, 0)
 	rows, err := a.DescribeGroups(t.Context(), "busy", "missing", "busy")
 	require.ErrorIs(t, err, errcode.GroupIdNotFound)
@@ -122,7 +116,7 @@ func TestClassicGroupsAreDescribedWithMembersAndAssignments(t *testing.T) {
 }
 
 func TestMembersAreRemovedByInstanceOrMemberID(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 1)))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 1)))
 	classicMember(t, a.Client(), "static", "till-1", "orders", 0)
 	id := classicMember(t, a.Client(), "dynamic", "", "orders", 0)
 
@@ -150,7 +144,7 @@ func TestMembersAreRemovedByInstanceOrMemberID(t *testing.T) {
 }
 
 func TestGroupsWithMembersAreNotDeleted(t *testing.T) {
-	a := adminOf(t, groupBroker(t, fakebroker.Topic("orders", 1)))
+	a := adminOf(t, fakebroker.Start(t, fakebroker.Topic("orders", 1)))
 	classicMember(t, a.Client(), "busy", "", "orders", 0)
 	_, err := a.AlterGroupOffsets(t.Context(), "asleep", offsets("orders", 0))
 	require.NoError(t, err)

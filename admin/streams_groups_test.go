@@ -31,7 +31,7 @@ func streamsHeartbeat(t *testing.T, a *admin.Admin, req *message.StreamsGroupHea
 // A streams group is administered as other groups are; its tasks stand for the partitions that they read.
 func TestStreamsGroupsAreAdministered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := groupBroker(t, fakebroker.Topic("orders", 2), fakebroker.Config("group.streams.initial.rebalance.delay.ms", "0"))
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 2), fakebroker.Config("group.streams.initial.rebalance.delay.ms", "0"))
 		a := adminOf(t, k)
 		produce(t, k, "orders", 1, time.Now(), time.Now())
 		_, err := a.AlterGroupOffsets(t.Context(), "words", offsets("orders", 0)) // has the coordinators' topic made

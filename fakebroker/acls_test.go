@@ -43,7 +43,7 @@ func audited(t *testing.T, rules acl.Rules) *fakebroker.Cluster {
 
 func shopOptions(more ...fakebroker.Option) []fakebroker.Option {
 	return append(more, fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1), fakebroker.User("app", "secret"), fakebroker.User("test", "pw"),
-		fakebroker.SuperUser("User:test"), fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
+		fakebroker.SuperUser("User:test"),
 		fakebroker.Config("offsets.topic.num.partitions", "1"),
 		fakebroker.Config("transaction.state.log.num.partitions", "1"))
 }

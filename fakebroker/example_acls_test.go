@@ -37,7 +37,7 @@ func billing(ctx context.Context, cl *client.Client) error {
 func ExampleCluster_Needed() {
 	ctx := context.Background()
 	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1), fakebroker.User("app", "secret"),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fakebroker.AuditACLs(), fakebroker.SuperUser("User:test"), fakebroker.User("test", "pw"))
+		fakebroker.AuditACLs(), fakebroker.SuperUser("User:test"), fakebroker.User("test", "pw"))
 	if err != nil {
 		panic(err)
 	}

@@ -106,7 +106,7 @@ func TestASnapshotGoesFromAnywhereToAnywhere(t *testing.T) {
 func TestAForkDoesNotWaitForTheClientsOfTheFirstCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		k := fakebroker.Start(t, fakebroker.Topic("orders", 2), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 2))
 		c := connect(t, k)
 		findCoordinator(c, "modern")
 		require.Zero(t, call[*message.ConsumerGroupHeartbeatResponse](c, 1, consumerJoin("modern", "A", "orders")).ErrorCode)

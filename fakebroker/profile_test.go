@@ -37,8 +37,7 @@ func underEveryProfile(t *testing.T, brokers int, test func(t *testing.T, name s
 			synctest.Test(t, func(t *testing.T) {
 				k := fakebroker.Start(t, fakebroker.Profile(name), fakebroker.Brokers(brokers), fakebroker.User("alice", "wonder"),
 					fakebroker.Topic("in", 3), fakebroker.Topic("out", 1),
-					fakebroker.Config("offsets.topic.num.partitions", "1"), fakebroker.Config("transaction.state.log.num.partitions", "1"),
-					fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+					fakebroker.Config("offsets.topic.num.partitions", "1"), fakebroker.Config("transaction.state.log.num.partitions", "1"))
 				test(t, name, k, quietClient(t, k, client.SASL(sasl.Plain(sasl.User("alice", "wonder")))))
 			})
 		})

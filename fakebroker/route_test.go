@@ -22,7 +22,7 @@ func TestMethodsFindTheirBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority := fakebroker.NewAuthority()
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 6, Configs: map[string]string{"cleanup.policy": "compact"}}),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fakebroker.User("app", "secret"), fakebroker.AuditACLs(),
+			fakebroker.User("app", "secret"), fakebroker.AuditACLs(),
 			fakebroker.Quota(fakebroker.QuotaSpec{User: "app", ProducerByteRate: 1e9}), fakebroker.TLS(authority.Server()))
 		cl, err := client.New(client.Cluster(k), client.TLS(authority.Trust()), client.SASL(sasl.SCRAM256(sasl.User("app", "secret"))))
 		require.NoError(t, err)

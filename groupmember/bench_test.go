@@ -14,7 +14,7 @@ import (
 // BenchmarkIdleHeartbeats is the CPU time of one heartbeat of an idle member, with client, broker and the memory
 // transport between them: members send heartbeats as often as the settings allow.
 func BenchmarkIdleHeartbeats(b *testing.B) {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 8), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 8))
 	if err != nil {
 		b.Fatal(err)
 	}

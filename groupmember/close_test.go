@@ -19,8 +19,7 @@ import (
 
 func TestNothingIsLeftAfterClose(t *testing.T) {
 	fakebroker.CheckLeaks(t)
-	k := fakebroker.Start(t, fakebroker.Topic("orders", 4), fewOffsetPartitions,
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k := fakebroker.Start(t, fakebroker.Topic("orders", 4), fewOffsetPartitions)
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
 	for _, way := range ways {

@@ -34,7 +34,7 @@ func (byMember) Assign(topics []groupmember.TopicRacks, members []groupmember.Su
 func ExampleAssignors() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	k, err := fakebroker.New(fakebroker.Topic("orders", 3), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 3))
 	if err != nil {
 		log.Fatal(err)
 	}

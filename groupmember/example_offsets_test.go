@@ -14,7 +14,7 @@ import (
 
 // begin starts a broker and a client for an example; end ends both.
 func begin(topic string, partitions int) (cl *client.Client, ctx context.Context, end func()) {
-	k, err := fakebroker.New(fakebroker.Topic(topic, partitions), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic(topic, partitions))
 	if err != nil {
 		log.Fatal(err)
 	}

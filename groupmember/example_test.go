@@ -15,7 +15,7 @@ import (
 
 // One function runs for each partition that this member holds. It stops when another member gets the partition.
 func ExampleMember_Generations() {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 2))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func (o owner) Lost(parts []groupmember.TopicPartition, cause error) {
 
 // A RebalanceListener has callbacks, which may block.
 func ExampleJoin() {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 3), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 3))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -40,8 +40,7 @@ func TestCloseLeavesTheGroup(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					fakebroker.CheckLeaks(t)
-					k := fakebroker.Start(t, fakebroker.Topic("orders", 4), fewOffsetPartitions,
-						fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+					k := fakebroker.Start(t, fakebroker.Topic("orders", 4), fewOffsetPartitions)
 					join := func() (*client.Client, *groupmember.Member) {
 						cl, err := client.New(client.Cluster(k))
 						require.NoError(t, err)
@@ -92,8 +91,7 @@ func TestCloseWithoutABroker(t *testing.T) {
 	for name, closing := range closings {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := fakebroker.Start(t, fakebroker.Topic("orders", 4), fewOffsetPartitions,
-					fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+				k := fakebroker.Start(t, fakebroker.Topic("orders", 4), fewOffsetPartitions)
 				cl, err := client.New(client.Cluster(k), client.CloseTimeout(2*time.Second))
 				require.NoError(t, err)
 				m, err := groupmember.Join(t.Context(), cl, groupmember.Group("g"), groupmember.Topics("orders"))

@@ -19,7 +19,7 @@ import (
 
 // shop starts a broker in this process with three orders. It returns a client, and a consumer that has not read yet.
 func shop(ctx context.Context) (cl *client.Client, c *consumer.Consumer, end func()) {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 1), fakebroker.Topic("invoices", 1))
 	if err != nil {
 		panic(err)
 	}

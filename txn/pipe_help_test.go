@@ -34,7 +34,7 @@ func inPlant(t *testing.T, level int16, parts int32, f func(t *testing.T, p *pla
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, append(opts, fakebroker.Feature("transaction.version", level), fakebroker.Topic("in", int(parts)), fakebroker.Topic("out", 2),
 			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "small", Partitions: 1, Configs: map[string]string{"max.message.bytes": "1000"}}),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fewInternalPartitions)...)
+			fewInternalPartitions)...)
 		f(t, &plant{t: t, k: k, cl: connect(t, k), parts: parts})
 	})
 }

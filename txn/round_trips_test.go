@@ -39,7 +39,7 @@ type distant struct {
 func atADistance(t *testing.T, level int16, f func(ctx context.Context, d *distant)) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &distant{t: t}
-		opts := []fakebroker.Option{fakebroker.Brokers(3), fakebroker.Config("group.initial.rebalance.delay.ms", "0")}
+		opts := []fakebroker.Option{fakebroker.Brokers(3)}
 		for i := range 100 {
 			name := fmt.Sprint("topic-", i)
 			opts = append(opts, fakebroker.Topic(name, 1))

@@ -38,8 +38,7 @@ func start(ctx context.Context, o options) (k *cluster, err error) {
 	if o.bootstrap != "" {
 		k.seeds = strings.Split(o.bootstrap, ",")
 	} else {
-		k.broker, err = fakebroker.New(fakebroker.Brokers(o.brokers), fakebroker.Listen("127.0.0.1:0"),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		k.broker, err = fakebroker.New(fakebroker.Brokers(o.brokers), fakebroker.Listen("127.0.0.1:0"))
 		if err != nil {
 			return nil, err
 		}

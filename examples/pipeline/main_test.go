@@ -20,8 +20,7 @@ import (
 func TestPipelineGoesOnWhereItStopped(t *testing.T) {
 	ctx, end := context.WithTimeout(t.Context(), time.Minute)
 	defer end()
-	k := fakebroker.Start(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k := fakebroker.Start(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1))
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
 	defer cl.Close()
@@ -60,7 +59,7 @@ func TestAnOldTombstoneBecomesANewOne(t *testing.T) {
 	ctx, end := context.WithTimeout(t.Context(), time.Minute)
 	defer end()
 	k := fakebroker.Start(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fakebroker.Config("log.retention.ms", "-1"))
+		fakebroker.Config("log.retention.ms", "-1"))
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
 	defer cl.Close()

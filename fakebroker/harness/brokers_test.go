@@ -46,7 +46,7 @@ func three(t testing.TB, opts ...fakebroker.Option) (nodes [3]*fakebroker.Cluste
 // TestAPipelineOnThreeBrokers: partitions, the group, the transactions and the active controller are on different nodes.
 func TestAPipelineOnThreeBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := three(t, fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		nodes := three(t)
 		cl, err := client.New(client.Cluster(nodes[0]))
 		require.NoError(t, err)
 		adm := admin.New(cl)

@@ -61,7 +61,6 @@ func (c *copies) settings(s *fakebroker.Settings) {
 	s.Properties, s.Users = maps.Clone(s.Properties), maps.Clone(s.Users)
 	for name, value := range map[string]string{
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", // fewer partitions start faster
-		"group.initial.rebalance.delay.ms": "0",
 	} {
 		if _, set := s.Properties[name]; !set {
 			s.Properties[name] = value

@@ -21,7 +21,7 @@ import (
 // start starts a cluster with records in topic in.
 func start(records ...string) (*fakebroker.Cluster, *client.Client, func()) {
 	ctx := context.Background()
-	k, err := fakebroker.New(fakebroker.Topic("in", 2), fakebroker.Topic("out", 2), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("in", 2), fakebroker.Topic("out", 2))
 	if err != nil {
 		panic(err)
 	}

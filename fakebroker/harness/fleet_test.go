@@ -66,7 +66,6 @@ func run(t *testing.T, way protocol, partitions int, f func(*fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, days.IdleCheaply, fakebroker.Topic(topic, partitions),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 			fakebroker.Config("group.consumer.min.session.timeout.ms", "1000"), fakebroker.Config("group.consumer.session.timeout.ms", fmt.Sprint(session.Milliseconds())),
 			fakebroker.Config("group.consumer.min.heartbeat.interval.ms", "100"), fakebroker.Config("group.consumer.heartbeat.interval.ms", "1000"))
 		cl, err := client.New(client.Cluster(k))

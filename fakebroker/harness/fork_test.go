@@ -25,8 +25,7 @@ import (
 // moment.
 func TestAPipelineGoesOnFromEverySnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		delay := fakebroker.Config("group.initial.rebalance.delay.ms", "0")
-		k := fakebroker.Start(t, fakebroker.Topic("in", 2), fakebroker.Topic("out", 2), delay, days.IdleCheaply)
+		k := fakebroker.Start(t, fakebroker.Topic("in", 2), fakebroker.Topic("out", 2), days.IdleCheaply)
 		fillIn(t, k, 12)
 		var mu sync.Mutex
 		var steps []string
@@ -46,7 +45,7 @@ func TestAPipelineGoesOnFromEverySnapshot(t *testing.T) {
 		require.Greater(t, len(taken), 10)
 		t.Logf("%d steps: %v", len(steps), steps)
 		for i, s := range taken {
-			again := fakebroker.Start(t, fakebroker.From(s), delay, days.IdleCheaply)
+			again := fakebroker.Start(t, fakebroker.From(s), days.IdleCheaply)
 			carry(t, again)
 			require.False(t, t.Failed(), "from step %s", steps[3*i+2])
 			require.NoError(t, again.Close())

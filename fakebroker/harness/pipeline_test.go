@@ -73,7 +73,6 @@ func runPipeline(t *testing.T, s *setup, seed uint64, f func(*pipeline)) {
 			fakebroker.Logger(slog.New(slog.NewTextHandler(brokerLog(), nil))),
 			fakebroker.Config("offsets.topic.num.partitions", "2"),
 			fakebroker.Config("transaction.state.log.num.partitions", "2"),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 			fakebroker.Config("group.consumer.min.session.timeout.ms", "1000"), fakebroker.Config("group.consumer.session.timeout.ms", "6000"),
 			fakebroker.Config("group.consumer.min.heartbeat.interval.ms", "100"), fakebroker.Config("group.consumer.heartbeat.interval.ms", "1000"),
 			fakebroker.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", fmt.Sprint(abortCheck.Milliseconds())),

@@ -32,7 +32,7 @@ type recorded struct {
 
 func inBubble(t *testing.T, f func(*recorded)) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		k := fakebroker.Start(t, fakebroker.Topic("in", 1), fakebroker.Topic("out", 1))
 		cl, err := client.New(client.Cluster(k), client.RequestTimeout(2*time.Second))
 		require.NoError(t, err)
 		log := history.New()

@@ -66,7 +66,7 @@ func TestTimesToRecovery(t *testing.T) {
 }
 
 func recovery(t *testing.T, coordinator int32, outages fakebroker.Schedule) time.Duration {
-	r := newReplicated(t, fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	r := newReplicated(t)
 	r.every = 250 * time.Millisecond
 	r.create("in", "out")
 	w, check := r.work("in"), r.pipe()

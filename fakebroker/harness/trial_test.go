@@ -121,7 +121,6 @@ func (tr *seededRun) run(t *testing.T, r *rand.Rand) {
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "out", Partitions: 2, Configs: small}),
 		fakebroker.TopicWith(fakebroker.TopicSpec{Name: "ledger", Partitions: 2, Configs: small}),
 		fakebroker.Config("offsets.topic.num.partitions", "2"), fakebroker.Config("transaction.state.log.num.partitions", "2"),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 		fakebroker.Config("group.min.session.timeout.ms", "1000"),
 		fakebroker.Config("group.consumer.min.session.timeout.ms", "1000"), fakebroker.Config("group.consumer.session.timeout.ms", fmt.Sprint(trialSession.Milliseconds())),
 		fakebroker.Config("group.consumer.min.heartbeat.interval.ms", "100"), fakebroker.Config("group.consumer.heartbeat.interval.ms", "1000"),

@@ -31,7 +31,7 @@ func orExit[T any](v T, err error) T {
 
 // newDemo creates the topic out and some inputs.
 func newDemo(inputs ...string) *demo {
-	opts := []fakebroker.Option{fakebroker.Topic("out", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0")}
+	opts := []fakebroker.Option{fakebroker.Topic("out", 1)}
 	for _, topic := range inputs {
 		opts = append(opts, fakebroker.Topic(topic, 1))
 	}

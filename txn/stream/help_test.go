@@ -35,7 +35,6 @@ type cluster struct {
 var quickStart = fakebroker.Properties(map[string]string{
 	"offsets.topic.num.partitions":                  "1",
 	"transaction.state.log.num.partitions":          "1",
-	"group.initial.rebalance.delay.ms":              "0",
 	"metadata.max.idle.interval.ms":                 "0",
 	"replica.fetch.wait.max.ms":                     "5000",
 	"replica.high.watermark.checkpoint.interval.ms": "60000",

@@ -41,8 +41,7 @@ var smallInternalTopics = fakebroker.Properties(map[string]string{
 
 func startBroker(t *testing.T, opts ...fakebroker.Option) broker {
 	t.Helper()
-	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Listen("127.0.0.1:0"), smallInternalTopics,
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0")}, opts...)...)
+	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Listen("127.0.0.1:0"), smallInternalTopics}, opts...)...)
 	t.Setenv("OTTLA_BOOTSTRAP", strings.Join(k.Addrs(), ","))
 	cl, err := client.New(client.Seeds(k.Addrs()...), client.ClientID("shop"))
 	require.NoError(t, err)

@@ -44,8 +44,7 @@ func withTroubledPartition(t *testing.T, test func(t *testing.T, v virtual, trou
 					return func() { require.NoError(t, v.k.Restart(t.Context(), 2)) }
 				})
 			}, fakebroker.Brokers(3), fakebroker.Topic("orders", 2), fakebroker.Topic("copy", 2),
-				fakebroker.Config("offsets.topic.num.partitions", "1"),
-				fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+				fakebroker.Config("offsets.topic.num.partitions", "1"))
 		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 )
 
-// serve has the arguments of ottla for one broker in memory. A classic group would wait 3 s for more members.
+// serve has the arguments of ottla for one broker in memory. Up to v0.8.0, a classic group would wait 3 s.
 var serve = []string{"serve", "--config", "group.initial.rebalance.delay.ms=0"}
 
 // broker is a program that runs a broker.

@@ -44,7 +44,6 @@ func tinySession(t *testing.T, args ...string) (*session, *brokers.Cluster) {
 	ca := fakebroker.NewAuthority()
 	s.certificate.PEM = string(ca.PEM())
 	k := fakebroker.Start(t, fakebroker.Listen("127.0.0.1:0"),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 		fakebroker.AddListener(fakebroker.Listener{Name: "SSL", Addr: "127.0.0.1:0", TLS: ca.Server()}))
 	return s, &brokers.Cluster{Addr: k.Addrs()[0], TLSAddr: k.ListenerAddr("SSL")}
 }

@@ -45,7 +45,6 @@ type proof struct {
 func newProof(t *testing.T) *proof {
 	keys := max(10*limitMiB(t)<<20/rowBytes, 4000)
 	k := fakebroker.Start(t, fakebroker.Dir(t.TempDir()), fakebroker.Listen("127.0.0.1:0"),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 		fakebroker.Topic("in", partitions), fakebroker.Topic("out", partitions))
 	p := &proof{t: t, addr: k.Addrs()[0], keys: rand.New(rand.NewPCG(5, 6)).Perm(keys), sums: make([]int, keys),
 		awaited: map[int]int{}}

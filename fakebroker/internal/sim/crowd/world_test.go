@@ -34,7 +34,6 @@ type world struct {
 func newWorld(t *testing.T, c crowd) *world {
 	fakebroker.CheckLeaks(t)
 	opts := []fakebroker.Option{
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 		fakebroker.Config("group.streams.initial.rebalance.delay.ms", "0"),
 	}
 	for _, kind := range []string{"consumer", "share", "streams"} { // so that a group can rebalance within a life

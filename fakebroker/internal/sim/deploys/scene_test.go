@@ -38,7 +38,7 @@ func (s *scene) begin(t *testing.T) {
 
 func brokerProperties() fakebroker.Option {
 	properties := map[string]string{
-		"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
+		"auto.create.topics.enable":    "false",
 		"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
 		"group.share.min.record.lock.duration.ms": "10000", "group.share.record.lock.duration.ms": "10000",
 		"group.share.delivery.count.limit": "10", "group.consumer.regex.refresh.interval.ms": "10000",

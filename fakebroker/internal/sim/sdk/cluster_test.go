@@ -29,8 +29,9 @@ func (w *world) startCluster() bool {
 	replicas := strconv.Itoa(w.replicas())
 	properties := map[string]string{
 		"auto.create.topics.enable": "false", "message.max.bytes": "4000000", "log.retention.hours": "720",
-		"replica.selector.class":           "org.apache.kafka.common.replica.RackAwareReplicaSelector",
-		"group.initial.rebalance.delay.ms": "0", "transaction.abort.timed.out.transaction.cleanup.interval.ms": "2000",
+		"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "2000",
+
 		"default.replication.factor": replicas, "min.insync.replicas": "1", "auto.leader.rebalance.enable": "false",
 		"transaction.state.log.min.isr": "1", "share.coordinator.state.topic.min.isr": "1",
 		"group.share.min.record.lock.duration.ms": "10000", "group.share.record.lock.duration.ms": "10000",

@@ -15,8 +15,7 @@ func inVirtualTime(t *testing.T, brokers, partitions int, f func(*world, *fakebr
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		k := fakebroker.Start(t, fakebroker.Brokers(brokers),
-			fakebroker.Topic("in", partitions), fakebroker.Topic("out", partitions),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			fakebroker.Topic("in", partitions), fakebroker.Topic("out", partitions))
 		f(&world{t: t, ctx: ctx, seeds: k.Addrs(), dial: k.DialContext, in: "in", out: "out"}, k.Net())
 	})
 }

@@ -40,7 +40,7 @@ type life struct {
 
 func newLife(t *testing.T, s *scenario) *life {
 	options := []fakebroker.Option{fakebroker.Properties(map[string]string{"offsets.topic.num.partitions": "1",
-		"transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"})}
+		"transaction.state.log.num.partitions": "1"})}
 	for _, topic := range []string{"a", "b", "t", "out", "aside", "dead", "source"} {
 		options = append(options, fakebroker.Topic(topic, int(s.partitions)))
 	}

@@ -30,7 +30,7 @@ type lab struct {
 }
 
 func newLab(t *testing.T, mayErase bool, opts ...fakebroker.Option) *lab {
-	opts = append(opts, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
+	opts = append(opts, fakebroker.Topic("orders", 1),
 		fakebroker.Config("offsets.topic.num.partitions", "1"),
 		fakebroker.Config("transaction.state.log.num.partitions", "1"),
 		func(s *fakebroker.Settings) { hooks.Of(s).Resets = true })
