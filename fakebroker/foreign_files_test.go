@@ -105,11 +105,14 @@ func TestAResetLeavesTheUsersFilesAlone(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				k := fakebroker.Start(t, fakebroker.Dir(dir), fakebroker.Topic("orders", 1))
+				snapshot, err := k.Snapshot(t.Context())
+				require.NoError(t, err)
 				untouched := plantFiles(t, dir, name)
 				if err := hooks.Reset(t.Context(), k, (*fakebroker.Snapshot)(nil)); refused {
 					require.ErrorContains(t, err, "is not a broker's file")
 				} else {
 					require.NoError(t, err)
+					require.NoError(t, hooks.Reset(t.Context(), k, snapshot))
 				}
 				untouched()
 			})

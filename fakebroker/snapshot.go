@@ -81,8 +81,11 @@ func (b *broker) loadCopy(d *brokerData) error {
 	case d.disk == nil: // it is in Dir
 	case s.Dir != "":
 		for i, dir := range d.dirs() {
-			if err := vacant(b.dirs[i]); err != nil {
-				return err
+			// A reset leaves lost+found and empty directories, so they must not count.
+			if paths, err := brokerFiles(b.dirs[i]); err != nil || len(paths) > 0 {
+				if err := vacant(b.dirs[i]); err != nil {
+					return err
+				}
 			}
 			if err := vfs.CopyTree(b.fs, b.dirs[i], d.disk, dir); err != nil {
 				return err
