@@ -132,7 +132,7 @@ func TestAwaitGroupSeesEachStepAndItsCause(t *testing.T) {
 
 func TestAReloadAnswersWhoWaitsInAJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t)
+		k := fakebroker.Start(t, fakebroker.Config("group.initial.rebalance.delay.ms", "3000")) // it holds the join
 		c := connect(t, k)
 		findCoordinator(c, "g")
 		id := call[*message.JoinGroupResponse](c, 5, classicJoin("g", "")).MemberId

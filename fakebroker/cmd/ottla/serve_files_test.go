@@ -131,8 +131,7 @@ func TestOnlyAPropertiesFileKeepsKafkasDelayForNewGroups(t *testing.T) {
 		"8":    {file("num.partitions=2\n"), "--config", key + "=8"},
 	} {
 		s := startServe(t, args...)
-		require.Contains(t, succeeds(t, "kafka-configs", "--bootstrap-server", s.addr, "--describe", "--all", "--broker", "1"),
-			" "+key+"="+want+" ")
+		require.Regexp(t, key+` +`+want+`\b`, succeeds(t, "brokers", "config", "1", "-b", s.addr))
 		s.terminate(t)
 	}
 }

@@ -96,13 +96,17 @@ var IdleCheaply = fakebroker.Properties(map[string]string{
 	"replica.high.watermark.checkpoint.interval.ms": "60000",
 })
 
+// KafkasGroupDelay delays the first rebalance of a classic group as Apache Kafka does. It belongs to the pauses that a
+// service has in production.
+var KafkasGroupDelay = fakebroker.Config("group.initial.rebalance.delay.ms", "3000")
+
 // Quiet hides from a cluster whether its test has failed, so that it prints no report.
 type Quiet struct{ fakebroker.TB }
 
 // New starts the cluster of a day. Call it inside testing/synctest.
 func New(t *testing.T, d Day, s *Service) *Run {
 	r := &Run{Day: d, Service: s, Offers: make(chan []*Record, 1000), t: t, ctx: t.Context()}
-	r.Cluster = fakebroker.Start(Quiet{t}, slices.Concat([]fakebroker.Option{IdleCheaply}, s.Cluster, d.Cluster,
+	r.Cluster = fakebroker.Start(Quiet{t}, slices.Concat([]fakebroker.Option{IdleCheaply, KafkasGroupDelay}, s.Cluster, d.Cluster,
 		[]fakebroker.Option{r.complete})...)
 	t.Cleanup(func() { _ = r.Cluster.Kill(context.Background()) }) // faster than a clean stop
 

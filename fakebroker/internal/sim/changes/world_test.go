@@ -45,7 +45,7 @@ func inWorld(t *testing.T, opts []fakebroker.Option, f func(*world)) {
 }
 
 func (w *world) cluster(opts ...fakebroker.Option) *fakebroker.Cluster {
-	k := fakebroker.Start(w, append([]fakebroker.Option{days.IdleCheaply, fakebroker.Topic("t", 3)}, opts...)...)
+	k := fakebroker.Start(w, append([]fakebroker.Option{days.IdleCheaply, days.KafkasGroupDelay, fakebroker.Topic("t", 3)}, opts...)...)
 	k.Net().Delay(time.Millisecond, fakebroker.Clients)
 	w.Cleanup(func() { _ = k.Kill(context.Background()) })
 	return k

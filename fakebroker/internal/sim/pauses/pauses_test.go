@@ -71,6 +71,7 @@ func fixLeaders(t *testing.T, k *fakebroker.Cluster) {
 func measure(t *testing.T, lib Library, e event, delay time.Duration, single bool) (r Result) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", Partitions),
+			fakebroker.Config("group.initial.rebalance.delay.ms", "3000"), // as in production
 			fakebroker.Topic("in-out", Partitions), fakebroker.GroupConfig("in", "share.auto.offset.reset", "earliest"),
 			fakebroker.Config("offsets.topic.num.partitions", "1"), fakebroker.Config("transaction.state.log.num.partitions", "3"),
 			fakebroker.Config("share.coordinator.state.topic.num.partitions", "3"))

@@ -12,4 +12,6 @@ var Cheaply = fakebroker.Properties(map[string]string{
 	"metadata.max.idle.interval.ms":                 "0",
 	"replica.fetch.wait.max.ms":                     "5000",
 	"replica.high.watermark.checkpoint.interval.ms": "60000",
+
+	"group.initial.rebalance.delay.ms": "3000", // clients see this one, but its default differs between the releases
 })
