@@ -129,7 +129,7 @@ func TestNextMemberGoesOnAtOnce(t *testing.T) {
 					require.LessOrEqual(t, time.Since(began), time.Second)
 					require.NoError(t, next.Close())
 					require.NoError(t, own.Close())
-				}, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+				}, fakebroker.Topic("orders", 1))
 			})
 		}
 	}

@@ -29,8 +29,7 @@ type twoLeaders struct {
 func withTwoLeaders(t *testing.T, test func(*testing.T, twoLeaders)) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 2),
-			fakebroker.Config("offsets.topic.num.partitions", "1"),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			fakebroker.Config("offsets.topic.num.partitions", "1"))
 		for p := range int32(2) {
 			require.NoError(t, k.Reassign(t.Context(), "orders", p, p+1))
 		}

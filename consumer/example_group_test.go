@@ -16,7 +16,7 @@ import (
 // broker starts a broker in this process, with topic "orders" of two partitions: o1 and o2 in the first, o3 in the second.
 // end closes the client and the broker.
 func broker(ctx context.Context) (cl *client.Client, end func()) {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("orders-dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("orders-dead", 1))
 	if err != nil {
 		panic(err)
 	}

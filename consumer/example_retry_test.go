@@ -16,7 +16,7 @@ import (
 // threeOrders starts a broker in this process. Its topic orders has o1 and o2 in partition 0, and o3 in partition 1.
 // end closes the client and the broker.
 func threeOrders(ctx context.Context) (cl *client.Client, end func()) {
-	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("orders-dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k, err := fakebroker.New(fakebroker.Topic("orders", 2), fakebroker.Topic("orders-dead", 1))
 	if err != nil {
 		panic(err)
 	}

@@ -18,7 +18,7 @@ import (
 func benchGroup(b *testing.B) *consumer.Consumer {
 	b.Helper()
 	ctx := context.Background()
-	k := fakebroker.Start(b, fakebroker.Topic("orders", 4), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	k := fakebroker.Start(b, fakebroker.Topic("orders", 4))
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(b, err)
 	p, err := producer.New(cl)

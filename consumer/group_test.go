@@ -34,7 +34,7 @@ type fleet struct {
 func withFleet(t *testing.T, n int, f func(t *testing.T, fl *fleet), opts ...fakebroker.Option) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		opts = append([]fakebroker.Option{fakebroker.Topic("orders", n), fakebroker.Config("group.initial.rebalance.delay.ms", "0")}, opts...)
+		opts = append([]fakebroker.Option{fakebroker.Topic("orders", n)}, opts...)
 		k := fakebroker.Start(t, append([]fakebroker.Option{fewInternalPartitions}, opts...)...)
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)

@@ -74,7 +74,7 @@ func TestRetriesAndDeadLettersAreNotSilent(t *testing.T) {
 		require.NoError(t, c.Close())
 		require.Len(t, w.Lines("INFO", "gives partitions up", "orders-0"), 1)
 		require.NoError(t, cl.Close())
-	}, fakebroker.Topic("orders", 1), fakebroker.Topic("dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	}, fakebroker.Topic("orders", 1), fakebroker.Topic("dead", 1))
 }
 
 func TestLostMembershipIsAWarning(t *testing.T) {
@@ -99,7 +99,7 @@ func TestLostMembershipIsAWarning(t *testing.T) {
 		require.NoError(t, twin.Close())
 		_ = c.Close()
 		require.NoError(t, cl.Close())
-	}, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	}, fakebroker.Topic("orders", 1))
 }
 
 // With KIP-848 a killed static member keeps its instance id for a session. Its successor reads nothing meanwhile.

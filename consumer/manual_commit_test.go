@@ -149,7 +149,7 @@ func TestOwnCommitsOfOneTopicLeaveTheOthersToAutomaticOnes(t *testing.T) {
 					c.Abandon()
 				}
 				require.Equal(t, []int64{10, 15}, fl.offsetsOf("g"), way)
-			}, fakebroker.Topic("refunds", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			}, fakebroker.Topic("refunds", 1))
 		}
 	}
 }

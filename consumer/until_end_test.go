@@ -161,7 +161,7 @@ func logTopics() (opts []fakebroker.Option) {
 	for _, name := range []string{"empty", "plain", "mixed", "aborted", "open"} {
 		opts = append(opts, fakebroker.Topic(name, 2))
 	}
-	return append(opts, fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+	return opts
 }
 
 func inOrder(list []string) []string {

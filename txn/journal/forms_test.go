@@ -254,7 +254,7 @@ var kinds = []error{errHandler, consumer.RetryAfter(errHandler, retryDelay), con
 // try lets a form's handler fail with failure for good, or until an outage is over. It describes what has happened.
 func try(t *testing.T, run func(*bench) error, deadLetter string, middleware bool, failure error) (cell string) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newShop(t, fakebroker.Topic("dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		s := newShop(t, fakebroker.Topic("dead", 1))
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
 		var mu sync.Mutex
@@ -343,7 +343,7 @@ func TestAPipeReportsADeadLetterOnlyAfterItsCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		s := newShop(t, fakebroker.Topic("dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		s := newShop(t, fakebroker.Topic("dead", 1))
 		b := &bench{shop: s, ctx: ctx, handle: func(context.Context) error { return consumer.Permanent(errHandler) }}
 		p, err := producer.New(s.cl)
 		require.NoError(t, err)
