@@ -248,6 +248,25 @@ func TestADeployBesideBadRecordsRepeatsNothing(t *testing.T) {
 	}
 }
 
+// The batches of batches.md have 2,000 records, which all wait with a bad one. So three of them wait at a time.
+func TestLargeBatchesKeepUpAndADeployRepeatsNone(t *testing.T) {
+	wiretest.LongTest(t)
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		w, tr := &picky{isBad: oneIn(10_000)}, fl.steadyLoad(1000, 0)
+		for range 2 {
+			c, log := fl.logged()
+			batching(t, c, w.handleBatch, toDeadTopic, consumer.Concurrency(2), consumer.BatchRecords(2000))
+			tr.flow(45*time.Second, nil)
+			require.NoError(t, c.Close())
+			require.Empty(t, log.Lines("shortened"))
+
+			waiting, repeats := w.state(tr.sent)
+			require.LessOrEqual(t, waiting, 4*2000)
+			require.Zero(t, repeats)
+		}
+	}, withDeadTopic)
+}
+
 // The new owner gets more bad records in a row than its buffer holds, because it skips the good ones between them.
 func TestInheritedBadRecordsDoNotFillTheBuffer(t *testing.T) {
 	wiretest.LongTest(t)

@@ -54,6 +54,40 @@ func TestATransactionalListKeepsItsMark(t *testing.T) {
 	require.Error(t, err, "so v0.6.0 warns, and drops the list")
 }
 
+// failedBatches has three batches of 2,000 consecutive records, and a key that waits.
+func failedBatches() *List {
+	l := &List{Log: sample.Log, Start: 1000, End: 150_000, Epoch: 7, Waiting: 6003}
+	for i := range int64(6000) {
+		l.Entries = append(l.Entries, Entry{Offset: 1000 + i/2000*10_000 + i%2000, Attempts: 4})
+	}
+	l.Entries = append(l.Entries, Entry{Offset: 100_000, Keyed: true, Hash: 42})
+	return l
+}
+
+// Groups have stored such lists, so never edit the file.
+func TestVersion2HoldsTheRecordsOfFailedBatches(t *testing.T) {
+	file, err := os.ReadFile("testdata/version2.txt")
+	require.NoError(t, err)
+	stored, want := strings.TrimSpace(string(file)), failedBatches().Compact(MaxText)
+	require.Equal(t, failedBatches().WithoutAttempts().Entries, want.Entries)
+
+	text, whole := want.Text(MaxText)
+	require.True(t, whole)
+	require.Equal(t, stored, text)
+	list, err := Parse(1000, stored)
+	require.NoError(t, err)
+	require.Equal(t, want, list)
+	later, whole := list.From(1500).Text(MaxText)
+	require.True(t, whole && IsList(later) && !IsTransactional(later))
+}
+
+func TestVersion1IsWrittenWhileItFits(t *testing.T) {
+	require.Same(t, sample, sample.Compact(MaxText))
+	one := failedBatches().Before(5000)
+	require.Equal(t, one.WithoutAttempts(), one.Compact(MaxText))
+	require.Nil(t, (*List)(nil).Compact(MaxText))
+}
+
 func TestOnlyAWholeListOfThatOffsetIsRead(t *testing.T) {
 	text := released(t)
 	_, err := Parse(1001, text)
@@ -75,8 +109,11 @@ func TestALaterOffsetKeepsTheKeys(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	b, err := base64.RawStdEncoding.DecodeString(released(f)[len(prefix):])
 	require.NoError(f, err)
-	f.Add(b[:len(b)-crcBytes], int64(1000), uint16(50))
-	f.Fuzz(func(t *testing.T, body []byte, offset int64, room uint16) {
+	f.Add(b[:len(b)-crcBytes], int64(1000), uint16(50), false)
+	f.Add(b[:len(b)-crcBytes], int64(1000), uint16(50), true)
+	f.Add(b[:len(b)-crcBytes], int64(1000), uint16(MaxText), true)
+	f.Fuzz(func(t *testing.T, body []byte, offset int64, room uint16, runs bool) {
+		prefix := map[bool]string{false: prefix, true: withRuns}[runs]
 		signed := binary.BigEndian.AppendUint32(body[:len(body):len(body)], crc32.ChecksumIEEE(body))
 		list, _ := Parse(offset, prefix+base64.RawStdEncoding.EncodeToString(signed))
 

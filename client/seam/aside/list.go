@@ -25,6 +25,11 @@
 // An entry begins with a uvarint. Without its two lowest bits, that is the distance from the entry before it, or from the
 // committed offset. If the lowest bit is set, four bytes follow with Kafka's Murmur2 hash of a key. If the second bit is
 // set, a uvarint then follows with the number of failed attempts.
+//
+// Version 2 is for the thousands of consecutive records of failed batches. It begins with "aside2=", is never
+// transactional, and has no attempts. Instead, the uvarint after the second bit says how many further entries without a
+// hash follow at the next offsets. The next distance counts from the last of them. It is written only if version 1 does
+// not fit, because a release that does not know it ignores the list.
 package aside
 
 import (
@@ -47,6 +52,8 @@ type List struct {
 
 	// Transactional says that a transaction has committed the output of each finished record.
 	Transactional bool
+	// Runs says that Text uses version 2. Transactional must be false, and no entry may have attempts.
+	Runs bool
 }
 
 // An Entry covers the record at Offset. With Keyed, it covers all records from there on whose key has that hash. The
@@ -71,7 +78,8 @@ func (l *List) From(offset int64) *List {
 		return nil
 	}
 
-	rest := &List{Log: l.Log, Start: offset, End: l.End, Epoch: l.Epoch, Waiting: l.Waiting, Transactional: l.Transactional}
+	rest := new(*l)
+	rest.Start, rest.Entries = offset, nil
 	for _, e := range l.Entries {
 		if e.Offset < offset {
 			rest.Waiting--
@@ -111,4 +119,28 @@ func (l *List) WithoutAttempts() *List {
 		shorter.Entries[i].Attempts = 0
 	}
 	return &shorter
+}
+
+// Compact returns the list in the first form that fits into room bytes: as it is, without attempts, or in version 2. If
+// none fits, it returns the one that Text cuts last. The list must not be transactional.
+func (l *List) Compact(room int) *List {
+	if _, whole := l.Text(room); whole {
+		return l
+	}
+	plain := l.WithoutAttempts()
+	inRuns := new(*plain)
+	inRuns.Runs = true
+	if plain.fitting(room) < inRuns.fitting(room) {
+		return inRuns
+	}
+	return plain
+}
+
+// fitting returns the end of what Text keeps of the list.
+func (l *List) fitting(room int) int64 {
+	text, _ := l.Text(room)
+	if kept, _ := Parse(l.Start, text); kept != nil {
+		return kept.End
+	}
+	return l.Start
 }

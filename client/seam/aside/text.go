@@ -16,14 +16,18 @@ const MaxText = 4096
 const (
 	prefix    = "aside1="
 	marked    = prefix + "!" // see List.Transactional
+	withRuns  = "aside2="    // see List.Runs
 	maxOffset = 1 << 60      // so that no sum overflows
 	crcBytes  = 4
+
+	// maxEntries bounds the memory of a list of version 2. Version 1 cannot have as many.
+	maxEntries = 1 << 16
 )
 
 // The lowest bits of an entry.
 const (
-	hasHash = 1 << iota
-	hasAttempts
+	hasHash  = 1 << iota
+	hasCount // of attempts, or in version 2 of further entries
 	flagBits = iota
 )
 
@@ -40,18 +44,22 @@ func (l *List) Text(room int) (text string, whole bool) {
 	start := prefix
 	if l.Transactional {
 		start = marked
+	} else if l.Runs {
+		start = withRuns
 	}
 	forEntries := base64.RawStdEncoding.DecodedLen(room-len(start)) - len(l.header()) - crcBytes
 	var entries []byte
 	previous, whole := l.Start, true
-	for i, e := range l.Entries {
-		longer := e.append(entries, previous)
-		if len(longer) > forEntries {
+	for i := 0; i < len(l.Entries); {
+		e, further := l.Entries[i], l.runAfter(i)
+		longer := e.append(entries, previous, further)
+		if len(longer) > forEntries || i+further >= maxEntries {
 			l.End, whole = e.Offset, false
 			l.Waiting = min(max(l.Waiting-int64(len(l.Entries)-i), 0), l.End-l.Start)
 			break
 		}
-		entries, previous = longer, e.Offset
+		entries, previous = longer, e.Offset+int64(further)
+		i += 1 + further
 	}
 	if l.End == l.Start || forEntries < 0 {
 		return "", false
@@ -62,6 +70,16 @@ func (l *List) Text(room int) (text string, whole bool) {
 	return start + base64.RawStdEncoding.EncodeToString(b), whole
 }
 
+// runAfter returns how many entries version 2 writes together with the one at an index.
+func (l *List) runAfter(i int) (n int) {
+	for first := l.Entries[i].Offset; l.Runs && i+n+1 < len(l.Entries); n++ {
+		if l.Entries[i+n+1] != (Entry{Offset: first + int64(n) + 1}) {
+			break
+		}
+	}
+	return n
+}
+
 func (l *List) header() []byte {
 	b := binary.BigEndian.AppendUint32(nil, l.Log)
 	for _, n := range []int64{l.Start, l.End - l.Start, int64(l.Epoch) + 1, l.Waiting} {
@@ -70,22 +88,24 @@ func (l *List) header() []byte {
 	return b
 }
 
-func (e Entry) append(b []byte, previous int64) []byte {
+func (e Entry) append(b []byte, previous int64, further int) []byte {
 	head := uint64(e.Offset-previous) << flagBits
 	var rest []byte
 	if e.Keyed {
 		head |= hasHash
 		rest = binary.BigEndian.AppendUint32(rest, e.Hash)
 	}
-	if e.Attempts > 0 {
-		head |= hasAttempts
-		rest = binary.AppendUvarint(rest, uint64(e.Attempts))
+	if count := e.Attempts + further; count > 0 { // a list has only one of the two
+		head |= hasCount
+		rest = binary.AppendUvarint(rest, uint64(count))
 	}
 	return append(binary.AppendUvarint(b, head), rest...)
 }
 
 // IsList reports whether the metadata of an offset is meant as a list.
-func IsList(metadata string) bool { return strings.HasPrefix(metadata, prefix) }
+func IsList(metadata string) bool {
+	return strings.HasPrefix(metadata, prefix) || strings.HasPrefix(metadata, withRuns)
+}
 
 // IsTransactional reports whether the metadata of an offset is meant as a list with List.Transactional.
 func IsTransactional(metadata string) bool { return strings.HasPrefix(metadata, marked) }
@@ -109,7 +129,7 @@ func Parse(offset int64, metadata string) (*List, error) {
 	}
 
 	r := reader{rest: b[:n]}
-	l := r.list()
+	l := r.list(strings.HasPrefix(metadata, withRuns))
 	l.Transactional = transactional
 	switch {
 	case r.failed:
@@ -126,24 +146,33 @@ type reader struct {
 	failed bool
 }
 
-func (r *reader) list() *List {
-	l := &List{Log: r.fixed()}
+func (r *reader) list(runs bool) *List {
+	l := &List{Log: r.fixed(), Runs: runs}
 	l.Start = r.number(maxOffset)
 	l.End = l.Start + r.number(maxOffset)
 	l.Epoch = int32(r.number(math.MaxInt32) - 1)
 	l.Waiting = r.number(maxOffset)
 
 	for at := l.Start; len(r.rest) > 0; {
-		head := r.number((l.End-at)<<flagBits | hasHash | hasAttempts)
+		head := r.number((l.End-at)<<flagBits | hasHash | hasCount)
 		at += head >> flagBits
 		e := Entry{Offset: at, Keyed: head&hasHash != 0}
 		if e.Keyed {
 			e.Hash = r.fixed()
 		}
-		if head&hasAttempts != 0 {
+		var further int64
+		switch {
+		case head&hasCount == 0:
+		case runs:
+			further = r.number(max(min(l.End-at, int64(maxEntries-len(l.Entries))), 0))
+		default:
 			e.Attempts = int(r.number(math.MaxInt32))
 		}
 		l.Entries = append(l.Entries, e)
+		for range further {
+			at++
+			l.Entries = append(l.Entries, Entry{Offset: at})
+		}
 	}
 	return l
 }

@@ -50,6 +50,7 @@ type Ledger struct {
 	bytes     int
 	listBytes int           // about what their entries need
 	newest    int64         // the offset that was last set aside
+	inRun     bool          // the offset before that one was set aside too
 	attempts  map[int64]int // that have failed, of all unfinished records; zero if a failure has not counted as one
 }
 
@@ -57,7 +58,7 @@ type kept struct {
 	offset int64
 	seq    uint64 // tells it from a record that has its offset after a truncation
 	bytes  int
-	near   bool // its entry needs only one byte
+	entry  int // the bytes that it needs in a list if its group is small; see entryBytes
 }
 
 // New returns an empty ledger.
@@ -78,8 +79,8 @@ func (l *Ledger) Clear() {
 type Limits struct {
 	Partitions int
 	Text       int // bytes of one list
-	// NoAttempts says that a list may leave the attempts out. The records of a failed batch then need a third of the room.
-	NoAttempts bool
+	// Compact says that the list is committed as aside.List.Compact returns it, so close records need less room.
+	Compact bool
 }
 
 // The errors of Add.
@@ -91,16 +92,32 @@ var (
 // hashFrom is the number of a key's records from which one entry with its hash is shorter than their offsets.
 const hashFrom = 3
 
-// nearOffsets is the distance to the entry before, below which an entry without attempts takes one byte.
-const nearOffsets = 32
+const (
+	// nearOffsets is the distance to the entry before, below which an entry without attempts takes one byte.
+	nearOffsets = 32
+	usualEntry  = 3 // bytes
+)
+
+// entryFor returns about what a record needs for an entry of its own.
+func (l *Ledger) entryFor(r Record, limits Limits) int {
+	switch distance := r.Offset - l.newest; {
+	case !limits.Compact || distance >= nearOffsets || distance < 1:
+		return usualEntry
+	case distance == 1 && l.inRun: // the second record has paid for the run's length
+		return 0
+	}
+	return 1
+}
 
 // entryBytes returns about what the records of a group need in a list.
-func entryBytes(records []kept) int {
-	isFar := func(k kept) bool { return !k.near }
-	if len(records) < hashFrom && !slices.ContainsFunc(records, isFar) {
-		return len(records)
+func entryBytes(records []kept) (n int) {
+	if len(records) >= hashFrom {
+		return 7
 	}
-	return [...]int{0, 3, 5, 7}[min(len(records), hashFrom)]
+	for _, k := range records {
+		n += k.entry
+	}
+	return min(n, 5)
 }
 
 // Add sets a record aside, which has that sequence in machine.Work and takes so many bytes.
@@ -113,7 +130,7 @@ func (l *Ledger) Add(r Record, seq uint64, bytes int, limits Limits) error {
 
 	g := r.group()
 	others := l.groups[g]
-	k := kept{r.Offset, seq, bytes, limits.NoAttempts && r.Offset-l.newest < nearOffsets}
+	k := kept{r.Offset, seq, bytes, l.entryFor(r, limits)}
 	forEntries := limits.Text * 3 / 5 // Base64 leaves three quarters, of which the buffer's records get a fifth
 	more := 0
 	if len(others) < hashFrom {
@@ -124,7 +141,7 @@ func (l *Ledger) Add(r Record, seq uint64, bytes int, limits Limits) error {
 	}
 
 	l.groups[g] = slices.Insert(others, firstFrom(others, r.Offset), k)
-	l.newest = r.Offset
+	l.newest, l.inRun = r.Offset, r.Offset == l.newest+1
 	l.count(bytes, more)
 	return nil
 }
