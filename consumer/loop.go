@@ -90,6 +90,7 @@ func (c *Consumer) takeReader(ctx context.Context, mode readMode) (leave func(),
 	c.requested()
 	if g != nil {
 		g.NoteReader(mode.deliveries)
+		g.NoteRequest(ctx)
 	}
 	return func() {
 		stop()

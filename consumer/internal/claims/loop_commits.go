@@ -1,6 +1,10 @@
 package claims
 
-import "github.com/ottla-kafka/ottla/consumer/internal/commits"
+import (
+	"context"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
+)
 
 // This file ends the automatic commits of a loop that calls Commit; see commits.Loop. NoteOwnCommit does the same for
 // CommitRecords and CommitOffsets.
@@ -14,10 +18,10 @@ func (g *Group) mayEndAutomatic() bool {
 	return g.Config.AutoCommit && !g.Config.AutoCommitIsChosen && g.givingUp.Load() == 0
 }
 
-// requestedOffsets returns the offsets for Commit and CommitAsync, which finish what loops have delivered.
-func (g *Group) requestedOffsets() map[TopicPartition]Offset {
+// requestedOffsets returns the offsets for Commit and CommitAsync, which may finish what loops have delivered.
+func (g *Group) requestedOffsets(finishes bool) map[TopicPartition]Offset {
 	// Close calls OnRevoked even if an error or a cancellation has left records in progress.
-	finishes := !(g.Idle() && g.givingUp.Load() > 0)
+	finishes = finishes && !(g.Idle() && g.givingUp.Load() > 0)
 	offsets := map[TopicPartition]Offset{}
 
 	g.mu.Lock()
@@ -71,4 +75,33 @@ func (g *Group) warnOfLoopCommit(args ...any) {
 	g.Config.Client.Logger().With("group", g.Config.ID).Warn("kafka consumer: the loop calls Commit, so automatic "+
 		"commits are off from now on; set ManualCommit, or a stop before its first commit can lose records; to keep "+
 		"them, set AutoCommit", args...)
+}
+
+// lastRequest is about the last call that has begun to read. g.mu protects it.
+type lastRequest struct {
+	ended      <-chan struct{} // the Done of its ctx
+	owesCommit bool            // CommitAsync has left its records out
+}
+
+// deferCommit reports whether the ctx of the last request has ended. If so, the next request owes a commit.
+func (g *Group) deferCommit() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	select {
+	case <-g.request.ended:
+		g.request.owesCommit = true
+	default:
+	}
+	return g.request.owesCommit
+}
+
+// NoteRequest takes the ctx of a call that has begun to read, and has finished the earlier records.
+func (g *Group) NoteRequest(ctx context.Context) {
+	g.mu.Lock()
+	owed := g.request.owesCommit
+	g.request = lastRequest{ended: ctx.Done()}
+	g.mu.Unlock()
+	if owed && !g.InTransaction() {
+		g.sendAsync(g.doneOffsets(), func(error) {}) // a failure is logged, and the next commit has the same records
+	}
 }
