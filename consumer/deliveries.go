@@ -101,7 +101,7 @@ func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnack
 //     are ignored.
 //
 // With ShareGroup and share.acknowledgement.mode=implicit, a delivery without an acknowledgement is accepted when the
-// loop requests the next one, unless ctx is done by then.
+// loop requests the next one, as in [Consumer.Records].
 func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {
 		c.yieldDeliveries(ctx, c.shares() && c.cfg.Group.AcknowledgementMode == "implicit", yield)
@@ -116,8 +116,7 @@ type deliveryCall interface {
 	leave()
 }
 
-// yieldDeliveries is the loop of Deliveries. With implicit, it accepts each record after which the loop continues,
-// unless ctx has ended.
+// yieldDeliveries is the loop of Deliveries. With implicit, it accepts each record after which the loop continues.
 func (c *Consumer) yieldDeliveries(ctx context.Context, implicit bool, yield func(Delivery, error) bool) {
 	call, err := c.source.deliveries(ctx, readMode{deliveries: true, implicit: implicit}, 0)
 	if err != nil {
@@ -140,8 +139,8 @@ func (c *Consumer) yieldDeliveries(ctx context.Context, implicit bool, yield fun
 			}
 		case !yield(list[0], nil):
 			return
-		case implicit && ctx.Err() == nil:
-			list[0].Accept()
+		case implicit:
+			acceptImplicitly(ctx, list[0])
 		}
 	}
 }

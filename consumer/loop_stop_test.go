@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"iter"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,8 +47,17 @@ func servingLoop(handle func(context.Context, *consumer.Claim, func(consumer.Rec
 }
 
 var carelessLoops = map[string]carelessLoop{
-	"Poll":            pollingLoop(func(context.Context, *consumer.Consumer) {}),
-	"Poll and Commit": pollingLoop(func(ctx context.Context, c *consumer.Consumer) { _ = c.Commit(ctx) }),
+	"Poll":                 pollingLoop(func(context.Context, *consumer.Consumer) {}),
+	"Poll and Commit":      pollingLoop(func(ctx context.Context, c *consumer.Consumer) { _ = c.Commit(ctx) }),
+	"Poll and CommitAsync": pollingLoop(func(_ context.Context, c *consumer.Consumer) { c.CommitAsync(nil) }),
+	"Records and CommitAsync": func(ctx context.Context, c *consumer.Consumer, store func(consumer.Record)) {
+		eachOf(c.Records(ctx), func(r consumer.Record) {
+			store(r)
+			if r.Offset%100 == 0 {
+				c.CommitAsync(nil)
+			}
+		})
+	},
 	"Records": func(ctx context.Context, c *consumer.Consumer, store func(consumer.Record)) {
 		eachOf(c.Records(ctx), store)
 	},
@@ -181,4 +191,55 @@ func TestACommitAfterTheLoopRepeatsNothingAndDoesNotWarn(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCommitAsyncCatchesUpIfEachPollHasItsOwnContext(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 20)
+		c := fl.member(consumer.ManualCommit())
+		for range 3 {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			list, _ := c.Poll(ctx, 0)
+			cancel()
+			if len(list) > 0 {
+				c.CommitAsync(nil)
+			}
+		}
+		require.Equal(t, map[int32]int64{0: 20}, fl.committed(0))
+	})
+}
+
+func TestAShareLoopThatWakesUpNowAndThenRepeatsNoJob(t *testing.T) {
+	for _, name := range []string{"Records", "Typed.Records"} {
+		t.Run(name, func(t *testing.T) {
+			share(t, 10, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+				var stored tally
+				c := sharer(t, cl)
+				for range 100 {
+					carelessLoops[name](within(t, time.Second), c, func(r consumer.Record) {
+						time.Sleep(2 * time.Second)
+						stored.add(r)
+					})
+				}
+				require.NoError(t, c.Close())
+				stored.once(t, 10)
+			})
+		})
+	}
+}
+
+func TestAnotherWorkersLoopDoesNotAcceptAnInterruptedJob(t *testing.T) {
+	share(t, 10, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var stored tally
+		var worker sync.WaitGroup
+		c := sharer(t, cl)
+		worker.Go(func() {
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			carelessLoops["Records"](ctx, c, func(consumer.Record) { stop() })
+		})
+		worker.Wait()
+		carelessLoops["Records"](within(t, time.Minute), c, func(r consumer.Record) { stored.add(r) })
+		stored.once(t, 10)
+	})
 }

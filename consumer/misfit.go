@@ -77,8 +77,8 @@ func (c *Consumer) yieldShared(ctx context.Context, offer func(Record) (more boo
 			l.keep(d, misfit)
 		case !more:
 			return nil
-		case ctx.Err() == nil: // otherwise the end of the loop releases it
-			d.Accept()
+		default:
+			acceptImplicitly(ctx, d)
 		}
 	}
 }

@@ -14,9 +14,9 @@ import (
 // An error for one partition is yielded with a [Record] that identifies the partition. If the loop continues, it gets
 // the records of the other partitions; see [FailFast].
 //
-// In a group, a record is done when the loop requests the next one, unless ctx is done by then. With [ShareGroup], a
-// record that is done is accepted. If you break out of the loop or ctx is done, the current record is released, so it
-// is delivered again.
+// In a group, a record is done when the loop requests the next one. If ctx is done by then, the record is done only if
+// you begin another loop. With [ShareGroup], a record that is done is accepted, and one at which you break out of the
+// loop is released, so it is delivered again.
 //
 // You may break out of the loop. The next loop, [Consumer.Batches] or [Consumer.Poll] continues after the last record
 // that was yielded.

@@ -76,13 +76,15 @@ func TestWhichConfigsAShareMemberSets(t *testing.T) {
 		key, value   string
 		want, warned string
 	}{
-		"by default":       {want: "read_committed earliest"},
-		"ReadCommitted":    {opts: options{consumer.Isolation(consumer.ReadCommitted)}, want: "read_committed earliest"},
-		"ReadUncommitted":  {opts: options{uncommitted}, want: "read_uncommitted earliest"},
-		"the field":        {opts: options{func(c *consumer.Config) { c.Isolation = consumer.ReadUncommitted }}, want: "read_uncommitted earliest"},
-		"Latest":           {opts: options{consumer.From(consumer.Latest)}, want: "read_committed latest"},
-		"a chosen level":   {key: "share.isolation.level", value: "read_uncommitted", want: "read_uncommitted earliest"},
-		"a chosen start":   {key: "share.auto.offset.reset", value: "latest", want: "read_committed latest"},
+		"by default":      {want: "read_committed earliest"},
+		"ReadCommitted":   {opts: options{consumer.Isolation(consumer.ReadCommitted)}, want: "read_committed earliest"},
+		"ReadUncommitted": {opts: options{uncommitted}, want: "read_uncommitted earliest"},
+		"the field":       {opts: options{func(c *consumer.Config) { c.Isolation = consumer.ReadUncommitted }}, want: "read_uncommitted earliest"},
+		"Latest":          {opts: options{consumer.From(consumer.Latest)}, want: "read_committed latest"},
+		"a chosen level":  {key: "share.isolation.level", value: "read_uncommitted", want: "read_uncommitted earliest"},
+		"a chosen start":  {key: "share.auto.offset.reset", value: "latest", want: "read_committed latest"},
+		"the group's start": {options{consumer.From(consumer.Latest)}, "share.auto.offset.reset", "earliest", "read_committed earliest",
+			"From(Latest) has no effect"},
 		"the group's wins": {options{uncommitted}, "share.isolation.level", "read_committed", "read_committed earliest", "has no effect"},
 	} {
 		t.Run(name, func(t *testing.T) {

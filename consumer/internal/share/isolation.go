@@ -25,9 +25,13 @@ func (c *Consumer) setIsolation(ctx context.Context) error {
 	return c.setGroupConfig(ctx, isolationKey, readCommitted, func(g *groupConfigs) *configs.GroupValue { return &g.isolation })
 }
 
-// warnIfOverruled warns if the program wants uncommitted records, and the group delivers none. The program cannot tell
-// an operator's choice from that of an earlier member, so it leaves the config alone.
+// warnIfOverruled warns of an option that a config of the group overrules. The program cannot tell an operator's choice
+// from that of an earlier member, so it leaves the config alone. The config also outlasts a deletion of the group.
 func (c *Consumer) warnIfOverruled() {
+	if !c.cfg.Earliest && !c.cfg.KeepsGroupConfigs && c.group.Load().start.Text == "earliest" {
+		c.cfg.Client.Logger().Warn("kafka consumer: From(Latest) has no effect, because the share group starts at the earliest record",
+			"group", c.cfg.Group, "hint", "set share.auto.offset.reset=latest for the group")
+	}
 	if !c.cfg.ReadCommitted && c.group.Load().readsCommitted() {
 		c.cfg.Client.Logger().Warn("kafka consumer: ReadUncommitted has no effect, because the share group reads committed records",
 			"group", c.cfg.Group, "hint", "set share.isolation.level=read_uncommitted for the group")
