@@ -144,8 +144,6 @@ func (v view) register(ctx context.Context, _ string, r registration) (known reg
 	return known, err
 }
 
-func (v view) origin(context.Context, string) (string, error) { return "here", nil }
-
 func (v view) fate(ctx context.Context, _ string, t trace, _ error) (f fate, err error) {
 	err = v.locked(ctx, func() {
 		if t.era == fmt.Sprint(v.era) {

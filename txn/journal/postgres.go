@@ -28,6 +28,7 @@ type postgres struct {
 	idle    atomic.Int64 // the time.Duration that prepare was given
 	strict  atomic.Bool  // the default level is above READ COMMITTED
 	version atomic.Int64 // server_version_num
+	schema  atomic.Value // the name of the one with the pool's outbox, as a string; inspect sets it
 }
 
 // limit is the time for the first attempt of a statement.
@@ -137,6 +138,10 @@ func (p *postgres) inspect(ctx context.Context, db driver.Pool) (complete bool, 
 	if err := p.run(ctx, db, queryOf(scanInto(&complete), postgresComplete)); err != nil || !complete {
 		return false, "", err
 	}
-	err = p.run(ctx, db, queryOf(scanInto(&grants), postgresLacks))
-	return true, grants, err
+	var schema string
+	if err := p.run(ctx, db, queryOf(scanInto(&grants, &schema), `SELECT (`+postgresLacks+`), `+postgresSchemaOf)); err != nil {
+		return true, "", err
+	}
+	p.schema.Store(schema)
+	return true, grants, nil
 }

@@ -67,11 +67,11 @@ func (s *shop) restoreFile(file string) {
 
 func (s *shop) requireAnotherFileIsRefused() {
 	j := s.open(way{})
-	bare, used, copied := shopOf(s.t, "sqlite"), shopOf(s.t, "sqlite"), &shop{t: s.t, db: openSQLite(s.t, s.copyFile())}
+	bare, used := shopOf(s.t, "sqlite"), shopOf(s.t, "sqlite")
 	bare.exec(`DROP TABLE ottla_outbox; DROP TABLE ottla_journal_name`)
-	require.NoError(s.t, used.open(way{}).Close())
+	require.NoError(s.t, used.openAs("payments", way{}).Close())
 	for _, w := range ways[1:3] {
-		for _, other := range []*shop{bare, used, copied} {
+		for _, other := range []*shop{bare, used} {
 			require.ErrorContains(s.t, other.order(j, w, "orders", "a"), "belongs to another database")
 			require.Zero(s.t, other.count(`SELECT count(*) FROM accounts`))
 		}

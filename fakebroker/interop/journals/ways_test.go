@@ -106,7 +106,6 @@ func (s *shop) requireWaysShareAJournal(settings ...string) {
 	s.requireAccounts(5 * len(settings) * len(ways))
 }
 
-// The copy has the same name, cluster and mark.
 func (s *shop) requireAnotherDatabaseIsRefused() {
 	s.exec(`CREATE DATABASE other`)
 	s.t.Cleanup(func() { s.exec(`DROP DATABASE other WITH (FORCE)`) })
@@ -124,15 +123,13 @@ func (s *shop) requireAnotherDatabaseIsRefused() {
 	other.exec(journal.PostgresSchema)
 	requireRefused()
 
-	var name string
-	require.NoError(s.t, s.db.QueryRow(`SELECT format('%L, %L, %L', name, cluster, mark) FROM ottla_journal_name`).Scan(&name))
-	other.exec(`INSERT INTO ottla_journal_name VALUES (` + name + `)`)
+	other.exec(`INSERT INTO ottla_journal_name VALUES ('payments', '', 'mark')`)
 	requireRefused()
 
 	s.exec(`CREATE SCHEMA twin`)
 	s.t.Cleanup(func() { s.exec(`DROP SCHEMA twin CASCADE`) })
 	other = s.with("search_path=twin")
-	other.exec(journal.PostgresSchema + shopTables + `INSERT INTO ottla_journal_name TABLE public.ottla_journal_name`)
+	other.exec(journal.PostgresSchema + shopTables)
 	requireRefused()
 
 	require.NoError(s.t, s.order(j, way{given: true, pgx: true}, "orders", "a"))

@@ -73,7 +73,6 @@ var statements = []statement{
 		return change(t.name[0] == "", func() { t.name = row{a[0], t.name[1]} })
 	}},
 	{"SELECT cluster, mark ", func(t *tables, _ string, _ row) []row { return only(t.name, t.name != nil) }},
-	{"SELECT COALESCE((SELECT mark ", constant("here")},
 	{"UPDATE ottla_outbox_sender ", constant(nil)},
 	{"INSERT INTO ottla_outbox_position ", func(t *tables, _ string, a row) []row {
 		return change(true, func() { t.bookmark = row{a[1], int64(0), int64(0), int64(0)} })
