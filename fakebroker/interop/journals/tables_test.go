@@ -6,19 +6,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
 )
 
-// These tests are about which tables a transaction may write its rows to.
+// These tests are about which tables and which cluster belong to a journal.
 func TestTables(t *testing.T) {
 	t.Parallel()
-	inEach(t, allKinds, map[string]func(*shop){"no registration": (*shop).requireDoAndPipeNeedNoRegistration})
+	inEach(t, allKinds, map[string]func(*shop){
+		"no registration": (*shop).requireDoAndPipeNeedNoRegistration,
+		"another cluster": (*shop).requireTheAdviceMovesWaitingRows,
+	})
 	inEach(t, postgresKinds, map[string]func(*shop){
 		"tenants": (*shop).requireATenantsOutboxIsRefused,
 	})
@@ -75,4 +80,26 @@ func (s *shop) requireATenantsOutboxIsRefused() {
 	resume()
 	s.requireOrders("shares shares")
 	require.Equal(s.t, 2, s.count(`SELECT count(*) FROM orders`))
+}
+
+func (s *shop) requireTheAdviceMovesWaitingRows() {
+	const name = "Ann's orders"
+	require.NoError(s.t, s.openAs("payments", s.way).Close())
+	j := s.openAs(name, s.way)
+	require.NoError(s.t, s.order(j, s.way, "invoices", "sent"))
+	require.NoError(s.t, j.Close())
+	s.exec(`DELETE FROM accounts`)
+	j = s.cutOff().openAs(name, s.way)
+	s.orders(j, 50)
+	require.ErrorIs(s.t, abandon(j), journal.ErrPending)
+
+	s.k, s.cl = startCluster(s.t, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1))
+	_, err := journal.Open(s.t.Context(), s.cl, s.tables(s.way), name)
+	require.ErrorContains(s.t, err, "belongs to the Kafka cluster")
+	_, advice, _ := strings.Cut(err.Error(), "run: ")
+	s.exec(advice)
+	s.openAs(name, s.way)
+	s.requireAccounts(50)
+	s.read("invoices", 0)
+	require.Equal(s.t, 2, s.count(`SELECT count(DISTINCT cluster) FROM ottla_journal_name`), "the other journal stays")
 }
