@@ -98,7 +98,11 @@ func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if err := j.db.check(ctx, j.cfg.valid()); err != nil { // a restore may be running
+	err = j.db.check(ctx, j.cfg.valid()) // a restore may be running
+	if errors.Is(err, errCachedNumbers) {
+		// The writers draw the numbers, so to stop sending would not mend the order.
+		j.warn("kafka journal: the sequence was changed after Open", "error", err)
+	} else if err != nil {
 		return false, err
 	}
 	if err := j.register(ctx, cluster); err != nil {

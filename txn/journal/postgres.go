@@ -134,14 +134,26 @@ SELECT COALESCE(string_agg(format('GRANT %s ON %s TO %I;', rights, object, curre
 	UNION ALL
 	SELECT 'USAGE', 'SEQUENCE ottla_journal_number' WHERE NOT has_sequence_privilege('ottla_journal_number', 'USAGE')) lacks`
 
-func (p *postgres) inspect(ctx context.Context, db driver.Pool) (complete bool, grants string, err error) {
+// postgresCache is how many numbers a connection draws at once.
+const postgresCache = `(SELECT seqcache FROM pg_sequence WHERE seqrelid = to_regclass('ottla_journal_number'))`
+
+func (p *postgres) inspect(ctx context.Context, db driver.Pool) (complete bool, err error) {
 	if err := p.run(ctx, db, queryOf(scanInto(&complete), postgresComplete)); err != nil || !complete {
-		return false, "", err
+		return false, err
 	}
-	var schema string
-	if err := p.run(ctx, db, queryOf(scanInto(&grants, &schema), `SELECT (`+postgresLacks+`), `+postgresSchemaOf)); err != nil {
-		return true, "", err
+	var grants, schema string
+	var cache int64
+	err = p.run(ctx, db, queryOf(scanInto(&grants, &schema, &cache), `SELECT (`+postgresLacks+`), `+postgresSchemaOf+`, `+postgresCache))
+	if err != nil {
+		return true, err
 	}
 	p.schema.Store(schema)
-	return true, grants, nil
+	switch {
+	case grants != "":
+		return true, fmt.Errorf("the database role lacks rights; as the owner of the tables, run: %s", grants)
+	case cache != 1:
+		return true, fmt.Errorf("the sequence ottla_journal_number has CACHE %d, so %w; as its owner, run: "+
+			"ALTER SEQUENCE ottla_journal_number CACHE 1;", cache, errCachedNumbers)
+	}
+	return true, nil
 }

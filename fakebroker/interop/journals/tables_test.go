@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // These tests are about which tables and which cluster belong to a journal.
@@ -25,7 +26,8 @@ func TestTables(t *testing.T) {
 		"another cluster": (*shop).requireTheAdviceMovesWaitingRows,
 	})
 	inEach(t, postgresKinds, map[string]func(*shop){
-		"tenants": (*shop).requireATenantsOutboxIsRefused,
+		"tenants":        (*shop).requireATenantsOutboxIsRefused,
+		"cached numbers": (*shop).requireOpenRefusesCachedNumbers,
 	})
 }
 
@@ -102,4 +104,22 @@ func (s *shop) requireTheAdviceMovesWaitingRows() {
 	s.requireAccounts(50)
 	s.read("invoices", 0)
 	require.Equal(s.t, 2, s.count(`SELECT count(DISTINCT cluster) FROM ottla_journal_name`), "the other journal stays")
+}
+
+func (s *shop) requireOpenRefusesCachedNumbers() {
+	var log wiretest.Log
+	resume := s.pause()
+	running := s.logging(&log).open(s.way, shortLease)
+	s.exec(`ALTER SEQUENCE ottla_journal_number CACHE 100`)
+	resume()
+	require.NoError(s.t, s.order(running, s.way, "orders", "a"), "a process that runs already still sends")
+	require.Contains(s.t, log.String(), "has CACHE 100")
+
+	_, err := journal.Open(s.t.Context(), s.cl, s.tables(s.way), "orders")
+	require.ErrorContains(s.t, err, "has CACHE 100")
+	_, advice, _ := strings.Cut(err.Error(), "run: ")
+	s.exec(advice)
+	s.orders(s.open(s.way), 5)
+	s.orders(running, 5)
+	s.requireAccounts(11)
 }
