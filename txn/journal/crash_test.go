@@ -47,10 +47,10 @@ func wayOf(seed uint64) way { return way{seed&1 > 0, seed&2 > 0, seed&4 > 0, see
 func TestEveryGuardIsNeeded(t *testing.T) {
 	wiretest.LongTest(t)
 	for _, safeguard := range []string{"receipts", "position", "position of a retry", "position of a hold", "numbers at the commit",
-		"locks of the floor", "era", "setting of a query"} {
+		"locks of the floor", "era", "setting of a query", "held keys"} {
 		t.Run(safeguard, func(t *testing.T) {
 			for seed := range uint64(3000) {
-				if strings.HasPrefix(safeguard, "position of") && !wayOf(seed).rejects {
+				if (strings.HasPrefix(safeguard, "position of") || safeguard == "held keys") && !wayOf(seed).rejects {
 					continue
 				}
 				if diff := play(t, seed, safeguard); diff != "" {

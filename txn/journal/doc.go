@@ -77,7 +77,7 @@ package journal
 //
 //  1. It starts the transactional session, which fences all others in Kafka.
 //  2. It gives the bookmark a new stamp, which fences all others in the database.
-//  3. It commits an empty receipt, and applies the receipts from the bookmark up to that one.
+//  3. It commits an empty receipt, and applies the receipts from the bookmark up to that one. It reads the held keys.
 //  4. It reads the first whole transactions. The same snapshot must show its stamp.
 //  5. It commits their records and their receipt in one Kafka transaction.
 //  6. It settles: one statement moves the bookmark, if that still has the stamp, and deletes the rows. It repeats from 4.

@@ -236,6 +236,22 @@ func (v view) read(ctx context.Context, _ string, stamp int64, r sending.Read) (
 	return p, err
 }
 
+func (v view) heldKeys(ctx context.Context, _ string, stamp int64, each func([]uint64)) error {
+	moved := false
+	err := v.locked(ctx, func() {
+		moved = v.bookmark.stamp != stamp && v.without != "position"
+		for _, s := range v.rows {
+			if s.held != "" && v.without != "held keys" {
+				each(decodeKeys(nil, s.keys))
+			}
+		}
+	})
+	if err == nil && moved {
+		return errMoved
+	}
+	return err
+}
+
 func (v view) ignoresStamp(safeguard string, applies bool) bool {
 	return v.without == "position" || v.without == safeguard && applies
 }

@@ -35,6 +35,7 @@ func (j *Journal) send(ctx context.Context) error {
 	j.began(nil)
 
 	m := sending.New()
+	err = j.db.heldKeys(ctx, j.name, s.at.stamp, m.Held)
 	for looked := time.Now(); err == nil; {
 		err = s.perform(ctx, m, m.Next(time.Now(), l.absent()))
 		if err == nil && time.Since(looked) >= j.cfg.step() {

@@ -97,6 +97,30 @@ func (p *pageReader) scan(found driver.Row) error {
 	return nil
 }
 
+// heldKeys needs no order and no pages, so each plan of the query is one pass. The first column marks the bookmark's row.
+func (s sqlStore) heldKeys(ctx context.Context, name string, stamp int64, each func([]uint64)) error {
+	var hasStamp, isBookmark bool
+	var column []byte
+	var keys []uint64
+	add := func(found driver.Row) error {
+		if err := found.Scan(&isBookmark, &column); err != nil {
+			return err
+		}
+		hasStamp, keys = hasStamp || isBookmark, decodeKeys(keys[:0], column)
+		each(keys)
+		return nil
+	}
+	err := s.scan(ctx, s.db, func(ctx context.Context, q driver.Querier) error {
+		hasStamp = false
+		return q.Query(ctx, add, `SELECT FALSE, keys FROM ottla_outbox WHERE name = $1 AND n IS NOT NULL AND held IS NOT NULL
+			UNION ALL SELECT TRUE, NULL FROM ottla_outbox_position WHERE name = $1 AND stamp = $2`, name, stamp)
+	})
+	if err == nil && !hasStamp {
+		return errMoved
+	}
+	return err
+}
+
 func (s sqlStore) settle(ctx context.Context, name string, stamp int64, c change) error {
 	ok, err := s.change(ctx, s.db, name, stamp, c)
 	if err == nil && !ok {

@@ -110,6 +110,10 @@ var statements = []statement{
 			return slices.Compare(a[0].([]byte), r.id) <= 0 && slices.Compare(r.id, a[1].([]byte)) <= 0
 		})}}
 	}},
+	{"SELECT FALSE, keys FROM ottla_outbox ", func(t *tables, _ string, a row) []row {
+		held := t.each(func(r outboxRow) []row { return only(row{false, r.keys}, r.held != nil) })
+		return append(held, only(row{true, nil}, t.bookmark[0] == a[1])...)
+	}},
 	{"SELECT id FROM ottla_outbox ", func(t *tables, _ string, _ row) []row {
 		return t.each(func(r outboxRow) []row { return []row{{r.id}} })
 	}},

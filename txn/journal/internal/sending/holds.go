@@ -28,29 +28,10 @@ const (
 	pausePerRow, pausePerByte = 50 * time.Microsecond, 50 * time.Nanosecond
 	// patience is how long a reason must last to be reported.
 	patience = 2 * time.Second
-	// maxKeys bounds a keySet. A full one blocks every key, which keeps the order.
-	maxKeys = 1 << 20
 )
 
-type keySet map[uint64]struct{}
-
-func (s keySet) add(keys []uint64) {
-	for _, k := range keys {
-		if len(s) < maxKeys {
-			s[k] = struct{}{}
-		}
-	}
-}
-
-func (s keySet) blocks(keys []uint64) bool {
-	return slices.ContainsFunc(keys, func(k uint64) bool {
-		_, has := s[k]
-		return has || len(s) >= maxKeys
-	})
-}
-
 type holds struct {
-	keys   keySet            // of all held units, and of those that the running sweep has sent; nil before the first sweep ends
+	keys   keySet            // of all held units, and of those that the running sweep has sent
 	causes map[string]*cause // by reason
 	topics topics            // that have rejected a record
 	sweep  *sweep            // nil between two sweeps
@@ -106,34 +87,31 @@ type sweep struct {
 	cost  time.Duration // the pause that those add
 }
 
-// newHolds begins with a sweep, which learns the keys that are held.
+// newHolds begins with a sweep, which learns the causes.
 func newHolds() holds {
-	return holds{causes: map[string]*cause{}, topics: topics{}, sweep: newSweep()}
+	return holds{causes: map[string]*cause{}, topics: topics{}, sweep: newSweep(1)}
 }
 
-func newSweep() *sweep { return &sweep{after: Bottom, keys: keySet{}} }
+func newSweep(salt uint64) *sweep { return &sweep{after: Bottom, keys: keySet{salt: salt}} }
 
 func (h *holds) isSweeping() bool { return h.sweep != nil }
 
 // nextPage reports whether the next read is one of held units. They take turns with the others.
 func (h *holds) nextPage(now time.Time, othersHadTurn bool) (after int64, due bool) {
 	if !h.due.IsZero() && !now.Before(h.due) {
-		h.sweep, h.due = newSweep(), time.Time{}
+		h.sweep, h.due = newSweep(h.keys.salt+1), time.Time{}
 	}
 	if h.sweep == nil {
 		return 0, false
 	}
-	return h.sweep.after, othersHadTurn || h.keys == nil
+	return h.sweep.after, othersHadTurn
 }
 
 // judge returns why a unit must stay, or "". A probe is sent alone. kept has the keys of earlier units of its plan.
-func (h *holds) judge(u *Unit, inSweep bool, kept keySet, absent Absent) (reason string, isProbe bool) {
-	if h.keys == nil { // the other rows wait for the first sweep, so it sends nothing
-		return u.Held, false
-	}
-	earlier := h.keys
+func (h *holds) judge(u *Unit, inSweep bool, kept *keySet, absent Absent) (reason string, isProbe bool) {
+	earlier := &h.keys
 	if inSweep {
-		earlier = h.sweep.keys
+		earlier = &h.sweep.keys
 	}
 	if earlier.blocks(u.Keys) || kept.blocks(u.Keys) {
 		return Behind, false
@@ -194,9 +172,7 @@ func (h *holds) sent(u *Unit) {
 
 // keep notes a unit that the table has marked as held.
 func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
-	if h.keys != nil {
-		h.keys.add(u.Keys)
-	}
+	h.keys.add(u.Keys)
 	if isCause(reason) {
 		c := h.cause(reason)
 		if c.last == Bottom || u.Bytes < c.bytes {
@@ -221,7 +197,7 @@ func (h *holds) keep(now time.Time, u *Unit, reason string, inSweep bool) {
 
 // endSweep follows when the last held unit is sent or kept.
 func (h *holds) endSweep(now time.Time) {
-	s, wasFirst := h.sweep, h.keys == nil
+	s := h.sweep
 	h.keys, h.sweep = s.keys, nil
 	maps.DeleteFunc(h.causes, func(_ string, c *cause) bool { return c.last == Bottom })
 	h.topics.keepOnly(func(reason string) bool { return h.causes[reason] != nil })
@@ -234,9 +210,6 @@ func (h *holds) endSweep(now time.Time) {
 	}
 	h.inVain++
 	h.due = now.Add(sweeps.Exact(h.inVain) + s.cost)
-	if wasFirst {
-		h.due = now
-	}
 }
 
 func (h *holds) lasting(now time.Time) (reasons []string) {

@@ -120,10 +120,14 @@ type verdict struct {
 	reason string
 }
 
-// New returns the machine of a new session.
+// New returns the machine of a new session. The driver calls Held for all held rows before the first Next.
 func New() *Machine {
-	return &Machine{floor: newFloor(), holds: newHolds(), bytes: minBytes, poll: MinPoll}
+	// As if held units had had their turn: the first read is for the others.
+	return &Machine{floor: newFloor(), holds: newHolds(), bytes: minBytes, poll: MinPoll, read: Read{Held: true}}
 }
+
+// Held reports the keys of a row that an earlier session has held. The other rows need only those, and not its records.
+func (m *Machine) Held(keys []uint64) { m.holds.keys.add(keys) }
 
 // Next returns the next step. The driver reports its result before it asks again.
 func (m *Machine) Next(now time.Time, absent Absent) Step {
@@ -176,7 +180,7 @@ func (m *Machine) decide(absent Absent) (d Deliver) {
 		most = max(among/2, 1)
 	}
 	m.plan = plan{}
-	kept := keySet{}
+	kept := &keySet{}
 	for i := range m.todo {
 		u := &m.todo[i]
 		reason, isProbe := m.holds.judge(u, m.read.Held, kept, absent)

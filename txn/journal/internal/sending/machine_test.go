@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // table drives a machine with rows in memory. Each unit has one record.
@@ -33,6 +34,15 @@ func (t *table) add(topic string, key uint64) {
 	t.drawn++
 	t.units = append(t.units, Unit{N: t.drawn, IDs: []ID{{byte(t.drawn), byte(t.drawn >> 8)}}, Keys: []uint64{key}, Bytes: 100,
 		Records: []producer.Record{{Topic: topic}}})
+}
+
+func (t *table) changeSender() {
+	t.m = New()
+	for _, u := range t.units {
+		if u.Held != "" {
+			t.m.Held(u.Keys)
+		}
+	}
 }
 
 func (t *table) run(d time.Duration) {
@@ -181,14 +191,73 @@ func TestManyHeldRowsMakeSweepsRarerAndDelayNoOthers(t *testing.T) {
 	require.Less(t, db.passed-before, 4*5000)
 }
 
-func TestAFullSetOfKeysBlocksAll(t *testing.T) {
-	s := keySet{}
-	for k := range uint64(maxKeys + 10) {
+func TestMillionsOfHeldKeysHoldNoOthers(t *testing.T) {
+	wiretest.LongTest(t)
+	const held = 1_200_000
+	db := newTable()
+	db.reject("missing", 1)
+	db.add("refunds", 0)
+	for k := range uint64(held) {
+		db.units[0].Keys = append(db.units[0].Keys, k)
+	}
+	db.run(10 * time.Millisecond)
+	db.add("refunds", 0)
+	db.add("refunds", held-1)
+	db.add("orders", held)
+	db.run(60 * time.Millisecond)
+	require.Equal(t, []int64{4}, db.sent)
+	require.Nil(t, db.m.holds.keys.exact, "the memory is bounded")
+
+	db.reject("")
+	db.run(2 * time.Second)
+	require.Equal(t, []int64{4, 1, 2, 3}, db.sent)
+}
+
+func TestAFilterMissesNoKey(t *testing.T) {
+	var s keySet
+	for k := range uint64(maxExactKeys + 1000) {
 		s.add([]uint64{k})
 	}
-	require.True(t, s.blocks([]uint64{maxKeys + 5}))
-	require.Len(t, s, maxKeys)
+	for k := range uint64(maxExactKeys + 1000) {
+		if !s.mayHave(k) {
+			t.Fatal("it lacks", k)
+		}
+	}
 	require.False(t, s.blocks(nil), "records without a key have no order")
+}
+
+func TestTheNextSweepMendsAMistakeOfTheFilter(t *testing.T) {
+	db := newTable()
+	db.reject("missing", 1)
+	db.add("refunds", 7)
+	db.run(5 * time.Second)
+	mistaken := &db.m.holds.keys
+	mistaken.becomeFilter()
+	mistaken.mark(8) // as if other keys had set its bits
+	salt := mistaken.salt
+	db.add("orders", 8)
+	db.run(2 * time.Second)
+	require.Equal(t, 2, db.marks)
+	require.Equal(t, []int64{2}, db.sent)
+	require.NotEqual(t, (&keySet{salt: salt}).bitsOf(8), db.m.holds.keys.bitsOf(8))
+}
+
+func TestANewSenderReadsNoHeldRecordBeforeItSends(t *testing.T) {
+	db := newTable()
+	db.reject("too large", 1)
+	for range 5000 {
+		db.add("orders", 7)
+	}
+	db.run(time.Second)
+	db.add("orders", 7)
+	db.add("orders", 8)
+	db.changeSender()
+	db.passed = 0
+	for len(db.sent) == 0 {
+		db.run(time.Millisecond)
+	}
+	require.Equal(t, []int64{5002}, db.sent)
+	require.Equal(t, 2, db.passed)
 }
 
 func TestTheFloorWaitsForOpenNumbersAndFallsWithTheSequence(t *testing.T) {
@@ -299,8 +368,8 @@ func TestTheSearchForManyRejectedUnitsLetsOtherTopicsPass(t *testing.T) {
 		db.addRecord(producer.Record{Topic: "dated"})
 	}
 	for i := range 200 {
-		if i == 20 { // another process becomes the sender
-			db.m = New()
+		if i == 20 {
+			db.changeSender()
 		}
 		db.addRecord(producer.Record{Topic: "orders"})
 		for added := db.now; !slices.Contains(db.sent, db.drawn); db.run(time.Millisecond) {
