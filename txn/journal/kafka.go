@@ -51,7 +51,7 @@ func (k brokers) fence(ctx context.Context) (link, error) {
 	if err != nil {
 		return nil, err
 	}
-	return session{s, k, map[string]time.Time{}}, nil
+	return session{s, k, map[string]time.Time{}, &suspects{}}, nil
 }
 
 // cutOff is false under a quota, and for a slow broker to which some connection is up. Another process would fare no
@@ -97,44 +97,6 @@ func (k brokers) trouble() error {
 	return nil
 }
 
-// session implements link.
-type session struct {
-	s      *txn.Session
-	k      brokers
-	topics map[string]time.Time // that it has made the client track, with their last use
-}
-
-func (l session) commit(ctx context.Context, units []sending.Unit) (last receipt, err error) {
-	ctx, stop := l.watchTopics(ctx, units)
-	defer stop()
-	var rejected atomic.Pointer[sending.Rejection]
-	note := func(ack producer.Ack, err error) {
-		if err != nil && ack.Topic != l.k.topic {
-			rejected.CompareAndSwap(nil, l.k.rejectionOf(ack.Topic, err))
-		}
-	}
-	err = l.s.Do(ctx, func(ctx context.Context, tx *txn.Tx) (err error) {
-		for i := range units {
-			for _, r := range units[i].Records {
-				if err := tx.Submit(ctx, r, note); err != nil {
-					note(producer.Ack{Topic: r.Topic}, err)
-					return err
-				}
-			}
-		}
-		last, err = l.k.writeReceipts(ctx, tx, idsOf(units))
-		return err
-	})
-
-	if r := rejected.Load(); r != nil && txn.Class(err) == txn.Abortable {
-		return last, *r
-	}
-	if err != nil && ctx.Err() != nil && txn.Class(err) == txn.Abortable {
-		return last, context.Cause(ctx) // of watchTopics
-	}
-	return last, err
-}
-
 // recordErrors are the errors of a record that say nothing about the others.
 var recordErrors = []error{producer.ErrRecordTooLarge, errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.InvalidRecord,
 	errcode.InvalidTimestamp, errcode.PolicyViolation, errcode.UnsupportedForMessageFormat, errcode.UnsupportedCompressionType,
@@ -165,14 +127,6 @@ func (k brokers) rejectionOf(topic string, err error) *sending.Rejection {
 // reasonOf returns a text for the column held, which is one line.
 func reasonOf(topic string, cause error) string {
 	return strings.ReplaceAll(fmt.Sprintf("topic %q: %v", topic, cause), "\n", " ")
-}
-
-// close aborts an open transaction if the broker responds within a second. Otherwise the next session does.
-func (l session) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = l.s.Shutdown(ctx)
-	l.untrack(time.Now())
 }
 
 var errIntercepted = errors.New("an interceptor of the journal's producer refuses the record")
