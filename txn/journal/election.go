@@ -69,7 +69,9 @@ func (j *Journal) elect() {
 // report notes why a session has ended, or could not begin.
 func (j *Journal) report(err error) {
 	switch {
-	case j.life.Err() != nil, errors.Is(err, errAbandoned):
+	case j.life.Err() != nil, errors.Is(err, errAbandoned), errors.Is(err, errUsualTimeout):
+	case errors.Is(err, errLongTimeout): // as a failure, it would let another process take over, and abort the long attempt
+		j.warn("kafka journal: the sender tries again with a longer transaction timeout, and all other rows wait", "error", err)
 	case errors.Is(err, errMoved):
 		j.warn("kafka journal: the sender reads its receipts again", "error", err)
 	default:

@@ -27,6 +27,9 @@ type brokers struct {
 
 	compresses bool
 	probing    *atomic.Bool // a request of cutOff has no response yet
+
+	timeout  *sending.Timeout // only the goroutine that sends uses it
+	delivery time.Duration    // the producer's DeliveryTimeout
 }
 
 func newBrokers(cl *client.Client, name string, cfg Config) brokers {
@@ -38,7 +41,10 @@ func newBrokers(cl *client.Client, name string, cfg Config) brokers {
 			c.Interceptors[i] = screened{in, topic}
 		}
 	}
-	return brokers{cl, name, topic, []txn.Option{cfg.session(), txn.Producer(screen)}, cfg.producer().Compression != producer.None, new(atomic.Bool)}
+	p := cfg.producer()
+	return brokers{cl: cl, name: name, topic: topic, opts: []txn.Option{cfg.session(), txn.Producer(screen)},
+		compresses: p.Compression != producer.None, probing: new(atomic.Bool),
+		timeout: &sending.Timeout{Usual: min(txn.DefaultConfig().Timeout, p.DeliveryTimeout)}, delivery: p.DeliveryTimeout}
 }
 
 func (k brokers) cluster(ctx context.Context) (string, error) {
@@ -47,11 +53,25 @@ func (k brokers) cluster(ctx context.Context) (string, error) {
 }
 
 func (k brokers) fence(ctx context.Context) (link, error) {
-	s, err := txn.New(ctx, k.cl, "journal-"+k.name+"-sender", k.opts...)
+	isLong := k.timeout.IsLong(time.Now())
+	s, err := k.newSession(ctx, isLong)
 	if err != nil {
 		return nil, err
 	}
-	return session{s, k, map[string]time.Time{}, &suspects{}}, nil
+	return session{s, k, isLong, map[string]time.Time{}, &suspects{}}, nil
+}
+
+// newSession halves the long timeout until the brokers allow it, because reading their limit would need another ACL.
+func (k brokers) newSession(ctx context.Context, isLong bool) (*txn.Session, error) {
+	id := "journal-" + k.name + "-sender"
+	for d := sending.LongTimeout; isLong && d > txn.DefaultConfig().Timeout; d /= 2 {
+		longer := []txn.Option{txn.TransactionTimeout(d), txn.Producer(producer.DeliveryTimeout(max(d, k.delivery)))}
+		s, err := txn.New(ctx, k.cl, id, slices.Concat(k.opts, longer)...)
+		if !errors.Is(err, errcode.InvalidTransactionTimeout) {
+			return s, err
+		}
+	}
+	return txn.New(ctx, k.cl, id, k.opts...)
 }
 
 // cutOff is false under a quota, and for a slow broker to which some connection is up. Another process would fare no

@@ -3,6 +3,8 @@ package journal
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
@@ -14,11 +16,34 @@ import (
 type session struct {
 	s        *txn.Session
 	k        brokers
+	isLong   bool                 // it has begun while sending.Timeout asked for the long timeout
 	topics   map[string]time.Time // that it has made the client track, with their last use
 	suspects *suspects
 }
 
-func (l session) commit(ctx context.Context, units []sending.Unit) (last receipt, err error) {
+// These end a session, because Kafka fixes the transaction timeout when a session begins.
+var (
+	errLongTimeout  = errors.New("the records of one database transaction did not reach Kafka in time")
+	errUsualTimeout = errors.New("the sender returns to the usual transaction timeout")
+)
+
+func (l session) commit(ctx context.Context, units []sending.Unit) (receipt, error) {
+	began := time.Now()
+	if l.isLong && !l.k.timeout.IsLong(began) {
+		return receipt{}, errUsualTimeout
+	}
+	last, err := l.write(ctx, units)
+	now := time.Now()
+	l.k.timeout.Took(began, now, units)
+	_, isRejected := errors.AsType[sending.Rejection](err)
+	if err != nil && !isRejected && !l.isLong && l.k.timeout.IsLong(now) {
+		return last, fmt.Errorf("%w: %w", errLongTimeout, err)
+	}
+	return last, err
+}
+
+// write commits the units, and begins with their suspects.
+func (l session) write(ctx context.Context, units []sending.Unit) (last receipt, err error) {
 	first, overtakes := l.suspects.find(units)
 	if overtakes {
 		err := l.transact(ctx, units, func(ctx context.Context, w writer) error {

@@ -380,3 +380,15 @@ func TestTheSearchForManyRejectedUnitsLetsOtherTopicsPass(t *testing.T) {
 	require.Len(t, db.sent, 200+50)
 	require.False(t, slices.ContainsFunc(db.units, func(u Unit) bool { return u.Held != "bad timestamp" }))
 }
+
+func TestOnlyALargeSlowUnitGetsTheLongTimeout(t *testing.T) {
+	timeout, began := Timeout{Usual: time.Minute}, time.Unix(1e9, 0)
+	late, large := began.Add(time.Minute), []Unit{{Bytes: 1}, {Bytes: minBytes + 1}}
+	timeout.Took(began, late, []Unit{{Bytes: minBytes}, {Bytes: minBytes}})
+	require.False(t, timeout.IsLong(late), "a smaller page helps")
+	timeout.Took(began, late.Add(-time.Second), large)
+	require.False(t, timeout.IsLong(late))
+	timeout.Took(began, late, large)
+	require.True(t, timeout.IsLong(late.Add(LongTimeout-time.Second)))
+	require.False(t, timeout.IsLong(late.Add(LongTimeout)))
+}
