@@ -24,6 +24,9 @@
 // Consumer.Wrap. Transactions and share groups have no spans for commit. For the records of a transaction, pass
 // txn.Producer(otelkafka.Producer(cl)) to txn.New. Under Transform, send lasts from the handler's return until the commit.
 //
+// For an outbox, pass journal.Producer(otelkafka.Producer(cl)) to journal.Open. The parent of send is then the span in
+// the ctx of Do, Add or Commit, or that of Pipe's handler, whichever process sends the record.
+//
 // RunBatches, TransformBatches and PipeBatches make one span for each batch. It links to send of the first 128 records. A
 // record that the handler sends or returns is in the batch's trace. To keep a record that it sends in the trace of its
 // input, use the ctx from [Extract].

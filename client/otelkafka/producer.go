@@ -42,17 +42,31 @@ func (c *sendContext) Value(key any) any {
 }
 
 func (p *sending) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
-	if !trace.SpanContextFromContext(ctx).IsValid() {
-		ctx = p.Propagator.Extract(ctx, (*carrier)(&r.Headers))
-	}
+	ctx = p.parent(ctx, r)
 	of := p.sends.get(r.Topic, "", server{})
 	ctx, s := p.begin(ctx, of, of.start)
 	if s.span.IsRecording() {
 		p.content(s, r.Key, r.Value)
 	}
+	p.inject(ctx, r)
+	return &sendContext{ctx, s, of, p}, nil
+}
+
+// SaveContext implements journal.ContextSaver. The outbox's sender later calls OnSend without a span, so that continues
+// the trace of the headers.
+func (p *sending) SaveContext(ctx context.Context, r *producer.Record) { p.inject(p.parent(ctx, r), r) }
+
+// parent returns ctx if it has a span, and otherwise adds the context of the record's headers.
+func (p *sending) parent(ctx context.Context, r *producer.Record) context.Context {
+	if trace.SpanContextFromContext(ctx).IsValid() {
+		return ctx
+	}
+	return p.Propagator.Extract(ctx, (*carrier)(&r.Headers))
+}
+
+func (p *sending) inject(ctx context.Context, r *producer.Record) {
 	r.Headers = p.withoutContext(r.Headers)
 	p.Propagator.Inject(ctx, (*carrier)(&r.Headers))
-	return &sendContext{ctx, s, of, p}, nil
 }
 
 // withoutContext copies headers, which may come from a consumed record, and drops the trace context that they carry.
@@ -100,7 +114,7 @@ type carrier producer.Headers
 
 func (c *carrier) Get(key string) string { return string(producer.Headers(*c).Get(key)) }
 
-// Set appends, because OnSend has copied the headers and removed the old ones.
+// Set appends, because inject has copied the headers and removed the old ones.
 func (c *carrier) Set(key, value string) {
 	*c = append(*c, producer.Header{Key: key, Value: []byte(value)})
 }

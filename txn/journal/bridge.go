@@ -39,6 +39,11 @@ func (bridge) Add(ctx context.Context, j *Journal, exec driver.Exec, records []p
 	return j.add(ctx, sqlInserter{exec, j.dialect}, 0, records)
 }
 
+// Submit is Add for a transaction of Do or Pipe.
+func (bridge) Submit(ctx context.Context, tx *Tx, records []producer.Record) error {
+	return tx.submit(ctx, records)
+}
+
 // Occupy lets Submit postpone its inserts while a query has the connection. release makes them, and may be called again.
 func (bridge) Occupy(tx *Tx) (release func()) { return tx.occupy() }
 

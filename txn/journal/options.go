@@ -28,8 +28,8 @@ type Option func(*Config)
 func Lease(d time.Duration) Option { return func(c *Config) { c.Lease = d } }
 
 // Producer sets options of the producer that sends the records. Give all processes of a name the same ones:
-// any of them may send. Interceptors run in the sender, so otelkafka.Producer continues the trace that a record has in
-// its headers.
+// any of them may send. Interceptors run in the sender; see [ContextSaver] for the caller's context. With
+// otelkafka.Producer, a record continues the trace of the ctx of Do, Add or Commit.
 func Producer(opts ...producer.Option) Option {
 	return func(c *Config) { c.Producer = append(c.Producer, opts...) }
 }

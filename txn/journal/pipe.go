@@ -66,7 +66,10 @@ func (j *Journal) pipe(ctx context.Context, c *consumer.Consumer, handle func(co
 		in.scope = noteScope(j.mark(), j.name, in.group, claim.TopicPartition())
 		in.work = clientseam.Track(c.Client(), client.Wait{Role: "journal", Group: in.group,
 			Topic: claim.TopicPartition().Topic, Partition: claim.TopicPartition().Partition, Cause: "outage"})
-		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, in.tx, r) })
+		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error {
+			in.tx.caller = ctx // a middleware may have added a span
+			return handle(ctx, in.tx, r)
+		})
 		key := groupPartition{in.group, claim.TopicPartition()}
 		in.seen = j.positions.load(key)
 		defer func() { j.positions.store(key, in.seen) }()

@@ -98,7 +98,7 @@ func TestObjectStorageDoesNotRaiseTheLimitOfARecord(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			j := newShop(t).open(Producer(c.opts...))
 			defer j.abandon()
-			_, err := j.newRow(0, []producer.Record{{Topic: "orders", Value: make([]byte, 2<<20)}})
+			_, err := j.newRow(t.Context(), 0, []producer.Record{{Topic: "orders", Value: make([]byte, 2<<20)}})
 			require.ErrorIs(t, err, c.want, name)
 		})
 	}

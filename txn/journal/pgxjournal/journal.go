@@ -22,6 +22,7 @@ var core = driver.Core.(interface {
 	Pipe(context.Context, *journal.Journal, *consumer.Consumer, func(context.Context, *journal.Tx, consumer.Record) error) error
 	Commit(context.Context, *journal.Journal, driver.Tx, []producer.Record, []journal.DoOption) error
 	Add(context.Context, *journal.Journal, driver.Exec, []producer.Record) error
+	Submit(context.Context, *journal.Tx, []producer.Record) error
 	Begun(*journal.Tx) driver.Tx
 	Occupy(*journal.Tx) (release func())
 	Owns(*journal.Journal, *journal.Tx) bool
@@ -64,7 +65,7 @@ func Add(ctx context.Context, j *journal.Journal, tx pgx.Tx, records ...producer
 		return errNilTx
 	}
 	if own, ok := tx.(interface{ journalTx() *journal.Tx }); ok && core.Owns(j, own.journalTx()) {
-		return own.journalTx().Submit(records...)
+		return core.Submit(ctx, own.journalTx(), records)
 	}
 	return core.Add(ctx, j, querier{tx}.Exec, records)
 }
