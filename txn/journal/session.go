@@ -36,7 +36,8 @@ func (l session) commit(ctx context.Context, units []sending.Unit) (receipt, err
 	now := time.Now()
 	l.k.timeout.Took(began, now, units)
 	_, isRejected := errors.AsType[sending.Rejection](err)
-	if err != nil && !isRejected && !l.isLong && l.k.timeout.IsLong(now) {
+	needsMoreTime := !l.isLong && l.k.timeout.IsLong(now)
+	if err != nil && !isRejected && needsMoreTime {
 		return last, fmt.Errorf("%w: %w", errLongTimeout, err)
 	}
 	return last, err

@@ -23,6 +23,7 @@ type censor struct{ on atomic.Bool }
 
 func (c *censor) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
 	if c.on.Load() && string(r.Value) == "bad" {
+		time.Sleep(10 * time.Millisecond) // the earlier records reach the broker
 		return ctx, errors.New("bad value")
 	}
 	return ctx, nil
