@@ -60,7 +60,7 @@
 //
 // If the topic of receipts is deleted, or a restored backup is older than its receipts, the rows that wait at that
 // moment may be sent again. A warning and Health count them. If someone resets the sequence ottla_journal_number, new
-// rows can overtake those that wait.
+// rows can overtake those that wait. Its CACHE must stay 1, which Open checks.
 //
 // # Cost
 //
