@@ -50,6 +50,7 @@ var journalSteps = []journalStep{
 	{"the commit of the empty receipt", "EndTxn", "", 1},
 	{"reading the receipts", "Fetch", "", 1},
 	{"applying the receipts", "ottla_outbox_settle", "", 1},
+	{"reading the held keys", "SELECT FALSE, keys", "", 1},
 	{"reading rows", "ottla_outbox_read", "", 3},
 	{"producing", "Produce", "", 4},
 	{"the commit in Kafka", "EndTxn", "", 3},
@@ -273,7 +274,7 @@ func (s *trappedShop) compare() (lost int) {
 	return lost
 }
 
-// Pods are killed and frozen before and after each step. OTTLA_EFFORT sets how many of these cases run, of all 64.
+// Pods are killed and frozen before and after each step. OTTLA_EFFORT sets how many of these cases run, of all 68.
 func TestJournalSurvivesEachStep(t *testing.T) {
 	long(t)
 	t.Parallel()

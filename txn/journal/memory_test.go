@@ -21,8 +21,9 @@ type memory struct {
 	mu sync.Mutex
 	tables
 	era   int
-	retry *tables     // from before the latest deletion of a held row
-	txs   []*memoryTx // by xid
+	retry *tables      // from before the latest deletion of a held row
+	late  func() error // a hold that is on its way until the next sender has read the held keys
+	txs   []*memoryTx  // by xid
 	locks map[string]*memoryTx
 	ever  map[string]bool // the orders that were committed, also those that a restore has lost
 }
@@ -245,6 +246,10 @@ func (v view) heldKeys(ctx context.Context, _ string, stamp int64, each func([]u
 				each(decodeKeys(nil, s.keys))
 			}
 		}
+		if v.late != nil { // the rare moment at which only the stamp keeps it from hiding a row
+			_ = v.late()
+			v.late = nil
+		}
 	})
 	if err == nil && moved {
 		return errMoved
@@ -261,7 +266,7 @@ func (v view) settle(ctx context.Context, _ string, stamp int64, c change) error
 	if onlyHolds {
 		oneIn = 2
 	}
-	return v.write(ctx, oneIn, func() error {
+	apply := func() error {
 		if v.p.w.restores && slices.ContainsFunc(v.rows, func(r saved) bool { return r.held != "" && slices.Contains(c.sent, r.id) }) {
 			v.retry = new(v.tables.clone())
 		}
@@ -279,7 +284,11 @@ func (v view) settle(ctx context.Context, _ string, stamp int64, c change) error
 			}
 		}
 		return nil
-	})
+	}
+	if onlyHolds && v.p.chance(5) == 0 {
+		return errors.Join(errNoResponse, v.locked(ctx, func() { v.late = apply }))
+	}
+	return v.write(ctx, oneIn, apply)
 }
 
 func (v view) numbering(ctx context.Context) (open []string, err error) {
