@@ -197,6 +197,27 @@ func TestAShareGroupKeepsAJobWhoseDeadLetterIsRefused(t *testing.T) {
 	}, deadJobs)
 }
 
+func TestAShareGroupOutlastsADeadLetterTopicThatTakesNoWrites(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 20)
+		down := fl.k.Inject(fault.Produce().Topic("dead").Error(errcode.NotEnoughReplicas))
+		var l tally
+		stop := running(t, sharer(t, fl.cl), func(ctx context.Context, r consumer.Record) error {
+			if r.Offset == 3 {
+				return errWrite
+			}
+			return l.handle(ctx, r)
+		}, toDeadJobs)
+		time.Sleep(10 * time.Minute)
+		down.Remove()
+		time.Sleep(time.Minute)
+
+		require.ErrorIs(t, stop(), context.Canceled)
+		l.once(t, 19)
+		require.Len(t, fl.all("dead"), 1)
+	}, deadJobs)
+}
+
 func TestAJobThatKeepsFailingIsNamedWithinHalfAMinute(t *testing.T) {
 	for name, c := range map[string]struct {
 		call time.Duration
