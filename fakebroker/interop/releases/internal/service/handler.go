@@ -107,7 +107,7 @@ func (h *handler) attempt(r typedRecord) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.lastCall = h.now()
-	if t := h.during(databaseDown); t != nil && t.how == "Unavailable" {
+	if t := h.during(databaseDown); t != nil && (t.how == "Unavailable" || h.marksOutages) {
 		return consumer.Unavailable(errDatabase)
 	} else if t != nil {
 		return errDatabase

@@ -47,6 +47,8 @@ type fixture struct {
 	probes       [states]probeCounts
 	tables       map[int]*consumer.Table[string, event] // by pod
 	newestOffset map[keyInPartition]int64               // that a handler has finished
+
+	marksOutages bool // the handler returns Unavailable, whatever the fault has drawn; protected by mu
 }
 
 // Run runs the scenario that package draw decides. Call it inside testing/synctest, and then end the process.

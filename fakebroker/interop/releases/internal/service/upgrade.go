@@ -83,6 +83,10 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 	hasBadJobs := p.is("share") && needEvidence > 0
 	if hasBadJobs && !hasLimit {
 		list = step(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
+		draw.Say("On both sides, the handler returns Unavailable in an outage, as that step says.")
+		p.mu.Lock()
+		p.marksOutages = true
+		p.mu.Unlock()
 	}
 
 	keepsOrder := p.is("RunBatches") && !slices.Contains(set, "Concurrency") && !slices.Contains(set, "RetryTopic")
