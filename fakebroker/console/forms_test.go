@@ -72,7 +72,7 @@ func filled(t *testing.T) *site {
 	register("orders-value", "AVRO", `"string"`)
 	require.NoError(t, s.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "dead", Partitions: 1}))
 	from := func(topic string) producer.Record {
-		return producer.Record{Topic: "dead", Value: []byte("v"),
+		return producer.Record{Topic: "dead", Value: []byte("\x00\x00\x00\x00\x01\x02v"),
 			Headers: producer.Headers{{Key: consumer.HeaderDeadTopic, Value: []byte(topic)}}}
 	}
 	s.write(order("one"), from("orders"), from("_schemas"))
@@ -156,6 +156,9 @@ func TestAnEmptyFieldChangesNothing(t *testing.T) {
 		values := f.values()
 		for _, field := range strings.Fields(f.mayBeEmpty) {
 			values.Set(field, "")
+		}
+		if strings.HasSuffix(f.route, "/send") { // an empty value lacks the topic's schema
+			values.Set("confirm", "yes")
 		}
 		status, text := s.submit(f.path(f.name), values)
 		require.Less(t, status, 400, "%s with %v: %s", f.route, values, text)

@@ -78,7 +78,11 @@ func (v *view) send() (actionResult, error) {
 	case r.Key != nil && original.Key != nil && slices.Equal(r.Key, original.Key): // the original producer may use another partitioner
 		r = r.To(original.Partition)
 	}
-	return v.produce(r)
+	t, err := v.needTopic()
+	if err != nil {
+		return actionResult{}, err
+	}
+	return v.produce(r, len(t.Partitions))
 }
 
 // redrive sends a dead letter back to its source topic. It asks before it sends one a second time.
@@ -106,6 +110,7 @@ func (v *view) sendBack(letter consumer.Record) (actionResult, error) {
 	if r.Topic == "" {
 		return actionResult{}, badRequest("the record is no dead letter: no header names its source")
 	}
+	defer func(dead string) { v.Name = dead }(v.Name) // a question stands beside the dead letters
 	v.Name = r.Topic
 	t, err := v.needTopic()
 	if err != nil {
@@ -126,17 +131,33 @@ func (v *view) sendBack(letter consumer.Record) (actionResult, error) {
 		r.Value = original.Value
 		r.Headers = original.Headers
 	}
-	return v.produce(r)
+	return v.produce(r, len(t.Partitions))
 }
 
 // maxRecord is larger than brokers usually accept, so that the topic's max.message.bytes is the limit.
 const maxRecord = 30 << 20
 
-func (v *view) produce(r producer.Record) (actionResult, error) {
+// produce asks before it sends a record that does not fit its topic.
+func (v *view) produce(r producer.Record, partitions int) (actionResult, error) {
 	if err := refuseInternal(r.Topic); err != nil {
 		return actionResult{}, err
 	}
-	p, err := producer.New(v.c.source.Client, producer.Linger(0), producer.MaxRequestSize(maxRecord))
+	var warnings string
+	fit := v.c.source.Fit(r.Topic, partitions, func(format string, args ...any) {
+		warnings += ". Warning: " + fmt.Sprintf(format, args...)
+	})
+	if _, placed := r.Partition(); !placed && r.Key != nil {
+		fit.FindPartitioner(v.ctx())
+	}
+	if misfit := fit.Check(v.ctx(), &r, records.Origin{}); misfit != nil {
+		anyway := question{Title: "Send it as it is?", Button: "Send it", Answer: "yes", behind: recordsPage,
+			Effects: []string{misfit.Error(), "The readers of " + r.Topic + " may stop at this record, or misread it"}}
+		if err := v.ask(anyway); err != nil {
+			return actionResult{}, err
+		}
+	}
+	p, err := producer.New(v.c.source.Client, producer.Linger(0), producer.MaxRequestSize(maxRecord),
+		producer.Partitioner(fit.Partitioner))
 	if err != nil {
 		return actionResult{}, err
 	}
@@ -146,8 +167,8 @@ func (v *view) produce(r producer.Record) (actionResult, error) {
 		return actionResult{}, err
 	}
 	if ack.Offset < 0 {
-		return actionResult{"Sent to " + r.Topic, link("topics", r.Topic)}, nil
+		return actionResult{"Sent to " + r.Topic + warnings, link("topics", r.Topic)}, nil
 	}
-	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)),
+	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)) + warnings,
 		recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
 }

@@ -55,7 +55,7 @@ func TestHabitsThatCannotWorkGetAnExactHint(t *testing.T) {
 // Each hint is run, so it cannot name a flag that does not exist.
 func TestKafkasToolsAreTranslated(t *testing.T) {
 	b := " --bootstrap-server " + startBroker(t).Addrs()[0]
-	registerSchema(t, startRegistry(t), "orders-value", "AVRO", `"int"`)
+	url := startRegistry(t)
 	for _, c := range []struct{ line, hint, stdin, out string }{
 		{"kafka-topics.sh --create --topic orders --partitions 1 --config retention.ms=60000",
 			"topics create orders --partitions 1 --config retention.ms=60000", "", "orders"},
@@ -76,6 +76,9 @@ func TestKafkasToolsAreTranslated(t *testing.T) {
 		{"kafka-topics --alter --topic orders --partitions 2", "topics alter orders --partitions 2", "", ""},
 		{"kafka-topics --delete --topic orders", "topics delete orders --yes", "", "true"},
 	} {
+		if strings.HasPrefix(c.line, "kafka-avro-console-producer") { // from here on, the topic takes no plain line
+			registerSchema(t, url, "orders-value", "AVRO", `"int"`)
+		}
 		_, hint, _ := strings.Cut(fails(t, cli.ExitUsage, strings.Fields(c.line+b)...), "\n\n    ottla ")
 		require.Equal(t, c.hint+strings.Replace(b, "--bootstrap-server", "-b", 1)+"\n", hint)
 		code, out, errs := typed(t, c.stdin, strings.Fields(strings.ReplaceAll(hint, "'", ""))...)

@@ -17,9 +17,9 @@ func dumpOf(t *testing.T) string {
 	return succeeds(t, "consume", "events", "-e", "--decode", "-o", "jsonl")
 }
 
-// copyOf returns the arguments that write a dump to the topic copy.
+// copyOf returns the arguments that write a dump to the topic copy, also with the schemas of other subjects.
 func copyOf(t *testing.T, dump string, flags ...string) []string {
-	return append([]string{"produce", "copy", "--input", "jsonl", "--allow-loss", fileWith(t, dump)}, flags...)
+	return append([]string{"produce", "copy", "--input", "jsonl", "--allow-loss", "--no-schema-check", fileWith(t, dump)}, flags...)
 }
 
 var eventTopics = []fakebroker.Option{fakebroker.Topic("events", 1), fakebroker.Topic("copy", 1)}

@@ -65,7 +65,7 @@ func (t *Translator) ID(ctx context.Context, places []Place) (int, error) {
 		case err == nil:
 			t.remember(keyOf(places[0]), at)
 			return at.ID, nil
-		case !errors.As(err, new(unsuitable)) && !isDenied(err):
+		case !errors.As(err, new(unsuitable)) && !IsDenied(err):
 			return 0, err
 		}
 		first = cmp.Or(first, err)

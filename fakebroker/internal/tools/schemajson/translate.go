@@ -115,7 +115,7 @@ func (t *Translator) Prepare(ctx context.Context, subject, source string) error 
 // canDoWithout reports whether a look at a whole subject has failed, and the work can continue. Only Register needs more
 // than the versions that records have.
 func (t *Translator) canDoWithout(err error) bool {
-	return isDenied(err) || (err != nil && !t.Register)
+	return IsDenied(err) || (err != nil && !t.Register)
 }
 
 // translate is ensure for the schema of a record.
@@ -231,7 +231,7 @@ func (t *Translator) locate(ctx context.Context, key translated, v version) (at 
 
 	ok = lookUp(key.subject, body)
 	if !ok {
-		ok = lookUp(ownSubject(key.subject, v), body) && !isDenied(err)
+		ok = lookUp(ownSubject(key.subject, v), body) && !IsDenied(err)
 	}
 	// People register schemas without their contracts. That will do, unless the contract is all that is new.
 	bare := body
@@ -326,7 +326,14 @@ func hasStatus(err error, status int) bool {
 	return ok && e.Status == status
 }
 
-func isDenied(err error) bool { return hasStatus(err, http.StatusForbidden) }
+// IsDenied reports whether the user lacks the right to a request of a registry.
+func IsDenied(err error) bool { return hasStatus(err, http.StatusForbidden) }
+
+// IsNotFound reports whether a registry has no such subject, version or id. Its codes begin with the HTTP status.
+func IsNotFound(err error) bool {
+	e, ok := errors.AsType[*registry.Error](err)
+	return ok && e.Code/100 == http.StatusNotFound
+}
 
 // WithID returns a copy of a key, a value or a header that names its schema by another id. Protobuf's indexes stay.
 func WithID(name []byte, id int) []byte {

@@ -72,7 +72,7 @@ func (c *Connection) registryRoute() (route, error) {
 	for _, s := range all {
 		switch {
 		case s.address(registrySide) == "":
-		case c.registryFits(s, brokers, all):
+		case c.registryFits(s, brokers):
 			if err := c.checkCurrentProfile(s, brokers); err != nil {
 				return route{from: s}, err
 			}
@@ -104,8 +104,8 @@ func (c *Connection) checkOwnRegistry(registry, brokers *source) error {
 		registry.shown(registrySide), registry.name, brokers.shown(registrySide), brokers.name)
 }
 
-// checkCurrentProfile returns an error if SCHEMA_REGISTRY_URL would serve a broker of -b or OTTLA_BOOTSTRAP for which
-// the current profile has another registry.
+// checkCurrentProfile returns an error if SCHEMA_REGISTRY_URL would serve a broker of OTTLA_BOOTSTRAP for which the
+// current profile has another registry.
 func (c *Connection) checkCurrentProfile(registry, brokers *source) error {
 	isBare := brokers.origin == fromLine || brokers.variable == ownVariable
 	isGuess := registry.origin == fromVariables && isBare && !variableSource(commonVariable).sharesBroker(brokers)
@@ -136,7 +136,7 @@ func misfitError(s, brokers *source) error {
 }
 
 // registryFits reports whether the registry of s belongs to the brokers in use.
-func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
+func (c *Connection) registryFits(s, brokers *source) bool {
 	namesBrokers := s.names(brokerSide)
 	fileHasLogin := brokers.origin == fromFile && len(registrySide.loginKeys(brokers.properties)) > 0
 	switch {
@@ -149,12 +149,7 @@ func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 	case s.origin == fromVariables && c.registryOnly:
 		return true
 	case s.origin == fromVariables:
-		// Beside a file or a profile with brokers, -b may be one more broker of that cluster.
-		hasSavedCluster := slices.ContainsFunc(all, func(other *source) bool {
-			return other.isSaved() && other.names(brokerSide)
-		})
-		onlyOnLine := brokers.origin == fromLine && !hasSavedCluster
-		return !namesBrokers && (onlyOnLine || defaults().sharesBroker(brokers))
+		return !namesBrokers && defaults().sharesBroker(brokers)
 	}
 	return !namesBrokers || c.ReuseLogin
 }

@@ -3,7 +3,6 @@ package records
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,6 +48,7 @@ func (f *decodeFlag) Decode(ctx *kong.DecodeContext) error {
 type decodedRecord struct {
 	*consumer.Record
 	key, value decodedSide
+	cluster    string // its id
 }
 
 type decodedSide struct {
@@ -68,6 +68,7 @@ type decoder struct {
 	types      *datatypes.Set
 	needed     decodeFlag // the sides that the output or the filter uses
 	std        cli.Streams
+	cluster    string     // the id of the cluster that is read
 	suggest    decodeFlag // say once that --decode exists, when one of these sides seems to need it
 	failed     int
 	failedType bool // one of those has a named type
@@ -79,7 +80,7 @@ type decoder struct {
 // decode keeps the bytes of a side that does not fit its schema, so that one poison pill does not hide the other
 // records. It returns an error only if the registry is unreachable or refuses the request.
 func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRecord, err error) {
-	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}}
+	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}, cluster: d.cluster}
 	keyType, valueType := d.types.Of(r.Topic, schemajson.Key), d.types.Of(r.Topic, schemajson.Value)
 	if d.suggest.value && valueType == nil {
 		d.suggestDecoding(r, schemajson.Value, r.Value)
@@ -128,7 +129,7 @@ func (d *decoder) accept(r *consumer.Record, side schemajson.Side, t datatypes.T
 }
 
 func (d *decoder) suggestDecoding(r *consumer.Record, side schemajson.Side, data []byte) {
-	if beginsWithSchemaID(data) || r.Headers.Get(side.Header()) != nil {
+	if side.SeemsNamed(data, r.Headers) {
 		d.suggest = decodeFlag{}
 		d.std.Notef("this %s seems to begin with a schema id: add --decode to print and filter it as JSON. "+
 			"In another registry the id means another schema: "+
@@ -138,13 +139,8 @@ func (d *decoder) suggestDecoding(r *consumer.Record, side schemajson.Side, data
 
 // isRegistryFailure reports whether the registry is unreachable or refuses a request. Other errors are the record's.
 func isRegistryFailure(err error) bool {
-	refuses := errors.As(err, new(*registry.Error)) && !isNotFound(err)
+	refuses := errors.As(err, new(*registry.Error)) && !schemajson.IsNotFound(err)
 	return refuses || errors.As(err, new(*serde.Error)) || errors.Is(err, seam.ErrUnreachable)
-}
-
-// beginsWithSchemaID reports whether data begins with the magic byte of a schema registry and a likely id.
-func beginsWithSchemaID(data []byte) bool {
-	return len(data) >= 5 && data[0] == 0 && data[1] == 0 && binary.BigEndian.Uint32(data[1:]) > 0
 }
 
 func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {

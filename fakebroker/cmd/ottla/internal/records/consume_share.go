@@ -37,6 +37,7 @@ func (c *ConsumeCmd) checkShare() error {
 func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) error {
 	c.Logger = cli.WarningLogger(std.Err)
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
+		show.decoder.cluster = s.Client.Topology().ClusterID
 		isNew, err := c.beforeJoining(ctx, s, c.ShareGroup)
 		if err != nil {
 			return err

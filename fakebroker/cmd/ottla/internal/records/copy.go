@@ -13,6 +13,7 @@ import (
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -25,8 +26,8 @@ type CopyCmd struct {
 	selection
 	Create         bool   `help:"Create the target like the source, if it does not exist."`
 	DryRun         bool   `help:"Change nothing. Only show the plan."`
-	Repartition    bool   `help:"Let the keys choose the partitions, as Java's producer does."`
-	Partitioner    string `placeholder:"NAME" help:"Like --repartition, with the default partitioner of java or librdkafka."`
+	Repartition    bool   `help:"Let the keys choose the partitions, as the target's last keys have, or as Java's producer does."`
+	Partitioner    string `placeholder:"NAME" help:"Like --repartition, with the default partitioner of java, librdkafka or sarama."`
 	KeepPartitions bool   `help:"Keep each record's partition, even if writers of the target would send its key to another."`
 	Append         bool   `help:"Copy even if the target already has records."`
 	NoTombstones   bool   `help:"With --filter, write no tombstone for a key of a compacted topic whose later value does not match."`
@@ -40,6 +41,7 @@ type CopyCmd struct {
 	Register     bool       `group:"Schema registry" help:"Register the schemas that the target lacks. A new subject gets all versions of the source's, and its settings."`
 	BadRecords   string     `group:"Schema registry" default:"stop" enum:"stop,copy,skip" help:"What to do with a record that does not fit the schema that it names, or its type for the filter: stop, copy or skip."`
 	Raw          decodeFlag `group:"Schema registry" help:"Copy the bytes of all records as they are, for a topic without schemas. --raw=key or --raw=value does so for one side."`
+	checkFlag
 
 	cli.TypeFlags
 }
@@ -82,11 +84,8 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(from *cli.Session) error {
 		run := func(to *cli.Session) error {
-			if partitioner != nil {
-				to.Producer.Partitioner = partitioner
-			}
 			job := copyJob{CopyCmd: c, source: newSource(from, where, from.Consumer), to: to, other: other, types: types,
-				places: map[copiedSchema][]schemajson.Place{}}
+				partitioner: partitioner, places: map[copiedSchema][]schemajson.Place{}}
 			return job.run(ctx)
 		}
 		if other == nil {
@@ -103,6 +102,9 @@ type copyJob struct {
 	to    *cli.Session
 	other *cli.Connection // nil within one cluster
 	plan  copyPlan
+
+	partitioner partition.Partitioner // of the flag; may be nil
+	fit         *browse.Fit
 
 	types   *datatypes.Set
 	search  *browse.Search        // of the current write
@@ -176,6 +178,8 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 		order = newKeyOrder(len(j.plan.source.Partitions))
 	}
 
+	// The keys that a continued run finds in the target are the source's, so they say nothing of its writers.
+	origin := browse.Origin{Partition: j.fit.IsKnown && !j.continues()}
 	submit := func(r *consumer.Record) error {
 		place := placeOf(r)
 		out, wanted, err := j.convert(reading, r)
@@ -183,7 +187,7 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 			err = cmp.Or(j.checkPlacement(r.Key != nil), j.checkAge(r))
 		}
 		if wanted && err == nil {
-			err = topic.check(out, place)
+			err = topic.check(reading, out, origin, place)
 		}
 		if wanted && err == nil {
 			err = at.submit(reading, p, r, place, out, stop)

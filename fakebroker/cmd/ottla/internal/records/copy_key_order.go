@@ -67,7 +67,7 @@ func (o *keyOrder) add(r *consumer.Record) {
 // Then that one was probably written later, with a clock that was behind.
 func (o *keyOrder) leavesItsPartition(r *consumer.Record, previous int32) bool {
 	return partition.Default.Partition(&o.topic, r.Key, nil) == previous &&
-		librdkafkaPartition(r.Key, o.topic.Partitions) != r.Partition
+		partition.Librdkafka.Partition(&o.topic, r.Key, nil) != r.Partition
 }
 
 // check returns an error if a key is known to be in doubt, unless that is allowed.

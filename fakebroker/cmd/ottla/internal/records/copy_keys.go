@@ -1,71 +1,40 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"math"
-	"slices"
 
-	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
-// parsePartitioner returns the partitioner that --partitioner names, or nil without the flag.
-func parsePartitioner(name string) (partition.Partitioner, error) {
-	switch name {
+// placementAdvice names the flag that places keys as the source's writers do.
+func (p *copyPlan) placementAdvice() string {
+	switch name := p.placement.Name(); name {
 	case "":
-		return nil, nil
+		return "add --repartition if the writers use Java's partitioner, or else --partitioner librdkafka or --partitioner sarama"
 	case "java":
-		return partition.Default, nil
-	case "librdkafka":
-		return partition.Func(func(t *partition.Topic, key, _ []byte) int32 {
-			if key == nil {
-				return partition.Sticky
-			}
-			return librdkafkaPartition(key, t.Partitions)
-		}), nil
-	}
-	return nil, cli.Usagef("copy: --partitioner takes java or librdkafka, not %q", name)
-}
-
-// keyPlacement has the partitioners that cannot have placed the sampled keys of the source.
-type keyPlacement struct {
-	notJava, notLibrdkafka bool
-
-	keys      []string // different ones, until there are enough
-	isCertain bool     // they are too many to fit a partitioner by chance
-}
-
-func (k *keyPlacement) add(r *consumer.Record, partitions int) {
-	if len(r.Key) == 0 {
-		return
-	}
-	topic := partition.Topic{Partitions: int32(partitions)}
-	k.notJava = k.notJava || partition.Default.Partition(&topic, r.Key, nil) != r.Partition
-	k.notLibrdkafka = k.notLibrdkafka || librdkafkaPartition(r.Key, topic.Partitions) != r.Partition
-
-	needsMore := !k.isCertain && partitions > 1
-	if needsMore && !slices.Contains(k.keys, string(r.Key)) {
-		k.keys = append(k.keys, string(r.Key))
-		k.isCertain = math.Pow(float64(partitions), float64(len(k.keys))) > 10_000
-	}
-}
-
-func (k *keyPlacement) fitsOnlyJava() bool       { return k.isCertain && !k.notJava && k.notLibrdkafka }
-func (k *keyPlacement) fitsOnlyLibrdkafka() bool { return k.isCertain && k.notJava && !k.notLibrdkafka }
-
-// advice names the flag that places keys as the source's writers do.
-func (k *keyPlacement) advice() string {
-	switch {
-	case k.fitsOnlyJava():
 		return "the source's keys fit Java's partitioner, so add --repartition"
-	case k.fitsOnlyLibrdkafka():
-		return "the source's keys fit librdkafka's partitioner, so add --partitioner librdkafka"
+	default:
+		return fmt.Sprintf("the source's keys fit %s's partitioner, so add --partitioner %[1]s", name)
 	}
-	return "add --repartition if the writers use Java's partitioner, or --partitioner librdkafka if they use librdkafka's"
+}
+
+// planFit prepares the check that records fit the target.
+func (j *copyJob) planFit(ctx context.Context) error {
+	connection := cmp.Or(j.other, &j.Connection)
+	schemas, err := j.checkingRegistry(connection, j.to.Streams)
+	if err != nil {
+		return err
+	}
+	j.fit = j.newFit(j.to, schemas, j.plan.target)
+	hasKeys := j.plan.targetOffsets != 0 && !j.KeepPartitions
+	if hasKeys || j.partitioner != nil || j.to.Sets("partitioner.class", "partitioner") {
+		choosePartitioner(ctx, j.to, j.fit, j.partitioner)
+	}
+	return nil
 }
 
 // planKeys refuses keys that would not be in the partitions to which their writers send them. A schema id is a part of the
@@ -116,7 +85,7 @@ func (j *copyJob) mayMisplaceKeys() bool {
 
 func (j *copyJob) misplacedKeys(change string) error {
 	return fmt.Errorf("the keys %s. Writers that hash them would send a key to another partition than its copy has, "+
-		"and readers may end with its old value\nottla: %s. --keep-partitions copies them unchanged", change, j.plan.placement.advice())
+		"and readers may end with its old value\nottla: %s. --keep-partitions copies them unchanged", change, j.plan.placementAdvice())
 }
 
 // addKeys adds a row to the plan if the bytes of the keys change.

@@ -43,13 +43,13 @@ func (j *copyJob) checkPlacement(hasKeys bool) error {
 	return j.misplacedKeys(fmt.Sprintf("go from %s into %d", cli.Count(from, "partition"), to))
 }
 
-// checkPartitioner refuses Java's placement for the keys of librdkafka's writers.
+// checkPartitioner refuses Java's placement for the keys of other clients, unless the target's keys have it.
 func (j *copyJob) checkPartitioner() error {
-	isJava := j.Repartition && j.Partitioner == ""
-	if !isJava || !j.plan.placement.fitsOnlyLibrdkafka() || len(j.plan.target.Partitions) == 1 {
+	isGuess := j.Repartition && !j.fit.IsKnown && len(j.plan.target.Partitions) > 1
+	if !isGuess || cmp.Or(j.plan.placement.Name(), "java") == "java" {
 		return nil
 	}
-	return fmt.Errorf("--repartition places keys as Java's producer does; %s, or --partitioner java", j.plan.placement.advice())
+	return fmt.Errorf("--repartition places keys as Java's producer does; %s, or --partitioner java", j.plan.placementAdvice())
 }
 
 // checkPolicy refuses a target whose configs would delete records that the source keeps, whatever their age.

@@ -182,7 +182,7 @@ func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
 // hasSubject reports whether the source's registry has, or may have, a subject for a side of the topic.
 func (j *copyJob) hasSubject(ctx context.Context, side schemajson.Side) bool {
 	_, err := j.schemas.From.Version(ctx, side.Subject(j.Topic), "latest")
-	return !isNotFound(err)
+	return !schemajson.IsNotFound(err)
 }
 
 // decodeSides returns an error only if the registry fails.

@@ -187,7 +187,8 @@ func (j *copyJob) prepareTarget(ctx context.Context) (*target, error) {
 	}
 	topic := &target{topic: partition.Topic{Name: j.To, Partitions: int32(len(j.plan.target.Partitions))},
 		producer: j.to.Producer, io: j.to.Streams, flag: "-X", configs: j.plan.targetConfigs,
-		limits: j.plan.targetLimits, warnedOfKey: j.KeepPartitions}
+		limits: j.plan.targetLimits, keepsPartitions: j.KeepPartitions, fit: j.fit,
+		cure: "copy to a topic without a subject, or register the record's schema in that subject"}
 	if j.other != nil {
 		topic.flag = "--to-property"
 	}

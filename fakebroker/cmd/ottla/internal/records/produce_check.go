@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -19,6 +19,8 @@ import (
 // target is the topic of a produce. It knows which records the producer or the broker would refuse.
 type target struct {
 	topic    partition.Topic
+	fit      *browse.Fit
+	cure     string // for a record that lacks the topic's schema
 	producer producer.Config
 	configs  topicConfigs // of the topic; empty if the user may not describe them
 	limits   topicLimits
@@ -26,13 +28,16 @@ type target struct {
 	flag     string // that sets a property of the producer
 
 	placedByFlag             bool // -p names the partition
+	keepsPartitions          bool // the user has asked for that
 	warnedOfKey, warnedOfAge bool
 }
 
 // newTarget warns if the topic is internal. It reads the topic's configs only if it needs them for that, or for check.
-func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bool) *target {
+func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, fit *browse.Fit, checks bool) *target {
 	t := &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
-		producer: s.Producer, io: s.Streams, flag: "-X", configs: topicConfigs{}}
+		producer: s.Producer, io: s.Streams, flag: "-X", configs: topicConfigs{}, fit: fit,
+		cure: "encode JSON with --value-schema latest or --key-schema latest. " +
+			"Move records between clusters with 'ottla copy', or with 'consume --decode' and --same-schemas"}
 	if checks || t.topic.Partitions == 1 {
 		rows, _ := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic.Name)) // without them, only the broker checks
 		for _, setting := range facts.Settings(rows[0]) {
@@ -47,8 +52,8 @@ func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, checks bo
 }
 
 // check returns an error for a record of a file that cannot be written.
-func (t *target) check(rec producer.Record, at position) error {
-	if err := t.checkPartition(rec, at); err != nil {
+func (t *target) check(ctx context.Context, rec producer.Record, from browse.Origin, at position) error {
+	if err := t.checkFit(ctx, &rec, from, at); err != nil {
 		return err
 	}
 	if err := t.checkSize(rec); err != nil {
@@ -60,56 +65,32 @@ func (t *target) check(rec producer.Record, at position) error {
 	return t.checkTime(rec.Timestamp, at)
 }
 
-// checkPartition also warns, once, of a key that the partitioner would send elsewhere.
-func (t *target) checkPartition(rec producer.Record, at position) error {
+// checkFit refuses a record that the topic's readers would misread. It also warns, once, of a key that has a partition
+// of its own choice, and that the topic's writers would send elsewhere.
+func (t *target) checkFit(ctx context.Context, rec *producer.Record, from browse.Origin, at position) error {
 	p, named := rec.Partition()
-	switch {
-	case !named:
-		return nil
-	case p < 0 || p >= t.topic.Partitions:
+	if named && (p < 0 || p >= t.topic.Partitions) {
 		advice := "add --repartition to let the keys decide"
 		if t.placedByFlag {
 			advice = "change -p"
 		}
 		return fmt.Errorf("topic %s has no partition %d, only 0 to %d: %s",
 			t.topic.Name, p, t.topic.Partitions-1, advice)
-	case rec.Key == nil || t.placedByFlag || t.warnedOfKey:
-		return nil
 	}
-	usual, misplaced := t.usualPartition(rec, p)
-	if !misplaced {
-		return nil
-	}
-	t.warnedOfKey = true
-	t.io.Notef("%v: the record keeps its partition %d, but Java's partitioner sends its key to partition %d; "+
-		"if the topic's writers use that one, --repartition lets the keys decide", at, p, usual)
-	return nil
-}
 
-// usualPartition returns where the partitioner sends a record with a key, and whether neither it nor librdkafka's would
-// choose p.
-func (t *target) usualPartition(rec producer.Record, p int32) (usual int32, misplaced bool) {
-	usual = t.producer.Partitioner.Partition(&t.topic, rec.Key, rec.Value)
-	return usual, usual >= 0 && usual != p && librdkafkaPartition(rec.Key, t.topic.Partitions) != p
-}
-
-// checkRestored refuses a record of a dump whose key would then be in two partitions, once the topic's writers send it.
-func (t *target) checkRestored(rec producer.Record) error {
-	p, named := rec.Partition()
-	exists := named && 0 <= p && p < t.topic.Partitions
-	if !exists || rec.Key == nil || t.placedByFlag {
+	onPurpose := t.placedByFlag || t.keepsPartitions
+	from.Partition = from.Partition && !onPurpose
+	if err := t.fit.Check(ctx, rec, from); err != nil {
+		return explainMisfit(err, t.cure)
+	}
+	if onPurpose || from.Partition || t.warnedOfKey {
 		return nil
 	}
-	if usual, misplaced := t.usualPartition(rec, p); misplaced {
-		return fmt.Errorf("the record is of partition %d, but writers of topic %s send its key to partition %d: "+
-			"add --repartition to let the keys decide, or --keep-partitions", p, t.topic.Name, usual)
+	if err := t.fit.Misplaced(rec); err != nil {
+		t.warnedOfKey = true
+		t.io.Notef("%v: %v. It keeps its partition; --repartition lets the keys decide", at, err)
 	}
 	return nil
-}
-
-// librdkafkaPartition returns the partition of a key with librdkafka's default partitioner, consistent_random.
-func librdkafkaPartition(key []byte, partitions int32) int32 {
-	return int32(crc32.ChecksumIEEE(key) % uint32(partitions))
 }
 
 // checkSize measures a batch with only this record, as producer and broker do.

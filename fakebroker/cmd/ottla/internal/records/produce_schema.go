@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/serde"
@@ -12,7 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
-	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
 // schemaFlags choose the schemas with which produce encodes keys and values.
@@ -80,10 +78,14 @@ func (f *schemaFlags) choice(topic string, side schemajson.Side) (c schemajson.C
 	return c, name != "" || c.ID != 0 || c.Message != ""
 }
 
-func (f *schemaFlags) check() error {
-	encodes := *f != schemaFlags{registryFlag: f.registryFlag}
+// encodes reports whether a flag chooses a schema.
+func (f *schemaFlags) encodes() bool { return *f != schemaFlags{registryFlag: f.registryFlag} }
+
+// check takes whether the input can hold encoded data. Then a registry alone is of use, to check it.
+func (f *schemaFlags) check(takesBytes bool) error {
+	encodes := f.encodes()
 	switch {
-	case f.Registry != "" && !encodes:
+	case f.Registry != "" && !encodes && !takesBytes:
 		return errors.New("--registry alone encodes nothing: add --value-schema latest, or --key-schema latest")
 	case f.CountMapEntries && !encodes:
 		return errors.New("--count-map-entries alone encodes nothing: add --value-schema latest, or --key-schema latest")
@@ -107,7 +109,7 @@ func (f *schemaFlags) lookUp(ctx context.Context, schemas *seam.Client, topic st
 		return s, nil
 	}
 	explain := func(err error) error {
-		if isNotFound(err) {
+		if schemajson.IsNotFound(err) {
 			return fmt.Errorf("%w\nottla: 'ottla registry subjects' lists the schemas; produce registers none", err)
 		}
 		return explainUnreachable(err)
@@ -137,16 +139,16 @@ func (f *schemaFlags) lookUp(ctx context.Context, schemas *seam.Client, topic st
 	return s, nil
 }
 
-// connect sets the schemas of a parser. The caller must call release.
-func (f *schemaFlags) connect(ctx context.Context, c *cli.Connection, io cli.Streams,
-	p *recordParser) (release func(), err error) {
-	if *f == (schemaFlags{}) {
-		return func() {}, nil
+// connectSchemas returns the registry that encodes or checks the records, or nil. The caller disconnects it.
+func (c *ProduceCmd) connectSchemas(io cli.Streams) (*seam.Client, error) {
+	if c.encodes() {
+		return c.connectRegistry(&c.Connection, io)
 	}
-	schemas, err := f.connectRegistry(c, io)
-	if err != nil {
-		return func() {}, err
-	}
+	return c.checkingRegistry(&c.Connection, io)
+}
+
+// lookUpSides sets the schemas of a parser.
+func (f *schemaFlags) lookUpSides(ctx context.Context, schemas *seam.Client, io cli.Streams, p *recordParser) (err error) {
 	defer cli.ReportRegistryWait(io)()
 	if !p.key.named {
 		p.key, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Key)
@@ -154,11 +156,5 @@ func (f *schemaFlags) connect(ctx context.Context, c *cli.Connection, io cli.Str
 	if err == nil && !p.value.named {
 		p.value, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Value)
 	}
-	return schemas.Disconnect, err
-}
-
-// isNotFound reports whether the registry has no such subject, version or id. Its codes begin with the HTTP status.
-func isNotFound(err error) bool {
-	e, ok := errors.AsType[*registry.Error](err)
-	return ok && e.Code/100 == http.StatusNotFound
+	return err
 }

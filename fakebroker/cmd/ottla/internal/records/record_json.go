@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 )
 
 // appendRecordJSON appends a record on one line, without a line feed, as consume prints it and produce reads it:
@@ -26,6 +27,10 @@ func appendRecordJSON(b []byte, r *decodedRecord) []byte {
 	if r.TimestampType == consumer.LogAppendTime {
 		b = append(appendName(b, "log_append_time"), "true"...)
 	}
+	keepsID := r.key.keepsID(schemajson.Key, r.Headers) || r.value.keepsID(schemajson.Value, r.Headers)
+	if keepsID {
+		b = appendText(b, "cluster", r.cluster)
+	}
 	b = appendSide(b, "key", &r.key)
 	b = appendSide(b, "value", &r.value)
 	b = appendSchema(b, "key", &r.key)
@@ -41,6 +46,11 @@ func appendRecordJSON(b []byte, r *decodedRecord) []byte {
 		b[len(b)-1] = ']'
 	}
 	return append(b, '}')
+}
+
+// keepsID reports whether the side is printed as bytes that seem to name a schema.
+func (s *decodedSide) keepsID(side schemajson.Side, headers consumer.Headers) bool {
+	return s.schema == "" && side.SeemsNamed(s.data, headers)
 }
 
 // appendName begins a member of the object that is open at the end of b.

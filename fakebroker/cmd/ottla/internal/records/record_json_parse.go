@@ -21,6 +21,7 @@ type recordJSON struct {
 	Topic                        string
 	Partition, Offset, Timestamp wholeNumber // the last in milliseconds since 1970
 	LogAppendTime                bool
+	Cluster                      string // its id; set if the bytes of a side seem to name a schema
 	bytesJSON
 	KeySchema, ValueSchema string // set if the side was decoded: it is then JSON of any type
 	KeyType, ValueType     string // the Protobuf message or the named Avro type
@@ -69,6 +70,8 @@ func (r *recordJSON) field(name []byte) any {
 	switch string(name) {
 	case "topic":
 		return &r.Topic
+	case "cluster":
+		return &r.Cluster
 	case "partition":
 		return &r.Partition
 	case "offset":

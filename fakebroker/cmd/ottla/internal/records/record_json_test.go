@@ -26,6 +26,7 @@ type taggedRecord struct {
 	Offset        *json.RawMessage `json:"offset,omitempty"`
 	Timestamp     *json.RawMessage `json:"timestamp,omitempty"`
 	LogAppendTime bool             `json:"log_append_time,omitempty"`
+	Cluster       string           `json:"cluster,omitempty"`
 	taggedPair
 	KeySchema   string       `json:"key_schema,omitempty"`
 	KeyType     string       `json:"key_type,omitempty"`
@@ -52,7 +53,7 @@ func (r taggedRecord) plain() recordJSON {
 		}
 		return parseWholeNumber(*value)
 	}
-	out := recordJSON{r.Topic, number(r.Partition), number(r.Offset), number(r.Timestamp), r.LogAppendTime, r.taggedPair.plain(),
+	out := recordJSON{r.Topic, number(r.Partition), number(r.Offset), number(r.Timestamp), r.LogAppendTime, r.Cluster, r.taggedPair.plain(),
 		r.KeySchema, r.ValueSchema, r.KeyType, r.ValueType, r.KeyOmits, r.ValueOmits, nil}
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, h.plain())

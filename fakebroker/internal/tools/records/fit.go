@@ -1,0 +1,154 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
+)
+
+// The errors of Fit.Check match one of these. The caller adds how to write the record on purpose.
+var (
+	ErrMisplaced = errors.New("the key would be in two partitions")
+	ErrSchema    = errors.New("the record does not fit the topic's schemas")
+)
+
+// Fit is the one check that a record fits the topic that it enters, in its partition and in its schemas. All commands
+// and pages that write records use it. It is for one goroutine.
+type Fit struct {
+	// Partitioner places keys as the topic's writers do. Give it to the producer.
+	Partitioner partition.Partitioner
+	// IsKnown says that the user or the topic's keys have chosen Partitioner.
+	IsKnown bool
+
+	source     Source
+	shape      partition.Topic
+	key, value subjectCheck
+	warn       func(format string, args ...any)
+}
+
+// Origin says what a record keeps from the topic that it was read from.
+type Origin struct {
+	Partition bool // it was not chosen for this topic
+	// The bytes of these sides are from another cluster, where a schema id means another schema.
+	ForeignKey, ForeignValue bool
+}
+
+// Fit returns the check for a topic. It sends no request. Without a registry, it checks no subject. warn gets the
+// checks that are left out for lack of a right.
+func (s Source) Fit(topic string, partitions int, warn func(format string, args ...any)) *Fit {
+	return &Fit{Partitioner: partition.Default, source: s, warn: warn,
+		shape: partition.Topic{Name: topic, Partitions: int32(partitions)},
+		key:   subjectCheck{side: schemajson.Key, subject: schemajson.Key.Subject(topic)},
+		value: subjectCheck{side: schemajson.Value, subject: schemajson.Value.Subject(topic)}}
+}
+
+// FindPartitioner sets Partitioner from the topic's last keys. It returns the partitioner's name, or "" if the keys do
+// not show it.
+func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
+	if f.shape.Partitions < 2 {
+		return ""
+	}
+	keys, err := f.source.samplePlacement(ctx, f.shape)
+	name = keys.Name()
+	if err != nil && name == "" && ctx.Err() == nil {
+		f.warn("cannot read where topic %s has its keys, so new ones get Java's partitioner: %v", f.shape.Name, err)
+	}
+	f.Partitioner, f.IsKnown = keys.partitioner(), name != ""
+	return name
+}
+
+// Check returns an error if the topic's readers would misread a record. Other errors are those of the registry.
+func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error {
+	if from.Partition {
+		if err := f.Misplaced(r); err != nil {
+			return err
+		}
+	}
+	if err := f.checkSide(ctx, &f.key, r.Key, r.Headers, from.ForeignKey); err != nil {
+		return err
+	}
+	return f.checkSide(ctx, &f.value, r.Value, r.Headers, from.ForeignValue)
+}
+
+// Misplaced returns an error if a record names a partition to which the topic's writers would not send its key.
+func (f *Fit) Misplaced(r *producer.Record) error {
+	p, named := r.Partition()
+	if !named || r.Key == nil {
+		return nil
+	}
+	usual := f.Partitioner.Partition(&f.shape, r.Key, r.Value)
+	if usual < 0 || usual == p {
+		return nil
+	}
+	if !f.IsKnown && IsUsualPartition(&f.shape, r.Key, p) {
+		return nil
+	}
+	return fmt.Errorf("%w: the record is of partition %d, but writers of topic %s send its key to partition %d",
+		ErrMisplaced, p, f.shape.Name, usual)
+}
+
+// maxFittingIDs bounds the ids that a subjectCheck remembers.
+const maxFittingIDs = 1000
+
+// subjectCheck is what a Fit knows about the subject of the keys or of the values.
+type subjectCheck struct {
+	side    schemajson.Side
+	subject string
+
+	lookedUp, exists bool
+	fitting          map[string]bool // schema ids and GUIDs, with their magic bytes
+}
+
+func (f *Fit) checkSide(ctx context.Context, c *subjectCheck, data []byte, headers producer.Headers, isForeign bool) error {
+	if data == nil {
+		return nil
+	}
+	if f.source.Registry != nil && !c.lookedUp {
+		if err := f.lookUp(ctx, c); err != nil {
+			return err
+		}
+	}
+	if !c.exists && !isForeign {
+		return nil
+	}
+
+	header := headers.Get(c.side.Header())
+	// Numbers and UUIDs can begin like a schema id, and they are common as keys.
+	mayBePlain := c.side == schemajson.Key && !c.exists && header == nil
+	if isForeign && !mayBePlain && c.side.SeemsNamed(data, headers) {
+		return fmt.Errorf("%w: the %s has a schema id of another cluster, which may mean another schema here", ErrSchema, c.side)
+	}
+	name := schemajson.NameIn(data, header)
+	if !c.exists || c.fitting[string(name)] {
+		return nil
+	}
+
+	fits, err := schemajson.IsOfSubject(ctx, f.source.Registry, c.subject, data, header)
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot check the %s against the subject %s: %w", c.side, c.subject, err)
+	case !fits:
+		return fmt.Errorf("%w: the %s has no schema of the subject %s", ErrSchema, c.side, c.subject)
+	case c.fitting == nil || len(c.fitting) == maxFittingIDs:
+		c.fitting = map[string]bool{}
+	}
+	c.fitting[string(name)] = true
+	return nil
+}
+
+// lookUp finds out whether the subject exists.
+func (f *Fit) lookUp(ctx context.Context, c *subjectCheck) error {
+	_, err := f.source.Registry.Version(ctx, c.subject, "latest")
+	switch {
+	case schemajson.IsDenied(err):
+		f.warn("the %ss are not checked against the subject %s: %v", c.side, c.subject, err)
+	case err != nil && !schemajson.IsNotFound(err):
+		return fmt.Errorf("cannot check whether the topic has the subject %s: %w", c.subject, err)
+	}
+	c.lookedUp, c.exists = true, err == nil
+	return nil
+}
