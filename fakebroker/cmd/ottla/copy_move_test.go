@@ -146,9 +146,9 @@ func TestTheFlagsOfACopyContinueAfterTheSourceHasChanged(t *testing.T) {
 		v.must("", "topics create source:3 target:3")
 		v.must("a\nb\nc\n", "produce source -p 0")
 		v.must("d\n", "produce source -p 2")
-		require.Contains(t, v.must("", "copy source target -o 0:0 -o 1:0 -o json").out, `["-o","0:3","-o","1:0","-o","2:0"]`)
-		require.Contains(t, v.must("", "copy source target -o 1:0 -o json").out, `["-o","1:0"]`)
-		require.Contains(t, v.must("", "copy source target -p 0 -o json --append").out, `["-o","0:3"]`)
+		require.Contains(t, v.must("", "copy source target -o 0:0 -o 1:0 -o json").out, `"offsets_left":1,"continue":["-o","0:3","-o","1:0","--after",`)
+		require.Contains(t, v.must("", "copy source target -o 1:0 -o json --append").out, `["-o","1:0","--after",`)
+		require.Contains(t, v.must("", "copy source target -p 0 -o json --append").out, `["-o","0:3","--after",`)
 
 		v.must("", "topics delete-records source:0 --before-offset 3 -y")
 		o := v.within(time.Minute, "", "copy source target -o 0:1 -o 1:0 -o 2:1")

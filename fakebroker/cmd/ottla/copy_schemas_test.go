@@ -40,7 +40,7 @@ func TestAFlagCopiesOrSkipsOnlyTheBadRecord(t *testing.T) {
 	for _, start := range []string{"start", "1"} {
 		refusal := fails(t, cli.ExitFailed, strings.Fields("copy sales stopped --create --register --append -o "+start+" "+to)...)
 		require.Contains(t, refusal, "--bad-records skip")
-		require.Contains(t, refusal, "-o 0:1\n")
+		require.Contains(t, refusal, "-o 0:1 --after")
 		require.NotContains(t, refusal, "--raw")
 	}
 	require.Contains(t, said(t, "copy sales skipped --create --register --bad-records skip %s", to), "sales-0:1 is skipped")

@@ -179,7 +179,7 @@ func TestACopyPlansItsTarget(t *testing.T) {
 		require.Regexp(t, `"bytes":\d{3,4}[,}]`, v.must("", "log-dirs describe target -o jsonl").out, "100 kB stay compressed")
 
 		v.must("bob:1\n", "produce source -k :")
-		rest := v.must("", "copy source target --create"+regexp.MustCompile(`( -o \d:\d+){3}`).FindString(first.errs))
+		rest := v.must("", "copy source target --create"+first.flags())
 		require.NotContains(t, rest.errs, "warning")
 		require.Equal(t, 101, strings.Count(v.must("", "consume target -e").out, "\n"))
 
@@ -203,7 +203,7 @@ func TestACopyCountsAcknowledgementsAndRepeatsNothingAfterCtrlC(t *testing.T) {
 		require.NotContains(t, o.errs, "written twice")
 
 		written := strings.Count(v.must("", "consume target -e").out, "\n")
-		require.Contains(t, o.errs, fmt.Sprintf("its own -o: -o 0:%d\n", written))
+		require.Contains(t, o.errs, fmt.Sprintf("its own -o: -o 0:%d --after", written))
 		var thousands, rest int
 		_, err := fmt.Sscanf(regexp.MustCompile(`copied .*`).FindString(o.errs), "copied %d,%d of 6,000", &thousands, &rest)
 		require.NoError(t, err, o.errs)

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -225,7 +224,7 @@ func TestACopyGoesOnWhereItHasStopped(t *testing.T) {
 
 			copied := strings.Count(v.must("", "consume copy -e").out, "\n")
 			require.True(t, copied > 0 && copied < 3000, "%d records", copied)
-			v.must("", "copy orders copy"+regexp.MustCompile(`( -o \d:\d+){2}`).FindString(first.errs))
+			v.must("", "copy orders copy"+first.flags())
 			for _, partition := range []string{"0", "1"} {
 				require.Equal(t, v.must("", "consume orders -e -p "+partition).out,
 					v.must("", "consume copy -e -p "+partition).out)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -95,7 +94,7 @@ func TestACopyGoesOnWithAPartitionThatItHasNotBegun(t *testing.T) {
 			repair()
 			require.Equal(t, want[0], sortedRows(v.must("", "consume copy -e")), flags)
 
-			v.must("", "copy orders copy"+regexp.MustCompile(`its own -o:(.*)`).FindStringSubmatch(first.errs)[1])
+			v.must("", "copy orders copy"+first.flags())
 			require.Equal(t, want[1], sortedRows(v.must("", "consume copy -e")), "%s: %s", flags, first.errs)
 		})
 	}

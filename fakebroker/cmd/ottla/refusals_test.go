@@ -43,12 +43,12 @@ func TestAConfigThatDeletesRecordsNeedsYes(t *testing.T) {
 func TestASecondCopyNeedsAFlag(t *testing.T) {
 	inBubble(t, func(t *testing.T, v virtual) {
 		v.must("a\n", "produce orders")
-		v.must("", "copy orders copy")
-		for _, flags := range []string{"", "-o start", "-o @-1h", "-p 0", "--dry-run"} {
+		first := v.must("", "copy orders copy")
+		for _, flags := range []string{"", "-o start", "-o @-1h", "-p 0", "-o 0:1", "--dry-run"} {
 			v.refuses("", "copy orders copy "+flags, "--append")
 		}
 		v.must("b\n", "produce orders")
-		v.must("", "copy orders copy -o 0:1")
+		v.must("", "copy orders copy"+first.flags())
 		require.Equal(t, "a\nb\n", v.must("", "consume copy -e").out)
 		v.must("", "copy orders copy --append")
 		require.Equal(t, "a\nb\na\nb\n", v.must("", "consume copy -e").out)
@@ -86,13 +86,13 @@ func TestAKeyThatLeavesTheFilterLeavesTheTable(t *testing.T) {
 		v.must("", "topics create people german stale -c cleanup.policy=compact")
 		v.must("ann:{\"country\":\"DE\"}\nbob:{\"country\":\"DE\"}\neve:{\"country\":\"FR\"}\nann:{\"country\":\"FR\"}\n", "produce people -k :")
 		sizes := func(topic string) string { return v.must("", `consume -e -f %k=%S, `+topic).out }
-		v.must("", "copy people german --filter country=DE")
+		first := v.must("", "copy people german --filter country=DE")
 		require.Equal(t, "ann=16,bob=16,ann=-1,", sizes("german"))
 		v.must("", "copy people stale --filter country=DE --no-tombstones")
 		require.Equal(t, "ann=16,bob=16,", sizes("stale"))
 
 		v.must("bob:{\"country\":\"FR\"}\n", "produce people -k :")
-		v.must("", "copy people german --filter country=DE -o 0:4")
+		v.must("", "copy people german --filter country=DE"+first.flags())
 		require.Equal(t, "ann=16,bob=16,ann=-1,bob=-1,", sizes("german"))
 	})
 }

@@ -24,6 +24,7 @@ type CopyCmd struct {
 	To     string   `arg:"" name:"target" help:"Topic to write to. It must exist, unless you add --create."`
 	Offset []string `short:"o" sep:"none" placeholder:"WHERE" help:"Where to start: start (the default), an offset, -N (the last N records of each partition), @TIME, or P:N (only partition P, at offset N; may be repeated). -o json and -o jsonl set the output format."`
 	selection
+	After          string `placeholder:"MARK" help:"Continue the run that has printed this flag, with its -o flags."`
 	Create         bool   `help:"Create the target like the source, if it does not exist."`
 	DryRun         bool   `help:"Change nothing. Only show the plan."`
 	Repartition    bool   `help:"Let the keys choose the partitions, as the target's last keys have, or as Java's producer does."`
@@ -78,6 +79,13 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Repartition && c.KeepPartitions {
 		return cli.Usagef("copy: use either --keep-partitions, or --repartition or --partitioner")
 	}
+	after, err := parseMark(c.After)
+	if err != nil {
+		return err
+	}
+	if after != nil && c.Offset == nil && c.Partition == nil {
+		return cli.Usagef("copy: --after needs the -o flags that were printed with it")
+	}
 	other, err := c.Target()
 	if err != nil {
 		return err
@@ -85,7 +93,7 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(from *cli.Session) error {
 		run := func(to *cli.Session) error {
 			job := copyJob{CopyCmd: c, source: newSource(from, where, from.Consumer), to: to, other: other, types: types,
-				partitioner: partitioner, places: map[copiedSchema][]schemajson.Place{}}
+				partitioner: partitioner, after: after, places: map[copiedSchema][]schemajson.Place{}}
 			return job.run(ctx)
 		}
 		if other == nil {
@@ -102,6 +110,7 @@ type copyJob struct {
 	to    *cli.Session
 	other *cli.Connection // nil within one cluster
 	plan  copyPlan
+	after *copyMark // of the run that this one continues; may be nil
 
 	partitioner partition.Partitioner // of the flag; may be nil
 	fit         *browse.Fit
@@ -112,8 +121,8 @@ type copyJob struct {
 	places  map[copiedSchema][]schemajson.Place
 	decoded decodeFlag // the sides of which a record has fit its schema
 
-	bad     int             // records that --bad-records has copied or skipped
-	matched map[string]bool // the keys of a table whose last value has matched the filter
+	bad  int        // records that --bad-records has copied or skipped
+	rows copiedRows // of the current write
 }
 
 func (j *copyJob) run(ctx context.Context) error {
@@ -143,7 +152,7 @@ func (j *copyJob) run(ctx context.Context) error {
 		topic, err = j.prepareTarget(ctx)
 	}
 	if err != nil {
-		at := newCopyProgress(j.To)
+		at := j.newProgress()
 		at.begin(j.from.Streams, j.plan.ranges)
 		return j.report(ctx, at, err)
 	}
@@ -165,8 +174,11 @@ func (j *copyJob) run(ctx context.Context) error {
 
 // write copies the records, and returns when each that it has submitted has its result.
 func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, error) {
-	at := newCopyProgress(j.To)
-	j.search, j.matched = browse.NewSearch(j.where.filter), map[string]bool{}
+	at := j.newProgress()
+	j.search = browse.NewSearch(j.where.filter)
+	if err := j.readRows(ctx); err != nil {
+		return at, err
+	}
 	p, err := producer.New(j.to.Client, func(c *producer.Config) { *c = j.to.Producer })
 	if err != nil {
 		return at, cli.UsageError(err)

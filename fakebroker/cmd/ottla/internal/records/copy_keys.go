@@ -64,8 +64,7 @@ func (j *copyJob) keyChange(ctx context.Context) string {
 		if j.connectTarget() != nil { // the copy reports it, if the filter lets such a record pass
 			return ""
 		}
-		lookUp := schemajson.Translator{From: j.schemas.From, To: j.schemas.To, Report: func(schemajson.Step) {}}
-		switch id, err := j.targetID(ctx, &lookUp, key); {
+		switch id, err := j.lookUpID(ctx, key); {
 		case err != nil: // the registry chooses the id when it gets the schema
 			return "may get another schema id"
 		case id != key.frame.ID:

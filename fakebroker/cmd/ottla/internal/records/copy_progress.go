@@ -33,8 +33,10 @@ type copyProgress struct {
 	passed, total int64           // offsets
 	read          map[int32]int64 // the first offset that is neither submitted nor left out
 
-	tally tally         // belongs to the producer's callbacks until the producer is closed
-	acked chan struct{} // wakes the reader
+	tally tally           // belongs to the producer's callbacks until the producer is closed
+	mark  *copyMark       // likewise
+	ends  map[int32]int64 // of the target; likewise
+	acked chan struct{}   // wakes the reader
 
 	mu      sync.Mutex
 	pending []*pendingRecord // in the order of submission, from the first one that is not acknowledged
@@ -53,9 +55,11 @@ type pendingRecord struct {
 	written   bool
 }
 
-func newCopyProgress(topic string) *copyProgress {
-	return &copyProgress{read: map[int32]int64{}, tally: tally{topic: topic, show: 1}, acked: make(chan struct{}, 1),
-		window: minWindow, fastest: math.MaxInt64 / 2}
+func (j *copyJob) newProgress() *copyProgress {
+	p := &copyProgress{read: map[int32]int64{}, tally: tally{topic: j.To, show: 1}, acked: make(chan struct{}, 1),
+		mark: j.newMark(), ends: map[int32]int64{}, window: minWindow, fastest: math.MaxInt64 / 2}
+	maps.Copy(p.ends, j.plan.targetEnds)
+	return p
 }
 
 // begin starts a bar for more partitions.
@@ -93,11 +97,24 @@ func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *con
 	return to.Submit(ctx, out, func(ack producer.Ack, err error) {
 		p.tally.addResult(ack, err, place)
 		if err != nil {
+			p.mark.unsure++
 			stop()
 			return
 		}
+		p.markWritten(ack)
 		p.acknowledge(record)
 	})
+}
+
+// markWritten adds a record to the mark.
+func (p *copyProgress) markWritten(ack producer.Ack) {
+	p.mark.end++
+	if p.mark.written == nil {
+		return
+	}
+	offset := max(ack.Offset, p.ends[ack.Partition]) // with acks=0, it has no offset
+	p.ends[ack.Partition] = offset + 1
+	p.mark.add(ack.Partition, offsetSpan{offset, offset + 1})
 }
 
 func sizeOf(r *consumer.Record) int {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // refuseLosses returns why the target would not end up like the source. Each reason names the flag that accepts it.
@@ -20,18 +19,7 @@ func (j *copyJob) refuseLosses() error {
 	for i := 0; i < len(samples) && j.where.filter == nil; i++ { // a filter may leave a sample out
 		tooOld = cmp.Or(tooOld, j.checkAge(&samples[i]))
 	}
-	return cli.JoinErrors([]error{j.checkEmpty(), j.checkPlacement(hasKeys), j.checkPartitioner(), tooOld})
-}
-
-// continues reports whether the line has the flags that an earlier run has printed.
-func (j *copyJob) continues() bool { return j.where.single != nil && j.plan.targetOffsets != 0 }
-
-func (j *copyJob) checkEmpty() error {
-	if j.plan.targetOffsets <= 0 || j.Append || j.continues() {
-		return nil
-	}
-	return fmt.Errorf("the target %s already has records (%s), so the copy may write them twice: "+
-		"continue with the -o flags of the last run, or add --append", j.To, shown.Count(j.plan.targetOffsets, "offset"))
+	return cli.JoinErrors([]error{j.checkContinuation(), j.checkPlacement(hasKeys), j.checkPartitioner(), tooOld})
 }
 
 // checkPlacement refuses keys that keep their partitions in a topic with another number of them.

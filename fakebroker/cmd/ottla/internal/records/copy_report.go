@@ -33,9 +33,8 @@ func (j *copyJob) report(ctx context.Context, at *copyProgress, failed error) er
 
 	if failed == nil {
 		result.Left = cli.NilIfNegative(j.warnOfRest(ctx, next))
-		j.addNewPartitions(ctx, next)
 	}
-	flags := j.where.flagsFor(j.late) + offsetFlags(next)
+	flags := j.where.flagsFor(j.late) + offsetFlags(next) + " --after " + at.mark.String()
 	result.Continue = strings.Fields(flags)
 	if failed == nil {
 		j.from.Notef("to copy later records, run it again with these flags in place of its own -o:%s", flags)
@@ -60,27 +59,8 @@ func (j *copyJob) report(ctx context.Context, at *copyProgress, failed error) er
 	return cmp.Or(failed, err)
 }
 
-// addNewPartitions adds the partitions that the source may have got since an earlier run printed its flags. Those name
-// all partitions up to the last, without -p.
-func (j *copyJob) addNewPartitions(ctx context.Context, next map[int32]int64) {
-	all := facts.Partitions(j.plan.source)
-	isNamed := func(tp admin.TopicPartition) bool { _, ok := next[tp.Partition]; return ok }
-	later := all[min(len(next), len(all)):]
-	if j.Partition != nil || len(later) == 0 || slices.ContainsFunc(later, isNamed) {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	starts, _ := j.from.Admin.ListOffsets(ctx, admin.Earliest, later...) // a run that starts too early says so
-	for _, start := range starts {
-		next[start.Partition] = max(start.Offset, 0)
-	}
-	j.from.Notef("-o has left out the partitions from %d on. They may be new, so the flags below include them", later[0].Partition)
-}
-
 // warnOfRest warns if the copy has stopped before the end of the source. It returns how many offsets are left, or -1.
-// Partitions that -p has left out do not count. Those that -o P:N has left out do: they may be new since an earlier run.
+// Partitions that -p has left out do not count. Those that -o P:N has left out do.
 func (j *copyJob) warnOfRest(ctx context.Context, next map[int32]int64) int64 {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

@@ -69,10 +69,13 @@ func (j *copyJob) convert(ctx context.Context, r *consumer.Record) (out producer
 		return out, false, err
 	}
 	wanted, err = j.choose(ctx, r, sides)
-	if err == nil && j.leavesTable(r, sides, wanted) {
-		wanted = true
-		out.Value, sides[1].frame = nil, nil
-		out.Headers = slices.DeleteFunc(out.Headers, func(h producer.Header) bool { return h.Key != schemajson.Key.Header() })
+	isRow := j.filtersTable() && r.Key != nil
+	if matches := wanted; isRow && err == nil {
+		wanted, err = j.chooseInTable(ctx, r, sides, matches)
+		if !matches && r.Value != nil {
+			out.Value, sides[1].frame = nil, nil
+			out.Headers = slices.DeleteFunc(out.Headers, func(h producer.Header) bool { return h.Key != schemajson.Key.Header() })
+		}
 	}
 	if !wanted {
 		return out, false, err
@@ -86,6 +89,9 @@ func (j *copyJob) convert(ctx context.Context, r *consumer.Record) (out producer
 			return out, false, fmt.Errorf("the %s (%v): %w", side.Side, side.frame, err)
 		}
 	}
+	if isRow {
+		j.rows.note(out.Key, out.Value != nil)
+	}
 	return out, true, nil
 }
 
@@ -97,38 +103,13 @@ func (j *copyJob) choose(ctx context.Context, r *consumer.Record, sides []copySi
 		}
 		return j.handleBad(ctx, r, sides[i])
 	}
-	if j.where.filter == nil || j.search.Matches(browse.ForFilter(*r, sides[0].read, sides[1].read)) {
-		return true, nil
-	}
-	isTombstone := r.Key != nil && r.Value == nil // an earlier value of its key may have matched
-	return isTombstone && j.plan.isTable() && j.keyPasses(r, sides), nil
+	return j.where.filter == nil || j.search.Matches(browse.ForFilter(*r, sides[0].read, sides[1].read)), nil
 }
 
 func (s copySide) isBad() bool { return s.bad != nil }
 
 func (j *copyJob) keyPasses(r *consumer.Record, sides []copySide) bool {
 	return sides[0].isBad() || j.where.filter.OnKey().Matches(browse.ForFilter(*r, sides[0].read, sides[1].read))
-}
-
-// leavesTable reports whether a record that the filter leaves out replaces a value that the target has. Without a
-// tombstone, the target would keep that old value.
-func (j *copyJob) leavesTable(r *consumer.Record, sides []copySide, wanted bool) bool {
-	filtersTable := j.where.filter != nil && j.plan.sourceIsTable() && !j.NoTombstones
-	if !filtersTable || r.Key == nil {
-		return false
-	}
-	key := string(r.Key)
-	switch {
-	case wanted && r.Value != nil:
-		j.matched[key] = true
-	case wanted:
-		delete(j.matched, key)
-	case slices.ContainsFunc(sides, copySide.isBad): // nobody knows whether it matches
-	case j.matched[key] || j.continues(): // an earlier run may have copied the key
-		delete(j.matched, key)
-		return j.keyPasses(r, sides)
-	}
-	return false
 }
 
 const badRecordsAdvice = "add --bad-records copy or --bad-records skip for this record and others like it"
@@ -259,6 +240,9 @@ func (j *copyJob) translate(ctx context.Context, side copySide, headers producer
 	changesKey := side.Side == schemajson.Key && name == side.data && id != side.frame.ID
 	if changesKey && j.mayMisplaceKeys() {
 		return j.misplacedKeys(newSchemaID) // the plan may have sampled no such key
+	}
+	if side.Side == schemajson.Key {
+		j.rows.keyIDs[side.frame.ID] = id
 	}
 	*name = schemajson.WithID(*name, id)
 	return nil

@@ -57,6 +57,12 @@ func (j *copyJob) targetID(ctx context.Context, t *schemajson.Translator, side c
 	return t.ID(ctx, j.places[key])
 }
 
+// lookUpID is targetID without registering.
+func (j *copyJob) lookUpID(ctx context.Context, side copySide) (int, error) {
+	lookUp := schemajson.Translator{From: j.schemas.From, To: j.schemas.To, Report: func(schemajson.Step) {}}
+	return j.targetID(ctx, &lookUp, side)
+}
+
 // planSubjects finds out what the target's registry lacks, and changes nothing. A topic without schemas needs no
 // registry, so it connects only for --register, or if a sample seems to name a schema.
 func (j *copyJob) planSubjects(ctx context.Context) error {

@@ -72,9 +72,16 @@ func (j *copyJob) planTarget(ctx context.Context) (err error) {
 	defer cancel()
 	logs, err := facts.Ranges(ctx, j.to.Admin.SkipOffline(), admin.Latest, facts.Partitions(p.target))
 	p.targetOffsets = facts.Total(logs).N
-	if p.targetOffsets <= 0 && err != nil {
+	p.targetEnds, p.lacksTargetEnds = map[int32]int64{}, err != nil
+	for _, log := range logs {
+		p.targetEnds[log.Partition] = max(log.End, 0)
+	}
+	switch {
+	case err != nil && p.targetOffsets <= 0:
 		p.targetOffsets = -1
 		j.from.Notef("warning: cannot check whether the target %s has records: %v", j.To, err)
+	case err != nil && j.continues():
+		j.from.Notef("warning: cannot check whether the target %s has changed since the earlier run: %v", j.To, err)
 	}
 	return nil
 }
@@ -179,9 +186,11 @@ func (j *copyJob) warnOfConfigs(ctx context.Context) {
 // prepareTarget makes the changes of the plan that come before the first record.
 func (j *copyJob) prepareTarget(ctx context.Context) (*target, error) {
 	if t := j.plan.create; t != nil {
-		if _, err := j.to.Admin.CreateTopics(ctx, *t); err != nil {
+		created, err := j.to.Admin.CreateTopics(ctx, *t)
+		if err != nil {
 			return nil, fmt.Errorf("--create: %w", err)
 		}
+		j.plan.target.ID = created[0].ID
 		j.from.Notef("created topic %s with %s and cleanup.policy=%s",
 			t.Name, cli.Count(t.Partitions, "partition"), t.Configs["cleanup.policy"])
 	}
