@@ -20,8 +20,13 @@ type sink struct {
 	atomic bool // a transaction: its records count only if end succeeds
 }
 
-// sink returns a plain producer, or one transaction if --txn-id or transactional.id is set.
+// sink returns a plain producer, or one transaction if the command line has a transactional id.
 func (c *ProduceCmd) sink(ctx context.Context, s *cli.Session) (*sink, error) {
+	isSaved := s.Txn.ID != "" && c.Property["transactional.id"] == ""
+	if isSaved && c.TxnID == "" {
+		return nil, cli.Usagef("the properties have transactional.id=%s, and using it would fence the program that has that id: "+
+			"name an id for this command with --txn-id ID", s.Txn.ID)
+	}
 	if id := cmp.Or(c.TxnID, s.Txn.ID); id != "" {
 		return transactionSink(ctx, s, id)
 	}
