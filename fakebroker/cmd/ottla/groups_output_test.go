@@ -66,7 +66,7 @@ func (v virtual) becomeStreamsGroup() {
 
 func TestCommandsThatLoseAMarkedListSayThatOutputRepeats(t *testing.T) {
 	withWaitingRecords(t, func(t *testing.T, v virtual) {
-		lines := []string{"groups delete billing", "groups offsets billing", "groups reset-offsets billing --to-earliest",
+		lines := []string{"groups delete billing", "groups reset-offsets billing --to-earliest",
 			"groups reset-offsets billing --shift-by -1", "groups reset-offsets billing --to-offset 0",
 			"groups reset-offsets billing --by-duration 1h", "groups reset-offsets billing --to-datetime 1999-01-01T00:00",
 			"groups reset-offsets billing --from-file -"}
@@ -78,7 +78,7 @@ func TestCommandsThatLoseAMarkedListSayThatOutputRepeats(t *testing.T) {
 		for _, line := range lines {
 			require.Contains(t, v.must("orders,0,0\n", line).errs, outputRepeats, line)
 		}
-		require.Equal(t, "orders,0,1\n", v.must("", "groups offsets billing").out)
+		require.Contains(t, v.must("", "groups offsets billing").out, "\norders,0,1,v1:1:")
 		require.Equal(t, list, v.list())
 		require.Contains(t, v.must("", "groups delete billing --yes").errs, outputRepeats)
 	})

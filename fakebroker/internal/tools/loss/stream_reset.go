@@ -18,26 +18,29 @@ import (
 // metadata, from which the application continues its windows and notices the reset.
 //
 // It requests the group's offsets at once, so call it before the plan is made, and its result afterwards.
-func OfStreamReset(ctx context.Context, adm *admin.Admin, group string) func(*admin.ResetPlan) []string {
+// That takes the partitions whose lists the caller restores.
+func OfStreamReset(ctx context.Context, adm *admin.Admin, group string) func(*admin.ResetPlan, ...admin.TopicPartition) []string {
 	fetched := make(chan []admin.GroupOffset, 1)
 	go func() { // ends with ctx
 		offsets, _ := adm.ListGroupOffsetsNow(ctx, group) // the plan reports a group that cannot be read
 		fetched <- offsets
 	}()
-	return func(plan *admin.ResetPlan) []string { return streamNotes(<-fetched, plan) }
+	return func(plan *admin.ResetPlan, restored ...admin.TopicPartition) []string {
+		return streamNotes(<-fetched, plan, restored)
+	}
 }
 
-func streamNotes(offsets []admin.GroupOffset, plan *admin.ResetPlan) (notes []string) {
+func streamNotes(offsets []admin.GroupOffset, plan *admin.ResetPlan, restored []admin.TopicPartition) (notes []string) {
 	if plan.Share {
 		return nil
 	}
 	var words []string
 	hasList := map[admin.TopicPartition]bool{}
 	for _, o := range offsets {
-		if isTaskOffset(plan.Group, o) {
+		if IsTaskOffset(plan.Group, o) {
 			words = append(words, strings.Fields(o.Metadata)...)
 		}
-		hasList[o.TopicPartition] = strings.HasPrefix(o.Metadata, "done=")
+		hasList[o.TopicPartition] = strings.HasPrefix(o.Metadata, "done=") && !slices.Contains(restored, o.TopicPartition)
 	}
 	if words == nil {
 		return nil
@@ -68,9 +71,9 @@ func streamNotes(offsets []admin.GroupOffset, plan *admin.ResetPlan) (notes []st
 	return notes
 }
 
-// isTaskOffset reports whether a stream application has committed an offset for a task. Its metadata begins with a
+// IsTaskOffset reports whether a stream application has committed an offset for a task. Its metadata begins with a
 // version. An ordinary group may read a topic with the same name.
-func isTaskOffset(group string, o admin.GroupOffset) bool {
+func IsTaskOffset(group string, o admin.GroupOffset) bool {
 	version, _, _ := strings.Cut(o.Metadata, " ")
 	_, err := strconv.ParseUint(version, 10, 8)
 	hasOwnOffset := o.Offset == 0 || strings.Contains(o.Metadata, " =plan,") // it follows the start record

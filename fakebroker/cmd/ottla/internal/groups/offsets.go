@@ -3,15 +3,16 @@ package groups
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
-// offsetsCmd prints the committed offsets of a group in the form of Apache Kafka's --export.
+// offsetsCmd prints the committed offsets of a group in the form of Apache Kafka's --export. If Ottla's own metadata
+// belongs to them, it adds a header and a column.
 type offsetsCmd struct {
 	cli.Connection
 	Group string `arg:"" help:"Group name. The group may be running."`
@@ -28,26 +29,27 @@ func (c *offsetsCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	var file strings.Builder
-	for _, o := range offsets {
-		if o.Offset >= 0 {
-			fmt.Fprintf(&file, "%s,%d,%d\n", shown.Cell(o.Topic), o.Partition, o.Offset)
-		}
-	}
-	if file.Len() == 0 {
+	offsets = slices.DeleteFunc(offsets, func(o admin.GroupOffset) bool { return o.Offset < 0 })
+	if len(offsets) == 0 {
 		return fmt.Errorf("group %s has no committed offsets", c.Group)
 	}
-	WarnOfUnsavedLists(s, c.Group, offsets)
+	var file strings.Builder
+	hasMetadata := slices.ContainsFunc(offsets, func(o admin.GroupOffset) bool { return isOwnMetadata(c.Group, o) })
+	if hasMetadata {
+		file.WriteString("TOPIC,PARTITION,OFFSET,METADATA\n")
+	}
+	for _, o := range offsets {
+		fmt.Fprintf(&file, "%s,%d,%d", shown.Cell(o.Topic), o.Partition, o.Offset)
+		if hasMetadata {
+			file.WriteByte(',')
+		}
+		if isOwnMetadata(c.Group, o) {
+			file.WriteString(metadataCell(o.TopicPartition, o.Offset, o.Metadata))
+		}
+		file.WriteByte('\n')
+	}
 	_, err = fmt.Fprint(s.Out, file.String())
 	return err
-}
-
-// WarnOfUnsavedLists is called before offsets are printed as a file. The reset that reads the file cannot know that
-// they had lists.
-func WarnOfUnsavedLists(s *cli.Session, group string, offsets []admin.GroupOffset) {
-	if lost := loss.OfLists(group, offsets); lost != "" {
-		s.Notef("warning: the file has no lists: %s. Save the offsets when no record is set aside", lost)
-	}
 }
 
 // committedOffsets returns the offsets of a group. Those of a share group are its start offsets.

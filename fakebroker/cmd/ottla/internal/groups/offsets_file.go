@@ -18,14 +18,14 @@ import (
 )
 
 // offsetsFile holds the offsets of a CSV file by group, as --export writes it: [GROUP,]TOPIC,PARTITION,OFFSET.
-type offsetsFile map[string]map[admin.TopicPartition]int64
+type offsetsFile map[string]map[admin.TopicPartition]savedOffset
 
 // anyGroup is the key of rows that name no group.
 const anyGroup = ""
 
 // take returns the offsets for a group, and removes the rows that name it.
-func (f offsetsFile) take(group string) map[admin.TopicPartition]int64 {
-	offsets := map[admin.TopicPartition]int64{}
+func (f offsetsFile) take(group string) map[admin.TopicPartition]savedOffset {
+	offsets := map[admin.TopicPartition]savedOffset{}
 	maps.Copy(offsets, f[anyGroup])
 	group = strings.TrimSpace(group)
 	if group != anyGroup {
@@ -171,8 +171,9 @@ var errUncommitted = errors.New("the group has no committed offset")
 // addRow takes the zero header for a row that has none above it.
 func (f offsetsFile) addRow(h header, cells []string) error {
 	if h.width == 0 {
-		return f.add(cells)
+		return f.add(cells, "")
 	}
+	metadata := h.metadataOf(cells)
 	cells, err := h.arrange(cells)
 	if err != nil {
 		return err
@@ -180,10 +181,10 @@ func (f offsetsFile) addRow(h header, cells []string) error {
 	if cells[len(cells)-1] == "-" {
 		return errUncommitted
 	}
-	return f.add(cells)
+	return f.add(cells, metadata)
 }
 
-func (f offsetsFile) add(cells []string) error {
+func (f offsetsFile) add(cells []string, metadata string) error {
 	group := anyGroup
 	switch {
 	case len(cells) == 4 && cells[0] == "":
@@ -208,12 +209,19 @@ func (f offsetsFile) add(cells []string) error {
 		return fmt.Errorf("expected [GROUP,]TOPIC,PARTITION,OFFSET: %.50q is not the name of a topic", cells[0])
 	}
 	tp := admin.TopicPartition{Topic: cells[0], Partition: partition}
-	if earlier, ok := f[group][tp]; ok && earlier != offset {
-		return fmt.Errorf("%v has the offset %d here, and %d in an earlier row: remove one of them", tp, offset, earlier)
+	row, err := parseMetadata(tp, offset, metadata)
+	earlier, twice := f[group][tp]
+	switch {
+	case err != nil:
+		return err
+	case twice && earlier.offset != offset:
+		return fmt.Errorf("%v has the offset %d here, and %d in an earlier row: remove one of them", tp, offset, earlier.offset)
+	case twice && earlier != row:
+		return fmt.Errorf("%v has other metadata here than in an earlier row: remove one of them", tp)
 	}
 	if f[group] == nil {
-		f[group] = map[admin.TopicPartition]int64{}
+		f[group] = map[admin.TopicPartition]savedOffset{}
 	}
-	f[group][tp] = offset
+	f[group][tp] = row
 	return nil
 }

@@ -12,10 +12,11 @@ import (
 
 // header is a row of a file of offsets that names the columns.
 type header struct {
-	order []int // the indexes of [GROUP,]TOPIC,PARTITION,OFFSET
-	width int
-	least int // the fewest cells of a row
-	most  int
+	order    []int // the indexes of [GROUP,]TOPIC,PARTITION,OFFSET
+	metadata int   // the index of that column, or -1
+	width    int
+	least    int // the fewest cells of a row
+	most     int
 }
 
 var (
@@ -105,7 +106,7 @@ func parseHeader(cells []string, separator rune) (header, error) {
 		earlier, twice := index[name]
 		switch {
 		case slices.Contains(ignoredColumns, name):
-		case !slices.Contains(wanted, name):
+		case !slices.Contains(wanted, name) && name != "metadata":
 			return header{}, fmt.Errorf("the column %.50q is unknown: %s. Rename or remove it", cell, expectedHeader)
 		case twice:
 			return header{}, fmt.Errorf("both %q and %q may be the column with the %ss: %s. Remove one of them",
@@ -117,7 +118,10 @@ func parseHeader(cells []string, separator rune) (header, error) {
 	if _, ok := index["offset"]; !ok {
 		return header{}, fmt.Errorf("no column has the offsets: %s", expectedHeader)
 	}
-	h := header{width: len(cells), most: len(cells)}
+	h := header{metadata: -1, width: len(cells), most: len(cells)}
+	if i, ok := index["metadata"]; ok {
+		h.metadata = i
+	}
 	for _, name := range wanted {
 		if i, ok := index[name]; ok {
 			h.order = append(h.order, i)
@@ -129,6 +133,9 @@ func parseHeader(cells []string, separator rune) (header, error) {
 			h.most = math.MaxInt // a client's id may have blanks
 		}
 		h.least = h.width // an empty cell leaves no trace, so those after it would move to the wrong column
+		if h.metadata == h.width-1 {
+			h.least--
+		}
 	}
 	return h, nil
 }
@@ -137,6 +144,14 @@ func parseHeader(cells []string, separator rune) (header, error) {
 func (h header) fits(cells []string) bool {
 	topic, partition := h.order[len(h.order)-3], h.order[len(h.order)-2]
 	return slices.Max(h.order) < len(cells) && topicName().MatchString(cells[topic]) && isNumber(cells[partition])
+}
+
+// metadataOf returns the cell of the column METADATA, or "".
+func (h header) metadataOf(cells []string) string {
+	if h.metadata < 0 || h.metadata >= len(cells) {
+		return ""
+	}
+	return cells[h.metadata]
 }
 
 // arrange returns the cells of a row in the usual order.

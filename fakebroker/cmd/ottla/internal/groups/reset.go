@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,8 +22,9 @@ type resetCmd struct {
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
 	ResetTarget
-	FromFile string `xor:"to" placeholder:"FILE" help:"Move to the offsets that 'ottla groups offsets' has saved. - is stdin."`
-	Execute  bool   `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
+	FromFile  string `xor:"to" placeholder:"FILE" help:"Move to the offsets that 'ottla groups offsets' has saved. - is stdin."`
+	AllowLoss bool   `help:"With --from-file: move to the end of a partition if the file's offset is after it."`
+	Execute   bool   `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // ResetTarget holds the flags that say where offsets move to.
@@ -48,18 +50,18 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		awaitLag := measureBeforeReset(ctx, s, c.Group)
 		streamNotes := loss.OfStreamReset(ctx, s.Admin, c.Group)
-		plan, planErr := c.plan(ctx, s, to)
+		plan, saved, planErr := c.plan(ctx, s, to)
 		if len(plan.Rows) > 0 {
-			notes := streamNotes(&plan) // first, because it may remove rows
+			notes := streamNotes(&plan, slices.Collect(maps.Keys(saved))...) // first, because it may remove rows
 			warnOfReset(ctx, s, plan)
-			for _, note := range append(notes, loss.OfSetAside(plan)...) {
+			for _, note := range append(notes, saved.notes(plan)...) {
 				s.Notef("%s", note)
 			}
 		}
 		lag := awaitLag()
 		executed := false
 		if c.Execute && planErr == nil {
-			_, planErr = plan.Execute(ctx, s.Admin)
+			planErr = saved.execute(ctx, s, plan)
 			executed = planErr == nil
 		}
 		lag.explain(ctx, &c.Connection, s)
@@ -93,19 +95,15 @@ func warnOfReset(ctx context.Context, s *cli.Session, plan admin.ResetPlan) {
 	}
 }
 
-func (c *resetCmd) plan(ctx context.Context, s *cli.Session, to admin.Where) (admin.ResetPlan, error) {
+func (c *resetCmd) plan(ctx context.Context, s *cli.Session, to admin.Where) (plan admin.ResetPlan, _ restored, err error) {
 	if c.FromFile != "" {
-		plans, err := PlanFromFile(ctx, s, s.In, c.FromFile, []string{c.Group})
-		if err != nil {
-			return admin.ResetPlan{}, err
-		}
-		return plans[0], nil
+		return c.planRestore(ctx, s)
 	}
 	partitions, err := s.ResolvePartitions(ctx, c.Topic)
-	if err != nil {
-		return admin.ResetPlan{}, err
+	if err == nil {
+		plan, err = s.Admin.PlanReset(ctx, c.Group, to, partitions...)
 	}
-	return s.Admin.PlanReset(ctx, c.Group, to, partitions...)
+	return plan, nil, err
 }
 
 // Where returns the position that the flags name.

@@ -36,7 +36,7 @@ func (c *kafkaGroups) reset(ctx context.Context, all []admin.Group, topics []str
 	}
 
 	if c.Export {
-		c.warnOfLists(ctx, groups.WarnOfUnsavedLists, groups.IDs(all))
+		c.warnOfLists(ctx, warnOfUnsavedLists, groups.IDs(all))
 	}
 
 	var rows [][]any
@@ -72,7 +72,7 @@ func (c *kafkaGroups) plan(ctx context.Context, all []admin.Group, topics []stri
 		return nil, err
 	}
 	if c.FromFile != "" {
-		return groups.PlanFromFile(ctx, c.Session, nil, c.FromFile, groups.IDs(all))
+		return groups.PlanFromFile(ctx, c.Session, c.FromFile, groups.IDs(all))
 	}
 	to, err := c.Where(time.Now())
 	if err != nil {
@@ -82,4 +82,11 @@ func (c *kafkaGroups) plan(ctx context.Context, all []admin.Group, topics []stri
 		return c.Admin.PlanReset(ctx, g.ID, to, partitions...)
 	})
 	return plans, cmp.Or(errs...)
+}
+
+// warnOfUnsavedLists is called before offsets are printed in Kafka's form, which has no metadata.
+func warnOfUnsavedLists(s *cli.Session, group string, offsets []admin.GroupOffset) {
+	if lost := loss.OfLists(group, offsets); lost != "" {
+		s.Notef("warning: the file has no lists: %s. 'ottla groups offsets' saves them", lost)
+	}
 }
