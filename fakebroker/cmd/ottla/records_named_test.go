@@ -86,11 +86,11 @@ func TestARecordThatDoesNotFitItsTypeIsShownAndCounted(t *testing.T) {
 
 func TestASearchSaysWhatItCouldNotFind(t *testing.T) {
 	startShop(t)
-	for _, command := range [][]string{{"consume", "orders", "-e"}, {"copy", "orders", "other"}} {
-		code, _, errs := typed(t, "", append(command, "--filter", "ship_to = Lyon")...)
-		require.Zero(t, code)
-		require.Regexp(t, `(?s)no record of 4 has a field "ship_to".*cannot see the fields of 4 binary values.*--value-type`, errs)
-	}
+	const blind = `(?s)no record of 4 has a field "ship_to".*cannot see the fields of 4 binary values.*--value-type`
+	require.Regexp(t, blind, refused(t, "", "consume orders -e --filter ship_to=Lyon"))
+	require.Regexp(t, `(?s)its own -o: -o 0:0 .*--value-type, or add --bad-records skip`, refused(t, "", "copy orders other --filter ship_to=Lyon"))
+	require.Regexp(t, blind, said(t, "copy orders other --filter ship_to=Lyon --bad-records skip"))
+	line(t, "", "consume orders -e --key nobody --filter ship_to=Lyon")
 }
 
 func TestKeysAreJavaNumbersAndOneCanBeChosen(t *testing.T) {

@@ -30,9 +30,10 @@ func (s *Search) Matches(r *Record) bool {
 		}
 	}
 
+	isBinary := r.Value.Format == Hex && r.Value.Problem == ""
 	if matches {
 		s.matched++
-	} else if r.Value.Format == Hex && r.Value.Problem == "" {
+	} else if isBinary && s.filter.OnKey().Matches(r) { // another key rules it out, whatever its fields are
 		s.binary++
 	}
 	return matches

@@ -151,14 +151,15 @@ func (c *selection) parse(offsets []string, kind startKind) (p positions, err er
 	return p, nil
 }
 
-// explainSearch says why a search has found nothing, and which records it could not look into.
-func explainSearch(io cli.Streams, s *browse.Search, decodeAdvice string) {
+// explainSearch says why a search has found nothing. Its error is about the records that it could not look into.
+func explainSearch(io cli.Streams, s *browse.Search, decodeAdvice string) error {
 	for _, line := range s.Unmet() {
 		io.Notef("%s", line)
 	}
 	if blind := s.Blind(); blind != "" {
-		io.Notef("warning: %s. %s", blind, decodeAdvice)
+		return fmt.Errorf("%s. %s", blind, decodeAdvice)
 	}
+	return nil
 }
 
 // parse reads a start position that applies to all partitions.

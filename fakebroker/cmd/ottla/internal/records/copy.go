@@ -168,7 +168,10 @@ func (j *copyJob) run(ctx context.Context) error {
 	if len(at.read) == 0 { // it has not begun
 		return failed
 	}
-	explainSearch(j.from.Streams, j.search, "To decode them, name their type with --value-type")
+	blind := explainSearch(j.from.Streams, j.search, "To decode them, name their type with --value-type")
+	if blind != nil && j.BadRecords != "stop" { // otherwise the copy has stopped at the first of them
+		j.from.Notef("warning: %v", blind)
+	}
 	return j.report(ctx, at, j.withGaps(failed))
 }
 

@@ -103,7 +103,14 @@ func (j *copyJob) choose(ctx context.Context, r *consumer.Record, sides []copySi
 		}
 		return j.handleBad(ctx, r, sides[i])
 	}
-	return j.where.filter == nil || j.search.Matches(browse.ForFilter(*r, sides[0].read, sides[1].read)), nil
+	if j.where.filter == nil || j.search.Matches(browse.ForFilter(*r, sides[0].read, sides[1].read)) {
+		return true, nil
+	}
+	if j.BadRecords == "stop" && j.search.Blind() != "" { // at once, so that a later run continues with this record
+		return false, errors.New("the filter cannot see the fields of a binary value: name its type with --value-type, " +
+			"or add --bad-records skip to leave such records out")
+	}
+	return false, nil
 }
 
 func (s copySide) isBad() bool { return s.bad != nil }
