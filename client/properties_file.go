@@ -37,6 +37,9 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 	properties := map[string]string{}
 	var stray []string // numbers of lines
 	for number, line := range logicalLines(string(data)) {
+		if !utf8.ValidString(line) && !strings.Contains(line, "\x00") { // saved as UTF-8, the file would mean something else to Java
+			return nil, fmt.Errorf(`properties line %d is not UTF-8: write such characters as escapes, such as \u00e4 for ä`, number)
+		}
 		if err := text.CheckLine([]byte(line)); err != nil {
 			return nil, fmt.Errorf("properties line %d %w", number, err)
 		}

@@ -47,7 +47,7 @@ func TestBrokenPropertiesFilesSayWhere(t *testing.T) {
 	_, err := client.ReadProperties(strings.NewReader("a=b\n\npassword=\\u12secret\n"))
 	require.EqualError(t, err, `properties line 3: \u must be followed by four hexadecimal digits`)
 	_, err = client.ReadProperties(strings.NewReader("a=b\npassword=p\xe4ssword\n"))
-	require.EqualError(t, err, "properties line 2 is not UTF-8: save the file as UTF-8")
+	require.EqualError(t, err, `properties line 2 is not UTF-8: write such characters as escapes, such as \u00e4 for ä`)
 	_, err = client.ReadProperties(strings.NewReader("a\x00=\x00b\x00"))
 	require.ErrorContains(t, err, "line 1 has a NUL byte")
 	gone := errors.New("disk gone")

@@ -66,7 +66,7 @@ func TestAWaitingRecordIsShownAndSkipped(t *testing.T) {
 		_, skip, _ := strings.Cut(described.errs, "and run: ottla ")
 		skipped := v.must("", skip+" --execute")
 		require.Contains(t, skipped.errs, "the reset skips what waits at offset 1; the list of SetAside is kept")
-		require.Contains(t, v.must("", "groups describe").errs, "--to-offset 3\n")
+		require.Contains(t, v.must("", "groups describe").errs, "--to-offset 3 -b ")
 		v.must("", "groups reset-offsets billing --to-offset 3 --execute")
 		require.NotContains(t, v.must("", "groups describe").errs, "--to-offset", "offset 3 is finished")
 		require.EqualValues(t, 3, v.setAside(""))

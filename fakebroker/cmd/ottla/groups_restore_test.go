@@ -98,3 +98,34 @@ func TestAnOffsetAfterTheEndIsRefused(t *testing.T) {
 		require.Equal(t, []string{"orders-0@46 "}, v.commits("billing"))
 	})
 }
+
+func TestTheTableOfRpkIsAFileOfOffsets(t *testing.T) {
+	const table = `GROUP        billing
+COORDINATOR  1
+STATE        Stable
+BALANCER     range
+MEMBERS      2
+TOTAL-LAG    2
+
+TOPIC   PARTITION  CURRENT-OFFSET  LOG-START-OFFSET  LOG-END-OFFSET  LAG   MEMBER-ID  CLIENT-ID  HOST
+orders  0          1               0                 3               2     a-1        a          /10.0.0.1
+orders  1          0               0                 0               0     -2                    /10.0.0.2
+orders  2          0               0                 0               0
+`
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must("a\nb\nc\n", "produce orders -p 0")
+		v.must(table, "groups reset-offsets billing --from-file - --execute")
+		require.Equal(t, []string{"orders-0@1 ", "orders-1@0 ", "orders-2@0 "}, v.commits("billing"))
+	}, fakebroker.Topic("orders", 3))
+}
+
+func TestPrintedCommandsNameTheirClusterAndQuoteTheirGroup(t *testing.T) {
+	withWaitingRecords(t, func(t *testing.T, v virtual) {
+		notes := v.must("", "groups describe billing").errs
+		require.Contains(t, notes, "-n 1 -b "+v.bootstrap+"\n")
+		require.Contains(t, notes, "--to-offset 2 -b "+v.bootstrap+"\n")
+		for _, flag := range []string{"-g", "--share-group"} {
+			require.Contains(t, v.within(time.Minute, "", "consume orders -o 5 "+flag+" a;b").errs, " 'a;b'")
+		}
+	})
+}

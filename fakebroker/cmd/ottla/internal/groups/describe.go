@@ -39,7 +39,7 @@ func (c *describeCmd) RunConnected(ctx context.Context, s *cli.Session) error {
 	noteCauses(&c.Connection, s, groups)
 	noteTransactionalLists(s.Streams, groups)
 	if waits && asText {
-		return cmp.Or(err, printWaitingRecords(s.Streams, groups))
+		return cmp.Or(err, printWaitingRecords(s.Streams, groups, c.PublicFlags(s)))
 	}
 	return err
 }

@@ -24,8 +24,10 @@ var (
 	offsetColumns = []string{"offset", "committed", "current-offset", "new-offset"}
 	// ignoredColumns are the other columns of those tools' tables. An unknown column is refused, because it may be
 	// the one with the offsets that the user means.
-	ignoredColumns = []string{"", "time", "end", "lag", "change", "client-id", "host", "member-id", "lost", "lag-seconds",
-		"leader-epoch", "log-end-offset", "consumer-id", "offset-lag"}
+	ignoredColumns = []string{"", "time", "end", "lag", "change", "lost", "lag-seconds",
+		"leader-epoch", "log-start-offset", "log-end-offset", "offset-lag"}
+	// memberColumns are ignored too. Their cells may be empty, or have blanks.
+	memberColumns = []string{"client-id", "consumer-id", "member-id", "instance-id", "host"}
 )
 
 const expectedHeader = "expected the header [GROUP,]TOPIC,PARTITION,OFFSET"
@@ -105,7 +107,7 @@ func parseHeader(cells []string, separator rune) (header, error) {
 		}
 		earlier, twice := index[name]
 		switch {
-		case slices.Contains(ignoredColumns, name):
+		case slices.Contains(ignoredColumns, name), slices.Contains(memberColumns, name):
 		case !slices.Contains(wanted, name) && name != "metadata":
 			return header{}, fmt.Errorf("the column %.50q is unknown: %s. Rename or remove it", cell, expectedHeader)
 		case twice:
@@ -129,12 +131,13 @@ func parseHeader(cells []string, separator rune) (header, error) {
 	}
 	h.least = slices.Max(h.order) + 1
 	if separator == ' ' {
-		if slices.ContainsFunc(cells[h.least:], func(cell string) bool { return columnName(cell) == "client-id" }) {
-			h.most = math.MaxInt // a client's id may have blanks
-		}
 		h.least = h.width // an empty cell leaves no trace, so those after it would move to the wrong column
 		if h.metadata == h.width-1 {
 			h.least--
+		}
+		member := slices.IndexFunc(cells, func(cell string) bool { return slices.Contains(memberColumns, columnName(cell)) })
+		if member > max(slices.Max(h.order), h.metadata) {
+			h.least, h.most = member, math.MaxInt
 		}
 	}
 	return h, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // waitingRecords returns the unfinished records that consumer.SetAside has listed.
@@ -35,8 +36,8 @@ func noteTransactionalLists(io cli.Streams, groups []groupLag) {
 	}
 }
 
-// printWaitingRecords prints a second table, and how to skip one of its records.
-func printWaitingRecords(io cli.Streams, groups []groupLag) error {
+// printWaitingRecords prints a second table, and how to skip one of its records. flags name the cluster.
+func printWaitingRecords(io cli.Streams, groups []groupLag, flags []string) error {
 	t := cli.NewTable("group", "topic", "partition", "waiting_offset", "failed_attempts", "why")
 	total := 0
 	for _, g := range groups {
@@ -53,20 +54,21 @@ func printWaitingRecords(io cli.Streams, groups []groupLag) error {
 		io.Notef("these are the oldest records of each partition: -o json shows all %d", total)
 	}
 	for _, g := range groups {
-		noteHowToSkip(io, g)
+		noteHowToSkip(io, g, flags)
 	}
 	return err
 }
 
 // noteHowToSkip takes the record that has failed most often as its example.
-func noteHowToSkip(io cli.Streams, g groupLag) {
+func noteHowToSkip(io cli.Streams, g groupLag, flags []string) {
 	firsts := slices.DeleteFunc(g.waitingRecords(), func(r facts.WaitingRecord) bool { return r.SkipTo == 0 })
 	if len(firsts) == 0 {
 		return
 	}
 	r := slices.MaxFunc(firsts, func(a, b facts.WaitingRecord) int { return cmp.Compare(a.Attempts, b.Attempts) })
-	io.Notef("to see a record: ottla consume %s -o %d:%d -n 1", cli.ShellWord(r.Topic), r.Partition, r.Offset)
-	io.Notef("to skip the first waiting record of a partition, stop the group's consumers and run: "+
-		"ottla groups reset-offsets %s --topic %s --to-offset %d",
-		cli.ShellWord(g.ID), cli.ShellWord(fmt.Sprint(r.Topic, ":", r.Partition)), r.SkipTo)
+	see := []string{"ottla", "consume", r.Topic, "-o", fmt.Sprint(r.Partition, ":", r.Offset), "-n", "1"}
+	skip := []string{"ottla", "groups", "reset-offsets", g.ID, "--topic", fmt.Sprint(r.Topic, ":", r.Partition), "--to-offset", fmt.Sprint(r.SkipTo)}
+	io.Notef("to see a record: %s", shown.ShellLine(append(see, flags...)...))
+	io.Notef("to skip the first waiting record of a partition, stop the group's consumers and run: %s",
+		shown.ShellLine(append(skip, flags...)...))
 }

@@ -28,7 +28,7 @@ func (c *ConsumeCmd) checkShare() error {
 		return errors.New("--share-group cannot be combined with -e: a queue has no end; use -n")
 	case len(c.Offset) > 0 || c.Isolation != "":
 		return fmt.Errorf("the start and the isolation of a share group are its configs: "+
-			"use 'ottla groups config %s share.auto.offset.reset=earliest', or share.isolation.level", c.ShareGroup)
+			"set share.isolation.level, or run: ottla groups config %s share.auto.offset.reset=earliest", cli.ShellWord(c.ShareGroup))
 	}
 	return nil
 }
