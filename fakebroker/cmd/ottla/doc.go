@@ -7,7 +7,7 @@
 //	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--decode]
 //	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
 //	ottla copy TOPIC TARGET [-o WHERE] [--until WHERE] [--filter TEXT] [--to-brokers HOST:PORT] [--create] [--register] [--dry-run]
-//	ottla groups list | describe | members | lag | offsets | reset-offsets | config | delete
+//	ottla groups list | describe | members | lag | offsets | reset-offsets | delete-offsets | config | delete
 //	ottla redrive DEAD-LETTER-TOPIC [--to RETRY-TOPIC] [--error TEXT -g GROUP] [--execute]
 //	ottla streams reset APPLICATION [--yes]
 //	ottla txns list | describe | hanging | abort

@@ -71,6 +71,7 @@ func TestKafkasToolsAreTranslated(t *testing.T) {
 		{"kafka-consumer-groups --describe --group g", "groups lag g", "", "orders"},
 		{"kafka-consumer-groups --reset-offsets --group g --all-topics --shift-by -1 --execute",
 			"groups reset-offsets g --shift-by -1 --execute", "", "true"},
+		{"kafka-consumer-groups --delete-offsets --group g --topic orders", "groups delete-offsets g --topic orders --yes", "", "true"},
 		{"kafka-consumer-groups --list --state", "groups list", "", "Empty"},
 		{"kafka-consumer-groups --delete --group g", "groups delete g --yes", "", "true"},
 		{"kafka-topics --alter --topic orders --partitions 2", "topics alter orders --partitions 2", "", ""},

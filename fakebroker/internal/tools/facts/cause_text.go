@@ -136,7 +136,7 @@ func explainUnreadTopic(in []PartitionSample) Cause {
 		Kind: unreadTopic,
 		Text: fmt.Sprintf("No member subscribes to %s, whose committed offsets add %s to the lag.", names, shown.Number(lag)),
 		Next: "If that is a mistake, correct the consumers' topics. Otherwise ignore this lag, " +
-			"or remove it with --delete-offsets of Apache Kafka's own kafka-consumer-groups.sh.",
+			"or remove it with the command 'groups delete-offsets'.",
 	}
 }
 

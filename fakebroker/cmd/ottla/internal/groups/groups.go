@@ -9,14 +9,15 @@ import (
 
 // Cmd groups the commands of 'ottla groups'.
 type Cmd struct {
-	List         listCmd     `cmd:"" help:"List groups."`
-	Describe     describeCmd `cmd:"" help:"Show the state, assignor, coordinator and lag of groups."`
-	Members      membersCmd  `cmd:"" help:"Show the members of groups and their partitions."`
-	Lag          lagCmd      `cmd:"" help:"Show the committed offsets and the lag of groups, by partition."`
-	Offsets      offsetsCmd  `cmd:"" help:"Print the committed offsets of a group as CSV, for reset-offsets --from-file."`
-	ResetOffsets resetCmd    `cmd:"" name:"reset-offsets" help:"Move the committed offsets of a group. Shows the plan first; --execute does it."`
-	Config       configCmd   `cmd:"" help:"Show or set the configs of a group, such as where a share group starts."`
-	Delete       deleteCmd   `cmd:"" help:"Delete groups with their committed offsets. Shows the groups first; --yes deletes them."`
+	List          listCmd          `cmd:"" help:"List groups."`
+	Describe      describeCmd      `cmd:"" help:"Show the state, assignor, coordinator and lag of groups."`
+	Members       membersCmd       `cmd:"" help:"Show the members of groups and their partitions."`
+	Lag           lagCmd           `cmd:"" help:"Show the committed offsets and the lag of groups, by partition."`
+	Offsets       offsetsCmd       `cmd:"" help:"Print the committed offsets of a group as CSV, for reset-offsets --from-file."`
+	ResetOffsets  resetCmd         `cmd:"" name:"reset-offsets" help:"Move the committed offsets of a group. Shows the plan first; --execute does it."`
+	DeleteOffsets deleteOffsetsCmd `cmd:"" name:"delete-offsets" help:"Delete the committed offsets of a group in a topic. Shows them first; --yes deletes them."`
+	Config        configCmd        `cmd:"" help:"Show or set the configs of a group, such as where a share group starts."`
+	Delete        deleteCmd        `cmd:"" help:"Delete groups with their committed offsets. Shows the groups first; --yes deletes them."`
 }
 
 // groupNames is the argument of commands that take any number of groups.

@@ -41,9 +41,6 @@ func toolHint(tool string, args []string) string {
 	switch m := consoleTool().FindStringSubmatch(tool); {
 	case tool == "kafka-topics":
 		call.topics()
-	case tool == "kafka-consumer-groups" && call.has("--delete-offsets"):
-		return "kafka-consumer-groups is not built in, and no command deletes single offsets of a consumer group: " +
-			"'ottla groups delete GROUP' deletes all of them"
 	case tool == "kafka-consumer-groups":
 		call.groups()
 	case m != nil && m[2] == "producer":
@@ -195,6 +192,10 @@ func (c *call) groups() {
 		c.command("groups reset-offsets", "group")
 		c.carry("--topic", "--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration",
 			"--shift-by", "--to-offset", "--from-file", "--execute")
+	case c.has("--delete-offsets"):
+		c.command("groups delete-offsets", "group")
+		c.carry("--topic")
+		c.say("--yes")
 	case c.has("--delete"):
 		c.command("groups delete", "group")
 		c.say("--yes")
