@@ -7,4 +7,16 @@ var Prices = []Price{{
 	Areas:  []string{"consumer", "typed"}, Measures: []string{"lookups of metadata and coordinators"},
 	Needs:     []string{"program=share", "poison=*", "fault1.kind=errors"},
 	MostTimes: 12,
+}, {
+	Name:   "a share member's worker waits for its dead letter",
+	Reason: "The release drops the job at once. A job may be accepted only when its dead letter is written.",
+	Areas:  []string{"consumer", "typed"}, Measures: []string{"seconds of the longest delay", "seconds of the median delay"},
+	Needs:  []string{"program=share", "poison=*", "slow=*"},
+	Remedy: "Concurrency=64",
+}, {
+	Name:   "a share member's stop waits for its dead letters",
+	Reason: "The release drops the job at once.",
+	Areas:  []string{"consumer", "typed"}, Measures: []string{"seconds to stop"},
+	Needs:     []string{"program=share", "poison=*", "slow=*"},
+	MostAdded: 10,
 }}
