@@ -32,7 +32,7 @@ type ResetRow struct {
 	Err        error
 
 	list    committedList
-	replays bool // the reset is to a time or to the beginning
+	replays bool // it has a list, and the reset is to a time or to the beginning
 }
 
 // String returns the partition with the committed and the new offset, or the error.
@@ -46,6 +46,16 @@ func (r ResetRow) Lag() int64 {
 		return -1
 	}
 	return r.End - r.Offset - finishedIn(r.keptList())
+}
+
+// LagBefore returns the number of records that the group has to read without the reset, or -1 if that is unknown.
+// Records that retention has deleted do not count.
+func (r ResetRow) LagBefore() int64 {
+	if r.Committed < 0 || r.Err != nil {
+		return -1
+	}
+	r.Offset, r.replays = max(r.Committed, r.Start), false
+	return r.Lag()
 }
 
 // String returns the plan as a table.

@@ -133,11 +133,12 @@ func (a *Admin) findLists(ctx context.Context, rows []ResetRow, committed []Grou
 	}
 }
 
-// markReplays marks the rows if the plan is of a kind with which operators replay records.
+// markReplays marks the rows with a list, if the plan is of a kind with which operators replay records.
 func (p *ResetPlan) markReplays() {
 	toTime := p.To.kind == inLog && p.To.n >= 0
 	for i := range p.Rows {
-		p.Rows[i].replays = toTime || p.To == Earliest
+		r := &p.Rows[i]
+		r.replays = r.list.valid != nil && (toTime || p.To == Earliest)
 	}
 }
 

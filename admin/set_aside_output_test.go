@@ -87,14 +87,16 @@ func TestDroppingAMarkedListThatIsNotValidRepeatsOutput(t *testing.T) {
 	})
 }
 
-func TestTheAdviceToReplaySaysThatOutputRepeats(t *testing.T) {
+func TestAReplaySaysThatOutputRepeats(t *testing.T) {
 	withAsideGroup(t, "at the log's start", func(g *asideGroup) {
 		g.commit(5, g.transactional())
 		_, err := g.adm.DeleteRecords(g.Context(), map[admin.TopicPartition]int64{tp("orders", 0): 5})
 		require.NoError(g, err)
 		plan, err := g.adm.PlanReset(g.Context(), "billing", admin.Earliest)
 		require.NoError(g, err)
-		require.Contains(g, plan.Rows[0].Note(), "with --to-earliest instead, which repeats their output")
+		require.Contains(g, plan.Rows[0].Note(), "from offset 5 to 49 are processed again, and "+outputRepeats)
+		require.EqualValues(g, 45, plan.Rows[0].Lag())
+		require.Less(g, plan.Rows[0].LagBefore(), int64(10))
 	})
 }
 

@@ -41,7 +41,11 @@ func TestWhereANewShareGroupStarts(t *testing.T) {
 				write(t, fl.cl, "orders", 700, 5)
 				time.Sleep(time.Second)
 				l.once(t, c.old+5)
-				require.Empty(t, log.String())
+				if overruled := c.from != nil && c.config != ""; overruled {
+					require.Len(t, log.Lines("From(Latest) has no effect"), 1)
+				} else {
+					require.Empty(t, log.String())
+				}
 			})
 		})
 	}

@@ -67,9 +67,17 @@ func TestAGroupWithAWaitingKeyIsNotIdle(t *testing.T) {
 	})
 }
 
-func TestAPartitionThatStandsStillIsNamed(t *testing.T) {
+func TestTheKeyThatAnOrdinaryWorkerLeavesBehindIsNamed(t *testing.T) {
 	bubble(t, func(s *site) {
 		s.consume(failsAtOffset20, consumer.Attempts(1000))
+		require.Equal(s, map[string]bool{"waiting_key": true}, s.causesUnderLoad(50))
+		s.shows("/groups/billing", "waits at offset 20 of orders-1")
+	})
+}
+
+func TestAPartitionThatStandsStillIsNamed(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.consume(failsAtOffset20, consumer.Attempts(1000), consumer.Buffer(1000)) // so it commits no list
 		require.Equal(s, map[string]bool{"stalled_partition": true}, s.causesUnderLoad(50))
 		s.shows("/groups/billing", "orders-1 has stood still at offset 20")
 	})

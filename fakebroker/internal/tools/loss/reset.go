@@ -17,10 +17,8 @@ type Reset struct {
 func OfReset(plan admin.ResetPlan) (sum Reset) {
 	for _, r := range plan.Rows {
 		if r.Committed >= 0 && r.Err == nil {
-			now := r
-			now.Offset = max(r.Committed, r.Start) // deleted records are lost with or without the reset
-			sum.Again += max(0, r.Lag()-now.Lag())
-			sum.Skipped += max(0, now.Lag()-r.Lag())
+			sum.Again += max(0, r.Lag()-r.LagBefore())
+			sum.Skipped += max(0, r.LagBefore()-r.Lag())
 		} else {
 			sum.uncommitted++
 		}
