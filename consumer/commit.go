@@ -40,8 +40,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 // CommitAsync is like [Consumer.Commit], but does not wait. It calls done, which may be nil, with the result. done must
 // not block. If there is nothing to commit, or the consumer has no group, done may run before CommitAsync returns.
 //
-// If the ctx of your last loop or Poll is done, the cancellation may have interrupted your work. CommitAsync then leaves
-// out the records that are still in progress. If you continue to read, the next call commits them.
+// If the ctx of your last loop or Poll is canceled, that may have interrupted your work, so CommitAsync fails as Commit
+// would. It cannot see a stop if that ctx has a deadline. In that case, do not call it after an interruption.
 func (c *Consumer) CommitAsync(done func(error)) {
 	if done == nil {
 		done = func(error) {}

@@ -80,6 +80,7 @@ func (p *pump) install(ctx context.Context, mode readMode) (leave func(), err er
 		leave()
 		return nil, err
 	}
+	p.c.group.NoteRequest(context.Background()) // no stop leaves a record that CommitAsync would finish
 	if p.transactions != nil {
 		p.c.transactionalID.Store(p.transactions.ID)
 	}

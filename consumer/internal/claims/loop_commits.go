@@ -2,6 +2,7 @@ package claims
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 )
@@ -18,10 +19,10 @@ func (g *Group) mayEndAutomatic() bool {
 	return g.Config.AutoCommit && !g.Config.AutoCommitIsChosen && g.givingUp.Load() == 0
 }
 
-// requestedOffsets returns the offsets for Commit and CommitAsync, which may finish what loops have delivered.
-func (g *Group) requestedOffsets(finishes bool) map[TopicPartition]Offset {
+// requestedOffsets returns the offsets for Commit and CommitAsync, which finish what loops have delivered.
+func (g *Group) requestedOffsets() map[TopicPartition]Offset {
 	// Close calls OnRevoked even if an error or a cancellation has left records in progress.
-	finishes = finishes && !(g.Idle() && g.givingUp.Load() > 0)
+	finishes := !(g.Idle() && g.givingUp.Load() > 0)
 	offsets := map[TopicPartition]Offset{}
 
 	g.mu.Lock()
@@ -77,31 +78,29 @@ func (g *Group) warnOfLoopCommit(args ...any) {
 		"them, set AutoCommit", args...)
 }
 
-// lastRequest is about the last call that has begun to read. g.mu protects it.
-type lastRequest struct {
-	ended      <-chan struct{} // the Done of its ctx
-	owesCommit bool            // CommitAsync has left its records out
+var errReadingCanceled = fmt.Errorf("the ctx of the last loop or Poll is canceled, so its records may be unfinished; "+
+	"if they are finished, call Commit with another ctx: %w", context.Canceled)
+
+// NoteRequest takes the ctx of a call that has begun to read. CommitAsync has no ctx of its own, so it looks at this one
+// to see a stop. A ctx with a deadline is usually that of one Poll, and ends after each, so it says nothing.
+func (g *Group) NoteRequest(ctx context.Context) {
+	stopped := ctx.Done()
+	if _, limited := ctx.Deadline(); limited {
+		stopped = nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.stopped = stopped
 }
 
-// deferCommit reports whether the ctx of the last request has ended. If so, the next request owes a commit.
-func (g *Group) deferCommit() bool {
+// readingWasCanceled reports whether a stop may have interrupted the work on a loop's records.
+func (g *Group) readingWasCanceled() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	select {
-	case <-g.request.ended:
-		g.request.owesCommit = true
+	case <-g.stopped:
+		return true
 	default:
-	}
-	return g.request.owesCommit
-}
-
-// NoteRequest takes the ctx of a call that has begun to read, and has finished the earlier records.
-func (g *Group) NoteRequest(ctx context.Context) {
-	g.mu.Lock()
-	owed := g.request.owesCommit
-	g.request = lastRequest{ended: ctx.Done()}
-	g.mu.Unlock()
-	if owed && !g.InTransaction() {
-		g.sendAsync(g.doneOffsets(), func(error) {}) // a failure is logged, and the next commit has the same records
+		return false
 	}
 }
