@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"iter"
+	"log/slog"
 	"sync"
 	"testing"
 	"time"
@@ -98,8 +99,9 @@ var carelessLoops = map[string]carelessLoop{
 
 // stopAt runs a loop whose store fails from that offset on, because the program is stopped there. It then closes c.
 func stopAt(t *testing.T, offset int64, c *consumer.Consumer, run carelessLoop, stored *tally) {
-	ctx, stop := context.WithCancel(within(t, time.Minute))
+	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
+	defer time.AfterFunc(time.Minute, stop).Stop()
 	run(ctx, c, func(r consumer.Record) {
 		if r.Offset == offset {
 			stop()
@@ -193,29 +195,44 @@ func TestACommitAfterTheLoopRepeatsNothingAndDoesNotWarn(t *testing.T) {
 	}
 }
 
-func TestCommitAsyncCatchesUpIfEachPollHasItsOwnContext(t *testing.T) {
+func TestCommitAsyncCommitsAPollThatHasItsOwnTimeout(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 20)
-		c := fl.member(consumer.ManualCommit())
-		for range 3 {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			list, _ := c.Poll(ctx, 0)
-			cancel()
-			if len(list) > 0 {
-				c.CommitAsync(nil)
-			}
-		}
+		c, result := fl.member(consumer.ManualCommit()), make(chan error, 1)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		_, err := c.Poll(ctx, 0)
+		cancel()
+		require.NoError(t, err)
+		c.CommitAsync(func(err error) { result <- err })
+		require.NoError(t, <-result)
 		require.Equal(t, map[int32]int64{0: 20}, fl.committed(0))
+	})
+}
+
+func TestCommitAsyncFailsAfterAStop(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 20)
+		c, result := fl.member(consumer.ManualCommit()), make(chan error, 1)
+		ctx, stop := context.WithCancel(t.Context())
+		_, err := c.Poll(ctx, 0)
+		require.NoError(t, err)
+		stop()
+		c.CommitAsync(func(err error) { result <- err })
+		require.ErrorIs(t, <-result, context.Canceled)
+		require.Empty(t, fl.committed(0))
 	})
 }
 
 func TestAShareLoopThatWakesUpNowAndThenRepeatsNoJob(t *testing.T) {
 	for _, name := range []string{"Records", "Typed.Records"} {
 		t.Run(name, func(t *testing.T) {
-			share(t, 10, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+			share(t, 10, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {
 				var stored tally
-				c := sharer(t, cl)
-				for range 100 {
+				own, log := logging(t, k, slog.LevelWarn)
+				defer own.Close()
+				c := sharer(t, own)
+				for i := range 30 {
+					time.Sleep(time.Duration(i%2) * time.Minute) // longer than a lock lasts
 					carelessLoops[name](within(t, time.Second), c, func(r consumer.Record) {
 						time.Sleep(2 * time.Second)
 						stored.add(r)
@@ -223,6 +240,7 @@ func TestAShareLoopThatWakesUpNowAndThenRepeatsNoJob(t *testing.T) {
 				}
 				require.NoError(t, c.Close())
 				stored.once(t, 10)
+				require.Empty(t, log.Lines("given up"))
 			})
 		})
 	}

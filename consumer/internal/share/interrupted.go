@@ -12,14 +12,18 @@ import (
 // the record is done. Releasing it instead would repeat each record that takes longer than such a loop's deadline.
 
 // Interrupted keeps the record of such a loop, unless the application has acknowledged it. The next loop of the same
-// goroutine accepts it. Otherwise Close releases it, or its lock ends, which is no longer renewed.
-func Interrupted(l *Acquisition) {
+// goroutine accepts it. Otherwise Close releases it, or its lock ends. That is renewed only if the loop has timed out, for
+// at most MaxPollInterval: a worker that was canceled will hardly return, and its record would hold the partition up.
+func Interrupted(l *Acquisition, timedOut bool) {
 	c := l.Item.part.s.c
+	if timedOut {
+		Defer(l, c.cfg.MaxPollInterval)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interrupted = slices.DeleteFunc(c.interrupted, isSettled)
 	if r := l.Item.reader; !isSettled(l) {
-		l.Item.reader = &Reader{id: r.id, ctx: r.ctx}
+		l.Item.reader = &Reader{Keeps: timedOut, id: r.id, ctx: r.ctx}
 		c.interrupted = append(c.interrupted, l)
 	}
 }
