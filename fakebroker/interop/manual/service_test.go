@@ -121,8 +121,13 @@ func TestRecipesDoNoHarmToALiveService(t *testing.T) {
 			line = strings.ReplaceAll(line, "demo", "billing")
 		}
 		out, err := shell(line)
-		if strings.Contains(line, "reset-offsets") {
+		if strings.Contains(line, "reset-offsets") || strings.Contains(line, "delete-offsets") {
 			require.Error(t, err, "the group is running: %s", line)
+			continue
+		}
+		if strings.Contains(line, "produce purchases -k :") {
+			require.Error(t, err, "the service could not decode plain text: %s", line)
+			require.Contains(t, out, "no schema of the subject purchases-value")
 			continue
 		}
 		require.NoError(t, err, "%s%s", line, out)
