@@ -29,7 +29,7 @@ const (
 // giveBack handles a call that has returned err.
 func (e *engine) giveBack(ctx context.Context, call []job, err error, o *outcome) {
 	j := &call[0]
-	l, r := j.From.Claim.(*acquiredRecord).l, &j.Record
+	l, r := acquisitionOf(j), &j.Record
 	failure := retry.Classify(err)
 	_, failure.Undecodable = failure.Err.(*DecodeError)
 	if !failure.Down {
@@ -79,7 +79,7 @@ func (e *engine) giveBack(ctx context.Context, call []job, err error, o *outcome
 
 // historyOf describes a failed job for package retry. hasDeadLetter says that Run has a dead-letter topic.
 func historyOf(j *job, hasDeadLetter bool) retry.Record {
-	l := j.From.Claim.(*acquiredRecord).l
+	l := acquisitionOf(j)
 	count, limit := share.Count(l), share.DeliveryLimit(l)
 	return retry.Record{
 		Attempts: j.Attempts, Doubt: j.Doubt,
@@ -96,7 +96,7 @@ const keepsFailingAfter = 10 * time.Second
 
 // reportFailedJob reports a failed attempt that makes no dead letter of Run.
 func reportFailedJob(e *engine, j *job, history retry.Record, d retry.Decision, o *outcome) {
-	l, r := j.From.Claim.(*acquiredRecord).l, &j.Record
+	l, r := acquisitionOf(j), &j.Record
 	fate := "tried again here"
 	switch {
 	case o.fate == jobRejected:

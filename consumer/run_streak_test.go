@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // In virtual time a handler that does not sleep takes no time. So Run is in a streak when it reaches the offset turn.
@@ -21,7 +21,7 @@ import (
 const (
 	turn     = 3000
 	keyCount = 97
-	cutAfter = 2 * streak.CheckEvery
+	cutAfter = 2 * machine.CheckEvery
 )
 
 // calls checks that each key of one partition is processed in order and never twice at once, and notes when.

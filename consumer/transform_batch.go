@@ -22,10 +22,10 @@ func idOf(r *Record) recordID { return recordID{r.TopicPartition(), r.Offset} }
 // batchIndex has the records of a batch as the engine has made it.
 type batchIndex []recordID
 
-func indexBatch(call []job) batchIndex {
-	index := make(batchIndex, len(call))
-	for i := range call {
-		index[i] = idOf(&call[i].Record)
+func indexBatch(batch []Record) batchIndex {
+	index := make(batchIndex, len(batch))
+	for i := range batch {
+		index[i] = idOf(&batch[i])
 	}
 	return index
 }

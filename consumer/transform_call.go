@@ -5,7 +5,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/output"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -74,33 +73,43 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
 }
 
 // invokeTransform is invoke, and leaves the output of each record in its job.
-func (e *engine) invokeTransform(ctx context.Context, u *unit, call []job) (left []Record, err error) {
+func (e *engine) invokeTransform(ctx context.Context, call []job) (left []Record, err error) {
 	t := e.transform
 	switch j := &call[0]; {
-	case u.Streak != nil:
-		return nil, e.transformStreak(ctx, u.Streak, j)
-	case t.each != nil:
+	case t.each == nil:
+	case j.Streak != nil:
+		return nil, e.transformStreak(ctx, j)
+	default:
 		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
 		return nil, err
 	}
 
-	ctx, a := t.begin(ctx, len(call))
-	a.batch = indexBatch(call)
-	left, err = e.invokeBatch(ctx, u, call)
-	rejected := BatchErrors{}
+	batch := batchOf(call)
+	ctx, a := t.begin(ctx, len(batch))
+	a.batch = indexBatch(batch)
+	err = e.callBatch(ctx, call, batch)
+
+	outputs, rejected := make([]any, len(batch)), BatchErrors{}
 	for i, result := range a.end() {
-		call[i].Result = result.out
+		outputs[i] = result.out
 		if result.rejected != nil {
 			rejected[i] = result.rejected
 		}
 	}
-	return left, withRejected(err, rejected, len(call))
+	for i := range call {
+		j := &call[i]
+		if j.Result = outputs[0]; j.Streak != nil {
+			j.Result = outputs[:j.Len()]
+		}
+		outputs = outputs[j.Len():]
+	}
+	return batch, withRejected(err, rejected, len(batch))
 }
 
 // transformStreak is runStreak. The output of each record but the last goes straight to the claim.
-func (e *engine) transformStreak(ctx context.Context, records *streak.Streak[Record], j *job) error {
-	defer e.endStreak(records, j)
-	t := e.transform
+func (e *engine) transformStreak(ctx context.Context, j *job) error {
+	defer e.leaveStreak(j)
+	t, records := e.transform, j.Streak
 	tracker, next := trackerOf(j), records.Next
 	spare := &output.Output{}
 	for {

@@ -31,6 +31,24 @@ func (t *runTracker) finishWithOutput(now time.Time, j *job) {
 	t.held.Finished(now, j.Seq, out, firstUnfinished(t))
 }
 
+// finishBatchWithOutput is finishBatch for a transform. It stops where the output reaches its limit.
+func (t *runTracker) finishBatchWithOutput(j *job) {
+	if t.e.transform.Failed.Err() != nil {
+		return
+	}
+	s := j.Streak
+	next := s.Next
+	for _, result := range j.Result.([]any) {
+		out := result.(*output.Output)
+		if out != nil {
+			_, _, out.Next = describeRecord(s.Item())
+		}
+		if !t.held.FinishInStreak(out, next) {
+			return
+		}
+	}
+}
+
 // firstUnfinished returns the argument of output.Partition.Advance.
 func firstUnfinished(t *runTracker) uint64 {
 	if first, some := t.work.First(); some {
@@ -50,7 +68,7 @@ func (t *runTracker) Seal() {
 	}
 
 	now := output.Progress{Done: t.work.Frontier(), Unfinished: firstUnfinished(t)}
-	if t.readsAhead() && now.Done.Offset >= 0 && !t.work.HasStreaks() { // a streak finishes records without the lock
+	if t.readsAhead() && now.Done.Offset >= 0 && !t.work.Streaking() { // a streak finishes records without the lock
 		now.List = t.list(now.Done.Offset)
 	}
 	t.held.Seal(now, t.listRoom())

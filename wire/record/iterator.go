@@ -181,6 +181,30 @@ func (it *Iterator) KeyValue() (key, value []byte) {
 	return it.at.key.of(it.data), it.at.value.of(it.data)
 }
 
+// Spans returns where the current record's key and value are in Data. An index of spans has no pointers, so it is smaller
+// than one of slices, and the garbage collector does not have to read it.
+func (it *Iterator) Spans() (key, value Span) {
+	k, v := it.at.key, it.at.value
+	return Span{int32(k.from), int32(k.to)}, Span{int32(v.from), int32(v.to)}
+}
+
+// Data returns the records of the batch, decompressed.
+func (it *Iterator) Data() []byte { return it.data }
+
+// A Span is the place of a key or a value in [Iterator.Data]. It needs a ReadOptions.Limit below 2 GiB.
+type Span struct{ from, to int32 }
+
+// Len returns its number of bytes.
+func (s Span) Len() int {
+	if s.from < 0 {
+		return 0
+	}
+	return int(s.to - s.from)
+}
+
+// Of returns those bytes. nil is null.
+func (s Span) Of(data []byte) []byte { return span{int(s.from), int(s.to)}.of(data) }
+
 // Headers returns the current record's headers.
 func (it *Iterator) Headers() Headers {
 	if it.at.headerCount == 0 {

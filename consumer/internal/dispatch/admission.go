@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
 // The driver may hold the later records of a partition back, with Partition.StartsBefore. They wait here, first attempts
@@ -26,18 +24,7 @@ func (p *Partition[T]) startsBefore() uint64 {
 }
 
 // admitsNext reports whether the partition's next runnable record may start.
-func (p *Partition[T]) admitsNext() bool {
-	limit := p.startsBefore()
-	if limit == math.MaxUint64 {
-		return true
-	}
-	admitted := false
-	p.Work.TakeBatch(p.Work.Backlog().At, func(j machine.Job[*T], _ int) bool {
-		admitted = j.Seq < limit
-		return false // takes nothing
-	})
-	return admitted
-}
+func (p *Partition[T]) admitsNext() bool { return p.Work.NextSeq() < p.startsBefore() }
 
 // admit is admitsNext, and keeps a partition that has to wait.
 func (q *Queue[T]) admit(p *Partition[T]) bool {

@@ -10,7 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // A record is its offset, and has no key.
@@ -38,7 +37,7 @@ func newRig(cfg dispatch.Config[int64], records int64) *rig {
 	cfg.Outage = state
 	r := &rig{Queue: dispatch.New(cfg), state: state, now: time.Unix(1000, 0)}
 	r.part.Claim = r
-	r.part.Work = streak.NewWork(machine.Position{}, machine.ByKey, &streak.Shared[int64]{Describe: describe})
+	r.part.Work = machine.NewWork[int64](machine.Position{}, machine.ByKey)
 	for offset := range records {
 		key, size, next := describe(&offset)
 		r.part.Work.OfferAt(r.now, key, &offset, size, next)

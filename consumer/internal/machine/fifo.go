@@ -28,6 +28,13 @@ func (q *fifo[T]) push() *T {
 	return q.at(q.count - 1)
 }
 
+// pushFront inserts an item before the first.
+func (q *fifo[T]) pushFront(item T) {
+	q.push() // for its slot
+	q.head = q.index(len(q.ring) - 1)
+	*q.at(0) = item
+}
+
 // drop removes the first n items.
 func (q *fifo[T]) drop(n int) {
 	q.zero(0, n)

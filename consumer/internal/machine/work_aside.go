@@ -5,15 +5,14 @@ import "container/heap"
 // A record that is set aside keeps its sequence, its state and its place in the queue of its key, and Frontier does not
 // pass it. But it leaves the buffer: Len and Bytes no longer count it, nor the finished records after it.
 
-// SetAside moves the oldest record out of the buffer, if there is one and accept agrees. accept may change the item.
+// SetAside moves the oldest task out of the buffer, if there is one and accept agrees. accept may change the item.
 // taken says that Take has returned the record.
 func (w *Work[T]) SetAside(accept func(seq uint64, item *T, taken bool) bool) bool {
-	w.sortByKey() // later, that would miss the record
 	if w.tasks.len() == 0 {
 		return false
 	}
 	t := w.tasks.at(0)
-	if !accept(w.first, &t.item, t.state != offered) {
+	if !accept(w.first, &t.item[0], t.state != offered) {
 		return false
 	}
 	heap.Push(&w.aside, &asideTask[T]{task: *t, seq: w.first})
@@ -27,20 +26,15 @@ func (w *Work[T]) IsAside(seq uint64) bool { return seq < w.first && w.aside.fin
 // Aside returns how many records are set aside.
 func (w *Work[T]) Aside() int { return len(w.aside.byOffset) }
 
-// BufferStart returns the position below which all records are finished or set aside. It must not be committed.
-func (w *Work[T]) BufferStart() Position { return w.frontier }
-
-// Runnable returns how many calls of Take would return a record.
-func (w *Work[T]) Runnable() int { return w.ready.len() }
-
-// Buffered visits the unfinished records of the buffer. It returns the positions after the last record that was ever
-// taken, and after the last of all. Both are at least BufferStart.
+// Buffered visits the unfinished tasks of the buffer. It returns the positions after the last task that was ever taken,
+// and after the last of all. Both are at least BufferStart.
 func (w *Work[T]) Buffered(visit func(*T)) (started, end Position) {
-	started, end = w.frontier, w.frontier
+	started = w.BufferStart()
+	end = started
 	for i := range w.tasks.len() {
 		t := w.tasks.at(i)
 		if t.state != finished {
-			visit(&t.item)
+			visit(&t.item[0])
 		}
 		if w.first+uint64(i) < w.started {
 			started = t.next

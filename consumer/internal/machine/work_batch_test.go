@@ -74,9 +74,14 @@ func TestBatchesKeepKeysApartAndTheBacklogIsExact(t *testing.T) {
 			if got := w.Backlog(); got != want || w.Frontier().Offset != int64(frontier) {
 				t.Fatalf("seed %d: backlog %+v at %d, want %+v at %d", seed, got, w.Frontier().Offset, want, frontier)
 			}
-			if got := w.NumFree(); got != want.Free {
+			if got := numFree(w); got != want.Free {
 				t.Fatalf("seed %d: %d records are free, want %d", seed, got, want.Free)
 			}
 		}
 	}
+}
+
+func numFree(w *Work[int]) int {
+	free, _ := w.Free()
+	return free
 }

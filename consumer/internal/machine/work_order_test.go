@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
@@ -36,7 +34,8 @@ func TestAFailedRecordBlocksItsPartitionUntilItIsFinishedOrOvertaken(t *testing.
 		w.Block(seq)
 	}
 	require.Equal(t, Backlog{Offered: 3}, w.Backlog())
-	require.Zero(t, w.NumFree())
+	free, _ := w.Free()
+	require.Zero(t, free)
 
 	w.Finish(2) // a dead letter
 	w.Finish(0)
@@ -78,61 +77,4 @@ func TestByKeyAFailedRecordBlocksOnlyItsKey(t *testing.T) {
 	takeUpTo(w, 1)
 	w.Block(0)
 	require.Equal(t, []int{2}, takeUpTo(w, 3))
-}
-
-// The same script runs on a Work that always looks at keys, and on one that does so only when they matter.
-func TestIgnoringKeysUntilAFailureTakesTheSameRecords(t *testing.T) {
-	sorted, unsorted := 0, 0
-	for seed := range uint64(300) {
-		r := rand.New(rand.NewPCG(seed, 1))
-		var keys [][]byte
-		eager, lazy := NewWork[int](Position{}, ByPartition), NewWork[int](Position{}, ByPartition)
-		lazy.KeyOf = func(i *int) []byte { return keys[*i] }
-		both := func(step func(*Work[int])) { step(eager); step(lazy) }
-		var unfinished []int
-
-		for step := range 200 {
-			keyed := lazy.keyed
-			switch n := r.IntN(100); {
-			case n < 40:
-				for range r.IntN(8) {
-					keys = append(keys, [][]byte{nil, {1}, {2}, {3}, {4}}[r.IntN(5)])
-					i := len(keys) - 1
-					both(func(w *Work[int]) { w.Offer(keys[i], i, 1+i%7, Position{Offset: int64(i) + 1}) })
-				}
-			case n < 65:
-				most := 1 + r.IntN(10)
-				taken := takeUpTo(eager, most)
-				require.Equal(t, taken, takeUpTo(lazy, most), "seed %d, step %d", seed, step)
-				unfinished = append(unfinished, taken...)
-			case n < 98:
-				failing := n > 90
-				unfinished = slices.DeleteFunc(unfinished, func(i int) bool {
-					if failing && r.IntN(2) == 0 {
-						both(func(w *Work[int]) { w.Block(uint64(i)) })
-						return false
-					}
-					both(func(w *Work[int]) { w.Overtake(uint64(i)); w.Finish(uint64(i)) })
-					return true
-				})
-			case n == 98:
-				both((*Work[int]).Drain)
-				keys = keys[:int(eager.first)+eager.Len()]
-			default:
-				both((*Work[int]).Restart)
-			}
-
-			require.Equal(t, eager.Frontier(), lazy.Frontier(), "seed %d, step %d", seed, step)
-			require.Equal(t, eager.Running(), lazy.Running(), "seed %d, step %d", seed, step)
-			if lazy.keyed || lazy.Running() == 0 { // during a batch, the later records of its keys count as free
-				require.Equal(t, eager.Backlog(), lazy.Backlog(), "seed %d, step %d", seed, step)
-			}
-			if lazy.keyed && !keyed {
-				sorted++
-			} else if keyed && !lazy.keyed {
-				unsorted++
-			}
-		}
-	}
-	require.Greater(t, min(sorted, unsorted), 300)
 }

@@ -17,7 +17,7 @@ func (k *KeysOnly) Learn(each []Failure, partition func(i int) (topic string, in
 	for i, f := range each {
 		topic, index := partition(i)
 		switch {
-		case isOwnRetry(f):
+		case IsOwnRetry(f):
 			retried[place{topic, index}] = true
 		case f.Err == nil && retried[place{topic, index}]:
 			if k.topics == nil {
@@ -28,11 +28,11 @@ func (k *KeysOnly) Learn(each []Failure, partition func(i int) (topic string, in
 	}
 }
 
-// Covers reports whether only its key has to wait for a record that the handler has named with that failure.
-func (k *KeysOnly) Covers(topic string, f Failure) bool { return k.topics[topic] && isOwnRetry(f) }
+// Covers reports whether only its key has to wait for a record of that topic for which IsOwnRetry is true.
+func (k *KeysOnly) Covers(topic string) bool { return k.topics[topic] }
 
-// isOwnRetry reports whether the handler itself has tried a record, and asks for another attempt. Decoders and rejected
+// IsOwnRetry reports whether the handler itself has tried a record, and asks for another attempt. Decoders and rejected
 // output name records too, but as permanent failures or misfits.
-func isOwnRetry(f Failure) bool {
+func IsOwnRetry(f Failure) bool {
 	return f.Err != nil && !f.Permanent && !f.Misfit && !f.Unsure && !errors.Is(f.Err, ErrNotTried)
 }

@@ -47,13 +47,11 @@ type Config struct {
 	Corrupt func(tp client.TopicPartition, offset, next int64, cause error) error
 }
 
-// Records is a list of decoded records. It stands in for a type parameter, which would make each importer of package
-// consumer compile this package again. One goroutine at a time uses it.
+// Records is the records of a fetched set. It stands in for a type parameter, which would make each importer of package
+// consumer compile this package again. It does not change after the last Append.
 type Records interface {
 	// Grow makes room for n more records.
 	Grow(n int)
-	// Append decodes the records of a batch for which w.Acquire returns true.
+	// Append adds the records of a batch for which w.Acquire returns true.
 	Append(w *Walk, tp client.TopicPartition, h *record.BatchHeader, it *record.Iterator)
-	// Clear drops the records, and keeps the room.
-	Clear()
 }

@@ -2,7 +2,6 @@ package share
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -21,11 +20,6 @@ func (s *session) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionDat
 	if i, ok := s.find(id, p.PartitionIndex); ok {
 		w.part = s.parts[i]
 	}
-
-	if n := len(s.c.spares); n > 0 && !w.Finished() {
-		w.records = s.c.spares[n-1]
-		s.c.spares = slices.Delete(s.c.spares, n-1, n)
-	}
 	s.c.mu.Unlock()
 	if w.part == nil || w.Finished() {
 		return w
@@ -38,9 +32,7 @@ func (s *session) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionDat
 	}
 
 	w.acquisitions = make([]Acquisition, 0, max(min(n, plausible), 0))
-	if w.records == nil {
-		w.records = s.c.cfg.NewRecords()
-	}
+	w.records = s.c.cfg.NewRecords()
 	w.records.Grow(cap(w.acquisitions))
 	for rest := p.Records; len(rest) > 0 && !w.Finished() && w.unread == nil; {
 		var batch []byte
