@@ -20,7 +20,7 @@ import (
 func RecoverPanics() Option { return func(c *Config) { c.recoverPanics = true } }
 
 // recovering returns the middleware of RecoverPanics, for records or for batches.
-func recovering[T any](c *Consumer, first func(T) *Record) func(call[T]) call[T] {
+func recovering[T any](c *Consumer, first func(T) recordID) func(call[T]) call[T] {
 	return func(next call[T]) call[T] {
 		return func(ctx context.Context, records T) (err error) {
 			defer func() {
@@ -35,10 +35,10 @@ func recovering[T any](c *Consumer, first func(T) *Record) func(call[T]) call[T]
 
 // reportPanic runs in a deferred call, where the stack still has the frames of the panic. The error does not wrap the
 // panic's value, which could be a Permanent one.
-func (c *Consumer) reportPanic(value any, r *Record) error {
+func (c *Consumer) reportPanic(value any, r recordID) error {
 	function := panickedIn()
 	seam.Warn(c.cl, 1, "kafka consumer: a handler has panicked", "in", function, "group", c.cfg.groupName(),
-		"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
+		"topic", r.Topic, "partition", r.Partition, "offset", r.offset, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
 	return fmt.Errorf("panic in %s: %v", function, value)
 }
 

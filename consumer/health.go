@@ -106,7 +106,7 @@ func (c *Consumer) hangs() error {
 		name += " of group " + group
 	}
 	limit := c.cfg.handlerTimeout
-	if call, ok := c.limitedCalls.oldest(); ok && time.Since(call.began) >= limit+overdueAfter {
+	if call := c.limitedCalls.longest(); call != nil && time.Since(call.began) >= limit+overdueAfter {
 		return fmt.Errorf("%s hangs: the call for %s offset %d has run for %s, and ignores its HandlerTimeout of %s",
 			name, call.TopicPartition, call.offset, time.Since(call.began).Round(time.Second), limit)
 	}

@@ -46,18 +46,18 @@ type call[T any] = func(context.Context, T) error
 
 // addOwnMiddleware puts HandlerTimeout and RecoverPanics into the Config, where pipes find them too.
 func (c *Consumer) addOwnMiddleware() {
-	c.cfg.Middleware = withOwn(c, c.cfg.Middleware, func(r Record) *Record { return &r })
-	c.cfg.BatchMiddleware = withOwn(c, c.cfg.BatchMiddleware, func(batch []Record) *Record {
+	c.cfg.Middleware = withOwn(c, c.cfg.Middleware, func(r Record) recordID { return idOf(&r) })
+	c.cfg.BatchMiddleware = withOwn(c, c.cfg.BatchMiddleware, func(batch []Record) recordID {
 		if len(batch) == 0 { // a middleware may have left none
-			return &Record{}
+			return recordID{}
 		}
-		return &batch[0]
+		return idOf(&batch[0])
 	})
 }
 
 // withOwn returns a list of middleware with the consumer's own around it. Panics are also recovered inside it, so that
 // a span or a metric sees a handler's panic as an error.
-func withOwn[T any, M ~func(call[T]) call[T]](c *Consumer, list []M, first func(T) *Record) []M {
+func withOwn[T any, M ~func(call[T]) call[T]](c *Consumer, list []M, first func(T) recordID) []M {
 	if c.cfg.recoverPanics && len(list) > 0 {
 		list = append(slices.Clip(list), recovering(c, first))
 	}

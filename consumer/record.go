@@ -53,6 +53,14 @@ func (r Record) TopicPartition() TopicPartition {
 	return TopicPartition{Topic: r.Topic, Partition: r.Partition}
 }
 
+// recordID names a record, and keeps none of its bytes in memory.
+type recordID struct {
+	TopicPartition
+	offset int64
+}
+
+func idOf(r *Record) recordID { return recordID{r.TopicPartition(), r.Offset} }
+
 // TopicID returns the id of the record's topic, as Kafka's tools print it. A recreated topic has a new id, and begins its
 // offsets again. So store the id wherever an offset identifies a record. It is "" without [Group], in a retry topic, and
 // before Kafka 2.8.

@@ -12,13 +12,6 @@ import (
 // This file assigns the lists that a handler of batches returns to their records. A middleware may have filtered or
 // split the batch, and the handler may have sorted it, so the records are found by partition and offset.
 
-type recordID struct {
-	TopicPartition
-	offset int64
-}
-
-func idOf(r *Record) recordID { return recordID{r.TopicPartition(), r.Offset} }
-
 // batchIndex has the records of a batch as the engine has made it.
 type batchIndex []recordID
 
