@@ -184,3 +184,49 @@ func TestLivePassesThroughOutages(t *testing.T) {
 		fl.awaitOrders()
 	})
 }
+
+func TestTheContextOfHandlerTimeoutEndsLikeAnyOtherWheneverItIsFirstUsed(t *testing.T) {
+	type key struct{}
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c := fl.member(consumer.HandlerTimeout(time.Second))
+		call := func(parent context.Context, f func(context.Context)) {
+			handle := c.Wrap(func(ctx context.Context, _ consumer.Record) error { f(ctx); return nil })
+			require.NoError(t, handle(context.WithValue(parent, key{}, 1), consumer.Record{}))
+		}
+
+		call(t.Context(), func(ctx context.Context) {
+			deadline, _ := ctx.Deadline()
+			require.Equal(t, time.Second, time.Until(deadline))
+			require.Equal(t, 1, ctx.Value(key{}))
+			time.Sleep(300 * time.Millisecond)
+			child, cancel := context.WithCancel(ctx)
+			defer cancel()
+			<-child.Done()
+			require.Zero(t, time.Until(deadline))
+			require.ErrorContains(t, context.Cause(child), "HandlerTimeout of 1s")
+			require.Equal(t, 1, ctx.Value(key{}))
+		})
+		call(t.Context(), func(ctx context.Context) {
+			time.Sleep(time.Minute)
+			require.Equal(t, context.DeadlineExceeded, ctx.Err())
+		})
+
+		parent, cancel := context.WithTimeoutCause(t.Context(), time.Millisecond, errWrite)
+		defer cancel()
+		call(parent, func(ctx context.Context) {
+			deadline, _ := ctx.Deadline()
+			require.Equal(t, time.Millisecond, time.Until(deadline))
+			time.Sleep(time.Minute)
+			require.Equal(t, errWrite, context.Cause(ctx))
+		})
+
+		for _, use := range []func(context.Context){func(context.Context) {}, func(ctx context.Context) { ctx.Done() }} {
+			var kept context.Context
+			call(t.Context(), func(ctx context.Context) { use(ctx); kept = ctx })
+			time.Sleep(time.Minute)
+			<-kept.Done()
+			require.Equal(t, context.Canceled, context.Cause(kept))
+			require.Equal(t, 1, kept.Value(key{}))
+		}
+	})
+}

@@ -330,3 +330,47 @@ func TestASinkThatStoresItsLastOffsetSurvivesTwoFailuresOfALastRecord(t *testing
 		require.Equal(t, 3000, s.rows)
 	})
 }
+
+// The former owner has let later records pass, but this handler may store its last offset.
+func TestInheritedRecordsHoldTheirPartitionIfTheirBatchFailsAsAWhole(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(100, ownKeys)
+		former := fl.member()
+		running(t, former, (&picky{isBad: oneIn(100)}).handle, toDeadTopic)
+		time.Sleep(10 * time.Second)
+		require.NoError(t, former.Close())
+
+		fl.writeKeys(100, func(i int) string { return ownKeys(100 + i) })
+		s, failures := &offsetSink{next: map[int32]int64{}}, 0
+		err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
+			if batch[0].Offset == 3 && failures < 2 {
+				failures++
+				return errWrite
+			}
+			s.store(batch)
+			return nil
+		}, consumer.BatchRecords(1))
+		require.NoError(t, err)
+		require.Equal(t, []int{2, 101}, []int{failures, s.rows})
+	}, withDeadTopic)
+}
+
+func TestAFailedBatchComesAgainWhateverItsHandlerDidToTheSlice(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.distinctBacklog(3000)
+		s, calls := &offsetSink{next: map[int32]int64{}}, 0
+		err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
+			defer clear(batch)
+			if calls++; calls%3 == 0 {
+				return errWrite
+			}
+			for _, r := range batch {
+				require.Equal(t, fmt.Sprint(r.Offset), string(r.Value))
+			}
+			s.store(batch)
+			return nil
+		}, consumer.BatchRecords(300))
+		require.NoError(t, err)
+		require.Equal(t, []int64{3000, 3000}, []int64{int64(s.rows), fl.offset()})
+	})
+}
