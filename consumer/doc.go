@@ -73,5 +73,5 @@ package consumer
 
 // For maintainers. This package is the public API, the loops, and the pump with its three sinks: Run, Serve and
 // Deliveries. It connects the internal packages, which .github/ARCHITECTURE.md lists; internal/claims has the terms and
-// the invariants. An engine is one call of Run or RunBatches. A streak is consecutive records that one of its workers
-// processes in a row.
+// the invariants. An engine is one call of Run or RunBatches. A run is consecutive records of a partition that have
+// no state of their own. A streak is the runs that one worker has taken, for calls in a row or for one batch.

@@ -82,10 +82,13 @@ func (c *Consumer) wrapBatch(handle call[[]Record]) call[[]Record] {
 	return handle
 }
 
-// batchOrder returns the order of batches that mix partitions. Concurrent batches, SetAside and retry topics all exist
+// batchOrder returns which records of batches wait for each other. Concurrent batches, SetAside and retry topics all exist
 // to let records overtake a slow or failing one.
 func (o *RunOptions) batchOrder() machine.Order {
-	if o.Concurrency == 1 && o.aside == 0 && len(o.retries()) == 0 {
+	switch {
+	case o.perPartition:
+		return machine.Serial
+	case o.Concurrency == 1 && o.aside == 0 && len(o.retries()) == 0:
 		return machine.ByPartition
 	}
 	return machine.ByKey
@@ -93,11 +96,14 @@ func (o *RunOptions) batchOrder() machine.Order {
 
 // batchConfig says when a batch starts. Fetching may use three quarters of the memory budget. One fetch reserves up to
 // a quarter, and so does one of the retry topics. Waiting records may have the rest.
-func (e *engine) batchConfig() *dispatch.Batch {
+func batchConfig(e *engine) *dispatch.Batch {
 	budget, untilEnd := e.c.cl.Config().MemoryBudget, e.c.cfg.UntilEnd
 	b := &dispatch.Batch{Records: e.run.BatchRecords, Bytes: e.run.BatchBytes, Wait: e.run.BatchWait, Crowded: budget / 2}
 	if e.run.retryTopics != nil {
 		b.Crowded = budget / 4
+	}
+	if e.run.perPartition {
+		b.PerPartition, b.Room = true, e.run.room(budget)
 	}
 	if untilEnd || budget > 0 {
 		b.NoMore = func() bool { return e.c.driver.Starved() || (untilEnd && e.hasAll()) }
@@ -105,35 +111,31 @@ func (e *engine) batchConfig() *dispatch.Batch {
 	return b
 }
 
-// batchBuffer returns how many unfinished records and bytes one claim may have. It needs space for so many running
-// batches and one more.
-func batchBuffer(e *engine, running int) (records, size int) {
-	all := func(one int) int { return int(min(float64(one)*(float64(running)+1), math.MaxInt32)) }
-	return max(e.run.Buffer, all(e.run.BatchRecords)), max(e.c.cfg.MaxPartitionBytes, all(e.run.BatchBytes))
-}
-
-// hasAll reports whether UntilEnd lets no more records arrive. e.mu is held.
-func (e *engine) hasAll() bool {
-	for tp, t := range e.trackers {
-		if cell := t.base().Cell; cell.Position().Offset < cell.Until() && e.c.driver.Halted(tp) == nil {
-			return false
-		}
+// batchBuffer returns how many unfinished records and bytes one claim may have. It needs space for its running batches
+// and one more.
+func (o *RunOptions) batchBuffer(leastBytes int) (records, size int) {
+	batches := float64(o.Concurrency) + 1
+	if o.perPartition {
+		batches = 2
 	}
-	return true
+	all := func(one int) int { return int(min(float64(one)*batches, math.MaxInt32)) }
+	return max(o.Buffer, all(o.BatchRecords)), max(leastBytes, all(o.BatchBytes))
 }
 
-// neverFlushes is mode.flushes where no record waits for a batch to fill, or records wait until they are due.
-func neverFlushes(*runTracker) bool { return false }
-
-// fitsOneBatch is mode.flushes for PerPartition.
-func fitsOneBatch(t *runTracker) bool { return t.work.Backlog().Offered <= t.e.run.BatchRecords }
-
-// allFitOneBatch is mode.flushes for batches that mix partitions.
-func allFitOneBatch(of *runTracker) bool {
-	e := of.e
+// flushes reports whether the claim's waiting records are processed before its partition is released. They are if they
+// only wait for their batch to fill. A backlog of more than one batch is left to the next owner, so that it does not delay
+// the rebalance. e.mu is held.
+func (t *runTracker) flushes() bool {
+	e := t.e
+	switch {
+	case e.batch == nil, e.delayed:
+		return false
+	case e.run.perPartition:
+		return t.work.Backlog().Offered <= e.run.BatchRecords
+	}
 	records := 0
-	for _, t := range e.trackers {
-		records += t.base().work.Backlog().Offered
+	for _, other := range e.trackers {
+		records += other.base().work.Backlog().Offered
 	}
 	return records <= e.run.BatchRecords
 }

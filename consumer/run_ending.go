@@ -17,19 +17,18 @@ type ending struct {
 	timer *time.Timer
 }
 
-// beginEnd takes the outcome of a call that ends Run. checkEnd must follow.
-func (e *engine) beginEnd(now time.Time, o *outcome) {
-	j, end := o.endsAt, &e.ending
+// begin takes the outcome of a call that ends Run. check must follow.
+func (end *ending) begin(now time.Time, e *engine, o *outcome) {
+	j := o.endsAt
 	switch {
-	case j == nil || e.delayed || e.stopping: // no operator skips in a retry topic by the offset of the original record
+	case j == nil || e.delayed || e.stopping: // in a retry topic, the error names the offset of the original record
 		e.fail(o.end)
 		return
 	case end.in == nil:
 		end.in, end.until = trackerOf(j), now.Add(longestEnding)
 		end.timer = time.AfterFunc(longestEnding, func() {
-			e.mu.Lock()
-			defer e.mu.Unlock()
-			e.checkEnd(time.Now())
+			defer end.in.lock()()
+			end.check(time.Now())
 		})
 	case end.in != trackerOf(j) || j.Seq >= end.seq:
 		return
@@ -39,17 +38,15 @@ func (e *engine) beginEnd(now time.Time, o *outcome) {
 	e.cutStreaks(now)
 }
 
-// checkEnd ends Run once no earlier record is left that further calls could finish in time.
-func (e *engine) checkEnd(now time.Time) {
-	end := &e.ending
+// check ends Run once no earlier record is left that further calls could finish in time.
+func (end *ending) check(now time.Time) {
 	t := end.in
 	if t == nil {
 		return
 	}
 	first, some := t.work.First()
 	earlier := some && first.Seq < end.seq && t.Startable() && now.Before(end.until)
-	if !earlier || !(t.part.Calling() || e.queue.MayFinish(&t.part, end.until)) {
-		end.timer.Stop()
-		e.fail(e.failure)
+	if !earlier || !(t.part.Calling() || t.e.queue.MayFinish(&t.part, end.until)) {
+		t.e.fail(t.e.failure)
 	}
 }

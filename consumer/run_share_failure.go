@@ -27,13 +27,13 @@ const (
 )
 
 // giveBack handles a call that has returned err.
-func (e *engine) giveBack(ctx context.Context, call []job, err error, o *outcome) {
-	j := &call[0]
+func giveBack(ctx context.Context, w *worker, err error) {
+	e, j, o := w.e, &w.call[0], &w.outcome
 	l, r := acquisitionOf(j), &j.Record
 	failure := retry.Classify(err)
 	_, failure.Undecodable = failure.Err.(*DecodeError)
 	if !failure.Down {
-		j.Doubt = e.c.retrier.Doubt(r.Topic, j.Doubt, inOtherCalls(e, o.by), false)
+		j.Doubt = e.c.retrier.Doubt(r.Topic, j.Doubt, inOtherCalls(w), false)
 	}
 	history := historyOf(j, e.run.DeadLetter != "")
 	decisions := e.c.retrier.Decide(&e.policy, failure, nil, history)
@@ -50,7 +50,7 @@ func (e *engine) giveBack(ctx context.Context, call []job, err error, o *outcome
 		return
 	case d.IsDead() && e.run.DeadLetter != "":
 		o.fate = jobMoved
-		e.carryOut(ctx, call, decisions, o)
+		w.carryOut(ctx, decisions)
 		if errors.Is(o.end, producer.ErrDeliveryTimeout) {
 			// The topic may take writes again. To end Run would stop the good jobs, and cost each one a delivery.
 			o.end, o.Wait = nil, e.policy.Backoff.Exact(j.Attempts)

@@ -53,7 +53,8 @@ func (s *slots) cancel(topic caller, granted chan bool) {
 
 // awaitSlot waits until fewer than Concurrency handlers run, counting those of the retry topics. e.mu is held, except
 // while it waits.
-func (e *engine) awaitSlot(ctx context.Context, w *worker) (got bool) {
+func (w *worker) awaitSlot(ctx context.Context) (got bool) {
+	e := w.e
 	topic := e.queue.TopicOf(&w.unit)
 	w.slot = caller{Topic: topic, Failing: topic.Failing()}
 	if e.slots.acquire(w.slot, e.queue.Topics(), w.wake) {

@@ -72,13 +72,13 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
 	}
 }
 
-// invokeTransform is invoke, and leaves the output of each record in its job.
-func (e *engine) invokeTransform(ctx context.Context, call []job) (left []Record, err error) {
-	t := e.transform
+// invoke is worker.invoke, and leaves the output of each record in its job.
+func (t *transform) invoke(ctx context.Context, w *worker) (left []Record, err error) {
+	call := w.call
 	switch j := &call[0]; {
 	case t.each == nil:
 	case j.Streak != nil:
-		return nil, e.transformStreak(ctx, j)
+		return nil, t.runStreak(ctx, w, j)
 	default:
 		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
 		return nil, err
@@ -87,7 +87,7 @@ func (e *engine) invokeTransform(ctx context.Context, call []job) (left []Record
 	batch := batchOf(call)
 	ctx, a := t.begin(ctx, len(batch))
 	a.batch = indexBatch(batch)
-	err = e.callBatch(ctx, call, batch)
+	err = w.callBatch(ctx, batch)
 
 	outputs, rejected := make([]any, len(batch)), BatchErrors{}
 	for i, result := range a.end() {
@@ -106,11 +106,10 @@ func (e *engine) invokeTransform(ctx context.Context, call []job) (left []Record
 	return batch, withRejected(err, rejected, len(batch))
 }
 
-// transformStreak is runStreak. The output of each record but the last goes straight to the claim.
-func (e *engine) transformStreak(ctx context.Context, j *job) error {
-	defer e.leaveStreak(j)
-	t, records := e.transform, j.Streak
-	tracker, next := trackerOf(j), records.Next
+// runStreak is worker.runStreak. The output of each record but the last goes straight to the claim.
+func (t *transform) runStreak(ctx context.Context, w *worker, j *job) error {
+	defer w.leaveStreak(j)
+	records, tracker, next := j.Streak, trackerOf(j), j.Streak.Next
 	spare := &output.Output{}
 	for {
 		r := records.Item()
@@ -118,7 +117,7 @@ func (e *engine) transformStreak(ctx context.Context, j *job) error {
 		if out != nil {
 			_, _, out.Next = describeRecord(r)
 		}
-		ended := ctx.Err() != nil || e.live.Err() != nil || tracker.Ownership.Err() != nil
+		ended := ctx.Err() != nil || w.e.live.Err() != nil || tracker.Ownership.Err() != nil
 		failed := err != nil || t.Failed.Err() != nil
 		if failed || ended || !tracker.held.FinishInStreak(out, next) {
 			j.Result = out

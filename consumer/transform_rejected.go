@@ -20,7 +20,7 @@ import (
 // its commit would cost all records memory and CPU, so this file fetches the few that need a dead letter again.
 
 // rejectOutput implements claims.Transactions.Reject: it fails the call that has returned the output. No lock is held.
-func (e *engine) rejectOutput(ctx context.Context, r claims.Rejected) (*output.Output, claims.Postponed) {
+func rejectOutput(ctx context.Context, e *engine, r claims.Rejected) (*output.Output, claims.Postponed) {
 	input, err := fetchAgain(ctx, e.c, r.TopicPartition, r.Offset)
 	deleted := errors.Is(err, topics.ErrDeleted)
 	if err != nil && !deleted {
@@ -52,7 +52,7 @@ func (e *engine) rejectOutput(ctx context.Context, r claims.Rejected) (*output.O
 	}
 
 	letters := []producer.Record{e.deadLetter(j, e.run.DeadLetter)}
-	if err := e.holdLetters(ctx, []*job{j}, letters, nil)[0]; err != nil {
+	if err := e.transform.holdLetters(ctx, []*job{j}, letters)[0]; err != nil {
 		return nil, stopAtRejection(e, j, fmt.Errorf("%w; %w to %s: %w", j.Err, errWritingLetter, e.run.DeadLetter, err))
 	}
 	e.reportLetter(j, e.run.DeadLetter)

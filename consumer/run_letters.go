@@ -1,0 +1,112 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// This file writes the letters of an engine: its retry records and its dead letters. No lock is held.
+
+// reportLetter reports the dead letter or retry record of j, which goes to a topic. If it is output, that follows its
+// commit.
+func (p *plan) reportLetter(j *job, topic string) {
+	reporter := p.owner.reporter()
+	l := retrier.Letter{Failed: failureOf(j), To: topic, Dead: topic == p.run.DeadLetter}
+	if out := outputOf(j); out != nil {
+		l.TransactionalID = p.transform.ID
+		out.Observed().Committed = func() { reporter.Written(l) }
+		return
+	}
+	reporter.Written(l)
+}
+
+func (p *plan) deadLetter(j *job, topic string) producer.Record {
+	return letter.Dead(forLetter(&j.Record), topic, p.owner.cfg.groupName(), j.Attempts, j.Err)
+}
+
+// retryLetter turns the dead letter of j into a record of a retry topic.
+func retryLetter(j *job, dead producer.Record, stage int, due time.Time) producer.Record {
+	l := letter.Retry(dead, stage, due)
+	if j.Doubt != nil {
+		l = letter.Since(l, j.Doubt.Since)
+	}
+	return l
+}
+
+// skipOwnLetters finishes the records that were read from the topics of Run's own letters by accident. If it finds any,
+// it returns true, and the call's other records are rescheduled at once.
+func (p *plan) skipOwnLetters(call []job) (some bool) {
+	for i := range call {
+		if j := &call[i]; j.Stage == 0 && p.leavesOut(j.Record.Topic) {
+			j.Done, some = true, true
+		}
+	}
+	return some
+}
+
+// writeLetters produces the letters of jobs, and marks the acknowledged ones as done. A failed write ends Run.
+func (w *worker) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record) {
+	var errs []error
+	switch t := w.e.transform; {
+	case len(letters) == 0:
+	case t != nil:
+		errs = t.holdLetters(ctx, jobs, letters)
+	default:
+		errs = w.produce(ctx, letters)
+	}
+
+	for i, lost := range errs {
+		j := jobs[i]
+		j.Done = lost == nil
+		if o := &w.outcome; !j.Done && ctx.Err() == nil {
+			err := fmt.Errorf("%w; %w to %s: %w", j.Err, errWritingLetter, letters[i].Topic, lost)
+			o.end = cmp.Or[error](o.end, &RecordError{j.Record, j.Attempts, err})
+		}
+	}
+}
+
+// produce waits for the acknowledgements of letters, and returns an error for each.
+func (w *worker) produce(ctx context.Context, letters []producer.Record) []error {
+	e := w.e
+	// A batch waits only once for all its letters. With one worker, a program may rely on the order of its letters. And a
+	// share group acquires records only for free workers.
+	if e.batch == nil && e.run.Concurrency > 1 && !e.c.shares() {
+		w.yield()
+	}
+	w.writing.Store(&letters[0].Topic)
+	defer w.writing.Store(nil)
+	e.owner.writingLetters.Add(1)
+	defer e.owner.writingLetters.Add(-1)
+	return e.letters.Write(ctx, letters)
+}
+
+// maxYielded limits the workers that yield. Beyond it they keep their place, so a topic that takes no letters stops Run.
+const maxYielded = maxIdleWorkers
+
+// yield lets another worker take the place of this one, and continue with the other keys of its partition. The wait for the
+// broker takes as long as thousands of quick calls. The record stays unfinished until then, so no commit passes it.
+func (w *worker) yield() {
+	e := w.e
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.yielded == maxYielded {
+		return
+	}
+	w.yielded = true
+	e.yielded++
+	if e.slots != nil {
+		e.slots.release(w.slot)
+	}
+
+	w.endStreaks()
+	j, now := &w.call[0], time.Now()
+	trackerOf(j).work.Hold(j.Seq)
+	trackerOf(j).changed(now)
+	e.spawn(now)
+}
