@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -171,7 +172,7 @@ func TestTheBankHasEveryMistake(t *testing.T) {
 	}
 	for _, name := range mutants.All() {
 		area, _, _ := strings.Cut(name, ": ")
-		if area != "raft" && area != "replica" && area != "transform" { // their simulations find those
+		if !slices.Contains([]string{"raft", "replica", "runs", "transform"}, area) { // their simulations find those
 			require.Equal(t, 1, count[name], "%q in the bank", name)
 		}
 	}

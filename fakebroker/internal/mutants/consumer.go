@@ -1,7 +1,11 @@
 package mutants
 
-// consumer has bugs of txn.Session.Transform. Package sim/deploys finds them, and those of txn.
+// consumer has bugs of runs, and of txn.Session.Transform. Package sim/deploys finds them, and those of txn.
 var consumer = []mutant{
+	// A streak moves the frontier, although an earlier record is unfinished.
+	define("runs: frontier passes a record", before(`_, t := w.push(time.Time{}, done, next)`, `if $on { w.frontier = next }`)),
+	// The record at which a streak is cut does not hold its key.
+	define("runs: key overtakes at a cut", after(`seq, t, key := w.popTask()`, `; if $on { key = nil }`)),
 	// A Transform ends with uncommitted output, and the consumer keeps its position after those records.
 	define("transform: position outlives output", after(`case uncertain &&`, ` !$on &&`)),
 	// The output of a lost claim passes to the next claim of its partition.

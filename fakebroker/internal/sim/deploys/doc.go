@@ -37,6 +37,9 @@
 //
 // The brokers have no faults here. Package sdk has those.
 //
+// TestRuns gives quick handlers and batches a backlog, so that they get streaks. It checks the order of keys and the
+// position in each call.
+//
 // # Pipelines
 //
 // TestTransform draws a pipeline whose pods run Session.Transform, its batched or typed form, or Pipe. It covers each

@@ -51,6 +51,7 @@ var plantedInLists = map[string]plant{
 
 func TestEachMutantOfTheSDKHasASeed(t *testing.T) {
 	seeded := slices.AppendSeq(slices.Collect(maps.Keys(planted)), maps.Keys(plantedInLists))
+	seeded = slices.AppendSeq(seeded, maps.Keys(plantedInRuns))
 	require.ElementsMatch(t, slices.Concat(mutants.In("consumer"), mutants.In("txn")), seeded)
 }
 
