@@ -59,7 +59,7 @@ func (b *batchCommitter) run(ctx context.Context) {
 		var retry <-chan time.Time
 		switch closings := b.waiting(); {
 		case len(closings) == 0:
-		case b.open(closings, claims.CommitDone(ctx, b.e.c.group)):
+		case b.open(closings, b.commit(ctx, closings)):
 			failures = 0
 			continue
 		default:
@@ -80,6 +80,15 @@ func (b *batchCommitter) waiting() dispatch.Closings[Record] {
 	b.e.mu.Lock()
 	defer b.e.mu.Unlock()
 	return b.gates.Waiting(func(c dispatch.Claim) bool { return c.(*runTracker).active() })
+}
+
+// commit commits the partitions that wait, and returns the outcome for each. No lock is held.
+func (b *batchCommitter) commit(ctx context.Context, closings dispatch.Closings[Record]) func(TopicPartition) error {
+	var parts []TopicPartition
+	for p := range closings {
+		parts = append(parts, p.Claim.(*runTracker).TopicPartition)
+	}
+	return claims.CommitDone(ctx, b.e.c.group, parts)
 }
 
 // open is dispatch.Gates.Open, and starts the records that have waited for it. No lock is held.

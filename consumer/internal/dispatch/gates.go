@@ -1,11 +1,14 @@
 package dispatch
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Gates keep each partition from starting a call while its finished records are not committed. The driver makes the
 // commits, one at a time: it takes Waiting before a commit, and passes that to Open with the outcome.
 type Gates[T any] struct {
-	closed map[*Partition[T]]struct{}
+	closed []*Partition[T] // not a map: one that has held all partitions stays slow to visit
 }
 
 // gate is a partition's state in Gates.
@@ -20,7 +23,7 @@ const gateOpen = math.MaxUint64
 type Closings[T any] map[*Partition[T]]int
 
 // NewGates returns gates without partitions.
-func NewGates[T any]() *Gates[T] { return &Gates[T]{closed: map[*Partition[T]]struct{}{}} }
+func NewGates[T any]() *Gates[T] { return &Gates[T]{} }
 
 // Add gives a new partition its gate, as its StartsBefore. The gate begins closed, because the last commit of an
 // earlier queue may have failed. So a commit is due.
@@ -38,19 +41,16 @@ func (g *Gates[T]) Close(p *Partition[T], seq uint64) (wasOpen bool) {
 		return false
 	}
 	p.gate.startsBefore = seq
-	g.closed[p] = struct{}{}
+	g.closed = append(g.closed, p)
 	return true
 }
 
 // Waiting returns the partitions that wait for a commit. It forgets those that are no longer active.
 func (g *Gates[T]) Waiting(active func(Claim) bool) Closings[T] {
+	g.closed = slices.DeleteFunc(g.closed, func(p *Partition[T]) bool { return !active(p.Claim) })
 	closings := make(Closings[T], len(g.closed))
-	for p := range g.closed {
-		if active(p.Claim) {
-			closings[p] = p.gate.closings
-		} else {
-			delete(g.closed, p)
-		}
+	for _, p := range g.closed {
+		closings[p] = p.gate.closings
 	}
 	return closings
 }
@@ -65,8 +65,8 @@ func (g *Gates[T]) Open(closings Closings[T], committed func(Claim) bool) (some 
 		some = true
 		if p.gate.closings == n {
 			p.gate.startsBefore = gateOpen
-			delete(g.closed, p)
 		}
 	}
+	g.closed = slices.DeleteFunc(g.closed, func(p *Partition[T]) bool { return p.gate.startsBefore == gateOpen })
 	return some
 }
