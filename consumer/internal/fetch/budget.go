@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -33,7 +34,13 @@ type reservation struct {
 
 	fetches int64     // Budget.Fetches at the last look
 	moved   time.Time // when that last changed
-	starved bool      // it counts in Driver.starved; protected by Driver.mu
+	starved bool      // it counts in reservations.starved; protected by Driver.mu
+}
+
+// reservations are the fetches that wait for the budget. Driver.mu protects the list.
+type reservations struct {
+	reserving []*reservation
+	starved   atomic.Int32 // those of them that count for Starved
 }
 
 // reserve sends a fetch once the budget has room for it. The driver's goroutine must not block, so another one waits.
@@ -41,7 +48,7 @@ type reservation struct {
 func (d *Driver) reserve(f *machine.Fetch) {
 	r := &reservation{d: d, f: f, bytes: int64(f.MaxBytes), fetches: d.budget.Fetches(), moved: time.Now()}
 	d.mu.Lock()
-	d.reservations = append(d.reservations, r)
+	d.reserving = append(d.reserving, r)
 	d.evict(false)
 	d.mu.Unlock()
 	d.group.Go(r.run) // ends when there is memory, or with d.ctx
@@ -52,7 +59,7 @@ func (r *reservation) run() {
 	granted, small := r.await()
 	d.mu.Lock()
 	r.setStarved(false)
-	d.reservations = slices.DeleteFunc(d.reservations, func(other *reservation) bool { return other == r })
+	d.reserving = slices.DeleteFunc(d.reserving, func(other *reservation) bool { return other == r })
 	d.mu.Unlock()
 
 	switch {
@@ -66,7 +73,7 @@ func (r *reservation) run() {
 	case small:
 		r.sendSmall()
 	default:
-		d.addResident(-int64(r.f.Backlog))
+		d.add(inResident, -int64(r.f.Backlog))
 	}
 }
 
@@ -118,8 +125,8 @@ func (r *reservation) budgetMoved() bool {
 func (r *reservation) goesSmall() bool {
 	d := r.d
 	d.mu.Lock()
-	needed := d.servedTopics(d.topicState()) > 0
-	standsIn := needed && !d.hasStandIn()
+	needed := d.topics.served(d.topicState()) > 0
+	standsIn := needed && !d.haveStandIn()
 	r.standsIn = standsIn
 	d.mu.Unlock()
 
@@ -132,15 +139,15 @@ func (r *reservation) goesSmall() bool {
 func (r *reservation) sendSmall() {
 	d, backlog := r.d, r.f.Backlog
 	d.mu.Lock()
-	d.shrink(r.f, d.topicState())
+	shrink(d.topicState().SmallFetch(d.brokers), r.f)
 	d.mu.Unlock()
-	d.addResident(int64(r.f.Backlog - backlog))
+	d.add(inResident, int64(r.f.Backlog-backlog))
 	d.issue(r.f, 0)
 }
 
-// hasStandIn reports whether the budget has no room for usual fetches. d.mu is held.
-func (d *Driver) hasStandIn() bool {
-	return slices.ContainsFunc(d.reservations, func(r *reservation) bool { return r.standsIn })
+// haveStandIn reports whether the budget has no room for usual fetches.
+func (all *reservations) haveStandIn() bool {
+	return slices.ContainsFunc(all.reserving, func(r *reservation) bool { return r.standsIn })
 }
 
 // starve is called while the wait lasts. If the application is idle for lack of memory, it evicts what it can, and
@@ -148,7 +155,7 @@ func (d *Driver) hasStandIn() bool {
 func (r *reservation) starve() error {
 	d := r.d
 	d.mu.Lock()
-	lacks := !d.servesAll(d.topicState())
+	lacks := d.topics.served(d.topicState()) < len(d.topics)
 	idle := lacks && d.applicationIdle()
 	if idle {
 		d.evict(true)
@@ -170,10 +177,10 @@ func (r *reservation) starve() error {
 }
 
 // endStarving is called for a plan of small fetches. If it serves all topics, a batch has reason to wait again. It would
-// otherwise start with each small response. d.mu is held.
-func (d *Driver) endStarving(s memory.Topics) {
-	if d.Starved() && d.servesAll(s) {
-		for _, r := range d.reservations {
+// otherwise start with each small response.
+func (all *reservations) endStarving(topics topicStocks, s memory.Topics) {
+	if all.Starved() && topics.served(s) == len(topics) {
+		for _, r := range all.reserving {
 			r.setStarved(false)
 		}
 	}
@@ -191,7 +198,7 @@ func (r *reservation) setStarved(on bool) {
 
 // Starved reports whether a fetch waits for memory, and no fetch of the client has got any for seconds. Records that
 // wait for more should then continue.
-func (d *Driver) Starved() bool { return d.starved.Load() > 0 }
+func (all *reservations) Starved() bool { return all.starved.Load() > 0 }
 
 // fetchedFrom names the first few partitions that are fetched from a broker.
 func (d *Driver) fetchedFrom(broker int32) (names []string) {
@@ -218,18 +225,18 @@ type MemoryWait struct {
 func (d *Driver) WaitsForMemory(tp machine.TopicPartition, broker int32) *MemoryWait {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	reserves := slices.ContainsFunc(d.reservations, func(r *reservation) bool { return !r.standsIn && r.f.Broker == broker })
-	parked := slices.ContainsFunc(d.prefetch.parked, func(f *machine.Fetch) bool { return f.Broker == broker })
-	leftOut := (d.small.only || d.turns.rationed.Load()) && d.machine.Of(tp).AwaitsTurn
+	reserves := slices.ContainsFunc(d.reserving, func(r *reservation) bool { return !r.standsIn && r.f.Broker == broker })
+	parked := slices.ContainsFunc(d.parked, func(f *machine.Fetch) bool { return f.Broker == broker })
+	leftOut := (d.onlySmall || d.TakesTurns()) && d.machine.Of(tp).AwaitsTurn
 	waits := reserves || parked || leftOut || d.topicWaits(tp.Topic)
 	if !waits {
 		return nil
 	}
 
-	if budget := d.resident.budget; budget > 0 && (len(d.reservations) > 0 || d.turns.rationed.Load()) {
+	if budget := d.Budget(); budget > 0 && (len(d.reserving) > 0 || d.TakesTurns()) {
 		err := fmt.Errorf("a fetch of %s waits for memory: unfinished records hold the budget of %d bytes", tp, budget)
 		return &MemoryWait{err, budgetHint}
 	}
-	err := fmt.Errorf("a fetch of %s waits for memory: %d bytes of other partitions are fetched ahead", tp, d.prefetch.bytes.Load())
+	err := fmt.Errorf("a fetch of %s waits for memory: %d bytes of other partitions are fetched ahead", tp, d.fetched.Load())
 	return &MemoryWait{err, aheadHint}
 }

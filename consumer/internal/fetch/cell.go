@@ -6,6 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -143,3 +144,13 @@ func (c *Cell) paused() bool { return c.state.Load()&pausedBit != 0 }
 
 // stale reports whether a delivery of that generation is obsolete.
 func (c *Cell) stale(generation uint32) bool { return c.state.Load()>>1 != uint64(generation) }
+
+func (c *Cell) stock() memory.Stock {
+	return memory.Stock{Unfinished: c.unfinished.Load(), Runnable: c.runnable.Load()}
+}
+
+// snapshot returns the partition for a decision of package memory. Driver.mu is held.
+func (c *Cell) snapshot(s memory.Topics, unread int64) memory.Partition {
+	t := c.topicStock
+	return memory.Partition{Stock: c.stock(), Unread: unread, RecordBytes: t.recordBytes.Load(), Topic: t.all(s)}
+}

@@ -37,32 +37,25 @@ type Options struct {
 // Driver owns a machine.Fetcher and carries out its effects. Its methods are safe for concurrent use, and only Close
 // blocks.
 type Driver struct {
+	account
+	reservations
+
 	opts     Options
 	cl       *client.Client
-	budget   *seam.Budget // the part of the client's memory budget that fetching may use
 	onBatch  []func(client.BatchEvent)
-	prefetch prefetch
-	resident resident
-	turns    turns
-	small    smallFetches
 	maxGrown int             // the most that a window may grow a fetch to
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	stop     func()         // stops the callbacks for metadata changes
 	class    seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
 	free     func()         // releases class
-	pool     *pool          // recycled response buffers; nil without Options.Reuse
 	cache    *ahead.Cache   // batches that are decompressed ahead of the reader
 	group    sync.WaitGroup // the planning goroutine, one for each fetch that waits for memory, and those of cache
-
-	wake    chan struct{} // capacity 1: wakes the planning goroutine
-	changed chan struct{} // capacity 1: like wake, for changes of single partitions; see GatherFor
-	ready   chan struct{} // capacity 1: wakes the reader
 
 	mu      sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine *machine.Fetcher
 	cells   map[machine.TopicPartition]*Cell
-	topics  map[string]*topicStock
+	topics  topicStocks
 	brokers int                             // of the cluster
 	ends    map[machine.TopicPartition]End  // see Reader.Until; nil: read for ever
 	gone    map[machine.TopicPartition]bool // partitions in ends that were removed since
@@ -77,11 +70,11 @@ type Driver struct {
 	lastArrival time.Time              // when a slow response last made progress
 	slow        map[int32]slowResponse // by broker
 
-	reservations  []*reservation // fetches that wait for the budget
-	starved       atomic.Int32   // those of them that count for Starved
-	evicted       map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
-	severalTopics atomic.Bool    // len(topics) > 1
-	arrival       atomic.Bool    // see TakeArrival
+	parked          []*machine.Fetch // planned, and waiting for the application to catch up; at most one for each broker
+	onlySmall       bool             // memory.Decision.OnlySmall of the last plan
+	holdsTopicsBack bool             // see watchTopics
+	evicted         map[*Cell]bool   // partitions evicted at their end offset; see resumeEvicted
+	arrival         atomic.Bool      // see TakeArrival
 
 	reports       []*Failed   // for the reader; at most maxReports
 	reported      atomic.Bool // reports or final is not empty
@@ -96,22 +89,17 @@ const maxReports = 64
 func New(o Options) *Driver {
 	ctx, cancel := context.WithCancel(context.Background())
 	d := &Driver{
-		opts: o, cl: o.Client, budget: seam.BudgetOf(o.Client).ForFetching(), ctx: ctx, cancel: cancel,
-		wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), ready: make(chan struct{}, 1),
+		opts: o, cl: o.Client, ctx: ctx, cancel: cancel,
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{}, evicted: map[*Cell]bool{},
-		topics: map[string]*topicStock{}, onBatch: o.Client.Config().OnBatch,
+		topics: topicStocks{}, onBatch: o.Client.Config().OnBatch,
 	}
-	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
+	d.open(&o)
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
-	if budget := o.Client.Config().MemoryBudget; budget > 0 {
-		d.maxGrown = int(min(int64(d.maxGrown), budget/grownShare))
-		d.resident.budget = budget
+	if d.Budget() > 0 {
+		d.maxGrown = int(min(int64(d.maxGrown), d.Budget()/grownShare))
 	}
 	d.contacted = map[int32]bool{}
 	d.slow = map[int32]slowResponse{}
-	if o.Reuse {
-		d.pool = &pool{}
-	}
 	d.cache = d.newCache()
 	d.class, d.free = seam.Lane(d.cl, seam.Fetch)
 	d.group.Go(d.run) // ends with d.ctx
@@ -195,7 +183,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	for _, del := range eff.Deliver {
 		ready = d.deliver(del) || ready
 	}
-	if len(d.reservations) > 0 {
+	if len(d.reserving) > 0 {
 		d.evictAfter(ev)
 	}
 	if gone, ok := ev.(machine.Removed); ok && d.cells[gone.TopicPartition] != nil {
@@ -236,13 +224,13 @@ func (d *Driver) dropItems(c *Cell, goes func(*item) bool) {
 // drop releases the memory of a delivery that will not be read.
 func (d *Driver) drop(it *item) {
 	if it.reading != nil {
-		d.freeBatch(it.reading)
+		it.reading.freeBatch()
 	}
 	it.cell.leave(it.Generation)
 	if it.Chunk != nil {
 		d.dropAhead(it)
 		it.cell.addFetched(-len(it.Chunk.Records))
-		it.Chunk.Owner.(*charge).leave()
+		responseOf(it.Chunk).refer(-byReader)
 	}
 }
 
@@ -268,7 +256,7 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 	if del.Chunk != nil {
 		d.noteArrival(c.topicStock)
 		c.addFetched(len(del.Chunk.Records))
-		del.Chunk.Owner.(*charge).use()
+		responseOf(del.Chunk).refer(byReader)
 	}
 	c.pending++
 	d.queue.pushBack(&item{cell: c, Delivery: del})
@@ -390,11 +378,3 @@ func (d *Driver) Context() context.Context { return d.ctx }
 
 // Closed reports whether Close was called.
 func (d *Driver) Closed() bool { return d.ctx.Err() != nil }
-
-// signal sends on a channel of capacity 1 without blocking.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

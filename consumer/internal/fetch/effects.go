@@ -73,7 +73,7 @@ func (d *Driver) fetch(f *machine.Fetch, small bool) {
 		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
 		return
 	}
-	d.addResident(int64(f.Backlog)) // until the response takes its place
+	d.add(inResident, int64(f.Backlog)) // until the response takes its place
 	switch reserve := int64(f.MaxBytes); {
 	case small:
 		d.issue(f, 0)
@@ -86,11 +86,11 @@ func (d *Driver) fetch(f *machine.Fetch, small bool) {
 
 // issue sends a fetch, for which so many bytes of the budget are reserved.
 func (d *Driver) issue(f *machine.Fetch, reserve int64) {
-	var block []byte // the response buffer, if it comes from the pool
+	var buffer []byte // of the response, if it comes from the pool
 	sent := time.Now()
 	call := &seam.Call{
 		Key: wire.KeyFetch, Append: d.appendFetch(f), Timeout: d.cl.Config().RequestTimeout + f.MaxWait,
-		Done:     func(r seam.Reply) { d.onFetchResponse(f, reserve, r, block) },
+		Done:     func(r seam.Reply) { d.onFetchResponse(f, reserve, r, buffer) },
 		Arriving: func(missing int, w seam.Window) bool { return d.arriving(f, sent, missing, w) },
 		// MaxBytes counts only records. Each partition adds some dozen bytes of other fields.
 		MaxResponse: int(f.MaxBytes) + 4096 + 256*len(f.Parts),
@@ -103,21 +103,21 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 			d.cache.DropSpares()
 		}
 		call.Memory = func(n int) []byte {
-			block = d.pool.get(n)
-			return block
+			buffer = d.pool.get(n)
+			return buffer
 		}
 	}
 	seam.Issue(d.cl, f.Broker, d.class, call)
 }
 
 // onFetchResponse handles the response or error of a fetch. It runs in the connection's goroutine.
-func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
-	charged := d.settle(reserve, int64(len(r.Body)))
-	d.addResident(-int64(f.Backlog))
-	if block != nil && r.Err == nil {
-		charged.pool, charged.block = d.pool, block
+func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, buffer []byte) {
+	owner := d.newResponse(reserve, int64(len(r.Body)))
+	defer owner.refer(-byReader)
+	d.add(inResident, -int64(f.Backlog))
+	if r.Err == nil {
+		owner.buffer = buffer
 	}
-	defer charged.leave()
 	d.measure(f.Broker, r)
 	if r.Err != nil {
 		d.Step(machine.FetchFailed{Broker: f.Broker, Err: r.Err})
@@ -128,7 +128,7 @@ func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, 
 	m.FetchedBytes.Add(int64(len(r.Body)))
 	scratch := fetchScratches.Get().(*fetchScratch)
 	defer scratch.recycle()
-	ev, nodes, err := d.decodeFetch(f, r, charged, scratch)
+	ev, nodes, err := d.decodeFetch(f, r, owner, scratch)
 	if err != nil {
 		d.Step(machine.FetchFailed{Broker: f.Broker, Err: err})
 		return

@@ -158,7 +158,7 @@ func (r *Reader) ended() error {
 	err := r.outcome()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.reservations) > 0 {
+	if len(d.reserving) > 0 {
 		d.evict(false)
 	}
 	if err == ErrEnd && d.queue.firstDue() != nil { // a partition may have just queued its halt error

@@ -35,7 +35,7 @@ type rig struct {
 
 func newRig(t *testing.T, partitions int32) *rig {
 	d := &Driver{cells: map[machine.TopicPartition]*Cell{}, topics: map[string]*topicStock{},
-		budget: seam.NewBudget(1 << 20), ready: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+		account: account{budget: seam.NewBudget(1 << 20), ready: make(chan struct{}, 1), wake: make(chan struct{}, 1)}}
 	d.opts.Decompressor, d.opts.MaxDecompressed, d.opts.CheckCRC = compress.NewDecompressor(), 1<<20, true
 	d.ctx, d.cancel = t.Context(), func() {}
 	cl, err := client.New(client.Seeds("127.0.0.1:1"))
@@ -59,8 +59,8 @@ func (r *rig) respond(codec compress.Codec, n int, partitions ...int32) {
 	r.Step(machine.Woke{})
 	require.NotEmpty(r.t, r.todo.Fetches)
 	f := r.todo.Fetches[0]
-	owner := r.settle(0, 0)
-	defer owner.leave()
+	owner := r.newResponse(0, 0)
+	defer owner.refer(-byReader)
 	ev := machine.FetchReceived{Broker: 1, SessionID: 5}
 	for _, part := range f.Parts {
 		for _, p := range partitions {

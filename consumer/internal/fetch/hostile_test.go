@@ -31,9 +31,9 @@ func FuzzHostile(f *testing.F) {
 		if version < 4 || version > 18 {
 			return
 		}
-		d := &Driver{cells: map[machine.TopicPartition]*Cell{}, budget: budget}
-		charged := d.settle(0, int64(len(body)))
-		defer charged.leave()
+		d := &Driver{cells: map[machine.TopicPartition]*Cell{}, account: account{budget: budget}}
+		charged := d.newResponse(0, int64(len(body)))
+		defer charged.refer(-byReader)
 		ev, _, err := d.decodeFetch(&machine.Fetch{}, seam.Reply{Version: version, Body: body}, charged, new(fetchScratch))
 		if err != nil {
 			return

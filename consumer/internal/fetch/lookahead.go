@@ -1,8 +1,6 @@
 package fetch
 
 import (
-	"math"
-
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -34,8 +32,9 @@ type scout struct {
 
 func (d *Driver) newCache() *ahead.Cache {
 	cfg := ahead.Config{Open: d.opts.Processor.Opener(), Options: d.opts.readOptions(), Go: d.group.Go}
-	if d.resident.budget > 0 {
-		cfg.Charge = d.chargeDecompressed
+	if d.Budget() > 0 {
+		// They do not count as fetched ahead, or they would park the fetch that has to arrive before they run out.
+		cfg.Charge = func(bytes int64) { d.add(inBudget|inResident, bytes) }
 	}
 	return ahead.New(cfg)
 }
@@ -69,14 +68,16 @@ func (r *Reader) open(it *record.Iterator, batch []byte) error {
 func (r *Reader) lookAhead(compressed int) {
 	d, look := r.d, &r.look
 	look.compressed += compressed
-	if look.compressed < lookEvery || r.cur.Chunk.Owner.(*charge).bytes < ahead.LeastResponse {
+	if look.compressed < lookEvery || responseOf(r.cur.Chunk).bytes < ahead.LeastResponse {
 		return
 	}
 	var current *ahead.Source
 	if s := r.cur.item.scout; s != nil {
 		current = s.source
 	}
-	room := d.cache.Room(d.aheadLimits(), current, look.decompressed)
+	may := memory.Decide(d.state())
+	limits := ahead.Limits{Cores: d.opts.Processor.NumCores(), Bytes: may.DecompressAhead, Free: may.DecompressNow}
+	room := d.cache.Room(limits, current, look.decompressed)
 	look.compressed, look.decompressed = 0, 0
 	if !room.Wants() {
 		return
@@ -100,22 +101,6 @@ func (r *Reader) lookAhead(compressed int) {
 	d.cache.Offer(look.offers)
 	clear(look.offers)
 	look.offers = look.offers[:0]
-}
-
-// aheadLimits returns how far batches may be decompressed ahead now. A program that has lowered fetch.max.bytes has
-// little memory, so that is a limit here, too.
-func (d *Driver) aheadLimits() ahead.Limits {
-	l := ahead.Limits{Cores: d.opts.Processor.NumCores(), Bytes: d.prefetch.limit / 2, Free: math.MaxInt64}
-	if d.resident.budget == 0 {
-		return l
-	}
-
-	most, free := d.use().DecompressAhead()
-	l.Bytes, l.Free = min(l.Bytes, most), free
-	if d.pressure() != memory.None {
-		l.Free = 0
-	}
-	return l
 }
 
 // scout lists batches of a chunk while there is room, and returns how many of the steps are left. d.mu is held.
@@ -176,6 +161,6 @@ func (s *scout) advance(from int64) bool {
 // dropAhead frees what was decompressed ahead of a chunk. Call it before the chunk leaves its response. d.mu is held.
 func (d *Driver) dropAhead(it *item) {
 	if it.scout != nil && d.cache.Drop(it.scout.source) {
-		it.Chunk.Owner.(*charge).kept.Store(true)
+		responseOf(it.Chunk).kept.Store(true)
 	}
 }

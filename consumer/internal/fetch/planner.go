@@ -45,10 +45,10 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 	d.todo = machine.Effects{Wake: todo.Wake}
 	todo.Fetches = d.admit(todo.Fetches)
 	due, partitions = d.machine.Deadline(), len(d.cells)
-	if d.small.watching {
+	if d.holdsTopicsBack {
 		due = earlier(due, time.Now().Add(recheckEvery))
 	}
-	brokers, small := d.toConnect, d.small.only
+	brokers, small := d.toConnect, d.onlySmall
 	d.toConnect = nil
 	ready := !d.queue.empty()
 	d.mu.Unlock()

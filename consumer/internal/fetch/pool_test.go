@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ottla-kafka/ottla/client/seam"
 )
 
 func same(a, b []byte) bool { return &a[:1][0] == &b[:1][0] }
@@ -39,18 +37,4 @@ func TestPoolIsBoundedAndForgets(t *testing.T) {
 	require.Len(t, p.idle, maxIdle-1)
 	p.trim(time.Now().Add(2 * idleFor))
 	require.Empty(t, p.idle)
-}
-
-func TestBlockComesBackWithItsLastUserUnlessItIsKept(t *testing.T) {
-	for _, keep := range []bool{false, true} {
-		var p pool
-		c := (&Driver{budget: seam.NewBudget(0)}).settle(0, 0)
-		c.pool, c.block = &p, p.get(100)
-		c.use()
-		c.leave()
-		require.Empty(t, p.idle, "one user is left")
-		c.kept.Store(keep)
-		c.leave()
-		require.Equal(t, !keep, len(p.idle) == 1)
-	}
 }

@@ -209,7 +209,7 @@ func (r *Reader) release() *Reading {
 	rd.Cell.leave(uint32(rd.expect >> 1))
 	rd.Cell.addFetched(-len(rd.Chunk.Records))
 	r.d.mu.Unlock()
-	rd.Chunk.Owner.(*charge).leave()
+	responseOf(rd.Chunk).refer(-byReader)
 	return rd
 }
 
@@ -246,7 +246,7 @@ func (r *Reader) take() bool {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	it := d.firstReadable()
+	it := r.firstReadable()
 	switch {
 	case it == nil:
 		return false

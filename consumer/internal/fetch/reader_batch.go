@@ -63,7 +63,7 @@ func (r *Reader) Continue(rd *Reading) bool {
 	if !finished || r.Stopped(rd) || r.turnIsOver() {
 		return false
 	}
-	if rd.decompressed != nil { // under a budget, the records that are passed on together count for one block
+	if rd.decompressed != nil && r.d.Budget() > 0 { // under a budget, the records that are passed on together count for one block
 		return false
 	}
 	if !rd.cursor.smallFollows(&rd.Header, rd.Cell.Until()) {
@@ -95,8 +95,8 @@ func (r *Reader) openBatch() {
 	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.
 	if n := int64(cap(rd.It.Decompressed())); n > 0 {
 		r.spare = nil
-		r.d.Charge(n)
-		rd.plain, rd.decompressed = n, r.d.newBlock(n, true)
+		rd.decompressed = &block{account: &r.d.account, bytes: n, decompressed: true}
+		rd.decompressed.refer(byReader)
 	}
 	rd.noteRecordBytes()
 }
@@ -106,17 +106,16 @@ func (r *Reader) closeBatch() {
 	rd.open = false
 	b := rd.It.Decompressed()
 	worthKeeping := r.d.pool != nil && b != nil && cap(b) <= maxSpare
-	if worthKeeping && !rd.Chunk.Owner.(*charge).kept.Load() {
+	if worthKeeping && !responseOf(rd.Chunk).kept.Load() {
 		r.spare = b[:0]
 	}
-	r.d.freeBatch(rd)
+	rd.freeBatch()
 }
 
 // freeBatch releases the memory of the open batch, if that was decompressed.
-func (d *Driver) freeBatch(rd *Reading) {
-	if rd.plain > 0 {
-		d.Charge(-rd.plain)
-		rd.decompressed.leave()
-		rd.plain, rd.decompressed = 0, nil
+func (rd *Reading) freeBatch() {
+	if rd.decompressed != nil {
+		rd.decompressed.refer(-byReader)
+		rd.decompressed = nil
 	}
 }

@@ -31,10 +31,10 @@ func TestACloseDuringLeaveFreesTheChunk(t *testing.T) {
 	alive, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ctx := &overtaken{Context: alive}
-	d := &Driver{ctx: ctx, budget: new(seam.Budget).ForFetching()}
+	d := &Driver{ctx: ctx, account: account{budget: new(seam.Budget).ForFetching()}}
 	r := NewReader(d, new(atomic.Bool))
 	require.True(t, r.Enter())
-	r.cur = &Reading{item: &item{}, Cell: newCell(machine.TopicPartition{}), Chunk: &machine.Chunk{Owner: d.settle(0, 100)}}
+	r.cur = &Reading{item: &item{}, Cell: newCell(machine.TopicPartition{}), Chunk: &machine.Chunk{Owner: d.newResponse(0, 100)}}
 	ctx.then = func() {
 		cancel()
 		r.Abandon()

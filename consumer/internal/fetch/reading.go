@@ -21,10 +21,9 @@ type Reading struct {
 	expect uint64 // the value of Cell.state in which this chunk is valid
 	cursor cursor
 	open   bool
-	plain  int64 // bytes charged for the decompressed batch
 
-	decompressed *block
-	waited       bool // for memory, so its turn ends with the open batch
+	decompressed *block // of the open batch; nil if that is not compressed
+	waited       bool   // for memory, so its turn ends with the open batch
 }
 
 // Holds says which delivered records count as in progress, so that they are not committed yet.
@@ -108,7 +107,7 @@ func (rd *Reading) Took(offset int64) {
 }
 
 // Keep says that the application may keep records of this response, so that its buffer is not reused.
-func (rd *Reading) Keep() { rd.Chunk.Owner.(*charge).kept.Store(true) }
+func (rd *Reading) Keep() { responseOf(rd.Chunk).kept.Store(true) }
 
 // Void reports whether a seek or a removal has made this chunk obsolete.
 func (rd *Reading) Void() bool { return rd.Cell.state.Load()>>1 != rd.expect>>1 }

@@ -46,7 +46,7 @@ func (s *fetchScratch) recycle() {
 }
 
 // decodeFetch converts a fetch response to an event. It does not copy the records.
-func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge, into *fetchScratch) (machine.FetchReceived, []client.Node, error) {
+func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *block, into *fetchScratch) (machine.FetchReceived, []client.Node, error) {
 	resp := &into.response
 	if err := ReadReply(r, resp); err != nil {
 		return machine.FetchReceived{}, nil, err
@@ -78,7 +78,7 @@ func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge, into
 }
 
 // part converts one partition of a fetch response.
-func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchResponsePartitionData, owner *charge) machine.FetchedPart {
+func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchResponsePartitionData, owner *block) machine.FetchedPart {
 	out := machine.FetchedPart{
 		TopicPartition: machine.TopicPartition{Topic: t.Topic, Partition: p.PartitionIndex}, TopicID: t.TopicId,
 		Code: errcode.Code(p.ErrorCode), HighWatermark: p.HighWatermark, LastStable: p.LastStableOffset, LogStart: p.LogStartOffset,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/ahead"
+	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
@@ -32,11 +33,50 @@ func (t *topicStock) all(s memory.Topics) memory.Topic {
 	return memory.Topic{Ready: t.runnable.Load() + t.readable.Load(), Held: held, Holds: s.Holds(held), KeptUp: t.keptUp}
 }
 
-// decoded is all without the chunks.
-func (t *topicStock) decoded(s memory.Topics) memory.Topic {
-	part := t.all(s)
-	part.Ready, part.Held = t.runnable.Load(), t.unfinished.Load()
-	return part
+// hasKeptUp returns memory.Topic.KeptUp, for a plan that holds topics back. Driver.mu is held.
+func (t *topicStock) hasKeptUp(m *machine.Fetcher) bool {
+	if t.held() > 0 {
+		return t.keptUp
+	}
+	if !t.arrived.IsZero() {
+		t.keptUp, t.arrived = time.Since(t.arrived) < memory.Quickly, time.Time{}
+	}
+	return t.keptUp || !t.lags(m)
+}
+
+// lags reports whether a partition of the topic may have unread records. Driver.mu is held.
+func (t *topicStock) lags(m *machine.Fetcher) bool {
+	for c := range t.cells {
+		if end := m.Of(c.TopicPartition).End; end < 0 || c.offset.Load() < end {
+			return true
+		}
+	}
+	return false
+}
+
+// hasBacklog reports whether a fetch of the topic would bring records. Driver.mu is held.
+func (t *topicStock) hasBacklog(m *machine.Fetcher) bool {
+	for c := range t.cells {
+		known, at := m.Of(c.TopicPartition), c.offset.Load()
+		isFetched := known.Failing.IsZero() && !c.paused() && c.err == nil
+		if isFetched && 0 <= at && at < known.End {
+			return true
+		}
+	}
+	return false
+}
+
+// topicStocks has the topics that the consumer reads, by name. Driver.mu protects it.
+type topicStocks map[string]*topicStock
+
+// served returns how many topics would get a small fetch.
+func (all topicStocks) served(s memory.Topics) (n int) {
+	for _, t := range all {
+		if s.Serves(t.all(s)) {
+			n++
+		}
+	}
+	return n
 }
 
 // joinTopic makes a new cell count for its topic. d.mu is held.
@@ -58,57 +98,6 @@ func (d *Driver) leaveTopic(c *Cell) {
 	d.severalTopics.Store(len(d.topics) > 1)
 }
 
-// watchTopics is called for each plan that holds topics back. It notes which have kept up, and when each runs out.
-// d.mu is held.
-func (d *Driver) watchTopics() memory.Topics {
-	for _, t := range d.topics {
-		if t.held() > 0 {
-			continue
-		}
-		if !t.arrived.IsZero() {
-			t.keptUp, t.arrived = time.Since(t.arrived) < memory.Quickly, time.Time{}
-		}
-		t.keptUp = t.keptUp || !d.lags(t)
-	}
-	s := d.topicState()
-	for _, t := range d.topics {
-		t.low.Store(s.Low(t.all(s)))
-	}
-	d.small.watching = true
-	return s
-}
-
-// unwatchTopics is called for any other plan. d.mu is held.
-func (d *Driver) unwatchTopics() {
-	if !d.small.watching {
-		return
-	}
-	d.small.watching = false
-	for _, t := range d.topics {
-		t.keptUp = false
-		t.low.Store(0)
-	}
-}
-
-// lags reports whether a partition of the topic may have unread records. d.mu is held.
-func (d *Driver) lags(t *topicStock) bool {
-	for c := range t.cells {
-		if end := d.machine.Of(c.TopicPartition).End; end < 0 || c.offset.Load() < end {
-			return true
-		}
-	}
-	return false
-}
-
-// topicState returns the present state of all topics. d.mu is held.
-func (d *Driver) topicState() memory.Topics {
-	s := memory.Topics{Use: d.use(), Ahead: d.prefetch.limit}
-	for _, t := range d.topics {
-		s.Add(t.all(s))
-	}
-	return s
-}
-
 // addFetched counts the bytes of a chunk; a negative value releases them. Driver.mu is held.
 func (c *Cell) addFetched(bytes int) {
 	c.fetched += int64(bytes)
@@ -120,58 +109,44 @@ func (c *Cell) addFetched(bytes int) {
 
 // noteRecordBytes learns the size of the records from a batch that was just opened.
 func (rd *Reading) noteRecordBytes() {
-	mean := max(rd.plain, int64(rd.cursor.size)) / int64(max(rd.It.Left(), 1))
+	mean := int64(max(cap(rd.It.Decompressed()), rd.cursor.size) / max(rd.It.Left(), 1))
 	rd.Cell.recordBytes.Store(mean)
 	rd.Cell.topicStock.recordBytes.Store(mean)
 }
 
 // Supply is the part that one buffer of a pump has in the sums of its topic. It is not safe for concurrent use.
 type Supply struct {
-	d                    *Driver
+	wake                 chan struct{} // of the planner
 	cell                 *Cell
 	unfinished, runnable int64
 }
 
 // NewSupply returns the supply of an empty buffer.
-func (d *Driver) NewSupply(c *Cell) Supply { return Supply{d: d, cell: c} }
+func (a *account) NewSupply(c *Cell) Supply { return Supply{wake: a.wake, cell: c} }
 
 // Set notes which records the buffer has now.
 func (s *Supply) Set(left memory.Stock) {
 	t, size := s.cell.topicStock, s.cell.recordBytes.Load()
 	unfinished, runnable := memory.Cost(left.Unfinished, size), memory.Cost(left.Runnable, size)
-	released := s.unfinished - unfinished
+	released, taken := s.unfinished-unfinished, s.runnable-runnable
+	s.unfinished, s.runnable = unfinished, runnable
 	if released != 0 {
 		t.unfinished.Add(-released)
-		s.unfinished = unfinished
 	}
-	if change := runnable - s.runnable; change != 0 {
-		s.runnable = runnable
-		s.d.wakeForTopic(t, t.runnable.Add(change), change)
+	if taken != 0 {
+		runnable = t.runnable.Add(-taken)
 	}
-	if released > 0 {
-		s.d.wakeForShare(t, released)
-	}
-}
 
-// wakeForShare is called when records of so many bytes are finished. A topic whose running calls hold its whole share
-// has got no fetch when it ran out, and gets it now.
-func (d *Driver) wakeForShare(t *topicStock, released int64) {
-	low, held := t.low.Load(), t.held()
-	if held < low && held+released >= low {
-		signal(d.wake)
-	}
-}
-
-// wakeForTopic is called when a topic's runnable bytes have changed by so much. If it now runs out, it gets decoded or
-// fetched.
-func (d *Driver) wakeForTopic(t *topicStock, runnable, change int64) {
 	low := t.low.Load()
-	if change > 0 || runnable >= low {
+	if low == 0 {
 		return
 	}
-	fellBelow := func(bytes int64) bool { return bytes < low && bytes-change >= low }
-	if fellBelow(runnable) || fellBelow(runnable+t.readable.Load()) {
-		signal(d.wake) // the plan also wakes the reader
+	fellBelow := func(bytes, by int64) bool { return bytes < low && bytes+by >= low }
+	// A topic that runs out gets decoded or fetched. The plan also wakes the reader.
+	runsOut := fellBelow(runnable, taken) || fellBelow(runnable+t.readable.Load(), taken)
+	// A topic whose running calls held its whole share has got no fetch when it ran out, and gets it now.
+	if runsOut || fellBelow(t.held(), released) {
+		signal(s.wake)
 	}
 }
 
@@ -189,3 +164,15 @@ func (d *Driver) noteArrival(t *topicStock) {
 // TakeArrival reports whether records have arrived, since the last call, for one of several topics that had none ready.
 // A pump that reads only when it runs out of records must read now, or they would wait for the other topics.
 func (d *Driver) TakeArrival() bool { return d.arrival.Load() && d.arrival.Swap(false) }
+
+// TopicWaits reports whether the application has no record of a topic, while others take turns under the budget.
+func (d *Driver) TopicWaits(topic string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.topicWaits(topic)
+}
+
+func (d *Driver) topicWaits(topic string) bool {
+	t := d.topics[topic]
+	return t != nil && d.holdsTopicsBack && d.TakesTurns() && t.unfinished.Load() == 0
+}

@@ -1,92 +1,31 @@
 package fetch
 
 import (
-	"math"
 	"slices"
-	"sync/atomic"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// This file applies the decisions of package memory to the reader and to the fetches.
+// This file lets the partitions take turns in being decoded, as package memory decides.
 
-// turns says who must be woken when memory is freed or the demand changes. Both happen for single records, without
-// Driver.mu. So a goroutine sets its field first, and then looks once more at what it would wait for.
-type turns struct {
-	demand      atomic.Uint32 // a memory.Demand
-	readerWaits atomic.Uint32 // the memory.Pressure under which the reader has left a chunk undecoded
-	rationed    atomic.Bool   // the last plan had a machine.Rationed
-	lacksRoom   atomic.Bool   // it has left no room for a turn
-}
-
-func (d *Driver) demand() memory.Demand { return memory.Demand(d.turns.demand.Load()) }
-
-// SetDemand says whether the application needs more records. It has no effect without a budget.
-func (d *Driver) SetDemand(to memory.Demand) {
-	if d.resident.budget == 0 || d.demand() == to {
-		return
-	}
-	d.turns.demand.Store(uint32(to))
-	if to == memory.Saturated {
-		return
-	}
-	if d.turns.readerWaits.Swap(0) > 0 || d.turns.rationed.Load() {
-		signal(d.ready) // if the reader finds nothing, it ends the rationing
-	}
-}
-
-// wakeForRoom is called when memory was freed.
-func (d *Driver) wakeForRoom() {
-	if under := d.turns.readerWaits.Load(); under > 0 && d.pressure() < memory.Pressure(under) {
-		d.turns.readerWaits.Store(0)
-		signal(d.ready)
-	}
-	if d.turns.lacksRoom.Load() && d.room() >= d.turnBytes() {
-		signal(d.wake)
-	}
-}
-
-// wakeForPartition is called when a partition needs more records than before. If it has none left, its lag may be small.
-func (d *Driver) wakeForPartition(left memory.Stock) {
-	if d.turns.readerWaits.Load() > 0 {
-		signal(d.ready)
-	}
-	if left.Unfinished == 0 && d.turns.rationed.Load() {
-		signal(d.changed)
-	}
-}
-
-// pressure returns how much the reader has to save now.
-func (d *Driver) pressure() memory.Pressure {
-	if d.demand() != memory.Saturated {
-		return memory.None
-	}
-	return d.use().Pressure()
-}
-
-// isSmall is machine.Rationed.IsSmall. A topic that has brought no batch yet counts as having small records. d.mu is
-// held.
-func (d *Driver) isSmall(tp machine.TopicPartition, unread int64) bool {
-	c := d.cells[tp]
-	return d.use().IsSmall(unread+c.unfinished.Load(), c.topicStock.recordBytes.Load(), len(d.cells))
-}
-
-// mayDecode reports whether the reader may go on with an item. d.mu is held.
-func (d *Driver) mayDecode(it *item, inBatch bool, under memory.Pressure, topics memory.Topics) bool {
-	c, stock := it.cell, it.cell.stock()
-	if it.Chunk == nil || c.stale(it.Generation) || stock.MayDecode(under, inBatch) {
+// mayDecode reports whether the reader may continue with an item. Driver.mu is held.
+func (r *Reader) mayDecode(it *item, under memory.Pressure, topics memory.Topics) bool {
+	c := it.cell
+	if it.Chunk == nil || c.stale(it.Generation) {
 		return true
 	}
-	if topics.Several() && topics.Serves(c.topicStock.decoded(topics)) {
-		return true
+	p := c.snapshot(topics, 0)
+	p.Topic.Ready, p.Topic.Held = c.topicStock.runnable.Load(), c.topicStock.unfinished.Load() // without the chunks
+	if p.RunsOut() {                                                                           // only then does the lag matter, and the reader may ask for thousands of partitions
+		p.Unread = r.d.machine.Of(c.TopicPartition).End - c.offset.Load()
 	}
-	return stock.RunsOut() && d.isSmall(c.TopicPartition, d.machine.Of(c.TopicPartition).End-c.offset.Load())
+	return topics.MayDecode(under, p, it.reading != nil && it.reading.open)
 }
 
-// firstReadable is queue.firstDue without the partitions that must wait. d.mu is held.
-func (d *Driver) firstReadable() *item {
+// firstReadable is queue.firstDue without the partitions that must wait. Driver.mu is held.
+func (r *Reader) firstReadable() *item {
+	d := r.d
 	it, under := d.queue.firstDue(), d.pressure()
 	if it == nil && d.rationIsOver() {
 		signal(d.changed)
@@ -95,12 +34,11 @@ func (d *Driver) firstReadable() *item {
 		return it
 	}
 
-	d.turns.readerWaits.Store(uint32(under))
+	d.readerWaits.Store(uint32(under))
 	under = min(under, d.pressure())
 	topics := d.topicState()
 	for ; it != nil; it = it.next {
-		inBatch := it.reading != nil && it.reading.open
-		if it == it.cell.items[0] && it.due() && d.mayDecode(it, inBatch, under, topics) {
+		if it == it.cell.items[0] && it.due() && r.mayDecode(it, under, topics) {
 			break
 		}
 	}
@@ -114,7 +52,7 @@ func (r *Reader) mustWait(under memory.Pressure) bool {
 	}
 	r.d.mu.Lock()
 	defer r.d.mu.Unlock()
-	return !r.d.mayDecode(r.cur.item, r.cur.open, under, r.d.topicState())
+	return !r.mayDecode(r.cur.item, under, r.d.topicState())
 }
 
 // yields puts the current chunk back if it must wait, and reports whether it did.
@@ -129,10 +67,10 @@ func (r *Reader) yields() bool {
 
 // turnIsOver reports whether another partition goes before the next batch of the current chunk.
 func (r *Reader) turnIsOver() bool {
-	if r.d.demand() == memory.Unlimited || len(r.cur.cursor.rest) == 0 {
+	if memory.Demand(r.d.demand.Load()) == memory.Unlimited || len(r.cur.cursor.rest) == 0 {
 		return false
 	}
-	return r.cur.waited || r.mustWait(r.d.use().Pressure())
+	return r.cur.waited || r.mustWait(r.d.state().Pressure())
 }
 
 // endTurn puts the current partition behind all others.
@@ -147,80 +85,5 @@ func (r *Reader) endTurn() {
 	for _, it := range slices.Clone(c.items) {
 		r.d.queue.remove(it)
 		r.d.queue.pushBack(it)
-	}
-}
-
-// turnBytes returns the least room that is worth a fetch of backlogs. A broker would hold a fetch below fetch.min.bytes.
-func (d *Driver) turnBytes() int64 {
-	most := d.opts.Machine.MaxBytes
-	return int64(max(most/4, min(d.opts.MinBytes, most), 1))
-}
-
-// room returns how many bytes of backlogs may be fetched while the application has work.
-func (d *Driver) room() int64 {
-	if d.prefetch.bytes.Load() >= d.prefetch.limit && d.budgetLimitsPrefetch() {
-		return 0
-	}
-	return d.use().Room(d.turnBytes())
-}
-
-// budgetLimitsPrefetch reports whether the budget, and not fetch.max.bytes, says how far the consumer fetches ahead.
-func (d *Driver) budgetLimitsPrefetch() bool { return d.prefetch.limit/2 >= d.resident.budget/4 }
-
-// hasWork reports whether a pump can go on without another fetch. d.mu is held.
-func (d *Driver) hasWork() bool {
-	demand := d.demand()
-	return demand == memory.Saturated || (demand == memory.Hungry && d.queue.firstDue() != nil)
-}
-
-// TakesTurns reports whether backlogs wait at the brokers until the application has made room for them.
-func (d *Driver) TakesTurns() bool { return d.turns.rationed.Load() }
-
-// ration tells the machine how much its next plan may fetch. d.mu is held.
-func (d *Driver) ration() {
-	var room int64
-	takesTurns := false
-	if d.resident.budget > 0 {
-		room = d.room()
-		scarce := room < 2*int64(d.opts.Machine.MaxBytes) // that much can be in flight
-		takesTurns = scarce && d.hasWork()
-	}
-	wasRationed := d.turns.rationed.Load() || d.small.only
-	first := takesTurns && d.firstFetchIsDue()
-	d.small.only = first || d.fetchesWouldWait(takesTurns)
-	if !takesTurns && !d.small.only && !wasRationed {
-		return
-	}
-
-	d.turns.rationed.Store(takesTurns)
-	d.turns.lacksRoom.Store(takesTurns && room < d.turnBytes())
-	var ration machine.Rationed
-	if takesTurns {
-		ration = machine.Rationed{Room: int(min(room, math.MaxInt32)), Turn: int(d.turnBytes()), IsSmall: d.isSmall}
-	}
-	switch {
-	case d.small.only:
-		ration = d.onlySmall(d.watchTopics(), first)
-	case takesTurns && len(d.topics) > 1:
-		ration.IsSmall = d.smallOrServed(d.watchTopics())
-	default:
-		d.unwatchTopics()
-	}
-	d.step(ration)
-	if d.rationIsOver() {
-		signal(d.wake)
-	}
-}
-
-// rationIsOver reports whether the application has run out of work since the last plan. d.mu is held.
-func (d *Driver) rationIsOver() bool { return d.turns.rationed.Load() && !d.hasWork() }
-
-// awaitRoom makes sure that there is another plan once the fetches of the last one leave room for a turn.
-func (d *Driver) awaitRoom() {
-	if d.turns.rationed.Load() {
-		if d.room() < d.turnBytes() {
-			d.turns.lacksRoom.Store(true)
-		}
-		d.wakeForRoom()
 	}
 }

@@ -1,4 +1,4 @@
-// Package memory decides when a consumer takes no more of a backlog. It has no goroutine, lock or clock.
+// Package memory decides what a consumer may fetch and decode; see Decide. It has no goroutine, lock or clock.
 //
 // client.MemoryBudget itself only delays fetches, and counts only responses, keys and values. But a response can grow tenfold when
 // it is decompressed, and headers and bookkeeping come on top. So the consumers of a client also count all that is
@@ -78,12 +78,6 @@ func (u Use) Room(turn int64) int64 {
 		return max(room, turn)
 	}
 	return room
-}
-
-// DecompressAhead returns how many bytes of batches a consumer may hold that were decompressed ahead of its reader, and how
-// many it may add now. They only save time, so they leave the last eighth of the budget to small lags.
-func (u Use) DecompressAhead() (most, free int64) {
-	return u.sixteenths(1), u.sixteenths(14) - u.Client
 }
 
 // reserve returns the bytes that are left for small lags.

@@ -14,18 +14,6 @@ func (s Stock) RunsOut() bool { return s.Runnable < fewRecords }
 
 func (s Stock) low() bool { return s.Unfinished < fewRecords }
 
-// MayDecode reports whether the partition gets more records without waiting for its turn. inBatch says that their batch
-// is decompressed already, so that only reading on will free it.
-func (s Stock) MayDecode(p Pressure, inBatch bool) bool {
-	switch p {
-	case Short:
-		return inBatch && s.low()
-	case Tight:
-		return s.RunsOut()
-	}
-	return true
-}
-
 // NeedsMore reports whether the partition may get records now that it could not get with its earlier stock.
 func (s Stock) NeedsMore(before Stock) bool {
 	ranOut := s.RunsOut() && !before.RunsOut()

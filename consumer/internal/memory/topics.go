@@ -25,8 +25,9 @@ func Cost(records, recordBytes int64) int64 { return records * (recordBytes + sl
 
 // Topics is the state in which the rule is applied.
 type Topics struct {
-	Use         // its Budget is zero if there is none
-	Ahead int64 // how many bytes the consumer fetches ahead
+	Use              // its Budget is zero if there is none
+	Ahead      int64 // how many bytes the consumer fetches ahead
+	Partitions int
 
 	count, holders, holdersThatKeptUp int
 }
@@ -59,8 +60,7 @@ func (s *Topics) Add(t Topic) {
 	}
 }
 
-// Several reports whether the consumer reads more than one topic.
-func (s Topics) Several() bool { return s.count > 1 }
+func (s Topics) several() bool { return s.count > 1 }
 
 // rivals returns how many other topics of its kind are holders.
 func (s Topics) rivals(t Topic) int {
