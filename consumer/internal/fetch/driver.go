@@ -39,6 +39,7 @@ type Options struct {
 type Driver struct {
 	account
 	reservations
+	reports
 
 	opts     Options
 	cl       *client.Client
@@ -75,14 +76,20 @@ type Driver struct {
 	holdsTopicsBack bool             // see watchTopics
 	evicted         map[*Cell]bool   // partitions evicted at their end offset; see resumeEvicted
 	arrival         atomic.Bool      // see TakeArrival
-
-	reports       []*Failed   // for the reader; at most maxReports
-	reported      atomic.Bool // reports or final is not empty
-	final         error       // the error that ends all reading, until Recover
-	finalReturned bool        // the reader has returned final
 }
 
-// maxReports limits Driver.reports, in case the application does not read.
+// reports are the errors that reach the reader beside its queue. They are not about fetching, so they have their own mutex.
+type reports struct {
+	reader   chan struct{} // wakes the reader
+	reported atomic.Bool   // list or final is not empty, so that the reader need not lock to find out
+
+	mu            sync.Mutex
+	list          []*Failed // at most maxReports
+	final         error     // the error that ends all reading, until Recover
+	finalReturned bool      // the reader has returned final
+}
+
+// maxReports limits reports.list, in case the application does not read.
 const maxReports = 64
 
 // New starts a driver: one goroutine, which Close ends.
@@ -91,16 +98,18 @@ func New(o Options) *Driver {
 	d := &Driver{
 		opts: o, cl: o.Client, ctx: ctx, cancel: cancel,
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{}, evicted: map[*Cell]bool{},
-		topics: topicStocks{}, onBatch: o.Client.Config().OnBatch,
+		topics: topicStocks{}, onBatch: o.Client.Config().OnBatch, contacted: map[int32]bool{}, slow: map[int32]slowResponse{},
 	}
 	d.open(&o)
+	d.reader = d.ready
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
+	cache := ahead.Config{Open: o.Processor.Opener(), Options: o.readOptions(), Go: d.group.Go}
 	if d.Budget() > 0 {
 		d.maxGrown = int(min(int64(d.maxGrown), d.Budget()/grownShare))
+		// These batches do not count as fetched ahead, or they would park the fetch that has to arrive before they run out.
+		cache.Charge = func(bytes int64) { d.add(inBudget|inResident, bytes) }
 	}
-	d.contacted = map[int32]bool{}
-	d.slow = map[int32]slowResponse{}
-	d.cache = d.newCache()
+	d.cache = ahead.New(cache)
 	d.class, d.free = seam.Lane(d.cl, seam.Fetch)
 	d.group.Go(d.run) // ends with d.ctx
 	d.stop = seam.OnTopology(d.cl, func(t *client.Topology) { d.Step(machine.TopologyChanged{View: view{t}}) })
@@ -137,7 +146,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		if d.cells[ev.TopicPartition] == nil {
 			c := newCell(ev.TopicPartition)
 			c.Meter = seam.MeterOf(d.cl).Topic(c.Topic, d.opts.Group)
-			d.joinTopic(c)
+			d.severalTopics.Store(d.topics.join(c))
 			d.setEnd(c)
 			c.setPaused(ev.Paused)
 			d.cells[ev.TopicPartition] = c
@@ -191,7 +200,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			d.gone[gone.TopicPartition] = true
 			ready = true
 		}
-		d.leaveTopic(d.cells[gone.TopicPartition])
+		d.severalTopics.Store(d.topics.leave(d.cells[gone.TopicPartition]))
 		delete(d.cells, gone.TopicPartition)
 	}
 	return d.queueEffects(&eff) || d.mayUnpark() || d.rationIsOver(), ready
@@ -303,35 +312,33 @@ func (d *Driver) Close(ctx context.Context) error {
 }
 
 // Report passes an error to the reader, which can continue after it. tp is zero if it is about the whole consumer.
-func (d *Driver) Report(tp machine.TopicPartition, err error) {
-	d.mu.Lock()
-	if len(d.reports) < maxReports {
-		d.reports = append(d.reports, &Failed{TopicPartition: tp, Failure: machine.Failure{Broker: -1, Err: err}})
+func (r *reports) Report(tp machine.TopicPartition, err error) {
+	r.mu.Lock()
+	if len(r.list) < maxReports {
+		r.list = append(r.list, &Failed{TopicPartition: tp, Failure: machine.Failure{Broker: -1, Err: err}})
 	}
-	d.reported.Store(true)
-	d.mu.Unlock()
-	signal(d.ready)
+	r.reported.Store(true)
+	r.mu.Unlock()
+	signal(r.reader)
 }
 
 // Fail makes every later read return the error, until Recover.
-func (d *Driver) Fail(err error) {
-	d.mu.Lock()
-	d.final = cmp.Or(d.final, err)
-	d.reported.Store(true)
-	d.mu.Unlock()
-	signal(d.ready)
+func (r *reports) Fail(err error) {
+	r.mu.Lock()
+	r.final = cmp.Or(r.final, err)
+	r.reported.Store(true)
+	r.mu.Unlock()
+	signal(r.reader)
 }
 
 // Notify queues a notice for Options.Notice, in order with those of the machine.
 func (d *Driver) Notify(n machine.Notice) {
 	d.mu.Lock()
-	if d.closed {
-		d.mu.Unlock()
-		return
+	defer d.mu.Unlock()
+	if !d.closed {
+		d.todo.Notices = append(d.todo.Notices, n)
+		signal(d.changed)
 	}
-	d.todo.Notices = append(d.todo.Notices, n)
-	d.mu.Unlock()
-	signal(d.changed)
 }
 
 // Note is Notify for an event that concerns no broker and no position. It does not block.
@@ -341,27 +348,27 @@ func (d *Driver) Note(kind machine.NoticeKind, tp machine.TopicPartition, reason
 }
 
 // report pops the next error that Report has queued. That of Fail comes last.
-func (d *Driver) report() (f *Failed, final error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.reports) > 0 {
-		f, d.reports = d.reports[0], d.reports[1:]
-		d.reported.Store(len(d.reports) > 0 || d.final != nil)
+func (r *reports) report() (f *Failed, final error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.list) > 0 {
+		f, r.list = r.list[0], r.list[1:]
+		r.reported.Store(len(r.list) > 0 || r.final != nil)
 		return f, nil
 	}
-	d.finalReturned = d.final != nil
-	return nil, d.final
+	r.finalReturned = r.final != nil
+	return nil, r.final
 }
 
 // Recover clears the final error if the reader has returned it, and reports whether it did.
-func (d *Driver) Recover() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.finalReturned {
+func (r *reports) Recover() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.finalReturned {
 		return false
 	}
-	d.final, d.finalReturned = nil, false
-	d.reported.Store(len(d.reports) > 0)
+	r.final, r.finalReturned = nil, false
+	r.reported.Store(len(r.list) > 0)
 	return true
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -70,7 +71,7 @@ func (d *Driver) carryOut(e *machine.Effects, small bool) {
 // fetch sends a fetch. Unless it is small, it first reserves memory for the response.
 func (d *Driver) fetch(f *machine.Fetch, small bool) {
 	if f.Final {
-		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
+		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.opts.appendFetch(f), Done: func(seam.Reply) {}})
 		return
 	}
 	d.add(inResident, int64(f.Backlog)) // until the response takes its place
@@ -89,7 +90,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	var buffer []byte // of the response, if it comes from the pool
 	sent := time.Now()
 	call := &seam.Call{
-		Key: wire.KeyFetch, Append: d.appendFetch(f), Timeout: d.cl.Config().RequestTimeout + f.MaxWait,
+		Key: wire.KeyFetch, Append: d.opts.appendFetch(f), Timeout: d.cl.Config().RequestTimeout + f.MaxWait,
 		Done:     func(r seam.Reply) { d.onFetchResponse(f, reserve, r, buffer) },
 		Arriving: func(missing int, w seam.Window) bool { return d.arriving(f, sent, missing, w) },
 		// MaxBytes counts only records. Each partition adds some dozen bytes of other fields.
@@ -153,7 +154,7 @@ func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
 
 // lookUp sends a ListOffsets or OffsetForLeaderEpoch request.
 func (d *Driver) lookUp(l *machine.Lookup) {
-	call := &seam.Call{Key: wire.KeyListOffsets, Append: d.appendOffsets(l)}
+	call := &seam.Call{Key: wire.KeyListOffsets, Append: offsets.ListRequest(d.opts.ReadCommitted, placesOf(l)...).AppendTo}
 	decode := func(r seam.Reply) machine.Event { return decodeOffsets(l, r) }
 	if l.Epochs {
 		call.Key, call.Append = wire.KeyOffsetForLeaderEpoch, appendEpochs(l)

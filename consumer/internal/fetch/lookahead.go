@@ -30,15 +30,6 @@ type scout struct {
 	next   []byte // a batch for which there was no room yet; cursor.opened belongs to it
 }
 
-func (d *Driver) newCache() *ahead.Cache {
-	cfg := ahead.Config{Open: d.opts.Processor.Opener(), Options: d.opts.readOptions(), Go: d.group.Go}
-	if d.Budget() > 0 {
-		// They do not count as fetched ahead, or they would park the fetch that has to arrive before they run out.
-		cfg.Charge = func(bytes int64) { d.add(inBudget|inResident, bytes) }
-	}
-	return ahead.New(cfg)
-}
-
 // open opens the batch that the current chunk's cursor has just returned.
 func (r *Reader) open(it *record.Iterator, batch []byte) error {
 	rd := r.cur

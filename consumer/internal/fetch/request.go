@@ -17,7 +17,7 @@ var fetchRequests = sync.Pool{New: func() any { return new(message.FetchRequest)
 
 // appendFetch writes a fetch request. Versions before 12 know no LastFetchedEpoch and versions before 7 no
 // sessions; then every request is a full one.
-func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, error) {
+func (o *Options) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, error) {
 	return func(dst []byte, version int16) ([]byte, error) {
 		req := fetchRequests.Get().(*message.FetchRequest)
 		defer fetchRequests.Put(req)
@@ -26,13 +26,13 @@ func (d *Driver) appendFetch(f *machine.Fetch) func([]byte, int16) ([]byte, erro
 		req.Topics = topics
 
 		req.MaxWaitMs = int32(f.MaxWait.Milliseconds())
-		req.MinBytes = d.opts.MinBytes
+		req.MinBytes = o.MinBytes
 		req.MaxBytes = f.MaxBytes
 		req.SessionId, req.SessionEpoch = f.SessionID, f.Epoch
 		if !f.NoRack {
-			req.RackId = d.opts.Rack
+			req.RackId = o.Rack
 		}
-		if d.opts.ReadCommitted {
+		if o.ReadCommitted {
 			req.IsolationLevel = 1
 		}
 		for i := range f.Parts {
@@ -76,11 +76,6 @@ func forget(req *message.FetchRequest, g machine.Forgotten) {
 	}
 	t := &req.ForgottenTopicsData[n-1]
 	t.Partitions = append(t.Partitions, g.Partition)
-}
-
-// appendOffsets writes a ListOffsets request.
-func (d *Driver) appendOffsets(l *machine.Lookup) func([]byte, int16) ([]byte, error) {
-	return offsets.ListRequest(d.opts.ReadCommitted, placesOf(l)...).AppendTo
 }
 
 func placesOf(l *machine.Lookup) []offsets.Place {

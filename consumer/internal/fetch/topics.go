@@ -79,23 +79,23 @@ func (all topicStocks) served(s memory.Topics) (n int) {
 	return n
 }
 
-// joinTopic makes a new cell count for its topic. d.mu is held.
-func (d *Driver) joinTopic(c *Cell) {
-	if d.topics[c.Topic] == nil {
-		d.topics[c.Topic] = &topicStock{cells: map[*Cell]bool{}}
+// join makes a new cell count for its topic. It reports whether there are several topics now.
+func (all topicStocks) join(c *Cell) (several bool) {
+	if all[c.Topic] == nil {
+		all[c.Topic] = &topicStock{cells: map[*Cell]bool{}}
 	}
-	c.topicStock = d.topics[c.Topic]
+	c.topicStock = all[c.Topic]
 	c.topicStock.cells[c] = true
-	d.severalTopics.Store(len(d.topics) > 1)
+	return len(all) > 1
 }
 
-// leaveTopic undoes joinTopic. d.mu is held.
-func (d *Driver) leaveTopic(c *Cell) {
+// leave undoes join.
+func (all topicStocks) leave(c *Cell) (several bool) {
 	delete(c.topicStock.cells, c)
 	if len(c.topicStock.cells) == 0 {
-		delete(d.topics, c.Topic)
+		delete(all, c.Topic)
 	}
-	d.severalTopics.Store(len(d.topics) > 1)
+	return len(all) > 1
 }
 
 // addFetched counts the bytes of a chunk; a negative value releases them. Driver.mu is held.
