@@ -1,8 +1,8 @@
 package fetch
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -77,20 +77,6 @@ type Driver struct {
 	evicted         map[*Cell]bool   // partitions evicted at their end offset; see resumeEvicted
 	arrival         atomic.Bool      // see TakeArrival
 }
-
-// reports are the errors that reach the reader beside its queue. They are not about fetching, so they have their own mutex.
-type reports struct {
-	reader   chan struct{} // wakes the reader
-	reported atomic.Bool   // list or final is not empty, so that the reader need not lock to find out
-
-	mu            sync.Mutex
-	list          []*Failed // at most maxReports
-	final         error     // the error that ends all reading, until Recover
-	finalReturned bool      // the reader has returned final
-}
-
-// maxReports limits reports.list, in case the application does not read.
-const maxReports = 64
 
 // New starts a driver: one goroutine, which Close ends.
 func New(o Options) *Driver {
@@ -243,6 +229,13 @@ func (d *Driver) drop(it *item) {
 	}
 }
 
+// dropAhead frees what was decompressed ahead of a chunk. Call it before the chunk leaves its response. d.mu is held.
+func (d *Driver) dropAhead(it *item) {
+	if it.scout != nil && d.cache.Drop(it.scout.source) {
+		responseOf(it.Chunk).kept.Store(true)
+	}
+}
+
 // deliver queues a delivery for the reader. A new position with nothing queued before it is applied at once, so that
 // Position reports it even if the application does not read.
 func (d *Driver) deliver(del machine.Delivery) (ready bool) {
@@ -270,6 +263,60 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 	c.pending++
 	d.queue.pushBack(&item{cell: c, Delivery: del})
 	return true
+}
+
+// noteArrival is called before a chunk is queued. d.mu is held.
+func (d *Driver) noteArrival(t *topicStock) {
+	if len(d.topics) == 1 {
+		return
+	}
+	t.arrived = time.Now()
+	if t.runnable.Load()+t.readable.Load() == 0 {
+		d.arrival.Store(true)
+	}
+}
+
+// TakeArrival reports whether records have arrived, since the last call, for one of several topics that had none ready.
+// A pump that reads only when it runs out of records must read now, or they would wait for the other topics.
+func (d *Driver) TakeArrival() bool { return d.arrival.Load() && d.arrival.Swap(false) }
+
+// RepeatHalt queues the error of a halted partition again, because the application has not got it. Nothing else would
+// tell the next call that reads. It ignores other errors, and a partition that has continued since.
+func (d *Driver) RepeatHalt(f *Failed) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := d.cells[f.TopicPartition]
+	stillHalted := f.Halted && c != nil && errors.Is(c.err, f.Err)
+	if !stillHalted || d.closed {
+		return
+	}
+	c.pending++
+	d.queue.pushBack(&item{cell: c, Delivery: machine.Delivery{TopicPartition: f.TopicPartition,
+		Generation: uint32(c.state.Load() >> 1), Failure: &f.Failure}})
+	signal(d.ready)
+}
+
+// setEnd copies a partition's end offset into its cell, which may be nil. d.mu is held.
+func (d *Driver) setEnd(c *Cell) {
+	switch {
+	case c == nil:
+	case d.ends == nil:
+		c.end.Store(nil)
+	default:
+		c.end.Store(new(d.ends[c.TopicPartition]))
+	}
+}
+
+// markReplacedEnds notes which topics were replaced since the loop began. d.mu is held.
+func (d *Driver) markReplacedEnds() (marked bool) {
+	for tp, e := range d.ends {
+		if !e.replaced && e.OfOtherTopic(d.cl.Topology().Topic(tp.Topic)) {
+			e.replaced, marked = true, true
+			d.ends[tp] = e
+			d.setEnd(d.cells[tp])
+		}
+	}
+	return marked
 }
 
 // Close stops the driver. It closes the fetch sessions without waiting, and drops responses that arrive later. It
@@ -311,26 +358,6 @@ func (d *Driver) Close(ctx context.Context) error {
 	}
 }
 
-// Report passes an error to the reader, which can continue after it. tp is zero if it is about the whole consumer.
-func (r *reports) Report(tp machine.TopicPartition, err error) {
-	r.mu.Lock()
-	if len(r.list) < maxReports {
-		r.list = append(r.list, &Failed{TopicPartition: tp, Failure: machine.Failure{Broker: -1, Err: err}})
-	}
-	r.reported.Store(true)
-	r.mu.Unlock()
-	signal(r.reader)
-}
-
-// Fail makes every later read return the error, until Recover.
-func (r *reports) Fail(err error) {
-	r.mu.Lock()
-	r.final = cmp.Or(r.final, err)
-	r.reported.Store(true)
-	r.mu.Unlock()
-	signal(r.reader)
-}
-
 // Notify queues a notice for Options.Notice, in order with those of the machine.
 func (d *Driver) Notify(n machine.Notice) {
 	d.mu.Lock()
@@ -347,30 +374,8 @@ func (d *Driver) Note(kind machine.NoticeKind, tp machine.TopicPartition, reason
 		Reason: reason, Err: err})
 }
 
-// report pops the next error that Report has queued. That of Fail comes last.
-func (r *reports) report() (f *Failed, final error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.list) > 0 {
-		f, r.list = r.list[0], r.list[1:]
-		r.reported.Store(len(r.list) > 0 || r.final != nil)
-		return f, nil
-	}
-	r.finalReturned = r.final != nil
-	return nil, r.final
-}
-
-// Recover clears the final error if the reader has returned it, and reports whether it did.
-func (r *reports) Recover() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.finalReturned {
-		return false
-	}
-	r.final, r.finalReturned = nil, false
-	r.reported.Store(len(r.list) > 0)
-	return true
-}
+// WakeReader wakes a waiting Next, so that it checks again whether the end offsets are reached.
+func (d *Driver) WakeReader() { signal(d.ready) }
 
 // Cell returns the shared state of a partition, or nil if it is not being read. A Cell stays usable after its partition
 // is removed.

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // view adapts the client's metadata to machine.View.
@@ -85,6 +86,17 @@ func (d *Driver) fetch(f *machine.Fetch, small bool) {
 	}
 }
 
+// reserve sends a fetch once the budget has room for it. The driver's goroutine must not block, so another one waits.
+// There is at most one for each broker, since each has one fetch in flight, and one that stands in.
+func (d *Driver) reserve(f *machine.Fetch) {
+	r := &reservation{d: d, f: f, bytes: int64(f.MaxBytes), fetches: d.budget.Fetches(), moved: time.Now()}
+	d.mu.Lock()
+	d.reserving = append(d.reserving, r)
+	d.evict(false)
+	d.mu.Unlock()
+	d.group.Go(r.run) // ends when there is memory, or with d.ctx
+}
+
 // issue sends a fetch, for which so many bytes of the budget are reserved.
 func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	var buffer []byte // of the response, if it comes from the pool
@@ -111,47 +123,6 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	seam.Issue(d.cl, f.Broker, d.class, call)
 }
 
-// onFetchResponse handles the response or error of a fetch. It runs in the connection's goroutine.
-func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, buffer []byte) {
-	owner := d.newResponse(reserve, int64(len(r.Body)))
-	defer owner.refer(-byReader)
-	d.add(inResident, -int64(f.Backlog))
-	if r.Err == nil {
-		owner.buffer = buffer
-	}
-	d.measure(f.Broker, r)
-	if r.Err != nil {
-		d.Step(machine.FetchFailed{Broker: f.Broker, Err: r.Err})
-		return
-	}
-	m := seam.MeterOf(d.cl)
-	m.FetchLatency.Add(r.Latency)
-	m.FetchedBytes.Add(int64(len(r.Body)))
-	scratch := fetchScratches.Get().(*fetchScratch)
-	defer scratch.recycle()
-	ev, nodes, err := d.decodeFetch(f, r, owner, scratch)
-	if err != nil {
-		d.Step(machine.FetchFailed{Broker: f.Broker, Err: err})
-		return
-	}
-	d.learn(ev.Parts, nodes)
-	d.Step(ev)
-}
-
-// learn passes the new leaders in a fetch response, with their addresses, to the client (KIP-951).
-func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
-	if len(nodes) == 0 {
-		return
-	}
-	var hints []seam.LeaderHint
-	for _, p := range parts {
-		if p.Leader.Broker >= 0 {
-			hints = append(hints, seam.LeaderHint{TopicID: p.TopicID, Partition: p.Partition, Leader: p.Leader.Broker, Epoch: p.Leader.Epoch})
-		}
-	}
-	seam.LearnLeaders(d.cl, hints, nodes)
-}
-
 // lookUp sends a ListOffsets or OffsetForLeaderEpoch request.
 func (d *Driver) lookUp(l *machine.Lookup) {
 	call := &seam.Call{Key: wire.KeyListOffsets, Append: offsets.ListRequest(d.opts.ReadCommitted, placesOf(l)...).AppendTo}
@@ -170,4 +141,31 @@ func (d *Driver) lookUp(l *machine.Lookup) {
 		call.Timeout = d.cl.Config().RequestTimeout + wait + time.Second
 	}
 	seam.Issue(d.cl, l.Broker, d.class, call)
+}
+
+// Connect opens the connections to the leaders of partitions that are about to be added. The handshakes then overlap
+// with the search for their start offsets. It does not block.
+func (d *Driver) Connect(parts []machine.TopicPartition) {
+	leaders := view{d.cl.Topology()}
+	var fresh []int32
+	d.mu.Lock()
+	for _, tp := range parts {
+		if id := leaders.Leader(tp).Broker; id >= 0 && !d.closed && !d.contacted[id] {
+			d.contacted[id] = true
+			fresh = append(fresh, id)
+		}
+	}
+	d.toConnect = append(d.toConnect, fresh...)
+	d.mu.Unlock()
+	if len(fresh) > 0 {
+		signal(d.wake)
+	}
+}
+
+// connect sends a broker the cheapest request. Later ones do not wait for its response, which measures the link.
+func (d *Driver) connect(broker int32) {
+	seam.Issue(d.cl, broker, d.class, &seam.Call{
+		Key: wire.KeyApiVersions, MaxVersion: 1, Append: message.NewApiVersionsRequest().AppendTo,
+		Done: func(r seam.Reply) { d.measure(broker, r) },
+	})
 }

@@ -82,29 +82,6 @@ func (r *Reader) SetEnd(ends map[machine.TopicPartition]End, tp machine.TopicPar
 	signal(d.ready)
 }
 
-// setEnd copies a partition's end offset into its cell, which may be nil. d.mu is held.
-func (d *Driver) setEnd(c *Cell) {
-	switch {
-	case c == nil:
-	case d.ends == nil:
-		c.end.Store(nil)
-	default:
-		c.end.Store(new(d.ends[c.TopicPartition]))
-	}
-}
-
-// markReplacedEnds notes which topics were replaced since the loop began. d.mu is held.
-func (d *Driver) markReplacedEnds() (marked bool) {
-	for tp, e := range d.ends {
-		if !e.replaced && e.OfOtherTopic(d.cl.Topology().Topic(tp.Topic)) {
-			e.replaced, marked = true, true
-			d.ends[tp] = e
-			d.setEnd(d.cells[tp])
-		}
-	}
-	return marked
-}
-
 // Until returns the offset at which the current loop stops in this partition.
 func (c *Cell) Until() int64 {
 	if e := c.end.Load(); e != nil {
@@ -187,43 +164,4 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 		}
 		return
 	}
-}
-
-// ReachedEnds reports whether the reader has reached all end offsets that were passed to Until. A halted partition
-// counts as finished, since its error was reported.
-func (d *Driver) ReachedEnds() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for tp, e := range d.ends {
-		c := d.cells[tp]
-		notStarted := c == nil && !d.gone[tp] && !e.replaced
-		stillReading := c != nil && c.err == nil && c.offset.Load() < c.Until()
-		if notStarted || stillReading {
-			return false
-		}
-	}
-	return true
-}
-
-// Halted returns the error that has halted a partition, or nil.
-func (d *Driver) Halted(tp machine.TopicPartition) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if c := d.cells[tp]; c != nil {
-		return c.err
-	}
-	return nil
-}
-
-// WakeReader wakes a waiting Next, so that it checks again whether the end offsets are reached.
-func (d *Driver) WakeReader() { signal(d.ready) }
-
-// allAtEnd reports whether all partitions have reached the current loop's end offsets. d.mu is held.
-func (d *Driver) allAtEnd() bool {
-	for _, c := range d.cells {
-		if !c.atEnd() {
-			return false
-		}
-	}
-	return d.ends != nil
 }

@@ -148,10 +148,3 @@ func (s *scout) advance(from int64) bool {
 	}
 	return s.next != nil
 }
-
-// dropAhead frees what was decompressed ahead of a chunk. Call it before the chunk leaves its response. d.mu is held.
-func (d *Driver) dropAhead(it *item) {
-	if it.scout != nil && d.cache.Drop(it.scout.source) {
-		responseOf(it.Chunk).kept.Store(true)
-	}
-}

@@ -1,9 +1,11 @@
 package fetch
 
 import (
+	"math"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
 // GatherFor returns how long changes of single partitions wait for more of them, before work that visits all of
@@ -97,5 +99,159 @@ func (d *Driver) await(timer *time.Timer, due, rested time.Time) bool {
 		if due.IsZero() || rested.Before(due) {
 			timer.Reset(rest)
 		}
+	}
+}
+
+// This file takes the snapshots for memory.Decide, and applies its decisions to the fetches. d.mu is held in all of it.
+
+// snapshot returns the present state, without FirstFetchDue.
+func (d *Driver) snapshot() memory.State {
+	s := d.state()
+	s.HasWork, s.Idle, s.StandsIn = d.hasWork(), d.applicationIdle(), d.haveStandIn()
+	return s
+}
+
+// hasWork reports whether a pump can continue without another fetch.
+func (d *Driver) hasWork() bool {
+	demand := memory.Demand(d.demand.Load())
+	return demand == memory.Saturated || (demand == memory.Hungry && d.queue.firstDue() != nil)
+}
+
+// applicationIdle reports whether the application has run out of records.
+func (d *Driver) applicationIdle() bool {
+	return !d.busy.Load() && d.queue.firstDue() == nil && !d.allAtEnd()
+}
+
+// allAtEnd reports whether all partitions have reached the current loop's end offsets. d.mu is held.
+func (d *Driver) allAtEnd() bool {
+	for _, c := range d.cells {
+		if !c.atEnd() {
+			return false
+		}
+	}
+	return d.ends != nil
+}
+
+// topicState returns the present state of all topics. It visits each of them.
+func (d *Driver) topicState() memory.Topics {
+	s := memory.Topics{Use: d.state().Use, Ahead: d.limits.Ahead, Partitions: len(d.cells)}
+	for _, t := range d.topics {
+		s.Add(t.all(s))
+	}
+	return s
+}
+
+// firstFetchIsDue returns memory.State.FirstFetchDue.
+func (d *Driver) firstFetchIsDue() bool {
+	s := d.topicState()
+	for _, t := range d.topics {
+		untouched := t.recordBytes.Load() == 0 && t.held() == 0
+		if untouched && s.Serves(t.all(s)) && t.hasBacklog(d.machine) {
+			return true
+		}
+	}
+	return false
+}
+
+// ration tells the machine how much its next plan may fetch.
+func (d *Driver) ration() {
+	s := d.snapshot()
+	next := memory.Decide(s)
+	if next.TakesTurns && s.Several && d.firstFetchIsDue() {
+		s.FirstFetchDue = true
+		next = memory.Decide(s)
+	}
+	isRationed, wasRationed := next.TakesTurns || next.OnlySmall, s.TookTurns || d.onlySmall
+	if isRationed || wasRationed {
+		d.applyRation(next)
+	}
+}
+
+func (d *Driver) applyRation(next memory.Decision) {
+	d.onlySmall = next.OnlySmall
+	d.takesTurns.Store(next.TakesTurns)
+	d.lacksRoom.Store(next.TakesTurns && next.Room < next.Turn)
+	topics := d.watchTopics(next.OnlySmall || (next.TakesTurns && len(d.topics) > 1))
+	mayFetch := func(tp machine.TopicPartition, unread int64) bool {
+		return topics.MayFetch(next, d.cells[tp].snapshot(topics, unread))
+	}
+
+	var ration machine.Rationed
+	if next.OnlySmall {
+		d.endStarving(d.topics, topics)
+		ration = machine.Rationed{Turn: math.MaxInt32, IsSmall: mayFetch, Strict: true}
+	} else if next.TakesTurns {
+		ration = machine.Rationed{Room: int(min(next.Room, math.MaxInt32)), Turn: int(next.Turn), IsSmall: mayFetch}
+	}
+	d.step(ration)
+	if d.rationIsOver() {
+		signal(d.wake)
+	}
+}
+
+// recheckEvery is the longest time between two plans while a topic is held back. Nothing announces that other topics or
+// other consumers hold less memory.
+const recheckEvery = 250 * time.Millisecond
+
+// watchTopics returns topicState for a plan. If that holds topics back, it notes which have kept up, and at how many
+// bytes each runs out and has to wake the planner.
+func (d *Driver) watchTopics(holdsBack bool) memory.Topics {
+	d.holdsTopicsBack = holdsBack
+	for _, t := range d.topics {
+		t.keptUp = holdsBack && t.hasKeptUp(d.machine)
+	}
+	s := d.topicState()
+	for _, t := range d.topics {
+		var low int64
+		if holdsBack {
+			low = s.Low(t.all(s))
+		}
+		t.low.Store(low)
+	}
+	return s
+}
+
+// rationIsOver reports whether the application has run out of work since the last plan.
+func (d *Driver) rationIsOver() bool { return d.TakesTurns() && !d.hasWork() }
+
+// mayUnpark reports whether another plan would send a parked fetch.
+func (d *Driver) mayUnpark() bool {
+	return len(d.parked) > 0 && memory.Decide(d.snapshot()).Planned != memory.Park
+}
+
+// admit returns the fetches that may be sent now, and parks the others.
+func (d *Driver) admit(planned []*machine.Fetch) (out []*machine.Fetch) {
+	d.parked = append(d.parked, planned...)
+	if len(d.parked) == 0 {
+		return nil
+	}
+	if !d.onlySmall { // small fetches never wait
+		switch memory.Decide(d.snapshot()).Planned {
+		case memory.Park:
+			return nil
+		case memory.Replan:
+			signal(d.wake)
+			return nil
+		}
+	}
+
+	out, d.parked = d.parked, nil
+	if d.atLimit() && d.ends != nil {
+		d.evictCells((*Cell).atEnd, true) // or they would all fill up while the loop waits for one
+	}
+	if d.atLimit() { // the application is idle, and needs only enough to continue
+		shrink(int64(d.Share()), out...)
+	}
+	if d.onlySmall {
+		shrink(d.topicState().SmallFetch(d.brokers), out...)
+	}
+	return out
+}
+
+// shrink limits fetches that are not sent yet to so many bytes each.
+func shrink(bytes int64, fetches ...*machine.Fetch) {
+	for _, f := range fetches {
+		f.MaxBytes = int32(min(int64(f.MaxBytes), bytes))
+		f.Backlog = min(f.Backlog, f.MaxBytes)
 	}
 }

@@ -145,22 +145,6 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 // PutBack keeps a failure for the next call of Next. f may be nil.
 func (r *Reader) PutBack(f *Failed) { r.failed = cmp.Or(f, r.failed) }
 
-// RepeatHalt queues the error of a halted partition again, because the application has not got it. Nothing else would
-// tell the next call that reads. It ignores other errors, and a partition that has continued since.
-func (d *Driver) RepeatHalt(f *Failed) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.cells[f.TopicPartition]
-	stillHalted := f.Halted && c != nil && errors.Is(c.err, f.Err)
-	if !stillHalted || d.closed {
-		return
-	}
-	c.pending++
-	d.queue.pushBack(&item{cell: c, Delivery: machine.Delivery{TopicPartition: f.TopicPartition,
-		Generation: uint32(c.state.Load() >> 1), Failure: &f.Failure}})
-	signal(d.ready)
-}
-
 // end finishes a fully read chunk. The position moves past trailing markers and aborted records.
 func (r *Reader) end() {
 	rd := r.cur

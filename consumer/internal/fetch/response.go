@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -13,6 +14,86 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
+
+// onFetchResponse handles the response or error of a fetch. It runs in the connection's goroutine.
+func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, buffer []byte) {
+	owner := d.newResponse(reserve, int64(len(r.Body)))
+	defer owner.refer(-byReader)
+	d.add(inResident, -int64(f.Backlog))
+	if r.Err == nil {
+		owner.buffer = buffer
+	}
+	d.measure(f.Broker, r)
+	if r.Err != nil {
+		d.Step(machine.FetchFailed{Broker: f.Broker, Err: r.Err})
+		return
+	}
+	m := seam.MeterOf(d.cl)
+	m.FetchLatency.Add(r.Latency)
+	m.FetchedBytes.Add(int64(len(r.Body)))
+	scratch := fetchScratches.Get().(*fetchScratch)
+	defer scratch.recycle()
+	ev, nodes, err := d.decodeFetch(f, r, owner, scratch)
+	if err != nil {
+		d.Step(machine.FetchFailed{Broker: f.Broker, Err: err})
+		return
+	}
+	d.learn(ev.Parts, nodes)
+	d.Step(ev)
+}
+
+// learn passes the new leaders in a fetch response, with their addresses, to the client (KIP-951).
+func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
+	if len(nodes) == 0 {
+		return
+	}
+	var hints []seam.LeaderHint
+	for _, p := range parts {
+		if p.Leader.Broker >= 0 {
+			hints = append(hints, seam.LeaderHint{TopicID: p.TopicID, Partition: p.Partition, Leader: p.Leader.Broker, Epoch: p.Leader.Epoch})
+		}
+	}
+	seam.LearnLeaders(d.cl, hints, nodes)
+}
+
+// measured returns the event for what a broker's connection has measured.
+func (d *Driver) measured(broker int32, w seam.Window) machine.Measured {
+	return machine.Measured{Broker: broker, Window: window{w, int(d.opts.MinBytes), d.maxGrown}}
+}
+
+// measure passes the window of a reply to the machine. Call it before the reply's own event causes a plan.
+func (d *Driver) measure(broker int32, r seam.Reply) {
+	if !r.Written {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if r.Err == nil { // responses come in order, so the slow one is complete
+		delete(d.slow, broker)
+	}
+	d.machine.Step(time.Now(), d.measured(broker, r.Window))
+}
+
+// arriving is called while the slow response to a fetch arrives. It returns false if the rest is not worth the wait.
+func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.Window) (goOn bool) {
+	now := time.Now()
+	ev := d.measured(f.Broker, w)
+	ev.Missing = missing
+	limit := d.cl.Config().RequestTimeout + f.MaxWait
+	d.mu.Lock()
+	eff := d.machine.Step(now, ev)
+	goOn = !eff.Abandon && !d.closed
+	d.lastArrival = now
+	s := d.slow[f.Broker]
+	if !s.goesOn(now) {
+		s.since = sent
+	}
+	s.arrived = now
+	s.overdue = now.Sub(s.since) > limit
+	d.slow[f.Broker] = s
+	d.mu.Unlock()
+	return goOn
+}
 
 // ReadReply decodes a response, or returns the error of its request.
 func ReadReply(r seam.Reply, into message.Response) error {
@@ -148,4 +229,15 @@ func (d *Driver) decodeEpochs(l *machine.Lookup, r seam.Reply) machine.EpochEnds
 		ev.Ends = append(ev.Ends, e)
 	}
 	return ev
+}
+
+// consumed returns the application's position in a partition. Its fields are -1 if unknown.
+func (d *Driver) consumed(topic string, partition int32, id wire.UUID) machine.Position {
+	if topic == "" {
+		if t := d.cl.Topology().TopicByID(id); t != nil {
+			topic = t.Name
+		}
+	}
+	p, _ := d.Position(machine.TopicPartition{Topic: topic, Partition: partition})
+	return p
 }

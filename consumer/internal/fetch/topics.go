@@ -149,30 +149,3 @@ func (s *Supply) Set(left memory.Stock) {
 		signal(s.wake)
 	}
 }
-
-// noteArrival is called before a chunk is queued. d.mu is held.
-func (d *Driver) noteArrival(t *topicStock) {
-	if len(d.topics) == 1 {
-		return
-	}
-	t.arrived = time.Now()
-	if t.runnable.Load()+t.readable.Load() == 0 {
-		d.arrival.Store(true)
-	}
-}
-
-// TakeArrival reports whether records have arrived, since the last call, for one of several topics that had none ready.
-// A pump that reads only when it runs out of records must read now, or they would wait for the other topics.
-func (d *Driver) TakeArrival() bool { return d.arrival.Load() && d.arrival.Swap(false) }
-
-// TopicWaits reports whether the application has no record of a topic, while others take turns under the budget.
-func (d *Driver) TopicWaits(topic string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.topicWaits(topic)
-}
-
-func (d *Driver) topicWaits(topic string) bool {
-	t := d.topics[topic]
-	return t != nil && d.holdsTopicsBack && d.TakesTurns() && t.unfinished.Load() == 0
-}

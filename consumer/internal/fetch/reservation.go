@@ -43,17 +43,6 @@ type reservations struct {
 	starved   atomic.Int32 // those of them that count for Starved
 }
 
-// reserve sends a fetch once the budget has room for it. The driver's goroutine must not block, so another one waits.
-// There is at most one for each broker, since each has one fetch in flight, and one that stands in.
-func (d *Driver) reserve(f *machine.Fetch) {
-	r := &reservation{d: d, f: f, bytes: int64(f.MaxBytes), fetches: d.budget.Fetches(), moved: time.Now()}
-	d.mu.Lock()
-	d.reserving = append(d.reserving, r)
-	d.evict(false)
-	d.mu.Unlock()
-	d.group.Go(r.run) // ends when there is memory, or with d.ctx
-}
-
 func (r *reservation) run() {
 	d := r.d
 	granted, small := r.await()
@@ -199,44 +188,3 @@ func (r *reservation) setStarved(on bool) {
 // Starved reports whether a fetch waits for memory, and no fetch of the client has got any for seconds. Records that
 // wait for more should then continue.
 func (all *reservations) Starved() bool { return all.starved.Load() > 0 }
-
-// fetchedFrom names the first few partitions that are fetched from a broker.
-func (d *Driver) fetchedFrom(broker int32) (names []string) {
-	for _, p := range d.Partitions() {
-		if p.Source == broker && !p.Paused && len(names) < 10 {
-			names = append(names, p.TopicPartition.String())
-		}
-	}
-	return names
-}
-
-const (
-	budgetHint = "raise client.MemoryBudget, or look for handlers that do not finish"
-	aheadHint  = "the handlers are slower than the traffic; add workers or members, or lower consumer.MaxPartitionBytes"
-)
-
-// A MemoryWait is the reason why a partition is not fetched.
-type MemoryWait struct {
-	Err  error
-	Hint string
-}
-
-// WaitsForMemory returns why the partition is not fetched from a broker, or nil if memory is not the reason.
-func (d *Driver) WaitsForMemory(tp machine.TopicPartition, broker int32) *MemoryWait {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	reserves := slices.ContainsFunc(d.reserving, func(r *reservation) bool { return !r.standsIn && r.f.Broker == broker })
-	parked := slices.ContainsFunc(d.parked, func(f *machine.Fetch) bool { return f.Broker == broker })
-	leftOut := (d.onlySmall || d.TakesTurns()) && d.machine.Of(tp).AwaitsTurn
-	waits := reserves || parked || leftOut || d.topicWaits(tp.Topic)
-	if !waits {
-		return nil
-	}
-
-	if budget := d.Budget(); budget > 0 && (len(d.reserving) > 0 || d.TakesTurns()) {
-		err := fmt.Errorf("a fetch of %s waits for memory: unfinished records hold the budget of %d bytes", tp, budget)
-		return &MemoryWait{err, budgetHint}
-	}
-	err := fmt.Errorf("a fetch of %s waits for memory: %d bytes of other partitions are fetched ahead", tp, d.fetched.Load())
-	return &MemoryWait{err, aheadHint}
-}
