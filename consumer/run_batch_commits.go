@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
@@ -88,7 +87,7 @@ func (b *batchCommitter) commit(ctx context.Context, closings dispatch.Closings[
 	for p := range closings {
 		parts = append(parts, p.Claim.(*runTracker).TopicPartition)
 	}
-	return claims.CommitDone(ctx, b.e.c.group, parts)
+	return b.e.c.group.CommitDone(ctx, parts)
 }
 
 // open is dispatch.Gates.Open, and starts the records that have waited for it. No lock is held.

@@ -134,7 +134,7 @@ func (cl *Claim) track(t Tracker, cause error) {
 func (cl *Claim) closeTracker(cause error) {
 	cl.tracker.Close(cause)
 	if cl.tracker.Status().Calling {
-		cl.Group.former[cl.TopicPartition] = cl.tracker
+		cl.Group.starter.former[cl.TopicPartition] = cl.tracker
 	}
 }
 

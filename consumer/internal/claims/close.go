@@ -27,7 +27,7 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		g.MarkIdle() // called from inside the loop, which cannot request more before this returns
 	}
 
-	g.noteMemberID(g.generation().MemberID)
+	g.keeper.noteMemberID(g.generation().MemberID)
 	defer g.limitDrains(ctx)()
 	defer g.limitFlushes(ctx)()
 	g.awaitReplaced(ctx)
@@ -45,13 +45,13 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		lost = m.Shutdown(ctx)
 	}
 
-	g.keepAfterLeaving(ctx, leave)
-	g.awaitCounts(ctx)
+	g.keeper.keepAfterLeaving(ctx, leave)
+	g.replays.awaitCounts(ctx)
 
 	g.cancel(fetch.ErrClosed)
 	lost = errors.Join(lost, g.takeFailure())
 	g.endAll()
-	g.currentMember.close()
+	g.membership.close()
 	left = g.work.Wait(ctx) // g.cancel has told those goroutines to end
 
 	// A member whose session has expired ends before its last commit has returned.

@@ -28,7 +28,7 @@ func TestTheCommitOfABatchVisitsOnlyItsPartition(t *testing.T) {
 	}
 
 	for tp := range g.claims {
-		errorOf := CommitDone(t.Context(), g, []TopicPartition{tp})
+		errorOf := g.CommitDone(t.Context(), []TopicPartition{tp})
 		require.NoError(t, errorOf(tp))
 	}
 	require.Equal(t, partitions, visits)

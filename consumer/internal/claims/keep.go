@@ -40,8 +40,9 @@ var (
 		`use Topics and GroupProtocol("classic"), and call Close before the consumer loses its partitions`)
 )
 
-// keeping is what KeepOffsets has yet to do. Group.mu protects it.
-type keeping struct {
+// keeper makes the commits of KeepOffsets. Group.mu protects its fields.
+type keeper struct {
+	g *Group
 	// owed has a partition from its assignment until an attempt to keep its offset begins. Each attempt succeeds or warns,
 	// and Close makes one for the rest. So it does not matter how a claim ends.
 	owed map[TopicPartition]bool
@@ -50,26 +51,27 @@ type keeping struct {
 }
 
 // owe notes that the consumer has got a partition. g.mu is held.
-func (g *Group) owe(tp TopicPartition) {
-	if g.Config.KeepOffsets != 0 {
-		g.keeping.owed[tp] = true
+func (k *keeper) owe(tp TopicPartition) {
+	if k.g.Config.KeepOffsets != 0 {
+		k.owed[tp] = true
 	}
 }
 
 // noteMemberID lets Close tell this consumer from the other members.
-func (g *Group) noteMemberID(id string) {
+func (k *keeper) noteMemberID(id string) {
 	const remembered = 16
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if ids := g.keeping.memberIDs; id != "" && !slices.Contains(ids, id) {
-		g.keeping.memberIDs = append(ids[max(len(ids)-remembered+1, 0):], id)
+	k.g.mu.Lock()
+	defer k.g.mu.Unlock()
+	if ids := k.memberIDs; id != "" && !slices.Contains(ids, id) {
+		k.memberIDs = append(ids[max(len(ids)-remembered+1, 0):], id)
 	}
 }
 
 // keepReleased follows the final commit of claims. A member of the classic protocol keeps their offsets in each revocation,
 // while its generation fences that. Remove keeps them at once, because another consumer may read on without joining the
 // group. All else is left to keepAfterLeaving.
-func (g *Group) keepReleased(claims []*Claim, cause error) {
+func (k *keeper) keepReleased(claims []*Claim, cause error) {
+	g := k.g
 	classic := g.generation().Protocol == groupmember.ProtocolClassic
 	if g.Config.KeepOffsets == 0 || (!classic && cause != errRemoved) {
 		return
@@ -79,7 +81,7 @@ func (g *Group) keepReleased(claims []*Claim, cause error) {
 	g.mu.Lock()
 	for _, cl := range claims {
 		if cl.alive() {
-			delete(g.keeping.owed, cl.TopicPartition)
+			delete(k.owed, cl.TopicPartition)
 		}
 		if cl.transactionErr() == nil { // the partition is not lost, and its topic still exists
 			parts = append(parts, cl.TopicPartition)
@@ -90,24 +92,25 @@ func (g *Group) keepReleased(claims []*Claim, cause error) {
 	switch {
 	case len(parts) == 0:
 	case classic:
-		g.warnIfNotKept(parts, g.keepAsMember(parts))
+		k.warnIfNotKept(parts, k.keepAsMember(parts))
 	default:
-		g.warnIfNotKept(parts, g.keepRemoved(parts))
+		k.warnIfNotKept(parts, k.keepRemoved(parts))
 	}
 }
 
 // keepRemoved keeps the offsets of partitions that were assigned manually.
-func (g *Group) keepRemoved(parts []TopicPartition) error {
-	ctx, cancel := context.WithTimeout(g.flushCtx, keepTimeout)
+func (k *keeper) keepRemoved(parts []TopicPartition) error {
+	ctx, cancel := context.WithTimeout(k.g.flushCtx, keepTimeout)
 	defer cancel()
-	if err := g.commit(ctx, nil); err != nil { // a queued commit would end the retention
+	if err := k.g.commit(ctx, nil); err != nil { // a queued commit would end the retention
 		return err
 	}
-	return g.keepAsNobody(ctx, parts)
+	return k.keepAsNobody(ctx, parts)
 }
 
 // keepAsMember ends in time for Close to leave the group.
-func (g *Group) keepAsMember(parts []TopicPartition) error {
+func (k *keeper) keepAsMember(parts []TopicPartition) error {
+	g := k.g
 	ctx, cancel := context.WithTimeout(g.flushCtx, keepTimeout)
 	defer cancel()
 	if err := g.commit(ctx, nil); err != nil { // a queued commit would end the retention
@@ -119,7 +122,7 @@ func (g *Group) keepAsMember(parts []TopicPartition) error {
 		if generation.ID < 0 {
 			return groupmember.ErrLost
 		}
-		err := g.keep(ctx, parts, offsets.Member{ID: generation.MemberID, Generation: generation.ID})
+		err := k.keep(ctx, parts, offsets.Member{ID: generation.MemberID, Generation: generation.ID})
 		if !offsets.Again(err) || wait.Sleep(ctx, g.Config.Client.Config().RetryBackoff) != nil {
 			return err
 		}
@@ -128,67 +131,69 @@ func (g *Group) keepAsMember(parts []TopicPartition) error {
 
 // keepAfterLeaving keeps the offsets that no generation could fence: those of Assign and KIP-848, and those of lost
 // partitions. It leaves them to the other members, if some stay.
-func (g *Group) keepAfterLeaving(ctx context.Context, leave bool) {
-	parts := g.takeOwed()
+func (k *keeper) keepAfterLeaving(ctx context.Context, leave bool) {
+	parts := k.takeOwed()
 	if len(parts) == 0 {
 		return
 	}
 	if ctx.Err() != nil { // the claims may not have ended
-		g.warnIfNotKept(parts, context.Cause(ctx))
+		k.warnIfNotKept(parts, context.Cause(ctx))
 		return
 	}
 
 	ctx, cancel := withShareOf(ctx, othersLeaveWithin+keepTimeout)
 	defer cancel()
-	if !g.Manual() {
+	if !k.g.Manual() {
 		// The offsets are fetched only then, because another member may commit these partitions until it leaves.
-		if empty, err := g.awaitEmpty(ctx, leave); !empty {
-			g.warnIfNotKept(parts, err)
+		if empty, err := k.awaitEmpty(ctx, leave); !empty {
+			k.warnIfNotKept(parts, err)
 			return
 		}
 	}
-	g.warnIfNotKept(parts, g.keepAsNobody(ctx, parts))
+	k.warnIfNotKept(parts, k.keepAsNobody(ctx, parts))
 }
 
 // takeOwed returns the partitions whose offsets are yet to be kept, without those of deleted topics.
-func (g *Group) takeOwed() (parts []TopicPartition) {
+func (k *keeper) takeOwed() (parts []TopicPartition) {
+	g := k.g
 	topology := g.Config.Client.Topology()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tp := range g.keeping.owed {
+	for tp := range k.owed {
 		if t := topology.Topic(tp.Topic); t == nil || t.Err != errcode.UnknownTopicOrPartition {
 			parts = append(parts, tp)
 		}
 	}
-	clear(g.keeping.owed)
+	clear(k.owed)
 	return parts
 }
 
 // keepAsNobody succeeds if the group has members, whose offsets do not expire.
-func (g *Group) keepAsNobody(ctx context.Context, parts []TopicPartition) error {
-	if g.committer.get().transactional() {
+func (k *keeper) keepAsNobody(ctx context.Context, parts []TopicPartition) error {
+	if k.g.committer.get().transactional() {
 		return errUnfenced
 	}
 	for {
-		err := g.keep(ctx, parts, offsets.Nobody)
+		err := k.keep(ctx, parts, offsets.Nobody)
 		if errors.Is(err, errcode.UnknownMemberId) {
 			return nil
 		}
-		if !offsets.Again(err) || wait.Sleep(ctx, g.Config.Client.Config().RetryBackoff) != nil {
+		if !offsets.Again(err) || wait.Sleep(ctx, k.g.Config.Client.Config().RetryBackoff) != nil {
 			return err
 		}
 	}
 }
 
 // awaitEmpty reports whether the group is empty soon. If not, the error is nil only if another member stays.
-func (g *Group) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
+func (k *keeper) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
+	g := k.g
 	const askEvery = 250 * time.Millisecond
 	waiting, cancel := withShareOf(ctx, othersLeaveWithin)
 	defer cancel()
 	for {
 		d, err := groups.Describe(ctx, g.Config.Client, g.Config.ID)
 		switch {
-		case err != nil || slices.ContainsFunc(d.Members, g.isActivePeer):
+		case err != nil || slices.ContainsFunc(d.Members, k.isActivePeer):
 		case len(d.Members) == 0:
 			return true, nil
 		case g.Config.Member.InstanceID != "" && !leave:
@@ -204,11 +209,11 @@ func (g *Group) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
 }
 
 // isActivePeer reports whether a member is another consumer, and has not stopped as far as the coordinator knows.
-func (g *Group) isActivePeer(m groups.Member) bool {
+func (k *keeper) isActivePeer(m groups.Member) bool {
 	const stoppedStatic = -2 // the member epoch of KIP-848 with which a static member keeps its place
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return m.Epoch != stoppedStatic && !slices.Contains(g.keeping.memberIDs, m.ID)
+	k.g.mu.Lock()
+	defer k.g.mu.Unlock()
+	return m.Epoch != stoppedStatic && !slices.Contains(k.memberIDs, m.ID)
 }
 
 // withShareOf returns a context for optional work. It ends after limit, or after half of the time that ctx has left.
@@ -220,7 +225,8 @@ func withShareOf(ctx context.Context, limit time.Duration) (context.Context, con
 }
 
 // keep makes one attempt to commit the stable offsets of partitions again, with the retention.
-func (g *Group) keep(ctx context.Context, parts []TopicPartition, by offsets.Member) error {
+func (k *keeper) keep(ctx context.Context, parts []TopicPartition, by offsets.Member) error {
+	g := k.g
 	found, err := g.Committed(ctx, parts)
 	if err != nil || len(found) == 0 {
 		return err
@@ -255,7 +261,8 @@ func (g *Group) keep(ctx context.Context, parts []TopicPartition, by offsets.Mem
 	return err
 }
 
-func (g *Group) warnIfNotKept(parts []TopicPartition, err error) {
+func (k *keeper) warnIfNotKept(parts []TopicPartition, err error) {
+	g := k.g
 	if err != nil {
 		slices.SortFunc(parts, TopicPartition.Compare)
 		seam.Warn(g.Config.Client, 0, "kafka consumer: the offsets are kept only for the brokers' offsets.retention.minutes",

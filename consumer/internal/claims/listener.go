@@ -23,7 +23,7 @@ type listener struct{ g *Group }
 func (l listener) Assigned(a groupmember.Assignment) {
 	g, m := l.g, l.g.current()
 	g.forgetUncommitted()
-	g.noteMemberID(a.Generation.MemberID)
+	g.keeper.noteMemberID(a.Generation.MemberID)
 	g.eager.Store(a.Generation.Protocol == groupmember.ProtocolClassic && slices.ContainsFunc(g.Config.Member.Assignors, isEager))
 	returns := a.Generation.InstanceID != "" && a.Generation.Protocol == groupmember.ProtocolClassic
 	if returns && !g.hadAssignment.Swap(true) {
@@ -35,7 +35,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		g.Config.Client.Logger().Info("kafka consumer: got partitions", "group", g.Config.ID, "partitions", topics.Format(a.Added), "all", len(a.All))
 	case len(a.All) == 0:
 		g.Config.Client.Logger().Info("kafka consumer: in the group, without partitions for now", "group", g.Config.ID)
-		g.settled(m, emptyFor)
+		g.settling.settled(m, emptyFor)
 		return
 	default:
 		return
@@ -53,7 +53,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	if f := g.Config.OnAssigned; f != nil {
 		callBack(&g.Config, "OnAssigned", func() { f(g.ctx, a.Added) })
 	}
-	g.startInBackground(claims)
+	g.starter.inBackground(claims)
 }
 
 func isEager(a groupmember.Assignor) bool { return !a.Cooperative() }
@@ -84,10 +84,11 @@ func (l listener) Revoked(parts []TopicPartition, done func()) {
 // revoke drains, commits and releases partitions in the background. It returns at once, so that the member can still
 // report a loss.
 func (g *Group) revoke(parts []TopicPartition, cause error, done func()) {
-	claims := g.beginDrain(parts, cause)
+	r := &revocation{g: g, cause: cause}
+	r.beginDrain(parts)
 	if !g.work.Go(func() { // ends after the drain and one commit, both bounded
-		g.releaseClaims(claims, cause)
-		g.draining.Add(-int32(len(claims)))
+		r.run()
+		g.draining.Add(-int32(len(r.claims)))
 		done()
 	}) {
 		done() // Close has timed out, so nothing can be committed any more
@@ -115,39 +116,48 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 // closing reports whether Close was called.
 func (g *Group) closing() bool { return g.Config.Closing.Load() }
 
-// releaseClaims waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their
+// A revocation gives up some claims in order. Each step that changes them holds Group.mu once, for all of them.
+type revocation struct {
+	g      *Group
+	claims []*Claim
+	cause  error
+}
+
+// run waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their
 // next owner.
-func (g *Group) releaseClaims(claims []*Claim, cause error) {
+func (r *revocation) run() {
+	g := r.g
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(g.drainCtx, g.Config.DrainTimeout)
 	next := 0 // each check begins at the claim that was in use last time, and not at those that have drained
 	g.waitUntil(ctx, func() bool {
-		for range claims {
-			if cl := claims[next]; cl.alive() && cl.inUse() {
+		for range r.claims {
+			if cl := r.claims[next]; cl.alive() && cl.inUse() {
 				return false
 			}
-			next = (next + 1) % len(claims)
+			next = (next + 1) % len(r.claims)
 		}
 		return true
 	})
 	cancel()
 
-	parts, repeated := g.endDrain(claims, cause)
+	parts, repeated := r.endDrain()
 	if len(repeated) > 0 {
 		seam.Warn(g.Config.Client, 0, "kafka consumer: partitions are given up with records in progress, "+
 			"which will be processed again", "group", g.Config.ID, "partitions", len(repeated),
 			"from", repeated[:min(len(repeated), 10)], "waited", time.Since(began).Round(time.Millisecond))
 	}
 	if g.standalone == nil {
-		g.notifyRevoked(parts)
+		r.notifyRevoked(parts)
 	}
-	g.restoreUndone(claims)
-	g.finishSeeks(claims, cause)
-	g.commitFinal(claims, cause, time.Since(began))
+	r.restoreUndone()
+	r.finishSeeks()
+	r.commitFinal(time.Since(began))
 }
 
 // notifyRevoked reports revoked partitions: as events, in the log, and to OnRevoked.
-func (g *Group) notifyRevoked(parts []TopicPartition) {
+func (r *revocation) notifyRevoked(parts []TopicPartition) {
+	g := r.g
 	for _, tp := range parts {
 		g.Config.Driver.Note(machine.NoticeRevoked, tp, "", nil)
 	}
@@ -162,8 +172,9 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 }
 
 // commitFinal makes the final commit for revoked claims, and ends them. drained is how long their release has taken so far.
-func (g *Group) commitFinal(claims []*Claim, cause error, drained time.Duration) {
-	offsets := g.release(claims, cause)
+func (r *revocation) commitFinal(drained time.Duration) {
+	g := r.g
+	offsets := r.release()
 	deadline := time.Now().Add(max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
 	ctx, cancel := context.WithDeadline(g.ctx, deadline)
 	defer cancel()
@@ -178,12 +189,12 @@ func (g *Group) commitFinal(claims []*Claim, cause error, drained time.Duration)
 		wait := s.window.Load().TimeBeforeLast(s.SharesSession)
 		flushing, stop := context.WithDeadline(g.flushCtx, deadline.Add(min(wait, unused)))
 		defer stop()
-		err = errors.Join(err, s.flush(flushing, claims))
+		err = errors.Join(err, s.flush(flushing, r.claims))
 	}
 
-	if err != nil && !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
+	if err != nil && !errors.Is(err, groupmember.ErrLost) && r.cause == fetch.ErrClosed {
 		failure = fmt.Errorf("consumer: the last commit of group %q: %w", g.Config.ID, err)
 	}
-	g.keepReleased(claims, cause)
-	g.endReleased(claims, cause, failure)
+	g.keeper.keepReleased(r.claims, r.cause)
+	r.endReleased(failure)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 )
 
 // missed is a range of delivered records that can no longer be committed, because their partition is gone. The next
@@ -17,6 +18,13 @@ type missed struct {
 	from, to int64 // the uncommitted offsets; to is exclusive
 	cause    error
 	kept     bool // they are deliveries, so the next read does not forget them
+}
+
+// missedRanges has the ranges that no Commit has returned yet. Group.mu protects the map.
+type missedRanges struct {
+	ranges map[TopicPartition]missed
+	// anyToForget says that a range may not be kept. A loop checks it for each record, so it needs no lock.
+	anyToForget atomic.Bool
 }
 
 // noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is
@@ -37,7 +45,7 @@ func (cl *Claim) noteMissed(cause error) {
 	if end <= cl.committed() {
 		return
 	}
-	g.addMissed(cl.TopicPartition, missed{max(cl.committed(), cl.first), end, cause, cl.confirmable})
+	g.missed.add(cl.TopicPartition, missed{max(cl.committed(), cl.first), end, cause, cl.confirmable})
 }
 
 // NoteLate records that a delivery was finished when its claim no longer counted results. It does nothing if the claim
@@ -55,18 +63,18 @@ func (cl *Claim) NoteLate(offset int64) {
 		committed = max(committed, successor.committed())
 	}
 	if cause != nil && offset >= committed {
-		g.addMissed(cl.TopicPartition, missed{offset, offset + 1, cause, true})
+		g.missed.add(cl.TopicPartition, missed{offset, offset + 1, cause, true})
 	}
 }
 
-// addMissed adds a range to g.missed. Ranges of deliveries are joined. g.mu is held.
-func (g *Group) addMissed(tp TopicPartition, m missed) {
-	if earlier := g.missed[tp]; earlier.kept && m.kept {
+// add adds a range. Ranges of deliveries are joined. g.mu is held.
+func (all *missedRanges) add(tp TopicPartition, m missed) {
+	if earlier := all.ranges[tp]; earlier.kept && m.kept {
 		m.from, m.to = min(m.from, earlier.from), max(m.to, earlier.to)
 	}
-	g.missed[tp] = m
+	all.ranges[tp] = m
 	if !m.kept {
-		g.anyMissed.Store(true)
+		all.anyToForget.Store(true)
 	}
 }
 
@@ -81,16 +89,11 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	cl.dropUnusedList(from)
 }
 
-// takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
+// take returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
 // held.
-func (g *Group) takeMissed() error {
-	for _, cl := range g.claims {
-		if cl.Lost() { // the rebalance listener has not been called yet
-			cl.noteMissed(context.Cause(cl.Ownership))
-		}
-	}
-	list := g.missed
-	g.missed = map[TopicPartition]missed{}
+func (all *missedRanges) take(group string) error {
+	list := all.ranges
+	all.ranges = map[TopicPartition]missed{}
 	if len(list) == 0 {
 		return nil
 	}
@@ -100,11 +103,11 @@ func (g *Group) takeMissed() error {
 		others = fmt.Sprintf(", and of %d more partitions", len(list)-1)
 	}
 	return fmt.Errorf("consumer: group %q: offsets %d to %d of %s%s are not committed and will be read again: %w",
-		g.Config.ID, m.from, m.to-1, tp, others, m.cause)
+		group, m.from, m.to-1, tp, others, m.cause)
 }
 
-// forgetMissed forgets the ranges that are not kept. g.mu is held.
-func (g *Group) forgetMissed() {
-	maps.DeleteFunc(g.missed, func(_ TopicPartition, m missed) bool { return !m.kept })
-	g.anyMissed.Store(false)
+// forget forgets the ranges that are not kept. g.mu is held.
+func (all *missedRanges) forget() {
+	maps.DeleteFunc(all.ranges, func(_ TopicPartition, m missed) bool { return !m.kept })
+	all.anyToForget.Store(false)
 }

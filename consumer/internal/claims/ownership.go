@@ -24,7 +24,7 @@ func (g *Group) assign(parts []TopicPartition, ownership map[TopicPartition]cont
 	for _, tp := range parts {
 		cl := newClaim(g, tp, ownership[tp])
 		g.claims[tp] = cl
-		g.owe(tp)
+		g.keeper.owe(tp)
 		claims = append(claims, cl)
 	}
 	return claims
@@ -32,8 +32,8 @@ func (g *Group) assign(parts []TopicPartition, ownership map[TopicPartition]cont
 
 // assignManually makes claims for the partitions that are not being read yet. It returns those that may start now. The
 // others wait until their predecessor is released.
-func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
-	s := g.standalone
+func (s *standalone) assignManually(list []machine.Added) (begun []*Claim) {
+	g := s.g
 	var names []string
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -45,7 +45,7 @@ func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 		}
 		cl := newClaim(g, a.TopicPartition, context.Background())
 		cl.start = a.Start
-		if !g.origins.Knows(a.Topic) && a.Start.IsZero() {
+		if !g.starter.origins.Knows(a.Topic) && a.Start.IsZero() {
 			names = append(names, a.Topic)
 		}
 		if old != nil {
@@ -53,25 +53,26 @@ func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 			continue
 		}
 		g.claims[a.TopicPartition] = cl
-		g.owe(a.TopicPartition)
+		g.keeper.owe(a.TopicPartition)
 		begun = append(begun, cl)
 	}
 
 	if len(names) > 0 {
-		g.subscribing(names)
+		g.starter.subscribing(names)
 	}
 	return begun
 }
 
 // assignSuccessors returns the claims that have waited for the release of these partitions, and may start now.
-func (g *Group) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
+func (s *standalone) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
+	g := s.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, tp := range parts {
-		if cl := g.standalone.next[tp]; cl != nil && g.claims[tp] == nil {
-			delete(g.standalone.next, tp)
+		if cl := s.next[tp]; cl != nil && g.claims[tp] == nil {
+			delete(s.next, tp)
 			g.claims[tp] = cl
-			g.owe(tp)
+			g.keeper.owe(tp)
 			begun = append(begun, cl)
 		}
 	}
@@ -80,8 +81,8 @@ func (g *Group) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
 
 // unassign drops the successors of manually assigned partitions, and returns the partitions that are yet to be revoked.
 // With all, it does so for every partition, and for good.
-func (g *Group) unassign(list []TopicPartition, all bool) (parts []TopicPartition) {
-	s := g.standalone
+func (s *standalone) unassign(list []TopicPartition, all bool) (parts []TopicPartition) {
+	g := s.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if all {
@@ -99,9 +100,9 @@ func (g *Group) unassign(list []TopicPartition, all bool) (parts []TopicPartitio
 }
 
 // startWith starts the claims for which find has a start. It returns those that still need one. find runs under g.mu.
-func (g *Group) startWith(claims []*Claim, find func(*Claim) (start, bool)) (rest []*Claim) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (s *starter) startWith(claims []*Claim, find func(*Claim) (start, bool)) (rest []*Claim) {
+	s.g.mu.Lock()
+	defer s.g.mu.Unlock()
 	for _, cl := range claims {
 		if at, found := find(cl); found {
 			cl.startReading(at)
@@ -116,13 +117,13 @@ func (g *Group) startWith(claims []*Claim, find func(*Claim) (start, bool)) (res
 var errFormerCall = errors.New("a handler call from before the partition was lost has not returned")
 
 // startable returns the claims that need not wait for a handler call or a transaction of a former claim.
-func (g *Group) startable(claims []*Claim) (out []*Claim) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	maps.DeleteFunc(g.former, func(_ TopicPartition, t Tracker) bool { return !t.Status().Calling })
+func (s *starter) startable(claims []*Claim) (out []*Claim) {
+	s.g.mu.Lock()
+	defer s.g.mu.Unlock()
+	maps.DeleteFunc(s.former, func(_ TopicPartition, t Tracker) bool { return !t.Status().Calling })
 	for _, cl := range claims {
 		switch {
-		case g.former[cl.TopicPartition] != nil:
+		case s.former[cl.TopicPartition] != nil:
 			cl.startErr = errFormerCall
 		case cl.restarted != nil && cl.restarted.undecided():
 			cl.startErr = errUndecided
@@ -135,9 +136,9 @@ func (g *Group) startable(claims []*Claim) (out []*Claim) {
 
 // stillStarting returns the claims whose start offset is not known yet. failed is why the last lookup has not found it,
 // and reported says that the application gets that error.
-func (g *Group) stillStarting(claims []*Claim, failed error, reported bool) (out []*Claim) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (s *starter) stillStarting(claims []*Claim, failed error, reported bool) (out []*Claim) {
+	s.g.mu.Lock()
+	defer s.g.mu.Unlock()
 	for _, cl := range claims {
 		if cl.starting() {
 			if !isStoredError(cl.startErr) { // that is its own, and failed may be about another partition
@@ -152,38 +153,39 @@ func (g *Group) stillStarting(claims []*Claim, failed error, reported bool) (out
 
 // noneStarts reports whether no claim of *rest is starting. A claim never starts again, so it shortens *rest, which
 // g.mu protects.
-func (g *Group) noneStarts(rest *[]*Claim) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (s *starter) noneStarts(rest *[]*Claim) bool {
+	s.g.mu.Lock()
+	defer s.g.mu.Unlock()
 	for len(*rest) > 0 && !(*rest)[0].starting() {
 		*rest = (*rest)[1:]
 	}
 	return len(*rest) == 0
 }
 
-// beginDrain stops the delivery of partitions, and returns their claims.
-func (g *Group) beginDrain(parts []TopicPartition, cause error) (claims []*Claim) {
+// beginDrain stops the delivery of partitions, and takes their claims.
+func (r *revocation) beginDrain(parts []TopicPartition) {
+	g := r.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, tp := range parts {
 		if cl := g.claims[tp]; cl != nil {
 			g.draining.Add(1)
-			cl.step(machine.ClaimRevoking, cause)
-			claims = append(claims, cl)
+			cl.step(machine.ClaimRevoking, r.cause)
+			r.claims = append(r.claims, cl)
 		}
 	}
-	if g.committer.get() == byTransactions && slices.ContainsFunc(claims, (*Claim).inUse) {
-		g.txn.revoking(cause)
+	if g.committer.get() == byTransactions && slices.ContainsFunc(r.claims, (*Claim).inUse) {
+		g.txn.revoking(r.cause)
 	}
-	return claims
 }
 
 // endDrain gives up the records that are still in progress. It returns the partitions that are not lost, and the first
 // unfinished record of each claim whose later ones will be processed again.
-func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, repeated []string) {
+func (r *revocation) endDrain() (parts []TopicPartition, repeated []string) {
+	g := r.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, cl := range claims {
+	for _, cl := range r.claims {
 		ev, s := machine.ClaimDrained, cl.tracker.Status()
 		if cl.alive() && (s.Busy || s.Finished > 0) {
 			repeated = append(repeated, fmt.Sprintf("%s offset %d", cl.TopicPartition, cl.done().Offset))
@@ -192,9 +194,9 @@ func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, 
 			ev = machine.ClaimOverdue
 			cl.overdue = true
 			cl.seal()
-			cl.freeze(cl.done(), cause)
+			cl.freeze(cl.done(), r.cause)
 		}
-		cl.step(ev, cause)
+		cl.step(ev, r.cause)
 		if ev == machine.ClaimOverdue && g.committer.get() == byTransactions {
 			g.txn.lose(cl)
 		}
@@ -206,18 +208,19 @@ func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, 
 }
 
 // release returns the offsets of the final commit of drained claims.
-func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset {
+func (r *revocation) release() map[TopicPartition]Offset {
+	g := r.g
 	offsets := map[TopicPartition]Offset{}
 	g.order.Lock() // lets an automatic commit with older offsets be queued first
 	defer g.order.Unlock()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	by := g.committer.get()
-	for _, cl := range claims {
+	for _, cl := range r.claims {
 		// Without a membership, only a transaction notices that another consumer has taken over. A plain commit of the
 		// position at which the transactions have stopped would undo that consumer's work.
 		unfenced := by == leftByTransactions && g.Manual() && cl.start.IsZero()
-		if cl.step(machine.ClaimReleased, cause).Commit && by != byTransactions && !unfenced {
+		if cl.step(machine.ClaimReleased, r.cause).Commit && by != byTransactions && !unfenced {
 			cl.addCommit(offsets, (*commits.Partition).Final)
 		}
 	}
@@ -225,12 +228,13 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 }
 
 // endReleased ends claims after their final commit. failure is an error for Close to return, or nil.
-func (g *Group) endReleased(claims []*Claim, cause, failure error) {
+func (r *revocation) endReleased(failure error) {
+	g := r.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.failure = errors.Join(g.failure, failure)
-	for _, cl := range claims {
-		cl.step(machine.ClaimCommitted, cause)
+	for _, cl := range r.claims {
+		cl.step(machine.ClaimCommitted, r.cause)
 	}
 	g.changed.Notify()
 }

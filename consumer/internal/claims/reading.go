@@ -58,9 +58,9 @@ func (g *Group) MarkDoneAndRejoin() {
 	}
 
 	g.Tick()
-	if g.Config.AutoCommit && g.anyMissed.Load() {
+	if g.Config.AutoCommit && g.missed.anyToForget.Load() {
 		g.mu.Lock()
-		g.forgetMissed() // events have reported them already
+		g.missed.forget() // events have reported them already
 		g.mu.Unlock()
 	}
 

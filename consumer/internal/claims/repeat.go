@@ -11,7 +11,7 @@ import (
 // This file makes the lookups for commits.Repeat and commits.Restore, and sends those.
 
 // repeatQuietOffsets repeats the offsets of the claims that have been quiet since its last call.
-func repeatQuietOffsets(g *Group) {
+func (g *Group) repeatQuietOffsets() {
 	var quiet []*Claim
 	g.mu.Lock()
 	for _, cl := range g.claims {

@@ -31,25 +31,26 @@ var (
 // restartAssigned makes manually assigned partitions look up their offsets again, unless the application has moved
 // them. Only the transactional id fences their former owner, and the session may be younger than the last lookup.
 // g.mu is held.
-func (g *Group) restartAssigned() {
+func (s *sender) restartAssigned() {
 	var successors []*Claim
-	for _, cl := range g.sorted() {
+	for _, cl := range s.g.sorted() {
 		if !cl.start.IsZero() || cl.revoked() || cl.outdated() {
 			continue
 		}
 		// An earlier loop may have finished records without a commit.
 		r := commits.Restart{From: cl.done(), Sent: -1, Chosen: cl.wasMoved() || cl.deliveredEnd >= 0}
-		next := &restart{Restart: r, undecided: g.sender.Session.Undecided}
+		next := &restart{Restart: r, undecided: s.Session.Undecided}
 		if cl.starting() && cl.restarted != nil {
 			next = cl.restarted
 		}
 		successors = append(successors, cl.replace(next))
 	}
-	g.startInBackground(successors)
+	s.g.starter.inBackground(successors)
 }
 
 // dropOutput ends the part of the claims in a Transform, whose sender has stopped. g.mu is held, and the pump is removed.
-func (g *Group) dropOutput() {
+func (s *sender) dropOutput() {
+	g := s.g
 	var successors []*Claim
 	for _, cl := range g.sorted() {
 		if cl.Held == nil {
@@ -57,7 +58,7 @@ func (g *Group) dropOutput() {
 		}
 		r := cl.restartForOutput()
 		uncommitted := cl.Held.awaitsCommit() || cl.Held.Refused() || cl.owesTransaction()
-		uncertain := uncommitted || g.sender.Failed.Err() != nil // after a fence, another owner may have committed since
+		uncertain := uncommitted || s.Failed.Err() != nil // after a fence, another owner may have committed since
 		cl.releaseHeld()
 
 		switch {
@@ -70,7 +71,7 @@ func (g *Group) dropOutput() {
 			successors = append(successors, next)
 		}
 	}
-	g.startInBackground(successors)
+	g.starter.inBackground(successors)
 	g.sender = nil
 	g.committer.set(betweenTransactions)
 }
@@ -104,7 +105,7 @@ func (cl *Claim) goBack(listRefused bool) {
 		r.listRefusedFor = cl.Held.sender
 	}
 	next := cl.replace(r)
-	g.startInBackground([]*Claim{next})
+	g.starter.inBackground([]*Claim{next})
 }
 
 // wasMoved reports whether the application has set the position of the claim, or of one that it has replaced. g.mu is held.

@@ -82,7 +82,7 @@ func (s *sender) lowerRoom(x *transaction, failure error) {
 	}
 
 	g := s.g
-	lowerListRoom(g, length)
+	g.lowerListRoom(length)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if cl := longest.of.Claim; cl.Held == longest.held && longest.commit.Reason != commits.Repeat {

@@ -100,8 +100,9 @@ func (cl *Claim) lookingUp() bool {
 
 // finishSeeks looks up the places of the Seeks that a revocation has overtaken, so that the final commit goes back
 // there. The reader's own lookup can wait for all of fetch.max.wait.ms, behind a fetch that the broker is holding.
-func (g *Group) finishSeeks(claims []*Claim, cause error) {
-	open := g.openSeeks(claims)
+func (r *revocation) finishSeeks() {
+	g := r.g
+	open := r.openSeeks()
 	if len(open) == 0 {
 		return
 	}
@@ -112,7 +113,7 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 		g.eachClaim(found, func(cl *Claim, o Offset) {
 			delete(open, cl.TopicPartition)
 			if o.At < cl.committed() {
-				cl.freeze(commits.PositionOf(o), cause)
+				cl.freeze(commits.PositionOf(o), r.cause)
 				cl.commits().SoughtBack()
 			}
 		})
@@ -126,16 +127,19 @@ func (g *Group) finishSeeks(claims []*Claim, cause error) {
 }
 
 // openSeeks returns the timestamps to look up for the claims whose Seek has no offset yet, and may lead backwards.
-func (g *Group) openSeeks(claims []*Claim) map[TopicPartition]int64 {
+func (r *revocation) openSeeks() map[TopicPartition]int64 {
+	g := r.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if by := g.committer.get(); (!g.Config.AutoCommit && by != bySender) || by == byTransactions {
 		return nil
 	}
-	claims = slices.DeleteFunc(slices.Clone(claims), func(cl *Claim) bool { return g.commitsByHand(cl.Topic) })
 
 	open := map[TopicPartition]int64{}
-	for _, cl := range claims {
+	for _, cl := range r.claims {
+		if g.commitsByHand(cl.Topic) {
+			continue
+		}
 		unknown := cl.alive() && cl.committed() > 0 && cl.done().Offset < 0
 		if !unknown || cl.Cell == nil || cl.Cell.Position().Offset >= 0 {
 			continue

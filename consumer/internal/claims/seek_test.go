@@ -16,7 +16,7 @@ func TestAClaimWithACommitCanBeRevokedBeforeItStarts(t *testing.T) {
 	cl.commits().Stored(Offset{At: 7}, cl.progress)
 	cl.machine.Step(machine.ClaimRevoking)
 
-	require.Empty(t, g.openSeeks([]*Claim{cl}))
+	require.Empty(t, (&revocation{g: g, claims: []*Claim{cl}}).openSeeks())
 	uncommitted := cl.commits().Automatic(cl.progress()).Reason != commits.None
 	require.False(t, uncommitted)
 }

@@ -29,7 +29,7 @@ func (g *Group) commit(ctx context.Context, offsets map[TopicPartition]Offset) e
 
 // resendIfTooLarge returns the error of a commit, or that of one with shorter lists if the broker has refused them.
 func (g *Group) resendIfTooLarge(ctx context.Context, offsets map[TopicPartition]Offset, err error) error {
-	if !refusesLists(g, offsets, err) {
+	if !g.refusesLists(offsets, err) {
 		return err
 	}
 	return g.commit(ctx, shortened(offsets, g.ListRoom(len(offsets))))
@@ -86,8 +86,8 @@ func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
 			if cl := g.claims[tp]; cl != nil {
 				cl.commits().Stored(o, cl.progress)
 			}
-			if m, ok := g.missed[tp]; ok && o.At >= m.to {
-				delete(g.missed, tp) // the commit was in flight when the claim ended
+			if m, ok := g.missed.ranges[tp]; ok && o.At >= m.to {
+				delete(g.missed.ranges, tp) // the commit was in flight when the claim ended
 			}
 		}
 		g.mu.Unlock()
@@ -155,7 +155,7 @@ func endsAttempts(err error) bool {
 
 // reportFailure reports a commit that has failed, as one event for each partition that has. err may be nil.
 func (g *Group) reportFailure(offsets map[TopicPartition]Offset, err error) {
-	if refusesLists(g, offsets, err) {
+	if g.refusesLists(offsets, err) {
 		return // the next automatic commit has shorter lists
 	}
 	of := errorsByPartition(err)

@@ -24,6 +24,9 @@ type share struct {
 // settling says whether a group of KIP-848 has given this member all that it is to get. A member is stable as soon as
 // it has the partitions that are free, while the coordinator holds back those of a slow or dead member.
 type settling struct {
+	g *Group
+
+	// Group.mu protects these.
 	final   share // the last one that was seen to be complete
 	asking  bool  // awaitSettled runs
 	refused bool  // the coordinator does not describe the group
@@ -36,32 +39,34 @@ var errHeldBack = errors.New("the member waits for its group to rebalance; anoth
 
 // settled reports whether the member's partitions are final. known is false if the coordinator cannot say so. It does
 // not block, and begins to ask after the given time.
-func (g *Group) settled(m *groupmember.Member, after time.Duration) (final, known bool) {
+func (s *settling) settled(m *groupmember.Member, after time.Duration) (final, known bool) {
+	g := s.g
 	generation := m.Generation()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := &g.settling
 	switch {
 	case generation.Protocol != groupmember.ProtocolConsumer || s.refused:
 		return false, false
 	case s.final == share{generation, len(g.claims)}:
 		return true, true
 	case !s.asking:
-		s.asking = g.work.Go(func() { g.awaitSettled(after) }) // ends with g.ctx
+		s.asking = g.work.Go(func() { s.awaitSettled(after) }) // ends with g.ctx
 	}
 	return false, true
 }
 
 // awaitSettled describes the group until it has settled. Meanwhile that is a wait of the member. After a delay, it asks
 // only while the member has no partitions.
-func (g *Group) awaitSettled(after time.Duration) {
+func (s *settling) awaitSettled(after time.Duration) {
+	g := s.g
 	work := seam.Track(g.Config.Client, client.Wait{Role: "member", Group: g.Config.ID, Partition: -1, Cause: "rebalance"})
 	defer work.Moved()
-	result := settling{}
+	var final share
+	refused := false
 	defer func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.settling = result
+		s.final, s.asking, s.refused = final, false, refused
 		g.Config.Driver.WakeReader()
 	}()
 
@@ -76,10 +81,10 @@ func (g *Group) awaitSettled(after time.Duration) {
 		first = cmp.Or(first, d.Epoch)
 		switch {
 		case groups.Refused(err):
-			result.refused = true
+			refused = true
 			return
 		case d.Settled(now.generation.MemberID, now.partitions, first):
-			result.final = now
+			final = now
 			return
 		case err == nil:
 			work.Waiting(errHeldBack)

@@ -29,9 +29,9 @@ type activity struct{ ticks, held int64 }
 
 // check checks for a record that has been in progress for too long, and applies the StallPolicy.
 func (w *StallWatch) check() {
-	if s, id := w.g.findStall(w, time.Now()); s != nil {
+	if s, id := w.findStall(time.Now()); s != nil {
 		s.Stack = goroutine.Stack(id)
-		w.g.onStall(*s)
+		w.onStall(*s)
 	}
 }
 
@@ -74,7 +74,8 @@ func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 func (w *StallWatch) ForgetLoop() { w.since = time.Time{} }
 
 // onStall reports a stall, and leaves the group if the policy says so.
-func (g *Group) onStall(s Stall) {
+func (w *StallWatch) onStall(s Stall) {
+	g := w.g
 	err := g.Config.OnStall(s)
 	if err == nil || g.Manual() { // with manual assignment there is no group to leave
 		return

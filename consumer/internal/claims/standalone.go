@@ -53,12 +53,12 @@ func (removedError) Error() string { return "the partition was removed from this
 func (removedError) Is(target error) bool { return target == groupmember.ErrRevoked }
 
 // Add starts claims for the partitions that are not being read yet. They are assigned manually.
-func (g *Group) Add(list []machine.Added) { g.startInBackground(g.assignManually(list)) }
+func (g *Group) Add(list []machine.Added) { g.starter.inBackground(g.standalone.assignManually(list)) }
 
 // Remove drains, commits and ends claims in the background. They are assigned manually.
 func (g *Group) Remove(list []TopicPartition) {
-	if parts := g.unassign(list, false); len(parts) > 0 {
-		g.revoke(parts, errRemoved, func() { g.startInBackground(g.assignSuccessors(parts)) })
+	if parts := g.standalone.unassign(list, false); len(parts) > 0 {
+		g.revoke(parts, errRemoved, func() { g.starter.inBackground(g.standalone.assignSuccessors(parts)) })
 	}
 }
 
@@ -69,7 +69,7 @@ const repeatGrace = time.Second
 // shutDown drains, commits and ends all claims. It gives up when ctx ends, or if an earlier call has given up.
 func (s *standalone) shutDown(ctx context.Context) error {
 	g := s.g
-	parts := g.unassign(nil, true)
+	parts := s.unassign(nil, true)
 	if len(parts) > 0 && ctx.Err() == nil {
 		g.revoke(parts, fetch.ErrClosed, func() {})
 	}

@@ -37,7 +37,8 @@ func RemoveStaticMember(ctx context.Context, cl *client.Client, group, instance 
 
 // checkSubscription starts a rebalance if a static member of the classic protocol has returned with a topic that no
 // member is assigned. The coordinator starts none for a changed subscription (KAFKA-12759).
-func (g *Group) checkSubscription(m *groupmember.Member, own []TopicPartition) {
+func (s *membership) checkSubscription(m *groupmember.Member, own []TopicPartition) {
+	g := s.g
 	topics := g.Config.Subscribed.Load()
 	lacking := func() (names []string) {
 		for _, t := range g.Config.Client.Topology().Topics() {

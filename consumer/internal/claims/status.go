@@ -31,7 +31,7 @@ func (g *Group) Paused(tp TopicPartition) bool {
 
 // Health reports whether the consumer is in its group, and the error that has ended the member or the last Run.
 func (g *Group) Health() (joined bool, ended error) {
-	m, ended := g.currentMember.state()
+	m, ended := g.membership.state()
 	joined = g.Manual() || (m != nil && ended == nil && m.Generation().ID >= 0)
 	if gaveUp := g.readErr.Load(); ended == nil && gaveUp != nil {
 		ended = *gaveUp
@@ -99,7 +99,7 @@ func (g *Group) Settled() bool {
 	if m == nil {
 		return true
 	}
-	final, known := g.settled(m, 0)
+	final, known := g.settling.settled(m, 0)
 	return final || !known
 }
 
@@ -139,7 +139,7 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	}
 
 	// A coordinator resolves a new pattern in the background, and the group looks settled until then.
-	final, known := g.settled(m, 0)
+	final, known := g.settling.settled(m, 0)
 	if known && (!final || g.Config.Subscribed.Load().Pattern == nil) {
 		return final && g.countClaims() == 0 // partitions may have come since they were counted
 	}
@@ -238,7 +238,8 @@ func (g *Group) Assigned() (list []TopicPartition) {
 }
 
 // findStall returns a record that has been in progress for too long, if any, and the id of its goroutine.
-func (g *Group) findStall(w *StallWatch, now time.Time) (s *Stall, id string) {
+func (w *StallWatch) findStall(now time.Time) (s *Stall, id string) {
+	g := w.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {

@@ -32,7 +32,8 @@ func (e storedError) Unwrap() error { return e.cause }
 func isStoredError(err error) bool { return errors.As(err, new(storedError)) }
 
 // startStored makes one attempt to start claims at their stored offsets, or without one at Config.From.
-func startStored(g *Group, claims []*Claim) error {
+func (s *starter) startStored(claims []*Claim) error {
+	g := s.g
 	g.Config.Driver.Connect(partitionsOf(claims))
 	errs := make([]error, len(claims))
 	unknown := make(chan *Claim, len(claims)) // those without a stored offset
@@ -64,7 +65,7 @@ func startStored(g *Group, claims []*Claim) error {
 			pending[cl.TopicPartition] = 0
 		}
 		ctx, cancel := g.withAPITimeout(g.ctx)
-		failed = cmp.Or(failed, g.startWithoutOffset(ctx, fresh, pending))
+		failed = cmp.Or(failed, s.startWithoutOffset(ctx, fresh, pending))
 		cancel()
 	}
 	return cmp.Or(failed, cmp.Or(errs...))
@@ -87,7 +88,7 @@ func (cl *Claim) startStored() (found bool, err error) {
 		return false, &client.OpError{Op: "start", Topic: cl.Topic, Partition: cl.Partition, Err: err}
 	}
 	if found {
-		g.lastRead[cl.TopicPartition], cl.StoredAtStart = lastTopic{id: id}, s.Next
+		g.starter.lastRead[cl.TopicPartition], cl.StoredAtStart = lastTopic{id: id}, s.Next
 		cl.startReading(start{from: machine.AtOffset(s.Next), committed: nowhere})
 	}
 	return found, nil

@@ -13,16 +13,17 @@ import (
 const noTopic = "no topic matches yet"
 
 // startMatching starts to look for the topics of mixed subscriptions, if the configuration allows any.
-func (g *Group) startMatching() {
-	s, every := g.Config.Subscribed.Load(), g.Config.Member.DiscoverEvery
-	g.matcher = topics.NewMatcher(s)
-	if s.Mixed() {
-		g.work.Go(func() { g.matcher.Run(g.ctx, g.Config.Client, every, g.currentMember.onMatched) }) // ends with g.ctx
+func (s *membership) startMatching() {
+	g := s.g
+	sub, every := g.Config.Subscribed.Load(), g.Config.Member.DiscoverEvery
+	s.matcher = topics.NewMatcher(sub)
+	if sub.Mixed() {
+		g.work.Go(func() { s.matcher.Run(g.ctx, g.Config.Client, every, s.onMatched) }) // ends with g.ctx
 	}
 }
 
 // onMatched subscribes to the topics of a mixed subscription, if they have changed.
-func (s *currentMember) onMatched(names []string) {
+func (s *membership) onMatched(names []string) {
 	s.mu.Lock()
 	changed := s.matched == nil || !slices.Equal(names, s.matched)
 	s.matched = names
@@ -39,7 +40,7 @@ func (s *currentMember) onMatched(names []string) {
 }
 
 // awaitMatched waits for the first topics of a mixed subscription, so that the member joins only once.
-func (s *currentMember) awaitMatched(ctx context.Context) error {
+func (s *membership) awaitMatched(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.matched == nil && s.member == nil && !s.closed {
@@ -51,7 +52,7 @@ func (s *currentMember) awaitMatched(ctx context.Context) error {
 }
 
 // memberTopics returns what a new member subscribes to. s.mu is held.
-func (s *currentMember) memberTopics(of *topics.Subscription) (names []string, re2 string) {
+func (s *membership) memberTopics(of *topics.Subscription) (names []string, re2 string) {
 	switch {
 	case !of.Mixed():
 		return of.Topics, of.RE2
@@ -62,39 +63,40 @@ func (s *currentMember) memberTopics(of *topics.Subscription) (names []string, r
 }
 
 // Subscribe changes the subscription of a member.
-func (g *Group) Subscribe(s *topics.Subscription) error {
-	member, err := g.Subscriber()
+func (s *membership) Subscribe(sub *topics.Subscription) error {
+	g := s.g
+	member, err := s.Subscriber()
 	if err != nil {
 		return err
 	}
 
-	g.subscribing(s.Topics)
+	g.starter.subscribing(sub.Topics)
 	before := g.Config.Subscribed.Load()
-	g.matcher.Set(s)
-	g.currentMember.mu.Lock()
-	g.currentMember.matched = nil // the member may no longer have these names
-	g.currentMember.mu.Unlock()
+	s.matcher.Set(sub)
+	s.mu.Lock()
+	s.matched = nil // the member may no longer have these names
+	s.mu.Unlock()
 	switch {
-	case s.Mixed():
-	case s.Pattern != nil:
-		err = member.SubscribePattern(s.RE2)
+	case sub.Mixed():
+	case sub.Pattern != nil:
+		err = member.SubscribePattern(sub.RE2)
 	default:
-		err = member.Subscribe(s.Topics...)
+		err = member.Subscribe(sub.Topics...)
 	}
 
 	if err != nil {
-		g.matcher.Set(before)
+		s.matcher.Set(before)
 		return err
 	}
-	g.Config.Subscribed.Store(s)
+	g.Config.Subscribed.Store(sub)
 	return nil
 }
 
 // Subscriber returns the group member, and joins first if necessary. It fails if the partitions are assigned manually.
-func (g *Group) Subscriber() (*groupmember.Member, error) {
-	if g.Manual() {
+func (s *membership) Subscriber() (*groupmember.Member, error) {
+	if s.g.Manual() {
 		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)
 	}
-	err := g.Joined()
-	return g.current(), err
+	err := s.Joined()
+	return s.current(), err
 }
