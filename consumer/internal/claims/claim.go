@@ -167,6 +167,19 @@ func (cl *Claim) stop(cause error) {
 	cl.tracker.Drain()
 }
 
+// DrainDeadline returns when the drain of the claim gives up its records in progress, or zero before the drain. Close
+// can move that forward. It takes no lock.
+func (cl *Claim) DrainDeadline() time.Time {
+	own, ofClose := cl.drainEnds.Load(), cl.Group.drainsEnd.Load()
+	switch {
+	case own == nil:
+		return time.Time{}
+	case ofClose != nil && ofClose.Before(*own):
+		return *ofClose
+	}
+	return *own
+}
+
 // PauseFetching pauses or resumes the partition, for its tracker. It takes no lock of the group.
 func (cl *Claim) PauseFetching(paused bool) {
 	var ev machine.Event = machine.Resumed{TopicPartition: cl.TopicPartition}

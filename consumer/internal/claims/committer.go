@@ -1,6 +1,13 @@
 package claims
 
-import "sync/atomic"
+import (
+	"cmp"
+	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/groupmember"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
+)
 
 // committer says who commits the offsets of a group. It changes like this, and never back to byConsumer:
 //
@@ -83,3 +90,93 @@ func (g *Group) InTransaction() bool {
 	defer g.mu.Unlock()
 	return g.committer.get().inTransactions()
 }
+
+// BeginTransactions lets transactions commit the offsets, until Release. The group is joined.
+func (g *Group) BeginTransactions() (*TxnOffsets, error) {
+	if g.closing() {
+		return nil, fetch.ErrClosed
+	}
+	earlier := make(chan struct{})
+	x := &TxnOffsets{g: g, clear: earlier}
+	g.order.Lock() // lets an automatic commit that has begun be queued first
+	defer g.order.Unlock()
+	g.mu.Lock()
+	if !g.Config.Reader.Entered() {
+		g.voidDeliveries()
+	}
+
+	busy := g.committer.get() == byTransactions || g.pump != nil
+	if !busy {
+		g.txn = x
+		g.committer.set(byTransactions)
+		x.inheritLosses()
+		g.replays.warnOfReplay()
+	}
+
+	g.mu.Unlock()
+	if busy {
+		return nil, ErrBusy
+	}
+	g.enqueue(nil, func(error) { close(earlier) }) // commits finish in order, and an empty one sends nothing
+	return x, nil
+}
+
+// DeliveredIn returns the generation in which the records in progress were delivered. Its ID is -1 if one of their
+// partitions is lost.
+func (g *Group) DeliveredIn() groupmember.Generation {
+	if g.Manual() {
+		return memberseam.Unjoined(g.standalone)
+	}
+	current := g.generation() // read before the claims, for the reason given in Portion
+	if current.ID < 0 {
+		return current
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, cell := range g.delivered {
+		cl := g.claims[cell.TopicPartition]
+		lost := cl == nil || cl.Cell != cell || !cl.committable()
+		if cell.InProgress() && lost {
+			current.ID = -1
+		}
+	}
+	return current
+}
+
+// sendingOffsets implements groupmember/seam.SendingOffsets.
+func (g *Group) sendingOffsets(group string, offsets map[TopicPartition]Offset) (committed func()) {
+	sent := map[*TopicGeneration]Offset{}
+	if group == g.Config.ID {
+		g.committer.noteTransactional()
+		g.noteActive(offsets)
+		g.order.Lock() // so that the caller can wait for an automatic commit that is being chosen
+		defer g.order.Unlock()
+		g.eachClaim(offsets, func(cl *Claim, o Offset) {
+			if !cl.reportsDone() { // automatic commits would pass records whose transaction is open, or aborted
+				g.byHand[cl.Topic] = true
+			}
+			in := cl.topicGeneration
+			sent[in] = o.WithTopicID(cmp.Or(o.TopicID(), in.TopicID))
+		})
+	}
+	return func() {
+		for in, o := range sent {
+			in.ofTransaction.Store(&o)
+		}
+	}
+}
+
+// currentSender returns the sender and all claims, or nil if the commits are plain ones.
+func (g *Group) currentSender() (*sender, []*Claim) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.committer.get() != bySender {
+		return nil, nil
+	}
+	return g.sender, g.sorted()
+}
+
+var (
+	_ memberseam.OffsetKeeper = listener{}
+	_ memberseam.OffsetKeeper = (*standalone)(nil)
+)

@@ -1,11 +1,6 @@
 package claims
 
-import (
-	"errors"
-	"fmt"
-
-	"github.com/ottla-kafka/ottla/client"
-)
+import "errors"
 
 // The consumer's errors of these names; it documents them.
 var (
@@ -16,12 +11,3 @@ var (
 	ErrInTransaction = errors.New("transactions commit the offsets of this consumer; end Transform, Pipe or Consume, and close " +
 		"the session if its last transaction has no known outcome")
 )
-
-// WrapError adds the group id and the operation to err, unless it is a *client.OpError already.
-func (g *Group) WrapError(op string, err error) error {
-	var e *client.OpError
-	if errors.As(err, &e) {
-		return err
-	}
-	return fmt.Errorf("consumer: group %q: %s: %w", g.Config.ID, op, err)
-}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -68,14 +67,6 @@ func (s *membership) Prepare(ctx context.Context) error {
 	return cmp.Or(s.Joined(), s.rejoin())
 }
 
-// subscribing records the metadata of topics before the consumer reads them; nil means all topics.
-func (s *starter) subscribing(names []string) {
-	if s.g.Config.From.Relative() { // otherwise the start does not depend on when it is looked up
-		s.origins.Record(names)
-	}
-	s.subscribedAt.Store(new(time.Now()))
-}
-
 // join starts the membership, unless it has started already.
 func (s *membership) join() error {
 	g := s.g
@@ -129,6 +120,13 @@ func (s *membership) start() error {
 func (s *membership) current() *groupmember.Member {
 	m, _ := s.state()
 	return m
+}
+
+func (s *membership) generation() groupmember.Generation {
+	if m := s.current(); m != nil {
+		return m.Generation()
+	}
+	return groupmember.Generation{ID: -1}
 }
 
 // onMemberEnd is called when the member ends. A non-nil error ends the current or next reading loop.

@@ -2,28 +2,14 @@ package claims
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/aside"
-	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
-	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
-	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
-
-// seekTarget returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
-func (g *Group) seekTarget(tp TopicPartition) *Claim {
-	cl := g.claims[tp]
-	if g.standalone != nil && cl != nil && cl.revoked() {
-		return g.standalone.next[tp]
-	}
-	return cl
-}
 
 // steer applies a seek, pause or resume. A claim that has not started yet keeps it until it does. g.mu is held.
 func (cl *Claim) steer(ev machine.Event) {
@@ -96,62 +82,6 @@ func (x *TxnOffsets) awaitSeeks(ctx context.Context) error {
 func (cl *Claim) lookingUp() bool {
 	sought := cl.reading() && cl.Cell != nil && cl.loop.beforeSeek != nil
 	return sought && cl.Cell.Position().Offset < 0 && cl.Group.Config.Driver.Halted(cl.TopicPartition) == nil
-}
-
-// finishSeeks looks up the places of the Seeks that a revocation has overtaken, so that the final commit goes back
-// there. The reader's own lookup can wait for all of fetch.max.wait.ms, behind a fetch that the broker is holding.
-func (r *revocation) finishSeeks() {
-	g := r.g
-	open := r.openSeeks()
-	if len(open) == 0 {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(g.drainCtx, topics.Patience)
-	defer cancel()
-	err := firstOffsets(ctx, &g.Config, maps.Clone(open), func(found map[TopicPartition]Offset) error {
-		g.eachClaim(found, func(cl *Claim, o Offset) {
-			delete(open, cl.TopicPartition)
-			if o.At < cl.committed() {
-				cl.freeze(commits.PositionOf(o), r.cause)
-				cl.commits().SoughtBack()
-			}
-		})
-		return nil
-	})
-	if err != nil {
-		parts := slices.SortedFunc(maps.Keys(open), TopicPartition.Compare)
-		g.Config.Client.Logger().Warn("kafka consumer: giving partitions up has undone a Seek, because no broker has told "+
-			"its offset; call Seek again", "group", g.Config.ID, "partitions", topics.Format(parts), "err", err)
-	}
-}
-
-// openSeeks returns the timestamps to look up for the claims whose Seek has no offset yet, and may lead backwards.
-func (r *revocation) openSeeks() map[TopicPartition]int64 {
-	g := r.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if by := g.committer.get(); (!g.Config.AutoCommit && by != bySender) || by == byTransactions {
-		return nil
-	}
-
-	open := map[TopicPartition]int64{}
-	for _, cl := range r.claims {
-		if g.commitsByHand(cl.Topic) {
-			continue
-		}
-		unknown := cl.alive() && cl.committed() > 0 && cl.done().Offset < 0
-		if !unknown || cl.Cell == nil || cl.Cell.Position().Offset >= 0 {
-			continue
-		}
-		switch timestamp, moves := cl.start.Moves(time.Now()); {
-		case cl.start == machine.Earliest:
-			open[cl.TopicPartition] = offsets.Earliest
-		case moves && cl.start != machine.Latest:
-			open[cl.TopicPartition] = timestamp
-		}
-	}
-	return open
 }
 
 // limitCommits is the seek of a partition that is no longer fetched. Only the next owner can read its records again, so

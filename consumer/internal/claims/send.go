@@ -8,6 +8,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/aside"
+	"github.com/ottla-kafka/ottla/consumer/internal/commits"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
@@ -164,4 +166,49 @@ func (g *Group) reportFailure(offsets map[TopicPartition]Offset, err error) {
 			g.Config.Driver.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
 		}
 	}
+}
+
+// doubt notes a commit that has failed or was sent more than once. The broker may yet apply it after a later one.
+func (g *Group) doubt(offsets map[TopicPartition]Offset) {
+	g.eachClaim(offsets, func(cl *Claim, o Offset) { cl.commits().Doubt(time.Now(), o.At) })
+}
+
+// ListRoom returns how long the list of one of so many partitions may be. It takes no lock.
+func (g *Group) ListRoom(partitions int) int {
+	return commits.ListRoom(partitions, int(g.refusedList.Load()))
+}
+
+// refusesLists reports whether a commit has failed for the size of lists that may be shortened. If so, it lowers ListRoom
+// below that size.
+func (g *Group) refusesLists(offsets map[TopicPartition]Offset, err error) bool {
+	longest := 0
+	for _, o := range offsets {
+		if !aside.IsTransactional(o.Metadata) {
+			longest = max(longest, commits.RefusedList(o, err))
+		}
+	}
+	g.lowerListRoom(longest)
+	return longest > 0
+}
+
+// lowerListRoom takes the length of a list that the broker has refused, or zero.
+func (g *Group) lowerListRoom(longest int) {
+	if longest > 0 && longest <= g.ListRoom(1) {
+		g.refusedList.Store(int64(longest))
+		what := "the broker refuses the lists of SetAside as too large, so fewer keys can wait"
+		if g.keepsNotes.Load() {
+			what = "the broker refuses the inbox's metadata as too large, so a new process cannot notice a restore"
+		}
+		g.Config.Client.Logger().Warn("kafka consumer: "+what+"; raise offset.metadata.max.bytes", "group", g.Config.ID,
+			"refused_bytes", longest, "new_limit", g.ListRoom(1))
+	}
+}
+
+// shortened returns the offsets with lists of at most room bytes.
+func shortened(offsets map[TopicPartition]Offset, room int) map[TopicPartition]Offset {
+	out := map[TopicPartition]Offset{}
+	for tp, o := range offsets {
+		out[tp] = commits.Shortened(o, room)
+	}
+	return out
 }

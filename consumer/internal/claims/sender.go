@@ -69,16 +69,6 @@ func startSender(g *Group, t Transactions) *sender {
 	return s
 }
 
-// currentSender returns the sender and all claims, or nil if the commits are plain ones.
-func (g *Group) currentSender() (*sender, []*Claim) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.committer.get() != bySender {
-		return nil, nil
-	}
-	return g.sender, g.sorted()
-}
-
 // finish makes the last commit of the pump, and stops the sender. It cannot leave that commit to Close, which has no
 // session. If ctx ends first, the session ends the open transaction by itself.
 func (s *sender) finish(ctx context.Context, claims []*Claim) error {

@@ -35,6 +35,25 @@ func (w *StallWatch) check() {
 	}
 }
 
+// findStall returns a record that has been in progress for too long, if any, and the id of its goroutine.
+func (w *StallWatch) findStall(now time.Time) (s *Stall, id string) {
+	g := w.g
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case len(g.claims) == 0 || g.left.Load() || g.closing():
+		w.ForgetLoop()
+	case g.pump != nil:
+		s, id = g.pump.Check(w, now)
+	default:
+		s, id = w.Loop(now)
+	}
+	if s != nil {
+		s.Claimed = len(g.claims)
+	}
+	return s, id
+}
+
 // Loop checks Records, Batches and Poll for a stall. It also returns the id of the stalled goroutine. g.mu is held.
 func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 	g := w.g
@@ -85,6 +104,3 @@ func (w *StallWatch) onStall(s Stall) {
 	g.left.Store(true)
 	g.Config.Driver.Report(TopicPartition{}, err)
 }
-
-// Tick counts a read or a finished record, which shows that the application has not stalled.
-func (g *Group) Tick() { g.ticks.Add(1) }

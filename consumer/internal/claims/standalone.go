@@ -52,14 +52,73 @@ func (removedError) Error() string { return "the partition was removed from this
 // Is matches ErrRevoked, because handlers must react as they do to a revocation.
 func (removedError) Is(target error) bool { return target == groupmember.ErrRevoked }
 
-// Add starts claims for the partitions that are not being read yet. They are assigned manually.
-func (g *Group) Add(list []machine.Added) { g.starter.inBackground(g.standalone.assignManually(list)) }
-
-// Remove drains, commits and ends claims in the background. They are assigned manually.
-func (g *Group) Remove(list []TopicPartition) {
-	if parts := g.standalone.unassign(list, false); len(parts) > 0 {
-		g.revoke(parts, errRemoved, func() { g.starter.inBackground(g.standalone.assignSuccessors(parts)) })
+// assignManually makes claims for the partitions that are not being read yet. It returns those that may start now. The
+// others wait until their predecessor is released.
+func (s *standalone) assignManually(list []machine.Added) (begun []*Claim) {
+	g := s.g
+	var names []string
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, a := range list {
+		old := g.claims[a.TopicPartition]
+		beingRead := old != nil && !old.revoked()
+		if s.closed || s.next[a.TopicPartition] != nil || beingRead {
+			continue
+		}
+		cl := newClaim(g, a.TopicPartition, context.Background())
+		cl.start = a.Start
+		if !g.starter.origins.Knows(a.Topic) && a.Start.IsZero() {
+			names = append(names, a.Topic)
+		}
+		if old != nil {
+			s.next[a.TopicPartition] = cl
+			continue
+		}
+		g.claims[a.TopicPartition] = cl
+		g.keeper.owe(a.TopicPartition)
+		begun = append(begun, cl)
 	}
+
+	if len(names) > 0 {
+		g.starter.subscribing(names)
+	}
+	return begun
+}
+
+// assignSuccessors returns the claims that have waited for the release of these partitions, and may start now.
+func (s *standalone) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
+	g := s.g
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, tp := range parts {
+		if cl := s.next[tp]; cl != nil && g.claims[tp] == nil {
+			delete(s.next, tp)
+			g.claims[tp] = cl
+			g.keeper.owe(tp)
+			begun = append(begun, cl)
+		}
+	}
+	return begun
+}
+
+// unassign drops the successors of manually assigned partitions, and returns the partitions that are yet to be revoked.
+// With all, it does so for every partition, and for good.
+func (s *standalone) unassign(list []TopicPartition, all bool) (parts []TopicPartition) {
+	g := s.g
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if all {
+		s.closed = true
+		clear(s.next)
+		list = slices.Collect(maps.Keys(g.claims))
+	}
+	for _, tp := range list {
+		delete(s.next, tp)
+		if cl := g.claims[tp]; cl != nil && !cl.revoked() {
+			parts = append(parts, tp)
+		}
+	}
+	return parts
 }
 
 // repeatGrace is how long Close waits for a repeated commit. A short job has to get it through, but nothing is lost
@@ -87,6 +146,11 @@ func (s *standalone) shutDown(ctx context.Context) error {
 // Commit is like groupmember.Member.Commit.
 func (s *standalone) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	return s.g.commit(ctx, offsets)
+}
+
+// SendingOffsets implements groupmember/seam.SendingOffsets without a membership.
+func (s *standalone) SendingOffsets(group string, offsets map[TopicPartition]Offset) (committed func()) {
+	return s.g.sendingOffsets(group, offsets)
 }
 
 // commitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.

@@ -21,6 +21,18 @@ func (g *Group) Position(tp TopicPartition) (p position, engaged bool) {
 	return p, false
 }
 
+// Ahead returns that for a partition.
+func (g *Group) Ahead(tp TopicPartition) Ahead {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if cl := g.claims[tp]; cl != nil {
+		if t, lists := cl.tracker.(Lister); lists {
+			return t.Ahead()
+		}
+	}
+	return Ahead{}
+}
+
 // Paused reports whether the application has paused a partition.
 func (g *Group) Paused(tp TopicPartition) bool {
 	g.mu.Lock()
@@ -235,25 +247,6 @@ func (g *Group) Assigned() (list []TopicPartition) {
 		}
 	}
 	return list
-}
-
-// findStall returns a record that has been in progress for too long, if any, and the id of its goroutine.
-func (w *StallWatch) findStall(now time.Time) (s *Stall, id string) {
-	g := w.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	switch {
-	case len(g.claims) == 0 || g.left.Load() || g.closing():
-		w.ForgetLoop()
-	case g.pump != nil:
-		s, id = g.pump.Check(w, now)
-	default:
-		s, id = w.Loop(now)
-	}
-	if s != nil {
-		s.Claimed = len(g.claims)
-	}
-	return s, id
 }
 
 // topicRead returns the id of the topic that a partition's claim reads. It is zero if that is unknown.
