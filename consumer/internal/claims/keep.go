@@ -89,34 +89,26 @@ func (k *keeper) keepReleased(claims []*Claim, cause error) {
 	}
 	g.mu.Unlock()
 
+	if len(parts) == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(g.flushCtx, keepTimeout) // flushCtx ends in time for Close to leave the group
+	defer cancel()
+	err := g.commit(ctx, nil) // a queued commit would end the retention
 	switch {
-	case len(parts) == 0:
+	case err != nil:
 	case classic:
-		k.warnIfNotKept(parts, k.keepAsMember(parts))
+		err = k.keepAsMember(ctx, parts)
 	default:
-		k.warnIfNotKept(parts, k.keepRemoved(parts))
+		err = k.keepAsNobody(ctx, parts)
 	}
+	k.warnIfNotKept(parts, err)
 }
 
-// keepRemoved keeps the offsets of partitions that were assigned manually.
-func (k *keeper) keepRemoved(parts []TopicPartition) error {
-	ctx, cancel := context.WithTimeout(k.g.flushCtx, keepTimeout)
-	defer cancel()
-	if err := k.g.commit(ctx, nil); err != nil { // a queued commit would end the retention
-		return err
-	}
-	return k.keepAsNobody(ctx, parts)
-}
-
-// keepAsMember ends in time for Close to leave the group.
-func (k *keeper) keepAsMember(parts []TopicPartition) error {
+// keepAsMember takes the generation anew for each attempt, because a rebalance may be under way.
+func (k *keeper) keepAsMember(ctx context.Context, parts []TopicPartition) error {
 	g := k.g
-	ctx, cancel := context.WithTimeout(g.flushCtx, keepTimeout)
-	defer cancel()
-	if err := g.commit(ctx, nil); err != nil { // a queued commit would end the retention
-		return err
-	}
-
 	for {
 		generation := g.generation()
 		if generation.ID < 0 {

@@ -30,9 +30,9 @@ func (l listener) Assigned(a groupmember.Assignment) {
 
 	switch {
 	case len(a.Added) > 0:
-		g.Config.Client.Logger().Info("kafka consumer: got partitions", "group", g.Config.ID, "partitions", topics.Format(a.Added), "all", len(a.All))
+		g.log().Info("kafka consumer: got partitions", "partitions", topics.Format(a.Added), "all", len(a.All))
 	case len(a.All) == 0:
-		g.Config.Client.Logger().Info("kafka consumer: in the group, without partitions for now", "group", g.Config.ID)
+		g.log().Info("kafka consumer: in the group, without partitions for now")
 		g.settling.settled(m, emptyFor)
 		return
 	default:

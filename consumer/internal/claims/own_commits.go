@@ -16,26 +16,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// doneOffsets returns the offsets that are processed and not yet committed.
-func (g *Group) doneOffsets() map[TopicPartition]Offset {
-	offsets := map[TopicPartition]Offset{}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, cl := range g.claims {
-		if cl.alive() {
-			cl.addCommit(offsets, (*commits.Partition).Automatic)
-		}
-	}
-	return offsets
-}
-
 // autoCommit makes one automatic commit, unless the previous one is still in flight.
 func (g *Group) autoCommit() {
 	g.order.Lock()
 	defer g.order.Unlock()
 
-	offsets := g.doneOffsets()
+	offsets := map[TopicPartition]Offset{}
 	g.mu.Lock()
+	for _, cl := range g.claims {
+		if cl.alive() {
+			cl.addCommit(offsets, (*commits.Partition).Automatic)
+		}
+	}
 	g.chooseAutomatic(offsets)
 	due := len(offsets) > 0 && !g.committer.get().readForTransactions() && g.committing.CompareAndSwap(false, true)
 	g.mu.Unlock()
@@ -221,8 +213,7 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 		g.noteRefusal(offsets, err, true)
 		close(outcome)
 		if len(undone) > 0 {
-			g.Config.Client.Logger().Warn("kafka consumer: "+undoneWarning,
-				"group", g.Config.ID, "partitions", topics.Format(undone), "error", err)
+			g.log().Warn("kafka consumer: "+undoneWarning, "partitions", topics.Format(undone), "error", err)
 		}
 	}
 	if g.Manual() {

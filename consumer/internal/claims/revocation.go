@@ -108,7 +108,7 @@ func (r *revocation) notifyRevoked(parts []TopicPartition) {
 		g.Config.Driver.Note(machine.NoticeRevoked, tp, "", nil)
 	}
 	if len(parts) > 0 {
-		g.Config.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.Config.ID, "partitions", topics.Format(parts))
+		g.log().Info("kafka consumer: gives partitions up", "partitions", topics.Format(parts))
 	}
 	if f := g.Config.OnRevoked; f != nil && len(parts) > 0 {
 		g.givingUp.Add(1)
@@ -140,8 +140,8 @@ func (r *revocation) restoreUndone() {
 	ctx, cancel := context.WithTimeout(g.drainCtx, restoreLimit)
 	defer cancel()
 	if err := g.lookUpAndRepeat(ctx, doubted); err != nil {
-		g.Config.Client.Logger().Warn("kafka consumer: cannot check whether a late commit has undone the offsets of a "+
-			"transaction, so records may be processed again", "group", g.Config.ID,
+		g.log().Warn("kafka consumer: cannot check whether a late commit has undone the offsets of a "+
+			"transaction, so records may be processed again",
 			"partitions", topics.Format(partitionsOf(doubted)), "error", err)
 	}
 	_ = g.commit(ctx, nil) // it fails only with ctx
@@ -170,8 +170,8 @@ func (r *revocation) finishSeeks() {
 	})
 	if err != nil {
 		parts := slices.SortedFunc(maps.Keys(open), TopicPartition.Compare)
-		g.Config.Client.Logger().Warn("kafka consumer: giving partitions up has undone a Seek, because no broker has told "+
-			"its offset; call Seek again", "group", g.Config.ID, "partitions", topics.Format(parts), "err", err)
+		g.log().Warn("kafka consumer: giving partitions up has undone a Seek, because no broker has told "+
+			"its offset; call Seek again", "partitions", topics.Format(parts), "err", err)
 	}
 }
 

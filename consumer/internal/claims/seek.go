@@ -2,8 +2,6 @@ package claims
 
 import (
 	"context"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/aside"
@@ -45,7 +43,7 @@ func (cl *Claim) listAfterSeek(to where) *aside.List {
 		return nil
 	}
 	done := cl.done() // first, because it may find that the topic was replaced
-	target, exact := positionIn(to)
+	target, exact := machine.PositionIn(to)
 	if (exact && target.Offset >= done.Offset) || (!exact && cl.revoked()) {
 		return cl.outputList()
 	}
@@ -68,8 +66,8 @@ func (x *TxnOffsets) awaitSeeks(ctx context.Context) error {
 			return nil
 		}
 		if time.Since(began) >= seekWait {
-			g.Config.Client.Logger().Warn("kafka consumer: an abort has undone a Seek, because no broker has told its "+
-				"offset; call Seek again", "group", g.Config.ID, "topic", tp.Topic, "partition", tp.Partition)
+			g.log().Warn("kafka consumer: an abort has undone a Seek, because no broker has told its "+
+				"offset; call Seek again", "topic", tp.Topic, "partition", tp.Partition)
 			return nil
 		}
 		if err := wait.Sleep(ctx, seekPoll); err != nil {
@@ -89,7 +87,7 @@ func (cl *Claim) lookingUp() bool {
 // held.
 func (cl *Claim) limitCommits(to where) {
 	done := cl.done()
-	target, exact := positionIn(to)
+	target, exact := machine.PositionIn(to)
 	switch {
 	case exact && (!cl.pumped() || target.Offset < done.Offset): // a loop may yet finish the records before the target
 		cl.limit = &target
@@ -104,12 +102,6 @@ func (cl *Claim) limited(p position) position {
 		return *cl.limit
 	}
 	return p
-}
-
-// positionIn returns the position of a place that is one offset. A Where shows that only in its text.
-func positionIn(w where) (p position, exact bool) {
-	offset, err := strconv.ParseInt(strings.TrimPrefix(w.String(), "offset "), 10, 64)
-	return position{Offset: offset, Epoch: -1}, err == nil
 }
 
 // readAgain makes this member or the next owner read a delivered record again. It reports whether it could. g.mu is

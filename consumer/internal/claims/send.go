@@ -199,7 +199,7 @@ func (g *Group) lowerListRoom(longest int) {
 		if g.keepsNotes.Load() {
 			what = "the broker refuses the inbox's metadata as too large, so a new process cannot notice a restore"
 		}
-		g.Config.Client.Logger().Warn("kafka consumer: "+what+"; raise offset.metadata.max.bytes", "group", g.Config.ID,
+		g.log().Warn("kafka consumer: "+what+"; raise offset.metadata.max.bytes",
 			"refused_bytes", longest, "new_limit", g.ListRoom(1))
 	}
 }

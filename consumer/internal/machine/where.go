@@ -75,6 +75,12 @@ func (w Where) IsZero() bool { return w.kind == whereUnset }
 // IsOffset reports whether w is one offset.
 func (w Where) IsOffset() bool { return w.kind == whereOffset }
 
+// PositionIn returns the position of a Where that is one offset. It is no method, because the consumer's Where embeds
+// this one, and would export it.
+func PositionIn(w Where) (p Position, exact bool) {
+	return Position{Offset: w.value, Epoch: -1}, w.IsOffset()
+}
+
 func (w Where) isTime() bool { return w.kind == whereTime || w.kind == whereAgo }
 
 // ValidStart explains why w cannot be a start position, nil if it can. Offsets below zero and durations below
