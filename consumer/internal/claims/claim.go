@@ -34,7 +34,7 @@ type Claim struct {
 	tracker         Tracker     // never nil
 	loop            loopTracker // the tracker while no pump runs
 	paused          bool        // by the application
-	confirmable     bool        // its records are deliveries, which Confirm may ask about at any time
+	confirmable     bool        // its records are deliveries, which the application may confirm at any time
 
 	// StoredAtStart is the offset that Config.StoredOffset has returned, or zero.
 	StoredAtStart int64
@@ -80,7 +80,7 @@ func (cl *Claim) revoked() bool { return cl.machine.State() > machine.ClaimReadi
 // ends before the rebalance listener hears of a loss. g.mu is held.
 func (cl *Claim) alive() bool { return cl.machine.State() != machine.ClaimEnded && !cl.Lost() }
 
-// beforeFinal reports whether the final commit is yet to be chosen. A commit that is queued behind that one may find
+// beforeFinal reports whether the final commit is yet to be chosen. A commit that is queued after that one may find
 // the partition given up, and would warn for nothing. g.mu is held.
 func (cl *Claim) beforeFinal() bool { return cl.machine.State() < machine.ClaimCommitting }
 

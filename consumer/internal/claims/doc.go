@@ -8,6 +8,18 @@
 //   - A Pump gives the claims trackers of its own. Without one, loops read straight from the reader.
 //   - Under a Transform, each claim holds the output of its records (Held), and a sender commits it with their offsets.
 //
+// A Group has these parts:
+//
+//	membership     joins the group, and replaces the member after an error; standalone stands in for it with Assign
+//	listener       gets the member's rebalances
+//	starter        finds where new claims begin
+//	revocation     drains, commits and ends claims
+//	sender         commits for a Transform, and TxnOffsets for the application's transactions
+//	keeper         commits for KeepOffsets
+//	settling       finds out whether more partitions will come
+//	replayWarner   warns if a group without offsets gets old records
+//	StallWatch     notices an application that makes no progress
+//
 // Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
 // final commit. The group's mutex is never held while the application's code runs, and never leaves this package.
 // The group calls its pump and the trackers with it, so those must not call back into a method that takes it.

@@ -57,7 +57,7 @@ func (k *keeper) owe(tp TopicPartition) {
 	}
 }
 
-// noteMemberID lets Close tell this consumer from the other members.
+// noteMemberID lets Close distinguish this consumer from the other members.
 func (k *keeper) noteMemberID(id string) {
 	const remembered = 16
 	k.g.mu.Lock()
@@ -179,7 +179,7 @@ func (k *keeper) keepAsNobody(ctx context.Context, parts []TopicPartition) error
 // awaitEmpty reports whether the group is empty soon. If not, the error is nil only if another member stays.
 func (k *keeper) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
 	g := k.g
-	const askEvery = 250 * time.Millisecond
+	const describeEvery = 250 * time.Millisecond
 	waiting, cancel := withShareOf(ctx, othersLeaveWithin)
 	defer cancel()
 	for {
@@ -194,7 +194,7 @@ func (k *keeper) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
 			return false, errStillListed
 		}
 
-		if groups.Refused(err) || wait.Sleep(waiting, askEvery) != nil {
+		if groups.Refused(err) || wait.Sleep(waiting, describeEvery) != nil {
 			return false, err
 		}
 	}
@@ -202,7 +202,7 @@ func (k *keeper) awaitEmpty(ctx context.Context, leave bool) (bool, error) {
 
 // isActivePeer reports whether a member is another consumer, and has not stopped as far as the coordinator knows.
 func (k *keeper) isActivePeer(m groups.Member) bool {
-	const stoppedStatic = -2 // the member epoch of KIP-848 with which a static member keeps its place
+	const stoppedStatic = -2 // the member epoch of KIP-848 with which a stopped static member stays listed
 	k.g.mu.Lock()
 	defer k.g.mu.Unlock()
 	return m.Epoch != stoppedStatic && !slices.Contains(k.memberIDs, m.ID)

@@ -39,12 +39,12 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		return
 	}
 
-	held := map[TopicPartition]context.Context{}
+	ownership := map[TopicPartition]context.Context{}
 	for _, tp := range a.Added {
-		held[tp] = m.Claim(tp)
+		ownership[tp] = m.Claim(tp)
 	}
 
-	claims := g.assign(a.Added, held)
+	claims := g.assign(a.Added, ownership)
 	for _, tp := range a.Added {
 		g.Config.Driver.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}

@@ -67,7 +67,7 @@ func (cl *Claim) NoteLate(offset int64) {
 	}
 }
 
-// add adds a range. Ranges of deliveries are joined. g.mu is held.
+// add joins the ranges of deliveries, because those finish one by one. Any other range replaces the earlier one.
 func (all *missedRanges) add(tp TopicPartition, m missed) {
 	if earlier := all.ranges[tp]; earlier.kept && m.kept {
 		m.from, m.to = min(m.from, earlier.from), max(m.to, earlier.to)
@@ -89,8 +89,7 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	cl.dropUnusedList(from)
 }
 
-// take returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
-// held.
+// take returns an error for the delivered records that became uncommittable since the last call, or nil.
 func (all *missedRanges) take(group string) error {
 	list := all.ranges
 	all.ranges = map[TopicPartition]missed{}
@@ -106,7 +105,7 @@ func (all *missedRanges) take(group string) error {
 		group, m.from, m.to-1, tp, others, m.cause)
 }
 
-// forget forgets the ranges that are not kept. g.mu is held.
+// forget drops the ranges that are not kept.
 func (all *missedRanges) forget() {
 	maps.DeleteFunc(all.ranges, func(_ TopicPartition, m missed) bool { return !m.kept })
 	all.anyToForget.Store(false)

@@ -16,6 +16,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
+// This file sends the commits that the consumer makes by itself. Package commits chooses them, and says why each exists.
+
 // autoCommit makes one automatic commit, unless the previous one is still in flight.
 func (g *Group) autoCommit() {
 	g.order.Lock()
@@ -143,9 +145,7 @@ func (g *Group) lookUp(ctx context.Context, claims []*Claim) (found map[TopicPar
 	return found, err
 }
 
-// This file makes the lookups for commits.Repeat and commits.Restore, and sends those.
-
-// repeatQuietOffsets repeats the offsets of the claims that have been quiet since its last call.
+// repeatQuietOffsets repeats the offsets of the claims that have been quiet since its last call, so that they do not expire.
 func (g *Group) repeatQuietOffsets() {
 	var quiet []*Claim
 	g.mu.Lock()

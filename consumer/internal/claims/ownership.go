@@ -13,9 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
-// This file has the transitions in the life of a claim: assigned, started, revoked, drained, released, or lost. Each
-// function is one atomic step, and none sends a request or calls the application. The listener, the lookup of start
-// offsets, manual assignment and Close do that between the steps, without the lock.
+// This file begins and ends claims. In between, a starter finds their offsets, and a revocation drains and commits them.
 
 // assign makes claims for new partitions. ownership has the member's context for each.
 func (g *Group) assign(parts []TopicPartition, ownership map[TopicPartition]context.Context) (claims []*Claim) {

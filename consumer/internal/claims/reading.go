@@ -157,7 +157,8 @@ func (g *Group) ApplyToEach(list []TopicPartition, event func(TopicPartition) ma
 	return nil
 }
 
-// Repause tells each tracker again whether its partition is paused, so that it looks at the whole consumer, too.
+// Repause calls each tracker's Pause with the value that it has already. A tracker then checks whether the whole consumer
+// is paused, which changes no claim.
 func (g *Group) Repause() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

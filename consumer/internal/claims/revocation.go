@@ -17,7 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// A revocation gives up some claims in order. Each step that changes them holds Group.mu once, for all of them.
+// A revocation gives up some claims in order: it drains them, commits them, and ends them. Each change of their state is
+// one step under Group.mu. Requests and the application's code run between the steps, so a claim can be lost at any of them.
 type revocation struct {
 	g      *Group
 	claims []*Claim
@@ -41,8 +42,7 @@ func (r *revocation) beginDrain(parts []TopicPartition) {
 	}
 }
 
-// run waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their
-// next owner.
+// run waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their next owner.
 func (r *revocation) run() {
 	g := r.g
 	began := time.Now()
@@ -147,7 +147,7 @@ func (r *revocation) restoreUndone() {
 	_ = g.commit(ctx, nil) // it fails only with ctx
 }
 
-// finishSeeks looks up the places of the Seeks that a revocation has overtaken, so that the final commit goes back
+// finishSeeks looks up the offsets of the Seeks that a revocation has overtaken, so that the final commit goes back
 // there. The reader's own lookup can wait for all of fetch.max.wait.ms, behind a fetch that the broker is holding.
 func (r *revocation) finishSeeks() {
 	g := r.g

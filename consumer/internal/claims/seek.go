@@ -21,7 +21,7 @@ func (cl *Claim) steer(ev machine.Event) {
 
 	cl.start = seek.To
 	if g.committer.get() == byTransactions && cl.Cell != nil && cl.Cell.InProgress() {
-		cl.loop.beforeSeek = new(cl.txnSpan())
+		cl.loop.beforeSeek = new(cl.txnRange())
 	}
 	kept := cl.listAfterSeek(seek.To)
 	switch cl.machine.State() {
@@ -50,13 +50,13 @@ func (cl *Claim) listAfterSeek(to where) *aside.List {
 	return nil
 }
 
-// An abort waits up to seekWait for the place of a Seek, and looks for it every seekPoll.
+// An abort waits up to seekWait for the offset of a Seek, and looks for it every seekPoll.
 const (
 	seekWait = 10 * time.Second
 	seekPoll = 10 * time.Millisecond
 )
 
-// awaitSeeks waits until the places of the Seeks in a transaction are looked up. An abort goes back to that place or to
+// awaitSeeks waits until the offsets of the Seeks in a transaction are looked up. An abort goes back to that offset or to
 // the transaction's first record, whichever is lower, so it must know both.
 func (x *TxnOffsets) awaitSeeks(ctx context.Context) error {
 	g := x.g
@@ -83,7 +83,7 @@ func (cl *Claim) lookingUp() bool {
 }
 
 // limitCommits is the seek of a partition that is no longer fetched. Only the next owner can read its records again, so
-// no commit may pass the target. There is no time to look a place up; the records in progress stand for it. g.mu is
+// no commit may pass the target. There is no time to look up a timestamp, so the first record in progress is the limit then. g.mu is
 // held.
 func (cl *Claim) limitCommits(to where) {
 	done := cl.done()
@@ -120,7 +120,7 @@ func (cl *Claim) readAgain(to position) bool {
 		return false
 	default:
 		if g.committer.get() == byTransactions {
-			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
+			cl.loop.beforeSeek = &txnRange{cl.txnRange().from, to}
 		}
 		kept := cl.outputList()
 		cl.rewind(to)

@@ -111,7 +111,7 @@ func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
 	})
 }
 
-// noteRefusal keeps the error of a commit that a broker has refused for good, until another one succeeds. Errors that
+// noteRefusal keeps the error of a commit that a broker has refused permanently, until another one succeeds. Errors that
 // may pass are waits of their requests, and a group in use is no trouble for its offsets. The refusal of a repeat also
 // ends with the next delivery.
 func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error, isRepeat bool) {

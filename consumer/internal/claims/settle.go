@@ -13,10 +13,11 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// This file has what a member cannot tell from its own assignment, and asks the coordinator.
+// A member cannot see from its own assignment whether more partitions will follow. UntilEnd and Health need to know, so
+// this file describes the group at the coordinator.
 
-// share is what a member has in one generation.
-type share struct {
+// assignment is what a member has in one generation.
+type assignment struct {
 	generation groupmember.Generation
 	partitions int
 }
@@ -27,18 +28,18 @@ type settling struct {
 	g *Group
 
 	// Group.mu protects these.
-	final   share // the last one that was seen to be complete
-	asking  bool  // awaitSettled runs
-	refused bool  // the coordinator does not describe the group
+	final      assignment // the last one that was seen to be complete
+	describing bool       // awaitSettled runs
+	refused    bool       // the coordinator does not describe the group
 }
 
-// emptyFor is how long a member is without partitions before it asks why. They usually come with the next heartbeat.
+// emptyFor is how long a member is without partitions before it checks why. They usually come with the next heartbeat.
 const emptyFor = 7 * time.Second
 
 var errHeldBack = errors.New("the member waits for its group to rebalance; another member may be slow or dead")
 
 // settled reports whether the member's partitions are final. known is false if the coordinator cannot say so. It does
-// not block, and begins to ask after the given time.
+// not block, and begins to describe the group after the given time.
 func (s *settling) settled(m *groupmember.Member, after time.Duration) (final, known bool) {
 	g := s.g
 	generation := m.Generation()
@@ -47,26 +48,26 @@ func (s *settling) settled(m *groupmember.Member, after time.Duration) (final, k
 	switch {
 	case generation.Protocol != groupmember.ProtocolConsumer || s.refused:
 		return false, false
-	case s.final == share{generation, len(g.claims)}:
+	case s.final == assignment{generation, len(g.claims)}:
 		return true, true
-	case !s.asking:
-		s.asking = g.work.Go(func() { s.awaitSettled(after) }) // ends with g.ctx
+	case !s.describing:
+		s.describing = g.work.Go(func() { s.awaitSettled(after) }) // ends with g.ctx
 	}
 	return false, true
 }
 
-// awaitSettled describes the group until it has settled. Meanwhile that is a wait of the member. After a delay, it asks
-// only while the member has no partitions.
+// awaitSettled describes the group until it has settled. Meanwhile that is a wait of the member. After a delay, it
+// continues only while the member has no partitions.
 func (s *settling) awaitSettled(after time.Duration) {
 	g := s.g
 	work := seam.Track(g.Config.Client, client.Wait{Role: "member", Group: g.Config.ID, Partition: -1, Cause: "rebalance"})
 	defer work.Moved()
-	var final share
+	var final assignment
 	refused := false
 	defer func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		s.final, s.asking, s.refused = final, false, refused
+		s.final, s.describing, s.refused = final, false, refused
 		g.Config.Driver.WakeReader()
 	}()
 
@@ -76,7 +77,7 @@ func (s *settling) awaitSettled(after time.Duration) {
 	pauses := backoff.Exponential{First: 250 * time.Millisecond, Most: 2 * time.Second}
 	var first int32 // the epoch that the others have to reach; members that come and go must not put the end off
 	for round := 1; wanted() && g.current().Generation().ID >= 0; round++ {
-		now := share{g.current().Generation(), g.countClaims()}
+		now := assignment{g.current().Generation(), g.countClaims()}
 		d, err := groups.Describe(g.ctx, g.Config.Client, g.Config.ID)
 		first = cmp.Or(first, d.Epoch)
 		switch {

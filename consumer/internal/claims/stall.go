@@ -25,7 +25,7 @@ type StallWatch struct {
 }
 
 // activity is a fingerprint that changes whenever the reading loop makes progress.
-type activity struct{ ticks, held int64 }
+type activity struct{ ticks, positions int64 }
 
 // check checks for a record that has been in progress for too long, and applies the StallPolicy.
 func (w *StallWatch) check() {
@@ -58,12 +58,12 @@ func (w *StallWatch) findStall(now time.Time) (s *Stall, id string) {
 func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 	g := w.g
 	at := activity{ticks: g.ticks.Load()}
-	var held *Claim
+	var firstInProgress *Claim
 	for _, cl := range g.sorted() {
 		if cl.Cell != nil && cl.Cell.InProgress() {
-			at.held += cl.Cell.Position().Offset
-			if held == nil {
-				held = cl
+			at.positions += cl.Cell.Position().Offset
+			if firstInProgress == nil {
+				firstInProgress = cl
 			}
 		}
 	}
@@ -83,8 +83,8 @@ func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 
 	w.reported = true
 	s := &Stall{Offset: -1, For: now.Sub(w.since)}
-	if held != nil {
-		s.TopicPartition, s.Offset = held.TopicPartition, held.Cell.Done().Offset
+	if firstInProgress != nil {
+		s.TopicPartition, s.Offset = firstInProgress.TopicPartition, firstInProgress.Cell.Done().Offset
 	}
 	return s, g.readerID
 }

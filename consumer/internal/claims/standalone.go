@@ -102,7 +102,7 @@ func (s *standalone) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
 }
 
 // unassign drops the successors of manually assigned partitions, and returns the partitions that are yet to be revoked.
-// With all, it does so for every partition, and for good.
+// With all, it does so for every partition, and no claim starts afterwards.
 func (s *standalone) unassign(list []TopicPartition, all bool) (parts []TopicPartition) {
 	g := s.g
 	g.mu.Lock()

@@ -74,7 +74,7 @@ func (s *starter) startStored(claims []*Claim) error {
 // startStored starts the claim if the application has an offset for it. No lock is held.
 func (cl *Claim) startStored() (found bool, err error) {
 	g := cl.Group
-	s, id, err := askStored(cl)
+	s, id, err := callStoredOffset(cl)
 	found = err == nil && s != Stored{}
 
 	g.mu.Lock()
@@ -96,8 +96,8 @@ func (cl *Claim) startStored() (found bool, err error) {
 
 var errNoReturn = errors.New("it has ended its goroutine without returning")
 
-// askStored calls the application, and checks the form of its result.
-func askStored(cl *Claim) (s Stored, id wire.UUID, err error) {
+// callStoredOffset calls the application, and checks the form of its result.
+func callStoredOffset(cl *Claim) (s Stored, id wire.UUID, err error) {
 	cfg := &cl.Group.Config
 	ctx, cancel := cl.Group.withAPITimeout(cl.Group.ctx)
 	defer cancel()

@@ -45,7 +45,7 @@ func (s *sender) choose(room int64) *transaction {
 
 	for _, cl := range claims {
 		cl.seal()
-		// Handlers go on meanwhile. The frontier fits the output only if none was added while it was read.
+		// Handlers continue meanwhile. The frontier fits the output only if none was added while it was read.
 		before := cl.Held.readied()
 		now := cl.progress()
 		if cl.transactionErr() != nil {

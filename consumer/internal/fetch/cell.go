@@ -63,7 +63,7 @@ func (c *Cell) MarkInProgress(offset int64) { c.firstInProgress.Store(offset) }
 // MarkDone marks all delivered records as done.
 func (c *Cell) MarkDone() { c.firstInProgress.Store(-1) }
 
-// MarkDoneAt undoes Hold(offset) for a record that was not delivered after all. Earlier records in progress stay so.
+// MarkDoneAt undoes MarkInProgress(offset) for a record that was not delivered after all. Earlier records in progress stay so.
 func (c *Cell) MarkDoneAt(offset int64) { c.firstInProgress.CompareAndSwap(offset, -1) }
 
 // InProgress reports whether a record is delivered and not done.

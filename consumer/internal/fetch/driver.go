@@ -281,7 +281,7 @@ func (d *Driver) noteArrival(t *topicStock) {
 func (d *Driver) TakeArrival() bool { return d.arrival.Load() && d.arrival.Swap(false) }
 
 // RepeatHalt queues the error of a halted partition again, because the application has not got it. Nothing else would
-// tell the next call that reads. It ignores other errors, and a partition that has continued since.
+// inform the next call that reads. It ignores other errors, and a partition that has continued since.
 func (d *Driver) RepeatHalt(f *Failed) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -349,7 +349,7 @@ func (d *Driver) Close(ctx context.Context) error {
 		d.mu.Unlock()
 	}
 	done := make(chan struct{})
-	go func() { d.group.Wait(); d.free(); close(done) }() // d.cancel has told the group's goroutines to end
+	go func() { d.group.Wait(); d.free(); close(done) }() // the group's goroutines end with d.ctx
 	select {
 	case <-done:
 		return nil

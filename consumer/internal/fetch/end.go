@@ -17,7 +17,7 @@ var ErrEnd = errors.New("the end of the log")
 // endless is the end of a partition that is read for ever.
 const endless = math.MaxInt64
 
-// Unknown is the end of a partition whose leader has not told it yet. Such a partition delivers nothing, and has not
+// Unknown is the end of a partition whose leader has not reported it yet. Such a partition delivers nothing, and has not
 // reached its end.
 const Unknown = endless - 1
 

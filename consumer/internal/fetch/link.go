@@ -10,14 +10,14 @@ import (
 // responses of each broker, and the client's other consumers need the rest.
 const grownShare = 64
 
-// window keeps the client's window within the settings that the application has chosen.
-type window struct {
+// boundedWindow keeps the client's window within the settings that the application has chosen.
+type boundedWindow struct {
 	measured seam.Window
 	least    int // fetch.min.bytes: a broker would hold a smaller fetch for all of fetch.max.wait.ms
 	most     int // what a fetch may grow to, well below the client's MaxResponseBytes
 }
 
-func (w window) Size(usual int) int {
+func (w boundedWindow) Size(usual int) int {
 	size := min(w.measured.Size(usual), max(usual, w.most))
 	return max(size, min(usual, w.least))
 }
@@ -32,4 +32,4 @@ type slowResponse struct {
 // arrivalPause is the longest time without bytes within one slowResponse. It covers a new connection.
 const arrivalPause = 10 * time.Second
 
-func (s *slowResponse) goesOn(now time.Time) bool { return now.Sub(s.arrived) < arrivalPause }
+func (s *slowResponse) continues(now time.Time) bool { return now.Sub(s.arrived) < arrivalPause }

@@ -102,7 +102,7 @@ func (d *Driver) await(timer *time.Timer, due, rested time.Time) bool {
 	}
 }
 
-// This file takes the snapshots for memory.Decide, and applies its decisions to the fetches. d.mu is held in all of it.
+// The rest of this file takes the snapshots for memory.Decide, and applies its decisions. d.mu is held in all of it.
 
 // snapshot returns the present state, without FirstFetchDue.
 func (d *Driver) snapshot() memory.State {
@@ -153,7 +153,8 @@ func (d *Driver) firstFetchIsDue() bool {
 	return false
 }
 
-// ration tells the machine how much its next plan may fetch.
+// ration limits what the machine's next plan may fetch. The machine keeps a limit until the next one, so the first plan
+// after a shortage has to lift it.
 func (d *Driver) ration() {
 	s := d.snapshot()
 	next := memory.Decide(s)

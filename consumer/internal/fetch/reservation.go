@@ -13,7 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 )
 
-// This file has the fetches that wait for the client's memory budget.
+// This file has the fetches that wait for the client's memory budget. Small fetches never wait: they reserve nothing, and
+// count when their response arrives.
 
 const (
 	// smallAfter is how long the budget may stand still before a topic that has run out gets a small fetch. Between quick
@@ -29,7 +30,7 @@ type reservation struct {
 	f     *machine.Fetch
 	bytes int64
 
-	// standsIn says that f has gone as a small fetch. The wait goes on, to find out when usual fetches fit again.
+	// standsIn says that f has gone as a small fetch. The wait continues, to find out when usual fetches fit again.
 	standsIn bool
 
 	fetches int64     // Budget.Fetches at the last look

@@ -58,7 +58,7 @@ func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
 
 // measured returns the event for what a broker's connection has measured.
 func (d *Driver) measured(broker int32, w seam.Window) machine.Measured {
-	return machine.Measured{Broker: broker, Window: window{w, int(d.opts.MinBytes), d.maxGrown}}
+	return machine.Measured{Broker: broker, Window: boundedWindow{w, int(d.opts.MinBytes), d.maxGrown}}
 }
 
 // measure passes the window of a reply to the machine. Call it before the reply's own event causes a plan.
@@ -75,24 +75,24 @@ func (d *Driver) measure(broker int32, r seam.Reply) {
 }
 
 // arriving is called while the slow response to a fetch arrives. It returns false if the rest is not worth the wait.
-func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.Window) (goOn bool) {
+func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.Window) (worthIt bool) {
 	now := time.Now()
 	ev := d.measured(f.Broker, w)
 	ev.Missing = missing
 	limit := d.cl.Config().RequestTimeout + f.MaxWait
 	d.mu.Lock()
 	eff := d.machine.Step(now, ev)
-	goOn = !eff.Abandon && !d.closed
+	worthIt = !eff.Abandon && !d.closed
 	d.lastArrival = now
 	s := d.slow[f.Broker]
-	if !s.goesOn(now) {
+	if !s.continues(now) {
 		s.since = sent
 	}
 	s.arrived = now
 	s.overdue = now.Sub(s.since) > limit
 	d.slow[f.Broker] = s
 	d.mu.Unlock()
-	return goOn
+	return worthIt
 }
 
 // ReadReply decodes a response, or returns the error of its request.

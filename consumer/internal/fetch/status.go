@@ -78,7 +78,7 @@ func (d *Driver) Overdue(now time.Time) map[int32]time.Time {
 	defer d.mu.Unlock()
 	since := map[int32]time.Time{}
 	for broker, s := range d.slow {
-		if s.overdue && s.goesOn(now) {
+		if s.overdue && s.continues(now) {
 			since[broker] = s.since
 		}
 	}

@@ -17,7 +17,9 @@ func (r *Reader) mayDecode(it *item, under memory.Pressure, topics memory.Topics
 	}
 	p := c.snapshot(topics, 0)
 	p.Topic.Ready, p.Topic.Held = c.topicStock.runnable.Load(), c.topicStock.unfinished.Load() // without the chunks
-	if p.RunsOut() {                                                                           // only then does the lag matter, and the reader may ask for thousands of partitions
+
+	// The lag matters only then. The reader may check thousands of partitions, so it saves the lookup otherwise.
+	if p.RunsOut() {
 		p.Unread = r.d.machine.Of(c.TopicPartition).End - c.offset.Load()
 	}
 	return topics.MayDecode(under, p, it.reading != nil && it.reading.open)
@@ -73,7 +75,7 @@ func (r *Reader) turnIsOver() bool {
 	return r.cur.waited || r.mustWait(r.d.state().Pressure())
 }
 
-// endTurn puts the current partition behind all others.
+// endTurn puts the current partition after all others in the queue.
 func (r *Reader) endTurn() {
 	c := r.cur.Cell
 	r.cur.waited = false

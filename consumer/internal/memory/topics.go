@@ -8,8 +8,8 @@ import "time"
 
 // Topic is what a consumer has of one topic, in bytes.
 type Topic struct {
-	Ready int64 // the application can go on with these: they wait only for a worker, or to be decoded
-	Held  int64 // all that is fetched and not finished, also behind a stuck record or in a paused partition
+	Ready int64 // the application can continue with these: they wait only for a worker, or to be decoded
+	Held  int64 // all that is fetched and not finished, even after a stuck record or in a paused partition
 
 	Holds bool // see Topics.Holds
 	// KeptUp says that the topic is no cause of the shortage: it has had no backlog since that began, or has finished its
@@ -34,7 +34,7 @@ type Topics struct {
 
 // fewHolders is the number of topics up to which the rule goes before the budget. A broker sends at least one whole
 // batch, however small the fetch is, and one batch of each of hundreds of topics could be many times the budget. The
-// topics that have kept up count apart, so that slow ones cannot take their places. With more slow topics than this,
+// topics that have kept up count apart, so that slow ones cannot crowd them out. With more slow topics than this,
 // a quick one would wait for the default number of workers anyway.
 const fewHolders = 16
 
