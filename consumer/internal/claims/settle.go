@@ -67,7 +67,8 @@ func (s *settling) awaitSettled(after time.Duration) {
 	defer func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		s.final, s.describing, s.refused = final, false, refused
+		s.final, s.refused = final, refused
+		s.describing = false
 		g.Config.Driver.WakeReader()
 	}()
 

@@ -36,11 +36,14 @@ type account struct {
 	readerWaits   atomic.Uint32 // the memory.Pressure under which the reader has left a chunk undecoded
 }
 
+// open prepares the account of a new driver, in place because it has atomics.
 func (a *account) open(o *Options) {
-	a.wake, a.changed, a.ready = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	a.wake, a.changed = make(chan struct{}, 1), make(chan struct{}, 1)
+	a.ready = make(chan struct{}, 1)
 	a.budget, a.partitionBytes = seam.BudgetOf(o.Client).ForFetching(), int64(o.Machine.MaxPartitionBytes)
 	l := &a.limits
-	l.Budget, l.MaxBytes, l.MinBytes = max(o.Client.Config().MemoryBudget, 0), int64(o.Machine.MaxBytes), int64(o.MinBytes)
+	l.Budget = max(o.Client.Config().MemoryBudget, 0)
+	l.MaxBytes, l.MinBytes = int64(o.Machine.MaxBytes), int64(o.MinBytes)
 	l.Ahead, a.chosenAhead = 2*max(l.MaxBytes, a.partitionBytes), 2*max(int64(o.ChosenMaxBytes), a.partitionBytes)
 	if o.Reuse {
 		a.pool = &pool{}
@@ -124,7 +127,8 @@ func (a *account) ChargeAside(bytes int64) {
 // about bytes, and for its Pressure.
 func (a *account) state() memory.State {
 	s := a.limits
-	s.Client, s.Own, s.Decoded, s.Fetched = a.budget.Resident().Load(), a.own.Load(), a.decoded.Load(), a.fetched.Load()
+	s.Client, s.Own = a.budget.Resident().Load(), a.own.Load()
+	s.Decoded, s.Fetched = a.decoded.Load(), a.fetched.Load()
 	s.Demand, s.Busy = memory.Demand(a.demand.Load()), a.busy.Load()
 	s.Several, s.TookTurns = a.severalTopics.Load(), a.takesTurns.Load()
 	return s

@@ -107,7 +107,8 @@ func (d *Driver) await(timer *time.Timer, due, rested time.Time) bool {
 // snapshot returns the present state, without FirstFetchDue.
 func (d *Driver) snapshot() memory.State {
 	s := d.state()
-	s.HasWork, s.Idle, s.StandsIn = d.hasWork(), d.applicationIdle(), d.haveStandIn()
+	s.HasWork, s.Idle = d.hasWork(), d.applicationIdle()
+	s.StandsIn = d.haveStandIn()
 	return s
 }
 
