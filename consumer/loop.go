@@ -18,6 +18,7 @@ import (
 type readMode struct {
 	poll       bool // it returns a slice, so the next call continues towards the same end
 	deliveries bool // it keeps the open deliveries of earlier calls
+	pump       bool // it passes the records to buffers
 	implicit   bool // it accepts the records of a share group for the application
 }
 
@@ -73,6 +74,8 @@ func (c *Consumer) takeReader(ctx context.Context, mode readMode) (leave func(),
 	case err != nil:
 	case c.shares():
 		err = ErrSharing
+	case c.cfg.Group.StoredOffset != nil && !mode.pump:
+		err = errStoredNeedsBatches
 	case g != nil:
 		err = g.Prepare(ctx)
 	}

@@ -86,5 +86,8 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if err := c.needGroup(); err != nil {
 		return err
 	}
+	if c.cfg.Group.StoredOffset != nil {
+		return errStoredNeedsBatches
+	}
 	return c.namingOpenTransaction(ctx, serve(ctx, c, handle))
 }

@@ -13,6 +13,9 @@ type Stored struct {
 	Next int64
 	// TopicID is [Record.TopicID] of that record.
 	TopicID string
+	// LeaderEpoch is [Record.LeaderEpoch] of that record, or nil if it is not known. With it, the consumer notices if Kafka
+	// has truncated the partition, and has other records at the stored offsets.
+	LeaderEpoch *int32
 }
 
 // StoredOffset makes a partition start where your own database says, instead of at the group's offset. The consumer
@@ -21,14 +24,14 @@ type Stored struct {
 // and [client.Client.Ready] say why. The group still gets commits, so that tools show the lag.
 //
 // The handler must store the partition's position in one transaction with its rows, and skip the records before the
-// stored position. In [Consumer.RunBatches], StoredOffset implies [PerPartition], and f is also called before each batch,
-// and once a minute without one. If the position has moved back, as after a failover, the partition continues there.
+// stored position. StoredOffset implies [PerPartition], and f is also called before each batch, and once a minute without
+// one. If the position has moved back, as after a failover, the partition continues there.
 //
-// The partition halts with [ErrOutOfRange] if the stored offset is beyond its end, and with [ErrTopicReplaced] if the
-// topic has another id.
+// The partition halts with [ErrTruncated] if Kafka has lost records below the stored offset, with [ErrOutOfRange] if that
+// offset is beyond its end, and with [ErrTopicReplaced] if the topic has another id.
 //
-// StoredOffset needs [Group], and a way to read that keeps each partition in order: RunBatches, [Consumer.Serve] or a
-// loop. The others return an error. From must not be [Latest] or [ByDuration], which would move at each restart.
+// StoredOffset needs [Group] and [Consumer.RunBatches]. The other ways to read return an error. From must not be [Latest]
+// or [ByDuration], which would move at each restart.
 func StoredOffset(f func(ctx context.Context, tp TopicPartition) (Stored, error)) Option {
 	return func(c *Config) { c.Group.StoredOffset = f }
 }
@@ -40,7 +43,11 @@ func (g *GroupConfig) storedOffset() func(context.Context, TopicPartition) (clai
 	}
 	return func(ctx context.Context, tp TopicPartition) (claims.Stored, error) {
 		s, err := g.StoredOffset(ctx, tp)
-		return claims.Stored(s), err
+		stored := claims.Stored{Next: s.Next, TopicID: s.TopicID, Epoch: -1}
+		if s.LeaderEpoch != nil {
+			stored.Epoch = *s.LeaderEpoch
+		}
+		return stored, err
 	}
 }
 
@@ -55,8 +62,8 @@ func (c *Config) validateStoredOffset(v *validator) {
 		"cannot be combined with ReplacedAdopt, because a recreated topic repeats its offsets: leave OnTopicReplaced out")
 }
 
-var errStoredUnordered = errors.New("consumer: StoredOffset needs each partition in order, or a stored offset could pass " +
-	"a record that is not written: use RunBatches")
+var errStoredNeedsBatches = errors.New("consumer: StoredOffset needs RunBatches, which keeps each partition in order, and " +
+	"notices if the database loses rows; for one record at a time, pass BatchRecords(1)")
 
 var errStoredInTransactions = errors.New("consumer: StoredOffset cannot be combined with transactions, which commit the " +
 	"offsets: leave the option out")
@@ -69,7 +76,7 @@ func checkStoredOffset(cfg *Config, p *plan) error {
 	case p.transform != nil:
 		return errStoredInTransactions
 	case p.batch == nil:
-		return errStoredUnordered
+		return errStoredNeedsBatches
 	}
 	return nil
 }

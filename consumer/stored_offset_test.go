@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/txn"
 )
 
@@ -36,7 +37,7 @@ func (d *rowTable) write(_ context.Context, batch []consumer.Record) error {
 	defer d.mu.Unlock()
 	for _, r := range batch {
 		if r.Offset >= d.positions[r.Partition].Next {
-			d.positions[r.Partition] = consumer.Stored{Next: r.Offset + 1, TopicID: r.TopicID()}
+			d.positions[r.Partition] = consumer.Stored{Next: r.Offset + 1, TopicID: r.TopicID(), LeaderEpoch: &r.LeaderEpoch}
 			d.rows = append(d.rows, numberOf(r))
 		}
 	}
@@ -200,16 +201,18 @@ func TestAStoredOffsetOfADeletedTopicHaltsItsPartition(t *testing.T) {
 	}
 }
 
-func TestStoredOffsetNeedsEachPartitionInOrder(t *testing.T) {
+func TestStoredOffsetNeedsRunBatches(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		d, ctx := newRowTable(), within(t, time.Minute)
 		c := fl.member(consumer.StoredOffset(d.position))
 		_, deliveries := c.PollDeliveries(ctx, 1)
+		_, poll := c.Poll(ctx, 1)
 		for _, err := range []error{
+			poll, c.Serve(ctx, func(context.Context, *consumer.Claim) error { return nil }),
 			c.Run(ctx, func(context.Context, consumer.Record) error { return nil }, consumer.Concurrency(1)),
 			deliveries,
 		} {
-			assert.ErrorContains(t, err, "StoredOffset needs each partition in order")
+			assert.ErrorContains(t, err, "StoredOffset needs RunBatches")
 		}
 		for _, opt := range []consumer.RunOption{consumer.SetAside(1 << 20), consumer.RetryTopic("retry", time.Minute)} {
 			assert.ErrorContains(t, c.RunBatches(ctx, d.write, opt), "StoredOffset implies PerPartition, which keeps each partition in order")
@@ -242,19 +245,59 @@ func TestStoredOffsetImpliesPerPartition(t *testing.T) {
 	})
 }
 
-func TestALoopStartsAtTheStoredOffset(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 10)
-		d := newRowTable()
-		d.positions[0] = consumer.Stored{Next: 7, TopicID: fl.topicID()}
-		var offsets []int64
-		for r, err := range fl.member(consumer.UntilEnd(), consumer.StoredOffset(d.position)).Records(within(t, time.Minute)) {
-			require.NoError(t, err)
-			require.Equal(t, fl.topicID(), r.TopicID())
-			offsets = append(offsets, r.Offset)
-		}
-		require.Equal(t, []int64{7, 8, 9}, offsets)
-	})
+// An unclean election loses the offsets 50 to 99, and 100 new records follow.
+func TestAStoredOffsetSkipsNothingAfterATruncation(t *testing.T) {
+	for _, known := range []string{"to the table", "to the group", "to the table of a running sink"} {
+		t.Run("the epoch is known "+known, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				ctx, d := t.Context(), newRowTable()
+				require.NoError(t, fl.k.CreateTopic(ctx, fakebroker.TopicSpec{Name: "lossy", Partitions: 1, Replicas: 2,
+					Configs: map[string]string{"unclean.leader.election.enable": "true", "min.insync.replicas": "1"}}))
+				load := func(opts ...consumer.Option) error {
+					c, err := consumer.New(fl.cl, append(opts, consumer.Group("g"), consumer.Topics("lossy"), consumer.StoredOffset(d.position))...)
+					require.NoError(t, err)
+					defer c.Close()
+					return c.RunBatches(within(t, time.Hour), d.write)
+				}
+				write(t, fl.cl, "lossy", 0, 50)
+				time.Sleep(time.Second)
+				leader := fl.k.Leader("lossy", 0)
+				follower := fl.k.InSync("lossy", 0)[0] + fl.k.InSync("lossy", 0)[1] - leader
+				require.NoError(t, fl.k.Kill(ctx, follower))
+				write(t, fl.cl, "lossy", 50, 50)
+
+				running := make(chan error, 1)
+				switch known {
+				case "to the table": // as after a kill before the commit
+					require.NoError(t, load(consumer.UntilEnd()))
+					_, err := admin.New(fl.cl).DeleteGroups(ctx, "g")
+					require.NoError(t, err)
+				case "to the group":
+					require.NoError(t, load(consumer.UntilEnd()))
+					d.positions[0] = consumer.Stored{Next: 100, TopicID: d.positions[0].TopicID}
+				default:
+					go func() { running <- load() }()
+					time.Sleep(time.Minute)
+				}
+				require.NoError(t, fl.k.Kill(ctx, leader))
+				require.NoError(t, fl.k.Restart(ctx, follower))
+				write(t, fl.cl, "lossy", 100, 100)
+				if known == "to the table of a running sink" {
+					require.ErrorIs(t, <-running, consumer.ErrTruncated)
+				}
+
+				var truncated *consumer.TruncatedError
+				for range 2 {
+					require.ErrorAs(t, load(consumer.UntilEnd()), &truncated)
+					require.ErrorContains(t, truncated, "set the stored offset to 50 and its leader epoch to 0")
+				}
+				require.Equal(t, 100, d.count())
+				d.positions[0] = consumer.Stored{Next: truncated.To.Offset, TopicID: d.positions[0].TopicID, LeaderEpoch: &truncated.To.Epoch}
+				require.NoError(t, load(consumer.UntilEnd()))
+				require.Equal(t, 200, d.count())
+			}, fakebroker.Brokers(3))
+		})
+	}
 }
 
 func TestRowsThatTheDatabaseHasLostAreWrittenAgain(t *testing.T) {

@@ -18,7 +18,11 @@ import (
 type Stored struct {
 	Next    int64
 	TopicID string
+	Epoch   int32 // -1 if unknown
 }
+
+// IsEmpty reports whether the application has stored nothing.
+func (s Stored) IsEmpty() bool { return s.Next == 0 && s.TopicID == "" }
 
 // storedAtOnce is how many calls of StoredOffset run at once, so that a locked row delays no other partition.
 const storedAtOnce = 8
@@ -35,6 +39,13 @@ func isStoredError(err error) bool { return errors.As(err, new(storedError)) }
 func (s *starter) startStored(claims []*Claim) error {
 	g := s.g
 	g.Config.Driver.Connect(partitionsOf(claims))
+	ctx, cancel := g.withAPITimeout(g.ctx)
+	committed, err := g.lookUp(ctx, claims) // for their leader epochs
+	cancel()
+	if err != nil {
+		return err
+	}
+
 	errs := make([]error, len(claims))
 	unknown := make(chan *Claim, len(claims)) // those without a stored offset
 	go func() {                               // ends with the application's function
@@ -45,7 +56,7 @@ func (s *starter) startStored(claims []*Claim) error {
 			slots <- struct{}{}
 			calls.Go(func() {
 				defer func() { <-slots }()
-				found, err := cl.startStored()
+				found, err := cl.startStored(committed[cl.TopicPartition])
 				errs[i] = err
 				if !found && err == nil {
 					unknown <- cl
@@ -71,11 +82,12 @@ func (s *starter) startStored(claims []*Claim) error {
 	return cmp.Or(failed, cmp.Or(errs...))
 }
 
-// startStored starts the claim if the application has an offset for it. No lock is held.
-func (cl *Claim) startStored() (found bool, err error) {
+// startStored starts the claim if the application has an offset for it. committed is the group's offset. No lock is
+// held.
+func (cl *Claim) startStored(committed Offset) (found bool, err error) {
 	g := cl.Group
 	s, id, err := callStoredOffset(cl)
-	found = err == nil && s != Stored{}
+	found = err == nil && !s.IsEmpty()
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -89,7 +101,12 @@ func (cl *Claim) startStored() (found bool, err error) {
 	}
 	if found {
 		g.starter.lastRead[cl.TopicPartition], cl.StoredAtStart = lastTopic{id: id}, s.Next
-		cl.startReading(start{from: machine.AtOffset(s.Next), committed: nowhere})
+		// The epoch lets the broker say whether the log was truncated. The application may have none, or one that a former
+		// release of it has left behind when it moved the offset.
+		if committed.At == s.Next {
+			s.Epoch = max(s.Epoch, committed.Epoch())
+		}
+		cl.startReading(start{from: machine.AtPosition(position{Offset: s.Next, Epoch: s.Epoch}), committed: nowhere})
 	}
 	return found, nil
 }
@@ -106,7 +123,7 @@ func callStoredOffset(cl *Claim) (s Stored, id wire.UUID, err error) {
 	callBack(cfg, "StoredOffset", func() { s, err = cfg.StoredOffset(ctx, cl.TopicPartition) })
 
 	switch {
-	case err != nil, s == Stored{}:
+	case err != nil, s.IsEmpty():
 	case s.Next < 0:
 		err = fmt.Errorf("its Next is %d: return the zero Stored if nothing is stored", s.Next)
 	case s.TopicID != "":

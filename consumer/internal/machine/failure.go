@@ -33,10 +33,17 @@ type TruncatedError struct {
 	TopicPartition
 	From Position // the consumer's position: all records below it were delivered
 	To   Position // the first offset at which the logs differ; Offset is -1 when the broker could not tell
+
+	Stored bool // the application stores the position, so no Seek is the remedy
 }
 
 // Error names both offsets and what to do.
 func (e *TruncatedError) Error() string {
+	if e.Stored && e.To.Offset >= 0 {
+		return fmt.Sprintf("%s: %v: the stored offset is %d, but the log has other records from %d on, or none; "+
+			"to get those, set the stored offset to %[4]d and its leader epoch to %d, and restart",
+			e.TopicPartition, ErrTruncated, e.From.Offset, e.To.Offset, e.To.Epoch)
+	}
 	if e.To.Offset < 0 {
 		return fmt.Sprintf("%s: %v: position %d (leader epoch %d) is unknown to the new leader; seek to where reading should go on",
 			e.TopicPartition, ErrTruncated, e.From.Offset, e.From.Epoch)

@@ -175,7 +175,7 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 		p.next = seen
 		return
 	}
-	err := &TruncatedError{TopicPartition: p.TopicPartition, From: seen, To: to}
+	err := &TruncatedError{TopicPartition: p.TopicPartition, From: seen, To: to, Stored: f.cfg.Stored}
 	if seen.Offset < 0 {
 		err.From = p.next
 	}

@@ -35,7 +35,7 @@ func (p *process) writeRows(ctx context.Context, batch []consumer.Record) error 
 	}
 	for _, r := range batch {
 		if s, _ := p.position(ctx, r.TopicPartition()); r.Offset >= s.Next && p.stores(r) {
-			p.cell.positions.Store(r.TopicPartition(), consumer.Stored{Next: r.Offset + 1, TopicID: r.TopicID()})
+			p.cell.positions.Store(r.TopicPartition(), consumer.Stored{Next: r.Offset + 1, TopicID: r.TopicID(), LeaderEpoch: &r.LeaderEpoch})
 		}
 	}
 	return nil
