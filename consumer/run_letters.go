@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -50,6 +51,9 @@ func (p *plan) skipOwnLetters(call []job) (some bool) {
 	return some
 }
 
+// errWrittenLater says that a letter is not written, and that its record gets another call instead of ending Run.
+var errWrittenLater = errors.New("the letter is not written yet")
+
 // writeLetters produces the letters of jobs, and marks the acknowledged ones as done. A failed write ends Run.
 func (w *worker) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record) {
 	var errs []error
@@ -57,6 +61,8 @@ func (w *worker) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	case len(letters) == 0:
 	case t != nil:
 		errs = t.holdLetters(ctx, jobs, letters)
+	case w.e.inbox != nil:
+		errs = []error{w.bury(ctx, jobs[0], letters[0])}
 	default:
 		errs = w.produce(ctx, letters)
 	}
@@ -64,7 +70,7 @@ func (w *worker) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	for i, lost := range errs {
 		j := jobs[i]
 		j.Done = lost == nil
-		if o := &w.outcome; !j.Done && ctx.Err() == nil {
+		if o := &w.outcome; !j.Done && lost != errWrittenLater && ctx.Err() == nil {
 			err := fmt.Errorf("%w; %w to %s: %w", j.Err, errWritingLetter, letters[i].Topic, lost)
 			o.end = cmp.Or[error](o.end, &RecordError{j.Record, j.Attempts, err})
 		}

@@ -35,10 +35,16 @@ func (o *RunOptions) room(budget int64) int64 {
 	return room
 }
 
-// startPerPartition commits each batch until stop is called. A recreated topic repeats its offsets, so none is adopted.
+// startPerPartition commits each batch until stop is called. A recreated topic repeats its offsets, so by default none is
+// adopted.
 func startPerPartition(e *engine) (stop func()) {
-	e.c.driver.Step(machine.AdoptionEnded{})
+	if e.c.cfg.replacedIsDefault {
+		e.c.driver.Step(machine.AdoptionEnded{})
+	}
 	limitReading(e)
+	if e.inbox != nil {
+		return func() {}
+	}
 	return startCommitter(e)
 }
 
@@ -62,7 +68,7 @@ func checkPerPartition(cfg *Config, p *plan) error {
 		prefix = "consumer: StoredOffset implies PerPartition, which "
 	}
 	switch o := p.run; {
-	case !o.perPartition:
+	case !o.perPartition, p.inbox != nil: // runInbox has checks of its own
 		return nil
 	case p.transform != nil:
 		return errors.New(prefix + "cannot be combined with transactions, which commit the offsets: leave the option out")

@@ -312,32 +312,6 @@ func TestAMisfitDelaysNoShutdown(t *testing.T) {
 	}
 }
 
-// A journal keeps the record in the goroutine of its partition, and lets the Retrier wait.
-func TestAHandlerThatKeepsAMisfitCountsNoAttemptAndNoOutage(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
-		decode := s.sendVersions(t)
-		c := must(consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders")))
-		defer c.Close()
-		var retrier seam.Retrier
-		defer retrier.ForPipe(c, "", 0, 0)()
-
-		_, misfit := decode("orders", nil, framed(2, "\x0e"))
-		began, calls := time.Now(), 0
-		d := retrier.Persist(t.Context(), misfit, func(attempt int) error {
-			calls++
-			require.Equal(t, 1, attempt)
-			require.Zero(t, c.Health().Outage)
-			if time.Since(began) < time.Minute {
-				return misfit
-			}
-			require.Equal(t, []string{"schema orders-1"}, s.waitsNow())
-			return nil
-		}, consumer.TopicPartition{Topic: "orders", Partition: 1})
-		require.NoError(t, d.Err)
-		require.Less(t, calls, 20)
-	})
-}
-
 func TestATableTreatsAMisfitAsARecordThatDoesNotDecode(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

@@ -136,7 +136,7 @@ const (
 	rowRun         = "`Run`, `Session.Transform`, also typed or in batches"
 	rowShare       = "`Run` in a share group"
 	rowPipe        = "`Pipe`, `PipeBatches`, `PipeTyped`"
-	rowJournal     = "`Journal.Pipe`"
+	rowJournal     = "`Journal.Pipe`, `Journal.PipeBatches`"
 	rowStream      = "a stream"
 	rowDecoder     = "the decoder of a typed `Run` or transform"
 	rowPipeDecoder = "the decoder of `PipeTyped`"
@@ -190,7 +190,12 @@ var forms = []struct {
 	{rowJournal, "Journal.Pipe", true, func(b *bench) error {
 		j := b.open()
 		defer j.abandon()
-		return j.Pipe(b.ctx, b.consumer(), txHandlerOf[*Tx, consumer.Record](b))
+		return j.Pipe(b.ctx, b.consumer(), txHandlerOf[*Tx, consumer.Record](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowJournal, "Journal.PipeBatches", false, func(b *bench) error {
+		j := b.open()
+		defer j.abandon()
+		return j.PipeBatches(b.ctx, b.consumer(), txHandlerOf[*Tx, []consumer.Record](b), consumer.DeadLetter(b.deadLetter))
 	}},
 	{rowStream, "stream", false, func(b *bench) error { return b.stream(false) }},
 	{rowStream, "stream that has written", false, func(b *bench) error { return b.stream(true) }},
@@ -387,7 +392,7 @@ func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
 				return cells + "\n"
 			}
 			want := "| " + form.row + " |" + row("")
-			if !slices.Contains([]string{rowJournal, rowTable}, form.row) {
+			if form.row != rowTable {
 				want += "| the same with `DeadLetter` |" + row("dead")
 			}
 			require.True(t, strings.Contains(strings.ReplaceAll(string(page), "\r", ""), want), "handler-errors.md lacks:\n%s", want)

@@ -22,6 +22,18 @@ func isConflict(err error) bool {
 	return state == "40001" || state == "40P01" // serialization failure, deadlock
 }
 
+// isBadData reports whether a statement has a bad value, or violates a constraint. SQLite has no SQLSTATE.
+func isBadData(err error) bool {
+	state := stateOf(err)
+	return strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23") || strings.Contains(err.Error(), "constraint failed")
+}
+
+// isLockTimeout reports whether a statement has waited for longer than lock_timeout or statement_timeout.
+func isLockTimeout(err error) bool {
+	state := stateOf(err)
+	return state == "55P03" || state == "57014"
+}
+
 // isShutdown reports whether the server has ended the connection because it stops, or was told to.
 func isShutdown(err error) bool {
 	state := stateOf(err)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"math"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +28,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
 	"github.com/ottla-kafka/ottla/txn/journal/pgxjournal"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestRecipesAreThoseOfTheManual(t *testing.T) {
@@ -36,10 +36,11 @@ func TestRecipesAreThoseOfTheManual(t *testing.T) {
 	page := readFile(t, "../../../client/docs/outbox.md")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	require.NotEmpty(t, blocks)
+	blocks = append(blocks, regexp.MustCompile("(?s)```go\n(.*?)```").FindStringSubmatch(readFile(t, "../../../client/docs/sinks.md")))
 	for _, b := range blocks {
 		withoutImports := regexp.MustCompile(`(?s)^import \(.*?\)`).ReplaceAllString(b[1], "")
 		found := strings.Contains(code, strings.Join(strings.Fields(withoutImports), " "))
-		require.True(t, found, "copy this block of outbox.md to recipes_test.go:\n%s", b[1])
+		require.True(t, found, "copy this block of the manual to recipes_test.go:\n%s", b[1])
 	}
 	require.Contains(t, page, rights)
 }
@@ -77,24 +78,27 @@ func (s *shop) requireRecipesWork() {
 	require.Equal(s.t, 5, s.count(`SELECT count(*) FROM invoices`))
 	s.read("invoices", 5)
 
-	s.requireInboxPassesABadRecord(j, c)
+	s.requireLoaderPassesABadRecord(c)
 }
 
-func (s *shop) requireInboxPassesABadRecord(j *journal.Journal, c *consumer.Consumer) {
-	ctx := s.t.Context()
-	s.exec(`CREATE TABLE stock AS SELECT 0 AS sold`)
+// The bad record gets its ten attempts, which take half a minute.
+func (s *shop) requireLoaderPassesABadRecord(c *consumer.Consumer) {
+	ctx, want := s.t.Context(), []string{"2", "3"}
+	s.exec(`CREATE TABLE events (key bytea, value bytea CHECK (value <> 'bad'))`)
 	p, err := producer.New(s.cl)
 	require.NoError(s.t, err)
 	defer p.Close()
 	require.NoError(s.t, p.Warm(ctx, "orders-dead"))
-	for _, quantity := range []string{"2", "many", "3"} {
-		_, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("45"), Value: []byte(quantity)})
+	for _, value := range wiretest.Effort(s.t, want, []string{"2", "bad", "3"}) {
+		_, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("45"), Value: []byte(value)})
 		require.NoError(s.t, err)
 	}
 
-	require.NoError(s.t, badRecordRecipe(ctx, j, c))
-	require.Equal(s.t, 5, s.count(`SELECT sold FROM stock`))
-	s.read("orders-dead", 1)
+	require.NoError(s.t, loaderRecipe(ctx, s.cl, s.pool, c))
+	require.Equal(s.t, len(want), s.count(`SELECT count(*) FROM events`))
+	if wiretest.Effort(s.t, false, true) {
+		require.Equal(s.t, []string{"bad"}, valuesOf(s.read("orders-dead", 1)))
+	}
 }
 
 func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
@@ -177,18 +181,20 @@ func inboxRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer) 
 			return err
 		}
 		return tx.Submit(producer.Record{Topic: "invoices", Key: r.Key, Value: r.Value})
-	})
+	}, consumer.DeadLetter("orders-dead"))
 }
 
-func badRecordRecipe(ctx context.Context, j *journal.Journal, c *consumer.Consumer) error {
-	return j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
-		quantity, err := strconv.Atoi(string(r.Value))
-		if err != nil {
-			return tx.Submit(producer.Record{Topic: "orders-dead", Key: r.Key, Value: r.Value, Headers: r.Headers})
-		}
-		_, err = tx.ExecContext(ctx, `UPDATE stock SET sold = sold + $1`, quantity)
+func loaderRecipe(ctx context.Context, cl *client.Client, pool *pgxpool.Pool, c *consumer.Consumer) error {
+	j, err := journal.Open(ctx, cl, pgxjournal.Postgres(pool), "loader")
+	if err != nil {
 		return err
-	})
+	}
+	defer j.Close()
+	return pgxjournal.PipeBatches(ctx, j, c, func(ctx context.Context, tx pgxjournal.Tx, batch []consumer.Record) error {
+		rows := pgx.CopyFromSlice(len(batch), func(i int) ([]any, error) { return []any{batch[i].Key, batch[i].Value}, nil })
+		_, err := tx.CopyFrom(ctx, pgx.Identifier{"events"}, []string{"key", "value"}, rows)
+		return err
+	}, consumer.BatchRecords(10_000), consumer.DeadLetter("orders-dead"))
 }
 
 func gaugeRecipe(j *journal.Journal) {
