@@ -136,6 +136,9 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		id, errs := n.describeAll(all)
 		var reader *caller
 		if l != nil {
+			if id != "" && l.hasPartitions { // an empty voter may have the id too, so only a leader or a candidate counts
+				id, errs = "", []error{errors.New("no voter with metadata has called this one")}
+			}
 			if c := cmp.Or(l.leader.Load(), l.voter.Load()); c != nil { // without a leader, a voter cannot describe its cluster
 				id = cmp.Or(id, c.cluster)
 			}
@@ -148,8 +151,10 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		switch {
 		case missing < 0 && reader != nil:
 			n.waitFor(holdup{lostMetadata(reader), true})
-		case missing < 0 && l != nil && n.partitionsWithoutMetadata() != "":
+		case missing < 0 && l != nil && l.hasPartitions:
 			return "", n.checkMayFound()
+		case l != nil && l.hasPartitions:
+			n.waitFor(holdup{fmt.Sprintf("no voter has sent it the metadata yet, and %v", n.checkMayFound()), true})
 		case missing < 0 && mayFound:
 			return "", nil
 		case l != nil:

@@ -18,6 +18,9 @@ import (
 type discoveryServer struct {
 	server *server.ControllerServer
 	wanted string // the configured cluster id, if any; nodes of other clusters are ignored
+	// hasPartitions makes it ignore candidates without metadata. They need every vote, and their new cluster would set
+	// this node's partitions aside.
+	hasPartitions bool
 
 	leader, voter, reader atomic.Pointer[caller] // the last sender of BeginQuorumEpoch, of Vote and of Fetch
 	called                chan struct{}          // capacity 1: signals the first sender of each kind
@@ -35,7 +38,7 @@ func (n *Node) openDiscoveryServer(wanted string) (_ *discoveryServer, err error
 	lent := own
 	lent.Listener, own.Listener = share(own.Listener)
 	peers.Listener, n.o.Peers = &own, &peers
-	o, l := &n.o, &discoveryServer{wanted: wanted, called: make(chan struct{}, 1)}
+	o, l := &n.o, &discoveryServer{wanted: wanted, hasPartitions: n.partitionsWithoutMetadata() != "", called: make(chan struct{}, 1)}
 	l.server, err = server.OpenController(server.ControllerOptions{
 		Common:    o.common(),
 		Listeners: []server.Listener{lent}, Controller: l, Quorum: l, Audit: n.audit(),
@@ -53,7 +56,7 @@ func (l *discoveryServer) Handle(req message.Request, done func(message.Response
 			l.note(&l.leader, req.Topics[0].Partitions[0].LeaderId, req.ClusterId)
 		}
 	case *message.VoteRequest:
-		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 {
+		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 && (req.Topics[0].Partitions[0].LastOffset > 0 || !l.hasPartitions) {
 			l.note(&l.voter, req.Topics[0].Partitions[0].ReplicaId, req.ClusterId)
 		}
 	case *message.FetchRequest:

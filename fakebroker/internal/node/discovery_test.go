@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -152,10 +153,43 @@ func TestVotersWithPartitionsDoNotFoundANewCluster(t *testing.T) {
 			}
 			require.ErrorContains(t, refusals, "has no metadata log: check the mounts and --data. --new-cluster founds")
 
-			c.all[0].adjust = func(o *Options) { o.Peers.NewCluster = true }
+			for _, h := range c.all {
+				h.adjust = func(o *Options) { o.Peers.NewCluster = true }
+			}
 			c.start(c.all...)
 			c.awaitReady(c.all...)
 		})
+	}
+}
+
+// A voter without partitions cannot know that the cluster has had topics, so the others must not elect it.
+func TestAVoterWithoutPartitionsFoundsNoClusterForThoseWithSome(t *testing.T) {
+	for _, bare := range []int{0, 2} {
+		for _, lost := range []string{metadataLog("/data"), "/data"} {
+			synctest.Test(t, func(t *testing.T) {
+				c := newHosts(t, 3, false)
+				for _, h := range c.all {
+					h.adjust = func(o *Options) { o.ClusterID = "AAECAwQFBgcICQoLDA0ODw" }
+				}
+				c.start(c.all...)
+				c.awaitReady(c.all...)
+				c.create("orders", slices.Delete([]int32{1, 2, 3}, bare, bare+1))
+				c.stop(c.all...)
+				require.NoError(t, c.all[bare].disk.RemoveAll(lost))
+				owners := slices.Delete(slices.Clone(c.all), bare, bare+1)
+				for _, h := range owners {
+					require.NoError(t, h.disk.RemoveAll(metadataLog("/data")))
+				}
+
+				c.start(c.all...)
+				time.Sleep(30 * time.Second)
+				for _, h := range owners {
+					require.True(t, hasOrders(h.disk))
+					require.Contains(t, h.log.warnings(), "has no metadata log")
+				}
+				require.Nil(t, c.newest(), "no node is ready")
+			})
+		}
 	}
 }
 
