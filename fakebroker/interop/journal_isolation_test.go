@@ -48,7 +48,7 @@ func TestJournalIsolationLevels(t *testing.T) {
 					`CREATE TABLE orders (id INT PRIMARY KEY);
 					ALTER ROLE CURRENT_USER SET default_transaction_isolation = '` + level.byDefault + `'`)
 				require.NoError(t, err)
-				k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+				k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 				test(isolated{openDatabase(t, "pgx", dsn), k, level.begin}, t)
 			})
 		}

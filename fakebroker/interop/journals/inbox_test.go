@@ -86,8 +86,7 @@ func newLedger(t *testing.T, pg *server, driver string) *ledger {
 }
 
 func (l *ledger) newCluster(opts ...fakebroker.Option) {
-	l.k, l.cl = startCluster(l.t, append(opts, fakebroker.Topic("input", 1), fakebroker.Listen("127.0.0.1:0"),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"))...)
+	l.k, l.cl = startCluster(l.t, append(opts, fakebroker.Topic("input", 1), fakebroker.Listen("127.0.0.1:0"))...)
 	l.Kafka = l.k.Addrs()
 }
 

@@ -156,7 +156,7 @@ func TestDeadlines(t *testing.T) {
 				s, address := &shop{t: t}, newEndpoint(t, emptyServer(t))
 				s.connect(address.dsn("ottla"))
 				s.exec(journal.PostgresSchema + shopTables + slowFunction)
-				s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+				s.k, s.cl = startCluster(t, fakebroker.Topic("orders", 1))
 				test(s, w, address)
 			})
 		}

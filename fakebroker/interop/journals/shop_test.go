@@ -85,8 +85,7 @@ func newShop(t *testing.T, db *server, opts ...fakebroker.Option) *shop {
 	s := &shop{t: t}
 	s.connect(db.dsn())
 	s.exec(emptyTables)
-	s.k, s.cl = startCluster(t, append(opts, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1),
-		fakebroker.Config("group.initial.rebalance.delay.ms", "0"))...)
+	s.k, s.cl = startCluster(t, append(opts, fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1))...)
 	return s
 }
 
