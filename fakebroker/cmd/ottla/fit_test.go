@@ -178,6 +178,7 @@ func TestADumpKeepsItsSchemaIDsInItsCluster(t *testing.T) {
 	require.Equal(t, sale900, printed(t, "consume moved -e --decode=value %s", at), "the flag does not stop the translation")
 }
 
+// The command of v0.8.0 has printed the samples with its name.
 func TestStoredDumpsAreRead(t *testing.T) {
 	startBroker(t, fakebroker.ClusterID("prod"))
 	startRegistry(t)
@@ -188,6 +189,15 @@ func TestStoredDumpsAreRead(t *testing.T) {
 	sample, err := os.ReadFile("testdata/dumps/cluster.jsonl")
 	require.NoError(t, err)
 	require.Equal(t, string(sample), printed(t, "consume sales -n 1 -e -o jsonl"))
+
+	line(t, "", "produce sales --input jsonl --same-schemas testdata/dumps/v0.8.0-decoded.jsonl")
+	require.Equal(t, sale900+sale900+sale900, printed(t, "consume sales -e --decode"))
+
+	line(t, "", "topics create odd -p 1 -c retention.ms=-1")
+	line(t, "", "produce odd --input jsonl testdata/dumps/v0.8.0-bytes.jsonl")
+	sample, err = os.ReadFile("testdata/dumps/v0.8.0-bytes.jsonl")
+	require.NoError(t, err)
+	require.Equal(t, string(sample), strings.ReplaceAll(printed(t, "consume odd -e -o jsonl"), `"cluster":"prod",`, ""))
 }
 
 func TestTheVariablesRegistryDoesNotServeOtherBrokers(t *testing.T) {
