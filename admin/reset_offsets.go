@@ -33,6 +33,8 @@ type ResetRow struct {
 
 	list    committedList
 	replays bool // it has a list, and the reset is to a time or to the beginning
+	// acknowledged is how many records after Committed a share group has finished. Every reset forgets them.
+	acknowledged int64
 }
 
 // String returns the partition with the committed and the new offset, or the error.
@@ -55,7 +57,7 @@ func (r ResetRow) LagBefore() int64 {
 		return -1
 	}
 	r.Offset, r.replays = max(r.Committed, r.Start), false
-	return r.Lag()
+	return r.Lag() - r.acknowledged
 }
 
 // String returns the plan as a table.
@@ -104,16 +106,22 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 	if errors.Is(active, client.ErrTimeout) { // the next request would time out too
 		return plan, active
 	}
-	list := a.listGroupOffsets
+	var committed []GroupOffset
+	var shares []ShareGroupOffset
+	var err error
 	plan.Share = kind == ShareGroup
 	if plan.Share {
-		list = a.listShareStarts
+		shares, err = a.ListShareGroupOffsets(ctx, group, partitions...)
+		for _, o := range shares {
+			committed = append(committed, GroupOffset{TopicPartition: o.TopicPartition, Offset: o.Start, Err: o.Err})
+		}
+	} else {
+		committed, err = a.listGroupOffsets(ctx, group, stable, partitions)
 	}
-	committed, err := list(ctx, group, stable, partitions)
 	executable := err == nil && active == nil
 	if executable && !stable && slices.ContainsFunc(committed, hasTransactionalList) {
 		// An open transaction may still commit more output, and the list that the reset keeps has to include that.
-		committed, err = list(ctx, group, true, partitions)
+		committed, err = a.listGroupOffsets(ctx, group, true, partitions)
 	}
 	for _, c := range committed {
 		plan.Rows = append(plan.Rows, ResetRow{TopicPartition: c.TopicPartition, Committed: c.Offset, Offset: -1, Start: -1, End: -1, Err: c.Err})
@@ -128,6 +136,11 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 	a.findOffsets(ctx, &plan)
 	a.findLists(ctx, plan.Rows, committed)
 	plan.markReplays()
+	for i, o := range shares {
+		if r := &plan.Rows[i]; o.Lag >= 0 { // the start offset trails the records that are finished
+			r.acknowledged = max(0, r.LagBefore()-o.Lag)
+		}
+	}
 	errs := []error{active}
 	for _, r := range plan.Rows {
 		errs = append(errs, r.Err)

@@ -88,15 +88,6 @@ func (a *Admin) shareOffsets(ctx context.Context, broker int32, groups []string,
 	return results
 }
 
-// listShareStarts is listGroupOffsets for a share group.
-func (a *Admin) listShareStarts(ctx context.Context, group string, _ bool, partitions []TopicPartition) (rows []GroupOffset, err error) {
-	starts, err := a.ListShareGroupOffsets(ctx, group, partitions...)
-	for _, o := range starts {
-		rows = append(rows, GroupOffset{TopicPartition: o.TopicPartition, Offset: o.Start, Err: o.Err})
-	}
-	return rows, err
-}
-
 // AlterShareGroupOffsets sets the start offsets of a share group. That drops all acknowledgements and delivery counts
 // in these partitions. If the group does not exist, it is created. If it has members, the error matches
 // errcode.NonEmptyGroup. Rows are sorted by topic and partition. It needs brokers from 4.2 on.
