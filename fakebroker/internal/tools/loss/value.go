@@ -1,8 +1,7 @@
 package loss
 
 import (
-	"math"
-	"slices"
+	"math/big"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +11,7 @@ import (
 )
 
 // Value returns the value of a config as brokers take it. A config in bytes or milliseconds may have commas between
-// thousands, and a unit: 7d, or as the console shows them, 7 days and 1 GiB.
+// thousands, and a unit: 7d, 1 hour, 1GB or 1 GiB.
 // Everything else stays, and the broker validates it.
 func Value(name, typed string) string {
 	inMillis := strings.HasSuffix(name, ".ms")
@@ -44,26 +43,32 @@ func cutUnit(typed string) (number, unit string) {
 	return number, m[2]
 }
 
+// timeUnits has abbreviations, and words in the plural. It lacks "m", which may mean months after a blank.
+var timeUnits = map[string]string{"s": "s", "h": "h", "d": "d", "w": "w", "ms": "ms", "milliseconds": "ms",
+	"secs": "s", "seconds": "s", "mins": "m", "minutes": "m", "hours": "h", "days": "d", "weeks": "w"}
+
 // shortDuration returns a span such as "7 days" as when.Duration takes it.
 func shortDuration(typed string) string {
 	number, unit := cutUnit(typed)
-	short := map[string]string{"ms": "ms", "s": "s", "min": "m", "h": "h", "day": "d", "days": "d"}[unit]
+	short := timeUnits[unit]
+	if len(unit) > len("ms") { // a word, in any case and number
+		short = timeUnits[strings.TrimSuffix(strings.ToLower(unit), "s")+"s"]
+	}
 	if short == "" {
 		return typed
 	}
 	return number + short
 }
 
-// size parses a whole number of bytes with a binary unit.
+// size parses a whole number of bytes with a unit.
 func size(typed string) (bytes int64, ok bool) {
 	number, unit := cutUnit(typed)
-	power := slices.Index([]string{"B", "KiB", "MiB", "GiB", "TiB"}, unit)
-	n, err := strconv.ParseFloat(number, 64)
-	if power < 0 || err != nil {
+	n, isNumber := new(big.Rat).SetString(number) // a float would make 1.001GB a fraction
+	if !isNumber || when.ByteUnit(unit) == 0 {
 		return 0, false
 	}
-	n = math.Ldexp(n, 10*power)
-	return int64(n), n == math.Trunc(n) && n < 1<<53
+	n.Mul(n, new(big.Rat).SetInt64(when.ByteUnit(unit)))
+	return n.Num().Int64(), n.IsInt() && n.Num().IsInt64()
 }
 
 // Values returns a copy of configs with the Value of each.

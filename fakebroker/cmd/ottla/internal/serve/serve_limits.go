@@ -10,20 +10,19 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // byteSize is a flag such as 512MB or 2GiB.
 type byteSize int64
 
-// byteUnits has the units of a byteSize. A single letter counts as it does for Docker and Java.
-var byteUnits = map[string]float64{"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
-	"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40}
-
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (s *byteSize) UnmarshalText(text []byte) error {
 	number := strings.TrimRightFunc(string(text), unicode.IsLetter)
 	n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-	n *= byteUnits[strings.ToLower(string(text[len(number):]))]
+	if unit := string(text[len(number):]); unit != "" {
+		n *= float64(when.ByteUnit(unit))
+	}
 	if err != nil || n < 1e6 || n >= math.MaxInt64 {
 		return fmt.Errorf("%q: expected a size of at least 1MB, such as 512MB or 2GiB", text)
 	}
