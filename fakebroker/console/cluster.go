@@ -67,6 +67,24 @@ func (v *view) BrokerTable() []broker {
 	return all
 }
 
+// withoutStopped returns partitions in which no stopped broker leads or is in sync. No broker may be left to report that.
+func (v *view) withoutStopped(partitions []watch.Partition) []watch.Partition {
+	if v.c.cfg.Faults == nil {
+		return partitions
+	}
+	down := v.c.cfg.Faults.Stopped()
+	isDown := func(id int32) bool { return slices.Contains(down, id) }
+	partitions = slices.Clone(partitions)
+	for i := range partitions {
+		p := &partitions[i]
+		p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), isDown)
+		if isDown(p.Leader) {
+			p.Leader = -1
+		}
+	}
+	return partitions
+}
+
 // AwaitsPartitions reports whether a running broker is in sync for a partition that prefers it, and does not lead it.
 func (v *view) AwaitsPartitions(b broker) bool {
 	awaits := func(p watch.Partition) bool {
@@ -110,7 +128,9 @@ func (v *view) LeaderMap() part[leaders] {
 	own, _ := v.byOwner()
 	rows := part[leaders]{Total: len(own)}
 	for _, t := range first(own, 12).Rows {
-		rows.Rows = append(rows.Rows, leaders{t.Name, first(t.Partitions, 12)})
+		shown := first(t.Partitions, 12)
+		shown.Rows = v.withoutStopped(shown.Rows)
+		rows.Rows = append(rows.Rows, leaders{t.Name, shown})
 	}
 	return rows
 }

@@ -36,7 +36,9 @@ type Console struct {
 	streams  chan struct{} // a semaphore that limits the open streams
 	clicks   clicks
 	board    *switchboard.Board
+	started  time.Time
 	sentBack sentBack
+	changes  recent[string] // the ids that the page's script has given its requests
 
 	incomplete atomic.Pointer[incompleteDownload] // the last one
 
@@ -56,7 +58,7 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 	if cl == nil {
 		return nil, errors.New("console: the client is nil: make one with client.New")
 	}
-	c := &Console{secret: rand.Text(), run: rand.Text()[:8], streams: make(chan struct{}, maxStreams)}
+	c := &Console{secret: rand.Text(), run: rand.Text()[:8], streams: make(chan struct{}, maxStreams), started: time.Now()}
 	for _, opt := range opts {
 		opt(&c.cfg)
 	}

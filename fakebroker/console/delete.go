@@ -137,5 +137,5 @@ func (v *view) deleteGroup() (actionResult, error) {
 		return actionResult{}, badRequest("nothing was deleted: the form lacks confirm=yes")
 	}
 	_, err := v.c.admin.DeleteGroups(v.ctx(), v.Name)
-	return actionResult{"Deleted the group " + v.Name, "/groups"}, err
+	return actionResult{"Deleted the group " + v.Name, "/groups"}, explainRunning(err)
 }

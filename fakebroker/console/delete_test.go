@@ -76,6 +76,6 @@ func TestAGroupWithoutMembersIsDeleted(t *testing.T) {
 		_, err = c.Poll(s.Context(), 1)
 		require.NoError(s, err)
 		s.shows("/groups/busy/delete", "has 1 member. Stop its consumers")
-		require.Contains(s, s.post(502, "/groups/busy/delete", "confirm", "yes"), "NON_EMPTY_GROUP")
+		require.Contains(s, s.post(409, "/groups/busy/delete", "confirm", "yes"), "the group has members")
 	})
 }

@@ -32,7 +32,10 @@ func (v *view) downloadLink() string {
 	return address(link("topics", v.Name)+"/download", query)
 }
 
-func (*view) DownloadLimits() string { return downloadLimits.String() }
+// DownloadTitle explains the button.
+func (*view) DownloadTitle() string {
+	return fmt.Sprintf("All committed results as JSON Lines for ottla produce, oldest first. It stops at %v.", downloadLimits)
+}
 
 // DownloadProblem returns why a recent download of the page's search lacks results, or "".
 func (v *view) DownloadProblem() string {

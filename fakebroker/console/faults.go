@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -21,6 +20,13 @@ var switches = map[switchboard.Switch]string{
 	switchboard.Kill:   "killed",
 	switchboard.Pause:  "paused",
 	switchboard.Resume: "resumed",
+}
+
+// switchTitles explain the buttons of a broker.
+var switchTitles = map[string]string{
+	"Stop":  "As SIGTERM: the broker hands over its partitions first",
+	"Pause": "As SIGSTOP: connections stay open, and no request gets a response",
+	"Kill":  "As kill -9: the others notice it when its session ends",
 }
 
 func init() { switchboard.OfConsole = func(c any) *switchboard.Board { return c.(*Console).board } }
@@ -86,6 +92,7 @@ func (v *view) applySwitch() (actionResult, error) {
 	if err != nil {
 		return actionResult{}, err
 	}
+	v.noteTopicConfigs()
 	var text string
 	at := time.Now()
 	switch _, known := switches[switchboard.Switch(verb)]; {
@@ -188,81 +195,4 @@ func (v *view) brokerIDs(texts []string) (ids []int32, err error) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), nil
-}
-
-const maxClicks = 200
-
-// clicks records the fault buttons that were used, as Go code.
-type clicks struct {
-	mu  sync.Mutex
-	all []click // its elements never change
-}
-
-type click struct {
-	at   time.Time
-	code string
-
-	started []int32   // the brokers, if code starts some
-	ended   time.Time // when the last of them was running
-}
-
-func appendClick(all []click, c click) []click { return append(all[max(0, len(all)+1-maxClicks):], c) }
-
-// addStart records that a broker has started. Starts that overlap become one call, because they may have waited for
-// each other, and Restart refuses to wait.
-func (c *clicks) addStart(id int32, began, ended time.Time) {
-	c.change(func(all []click) []click {
-		next := click{at: began, started: []int32{id}, ended: ended}
-		if n := len(all); n > 0 {
-			last := all[n-1]
-			if last.at.After(began) {
-				next.at = last.at
-			}
-			if last.started != nil && !began.After(last.ended) {
-				next.started = slices.Sorted(slices.Values(append(next.started, last.started...)))
-				all = slices.Clone(all[:n-1])
-			}
-		}
-		next.code = fmt.Sprintf("must(k.Restart(ctx, %s))", joined(next.started))
-		return appendClick(all, next)
-	})
-}
-
-func (c *clicks) change(to func([]click) []click) []click {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.all = to(c.all)
-	return c.all
-}
-
-// Test returns a Go test that does what was clicked, with the same pauses in virtual time. It is empty before the first click.
-func (v *view) Test() string {
-	all := v.c.clicks.change(func(all []click) []click { return all })
-	if len(all) == 0 {
-		return ""
-	}
-	lines := []string{"k := fakebroker.Start(t,", fmt.Sprintf("\tfakebroker.Brokers(%d),", len(v.c.cfg.Faults.Addrs()))}
-	if brokers := v.BrokerTable(); len(brokers) == 1 {
-		lines[1] = fmt.Sprintf("\tfakebroker.NodeID(%d),", brokers[0].ID)
-	}
-	for _, t := range v.LeaderMap().Rows {
-		option := fmt.Sprintf("fakebroker.Topic(%q, %d)", t.Topic, t.Partitions.Total)
-		if replicas := v.Topic(t.Topic).Replicas; replicas != min(3, len(v.c.cfg.Faults.Addrs())) { // the default of Brokers
-			option = fmt.Sprintf("fakebroker.TopicWith(fakebroker.TopicSpec{Name: %q, Partitions: %d, Replicas: %d})",
-				t.Topic, t.Partitions.Total, replicas)
-		}
-		lines = append(lines, "\t"+option+",")
-	}
-	lines = append(lines, ")")
-	if slices.ContainsFunc(all, func(c click) bool { return strings.HasPrefix(c.code, "must") }) {
-		lines = append(lines, "ctx, must := t.Context(), func(err error) {", "\tif t.Helper(); err != nil {", "\t\tt.Fatal(err)", "\t}", "}")
-	}
-	lines = append(lines, "// Start your program here, with client.Cluster(k).")
-	for i, c := range all {
-		if pause := c.at.Sub(all[max(0, i-1)].at).Round(time.Second); pause > 0 {
-			lines = append(lines, fmt.Sprintf("time.Sleep(%d * time.Second)", pause/time.Second))
-		}
-		lines = append(lines, c.code)
-	}
-	return "func TestFaults(t *testing.T) {\n\tsynctest.Test(t, func(t *testing.T) {\n\t\t" + strings.Join(lines, "\n\t\t") + "\n\t})\n}\n"
 }

@@ -37,14 +37,14 @@ func TestTheConsoleAsksBeforeARecordWithoutItsTopicsSchema(t *testing.T) {
 	form := []string{"value-format", "text", "value", "plain", "partition", "0"}
 	require.Contains(t, s.post(409, "/topics/orders/send", form...), "the value has no schema of the subject orders-value")
 	require.Empty(t, s.values(""))
-	s.post(303, "/topics/orders/send", append(form, "confirm", "yes")...)
+	s.post(303, "/topics/orders/send", append(form, "confirm", "unchecked")...)
 	require.Equal(t, "plain", string(s.stored(0, 0).Value))
 
 	letter := order("plain").To(1)
 	letter.Headers = producer.Headers{{Key: consumer.HeaderDeadTopic, Value: []byte("orders")}}
 	s.write(letter)
 	require.Contains(t, s.post(409, recordLink("orders", 1, 0)+"/revive"), "no schema of the subject orders-value")
-	s.post(303, recordLink("orders", 1, 0)+"/revive", "confirm", "yes")
+	s.post(303, recordLink("orders", 1, 0)+"/revive", "confirm", "unchecked")
 }
 
 func TestADownloadWithSchemaIDsNamesItsCluster(t *testing.T) {

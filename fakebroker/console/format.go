@@ -5,12 +5,13 @@ import (
 	"html/template"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
@@ -18,8 +19,15 @@ import (
 var formats = template.FuncMap{
 	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": lagTime, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
-	"split": strings.SplitAfter, "below": below, "hiddenIn": hiddenIn, "bytes": byteSize, "ofOtherTopic": schemajson.OfOtherTopic,
+	"split": strings.SplitAfter, "below": below, "hiddenIn": hiddenIn, "bytes": byteSize,
 	"causeWords": causeWords, "causeColour": causeColour, "groupColour": groupColour, "keyWidth": keyWidth, "tooltip": tooltip,
+	"selected":    func(a, b any) template.HTMLAttr { return attributeIf(a == b, " selected") },
+	"current":     func(is bool) template.HTMLAttr { return attributeIf(is, ` aria-current="page"`) },
+	"switchTitle": func(label string) string { return switchTitles[label] },
+	"isMaximum":   func(value string) bool { return value == strconv.FormatInt(math.MaxInt64, 10) },
+	"anyLost": func(all []*watch.Group) bool {
+		return slices.ContainsFunc(all, func(g *watch.Group) bool { return g.Lost > 0 })
+	},
 	"plain":  func(constant string) string { return strings.ToLower(strings.ReplaceAll(constant, "_", " ")) },
 	"has":    slices.Contains[[]int32],
 	"sorted": func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) },
@@ -33,6 +41,13 @@ var (
 	seconds  = shown.Seconds
 	byteSize = shown.Bytes
 )
+
+func attributeIf(wanted bool, attribute template.HTMLAttr) template.HTMLAttr {
+	if !wanted {
+		return ""
+	}
+	return attribute
+}
 
 func rate(n float64) string {
 	if n < .05 {

@@ -42,7 +42,7 @@ var forms = []form{
 	{recordRoute + "/revive", "dead", "confirm=yes&untyped=true", "confirm untyped"},
 	{"/topics/{name}/settings", "orders", "setting=cleanup.policy&value=compact,delete&confirm=orders", ""},
 	{"/topics/{name}/settings", "orders", "setting=cleanup.policy&default=1", ""},
-	{"/groups/{name}", "billing", "move=orders 0 1 0&repeats_output=true", "repeats_output"},
+	{"/groups/{name}", "billing", "move=orders 0 1 0&repeats_output=true&to=offset&at=0", "repeats_output to at"},
 	{"/groups/{name}/delete", "billing", "confirm=yes", ""},
 	{"/topics/{name}/empty", "orders", "id=&before=1.0.0&confirm=orders", "id"},
 	{"/topics/{name}/delete", "orders", "id=&confirm=orders", "id"},
@@ -158,7 +158,7 @@ func TestAnEmptyFieldChangesNothing(t *testing.T) {
 			values.Set(field, "")
 		}
 		if strings.HasSuffix(f.route, "/send") { // an empty value lacks the topic's schema
-			values.Set("confirm", "yes")
+			values.Set("confirm", "unchecked")
 		}
 		status, text := s.submit(f.path(f.name), values)
 		require.Less(t, status, 400, "%s with %v: %s", f.route, values, text)

@@ -3,12 +3,15 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // groupData is a group with its lag history and its rebalances.
@@ -85,4 +88,12 @@ func newestFirst(events []watch.Event) []watch.Event {
 	slices.SortStableFunc(all, func(a, b watch.Event) int { return a.At.Compare(b.At) })
 	slices.Reverse(all)
 	return first(all, tableRows).Rows
+}
+
+// explainRunning replaces the error with which brokers refuse to change a group that has members.
+func explainRunning(err error) error {
+	if !errors.Is(err, errcode.NonEmptyGroup) {
+		return err
+	}
+	return &failure{http.StatusConflict, "nothing was changed, because the group has members: stop its consumers first"}
 }

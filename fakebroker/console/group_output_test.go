@@ -56,3 +56,27 @@ func TestLosingAMarkedListNeedsAPlanThatSaysOutputRepeats(t *testing.T) {
 		require.Empty(s, metadata())
 	})
 }
+
+func TestAResetToTheStartReplaysAListAsItsPlanSays(t *testing.T) {
+	bubble(t, func(s *site) {
+		for range 20 {
+			s.write(order("job"))
+		}
+		c, err := consumer.New(s.client(), consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		require.NoError(s, err)
+		ctx, cancel := context.WithTimeout(s.Context(), 20*time.Second)
+		defer cancel()
+		require.Error(s, c.Run(ctx, func(_ context.Context, r consumer.Record) error {
+			if r.Offset == 0 {
+				return errors.New("bad")
+			}
+			return nil
+		}, consumer.SetAside(1<<20), consumer.Buffer(10), consumer.Attempts(1000)))
+		require.NoError(s, c.Close())
+
+		const page = "/groups/billing?to=start&partition=0"
+		s.shows(page, "read 19 records again")
+		s.post(303, "/groups/billing", "move", s.hidden(page, "move"), "to", s.hidden(page, "to"))
+		s.shows("/groups/billing", "orders 0 0 20 20 ")
+	})
+}

@@ -128,7 +128,7 @@ func TestRebalancesHaveCauses(t *testing.T) {
 		_, err = c.Poll(s.Context(), 1)
 		require.NoError(s, err)
 		outside.shows("/groups/billing?to=start", "orders 0, 1, 2", "member joined", "balanced", "Stop its consumers")
-		require.Contains(s, s.post(502, "/groups/billing", "move", "orders 0 0 1"), "stop its consumers")
+		require.Contains(s, s.post(409, "/groups/billing", "move", "orders 0 0 1"), "stop its consumers")
 
 		c.Abandon()
 		time.Sleep(time.Minute)

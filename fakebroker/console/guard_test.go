@@ -69,7 +69,7 @@ func TestReadOnlyOffersAndMakesNoChange(t *testing.T) {
 			require.Contains(s, readOnly.post(403, path), "is read-only")
 		}
 		for path, button := range map[string]string{"/": "Create", "/topics/orders/records/0/0": "send again", "/topics/orders/settings": "Save",
-			"/cluster": "Stop", "/groups/billing?to=start": "Reset 1", "/groups/billing": "Delete the",
+			"/cluster": "Stop", "/groups/billing?to=start": "Reset 3", "/groups/billing": "Delete the",
 			"/topics/orders/settings?": "the topic…"} {
 			s.shows(path, button)
 			require.NotContains(s, readOnly.get(path), button)

@@ -179,3 +179,14 @@ func hits[T any](v *view, kind string, rows []T, name func(T) string) (all []hit
 	}
 	return all
 }
+
+// heading is the link above a column, which sorts the list by it.
+type heading struct{ Link, Label string }
+
+// SortBy returns the heading for a value of the parameter "sort". The empty one sorts by name.
+func (v *view) SortBy(key, label string) heading {
+	if key != "" && key == v.Query.Get("sort") {
+		label += " ↓"
+	}
+	return heading{v.With("sort", key, "page", ""), label}
+}

@@ -2,10 +2,12 @@ package console
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"html/template"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -25,13 +27,15 @@ const (
 //
 //	parts     HTML; each element replaces the one with its id
 //	rows      {html, count, cursor}: new records. A stream opened with tail=CURSOR continues after them.
+//	decided   {at, html}: the transaction of a record in open=PARTITION/OFFSET,... has ended; html replaces its tag
 //	problem   text: why records cannot be read
 //	reload    the console was restarted, or the page's topic has changed
 type stream struct {
 	*view
 	w           http.ResponseWriter
 	tail        *records.Tail
-	parts       template.HTML // as last sent
+	decided     chan records.Record // has room for all records of open=
+	parts       template.HTML       // as last sent
 	drawn, sent time.Time
 }
 
@@ -54,6 +58,12 @@ func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
 	s := &stream{view: c.view(q), w: w}
 	s.show(p)
 	shape, cursor := s.Query.Get("shape"), s.Query.Get("tail")
+	open, err := parseOpen(s.Query.Get("open"))
+	if err != nil {
+		http.Error(w, err.Error(), statusOf(err))
+		return
+	}
+	s.Query.Del("open")
 	s.Query.Del("shape")
 	s.Query.Del("tail")
 	if cursor != "" && shape == s.Shape() {
@@ -67,11 +77,18 @@ func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
 		}
 		defer s.tail.Stop()
 	}
+	s.decided = make(chan records.Record, len(open))
+	ctx, cancel := context.WithCancel(q.Context())
+	var awaiting sync.WaitGroup
+	defer awaiting.Wait()
+	defer cancel()
+	awaiting.Go(func() { c.awaitTransactions(ctx, s.Name, open, s.decided) }) // ends with the stream
+
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // keeps nginx from buffering the events
 	w.Header().Set("Connection", "close")     // so that no later request inherits the write deadline
 	for ; shape == s.Shape(); s.State = c.watcher.Look() {
-		if s.draw() != nil || s.follow() != nil {
+		if s.draw() != nil || s.reportDecided() != nil || s.follow() != nil {
 			return
 		}
 	}
@@ -87,6 +104,15 @@ func (v *view) Shape() string {
 		return v.c.run + ".group"
 	}
 	return v.c.run
+}
+
+// LiveParts renders the parts of the page that change. Some pages have none.
+func (v *view) LiveParts() (template.HTML, error) {
+	name := v.Page + "-live"
+	if templates().Lookup(name) == nil {
+		return "", nil
+	}
+	return v.Render(name, v)
 }
 
 func (s *stream) draw() error {

@@ -59,7 +59,7 @@ func TestWrongAddressesSayWhatIsWrong(t *testing.T) {
 		}, 400: {
 			"/topics/orders?partition=3": "the most is 2", "/topics/orders?from=offset&at=x": "not a whole number", "/topics/orders?from=time&at=noon": "not a time",
 			"/topics/orders?filter=total>": "add a value", "/topics/orders?cursor=1.2.3.4": "3 partitions", "/topics/orders?from=end": "use start",
-			"/groups/billing?to=time&at=-1": "add a unit", "/groups/billing?to=start&partition=7": "no offset for partition 7",
+			"/groups/billing?to=time&at=-1": "add a unit", "/groups/billing?to=start&partition=7": "no partition 7 in orders",
 		}} {
 			for path, text := range cases {
 				require.Contains(s, s.do(request("GET", path, ""), status).Body.String(), text)

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 )
 
 // detail is a record as the side panel shows it.
@@ -16,6 +17,7 @@ type detail struct {
 	records.Record
 	Command    string          `json:"command,omitempty"`
 	Source     string          `json:"dead_letter_of,omitempty"`
+	RetryOf    string          `json:"retry_of,omitempty"`
 	SourceLink string          `json:"-"`
 	Committed  map[string]bool `json:"committed_by"`
 	Batch      consumer.Batch  `json:"-"`
@@ -30,6 +32,11 @@ type side struct {
 func (d detail) Sides() []side {
 	at := recordLink(d.Topic, d.Partition, d.Offset)
 	return []side{{d.Key, "Key", at + "/key"}, {d.Value, "Value", at + "/value"}}
+}
+
+// HasForeignSchema reports whether a subject is named after neither the record's topic nor the one that it came from.
+func (d detail) HasForeignSchema(subject string) bool {
+	return schemajson.OfOtherTopic(subject, d.Topic) && schemajson.OfOtherTopic(subject, cmp.Or(d.Record.Source, d.Topic))
 }
 
 func recordLink(topic string, partition int32, offset int64) string {
@@ -66,6 +73,9 @@ func (v *view) record() (any, error) {
 		d.Source, d.SourceLink = back.Topic, link("topics", back.Topic)
 		if p, ok := back.Partition(); ok && offset >= 0 {
 			d.SourceLink = recordLink(back.Topic, p, offset)
+		}
+		if records.IsRetry(r) {
+			d.Source, d.RetryOf = "", back.Topic
 		}
 	}
 	for _, g := range v.Groups {

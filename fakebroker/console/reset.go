@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,8 @@ type plan struct {
 	loss.Reset
 	Blocked string   `json:"blocked,omitempty"` // why it cannot be executed now
 	Notes   []string `json:"notes,omitempty"`   // about a stream application, or consumer.SetAside
+
+	Members int `json:"-"` // that block it; the page makes the plan again when the group has another number
 
 	Time string `json:"time,omitempty"` // how the time of the form was read
 
@@ -69,30 +72,63 @@ func (v *view) SkipLink(r facts.WaitingRecord) string {
 	return page + "?" + query.Encode()
 }
 
+// chosenPartitions returns the partitions that the form names. As with the command's --topic, a topic has all its
+// partitions: one without a commit would later start where auto.offset.reset says, and could skip records.
+func (v *view) chosenPartitions(g *watch.Group) ([]admin.TopicPartition, error) {
+	names := groupData{Group: g}.Topics()
+	if topic := v.Query.Get("topic"); topic != "" {
+		names = []string{topic}
+	}
+	if names == nil {
+		return nil, nil // PlanReset explains that
+	}
+	topics, err := v.c.admin.DescribeTopics(v.ctx(), names...)
+	if err != nil {
+		return nil, err
+	}
+	chosen := facts.Partitions(topics...)
+
+	if typed := strings.TrimSpace(v.Query.Get("partition")); typed != "" {
+		n, err := parseInt("partition", typed, 0, math.MaxInt32)
+		if err != nil {
+			return nil, err
+		}
+		chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool { return int64(tp.Partition) != n })
+		if len(chosen) == 0 {
+			return nil, badRequest("there is no partition %d in %s", n, strings.Join(names, " or "))
+		}
+	}
+	if v.Query.Get("to") == "shift" { // it counts from the committed offset
+		chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
+			p := g.Position(tp.Topic, tp.Partition)
+			return p == nil || p.Committed < 0
+		})
+		if len(chosen) == 0 {
+			return nil, badRequest("the group has no offset there to shift: reset it to an offset or a time")
+		}
+	}
+	return chosen, v.refuseOffline(chosen)
+}
+
+// refuseOffline returns an error if a partition has no leader. A plan would wait for one until its timeout.
+func (v *view) refuseOffline(partitions []admin.TopicPartition) error {
+	for _, tp := range partitions {
+		if p := v.Topic(tp.Topic).Partition(tp.Partition); p != nil && p.Leader < 0 {
+			return &failure{http.StatusConflict, fmt.Sprintf("partition %d of %s has no leader, so its offsets are unknown: "+
+				"start its broker, or reset the other partitions one by one", tp.Partition, tp.Topic)}
+		}
+	}
+	return nil
+}
+
 func (v *view) plan(g *watch.Group) (*plan, error) {
 	to, err := destination(v.Query.Get("to"), v.Query.Get("at"))
 	if err != nil {
 		return nil, err
 	}
-	topic, partition := v.Query.Get("topic"), strings.TrimSpace(v.Query.Get("partition"))
-	if partition != "" {
-		n, err := parseInt("partition", partition, 0, math.MaxInt32)
-		if err != nil {
-			return nil, err
-		}
-		partition = fmt.Sprint(n)
-	}
-	var chosen []admin.TopicPartition
-	for _, p := range g.Positions {
-		inTopic := topic == "" || topic == p.Topic
-		inPartition := partition == "" || partition == fmt.Sprint(p.Partition)
-		canMove := p.Committed >= 0 || v.Query.Get("to") != "shift" // a shift counts from the committed offset
-		if inTopic && inPartition && canMove {
-			chosen = append(chosen, admin.TopicPartition{Topic: p.Topic, Partition: p.Partition})
-		}
-	}
-	if chosen == nil && topic+partition != "" {
-		return nil, badRequest("the group has no offset for partition %s of %s", cmp.Or(partition, "0"), cmp.Or(topic, "any topic"))
+	chosen, err := v.chosenPartitions(g)
+	if err != nil {
+		return nil, err
 	}
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
 	notes := loss.OfStreamReset(v.ctx(), v.c.admin, planned.Group)(&planned) // first, because it may remove rows
@@ -104,6 +140,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	p.Causes = facts.WithoutNoMembers(g.Causes)
 	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
 		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
+		p.Members = max(1, active.Members) // a rebalance without members ends soon
 	} else if err != nil {
 		return nil, err
 	}
@@ -143,9 +180,17 @@ func (v *view) reset() (actionResult, error) {
 	if len(to) == 0 {
 		return actionResult{}, badRequest("the form has no plan: make one first")
 	}
-	now, err := v.c.admin.PlanReset(v.ctx(), v.Name, admin.Latest, partitions...) // fails if the group has members
+	if err := v.refuseOffline(partitions); err != nil {
+		return actionResult{}, err
+	}
+	// The rows have the offsets. The kind of place still decides whether a list of SetAside is kept.
+	place, err := destination(cmp.Or(v.form("to"), "end"), v.form("at"))
 	if err != nil {
 		return actionResult{}, err
+	}
+	now, err := v.c.admin.PlanReset(v.ctx(), v.Name, place, partitions...)
+	if err != nil {
+		return actionResult{}, explainRunning(err)
 	}
 	for i, r := range now.Rows {
 		now.Rows[i].Offset = to[r.TopicPartition]
@@ -165,5 +210,5 @@ func (v *view) reset() (actionResult, error) {
 			"nothing was changed, because output would be repeated, and the form lacks repeats_output=true: make the plan again"}
 	}
 	_, err = now.Execute(v.ctx(), v.c.admin)
-	return actionResult{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, err
+	return actionResult{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, explainRunning(err)
 }

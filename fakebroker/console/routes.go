@@ -23,7 +23,7 @@ const (
 // page is a URL that can be served as HTML, as JSON and as a stream.
 type page struct {
 	path     string
-	template string                   // the template NAME-live has the parts that change; it uses only the watcher's state
+	template string                   // NAME-live, if there is one, has the parts that change; it uses only the watcher's state
 	load     func(*view) (any, error) // returns the template's Data, which is also the JSON response
 }
 
@@ -172,6 +172,11 @@ func action(do func(*view) (actionResult, error)) handler {
 		}
 		if err := refuseInternal(v.Name); err != nil && strings.HasPrefix(v.q.URL.Path, "/topics/") {
 			return err
+		}
+		// A browser sends a request again by itself if its connection closes without a response.
+		if id := v.q.Header.Get("X-Change-Id"); id != "" && !v.c.changes.add(fmt.Sprintf("%.64s", id)) {
+			http.Error(w, "The response to this change was lost.", http.StatusBadGateway) // the script says what that means
+			return nil
 		}
 		result, err := do(v)
 		if q, ok := errors.AsType[*question](err); ok {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 )
 
@@ -16,11 +17,10 @@ type subjectData struct {
 	Left     seam.Version `json:"left"`
 	Right    seam.Version `json:"right"`
 
-	Topic    string   `json:"-"` // the topic that the subject is named after, if it exists
-	Draft    string   `json:"-"`
-	Checked  bool     `json:"-"`
-	Problems []string `json:"-"`
-	Warnings []string `json:"-"`
+	Topic        string `json:"-"` // the topic that the subject is named after, if it exists
+	Draft        string `json:"-"`
+	Checked      bool   `json:"-"`
+	seam.Verdict `json:"-"`
 }
 
 func (d subjectData) Lines() []diffRow { return diff(tidy(d.Left), tidy(d.Right)) }
@@ -52,9 +52,11 @@ func (v *view) subject() (_ any, err error) {
 	d.Draft, d.Checked = tidy(d.Right), v.q.Method == "POST"
 	if d.Checked {
 		d.Draft = v.form("schema")
-		draft := seam.Version{Type: d.Right.Kind(), Schema: d.Draft, References: d.Right.References}
-		d.Problems, err = r.Check(v.ctx(), v.Name, draft)
-		d.Warnings = r.Warnings(v.ctx(), v.Name, draft)
+		draft := serde.Schema{Type: serde.Type(d.Right.Kind()), Text: d.Draft}
+		for _, ref := range d.Right.References {
+			draft.References = append(draft.References, serde.Reference(ref))
+		}
+		d.Verdict, err = r.Check(v.ctx(), v.Name, draft)
 	}
 	return d, err
 }

@@ -59,7 +59,7 @@ func TestValuesAreReadAndWrittenWithTheirSchemas(t *testing.T) {
 		value := api[records.Record](s, at).Value
 		require.JSONEq(t, c.text, value.Text, value.Problem)
 		s.post(303, at+"/send", "value-format", "schema", "value", strings.Replace(c.text, "7", "8", 1), "partition", "1",
-			"confirm", "yes") // some are of other subjects
+			"confirm", "unchecked") // some are of other subjects
 		require.Equal(t, c.eight, string(s.stored(1, int64(i)).Value))
 		require.Contains(t, s.post(400, at+"/send", "value-format", "schema", "value", `{"n":"x"}`), "does not fit the schema")
 	}
@@ -78,7 +78,7 @@ func TestValuesAreReadAndWrittenWithTheirSchemas(t *testing.T) {
 	s.write(order(id + "\x04" + `{"n":"x"}`).To(2))
 	s.shows(recordLink("orders", 2, 6), "j 1, JSON", "It violates its schema", "want integer")
 	require.JSONEq(t, `{"n":"x"}`, api[records.Record](s, recordLink("orders", 2, 6)).Value.Text)
-	s.post(303, recordLink("orders", 2, 6)+"/send", "value-format", "schema", "value", "{\n  \"n\": \"x\"\n}", "partition", "2", "confirm", "yes")
+	s.post(303, recordLink("orders", 2, 6)+"/send", "value-format", "schema", "value", "{\n  \"n\": \"x\"\n}", "partition", "2", "confirm", "unchecked")
 	require.Equal(t, s.stored(2, 6).Value, s.stored(2, 7).Value, "it can be sent again as it is")
 	page := s.with(Registry("http://ann:sesame@127.0.0.1:1")).get("/topics/orders/records/0/0")
 	require.Contains(t, page, "cannot reach the registry")
@@ -124,7 +124,8 @@ func TestASchemaIsRegisteredAndUsed(t *testing.T) {
 	require.Equal(t, "\x00\x00\x00\x00\x02\x02\x04\x01\xf4", string(s.stored(0, 0).Value))
 	require.Equal(t, []string{`{"amount":5.00}`}, s.values("filter=amount<10"))
 
-	require.Contains(t, s.post(200, "/schemas/price", "schema", price), "Register it")
+	require.Contains(t, s.post(200, "/schemas/price", "schema", price), "has it already")
+	require.Contains(t, s.post(200, "/schemas/price", "schema", `{"doc":"Net.",`+price[1:]), "Register it")
 	require.NotContains(t, s.with(Registry(s.c.cfg.Registry), ReadOnly()).get("/schemas"), "/register")
 	require.Contains(t, s.post(409, "/register", "subject", "price", "schema", `"int"`), "TYPE_MISMATCH")
 	require.Contains(t, s.post(422, "/register", "subject", "x", "type", "PROTOBUF", "schema", price), "line 1")

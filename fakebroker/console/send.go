@@ -1,15 +1,18 @@
 package console
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
 // sendForm is the form for a record.
@@ -56,119 +59,106 @@ func (v *view) draft() (any, error) {
 	return form, nil
 }
 
+// field returns the key or the value of the submitted form.
+func (v *view) field(name string) (records.Field, error) {
+	id, err := v.optionalCount(name+"-schema", math.MaxInt32)
+	return records.Field{Format: v.form(name + "-format"), Text: v.form(name), Message: v.form(name + "-message"), SchemaID: int(id)}, err
+}
+
 func (v *view) send() (actionResult, error) {
 	original, _, err := v.raw()
 	if err != nil {
 		return actionResult{}, err
 	}
-	field := func(name string) records.Field {
-		return records.Field{Format: v.form(name + "-format"), Text: v.form(name), Message: v.form(name + "-message")}
+	key, err1 := v.field("key")
+	value, err2 := v.field("value")
+	if err := cmp.Or(err1, err2); err != nil {
+		return actionResult{}, err
 	}
-	r, err := v.c.source.Build(v.ctx(), records.Draft{Key: field("key"), Value: field("value"), Headers: v.form("headers")}, original)
+	r, err := v.c.source.Build(v.ctx(), records.Draft{Key: key, Value: value, Headers: v.form("headers")}, original)
 	if err != nil {
 		return actionResult{}, badRequest("%v", err)
 	}
-	switch text := strings.TrimSpace(v.form("partition")); {
-	case text != "":
-		p, err := partitionOf(v.Topic(v.Name), text)
+
+	t, typed := v.Topic(v.Name), strings.TrimSpace(v.form("partition"))
+	sameKey := (r.Key == nil) == (original.Key == nil) && slices.Equal(r.Key, original.Key)
+	keepsPartition := typed == "" && v.q.PathValue("offset") != "" && sameKey // its producer may have a partitioner of its own
+	if keepsPartition {
+		r = r.To(original.Partition)
+	} else if typed != "" {
+		p, err := partitionOf(t, typed)
 		if err != nil {
 			return actionResult{}, err
 		}
 		r = r.To(p)
-	case r.Key != nil && original.Key != nil && slices.Equal(r.Key, original.Key): // the original producer may use another partitioner
-		r = r.To(original.Partition)
 	}
-	t, err := v.needTopic()
+	out, err := v.check(r, t, records.Origin{Partition: keepsPartition})
+	if err == nil {
+		err = v.askOfMisfit(out)
+	}
 	if err != nil {
 		return actionResult{}, err
 	}
-	return v.produce(r, len(t.Partitions))
+	return v.produce(out)
 }
 
-// redrive sends a dead letter back to its source topic. It asks before it sends one a second time.
-func (v *view) redrive() (actionResult, error) {
-	letter, _, err := v.raw()
-	if err != nil {
-		return actionResult{}, err
-	}
-	id := letterID{letter.Topic, v.Topic(v.Name).ID, letter.Partition, letter.Offset}
-	first := v.c.sentBack.add(id)
-	again := question{Title: "Send it back again?", Button: "Send a duplicate", Answer: "yes", behind: recordsPage,
-		Effects: []string{"This dead letter was sent back before, so its consumers would get it twice"}}
-	if err := v.ask(again); err != nil && !first {
-		return actionResult{}, err
-	}
-	result, err := v.sendBack(letter)
-	if err != nil && first {
-		v.c.sentBack.remove(id)
-	}
-	return result, err
+// outgoing is a record with the result of the check that it fits its topic.
+type outgoing struct {
+	producer.Record
+	partitioner partition.Partitioner
+	misfit      []string // the sentences of a question; nil if it fits
+	warnings    string   // for the end of the result's message
 }
 
-func (v *view) sendBack(letter consumer.Record) (actionResult, error) {
-	r, offset := records.Redrive(letter)
-	if r.Topic == "" {
-		return actionResult{}, badRequest("the record is no dead letter: no header names its source")
+// check applies the check that the command has for each record that it writes.
+func (v *view) check(r producer.Record, t *watch.Topic, from records.Origin) (outgoing, error) {
+	out := outgoing{Record: r}
+	if err := refuseInternal(r.Topic); err != nil {
+		return out, err
 	}
-	defer func(dead string) { v.Name = dead }(v.Name) // a question stands beside the dead letters
-	v.Name = r.Topic
-	t, err := v.needTopic()
-	if err != nil {
-		return actionResult{}, err
+	fit := v.c.source.Fit(r.Topic, len(t.Partitions), func(format string, args ...any) {
+		out.warnings += ". Warning: " + fmt.Sprintf(format, args...)
+	})
+	if _, placed := r.Partition(); r.Key != nil && (!placed || from.Partition) {
+		fit.FindPartitioner(v.ctx())
 	}
-	p, chosen := r.Partition()
-	if chosen && t.Partition(p) == nil {
-		return actionResult{}, notFound("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
+	from.Partition = from.Partition && fit.IsKnown // as in 'ottla copy': nothing is known of a custom partitioner
+	switch err := fit.Check(v.ctx(), &r, from); {
+	case errors.Is(err, records.ErrMisplaced):
+		out.misfit = []string{capital(err.Error()), "To send it there, cancel and type that partition"}
+	case err != nil:
+		out.misfit = []string{capital(err.Error()), "The readers of " + r.Topic + " may stop at this record, or misread it"}
 	}
-	// A share group's dead letter may have only headers. Key and value then come from the original record.
-	onlyHeaders := r.Key == nil && r.Value == nil
-	if onlyHeaders && chosen && offset >= 0 {
-		original, _, err := v.c.source.First(v.ctx(), client.TopicPartition{Topic: t.Name, Partition: p}, offset, offset+1)
-		if err != nil {
-			return actionResult{}, err
-		}
-		r.Key = original.Key
-		r.Value = original.Value
-		r.Headers = original.Headers
+	out.partitioner = fit.Partitioner
+	return out, nil
+}
+
+// askOfMisfit returns a question for a record that does not fit its topic, unless the form has the answer.
+func (v *view) askOfMisfit(out outgoing) error {
+	if out.misfit == nil {
+		return nil
 	}
-	return v.produce(r, len(t.Partitions))
+	return v.ask(question{Title: "Send it as it is?", Button: "Send it", Answer: "unchecked", behind: recordsPage, Effects: out.misfit})
 }
 
 // maxRecord is larger than brokers usually accept, so that the topic's max.message.bytes is the limit.
 const maxRecord = 30 << 20
 
-// produce asks before it sends a record that does not fit its topic.
-func (v *view) produce(r producer.Record, partitions int) (actionResult, error) {
-	if err := refuseInternal(r.Topic); err != nil {
-		return actionResult{}, err
-	}
-	var warnings string
-	fit := v.c.source.Fit(r.Topic, partitions, func(format string, args ...any) {
-		warnings += ". Warning: " + fmt.Sprintf(format, args...)
-	})
-	if _, placed := r.Partition(); !placed && r.Key != nil {
-		fit.FindPartitioner(v.ctx())
-	}
-	if misfit := fit.Check(v.ctx(), &r, records.Origin{}); misfit != nil {
-		anyway := question{Title: "Send it as it is?", Button: "Send it", Answer: "yes", behind: recordsPage,
-			Effects: []string{misfit.Error(), "The readers of " + r.Topic + " may stop at this record, or misread it"}}
-		if err := v.ask(anyway); err != nil {
-			return actionResult{}, err
-		}
-	}
+// produce sends a checked record.
+func (v *view) produce(out outgoing) (actionResult, error) {
 	p, err := producer.New(v.c.source.Client, producer.Linger(0), producer.MaxRequestSize(maxRecord),
-		producer.Partitioner(fit.Partitioner))
+		producer.Partitioner(out.partitioner))
 	if err != nil {
 		return actionResult{}, err
 	}
 	defer p.Shutdown(v.ctx()) // Send has already returned the record's result
-	ack, err := p.Send(v.ctx(), r)
+	ack, err := p.Send(v.ctx(), out.Record)
 	if err != nil {
 		return actionResult{}, err
 	}
 	if ack.Offset < 0 {
-		return actionResult{"Sent to " + r.Topic + warnings, link("topics", r.Topic)}, nil
+		return actionResult{"Sent to " + out.Topic + out.warnings, link("topics", out.Topic)}, nil
 	}
-	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)) + warnings,
-		recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
+	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", out.Topic, ack.Partition, number(ack.Offset)) + out.warnings,
+		recordLink(out.Topic, ack.Partition, ack.Offset)}, nil
 }

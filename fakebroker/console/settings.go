@@ -85,9 +85,17 @@ func (v *view) createForm() (any, error) {
 	return nil, nil
 }
 
+// optionalCount parses a field that is at least 1. An empty one gives 0, which stands for the cluster's default.
+func (v *view) optionalCount(field string, most int64) (int64, error) {
+	if strings.TrimSpace(v.form(field)) == "" {
+		return 0, nil
+	}
+	return parseInt(field, v.form(field), 1, most)
+}
+
 func (v *view) create() (actionResult, error) {
-	partitions, err1 := parseInt("partitions", cmp.Or(strings.TrimSpace(v.form("partitions")), "0"), 0, math.MaxInt32)
-	replicas, err2 := parseInt("replicas", cmp.Or(strings.TrimSpace(v.form("replicas")), "0"), 0, math.MaxInt16)
+	partitions, err1 := v.optionalCount("partitions", math.MaxInt32)
+	replicas, err2 := v.optionalCount("replicas", math.MaxInt16)
 	if err := cmp.Or(err1, err2); err != nil {
 		return actionResult{}, err
 	}

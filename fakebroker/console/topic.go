@@ -32,7 +32,9 @@ func need[T any](v *view, kind string, find func(*watch.State, string) *T) (*T, 
 func (v *view) needTopic() (*watch.Topic, error) { return need(v, "topic", (*watch.State).Topic) }
 
 func (v *view) PartitionTable() part[watch.Partition] {
-	return paged(v, cmp.Or(v.Topic(v.Name), &watch.Topic{}).Partitions)
+	table := paged(v, cmp.Or(v.Topic(v.Name), &watch.Topic{}).Partitions)
+	table.Rows = v.withoutStopped(table.Rows)
+	return table
 }
 
 func partitionOf(t *watch.Topic, text string) (int32, error) {
@@ -105,6 +107,19 @@ func (v *view) records() (any, error) {
 			joined(away) + ". " + page.Problem)
 	}
 	return page, err
+}
+
+// NextLabel returns the text of the link to the next page of records.
+func (v *view) NextLabel(page *records.Page) string {
+	switch {
+	case page.Early && page.Searched == 0:
+		return "Try again"
+	case page.Early:
+		return "Search on"
+	case v.Query.Get("from") != "":
+		return "Newer"
+	}
+	return "Older"
 }
 
 // Away returns the page's partitions whose leaders do not respond. The page reads again when one returns.

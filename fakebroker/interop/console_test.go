@@ -131,5 +131,5 @@ func TestABrowserDoesTheDailyJobsOnApacheKafka(t *testing.T) {
 	cmd.Env = append(os.Environ(), "OTTLA_CONSOLE_CLUSTER="+kafkaAddr)
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, string(out))
-	require.Equal(t, 3, strings.Count(string(out), "--- PASS"), string(out))
+	require.Equal(t, 4, strings.Count(string(out), "--- PASS"), string(out))
 }

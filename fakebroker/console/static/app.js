@@ -1,13 +1,13 @@
 // Clicks, keys, the panel and the search.
-import { $, $$, ask, cancel, complain, copy, parse, toast } from './dom.js';
-import { begin, pause, toggle } from './live.js';
+import { $, $$, ask, cancel, complain, copy, hasDraft, parse, toast } from './dom.js';
+import { begin, connect, pause, toggle } from './live.js';
 import './forms.js';
 import './draft.js';
 
 let opener, pausedByPanel;
 
 async function openPanel(link) {
-  if ($('#panel [data-edited]')) return resume(), toast('Send or close your draft first.', true);
+  if (hasDraft()) return resume(), toast('Send or close your draft first.', true);
   const row = link.closest('#rows tr');
   if (!link.closest('#panel')) {
     opener = link;
@@ -15,11 +15,16 @@ async function openPanel(link) {
   }
   if (row) {
     row.classList.add('picked');
-    pausedByPanel ||= $('#pause').dataset.state === 'live';
-    pause(true);
+    holdRows();
   } else resume(); // a record that is sent now shall be seen
   $('#panel').replaceWith(parse(await ask(link.href, { purpose: 'panel' })));
   $('#panel [data-first]')?.focus();
+  if ($('#panel [data-open]')) connect(); // the stream reports the end of its transaction
+}
+
+function holdRows() {
+  pausedByPanel ||= $('#pause').dataset.state === 'live';
+  pause(true);
 }
 
 function resume() {
@@ -29,6 +34,8 @@ function resume() {
 
 function closePanel() {
   cancel('panel');
+  const { draft } = $('#panel');
+  if (draft) return $('#panel').replaceWith(draft), $('[data-first]', draft).focus();
   $('#panel').replaceChildren();
   $('#panel').hidden = true;
   $('tr.picked')?.classList.remove('picked');
@@ -49,11 +56,7 @@ function switchTheme() {
 }
 
 // A row that moves between press and release gets no click.
-addEventListener('pointerdown', e => {
-  if (!e.target.closest('#rows tr')) return;
-  pausedByPanel ||= $('#pause').dataset.state === 'live';
-  pause(true);
-});
+addEventListener('pointerdown', e => e.target.closest('#rows tr') && holdRows());
 
 addEventListener('click', e => {
   if (e.ctrlKey || e.metaKey || e.shiftKey) return;

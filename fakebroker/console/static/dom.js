@@ -29,16 +29,32 @@ export function toast(text, bad) {
 
 const running = new Map();
 
+const LOST = 'Outcome unknown: the response was lost, and the change may have been made. Check that before you try again.';
+
 // ask returns the text of an answer, or throws the console's reason. It cancels the last request with the same purpose.
-export async function ask(url, { purpose, ...options } = {}) {
-  const abort = new AbortController();
+export async function ask(url, { purpose, changes, ...options } = {}) {
+  const abort = new AbortController(), headers = { 'X-Requested-With': 'fetch' };
   if (purpose) cancel(purpose), running.set(purpose, abort);
-  const answer = await fetch(url, { ...options, signal: abort.signal, headers: { 'X-Requested-With': 'fetch' } });
-  const text = await answer.text();
+  if (changes) headers['X-Change-Id'] = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  let answer, text;
+  try {
+    answer = await fetch(url, { ...options, signal: abort.signal, headers });
+    text = await answer.text();
+  } catch (error) {
+    throw error.name === 'AbortError' ? error : new Error(changes ? LOST : 'The console does not respond.');
+  }
   if (answer.ok) return text;
-  const { error: reason, panel } = text.startsWith('{') ? JSON.parse(text) : { error: text };
-  throw Object.assign(new Error(reason.charAt(0).toUpperCase() + reason.slice(1)), { panel });
+  const isJSON = text.startsWith('{');
+  if (changes && !isJSON && [502, 504].includes(answer.status)) throw new Error(LOST); // also from a proxy
+  const { error: reason, panel } = isJSON ? JSON.parse(text) : { error: text };
+  throw Object.assign(new Error(reason.charAt(0).toUpperCase() + reason.slice(1)), { panel, status: answer.status });
 }
+
+/**
+ * hasDraft reports whether a typed record is not sent yet. It is in the panel, or behind a question there.
+ * @returns {boolean}
+ */
+export const hasDraft = () => Boolean($('#panel [data-edited]') || $('#panel').draft);
 
 export const cancel = purpose => running.get(purpose)?.abort();
 
@@ -46,12 +62,15 @@ export const cancel = purpose => running.get(purpose)?.abort();
 export function complain(error, form) {
   if (error.name === 'AbortError') return;
   if (error.panel) {
+    const draft = $('#panel:has([data-edited])') ?? $('#panel').draft;
     $('#panel').replaceWith(parse(error.panel));
+    $('#panel').draft = draft; // it returns if the question is declined
     return ($('#panel [data-first]') ?? $('#panel')).focus(); // not the button, which a second Enter would press
   }
   const place = form && $('[role=alert]', form);
-  if (place) place.textContent = error.message;
-  else toast(error.message, true);
+  if (!place) return toast(error.message, true);
+  place.textContent = error.message;
+  place.scrollIntoView({ block: 'nearest' });
 }
 
 export async function copy(text) {

@@ -1,5 +1,5 @@
 // The form for a record: its fields show the bytes that will be sent.
-import { complain } from './dom.js';
+import { complain, hasDraft } from './dom.js';
 
 const toHex = text => [...new TextEncoder().encode(text)].map(b => b.toString(16).padStart(2, '0')).join(' ');
 
@@ -18,7 +18,9 @@ function convert(field, to) {
   if (from === 'text' && to === 'hex' && [original, converted].includes(field.value)) {
     field.value = field.value === original && bytes || toHex(field.value);
   } else if (from === 'hex' && to === 'text' && /^([\da-f]{2})*$/i.test(digits)) {
-    field.value = field.dataset.converted = field.value === bytes ? original : toText(digits);
+    const text = field.value === bytes ? original : toText(digits);
+    if (field.name === 'key' && text.endsWith('\n') && !original.endsWith('\n')) throw new RangeError(); // it would not be sent
+    field.value = field.dataset.converted = text;
   }
   field.dataset.format = to;
 }
@@ -35,6 +37,10 @@ addEventListener('change', ({ target }) => {
 });
 
 addEventListener('input', ({ target }) => target.closest('[data-draft]')?.toggleAttribute('data-edited', true));
+
+addEventListener('beforeunload', e => {
+  if (hasDraft()) e.preventDefault(); // the browser asks before it drops the draft
+});
 
 // A field of one line would hide a line end. JSON may have several lines, and Shift+Enter adds one on purpose.
 addEventListener('keydown', e => {

@@ -23,11 +23,12 @@ async function swap(form, fields) {
 async function change(form, fields) {
   const stays = 'stay' in form.dataset;
   if (!stays) disconnect(); // after a deletion the stream would reload a page that no longer exists
-  const done = JSON.parse(await ask(form.action, { method: 'POST', body: fields }).catch(error => {
+  const done = JSON.parse(await ask(form.action, { method: 'POST', body: fields, changes: true }).catch(error => {
     if (!stays) connect();
     throw error;
   }));
   delete form.dataset.edited;
+  if (form.closest('#panel')) delete $('#panel').draft; // the question about it is answered
   if (stays) return toast(done.message);
   sessionStorage.toast = done.message;
   if (fields.has('setting')) keepEdits(fields.get('setting'));
@@ -46,6 +47,11 @@ function keepEdits(saved) {
 addEventListener('click', e => {
   const button = e.target.closest('button');
   if (e.detail > 1 && (button?.form?.method === 'post' || button?.id === 'download')) e.preventDefault();
+});
+
+// A key that is held repeats, and would send a form or press its button again.
+addEventListener('keydown', e => {
+  if (e.key === 'Enter' && e.repeat && !e.target.matches('textarea')) e.preventDefault();
 });
 
 let last = {};
@@ -92,14 +98,18 @@ addEventListener('submit', async e => {
   clearTimeout(typing);
   if (e.submitter?.id === 'download') return download(form, e.submitter);
   if (!asks && busy.ariaBusy) return; // a double click sends one record
+  if (lacksStart(form)) return;
   busy.ariaBusy = 'true';
   try {
     await (asks ? swap : change)(form, new URLSearchParams(new FormData(form, e.submitter)));
     $('[role=alert]', form)?.replaceChildren();
+    delete form.dataset.stale;
   } catch (error) {
     if (error.name === 'AbortError') return; // the next request is running
     if (error.panel && !form.closest('#panel')) $$('form').forEach(other => other.toggleAttribute('data-questioned', other === form));
-    complain(error, form);
+    if (asks) form.dataset.stale = '';
+    $('#verdict')?.replaceChildren(); // the registry has not accepted it after all
+    complain(error, form.id === 'register' ? $('#schema').form : form);
   }
   busy.ariaBusy = null;
 });
@@ -110,6 +120,20 @@ function hint(form) {
   return wanted && Object.assign(form.elements.at, { placeholder: wanted.dataset.at });
 }
 
+/**
+ * lacksStart reports whether a search still needs its offset or time. The page then says so in place of its rows.
+ * @param {HTMLFormElement} form
+ * @returns {boolean}
+ */
+function lacksStart(form) {
+  if (!('instant' in form.dataset) || !hint(form) || form.elements.at.value.trim()) return false;
+  cancel(form);
+  form.ariaBusy = null;
+  form.dataset.stale = '';
+  complain(new Error(`Type the ${form.elements.from.value} at which the search starts.`), form);
+  return true;
+}
+
 addEventListener('input', ({ target }) => {
   const { form } = target;
   if (!form) return;
@@ -117,8 +141,9 @@ addEventListener('input', ({ target }) => {
   if (target.matches(':has(> [data-at])')) form.elements.at.value = '';
   if (form.id === 'reset') $('#plan').replaceChildren(); // it was for other values
   if (target.id === 'schema') cancel(form), $('#verdict').replaceChildren(); // its button would register the earlier text
-  const at = hint(form), unfinished = at && !at.value || /[:<>=]\s*$/.test(form.elements.filter?.value ?? '');
-  if (!('instant' in form.dataset) || unfinished || target === at) return;
+  hint(form);
+  const unfinished = /[:<>=]\s*$/.test(form.elements.filter?.value ?? '');
+  if (!('instant' in form.dataset) || lacksStart(form) || unfinished) return;
   typing = setTimeout(() => form.requestSubmit(), target.matches('select, [type=checkbox]') ? 0 : 300);
 });
 

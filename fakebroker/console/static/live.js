@@ -1,11 +1,12 @@
 // The stream of a page, and the live tail. live.go describes the events.
-import { $, parse, morph } from './dom.js';
+import { $, $$, ask, hasDraft, parse, morph } from './dom.js';
 
 const KEEP = 200; // records.TailRows
 
 let source, retry;
 let cursor;       // where the tail goes on; undefined on pages without one
 let paused;
+let lost;         // why the page is not kept up to date, or undefined
 let held;         // events with rows that are not shown yet, newest first
 let parts;        // the last event with parts, if it is not shown yet
 let resting;      // the page was just drawn
@@ -25,16 +26,58 @@ export function connect() {
   disconnect();
   const address = $('main').dataset.live;
   if (!address || document.hidden) return;
-  source = new EventSource(address + (cursor ? '&tail=' + cursor : ''));
+  const open = [...new Set($$('[data-open]').map(mark => mark.dataset.open))].join();
+  source = new EventSource(address + (cursor ? '&tail=' + cursor : '') + (open && '&open=' + open));
   const on = (name, handle) => source.addEventListener(name, e => handle(JSON.parse(e.data)));
   on('parts', html => { parts = html; draw() });
   on('rows', arrive);
   on('problem', text => $('#records .note').textContent = text);
-  on('reload', () => { disconnect(); location.reload() });
+  on('decided', showDecided);
+  on('reload', () => {
+    disconnect();
+    if (hasDraft()) showLost('This page is out of date. Send or copy your draft, and load it again.');
+    else location.reload();
+  });
   source.onerror = () => {
     disconnect();
-    retry = setTimeout(() => { $('#lost').hidden = false; connect() }, 1000);
+    retry = setTimeout(reconnect, 1000);
   };
+}
+
+/**
+ * reconnect first asks why the stream has ended, which an EventSource does not say.
+ * @returns {Promise<void>}
+ */
+async function reconnect() {
+  const failed = source, error = await ask('/static/icon.svg').then(() => undefined, error => error);
+  if (source !== failed) return; // another stream has begun meanwhile
+  showLost(error?.status === 403 ? error.message : 'The console does not respond. This page tries again.');
+  connect();
+}
+
+/** @param {string | undefined} why the page is not kept up to date */
+function showLost(why) {
+  lost = why;
+  Object.assign($('#lost'), { textContent: why ?? '', hidden: !why });
+  pause(paused);
+}
+
+/**
+ * showDecided replaces the marks of a record whose transaction has ended.
+ * @param {{at: string, html: string}} record
+ */
+function showDecided({ at, html }) {
+  $(`#rows [data-open="${at}"]`)?.replaceWith(parse(html));
+  const note = $(`#panel [data-open="${at}"]`);
+  if (!note) return;
+  const show = panel => note.isConnected && $('#panel').replaceWith(parse(panel));
+  ask($('#shown').href).then(show, () => note.remove());
+}
+
+/** followMembers makes a plan again when the members that block it have left, or have joined. */
+function followMembers() {
+  const plan = $('#plan [data-members]'), form = $('#reset');
+  if (plan && !form.ariaBusy && plan.dataset.members !== $('#facts').dataset.members) form.requestSubmit();
 }
 
 export function disconnect() {
@@ -66,7 +109,8 @@ function draw() {
   for (const part of [...parse(parts).children]) morph(document.getElementById(part.id), part);
   parts = undefined;
   if ($('#log')) followLog();
-  $('#lost').hidden = true;
+  followMembers();
+  if (lost) showLost(undefined);
   document.body.dataset.connected = '';
 }
 
@@ -94,11 +138,12 @@ export function pause(yes) {
   const button = $('#pause');
   if (!button) return;
   paused = yes;
-  button.dataset.state = !cursor ? 'off' : paused ? 'paused' : 'live';
-  $('b', button).textContent = !cursor ? 'Go live' : paused ? 'Paused' : 'Live';
+  button.dataset.state = !cursor || lost ? 'off' : paused ? 'paused' : 'live';
+  $('b', button).textContent = lost ? 'Offline' : !cursor ? 'Go live' : paused ? 'Paused' : 'Live';
   if (!paused && waiting) show();
   const figure = n => n.toLocaleString('en-US');
-  $('#count').textContent = [waiting ? `${figure(waiting)} waiting` : total && `${figure(total)} new`, `${$('#rows').rows.length} shown`].filter(Boolean).join(', ');
+  $('#count').textContent = [waiting ? `${figure(waiting)} waiting` : total && `${figure(total)} new`, `${$('#rows').rows.length} shown`,
+    !$('#more').hidden && 'more may follow'].filter(Boolean).join(', ');
 }
 
 export function toggle() {

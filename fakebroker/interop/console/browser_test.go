@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
@@ -50,13 +51,16 @@ type tab struct {
 	url string
 
 	refusals *atomic.Int32 // responses with the status 400 or 409 that the test still expects
+	outage   *atomic.Bool  // the test makes requests fail
+	dialogs  *atomic.Int32 // how often the browser has asked before it left a page
+	stays    *atomic.Bool  // the answer to that question
 }
 
 // newTab opens a tab for a console that has started. So the tab closes first, and never reports the end of its stream.
 func newTab(t *testing.T, url string) *tab {
 	ctx, cancel := chromedp.NewContext(browser)
 	messages, ended := chromedp.Console(ctx), make(chan struct{})
-	refusals := new(atomic.Int32)
+	b := &tab{t, ctx, url, new(atomic.Int32), new(atomic.Bool), new(atomic.Int32), new(atomic.Bool)}
 	go func() { // the cleanup stops it
 		defer close(ended)
 		for m, err := range messages {
@@ -64,7 +68,8 @@ func newTab(t *testing.T, url string) *tab {
 				return
 			}
 			refused := strings.Contains(fmt.Sprint(m), "status of 400") || strings.Contains(fmt.Sprint(m), "status of 409")
-			if refused && refusals.Add(-1) >= 0 {
+			failed := b.outage.Load() && strings.Contains(fmt.Sprint(m), "Failed to load resource")
+			if failed || (refused && b.refusals.Add(-1) >= 0) {
 				continue
 			}
 			if m.IsException() || m.Type == "error" || m.Type == "warning" {
@@ -72,8 +77,18 @@ func newTab(t *testing.T, url string) *tab {
 			}
 		}
 	}()
-	t.Cleanup(func() { cancel(); <-ended })
-	b := &tab{t, ctx, url, refusals}
+	dialogs, answered := chromedp.Events(ctx, page.JavascriptDialogOpening), make(chan struct{})
+	go func() { // the cleanup stops it
+		defer close(answered)
+		for _, err := range dialogs {
+			if err != nil {
+				return
+			}
+			_, _ = chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{Accept: !b.stays.Load()}) // fails if the tab closes
+			b.dialogs.Add(1)
+		}
+	}()
+	t.Cleanup(func() { cancel(); <-ended; <-answered })
 	b.do(chromedp.EmulateViewport(1440, 900))
 	return b
 }

@@ -30,6 +30,8 @@ type desk struct {
 	cl    *client.Client
 	adm   *admin.Admin
 	topic string
+
+	bootstrap string // empty for the bundled broker
 }
 
 func newDesk(t *testing.T) *desk {
@@ -41,7 +43,7 @@ func newDesk(t *testing.T) *desk {
 	cl, err := client.New(where, client.Logger(slog.New(slog.DiscardHandler)))
 	require.NoError(t, err)
 	t.Cleanup(func() { cl.Close() })
-	d := &desk{cl: cl, adm: admin.New(cl), topic: t.Name()}
+	d := &desk{cl: cl, adm: admin.New(cl), topic: t.Name(), bootstrap: bootstrap}
 	_, err = d.adm.CreateTopics(t.Context(), admin.NewTopic{Name: d.topic, Partitions: 3})
 	require.NoError(t, err)
 	require.NoError(t, d.adm.AwaitTopic(t.Context(), d.topic))

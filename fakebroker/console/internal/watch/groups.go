@@ -53,8 +53,9 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	for i, causes := range awaitCauses() {
 		next[i].Causes = causes
 		for n, p := range samples[i].Partitions {
-			if w.causes.NothingWaits(p) { // the next record must not inherit this time
-				next[i].Positions[n].restartWait(now)
+			if at := &next[i].Positions[n]; w.causes.NothingWaits(p) {
+				at.restartWait(now)                 // the next record must not inherit this time
+				at.noRecords, at.read = true, p.End // readTimestamps takes an aborted record for one that waits
 			}
 		}
 		next[i].sum(now)

@@ -169,7 +169,7 @@ type Position struct {
 	written   time.Time // the timestamp of the record at Committed; zero if unknown
 	exact     bool      // false if written is an estimate, or still the time of an earlier record
 	read      int64     // the value of End when the record was last read
-	noRecords bool      // up to read, the log had only transaction markers or gaps
+	noRecords bool      // up to read, the log had only transaction markers, aborted records or gaps
 
 	arrived time.Time     // when the watcher saw the record at Committed arrive; zero if it did not
 	stamped time.Time     // when delay was last measured

@@ -140,8 +140,26 @@ func (c *Client) Version(ctx context.Context, subject, version string) (v Versio
 	return v, err
 }
 
-// Check returns the reasons why a subject would refuse a schema. It registers nothing.
-func (c *Client) Check(ctx context.Context, subject string, schema Version) ([]string, error) {
-	reasons, err := c.registry.Check(ctx, subject, schema.schema())
-	return reasons, translate(err)
+// Verdict is what a subject would do with a schema.
+type Verdict struct {
+	Problems   []string // why it would refuse the schema
+	Registered int      // the version that has the schema already, or 0
+	Warnings   []string // about a schema that it would add
+}
+
+// Check returns what registering a schema would do. It registers nothing. Its errors are those of package serde.
+func (c *Client) Check(ctx context.Context, subject string, schema serde.Schema) (Verdict, error) {
+	// A registry accepts a schema that it has, even one that does not fit the later versions.
+	if known, err := c.registry.Lookup(ctx, subject, schema); err == nil { // Check reports a real problem
+		return Verdict{Registered: known.Version}, nil
+	}
+	reasons, err := c.registry.Check(ctx, subject, schema)
+	if err != nil || len(reasons) > 0 {
+		return Verdict{Problems: reasons}, err
+	}
+	draft := Version{Type: string(schema.Type), Schema: schema.Text}
+	for _, ref := range schema.References {
+		draft.References = append(draft.References, Reference(ref))
+	}
+	return Verdict{Warnings: c.Warnings(ctx, subject, draft)}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/jsonschema"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/protobuf"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/schema"
+	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
 const (
@@ -26,7 +28,7 @@ const (
 )
 
 // address identifies a schema in a registry, by id or by GUID.
-type address struct{ by, id, subject string } // by is "ids" or "guids"
+type address struct{ by, id, subject string } // by is "ids" or "guids"; "subjects" for LacksSubject
 
 // found is a parsed schema, or the reason why it could not be loaded.
 type found struct {
@@ -85,6 +87,23 @@ func (c *Client) find(ctx context.Context, a address) *found {
 		c.cache.put(a, f, keepFailure)
 	}
 	return f
+}
+
+// LacksSubject reports whether the registry says that it has no such subject. The response is cached for a short time.
+func (c *Client) LacksSubject(ctx context.Context, subject string) bool {
+	a := address{by: "subjects", subject: subject}
+	f := c.cache.get(a)
+	if f == nil {
+		limited, cancel := context.WithTimeout(ctx, findTimeout)
+		defer cancel()
+		f = &found{}
+		_, f.err = c.Version(limited, subject, "latest")
+		if ctx.Err() == nil {
+			c.cache.put(a, f, keepFailure)
+		}
+	}
+	refusal, ok := errors.AsType[*registry.Error](f.err)
+	return ok && refusal.Code/100 == http.StatusNotFound
 }
 
 func (c *Client) load(ctx context.Context, a address, f *found) error {

@@ -46,6 +46,9 @@ var deadLetters = []struct{ all, origin string }{
 	{"kafka_dlt-", "kafka_dlt-original-"},      // Spring, which writes the partition as four bytes
 }
 
+// IsRetry reports whether a record waits in a retry topic of package consumer. It has the headers of a dead letter too.
+func IsRetry(r consumer.Record) bool { return r.Headers.Get("__dlq.errors.retry.at") != nil }
+
 // Redrive returns a dead letter as a record for the partition that it came from, without the headers about its failure.
 // The Topic is empty if r is not a dead letter. offset is that of the original record, or -1.
 func Redrive(r consumer.Record) (back producer.Record, offset int64) {

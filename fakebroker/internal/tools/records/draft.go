@@ -22,7 +22,7 @@ import (
 
 // The formats of a Field, besides Null, Text and Hex.
 const (
-	Schema = "schema" // JSON, encoded with the topic's type, the original's schema, or else the topic's latest
+	Schema = "schema" // JSON, encoded with the topic's type, the original's schema, or else that of SchemaID
 	Same   = "same"   // the original's bytes, if they are too large for a form
 )
 
@@ -32,6 +32,7 @@ type Field struct {
 	Frame        *seam.Frame    // for the format Schema; may be nil
 	Named        datatypes.Type // in place of Frame
 	Message      string         // the Protobuf message that was chosen; empty means that of Frame
+	SchemaID     int            // of the schema that the form has named; 0 means the latest
 	Omitted      string         // the fields of the original that Text lacks
 }
 
@@ -143,7 +144,7 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 	case before.Named != nil:
 		return before.Named.Encode([]byte(text))
 	case before.Frame == nil:
-		before.Frame, err = s.Registry.Newest(ctx, subject)
+		before.Frame, err = schemajson.Frame(ctx, s.Registry, schemajson.Choice{Subject: subject, ID: f.SchemaID})
 		if err != nil {
 			return nil, err
 		}

@@ -158,7 +158,8 @@ func (f Filter) Matches(r *Record) bool {
 func (f Filter) mayMatch(r *Record) bool {
 	return !slices.ContainsFunc(f, func(c condition) bool {
 		missesKey := r.Key.Problem != "" && c.field == ""
-		missesValue := r.Value.Problem != "" && !c.onKey
+		seesBytes := r.Value.mayBePlain && c.field == "" // a text is looked for as in any binary value
+		missesValue := r.Value.Problem != "" && !c.onKey && !seesBytes
 		isBlind := !c.onHeaders && (missesKey || missesValue)
 		return !isBlind && c.test(r) != met
 	})

@@ -5,6 +5,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -50,8 +51,10 @@ type Data struct {
 	Frame     *seam.Frame `json:"-"`                    // nil unless the schema is the registry's
 
 	decoded bool
-	raw     []byte // for filters: the record's bytes, if Text does not show all that they have
-	encoded []byte // for filters: the record's bytes, if Text was decoded from them
+	// mayBePlain says that nothing but its first bytes suggests a schema, so its Problem may be none.
+	mayBePlain bool
+	raw        []byte // for filters: the record's bytes, if Text does not show all that they have
+	encoded    []byte // for filters: the record's bytes, if Text was decoded from them
 }
 
 // Header is a header of a Record.
@@ -141,6 +144,7 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 	var err error
 	var read seam.Reading
 	var frame *seam.Frame
+	var mayBePlain bool
 	switch named := s.typeOf(r, side); {
 	case b == nil:
 	case named != nil:
@@ -149,15 +153,22 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 			return decoded(b, read, named.String())
 		}
 	case s.Registry != nil:
-		read, frame, err = schemajson.Read(ctx, s.Registry, r.Topic, side, b, r.Headers)
+		topic := cmp.Or(sourceOf(r), r.Topic) // a dead letter has the schema of its source
+		read, frame, err = schemajson.Read(ctx, s.Registry, topic, side, b, r.Headers)
 		if frame != nil {
 			d := decoded(b, read, frame.String())
 			d.Frame = frame
 			return d
 		}
+		mayBePlain = err != nil && !schemajson.IsRegistryFailure(err) && r.Headers.Get(side.Header()) == nil &&
+			s.Registry.LacksSubject(ctx, side.Subject(topic))
 	}
 
 	d := plain(b)
+	d.mayBePlain = mayBePlain
+	if mayBePlain && side == schemajson.Key { // numbers and UUIDs can begin like a schema id, and are common as keys
+		return d
+	}
 	if err != nil {
 		d.Problem, _ = start(err.Error(), 1000)
 	}

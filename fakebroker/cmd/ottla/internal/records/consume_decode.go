@@ -4,19 +4,16 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
-	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
-	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
 // decodeFlag is --decode, --decode=key or --decode=value.
@@ -137,12 +134,6 @@ func (d *decoder) suggestDecoding(r *consumer.Record, side schemajson.Side, data
 	}
 }
 
-// isRegistryFailure reports whether the registry is unreachable or refuses a request. Other errors are the record's.
-func isRegistryFailure(err error) bool {
-	refuses := errors.As(err, new(*registry.Error)) && !schemajson.IsNotFound(err)
-	return refuses || errors.As(err, new(*serde.Error)) || errors.Is(err, seam.ErrUnreachable)
-}
-
 func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {
 	defer cli.ReportRegistryWait(d.std)()
 	read, frame, err := schemajson.Read(ctx, d.schemas, r.Topic, side, to.data, r.Headers)
@@ -152,7 +143,7 @@ func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schem
 		d.accept(r, side, frame, read, to)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case isRegistryFailure(err):
+	case schemajson.IsRegistryFailure(err):
 		return explainUnreachable(fmt.Errorf("%s-%d at offset %d: %w", r.Topic, r.Partition, r.Offset, err))
 	default:
 		d.warn(r, side, err)

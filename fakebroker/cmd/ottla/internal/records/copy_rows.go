@@ -92,7 +92,7 @@ func (j *copyJob) keyID(ctx context.Context, key copySide) (int, error) {
 		return 0, err
 	}
 	id, err := j.lookUpID(ctx, key)
-	if isRegistryFailure(err) || ctx.Err() != nil {
+	if schemajson.IsRegistryFailure(err) || ctx.Err() != nil {
 		return 0, cmp.Or(err, context.Cause(ctx))
 	}
 	j.rows.keyIDs[key.frame.ID] = id

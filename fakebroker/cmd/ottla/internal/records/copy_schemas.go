@@ -208,7 +208,7 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case isRegistryFailure(err):
+	case schemajson.IsRegistryFailure(err):
 		return err
 	case err != nil:
 		side.bad = err

@@ -47,10 +47,11 @@ func (c *checkCmd) check(ctx context.Context, r *serde.Registry, f schemaFile, i
 	if err != nil && !isNew {
 		return false, err
 	}
-	problems, err := r.Check(ctx, f.Subject, f.Schema)
+	verdict, err := seam.Wrap(r).Check(ctx, f.Subject, f.Schema)
 	if err != nil && !(isNew && hasCode(err, subjectNotFound)) { // some registries cannot check for a new subject
 		return false, err
 	}
+	problems := verdict.Problems
 	if isNew && c.Existing {
 		problems = append(problems, "the subject does not exist")
 	}
@@ -65,11 +66,7 @@ func (c *checkCmd) check(ctx context.Context, r *serde.Registry, f schemaFile, i
 		io.Printf("new     %s: the subject %s does not exist yet, so nothing was compared\n", name, subject)
 	default:
 		io.Printf("ok      %s: %s accepts it\n", name, subject)
-		draft := seam.Version{Type: string(f.Type), Schema: f.Text}
-		for _, ref := range f.References {
-			draft.References = append(draft.References, seam.Reference(ref))
-		}
-		for _, warning := range seam.Wrap(r).Warnings(ctx, f.Subject, draft) {
+		for _, warning := range verdict.Warnings {
 			io.Printf("        warning: %s\n", text.Escape(warning))
 		}
 	}
