@@ -231,6 +231,7 @@ func TestAnEditRemovesTheVerdictOfASchema(t *testing.T) {
 	s := newShop(t)
 	s.register("orders-value", "JSON", `{"type":"object"}`)
 	s.open("/schemas/orders-value")
+	s.fill("#schema", `{"type":"object","title":"Order"}`)
 	s.click("form.halves .go")
 	s.sees("#verdict", "would accept it")
 	require.False(t, eval[bool](s.tab, `{ $('#schema').dispatchEvent(new Event('input', {bubbles: true})); return !!$('#verdict button') }`))

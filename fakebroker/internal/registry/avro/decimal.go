@@ -14,11 +14,12 @@ import (
 // maxDecimalDigits limits the digits and the scale of a decimal, because converting one takes quadratic time.
 const maxDecimalDigits = 1000
 
+var errLongDecimal = fmt.Errorf("a decimal has more than %d digits", maxDecimalDigits)
+
 // showDecimal shows a big-endian integer in two's complement, divided by 10^scale, with all its places.
 func showDecimal(b []byte, scale int) (*ordered.Value, error) {
-	tooLong := fmt.Errorf("a decimal has more than %d digits", maxDecimalDigits)
 	if len(b) > maxDecimalDigits || scale > maxDecimalDigits || scale < -maxDecimalDigits {
-		return nil, tooLong
+		return nil, errLongDecimal
 	}
 	n, sign := new(big.Int).SetBytes(b), ""
 	if len(b) > 0 && b[0] >= 0x80 {
@@ -27,7 +28,7 @@ func showDecimal(b []byte, scale int) (*ordered.Value, error) {
 	digits := n.String()
 	switch {
 	case len(digits) > maxDecimalDigits:
-		return nil, tooLong
+		return nil, errLongDecimal
 	case scale < 0:
 		digits += "e" + strconv.Itoa(-scale)
 	case scale > 0:

@@ -132,6 +132,9 @@ func (c *converter) objectFromJSON(n *node, v *ordered.Value) (any, error) {
 
 // noteForm counts a value of a logical type that is not written as the type is shown, such as "now" or "4711" for a time.
 func (c *converter) noteForm(n *node, v *ordered.Value) {
+	if n.logical == "" {
+		return
+	}
 	usual := true
 	switch _, isTime := timeTypes[n.logical]; {
 	case isTime:
@@ -224,14 +227,23 @@ func namedBranch(union *node, v *ordered.Value) (found *node) {
 }
 
 func parseInteger(kind string, v *ordered.Value) (any, error) {
-	n, ok := scaleNumber(v.Text, 0)
+	n, err := strconv.ParseInt(v.Text, 10, 64)
+	isWhole, fits := true, true
+	if err != nil { // it may be written as 1.0 or 1e3
+		var exact *big.Int
+		exact, isWhole = scaleNumber(v.Text, 0)
+		fits = isWhole && exact.IsInt64()
+		if fits {
+			n = exact.Int64()
+		}
+	}
 	switch {
-	case v.Kind != ordered.Number || !ok:
+	case v.Kind != ordered.Number || !isWhole:
 		return nil, mismatch(v, "a whole number")
-	case kind == "long" && n.IsInt64():
-		return n.Int64(), nil
-	case n.IsInt64() && int64(int32(n.Int64())) == n.Int64():
-		return int32(n.Int64()), nil
+	case fits && kind == "long":
+		return n, nil
+	case fits && int64(int32(n)) == n:
+		return int32(n), nil
 	}
 	return nil, mismatch(v, "a number in the range of "+kind)
 }
@@ -242,7 +254,10 @@ func (c *converter) parseFloat(kind string, v *ordered.Value) (any, error) {
 	if v.Kind != ordered.Number && !special {
 		return nil, mismatch(v, "a number")
 	}
-	bits := map[string]int{"float": 32, "double": 64}[kind]
+	bits := 64
+	if kind == "float" {
+		bits = 32
+	}
 	f, err := strconv.ParseFloat(v.Text, bits)
 	if err != nil {
 		return nil, mismatch(v, "a number in the range of "+kind)
@@ -260,7 +275,8 @@ func (c *converter) parseFloat(kind string, v *ordered.Value) (any, error) {
 
 func (c *converter) noteRounding(v *ordered.Value, f float64, kind string, bits int) error {
 	shown := jsonFloat(f, bits).Text
-	if shown == v.Text {
+	padded := strings.Contains(v.Text, ".") && !strings.ContainsAny(v.Text, "eE") // as in 12.50
+	if shown == v.Text || (padded && shown == strings.TrimSuffix(strings.TrimRight(v.Text, "0"), ".")) {
 		return nil
 	}
 	typed, _ := new(big.Rat).SetString(v.Text) // the JSON parser has limited its digits and its exponent

@@ -69,39 +69,43 @@ func (v values) Payload(json []byte) ([]byte, error) {
 }
 
 // toJSON converts a value that the library has decoded with the type n.
-func (c *converter) toJSON(n *node, value any) (*ordered.Value, error) {
-	if shown, err := showLogical(n, value); shown != nil || err != nil {
-		return shown, err
+func (c *converter) toJSON(n *node, value any) (ordered.Value, error) {
+	if shown, err := showLogical(n, value); err != nil {
+		return ordered.Value{}, err
+	} else if shown != nil {
+		return *shown, nil
 	}
 	switch value := value.(type) {
 	case nil:
-		return &ordered.Value{Text: "null"}, nil
+		return ordered.Value{Text: "null"}, nil
 	case bool:
-		return &ordered.Value{Kind: ordered.Bool, Text: strconv.FormatBool(value)}, nil
+		return ordered.Value{Kind: ordered.Bool, Text: strconv.FormatBool(value)}, nil
 	case int32:
-		return jsonNumber(strconv.Itoa(int(value))), nil
+		return *jsonNumber(strconv.Itoa(int(value))), nil
 	case int64:
-		return jsonNumber(strconv.FormatInt(value, 10)), nil
+		return *jsonNumber(strconv.FormatInt(value, 10)), nil
 	case float32:
-		return jsonFloat(float64(value), 32), nil
+		return *jsonFloat(float64(value), 32), nil
 	case float64:
-		return jsonFloat(value, 64), nil
+		return *jsonFloat(value, 64), nil
 	case string:
-		return jsonString(value), checkUTF8(value)
+		return *jsonString(value), checkUTF8(value)
 	case []byte: // one character for each byte, as in Avro's JSON encoding
 		runes := make([]rune, len(value))
 		for i, b := range value {
 			runes[i] = rune(b)
 		}
-		return jsonString(string(runes)), nil
+		return *jsonString(string(runes)), nil
 	case []any:
-		out := &ordered.Value{Kind: ordered.Array, Items: make([]*ordered.Value, 0, len(value))}
-		for _, item := range value {
-			converted, err := c.toJSON(n.items, item)
+		out := ordered.Value{Kind: ordered.Array, Items: make([]*ordered.Value, 0, len(value))}
+		items := make([]ordered.Value, len(value)) // one allocation for all
+		for i, item := range value {
+			var err error
+			items[i], err = c.toJSON(n.items, item)
 			if err != nil {
-				return nil, err
+				return ordered.Value{}, err
 			}
-			out.Items = append(out.Items, converted)
+			out.Items = append(out.Items, &items[i])
 		}
 		return out, nil
 	case map[string]any:
@@ -110,32 +114,35 @@ func (c *converter) toJSON(n *node, value any) (*ordered.Value, error) {
 		}
 		return c.objectToJSON(n, value)
 	}
-	return nil, fmt.Errorf("a value of %v was decoded as %T", n, value)
+	return ordered.Value{}, fmt.Errorf("a value of %v was decoded as %T", n, value)
 }
 
-func (c *converter) objectToJSON(n *node, value map[string]any) (*ordered.Value, error) {
+func (c *converter) objectToJSON(n *node, value map[string]any) (ordered.Value, error) {
 	fields := n.fields
 	if n.kind == "map" {
 		for _, key := range slices.Sorted(maps.Keys(value)) {
 			if err := checkUTF8(key); err != nil {
-				return nil, err
+				return ordered.Value{}, err
 			}
 			fields = append(fields, field{name: key, kind: n.items})
 		}
 	}
-	out := &ordered.Value{Kind: ordered.Object, Members: make([]ordered.Member, 0, len(fields))}
-	for _, f := range fields {
-		converted, err := c.toJSON(f.kind, value[f.name])
+	out := ordered.Value{Kind: ordered.Object, Members: make([]ordered.Member, 0, len(fields))}
+	members := make([]ordered.Value, len(fields)) // one allocation for all
+	for i := range fields {
+		f := &fields[i]
+		var err error
+		members[i], err = c.toJSON(f.kind, value[f.name])
 		if err != nil {
-			return nil, &fieldError{f.name, err}
+			return ordered.Value{}, &fieldError{f.name, err}
 		}
-		out.Members = append(out.Members, ordered.Member{Name: f.name, Value: converted})
+		out.Members = append(out.Members, ordered.Member{Name: f.name, Value: &members[i]})
 	}
 	return out, nil
 }
 
 // unionToJSON names the branch only if the bare value would be read back as another branch.
-func (c *converter) unionToJSON(union *node, tagged map[string]any) (*ordered.Value, error) {
+func (c *converter) unionToJSON(union *node, tagged map[string]any) (ordered.Value, error) {
 	for _, branch := range union.branches {
 		value, ok := tagged[branch.tag()]
 		if !ok {
@@ -143,14 +150,14 @@ func (c *converter) unionToJSON(union *node, tagged map[string]any) (*ordered.Va
 		}
 		bare, err := c.toJSON(branch, value)
 		if err != nil {
-			return nil, err
+			return ordered.Value{}, err
 		}
-		if chosen := c.chooseBranch(union, bare); chosen.branch == branch && !chosen.tagged {
+		if chosen := c.chooseBranch(union, &bare); chosen.branch == branch && !chosen.tagged {
 			return bare, nil
 		}
-		return &ordered.Value{Kind: ordered.Object, Members: []ordered.Member{{Name: branch.tag(), Value: bare}}}, nil
+		return ordered.Value{Kind: ordered.Object, Members: []ordered.Member{{Name: branch.tag(), Value: &bare}}}, nil
 	}
-	return nil, fmt.Errorf("a value of a union was decoded with the branch %v", slices.Collect(maps.Keys(tagged)))
+	return ordered.Value{}, fmt.Errorf("a value of a union was decoded with the branch %v", slices.Collect(maps.Keys(tagged)))
 }
 
 // checkUTF8 refuses a string that JSON could only show with U+FFFD, and that would be written again with it.

@@ -6,11 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 )
 
 // limits bound the memory and the time that one text takes.
@@ -55,9 +56,13 @@ func At(text string, offset int, problem string) error {
 }
 
 type parser struct {
-	d *json.Decoder
+	*rawjson.Reader[string]
 	limits
 	values int
+	spare  []Value // one allocation serves many values
+
+	beyond   error // the first limit that the text exceeds
+	beyondAt int
 }
 
 // Parse parses a schema that is one JSON value. Real schemas are far below its limits.
@@ -71,103 +76,121 @@ func ParseData(text string) (*Value, error) {
 }
 
 func parse(text string, l limits) (*Value, error) {
-	p := parser{d: json.NewDecoder(strings.NewReader(text)), limits: l}
-	p.d.UseNumber()
-	v, err := p.next(0)
-	if err == nil {
-		if _, more := p.d.Token(); more != io.EOF {
-			err = errors.New("something follows the end of the JSON")
-		}
-	}
-	if err == nil {
-		return v, nil
-	}
-	offset := int(p.d.InputOffset())
-	// The offset in an error of Token leaves out delimiters before Go 1.27. That of Unmarshal is right.
-	var e *json.SyntaxError
-	if errors.As(err, &e) && errors.As(json.Unmarshal([]byte(text), new(json.RawMessage)), &e) {
-		offset, err = int(e.Offset)-1, e
-	}
-	problem := err.Error()
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || problem == "unexpected end of JSON input" { // Go 1.27 reports the end with this text
-		offset, problem = len(text), "the JSON ends too early"
-	}
-	return nil, At(text, offset, problem)
-}
-
-// next reads a value.
-func (p *parser) next(depth int) (*Value, error) {
-	t, err := p.d.Token()
-	if err != nil {
-		return nil, err
-	}
-	if depth > p.maxDepth {
-		return nil, fmt.Errorf("nested more than %d levels deep", p.maxDepth)
-	}
-	p.values++
-	if p.values > p.maxValues {
-		return nil, fmt.Errorf("more than %d values", p.maxValues)
-	}
-	v := &Value{Offset: int(p.d.InputOffset())}
-	switch t := t.(type) {
-	case nil:
-		v.Text = "null"
-	case bool:
-		v.Kind, v.Text = Bool, fmt.Sprint(t)
-	case json.Number:
-		v.Kind, v.Text = Number, t.String()
-		_, exponent, _ := strings.Cut(strings.ToLower(v.Text), "e")
-		if n, _ := strconv.Atoi(exponent); len(v.Text) > p.maxDigits || n > p.maxDigits || n < -p.maxDigits {
-			return nil, fmt.Errorf("a number with more than %d digits, or with an exponent beyond that", p.maxDigits)
-		}
-	case string:
-		v.Kind, v.Text = String, t
-	case json.Delim:
-		v.Offset--
-		if t == '{' {
-			return v, p.object(v, depth)
-		}
-		return v, p.array(v, depth)
+	p := parser{Reader: rawjson.NewReader(text), limits: l}
+	v := p.next(0)
+	switch {
+	case p.beyond != nil:
+		return nil, At(text, p.beyondAt, p.beyond.Error())
+	case p.Failed():
+		return nil, syntaxError(text)
+	case !p.IsWhole():
+		return nil, At(text, p.Offset(), "something follows the end of the JSON")
 	}
 	return v, nil
 }
 
-func (p *parser) array(v *Value, depth int) error {
-	v.Kind = Array
-	for p.d.More() {
-		item, err := p.next(depth + 1)
-		if err != nil {
-			return err
-		}
-		v.Items = append(v.Items, item)
+// syntaxError lets encoding/json describe a text that is not JSON.
+func syntaxError(text string) error {
+	err := json.Unmarshal([]byte(text), new(json.RawMessage))
+	e, ok := errors.AsType[*json.SyntaxError](err)
+	// To describe the end of a word or a number that is cut, encoding/json puts a blank after the text.
+	isCut := ok && int(e.Offset) >= len(text) && strings.HasPrefix(e.Error(), "invalid character ' '") && !strings.HasSuffix(text, " ")
+	if !ok || isCut || e.Error() == "unexpected end of JSON input" {
+		return At(text, len(text), "the JSON ends too early")
 	}
-	_, err := p.d.Token()
-	return err
+	return At(text, int(e.Offset)-1, e.Error())
 }
 
+// exceed notes a limit that the text has exceeded. The parser then only skips the rest.
+func (p *parser) exceed(format string, limit int) {
+	if p.beyond == nil {
+		p.beyond, p.beyondAt = fmt.Errorf(format, limit), p.Offset()
+	}
+}
+
+// next reads a value. Its result means nothing after a syntax error, or beyond a limit.
+func (p *parser) next(depth int) *Value {
+	first := p.Peek()
+	p.values++
+	switch {
+	case depth > p.maxDepth:
+		p.exceed("nested more than %d levels deep", p.maxDepth)
+	case p.values > p.maxValues:
+		p.exceed("more than %d values", p.maxValues)
+	}
+	if p.beyond != nil {
+		p.Skip()
+		return nil
+	}
+
+	if len(p.spare) == 0 {
+		p.spare = make([]Value, min(8+p.values, 256))
+	}
+	v := &p.spare[0]
+	p.spare = p.spare[1:]
+	v.Offset = p.Offset()
+	switch first {
+	case '{':
+		p.object(v, depth)
+	case '[':
+		v.Kind = Array
+		for range p.Elements() {
+			v.Items = append(v.Items, p.next(depth+1))
+		}
+	default:
+		p.scalar(v)
+	}
+	return v
+}
+
+func (p *parser) scalar(v *Value) {
+	v.Text = p.Value()
+	v.Offset = p.Offset()
+	switch {
+	case p.Failed() || v.Text == "null":
+	case v.Text == "true" || v.Text == "false":
+		v.Kind = Bool
+	case v.Text[0] == '"':
+		v.Kind, v.Text = String, rawjson.Unquote(v.Text)
+	default:
+		v.Kind = Number
+		exponent := 0
+		if i := strings.IndexAny(v.Text, "eE"); i >= 0 {
+			exponent, _ = strconv.Atoi(v.Text[i+1:]) // out of range, it is the largest or the least int
+		}
+		if len(v.Text) > p.maxDigits || exponent > p.maxDigits || exponent < -p.maxDigits {
+			p.exceed("a number with more than %d digits, or with an exponent beyond that", p.maxDigits)
+		}
+	}
+}
+
+// fewMembers is how many members of an object are searched one by one, which is faster than a map of them.
+const fewMembers = 32
+
 // object reads the members of an object. If a name occurs twice, the last value counts.
-func (p *parser) object(v *Value, depth int) error {
+func (p *parser) object(v *Value, depth int) {
 	v.Kind = Object
-	at := map[string]int{}
-	for p.d.More() {
-		t, err := p.d.Token()
-		if err != nil {
-			return err
+	var later map[string]int // the members after the first few
+	for name := range p.Members() {
+		member := p.next(depth + 1)
+		i, twice := later[name]
+		if !twice {
+			i = slices.IndexFunc(v.Members[:min(len(v.Members), fewMembers)], func(m Member) bool { return m.Name == name })
 		}
-		name := t.(string) // the decoder accepts nothing else
-		member, err := p.next(depth + 1)
-		if err != nil {
-			return err
-		}
-		if i, twice := at[name]; twice {
+		switch {
+		case i >= 0:
 			v.Members[i].Value = member
 			continue
+		case v.Members == nil:
+			v.Members = make([]Member, 0, 8)
+		case len(v.Members) == fewMembers:
+			later = map[string]int{}
 		}
-		at[name] = len(v.Members)
+		if later != nil {
+			later[name] = len(v.Members)
+		}
 		v.Members = append(v.Members, Member{name, member})
 	}
-	_, err := p.d.Token()
-	return err
 }
 
 // Get returns a member of an object, or nil.

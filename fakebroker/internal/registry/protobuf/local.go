@@ -76,7 +76,7 @@ func (l *Local) Message(name string) (*Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Message{types: localTypes{l.linked.AsResolver(), l}, descriptor: m}, nil
+	return &Message{types: localTypes{l.linked.AsResolver(), l}, descriptor: m, forReading: rebuild(m.ParentFile()).message(m)}, nil
 }
 
 func (l *Local) fullName(name string) (protoreflect.FullName, error) {

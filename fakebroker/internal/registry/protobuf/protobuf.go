@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/bufbuild/protocompile/linker"
 	"github.com/bufbuild/protocompile/reporter"
@@ -27,6 +28,9 @@ type Schema struct {
 	types     linker.Resolver // of the file and its imports
 	outline   *seam.File      // of the text as it was given
 	canonical string
+
+	rebuilding sync.Once // at the first record; the registry reads none
+	rebuilt    *rebuilt
 }
 
 // self is the file name under which the schema itself is compiled.

@@ -24,6 +24,7 @@ type Message struct {
 
 	types      linker.Resolver // of its file and the imports
 	descriptor protoreflect.MessageDescriptor
+	forReading protoreflect.MessageDescriptor // the same message; see rebuilt
 }
 
 // CountMapEntries makes the schema count messages as a descriptor does. Call it before the schema is shared.
@@ -40,7 +41,8 @@ func (s *Schema) Values(b []byte) (m *Message, n int, err error) {
 	if !ok {
 		return nil, 0, fmt.Errorf("the schema has no message %s", name)
 	}
-	m = &Message{types: s.types, descriptor: d}
+	s.rebuilding.Do(func() { s.rebuilt = rebuild(s.file) })
+	m = &Message{types: s.types, descriptor: d, forReading: s.rebuilt.message(d)}
 	if other >= 0 {
 		m.Other = string(s.outline.Messages[other].Name)
 	}
@@ -82,7 +84,7 @@ func (v *Message) Name() string { return string(v.descriptor.FullName()) }
 
 // Known returns the fields that the schema has as JSON. omitted names the others, such as "field 3 of shop.Line".
 func (v *Message) Known(payload []byte) (text []byte, omitted string, err error) {
-	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.types}
+	m, types := dynamicpb.NewMessage(v.forReading), &anyTypes{Resolver: v.types}
 	if err := seam.CheckValues(payload, v.descriptor, types); err != nil {
 		return nil, "", err
 	}

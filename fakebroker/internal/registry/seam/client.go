@@ -28,6 +28,7 @@ type Client struct {
 	cache    cache
 
 	countMapEntries bool
+	waiting         func() (stop func() bool) // may be nil
 }
 
 // New returns a client for a URL. Credentials go into the URL.
@@ -51,6 +52,10 @@ func Wrap(r *serde.Registry) *Client { return &Client{registry: r} }
 
 // CountMapEntries has the effect of serde.CountMapEntries. Call it before any other method.
 func (c *Client) CountMapEntries() { c.countMapEntries = true }
+
+// OnWait makes the client call f when it requests a record's schema, and f's result when it has the response. Call it
+// before any other method.
+func (c *Client) OnWait(f func() (stop func() bool)) { c.waiting = f }
 
 // Disconnect closes the idle connections.
 func (c *Client) Disconnect() { _ = c.registry.Close() }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/protobuf"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 )
 
 // Frame is the schema of a key or a value, with the wire format in which a record names it:
@@ -34,7 +35,7 @@ const idSize = 5
 func named(b []byte, inHeader bool) (address, int) {
 	switch {
 	case len(b) >= 5 && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0:
-		return address{by: "ids", id: fmt.Sprint(binary.BigEndian.Uint32(b[1:]))}, 5
+		return address{by: "ids", id: strconv.Itoa(int(binary.BigEndian.Uint32(b[1:])))}, 5
 	case len(b) >= 17 && b[0] == 1 && inHeader:
 		return address{by: "guids", id: fmt.Sprintf("%x-%x-%x-%x-%x", b[1:5], b[5:7], b[7:9], b[9:11], b[11:17])}, 17
 	}
@@ -91,16 +92,15 @@ func (f *Frame) String() string {
 	if f.schema == nil {
 		return f.Type() + ", " + f.Language()
 	}
-	if f.Subject == "" {
-		return fmt.Sprintf("schema %d, %s", f.ID, f.Language())
-	}
-	return fmt.Sprintf("%s %d, %s", f.Subject, f.Version.Version, f.Language())
+	return f.schema.label
 }
 
 // Reading is a decoded key or value.
 type Reading struct {
 	JSON []byte
-	Type string // see Frame.Type; of an Avro union it is the branch
+	// IsCompact says that JSON is valid, and has no blanks between its values.
+	IsCompact bool
+	Type      string // see Frame.Type; of an Avro union it is the branch
 	// OtherType is the Protobuf message that the data is if its writer counted messages in the other way. Mostly there
 	// is none. See Client.CountMapEntries.
 	OtherType string
@@ -116,8 +116,9 @@ func (f *Frame) Read(data []byte) (r Reading, err error) {
 	if f.message != nil {
 		r = Reading{Type: f.message.Name(), OtherType: f.message.Other}
 		r.JSON, r.Omitted, err = f.message.Known(payload)
+		r.JSON, r.IsCompact = rawjson.Compact(r.JSON), true // the library adds blanks at random
 	} else {
-		r.Type = f.schema.avro.of(payload)
+		r.Type, r.IsCompact = f.schema.avro.of(payload), f.Kind() != "JSON"
 		r.JSON, err = f.schema.values.JSON(payload)
 	}
 	if err != nil && r.JSON != nil && f.Kind() == "JSON" {

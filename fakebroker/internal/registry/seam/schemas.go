@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,6 +36,7 @@ type found struct {
 	transform string // see transformOf
 
 	version Version
+	label   string           // see Frame.String; the command prints it for each record
 	values  schema.Values    // Avro and JSON Schema
 	file    *protobuf.Schema // Protobuf: each record names its message
 	avro    avroTypes
@@ -52,8 +54,8 @@ type cache struct {
 func (c *cache) get(a address) *found {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, f := range []*found{c.all[a], c.all[address{}]} {
-		if f != nil && time.Now().Before(f.until) {
+	for _, key := range []address{a, {}} {
+		if f := c.all[key]; f != nil && time.Until(f.until) > 0 {
 			return f
 		}
 	}
@@ -72,6 +74,9 @@ func (c *cache) put(a address, f *found, keep time.Duration) {
 func (c *Client) find(ctx context.Context, a address) *found {
 	if f := c.cache.get(a); f != nil {
 		return f
+	}
+	if c.waiting != nil {
+		defer c.waiting()()
 	}
 	limited, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
@@ -116,6 +121,10 @@ func (c *Client) load(ctx context.Context, a address, f *found) error {
 	}
 	f.version, f.transform = stored.Version, transformOf(stored.RuleSet)
 	c.name(ctx, a, &f.version)
+	f.label = fmt.Sprintf("%s %d, %s", f.version.Subject, f.version.Version, f.version.Language())
+	if f.version.Subject == "" {
+		f.label = fmt.Sprintf("schema %d, %s", f.version.ID, f.version.Language())
+	}
 	imports, err := c.imports(ctx, f.version)
 	if err != nil {
 		return err

@@ -49,12 +49,17 @@ func tree(r *rawjson.Reader[string]) any {
 }
 
 func FuzzReaderAgreesWithEncodingJSON(f *testing.F) {
+	f.Add(` { "a \\" : [ "\" b\\\" " , "" ] } `)
 	for _, s := range samples {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		require.Equal(t, json.Valid([]byte(s)), rawjson.Valid(s))
 		require.Equal(t, json.Valid([]byte(s)), rawjson.Valid([]byte(s)))
+		var compact bytes.Buffer
+		if json.Compact(&compact, []byte(s)) == nil {
+			require.Equal(t, compact.String(), string(rawjson.Compact([]byte(s))))
+		}
 
 		var want any
 		d := json.NewDecoder(strings.NewReader(s))

@@ -36,6 +36,9 @@ func (r *Reader[T]) Failed() bool { return r.failed }
 // IsWhole reports whether the reader has met no error, and only blanks are left.
 func (r *Reader[T]) IsWhole() bool { return !r.failed && r.Peek() == 0 && r.at == len(r.text) }
 
+// Offset returns how many bytes the reader has passed.
+func (r *Reader[T]) Offset() int { return r.at }
+
 func (r *Reader[T]) fail() { r.failed, r.at = true, len(r.text) }
 
 // Peek skips blanks, and returns the first byte of the next value. It returns 0 at the end.

@@ -1,9 +1,7 @@
 package records
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 )
 
@@ -115,12 +114,13 @@ func (d *decoder) decodeAs(t datatypes.Type, r *consumer.Record, side schemajson
 
 // accept puts the JSON of a reading in place of the bytes.
 func (d *decoder) accept(r *consumer.Record, side schemajson.Side, t datatypes.Type, read seam.Reading, to *decodedSide) {
-	var line bytes.Buffer
-	if json.Compact(&line, read.JSON) != nil { // the payload of a JSON Schema is whatever the producer wrote
-		d.warn(r, side, fmt.Errorf("the bytes are not JSON (%v)", t))
-		return
+	if !read.IsCompact {
+		if !rawjson.Valid(read.JSON) { // the payload of a JSON Schema is whatever the producer wrote
+			d.warn(r, side, fmt.Errorf("the bytes are not JSON (%v)", t))
+			return
+		}
+		read.JSON = rawjson.Compact(read.JSON)
 	}
-	read.JSON = line.Bytes()
 	*to = decodedSide{data: read.JSON, schema: t.String(), read: read}
 	d.note(r, side, read)
 }
@@ -135,7 +135,6 @@ func (d *decoder) suggestDecoding(r *consumer.Record, side schemajson.Side, data
 }
 
 func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {
-	defer cli.ReportRegistryWait(d.std)()
 	read, frame, err := schemajson.Read(ctx, d.schemas, r.Topic, side, to.data, r.Headers)
 	switch {
 	case err == nil && frame == nil:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -195,14 +196,19 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 
 	// The keys that a continued run finds in the target are the source's, so they say nothing of its writers.
 	origin := browse.Origin{Partition: j.fit.IsKnown && !j.continues()}
+	var names []string // of the partitions; formatting one for each record would be a large part of the work
+	for _, tp := range facts.Partitions(j.plan.source) {
+		names = append(names, tp.String())
+	}
 	submit := func(r *consumer.Record) error {
-		place := placeOf(r)
+		place := position{names[r.Partition], int(r.Offset)}
 		out, wanted, err := j.convert(reading, r)
+		now := time.Now() // once for all checks, since the clock costs more than they do
 		if wanted && err == nil {
-			err = cmp.Or(j.checkPlacement(r.Key != nil), j.checkAge(r))
+			err = cmp.Or(j.checkPlacement(r.Key != nil), j.checkAge(r, now))
 		}
 		if wanted && err == nil {
-			err = topic.check(reading, out, origin, place)
+			err = topic.check(reading, out, origin, place, now)
 		}
 		if wanted && err == nil {
 			err = at.submit(reading, p, r, place, out, stop)
@@ -213,7 +219,7 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 		if wanted && order != nil {
 			order.add(r)
 		}
-		at.pass(r)
+		at.pass(r, now)
 		return nil
 	}
 	failed := j.readAll(reading, at, submit)

@@ -23,6 +23,8 @@ const (
 	windowDelay          = time.Second
 	// recordOverhead is added to the size of each record, so that the window also bounds the number of empty ones.
 	recordOverhead = 100
+	// timedEvery is after how many bytes the time of an acknowledgement is measured. The clock is too slow for each one.
+	timedEvery = 8 << 10
 )
 
 // copyProgress knows how far a copy has come in each partition of the source.
@@ -30,6 +32,7 @@ type copyProgress struct {
 	// These belong to the goroutine that reads.
 	bar           *cli.Progress
 	shown         time.Time
+	spare         []pendingRecord // one allocation serves many records
 	passed, total int64           // offsets
 	read          map[int32]int64 // the first offset that is neither submitted nor left out
 
@@ -42,6 +45,7 @@ type copyProgress struct {
 	pending []*pendingRecord // in the order of submission, from the first one that is not acknowledged
 	bytes   int              // of pending
 	window  int
+	untimed int           // bytes that were submitted since the last timed record
 	fastest time.Duration // of all acknowledgements
 }
 
@@ -51,6 +55,7 @@ type pendingRecord struct {
 	offset    int64
 	passed    int64 // how many offsets come before it
 	size      int
+	timed     int // the bytes for which its time counts; 0 if it is not timed
 	submitted time.Time
 	written   bool
 }
@@ -82,11 +87,16 @@ func (p *copyProgress) finish(ranges []facts.Range) {
 // submit waits for room in the window, and submits the copy of r. If that is not written, it calls stop.
 func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *consumer.Record, place position,
 	out producer.Record, stop func()) error {
-	record := &pendingRecord{partition: r.Partition, offset: r.Offset, passed: p.passed, size: sizeOf(r)}
+	if len(p.spare) == 0 {
+		p.spare = make([]pendingRecord, 256)
+	}
+	record := &p.spare[0]
+	p.spare = p.spare[1:]
+	*record = pendingRecord{partition: r.Partition, offset: r.Offset, passed: p.passed, size: sizeOf(r)}
 	for ctx.Err() == nil && !p.enqueue(record) {
 		select {
 		case <-p.acked:
-			p.show()
+			p.show(time.Now())
 		case <-ctx.Done():
 		}
 	}
@@ -132,7 +142,11 @@ func (p *copyProgress) enqueue(r *pendingRecord) bool {
 	if p.bytes >= p.window {
 		return false
 	}
-	r.submitted = time.Now()
+	p.untimed += r.size
+	if p.untimed >= timedEvery {
+		r.submitted, r.timed = time.Now(), p.untimed
+		p.untimed = 0
+	}
 	p.pending = append(p.pending, r)
 	p.bytes += r.size
 	return true
@@ -147,12 +161,8 @@ func (p *copyProgress) acknowledge(r *pendingRecord) {
 		p.pending = p.pending[1:]
 	}
 
-	took := time.Since(r.submitted)
-	p.fastest = min(p.fastest, took)
-	if took < max(windowDelay, 2*p.fastest) { // a target that is far away is slow for any window
-		p.window = min(p.window+r.size, maxWindow)
-	} else {
-		p.window = max(p.window-r.size/2, minWindow)
+	if r.timed > 0 {
+		p.adaptWindow(time.Since(r.submitted), r.timed)
 	}
 	select {
 	case p.acked <- struct{}{}:
@@ -160,19 +170,29 @@ func (p *copyProgress) acknowledge(r *pendingRecord) {
 	}
 }
 
+// adaptWindow takes how long some bytes have waited for their acknowledgement. mu is held.
+func (p *copyProgress) adaptWindow(took time.Duration, bytes int) {
+	p.fastest = min(p.fastest, took)
+	if took < max(windowDelay, 2*p.fastest) { // a target that is far away is slow for any window
+		p.window = min(p.window+bytes, maxWindow)
+	} else {
+		p.window = max(p.window-bytes/2, minWindow)
+	}
+}
+
 // pass notes that a record is submitted, or left out.
-func (p *copyProgress) pass(r *consumer.Record) {
+func (p *copyProgress) pass(r *consumer.Record, now time.Time) {
 	p.passed += r.Offset + 1 - p.read[r.Partition]
 	p.read[r.Partition] = r.Offset + 1
-	p.show()
+	p.show(now)
 }
 
 // show counts the offsets before the first record that is not acknowledged.
-func (p *copyProgress) show() {
-	if time.Since(p.shown) < 100*time.Millisecond {
+func (p *copyProgress) show(now time.Time) {
+	if now.Sub(p.shown) < 100*time.Millisecond {
 		return
 	}
-	p.shown = time.Now()
+	p.shown = now
 	done := p.passed
 	p.mu.Lock()
 	if len(p.pending) > 0 {

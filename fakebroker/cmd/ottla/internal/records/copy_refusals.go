@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -17,7 +18,7 @@ func (j *copyJob) refuseLosses() error {
 	hasKeys := slices.ContainsFunc(samples, func(r consumer.Record) bool { return r.Key != nil })
 	tooOld := j.checkPolicy()
 	for i := 0; i < len(samples) && j.where.filter == nil; i++ { // a filter may leave a sample out
-		tooOld = cmp.Or(tooOld, j.checkAge(&samples[i]))
+		tooOld = cmp.Or(tooOld, j.checkAge(&samples[i], time.Now()))
 	}
 	return cli.JoinErrors([]error{j.checkContinuation(), j.checkPlacement(hasKeys), j.checkPartitioner(), tooOld})
 }
@@ -65,8 +66,8 @@ func (j *copyJob) checkPolicy() error {
 }
 
 // checkAge refuses a record that the target would delete at once, and the source keeps.
-func (j *copyJob) checkAge(r *consumer.Record) error {
-	if j.AllowLoss || !j.plan.targetLimits.expires(r.Timestamp) || j.plan.sourceLimits.isPast(r.Timestamp) {
+func (j *copyJob) checkAge(r *consumer.Record, now time.Time) error {
+	if j.AllowLoss || !j.plan.targetLimits.expires(r.Timestamp, now) || j.plan.sourceLimits.isPast(r.Timestamp, now) {
 		return nil
 	}
 	return j.plan.targetConfigs.expiredError(j.To, r.Timestamp)

@@ -1,10 +1,8 @@
 package records
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/datatypes"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/rawjson"
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
@@ -55,15 +54,19 @@ func (s *copySide) seemsToNameSchema(headers producer.Headers) bool {
 
 // convert returns the record for the target, unless the filter or --bad-records leaves it out.
 func (j *copyJob) convert(ctx context.Context, r *consumer.Record) (out producer.Record, wanted bool, err error) {
-	out = producer.Record{Topic: j.To, Key: r.Key, Value: r.Value,
-		Headers: slices.Clone(r.Headers), Timestamp: r.Timestamp}
+	out = producer.Record{Topic: j.To, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
 	if !j.Repartition {
 		out = out.To(r.Partition)
 	}
 	if j.other == nil && j.where.filter == nil {
 		return out, true, nil
 	}
+	return j.rewrite(ctx, r, out)
+}
 
+// rewrite filters a record, and translates its schema ids. It stands apart because it moves out to the heap.
+func (j *copyJob) rewrite(ctx context.Context, r *consumer.Record, out producer.Record) (_ producer.Record, wanted bool, err error) {
+	out.Headers = slices.Clone(out.Headers)
 	sides := j.sidesOf(&out)
 	if err := j.decodeSides(ctx, r, sides); err != nil {
 		return out, false, err
@@ -203,7 +206,6 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 		return fmt.Errorf("%w\nottla: if the topic has no schemas, add --raw", err)
 	}
 
-	defer cli.ReportRegistryWait(j.from.Streams)()
 	read, frame, err := schemajson.Read(ctx, j.schemas.From, r.Topic, side.Side, data, r.Headers)
 	switch {
 	case ctx.Err() != nil:
@@ -257,9 +259,8 @@ func (j *copyJob) translate(ctx context.Context, side copySide, headers producer
 
 // compact returns JSON as consume prints it, so that a text filter finds the same records. It returns nil for nil.
 func compact(text []byte) []byte {
-	var line bytes.Buffer
-	if json.Compact(&line, text) != nil {
+	if !rawjson.Valid(text) {
 		return text
 	}
-	return line.Bytes()
+	return rawjson.Compact(text)
 }

@@ -20,7 +20,7 @@ func (j *copyJob) connectSource() error {
 	if err != nil {
 		return err
 	}
-	j.schemas.From = j.wrap(r)
+	j.schemas.From = j.wrap(r, j.from.Streams)
 	if j.other == nil {
 		j.schemas.To = r
 	}

@@ -25,7 +25,8 @@ type target struct {
 	configs  topicConfigs // of the topic; empty if the user may not describe them
 	limits   topicLimits
 	io       cli.Streams
-	flag     string // that sets a property of the producer
+	flag     string          // that sets a property of the producer
+	headers  []record.Header // the memory of checkSize
 
 	placedByFlag             bool // -p names the partition
 	keepsPartitions          bool // the user has asked for that
@@ -52,17 +53,17 @@ func newTarget(ctx context.Context, s *cli.Session, topic admin.Topic, fit *brow
 }
 
 // check returns an error for a record of a file that cannot be written.
-func (t *target) check(ctx context.Context, rec producer.Record, from browse.Origin, at position) error {
+func (t *target) check(ctx context.Context, rec producer.Record, from browse.Origin, at position, now time.Time) error {
 	if err := t.checkFit(ctx, &rec, from, at); err != nil {
 		return err
 	}
-	if err := t.checkSize(rec); err != nil {
+	if err := t.checkSize(&rec); err != nil {
 		return err
 	}
 	if rec.Key == nil && t.limits.compacts {
 		return errors.New("the topic is compacted, so each record needs a key: add -k SEP or --key, or a key in JSON")
 	}
-	return t.checkTime(rec.Timestamp, at)
+	return t.checkTime(rec.Timestamp, now, at)
 }
 
 // checkFit refuses a record that the topic's readers would misread. It also warns, once, of a key that has a partition
@@ -94,14 +95,13 @@ func (t *target) checkFit(ctx context.Context, rec *producer.Record, from browse
 }
 
 // checkSize measures a batch with only this record, as producer and broker do.
-func (t *target) checkSize(rec producer.Record) error {
-	headers := make([]record.Header, len(rec.Headers))
-	for i, h := range rec.Headers {
-		headers[i] = record.Header{Key: h.Key, Value: h.Value}
+func (t *target) checkSize(rec *producer.Record) error {
+	t.headers = t.headers[:0]
+	for _, h := range rec.Headers {
+		t.headers = append(t.headers, record.Header(h))
 	}
-	var batch record.Builder
-	batch.Reset(nil)
-	size := int64(batch.Size() + batch.SizeOf(0, rec.Key, rec.Value, headers))
+	var empty record.Builder
+	size := int64(record.HeaderSize + empty.SizeOf(0, rec.Key, rec.Value, t.headers))
 	tooLarge := func(limit int64, advice string) error {
 		return fmt.Errorf("the record has %d bytes with its overhead, and the limit is %d: %s", size, limit, advice)
 	}
@@ -121,13 +121,13 @@ func (t *target) checkSize(rec producer.Record) error {
 }
 
 // checkTime also warns, once, of a record that retention may delete at once.
-func (t *target) checkTime(timestamp time.Time, at position) error {
+func (t *target) checkTime(timestamp, now time.Time, at position) error {
 	if timestamp.IsZero() || t.limits.logAppendTime {
 		return nil
 	}
-	age := time.Now().UnixMilli() - timestamp.UnixMilli()
+	age := now.UnixMilli() - timestamp.UnixMilli()
 	text := func() string { return timestamp.UTC().Format(time.RFC3339) }
-	for _, rule := range []struct {
+	for _, rule := range [...]struct {
 		key             string
 		distance, limit int64
 	}{
@@ -139,7 +139,7 @@ func (t *target) checkTime(timestamp time.Time, at position) error {
 			return fmt.Errorf("the timestamp %s is too far from now: the topic has %s=%d", text(), rule.key, rule.limit)
 		}
 	}
-	if !t.warnedOfAge && t.limits.expires(timestamp) {
+	if !t.warnedOfAge && t.limits.expires(timestamp, now) {
 		t.warnedOfAge = true
 		t.io.Notef("%v: the timestamp %s is older than the topic's retention.ms=%s, "+
 			"so the record may be deleted at once", at, text(), t.configs.value("retention.ms"))

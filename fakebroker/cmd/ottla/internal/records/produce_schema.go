@@ -37,11 +37,12 @@ func (f registryFlag) connectRegistry(c *cli.Connection, io cli.Streams) (*seam.
 	if err != nil {
 		return nil, err
 	}
-	return f.wrap(r), nil
+	return f.wrap(r, io), nil
 }
 
-func (f registryFlag) wrap(r *serde.Registry) *seam.Client {
+func (f registryFlag) wrap(r *serde.Registry, io cli.Streams) *seam.Client {
 	schemas := seam.Wrap(r)
+	schemas.OnWait(func() func() bool { return cli.ReportRegistryWait(io) })
 	if f.CountMapEntries {
 		schemas.CountMapEntries()
 	}

@@ -41,9 +41,9 @@ func (c topicConfigs) limit(name string) int64 {
 }
 
 // isPast reports whether a timestamp is older than the topic's retention.
-func (l *topicLimits) isPast(t time.Time) bool {
-	return !t.IsZero() && time.Since(t).Milliseconds() > l.retention
+func (l *topicLimits) isPast(t, now time.Time) bool {
+	return !t.IsZero() && now.UnixMilli()-t.UnixMilli() > l.retention
 }
 
 // expires reports whether retention may delete a new record with this timestamp at once.
-func (l *topicLimits) expires(t time.Time) bool { return !l.logAppendTime && l.isPast(t) }
+func (l *topicLimits) expires(t, now time.Time) bool { return !l.logAppendTime && l.isPast(t, now) }
