@@ -189,6 +189,7 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 	}
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
+	at.stop = stop
 	var order *keyOrder
 	if j.Repartition && j.plan.isTable() {
 		order = newKeyOrder(len(j.plan.source.Partitions))
@@ -211,7 +212,7 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 			err = topic.check(reading, out, origin, place, now)
 		}
 		if wanted && err == nil {
-			err = at.submit(reading, p, r, place, out, stop)
+			err = at.submit(reading, p, r, out)
 		}
 		if err != nil {
 			return fmt.Errorf("%v: %w", place, err)

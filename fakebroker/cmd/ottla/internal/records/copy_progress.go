@@ -29,6 +29,10 @@ const (
 
 // copyProgress knows how far a copy has come in each partition of the source.
 type copyProgress struct {
+	source string // the topic
+	began  time.Time
+	stop   func() // ends the reading; set before the first submit
+
 	// These belong to the goroutine that reads.
 	bar           *cli.Progress
 	shown         time.Time
@@ -49,20 +53,20 @@ type copyProgress struct {
 	fastest time.Duration // of all acknowledgements
 }
 
-// pendingRecord is a submitted record, by its place in the source.
+// pendingRecord is a submitted record, by its place in the source. Without pointers, it costs the collector nothing.
 type pendingRecord struct {
 	partition int32
+	written   bool
 	offset    int64
 	passed    int64 // how many offsets come before it
 	size      int
-	timed     int // the bytes for which its time counts; 0 if it is not timed
-	submitted time.Time
-	written   bool
+	timed     int           // the bytes for which its time counts; 0 if it is not timed
+	submitted time.Duration // since began
 }
 
 func (j *copyJob) newProgress() *copyProgress {
-	p := &copyProgress{read: map[int32]int64{}, tally: tally{topic: j.To, show: 1}, acked: make(chan struct{}, 1),
-		mark: j.newMark(), ends: map[int32]int64{}, window: minWindow, fastest: math.MaxInt64 / 2}
+	p := &copyProgress{source: j.Topic, began: time.Now(), read: map[int32]int64{}, tally: tally{topic: j.To, show: 1},
+		acked: make(chan struct{}, 1), mark: j.newMark(), ends: map[int32]int64{}, window: minWindow, fastest: math.MaxInt64 / 2}
 	maps.Copy(p.ends, j.plan.targetEnds)
 	return p
 }
@@ -85,8 +89,7 @@ func (p *copyProgress) finish(ranges []facts.Range) {
 }
 
 // submit waits for room in the window, and submits the copy of r. If that is not written, it calls stop.
-func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *consumer.Record, place position,
-	out producer.Record, stop func()) error {
+func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *consumer.Record, out producer.Record) error {
 	if len(p.spare) == 0 {
 		p.spare = make([]pendingRecord, 256)
 	}
@@ -104,16 +107,19 @@ func (p *copyProgress) submit(ctx context.Context, to *producer.Producer, r *con
 		return context.Cause(ctx)
 	}
 
-	return to.Submit(ctx, out, func(ack producer.Ack, err error) {
-		p.tally.addResult(ack, err, place)
-		if err != nil {
-			p.mark.unsure++
-			stop()
-			return
-		}
-		p.markWritten(ack)
-		p.acknowledge(record)
-	})
+	return to.Submit(ctx, out, func(ack producer.Ack, err error) { p.addResult(record, ack, err) })
+}
+
+func (p *copyProgress) addResult(r *pendingRecord, ack producer.Ack, err error) {
+	if err != nil {
+		p.tally.addResult(ack, err, placeOf(&consumer.Record{Topic: p.source, Partition: r.partition, Offset: r.offset}))
+		p.mark.unsure++
+		p.stop()
+		return
+	}
+	p.tally.addResult(ack, nil, position{})
+	p.markWritten(ack)
+	p.acknowledge(r)
 }
 
 // markWritten adds a record to the mark.
@@ -144,7 +150,7 @@ func (p *copyProgress) enqueue(r *pendingRecord) bool {
 	}
 	p.untimed += r.size
 	if p.untimed >= timedEvery {
-		r.submitted, r.timed = time.Now(), p.untimed
+		r.submitted, r.timed = time.Since(p.began), p.untimed
 		p.untimed = 0
 	}
 	p.pending = append(p.pending, r)
@@ -162,7 +168,7 @@ func (p *copyProgress) acknowledge(r *pendingRecord) {
 	}
 
 	if r.timed > 0 {
-		p.adaptWindow(time.Since(r.submitted), r.timed)
+		p.adaptWindow(time.Since(p.began)-r.submitted, r.timed)
 	}
 	select {
 	case p.acked <- struct{}{}:
