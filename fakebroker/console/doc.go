@@ -37,7 +37,7 @@
 // edited, and a larger one can be sent again unchanged.
 //
 // All live records are counted, and the last 200 are shown. The history has a minute for a topic, five minutes for a
-// group's lag, and 100 events.
+// group's lag, and 100 events. The console remembers the last 1,000 dead letters that it has sent back.
 package console
 
 // For maintainers: only the server makes HTML, from the templates in pages/. A stream sends the parts of a page again
