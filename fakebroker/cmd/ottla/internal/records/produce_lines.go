@@ -25,13 +25,15 @@ func checkText(line []byte) error {
 	return nil
 }
 
-// forEachLine calls yield with each line and its number, and returns the number at which it stopped. A line is a new
-// slice without its line feed. Unless raw is set, it goes through textLine. A line of more than limit bytes ends the
-// input without being read to its end.
+// forEachLine calls yield with each line and its number, and returns the number at which it stopped. A line lacks its
+// line feed, and the next one reuses its memory. Unless raw is set, it goes through textLine. A line of more than limit
+// bytes ends the input without being read to its end.
 func forEachLine(r io.Reader, raw bool, limit int, yield func(line []byte, n int) error) (n int, err error) {
 	lines := bufio.NewReaderSize(r, 1<<16)
+	var memory []byte
 	for n = 1; ; n++ {
-		line, err := readLine(lines, limit+len(byteOrderMark+"\r\n"))
+		line, err := appendLine(memory[:0], lines, limit+len(byteOrderMark+"\r\n"))
+		memory = line
 		if err == errLineTooLong && !raw && hasInnerCR(line) {
 			return n, errOnlyCR
 		}
@@ -55,8 +57,8 @@ func forEachLine(r io.Reader, raw bool, limit int, yield func(line []byte, n int
 	}
 }
 
-// readLine returns the start of a line with errLineTooLong.
-func readLine(r *bufio.Reader, limit int) (line []byte, err error) {
+// appendLine reads a line. It returns the start of one with errLineTooLong.
+func appendLine(line []byte, r *bufio.Reader, limit int) ([]byte, error) {
 	for {
 		part, err := r.ReadSlice('\n')
 		if len(line)+len(part) > limit {
