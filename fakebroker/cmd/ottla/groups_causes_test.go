@@ -146,6 +146,7 @@ func TestAFinishedGroupNeedsNoMembers(t *testing.T) {
 		require.Contains(t, v.must("", "groups lag").errs, "no members")
 		b.commit(t, "billing", "orders", 2)
 		require.Empty(t, v.must("", "groups lag").errs, "aborted records")
+		require.Contains(t, v.must("", "groups lag billing --time -o jsonl").out, `"lag_seconds":0}`)
 		b.commit(t, "billing", "orders", 5)
 		require.Empty(t, v.must("", "groups lag").errs, "a marker")
 

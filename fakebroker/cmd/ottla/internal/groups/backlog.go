@@ -27,6 +27,8 @@ type partitionLag struct {
 	group string
 	start int64 // the log start offset; only looked up if the group is before the end
 	lost  int64 // records between the committed offset and start
+
+	nothingWaits bool // addCauses has found only aborted records and markers in the lag
 }
 
 func (p partitionLag) waiting() facts.Range {

@@ -46,6 +46,9 @@ func addCauses(ctx context.Context, c *cli.Connection, s *cli.Session, finder *f
 	}
 	for i, causes := range finder.Find(ctx, s.Admin, samples) {
 		groups[i].causes = facts.WithFlags(causes, clusterFlags(c, s))
+		for n, p := range samples[i].Partitions {
+			groups[i].partitions[n].nothingWaits = finder.NothingWaits(p)
+		}
 	}
 }
 

@@ -40,9 +40,9 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 			return c.watch(ctx, s)
 		}
 		groups, err := c.describe(ctx, s)
+		addCauses(ctx, &c.Connection, s, new(facts.CauseFinder), groups)
 		t, _, noTimes := c.table(ctx, s, groups, nil)
 		t.Drop("time", "change")
-		addCauses(ctx, &c.Connection, s, new(facts.CauseFinder), groups)
 		defer noteCauses(&c.Connection, s, groups)
 		defer warnOfCommits(io, groups)
 		return io.Show(t, cmp.Or(err, noTimes))
@@ -113,7 +113,7 @@ func (c *lagCmd) ages(ctx context.Context, s *cli.Session, all []partitionLag) (
 		switch {
 		case p.Lag <= 0:
 			cells[i] = cli.NilIfNegative(p.Lag)
-		case oldest.Empty:
+		case oldest.Empty || p.nothingWaits:
 			cells[i] = 0
 		case !oldest.Time.IsZero():
 			cells[i] = max(0, time.Since(oldest.Time).Milliseconds()/1000)
@@ -146,8 +146,8 @@ func (c *lagCmd) watch(ctx context.Context, s *cli.Session) error {
 	var kinds causeKinds
 	for {
 		groups, failed := c.describe(ctx, s)
-		t, current, noTimes := c.table(ctx, s, groups, previous)
 		addCauses(ctx, &c.Connection, s, &finder, groups)
+		t, current, noTimes := c.table(ctx, s, groups, previous)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
