@@ -48,6 +48,10 @@ func TestPlainBinaryDataLeavesADownloadComplete(t *testing.T) {
 	s.register("orders-key", "AVRO", `"string"`)
 	s.send(producer.Record{Topic: "orders", Key: long(0), Value: []byte("Graz")})
 	require.Contains(t, s.download("filter=lyon"), "left out 1 record that could not be decoded")
+
+	s = newShop(t)
+	s.write(1, "\x08\x96\x01")
+	require.Contains(t, s.download("filter=total>100"), `{"incomplete":"the filter cannot see the fields of 1 binary value`)
 }
 
 func TestASearchFromATimeNeedsNoEnter(t *testing.T) {
