@@ -85,7 +85,8 @@ func (v *view) redrivenBy(letter consumer.Record) (sentences []string) {
 	for _, g := range v.c.watcher.Fresh(ctx, apiWait).Groups {
 		p := g.Position(letter.Topic, letter.Partition)
 		mayRedrive := g.ID != usual && g.Type == string(admin.ClassicGroup) && len(g.Members) == 0
-		if mayRedrive && p != nil && p.Committed > letter.Offset && len(sentences) < tableRows {
+		hasPassed := p != nil && p.Committed > letter.Offset
+		if mayRedrive && hasPassed && len(sentences) < tableRows {
 			sentences = append(sentences, fmt.Sprintf("The group %s has passed this dead letter. If it is a group of "+
 				"'ottla redrive', the consumers may get the record twice", g.ID))
 		}

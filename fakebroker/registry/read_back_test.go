@@ -98,9 +98,8 @@ func TestEveryAcceptedSchemaIsReadBackAndFollowsItself(t *testing.T) {
 			_, again := call(r, "POST", "/subjects/"+subject+"/versions"+query, body(t, kind, stored.Schema))
 			require.Contains(t, again, `{"version":1,`, sent)
 			for _, text := range []string{sent, stored.Schema} {
-				problems, err := client.Check(t.Context(), subject, seam.Version{Type: kind, Schema: text})
-				require.NoError(t, err)
-				require.Empty(t, problems, sent)
+				_, verdict := call(r, "POST", "/compatibility/subjects/"+subject+"/versions?verbose=true", body(t, kind, text))
+				require.Contains(t, verdict, `"is_compatible":true`, sent)
 			}
 			status, response = call(r, "GET", "/subjects/"+subject+"/versions/1?format=serialized", "")
 			require.Equal(t, http.StatusOK, status, response)

@@ -56,8 +56,10 @@ func (l *discoveryServer) Handle(req message.Request, done func(message.Response
 			l.note(&l.leader, req.Topics[0].Partitions[0].LeaderId, req.ClusterId)
 		}
 	case *message.VoteRequest:
-		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 && (req.Topics[0].Partitions[0].LastOffset > 0 || !l.hasPartitions) {
-			l.note(&l.voter, req.Topics[0].Partitions[0].ReplicaId, req.ClusterId)
+		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 {
+			if candidate := req.Topics[0].Partitions[0]; candidate.LastOffset > 0 || !l.hasPartitions {
+				l.note(&l.voter, candidate.ReplicaId, req.ClusterId)
+			}
 		}
 	case *message.FetchRequest:
 		if len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].FetchOffset > 0 { // the sender has metadata
