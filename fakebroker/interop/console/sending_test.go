@@ -55,6 +55,7 @@ func TestTheFormWritesTheSchemaThatItNames(t *testing.T) {
 	s.register("orders-value", "AVRO", fmt.Sprintf(sale, `,{"name":"tip","type":"int","default":0}`))
 	s.set("#value", `{"total":9}`)
 	s.click("#panel .go")
+	s.sees("#toast", "Sent to")
 	s.click("#rows a.row")
 	s.sees("#panel h3 .end", "orders-value 1,")
 }
