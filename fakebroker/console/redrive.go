@@ -25,7 +25,7 @@ type sentBack struct{ begun, written recent[letterID] }
 
 // UnknownSends says about which earlier sends of a dead letter the console cannot ask, since it stores nothing.
 func (v *view) UnknownSends() string {
-	return "The console cannot know whether it was sent back before " + v.c.started.UTC().Format(time.DateTime) + " UTC, or by another console."
+	return "This console cannot know of sends before " + v.c.started.UTC().Format(time.DateTime) + " UTC, or of those of another console."
 }
 
 // redrive sends a dead letter back to its source topic. It asks first if that may have been done before.

@@ -191,7 +191,7 @@ func TestADeadLetterIsNotSentBackTwiceAfterAReload(t *testing.T) {
 	s := newShop(t, fakebroker.Topic("dead", 1))
 	s.send(letter("dead", []byte("pen")))
 	s.open("/topics/dead/records/0/0")
-	s.sees("#panel", "cannot know whether it was sent back before")
+	s.sees("#panel", "cannot know of sends before")
 
 	ended := make(chan struct{}, 3)
 	s.behindProxy(func(w http.ResponseWriter, q *http.Request, forward http.Handler) {
