@@ -160,11 +160,13 @@ func (t *template) headers(h record.Headers) Headers {
 		return nil
 	}
 	if cap(t.space)-len(t.space) < n {
-		t.space = make(Headers, 0, max(n, min(2*cap(t.space), 64))) // one allocation serves several records
+		t.space = make(Headers, 0, max(n, min(8*cap(t.space), 64))) // one allocation serves several records
 	}
 	at := len(t.space)
-	for _, h := range t.names {
-		t.space = append(t.space, producer.Header(h))
+	t.space = t.space[:at+n]
+	own := t.space[at : at+n : at+n]
+	for i := range own {
+		own[i].Key, own[i].Value = t.names[i].Key, t.names[i].Value
 	}
-	return t.space[at:len(t.space):len(t.space)]
+	return own
 }

@@ -51,7 +51,9 @@ func (x *recordIndex) add(it *record.Iterator, t *template) {
 	key, value := it.Spans()
 	x.bytes += key.Len() + value.Len()
 	if h := it.Headers(); h.Len() > 0 {
-		x.headers = slices.Grow(x.headers, cap(x.entries)+1-len(x.headers))[:len(x.entries)]
+		for len(x.headers) < len(x.entries) {
+			x.headers = append(x.headers, nil)
+		}
 		x.headers = append(x.headers, t.headers(h))
 		x.headerCount += h.Len()
 	}

@@ -73,6 +73,15 @@ func (h Headers) AppendLike(dst, like []Header) []Header {
 
 // nextHeader decodes the header at raw[i:]. next is the index after it, or -1 if it is malformed.
 func nextHeader(raw []byte, i int) (key, value []byte, next int) {
+	// Most names and values have fewer than 64 bytes. Their lengths are then one byte each, whose lowest bit is the sign.
+	if i < len(raw) && raw[i]&0x81 == 0 {
+		if k := i + 1 + int(raw[i]>>1); k < len(raw) && raw[k]&0x81 == 0 {
+			if end := k + 1 + int(raw[k]>>1); end <= len(raw) {
+				return raw[i+1 : k : k], raw[k+1 : end : end], end
+			}
+		}
+	}
+
 	n, i := readVarint(raw, i)
 	if i < 0 || n < 0 || int(n) > len(raw)-i {
 		return nil, nil, -1

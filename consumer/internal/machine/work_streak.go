@@ -232,15 +232,20 @@ func (w *Work[T]) Streaking() bool { return w.streak != nil }
 func (w *Work[T]) KeepsStreaks() bool { return w.handout == InStreaks && w.Stateless().Records > 0 }
 
 // Spread hands the records that were kept for streaks out singly, so that all workers can take them. That lasts until
-// the oldest record of now is finished.
+// the record is finished that they have waited for.
 func (w *Work[T]) Spread() {
 	if !w.KeepsStreaks() {
 		return
 	}
+	s := w.streak
 	w.handout, w.suspect = Singly, false
 	w.Cut()
 	w.feed()
+
 	first, _ := w.First()
+	if s != nil && !w.InOrder { // an older record may wait for a retry for long, and holds up only its key
+		first.Seq = s.seq
+	}
 	w.obstacle = first.Seq + 1
 }
 
