@@ -22,7 +22,7 @@ func runGrowth(ctx context.Context, j job) error {
 	}
 	app := stream.New(j.Group, stream.AllowGrowth(), stream.Grace(15*time.Second))
 	in, out := stream.From[string, string](app, j.Group+"-in"), j.Group+"-out"
-	w, add := stream.Windows{Size: 2 * time.Second, Idle: time.Second}, func(all, v string) string { return all + v }
+	w, add := stream.Windows{Size: 2 * time.Second, Grace: 2 * time.Second, Idle: time.Second}, func(all, v string) string { return all + v }
 
 	in.Count("counts").Changes().To(out)
 	stream.Window(in, "windows", w, add).To(out)

@@ -44,20 +44,25 @@ func TestABacklogThatIsAheadIsJoinedInOrder(t *testing.T) {
 	}
 }
 
-func TestWindowsCloseIfAllTimestampsAreAhead(t *testing.T) {
-	withAnyTimestamp(t, func(t *testing.T, c *cluster) {
-		app := stream.New("app")
-		stream.Window(stream.From[string, string](app, "in"), "w", stream.Windows{Size: time.Second, Grace: stream.NoGrace},
-			func(n int, _ string) int { return n + 1 }).To("out")
-		c.run(app)
-		for range 20 {
-			c.sendAt("in", "k", "v", time.Now().Add(2*time.Hour))
-			time.Sleep(time.Second)
-		}
-		time.Sleep(time.Minute)
-		require.Len(t, c.read("out"), 19)
-		require.Len(t, c.log.Lines("set MaxAhead"), 1)
-	})
+func TestWindowsWaitForTheClockIfAllTimestampsAreAhead(t *testing.T) {
+	for maxAhead, want := range map[time.Duration]int{0: 0, 3 * time.Hour: 19} {
+		withAnyTimestamp(t, func(t *testing.T, c *cluster) {
+			var option stream.Option
+			if maxAhead > 0 {
+				option = stream.MaxAhead(maxAhead)
+			}
+			app := stream.New("app", option)
+			countsBy(texts(app, "in"), stream.Windows{Size: time.Second, Grace: stream.NoGrace})
+			c.run(app)
+			for range 20 {
+				c.sendAt("in", "k", "v", time.Now().Add(2*time.Hour))
+				time.Sleep(time.Second)
+			}
+			time.Sleep(time.Minute)
+			require.Equal(t, want, c.sumOf("k"))
+			require.Len(t, c.log.Lines("set MaxAhead"), 1)
+		})
+	}
 }
 
 // As with change data capture, whose records have the times of the database's commits.
@@ -75,7 +80,7 @@ func TestAFastClockCostsNoRecordOfAnInputThatLags(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 1, func(t *testing.T, c *cluster) {
 				app := stream.New("app", test.option)
-				countsBy(texts(app, "in"), stream.Windows{Size: 5 * time.Second})
+				countsBy(texts(app, "in"), stream.Windows{Size: 5 * time.Second, Grace: shortGrace})
 				c.run(app)
 				for i := range 100 {
 					if i%test.every == 0 {
@@ -102,7 +107,7 @@ func TestAFastHostThatWritesFirstCostsNoOtherRecord(t *testing.T) {
 			if repartitioned {
 				in = in.Repartition("again")
 			}
-			countsBy(in, stream.Windows{Size: 5 * time.Second})
+			countsBy(in, stream.Windows{Size: 5 * time.Second, Grace: shortGrace})
 			c.run(app)
 			for i := range 35 {
 				c.sendAt("in", "fast", "v", time.Now().Add(10*time.Minute))
@@ -122,7 +127,7 @@ func TestAFastHostThatWritesFirstCostsNoOtherRecord(t *testing.T) {
 func TestWindowsCloseIfAllClocksJumpAhead(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		app := stream.New("app")
-		countsBy(texts(app, "in"), stream.Windows{Size: time.Second})
+		countsBy(texts(app, "in"), stream.Windows{Size: time.Second, Grace: shortGrace})
 		c.run(app)
 		c.sendAt("in", "before", "v", time.Now())
 		for range 60 {
@@ -134,23 +139,28 @@ func TestWindowsCloseIfAllClocksJumpAhead(t *testing.T) {
 	})
 }
 
-func TestWindowsCloseInABacklogThatIsAhead(t *testing.T) {
+func TestWindowsOfABacklogThatIsAheadCloseWhenTheirTimeHasCome(t *testing.T) {
 	withAnyTimestamp(t, func(t *testing.T, c *cluster) {
-		app := stream.New("app")
+		app := stream.New("app", stream.CommitEvery(5*time.Second))
 		countsBy(texts(app, "in"), stream.Windows{Size: time.Second, Grace: stream.NoGrace})
 		for range 20 {
-			c.sendAt("in", "k", "v", time.Now().Add(2*time.Hour))
+			c.sendAt("in", "k", "v", time.Now().Add(61*time.Minute))
 			time.Sleep(time.Second)
 		}
-		c.runFor(app, 5*time.Second)
-		require.Equal(t, 19, c.sumOf("k"))
+		c.runFor(app, 20*time.Second)
+		require.Zero(t, c.sumOf("k"))
+
+		time.Sleep(62 * time.Minute)
+		c.send("in", "later", "v")
+		c.runFor(app, 20*time.Second)
+		require.Equal(t, 20, c.sumOf("k"))
 	})
 }
 
 func TestAnOldBacklogDelaysNoWindowsOfAProducerThatIsSlightlyAhead(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		app := stream.New("app")
-		countsBy(texts(app, "in"), stream.Windows{Size: 5 * time.Second})
+		countsBy(texts(app, "in"), stream.Windows{Size: 5 * time.Second, Grace: shortGrace})
 		c.sendAt("in", "k", "v", time.Now().Add(-30*time.Minute))
 		c.run(app)
 		for range 20 {
@@ -169,7 +179,7 @@ func TestAFastHostThatWritesAloneForAWhileCostsNoOtherRecord(t *testing.T) {
 					if life == "repartitioned" {
 						in = in.Repartition("again")
 					}
-					countsBy(in, stream.Windows{Size: 5 * time.Second})
+					countsBy(in, stream.Windows{Size: 5 * time.Second, Grace: shortGrace})
 				})
 				var p *process
 				if life != "backlog" {
@@ -202,7 +212,7 @@ func TestAFastClockCostsNoRecordOfATaskThatIsHeldUp(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.run(describe(func(in textStream) {
 			slowly := in.Filter(func(string) bool { time.Sleep(2 * time.Second); return true })
-			countsBy(slowly, stream.Windows{Size: 5 * time.Second})
+			countsBy(slowly, stream.Windows{Size: 5 * time.Second, Grace: shortGrace})
 		}))
 		time.Sleep(5 * time.Second)
 		for range 10 {
@@ -218,7 +228,7 @@ func TestAFastClockCostsNoRecordOfATaskThatIsHeldUp(t *testing.T) {
 
 func TestWindowsCloseAtTheirTimeIfAllClocksAreMinutesAhead(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		c.run(describe(func(in textStream) { countsBy(in, stream.Windows{Size: 5 * time.Second}) }))
+		c.run(describe(func(in textStream) { countsBy(in, stream.Windows{Size: 5 * time.Second, Grace: shortGrace}) }))
 		for range 30 {
 			c.sendAt("in", "k", "v", time.Now().Add(10*time.Minute))
 			time.Sleep(30 * time.Second)
@@ -230,10 +240,10 @@ func TestWindowsCloseAtTheirTimeIfAllClocksAreMinutesAhead(t *testing.T) {
 
 func TestAHostThatIsHoursAheadAndWritesFirstCostsNoOtherRecord(t *testing.T) {
 	withAnyTimestamp(t, func(t *testing.T, c *cluster) {
-		c.run(describe(func(in textStream) { countsBy(in, stream.Windows{Size: 5 * time.Second}) }))
-		for i := range 35 {
+		c.run(describe(func(in textStream) { countsBy(in, stream.Windows{Size: 5 * time.Second, Grace: shortGrace}) }))
+		for i := range 60 {
 			c.sendAt("in", "fast", "v", time.Now().Add(2*time.Hour))
-			if i >= 5 {
+			if i >= 30 {
 				c.sendAt("in", "punctual", "v", time.Now())
 			}
 			time.Sleep(time.Second)

@@ -17,7 +17,10 @@ import (
 
 type windowCounts = *stream.Stream[string, stream.Windowed[int]]
 
-var fiveSeconds = stream.Windows{Size: 5 * time.Second}
+var (
+	fiveSeconds  = stream.Windows{Size: 5 * time.Second}
+	firstOfChain = stream.Windows{Size: 5 * time.Second, Grace: shortGrace}
+)
 
 func underOneKey(c windowCounts, name string) windowCounts {
 	return stream.KeyBy(c, name, func(stream.Windowed[int]) string { return "all" })
@@ -37,7 +40,7 @@ func (c *cluster) sendTo(topic string, partition int32, key, value string, at ti
 // chains have a window, and a later one that adds up its counts under the key "all". Only the value "1" counts.
 func chains() map[string]func(in textStream) {
 	count := func(n int, v string) int { return n + len(v) }
-	first := func(in textStream) windowCounts { return stream.Window(in, "first", fiveSeconds, count) }
+	first := func(in textStream) windowCounts { return stream.Window(in, "first", firstOfChain, count) }
 	return map[string]func(in textStream){
 		"two windows": func(in textStream) { addUp(underOneKey(first(in), "all"), fiveSeconds) },
 		"the second has Idle": func(in textStream) {
@@ -46,7 +49,8 @@ func chains() map[string]func(in textStream) {
 		"behind a repartition": func(in textStream) { addUp(underOneKey(first(in.Repartition("r")), "all"), fiveSeconds) },
 		"a stage between":      func(in textStream) { addUp(underOneKey(first(in).Repartition("r"), "all"), fiveSeconds) },
 		"three windows": func(in textStream) {
-			addUp(underOneKey(stream.Window(first(in).Repartition("r"), "second", fiveSeconds, addCounts), "all"), fiveSeconds)
+			second := stream.Windows{Size: 5 * time.Second, Grace: 9 * time.Second} // just covers the first
+			addUp(underOneKey(stream.Window(first(in).Repartition("r"), "second", second, addCounts), "all"), fiveSeconds)
 		},
 		"sessions": func(in textStream) {
 			addUp(underOneKey(stream.Sessions(in, "first", stream.Windows{Size: 500 * ms}, count, sumOf), "all"), fiveSeconds)
@@ -182,7 +186,7 @@ func TestAWindowGetsTheResultsOfAQuietInputOfItsOwnTask(t *testing.T) {
 		addUp(stream.Window(texts(app, "rows"), "first", fiveSeconds, one).Merge(zeros), fiveSeconds)
 		c.run(app)
 		c.send("rows", "all", "v")
-		for range 30 {
+		for range 50 {
 			time.Sleep(time.Second)
 			c.send("in", "all", "v")
 		}
@@ -199,7 +203,7 @@ func TestALaterWindowWithFewerPartitionsGetsTheResultsOfQuietOnes(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterWith(t, []fakebroker.Option{fakebroker.Topic("in", 2)}, 1, "rows", "out")
 		app := stream.New("app")
-		addUp(totals(texts(app, "in"), fiveSeconds).Merge(stream.From[string, stream.Windowed[int]](app, "rows")), fiveSeconds)
+		addUp(totals(texts(app, "in"), firstOfChain).Merge(stream.From[string, stream.Windowed[int]](app, "rows")), fiveSeconds)
 		c.run(app)
 		c.sendTo("in", 1, "quiet", "v", time.Now())
 		c.sendTo("in", 0, "hot", "v", time.Now())

@@ -44,7 +44,7 @@ func newChurn(t *testing.T, seed int) *churn {
 	opts := []fakebroker.Option{fakebroker.Brokers(3), shortSessions, fakebroker.Feature("transaction.version", int16(2-seed/2%2))}
 	c := newClusterWith(t, opts, wiretest.Effort(t, 3, 4), "orders", "customers", "results", "shop-dead")
 	return &churn{cluster: c, seed: seed,
-		chance: rand.New(rand.NewPCG(uint64(seed), 1)), shop: smallShop{windows: stream.Windows{Size: 3 * time.Second}, remind: 4 * time.Second}}
+		chance: rand.New(rand.NewPCG(uint64(seed), 1)), shop: smallShop{windows: stream.Windows{Size: 3 * time.Second, Grace: shortGrace}, remind: 4 * time.Second}}
 }
 
 // start starts process i. Its way to keep state depends on the seed.

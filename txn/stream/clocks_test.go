@@ -518,7 +518,7 @@ func TestGraceSortsRecordsWithoutKeys(t *testing.T) {
 func TestIdleClosesNoWindowWithinGrace(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.run(describe(func(in *stream.Stream[string, string]) {
-			stream.Window(in, "w", stream.Windows{Size: 5 * time.Second, Idle: time.Second}, one).To("out")
+			stream.Window(in, "w", stream.Windows{Size: 5 * time.Second, Grace: shortGrace, Idle: time.Second}, one).To("out")
 		}, stream.Grace(5*time.Second), stream.DeadLetter("dead")))
 		time.Sleep(3 * time.Second)
 		for range 3 {
@@ -573,7 +573,7 @@ func TestATimestampOfNextYearReleasesNoDelayedRecord(t *testing.T) {
 
 func TestAHostThatIsAheadClosesNoWindowOfTheOthers(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		c.run(sumByValue(stream.Windows{Size: time.Second}, stream.DeadLetter("dead")))
+		c.run(sumByValue(stream.Windows{Size: time.Second, Grace: shortGrace}, stream.DeadLetter("dead")))
 		for i := range 100 {
 			if i%10 == 5 {
 				c.sendAt("in", "k", fmt.Sprint("other", i), time.Now().Add(30*time.Second))

@@ -15,6 +15,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
+// shortGrace is for tests that close their windows within seconds, and for those of clocks, whose errors the default
+// would hide.
+const shortGrace = 2 * time.Second
+
 // countsBy writes the count of each window to "out", as text.
 func countsBy(in textStream, w stream.Windows) {
 	stream.MapValues(stream.Window(in, "w", w, one),
@@ -53,7 +57,7 @@ func TestOneFastClockCostsNoOtherRecord(t *testing.T) {
 				if test.repartitioned {
 					in = in.Repartition("again")
 				}
-				countsBy(in, stream.Windows{Size: 5 * time.Second, Idle: time.Second})
+				countsBy(in, stream.Windows{Size: 5 * time.Second, Grace: shortGrace, Idle: time.Second})
 				p := c.run(app)
 				for i := range 100 {
 					if i == test.before && test.restarts {
@@ -104,7 +108,7 @@ func TestWindowsCloseIfTheApplicationsClockIsALittleBehind(t *testing.T) {
 			if repartitioned {
 				in = in.Repartition("again")
 			}
-			countsBy(in, stream.Windows{Size: time.Second})
+			countsBy(in, stream.Windows{Size: time.Second, Grace: shortGrace})
 			c.run(app)
 			for range 300 {
 				c.sendAt("in", "k", "v", time.Now().Add(time.Second))
@@ -147,20 +151,20 @@ func TestTheDefaultGraceCoversTheNearestWindows(t *testing.T) {
 		before func(in textStream) textStream
 		want   time.Duration
 	}{
-		"none": {func(in textStream) textStream { return in }, 2 * s},
+		"none": {func(in textStream) textStream { return in }, 15 * s},
 		"one": {func(in textStream) textStream {
 			return window(in, "a", stream.Windows{Size: 10 * s, Grace: 3 * s, Idle: 5 * s}).Repartition("again")
-		}, 20 * s},
+		}, 33 * s},
 		"two in a row": {func(in textStream) textStream {
 			return window(window(in, "a", stream.Windows{Size: 10 * s}), "b", stream.Windows{Size: 20 * s})
-		}, 36 * s},
+		}, 75 * s},
 		"one that sends updates": {func(in textStream) textStream {
 			return window(in, "a", stream.Windows{Size: 10 * s, Updates: true})
-		}, 2 * s},
+		}, 15 * s},
 		"one that only fills a joined table": {func(in textStream) textStream {
 			rows := window(in, "a", stream.Windows{Size: 10 * s}).Table("rows")
 			return stream.Join(in, rows, func(v string, _ *string) (string, bool) { return v, true })
-		}, 2 * s},
+		}, 15 * s},
 	} {
 		t.Run(name, func(t *testing.T) {
 			app := stream.New("app")

@@ -43,7 +43,9 @@ func TestAnApplicationWhoseOffsetsHaveExpiredRepeatsNothing(t *testing.T) {
 		reset   string
 	}{
 		"without state": {func(in textStream) { in.To("out") }, 300, "'ottla streams reset app'"},
-		"with closed windows": {func(in textStream) { countsBy(in, stream.Windows{Size: time.Second, Idle: time.Second}) },
+		"with closed windows": {func(in textStream) {
+			countsBy(in, stream.Windows{Size: time.Second, Grace: shortGrace, Idle: time.Second})
+		},
 			300, "'ottla streams reset app --delete-topic app-w-changelog'"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -151,7 +153,9 @@ func TestAFirstRunThatCommitsNothingStartsAgain(t *testing.T) {
 // An application of v0.7.0 has none either.
 func TestWithoutAStartRecordTheChangelogsShowAnEarlierRun(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		app := describe(func(in textStream) { countsBy(in, stream.Windows{Size: time.Second, Idle: time.Second}) })
+		app := describe(func(in textStream) {
+			countsBy(in, stream.Windows{Size: time.Second, Grace: shortGrace, Idle: time.Second})
+		})
 		c.Inject(fault.On(wire.KeyProduce).Topic("app-tasks").Error(errcode.TopicAuthorizationFailed))
 		c.send("in", "k", "v")
 		c.runFor(app, 10*time.Second)

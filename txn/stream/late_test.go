@@ -397,7 +397,7 @@ func TestIdleKeepsTheResultsOfAQuietPartitionInOrder(t *testing.T) {
 	for _, idle := range []time.Duration{0, 2 * time.Second} {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {
 			app := describe(func(in textStream) {
-				shops := totals(in, stream.Windows{Size: 2 * time.Second, Idle: idle})
+				shops := totals(in, stream.Windows{Size: 2 * time.Second, Grace: shortGrace, Idle: idle})
 				stream.Fold(shops, "last", func(_ string, w stream.Windowed[int]) string {
 					return w.Start.Format(time.TimeOnly)
 				}).Changes().To("out")

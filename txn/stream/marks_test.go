@@ -222,7 +222,7 @@ func countText(group int64, w stream.Windowed[int64]) string {
 }
 
 func (x *trial) countInWindows(s ids, input []fact, step int64) {
-	w := stream.Windows{Size: time.Second, Step: time.Duration(step) * ms}
+	w := stream.Windows{Size: time.Second, Grace: shortGrace, Step: time.Duration(step) * ms}
 	writeText(stream.Window(s, "w", w, increment), countText)
 	counts := map[[2]int64]int64{}
 	for _, f := range input {
@@ -237,7 +237,7 @@ func (x *trial) countInWindows(s ids, input []fact, step int64) {
 
 func (x *trial) countInSessions(s ids, input []fact) {
 	merge := func(a, b int64) int64 { return a + b }
-	writeText(stream.Sessions(s, "w", stream.Windows{Size: 700 * ms}, increment, merge), countText)
+	writeText(stream.Sessions(s, "w", stream.Windows{Size: 700 * ms, Grace: shortGrace}, increment, merge), countText)
 	type session struct{ group, start, end, n int64 }
 	var all []*session
 	last := map[int64]*session{}
@@ -288,7 +288,7 @@ func unpaidAfter(input []fact) (list []fact) {
 }
 
 func (x *trial) pairOrders(orders, payments ids, input []fact) {
-	within := stream.Windows{Size: payWithin * ms}
+	within := stream.Windows{Size: payWithin * ms, Grace: shortGrace}
 	joined := stream.JoinWithin(orders, payments, "paid", within, func(o, p *int64) (string, bool) {
 		return fmt.Sprint(o != nil, p != nil), true
 	})

@@ -127,7 +127,7 @@ func TestTheNexmarkQueriesGiveTheResultsOfAPlainLoop(t *testing.T) {
 					at := start.Add(time.Duration(e.At) * ms)
 					time.AfterFunc(time.Until(at)+time.Duration(i%2)*test.lag, func() { c.sendAt("in", fmt.Sprint(i), e, at) })
 				}
-				time.Sleep(time.Until(start) + 90*time.Second)
+				time.Sleep(time.Until(start) + 2*time.Minute)
 				require.Equal(t, nexmarkResults(events), c.lines("out"))
 			})
 		})

@@ -87,8 +87,8 @@ func Grace(d time.Duration) Option {
 // record that moves it ahead makes later records late. A record beyond the limit is processed, and keeps its own time,
 // but moves time no further than the clock.
 //
-// By default no record moves time past the clock, unless all records of its partition have been more than an hour ahead.
-// Set MaxAhead if timestamps are to move time on purpose, as in a test that does not sleep.
+// By default no record moves time past the clock. Set MaxAhead if timestamps are to move time on purpose, as in a test
+// that does not sleep, or if all of them are in a wrong time zone.
 func MaxAhead(d time.Duration) Option {
 	return func(c *config) {
 		c.check(d >= 0, "MaxAhead is %s, and must not be negative", d)

@@ -26,9 +26,10 @@ const sampleStart = 1_700_000_000_000
 
 // sampleApp has each kind of store and of repartition topic. Released samples need it to stay as it is.
 func sampleApp(opts ...stream.Option) *stream.App {
+	opts = append(opts, stream.MaxAhead(100*365*24*time.Hour)) // sampleStart is decades ahead of the clock of the rig
 	app := stream.New("app", append(opts, stream.Codec(windowText[string], consumer.JSON[stream.Windowed[string]]),
 		stream.Codec(textOf[int64], consumer.Int64, "regrouped"))...)
-	a, b, second := texts(app, "a"), texts(app, "b"), stream.Windows{Size: time.Second}
+	a, b, second := texts(app, "a"), texts(app, "b"), stream.Windows{Size: time.Second, Grace: shortGrace}
 	concat := func(all, v string) string { return all + v }
 	initial := func(v string) string { return v[:min(len(v), 1)] }
 	stream.Fold(a, "fold", concat).Changes().To("folded")

@@ -90,7 +90,7 @@ func TestTheAdviceForExpiredOffsetsCountsNothingTwice(t *testing.T) {
 	app := describe(func(in *stream.Stream[string, string]) {
 		in = in.Repartition("moved")
 		stream.Fold(in, "all", appendText).Changes().To("out")
-		stream.Window(in, "w", stream.Windows{Size: 10 * time.Second, Idle: time.Second}, appendText).To("rows")
+		stream.Window(in, "w", stream.Windows{Size: 10 * time.Second, Grace: shortGrace, Idle: time.Second}, appendText).To("rows")
 		remindAfter(in, 10*time.Second).To("dead")
 	})
 	const toTheirStarts = "'ottla groups reset-offsets app --topic app-moved-repartition --to-earliest --execute'"

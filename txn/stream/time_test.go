@@ -19,7 +19,7 @@ import (
 // The consumer gives each task a long run of records in turn, so in a backlog each is far ahead of the others at times.
 func TestAReplayGivesTheResultsOfTheLiveRun(t *testing.T) {
 	wiretest.LongTest(t)
-	s := smallShop{windows: stream.Windows{Size: time.Second, Idle: 5 * time.Second}, remind: time.Second}
+	s := smallShop{windows: stream.Windows{Size: time.Second, Grace: shortGrace, Idle: 5 * time.Second}, remind: time.Second}
 	results := func(live bool) (got []string) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 4, "orders", "customers", "results", "shop-dead")

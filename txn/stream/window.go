@@ -15,8 +15,8 @@ type Windows struct {
 	// takes it.
 	Step time.Duration
 	// Grace is how long a window waits for records after its end, in event time. Later records are dropped. Zero is the
-	// default: two seconds, plus the Size, Grace and Idle of a window or JoinWithin whose results this one gets.
-	// NoGrace does not wait.
+	// default: 15 s, which covers the election of a new leader, plus the Size, Grace and Idle of a window or JoinWithin
+	// whose results this one gets. NoGrace does not wait.
 	Grace time.Duration
 	// Idle closes windows while no records come. When all inputs are caught up, time is at most this far behind the
 	// clock, or the option Grace if that is longer. Records that come with an older time are then late. Zero never uses
