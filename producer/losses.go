@@ -177,7 +177,9 @@ func (l *loop) noteFailure(pt *part, failed *ledger, v *machine.Verdict, err err
 	if lost == 0 || p.txnID != nil { // package txn sees every failure
 		lost, warning = 0, failedWarning
 	}
-	p.countFailed(topic, all-gaveUp, warning, err)
+	if !p.hooks.Resends {
+		p.countFailed(topic, all-gaveUp, warning, err)
+	}
 
 	if lost > 0 {
 		p.losses.addForFlush(lostRecords(lost, v.Outcome, topic, err))
@@ -196,7 +198,8 @@ func (p *Producer) countFailed(topic string, n int, warning string, err error) {
 	p.meter.Topic(topic, "").SendErrors.Add(int64(n))
 
 	cause := causeOf(err)
-	if p.txnID == nil || cause != otherCause { // an abort fails records on purpose
+	mayBeAborted := p.txnID != nil && !p.hooks.Resends // an abort fails records on purpose
+	if !mayBeAborted || cause != otherCause {
 		seam.Warn(p.cl, n, warning, "cause", cause, "topics", topic, "error", err)
 	}
 }

@@ -14,7 +14,8 @@ import (
 )
 
 // txn.Session.Transform keeps a record from the call of its handler until a commit, and submits it again after an abort.
-// So it takes the steps of Submit one by one: Intercept and Check once, and Enqueue for each transaction.
+// So it takes the steps of Submit one by one: Intercept and Check once, and Enqueue for each transaction. txn.Writer
+// does the same.
 
 // Intercept returns what the interceptors make of r. end passes them its outcome, and is nil if there are none.
 func (t *transactional) Intercept(ctx context.Context, r *Record) (_ *Record, end func(Ack, error), err error) {
@@ -108,6 +109,11 @@ func (t *transactional) Enqueue(ctx context.Context, txn uint64, r *Record, done
 // a compressed batch. Every service that supports a codec supports gzip.
 func (t *transactional) EnqueueLarge(ctx context.Context, txn uint64, r *Record, done func(Ack, error)) error {
 	return t.enqueue(ctx, r, &submission{done: done, txn: txn, wait: true, large: true})
+}
+
+// CountFailed counts and logs n records that the owner has given up; see Hooks.Resends.
+func (t *transactional) CountFailed(topic string, n int, err error) {
+	t.countFailed(topic, n, failedWarning, err)
 }
 
 // TakeThrottle returns the longest throttle time of the responses since its last call.

@@ -3,6 +3,7 @@ package txn
 import (
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -35,4 +36,19 @@ func DefaultConfig() Config {
 	c := Config{Timeout: 60 * time.Second, Producer: producer.DefaultConfig()}
 	c.Producer.BatchSize = batchSize
 	return c
+}
+
+// resolve applies the client's settings, the options and the id, in that order.
+func (c *Config) resolve(cl *client.Client, id string, opts []Option) {
+	base := cl.Config()
+	c.Producer.RequestTimeout = base.RequestTimeout
+	c.Producer.RetryBackoff, c.Producer.RetryBackoffMax = base.RetryBackoff, base.RetryBackoffMax
+	for _, o := range opts {
+		if o != nil {
+			o(c)
+		}
+	}
+	if id != "" {
+		c.ID = id
+	}
 }

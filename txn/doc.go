@@ -1,6 +1,15 @@
 // Package txn writes records and consumer offsets in transactions, for exactly-once semantics. Readers with
 // isolation.level=read_committed see either all records of a transaction or none.
 //
+// A [Writer] writes lists of records atomically, from any number of goroutines:
+//
+//	w, err := txn.NewWriter(cl, "checkout")
+//	if err != nil {
+//		return err
+//	}
+//	defer w.Close()
+//	err = w.Send(ctx, payment, ledger, audit) // all or none
+//
 // [New] creates a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction. The
 // function gets a [Tx], and adds records with [Tx.Submit]:
 //
@@ -32,8 +41,8 @@
 //
 // # What to know
 //
-//   - "billing-1" is the transactional id. Each running instance needs its own, and must use the same one after a
-//     restart.
+//   - "billing-1" is the transactional id of the session. Each running instance needs its own, and must use the same one
+//     after a restart. A Writer draws its own.
 //   - Readers of the output need isolation.level=read_committed, which is the default of package consumer. Other
 //     readers also see records of aborted transactions.
 //   - A transaction covers only Kafka. A handler can get the same record again, for example after a crash, so its calls
@@ -47,7 +56,8 @@
 //
 // # Errors
 //
-// [Class] tells you what to do about an error. There are three classes:
+// [Writer.Send] describes its own errors. [Class] tells you what to do about an error of a session.
+// There are three classes:
 //
 //	class           the transaction       the session   what to do
 //	Abortable       is not committed      continues     call Abort (Do and Pipe call it), then redo the transaction

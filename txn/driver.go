@@ -157,6 +157,8 @@ func (s *Session) note(t *machine.Transition) {
 	refusedCommit := t.From == machine.Committing && t.To == machine.Aborting
 	switch tx := s.newest(); {
 	case tx == nil: // New returns the error
+	case t.To == machine.Over && s.ofWriter: // nobody has to act, and an idle week is no fault
+		s.cl.Logger().Info("kafka transactions: a writer renews its session", "transactional.id", s.cfg.ID, "cause", s.whyEnded("transaction"))
 	case t.To == machine.Over:
 		s.cl.Logger().Warn("kafka transactions: the session has ended", "transactional.id", s.cfg.ID, "error", s.whyEnded("transaction"))
 	case (t.To == machine.Doomed || refusedCommit) && errors.Is(tx.Err(), ErrTimedOut):
@@ -243,7 +245,8 @@ func (s *Session) endsSession(err error) bool {
 // hooks returns the callbacks through which the producer reports new partitions and failed batches.
 func (s *Session) hooks() seam.Hooks {
 	return seam.Hooks{
-		Enlist: func(parts []client.TopicPartition) { s.step(machine.PartitionsUsed{Parts: parts}) },
+		Resends: s.ofWriter,
+		Enlist:  func(parts []client.TopicPartition) { s.step(machine.PartitionsUsed{Parts: parts}) },
 		Doomed: func(d seam.Doom) {
 			err := d.Err
 			if d.Code != errcode.None {

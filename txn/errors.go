@@ -96,7 +96,8 @@ func (e *Error) Error() string {
 // misconfigured reports whether the session could not start, or lacks an ACL.
 func (e *Error) misconfigured() bool {
 	code, _ := errors.AsType[errcode.Code](e.Err)
-	return e.Op == "New" || code == errcode.TransactionalIdAuthorizationFailed || code == errcode.ClusterAuthorizationFailed
+	starts := e.Op == "New" || e.Op == "NewWriter"
+	return starts || code == errcode.TransactionalIdAuthorizationFailed || code == errcode.ClusterAuthorizationFailed
 }
 
 // Unwrap returns the cause. For the classes [Fenced] and [OutcomeUnknown], it also returns [ErrFenced] or

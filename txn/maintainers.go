@@ -6,6 +6,8 @@ package txn
 // The records go through a transactional producer (producer/seam). It holds them back until their partition is part of
 // the transaction.
 //
+// A Writer has a second machine, in package writing, above two sessions. It starts a goroutine for each transaction.
+//
 // The class of each error code, by request:
 //
 //	                                   Produce  AddPartitions  AddOffsets  TxnOffsetCommit  EndTxn   InitProducerId

@@ -24,6 +24,8 @@ type Session struct {
 	cfg Config
 	p   seam.Transactional
 
+	ofWriter bool // a Writer repeats its failed transactions, and replaces it when it has ended
+
 	life  context.Context // ends with the session
 	end   context.CancelFunc
 	finds clientseam.Goroutines
@@ -62,39 +64,35 @@ type Session struct {
 // with the configuration, or says which broker rejected the request or did not respond.
 func New(ctx context.Context, cl *client.Client, id string, opts ...Option) (*Session, error) {
 	cfg := DefaultConfig()
-	base := cl.Config()
-	cfg.Producer.RequestTimeout = base.RequestTimeout
-	cfg.Producer.RetryBackoff, cfg.Producer.RetryBackoffMax = base.RetryBackoff, base.RetryBackoffMax
-	for _, o := range opts {
-		if o != nil {
-			o(&cfg)
-		}
-	}
-	if id != "" {
-		cfg.ID = id
-	}
+	cfg.resolve(cl, id, opts)
 	if ctx.Err() != nil {
 		return nil, &Error{Class: Abortable, Op: "New", ID: cfg.ID, Err: context.Cause(ctx)}
 	}
 	if err := cfg.Validate(); err != nil {
 		return nil, &Error{Class: Fenced, Op: "New", ID: cfg.ID, Err: err}
 	}
-	return start(ctx, cl, cfg)
+
+	everywhere := cfg.lint(false)
+	cfg.warn(cl, everywhere)
+	s, err := start(ctx, cl, cfg, false)
+	if err != nil {
+		return nil, err
+	}
+	level, _, _ := cl.Feature("transaction.version") // known, now that a broker has responded
+	isLogged := func(line string) bool { return slices.Contains(everywhere, line) }
+	cfg.warn(cl, slices.DeleteFunc(cfg.lint(level < implicitLevel), isLogged))
+	s.attach()
+	return s, nil
 }
 
-func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error) {
-	warn := func(line string) { cl.Logger().Warn("kafka transactions: "+line, "transactional.id", cfg.ID) }
-	everywhere := cfg.lint(false)
-	for _, line := range everywhere {
-		warn(line)
-	}
-
+// start returns a session that has its producer id. The client does not know of it yet.
+func start(ctx context.Context, cl *client.Client, cfg Config, ofWriter bool) (*Session, error) {
 	base := cl.Config()
 	seed := base.Seed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
+	s := &Session{cl: cl, cfg: cfg, ofWriter: ofWriter, closed: make(chan struct{}), detach: func() {}}
 	s.work = clientseam.Track(cl, transactionWait(cfg.ID))
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
@@ -116,14 +114,6 @@ func start(ctx context.Context, cl *client.Client, cfg Config) (*Session, error)
 		_ = s.Shutdown(ctx)
 		return nil, err
 	}
-
-	level, _, _ := cl.Feature("transaction.version") // known, now that a broker has responded
-	for _, line := range cfg.lint(level < implicitLevel) {
-		if !slices.Contains(everywhere, line) {
-			warn(line)
-		}
-	}
-	s.attach()
 	return s, nil
 }
 

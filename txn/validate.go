@@ -54,6 +54,11 @@ func (c *Config) Lint() []string { return c.lint(true) }
 
 // lint is Lint. timeoutFences says that a transaction that times out may end its session, as before KIP-890.
 func (c *Config) lint(timeoutFences bool) []string {
+	return append(c.lintOwn(timeoutFences), c.Producer.Lint()...)
+}
+
+// lintOwn is lint without the lines of the producer.
+func (c *Config) lintOwn(timeoutFences bool) []string {
 	var out []string
 	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if c.Timeout > brokersMaxTimeout {
@@ -69,7 +74,14 @@ func (c *Config) lint(timeoutFences bool) []string {
 	if c.Producer.Linger > c.Timeout/4 {
 		warn("linger.ms (%s) takes more than a quarter of transaction.timeout.ms (%s)", c.Producer.Linger, c.Timeout)
 	}
-	return append(out, c.Producer.Lint()...)
+	return out
+}
+
+// warn logs lines of lint.
+func (c *Config) warn(cl *client.Client, lines []string) {
+	for _, line := range lines {
+		cl.Logger().Warn("kafka transactions: "+line, "transactional.id", c.ID)
+	}
 }
 
 // String returns the configuration with one key on each line.

@@ -31,6 +31,10 @@ type Hooks struct {
 	Enlist func(parts []client.TopicPartition)
 	// Doomed is called when a batch has failed. The transaction takes no more records and must be aborted.
 	Doomed func(Doom)
+
+	// Resends says that the owner writes the records of a failed batch again. The producer then neither counts nor logs
+	// them, and the owner calls CountFailed for those that it gives up.
+	Resends bool
 }
 
 // Doom describes a failed batch of a transaction (an abortable error).

@@ -99,11 +99,25 @@ func (m *Machine) onInitResponse(now time.Time, e *Answered, resp *message.InitP
 	m.strayInit = false
 }
 
+// PartitionError says which partition the coordinator has refused to add to a transaction.
+type PartitionError struct {
+	client.TopicPartition
+	Code errcode.Code
+}
+
+// Error names the partition and the code.
+func (e *PartitionError) Error() string {
+	return fmt.Sprintf("%s-%d: %v", e.Topic, e.Partition, e.Code)
+}
+
+// Unwrap returns the code.
+func (e *PartitionError) Unwrap() error { return e.Code }
+
 // onAddPartitionsResponse handles an AddPartitionsToTxn response. Versions before 4 add all partitions or none.
 func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *message.AddPartitionsToTxnResponse) {
 	worst := success
 	code := errcode.None
-	where := ""
+	var where client.TopicPartition
 	for _, t := range resp.ResultsByTopicV3AndBelow {
 		for _, p := range t.ResultsByPartition {
 			c := errcode.Code(p.PartitionErrorCode)
@@ -111,7 +125,7 @@ func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *mess
 			if v > worst || (v == worst && code == errcode.OperationNotAttempted) {
 				worst = v
 				code = c
-				where = fmt.Sprintf("%s-%d", t.Name, p.PartitionIndex)
+				where = client.TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}
 			}
 		}
 	}
@@ -122,7 +136,7 @@ func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *mess
 	switch worst {
 	case success:
 	case abortable: // the error names the partition
-		m.setAbortable(e.errorFor(code, fmt.Errorf("%s: %w", where, code)))
+		m.setAbortable(e.errorFor(code, &PartitionError{where, code}))
 		return
 	default:
 		m.refused(now, &m.txn, worst, code, e)

@@ -124,7 +124,7 @@ func (c *Cell) live(t *testing.T) {
 	time.Sleep(Interval) // for the last results
 }
 
-func (c *Cell) needsSQLite() bool { return c.program.produces && c.program.transacts }
+func (c *Cell) needsSQLite() bool { return c.program.name == "journal" }
 
 // open reports whether the program still owes anything for a record.
 func (c *Cell) open(rec *days.Record) bool {

@@ -61,6 +61,8 @@ var recipes = []program{
 	producing("send", (*process).sendEachRecord),
 	producing("submit", (*process).submitEachRecord),
 	producing("send_each", (*process).sendBursts),
+	{name: "writer", topics: twoTopics, others: []string{"reports"}, produces: true, transacts: true, once: true,
+		main: (*process).writeEachRecord},
 	{name: "journal", topics: twoTopics, produces: true, transacts: true, once: true,
 		main: (*process).journalEachRecord},
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/journal"
 )
 
@@ -100,6 +101,17 @@ func (p *process) sendBursts(ctx context.Context, out *producer.Producer) {
 			p.result(burst[i], r.Err)
 		}
 	})
+}
+
+func (p *process) writeEachRecord(ctx context.Context) error {
+	w, err := txn.NewWriter(p.client, group)
+	if err != nil {
+		return err
+	}
+	p.serveRecords(ctx, func(ctx context.Context, rec *days.Record) {
+		p.result(rec, p.checkOut(ctx, w, rec.Message))
+	})
+	return w.Close()
 }
 
 func (p *process) journalEachRecord(ctx context.Context) error {

@@ -185,7 +185,8 @@ func (c *Cell) uncounted() string {
 		counted += p.final.SendErrors
 	}
 	failed := c.Run.Select(func(rec *days.Record) bool { return rec.Times == 0 && c.fates[rec].failure.at > 0 })
-	if c.program.transacts || counted >= int64(len(failed)) {
+	counts := !c.program.transacts || c.program.name == "writer"
+	if !counts || counted >= int64(len(failed)) {
 		return ""
 	}
 	return describe(failed, fmt.Sprint("have failed, and SendErrors is ", counted))

@@ -250,6 +250,15 @@ func (proc *process) pipe(ctx context.Context, c *consumer.Consumer, s *txn.Sess
 	}, txn.DeadLetter("orders-dead"))
 }
 
+// From client/docs/transactions.md.
+func (proc *process) checkOut(ctx context.Context, w *txn.Writer, r producer.Record) error {
+	err := w.Send(ctx, r) // all or none
+	if errors.Is(err, producer.ErrOutcomeUnknown) {
+		return fmt.Errorf("look before you pay again: %w", err)
+	}
+	return err
+}
+
 // From client/docs/outbox.md.
 func (proc *process) journalize(ctx context.Context, j *journal.Journal, r producer.Record) (err error) {
 	err = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {

@@ -54,6 +54,7 @@ var blocks = []struct{ page, from, head, tail string }{
 	{"transactions.md", `c, err := consumer.New(cl, consumer.Group("billing")`,
 		"transform(ctx context.Context, cl *client.Client, s transformer, price pricer) error", ""},
 	{"transactions.md", "return s.Pipe(", "pipe(ctx context.Context, c *consumer.Consumer, s *txn.Session) error", ""},
+	{"transactions.md", "err := w.Send(", "checkOut(ctx context.Context, w *txn.Writer, r producer.Record) error", ""},
 	{"outbox.md", "err = j.Do(",
 		"journalize(ctx context.Context, j *journal.Journal, r producer.Record) (err error)", "return err"},
 	{"streams-joins.md", `orders := stream.From[string, Order](app, "orders").Table(`, "join(app *stream.App)", ""},
@@ -62,8 +63,9 @@ var blocks = []struct{ page, from, head, tail string }{
 // edits let the table choose the records of a block, see its consumer, and fill its buffer. Nothing else is changed.
 var edits = map[string]string{
 	`producer\.Record\{Topic: "(orders|clicks)",.*\)\}`: "r",
-	`consumer\.New\(`:   "proc.newConsumer(",
-	`Group\("loader"\)`: "Group(group)",
+	`payment, ledger, audit`:                            "r",
+	`consumer\.New\(`:                                   "proc.newConsumer(",
+	`Group\("loader"\)`:                                 "Group(group)",
 
 	// A day has too few records to fill the default buffer, so none would be set aside.
 	`consumer\.SetAside\(`: "consumer.Buffer(20), consumer.SetAside(",

@@ -39,6 +39,7 @@ var crowds = []crowd{
 	{"share-member", nil, startShareMember},
 	{"streams-member", nil, startStreamsMember},
 	{"session", fillTopics, startSession},
+	{"writer", nil, startWriter},
 	{"journal", fillTopics, startJournal},
 	{"stream", fillTopics, startStream},
 	{"serde", startRegistry, startSerde},

@@ -28,6 +28,29 @@ func startSession(l *life) []subject {
 	return []subject{own, sessionCalls(c, &tx).on(s), txCalls.onLatest(&tx), {calls: inputCalls.on(c).calls}}
 }
 
+func startWriter(l *life) []subject {
+	cl, own := l.client()
+	w, err := txn.NewWriter(cl, "crowd", txn.Producer(l.producerOptions()...))
+	l.must(err)
+	l.closesInAnyOrder(w.Close)
+	return []subject{own, writerCalls.on(w)}
+}
+
+// writerCalls leave the ledger alone, which would count the records of aborted transactions.
+var writerCalls = table[*txn.Writer]{
+	closers: "Close Shutdown",
+	calls: map[string]func(*life, *txn.Writer) error{
+		"Send": func(l *life, w *txn.Writer) error {
+			records := l.output()
+			err := w.Send(l.ctx(), records...)
+			for _, r := range records {
+				clear(r.Value) // the race detector sees it if the writer still reads the record
+			}
+			return err
+		},
+	},
+}
+
 // input returns a consumer for a pipe. It reads uncommitted records, because other lives abandon their transactions.
 func (l *life) input(cl *client.Client) *consumer.Consumer {
 	c, err := consumer.New(cl, consumer.Group(newID()), oneOf(consumer.Topics("a"), consumer.Assign("a", 0, 1)),
