@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -98,6 +99,29 @@ func (p *Producer) checkPartition(ctx context.Context, name string, at int32) er
 		return p.noSuchPartition(view, at, true)
 	}
 	return nil
+}
+
+// Place returns the partition of a record that Check has accepted, or partition.Sticky if any will do. It waits for the
+// topic.
+func (t *transactional) Place(ctx context.Context, r *Record) (int32, error) {
+	known, err := t.currentTopic(ctx, r.Topic)
+	if err != nil {
+		return 0, err
+	}
+	at, named := r.Partition()
+	if !named {
+		at = t.cfg.Partitioner.Partition(known.view.Load(), r.Key, r.Value)
+		if at == partition.Sticky {
+			return at, nil
+		}
+	}
+	if at >= known.view.Load().Partitions { // it may be new
+		t.awaitPartition(ctx, known, at)
+	}
+	if view := known.view.Load(); at < 0 || at >= view.Partitions {
+		return 0, t.noSuchPartition(view, at, named)
+	}
+	return at, nil
 }
 
 // Enqueue is Submit without the interceptors.

@@ -33,6 +33,7 @@ type Writer struct {
 	mu        sync.Mutex
 	m         writing.Machine
 	byteLimit sizeLimit          // of the next transaction
+	wrote     time.Duration      // how long the records of the last committed transaction have taken
 	interrupt context.CancelFunc // ends the ctx of the newest transaction
 	closing   bool               // no call joins any more
 	drained   wait.Signal        // the machine has no calls
@@ -102,8 +103,8 @@ func (w *Writer) waits() (list []client.Wait) {
 	defer w.mu.Unlock()
 	for _, own := range w.m.Waits(time.Now()) {
 		entry := transactionWait(w.cfg.ID)
-		entry.Topic, entry.Since = own.Topic, own.Since
-		entry.Err = own.Err
+		entry.Topic, entry.Partition = own.Topic, own.Partition
+		entry.Since, entry.Err = own.Since, own.Err
 		list = append(list, entry)
 	}
 	return list
@@ -126,7 +127,7 @@ func (w *Writer) step(event func()) {
 	}
 	if eff.Begin {
 		t := newWriterTx(w, w.sessions[eff.Session].current.Load())
-		w.interrupt = t.cancel
+		t.fillsBatches, w.interrupt = w.wrote >= slowWriting, t.cancel
 		w.workers.Go(t.run)
 	}
 	if w.closing && w.m.Calls() == 0 {
@@ -146,7 +147,7 @@ func (w *Writer) prepare(p writing.Prepare) {
 }
 
 // Close finishes the calls of Send that are in progress, and stops the writer. Later calls fail with [ErrClosed], and
-// so do those that still wait for buffer space or for a topic. Close takes at most [client.CloseTimeout] (30 s).
+// so do those that still wait for buffer space, a topic or a leader. Close takes at most [client.CloseTimeout] (30 s).
 // Closing the client also closes the writer in this way.
 //
 // Close returns an error if it had to give up calls, or if the broker has not confirmed the end of the last transaction.

@@ -8,7 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/producer/seam"
+	"github.com/ottla-kafka/ottla/txn/internal/writing"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -29,6 +31,7 @@ type checkingProducer interface {
 	Intercept(ctx context.Context, r *producer.Record) (_ *producer.Record, end func(producer.Ack, error), err error)
 	Check(ctx context.Context, r *producer.Record) error
 	Partitions(ctx context.Context, topic string) (int32, error)
+	Place(ctx context.Context, r *producer.Record) (int32, error)
 	CountFailed(topic string, n int, err error)
 	Close(ctx context.Context) error
 }
@@ -68,12 +71,10 @@ func (k *writerChecks) admit(ctx context.Context, c *writerCall, records []produ
 		return fmt.Errorf("%w: the %d records of the call take %d bytes, which exceeds buffer.memory %d; raise it with "+
 			"txn.Producer(producer.BufferMemory)", producer.ErrRecordTooLarge, len(records), c.Bytes, most)
 	}
-	slices.Sort(c.Topics)
-	c.Topics = slices.Compact(c.Topics)
-	if err := k.awaitTopics(ctx, c.Topics); err != nil {
+	if err := k.awaitTopics(ctx, c.records); err != nil {
 		return err
 	}
-	if err := k.checkPartitions(ctx, c.records); err != nil {
+	if err := k.place(ctx, c); err != nil {
 		return err
 	}
 
@@ -86,7 +87,7 @@ func (k *writerChecks) admit(ctx context.Context, c *writerCall, records []produ
 	return nil
 }
 
-// check passes a record through the interceptors, and adds it to c's size and topics.
+// check passes a record through the interceptors, and adds it to c's size.
 func (k *writerChecks) check(ctx context.Context, c *writerCall, r *producer.Record) error {
 	changed, end, err := k.p.Intercept(ctx, r)
 	if end != nil {
@@ -97,21 +98,25 @@ func (k *writerChecks) check(ctx context.Context, c *writerCall, r *producer.Rec
 	}
 	*r = *changed
 	c.Bytes += int64(sizeOf(r)) + recordOverhead
-	c.Topics = append(c.Topics, r.Topic)
 	// Without its partition, the check does not wait for the topic.
 	return k.p.Check(ctx, &producer.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers})
 }
 
-// checkPartitions is for records whose topics exist.
-func (k *writerChecks) checkPartitions(ctx context.Context, records []producer.Record) error {
-	for i := range records {
-		if _, named := records[i].Partition(); !named {
-			continue
+// place chooses the partitions of c's records, so that it is known in advance whether they have leaders.
+func (k *writerChecks) place(ctx context.Context, c *writerCall) error {
+	c.Targets = make([]writing.Target, 0, len(c.records))
+	for i := range c.records {
+		r := &c.records[i]
+		at, err := k.p.Place(ctx, r)
+		if err != nil {
+			return fmt.Errorf("record %d of %d: %w", i+1, len(c.records), err)
 		}
-		if err := k.p.Check(ctx, &records[i]); err != nil {
-			return fmt.Errorf("record %d of %d: %w", i+1, len(records), err)
+		if at != partition.Sticky {
+			*r = r.To(at)
 		}
+		c.Targets = append(c.Targets, writing.Target{Topic: r.Topic, Partition: at})
 	}
+	c.Targets = slices.Compact(c.Targets)
 	return nil
 }
 
@@ -136,9 +141,10 @@ func detach(records []producer.Record, size int64) {
 	}
 }
 
-// awaitTopics waits until the topics exist. Inside a transaction, that wait would hold up all other calls.
-func (k *writerChecks) awaitTopics(ctx context.Context, topics []string) error {
-	for _, topic := range topics {
+// awaitTopics waits until the topics of the records exist. Inside a transaction, that would hold up all calls.
+func (k *writerChecks) awaitTopics(ctx context.Context, records []producer.Record) error {
+	for i := range records {
+		topic := records[i].Topic
 		_, err := k.p.Partitions(ctx, topic)
 		if err == nil && k.isGone(topic) { // the producer remembers a topic that it has seen
 			err = k.block(ctx, func(ctx context.Context) error {
@@ -160,6 +166,17 @@ func (k *writerChecks) awaitTopics(ctx context.Context, topics []string) error {
 func (k *writerChecks) isGone(topic string) bool {
 	t := k.cl.Topology().Topic(topic)
 	return t != nil && (t.Err == errcode.UnknownTopicOrPartition || t.Err == errcode.TopicAuthorizationFailed)
+}
+
+// lacksLeader reports whether the metadata has the target's partition without a leader. If any partition will do, the
+// producer avoids such a one by itself.
+func (k *writerChecks) lacksLeader(to writing.Target) bool {
+	t := k.cl.Topology().Topic(to.Topic)
+	if t == nil || to.Partition < 0 {
+		return false
+	}
+	p := t.Partition(to.Partition)
+	return p != nil && p.Leader < 0
 }
 
 // block calls wait with a ctx that also ends after max.block.ms, and with Close.

@@ -178,6 +178,23 @@ func TestADeletedTopicHoldsUpOnlyItsCalls(t *testing.T) {
 	})
 }
 
+func TestAPartitionWithoutALeaderHoldsUpOnlyItsCalls(t *testing.T) {
+	withGateway(t, func(t *testing.T, g *gateway) {
+		require.NoError(t, g.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "single", Partitions: 1, Replicas: 1}))
+		require.NoError(t, g.pay(t.Context(), "warm", keyed("single", "k")))
+		time.Sleep(5 * time.Second) // for its markers
+		leader := g.k.Leader("single", 0)
+		require.NoError(t, g.k.Stop(t.Context(), leader))
+		time.Sleep(5 * time.Second)
+
+		patient := g.begin(t.Context(), "patient", keyed("single", "k"))
+		longest := g.serveWithBadCalls(100, everyNth(10, keyed("single", "k"), errcode.LeaderNotAvailable))
+		require.Less(t, longest, 1500*time.Millisecond)
+		require.NoError(t, g.k.Restart(t.Context(), leader))
+		require.NoError(t, <-patient)
+	}, fakebroker.Brokers(3))
+}
+
 func TestARefusedPrefixNamesTheACL(t *testing.T) {
 	withGateway(t, func(t *testing.T, g *gateway) {
 		adm := admin.New(g.cl)

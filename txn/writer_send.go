@@ -2,10 +2,13 @@ package txn
 
 import (
 	"context"
+	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/internal/writing"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Send writes all records or none, and waits for the commit. Once it has returned, you may reuse the records and their
@@ -51,16 +54,38 @@ func (w *Writer) send(ctx context.Context, c *writerCall, records []producer.Rec
 	ctx, cancel := context.WithTimeoutCause(ctx, w.cfg.Producer.DeliveryTimeout, producer.ErrDeliveryTimeout)
 	defer cancel()
 	for {
+		if err := w.awaitLeaders(ctx, c.Targets); err != nil {
+			return writing.NotWritten, err
+		}
 		if !w.join(c) {
 			return writing.NotWritten, errWriterClosed
 		}
 		if r := w.await(ctx, c); r.Outcome != writing.Returned {
 			return r.Outcome, r.Err
 		}
-		if err := w.checks.awaitTopics(ctx, c.Topics); err != nil {
+		if err := w.checks.awaitTopics(ctx, c.records); err != nil {
 			return writing.NotWritten, err
 		}
 	}
+}
+
+// awaitLeaders waits until the partitions have leaders. Inside a transaction, that wait would hold up all other calls.
+func (w *Writer) awaitLeaders(ctx context.Context, targets []writing.Target) error {
+	for _, to := range targets {
+		for w.checks.lacksLeader(to) {
+			why := &client.OpError{Op: "Produce", Topic: to.Topic, Partition: to.Partition, Err: errcode.LeaderNotAvailable}
+			w.step(func() { w.m.Unavailable(time.Now(), to, why) })
+			w.cl.RefreshMetadata()
+			select {
+			case <-time.After(watchEvery):
+			case <-w.checks.open.Done():
+				return errWriterClosed
+			case <-ctx.Done():
+				return fmt.Errorf("%w; the last attempt said: %w", context.Cause(ctx), why)
+			}
+		}
+	}
+	return nil
 }
 
 func (w *Writer) join(c *writerCall) (joined bool) {
@@ -85,12 +110,12 @@ func (w *Writer) await(ctx context.Context, c *writerCall) (r writing.Result) {
 	case <-ctx.Done():
 	}
 
-	w.step(func() { w.m.Cancel(&c.Call) })
+	w.step(func() { w.m.Cancel(time.Now(), &c.Call) })
 	cause := w.explain(ctx)
 	select {
 	case r = <-c.result:
 	case <-time.After(cancelGrace):
-		w.step(func() { w.m.Leave(&c.Call, isStalled(cause)) })
+		w.step(func() { w.m.Leave(time.Now(), &c.Call, isStalled(cause)) })
 		r = <-c.result // at once, or when the transaction has seen that its ctx is done
 	}
 	if r.Outcome == writing.Returned {

@@ -21,20 +21,22 @@ type writerTx struct {
 	ctx    context.Context // once it has ended, the transaction commits only if its EndTxn may have been sent
 	cancel context.CancelFunc
 
+	fillsBatches bool // the brokers are slow, so each request counts
+
 	began time.Time
 	bytes int64
 	acks  map[*writerCall][]producer.Ack // of calls with interceptors. A late callback must not reach the next attempt
 
 	mu       sync.Mutex // for the callbacks of records, and for watch
-	topics   map[string]bool
-	missing  map[string]bool
+	targets  map[writing.Target]bool
+	missing  map[writing.Target]bool
 	rejected map[*writing.Call]error
 	watcher  *time.Timer
 }
 
 func newWriterTx(w *Writer, s *Session) *writerTx {
 	t := &writerTx{w: w, s: s, began: time.Now(), acks: map[*writerCall][]producer.Ack{},
-		topics: map[string]bool{}, missing: map[string]bool{}, rejected: map[*writing.Call]error{}}
+		targets: map[writing.Target]bool{}, missing: map[writing.Target]bool{}, rejected: map[*writing.Call]error{}}
 	t.ctx, t.cancel = context.WithCancel(w.life)
 	return t
 }
@@ -67,6 +69,9 @@ func (t *writerTx) write() (tx *Tx, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if t.fillsBatches {
+		defer t.s.p.(requestSizer).FillBatches()()
+	}
 	for calls := t.take(); len(calls) > 0; calls = t.take() {
 		for _, c := range calls {
 			if err := t.submit(tx, c.Owner.(*writerCall)); err != nil {
@@ -85,8 +90,8 @@ func (t *writerTx) take() (calls []*writing.Call) {
 	defer t.mu.Unlock()
 	for _, c := range calls {
 		t.bytes += c.Bytes
-		for _, topic := range c.Topics {
-			t.topics[topic] = true
+		for _, to := range c.Targets {
+			t.targets[to] = true
 		}
 	}
 	return calls
@@ -118,7 +123,7 @@ func (t *writerTx) submit(tx *Tx, c *writerCall) error {
 			continue
 		}
 		isOfSession := errors.Is(err, seam.ErrOver) || errors.Is(err, producer.ErrBufferFull)
-		if !isOfSession && t.ctx.Err() == nil { // the checks cannot foresee a wrong choice of the partitioner
+		if !isOfSession && t.ctx.Err() == nil { // its topic has changed since the checks
 			t.reject(c, err)
 		}
 		return tx.refused("Send", err)
@@ -132,11 +137,11 @@ func (t *writerTx) reject(c *writerCall, err error) {
 	t.rejected[&c.Call] = cmp.Or(t.rejected[&c.Call], err)
 }
 
-// watchEvery is how often a slow transaction checks that its topics still exist.
+// watchEvery is how often a slow transaction checks its targets, and a call outside it its leaders.
 const watchEvery = 500 * time.Millisecond
 
-// watch interrupts a transaction with records for a deleted topic. Those would wait for the topic until
-// delivery.timeout.ms, and all other calls with them.
+// watch interrupts a transaction with records for a deleted topic, or for a partition without a leader. Those
+// could wait until delivery.timeout.ms, and all other calls with them.
 func (t *writerTx) watch() {
 	t.w.cl.RefreshMetadata() // a coordinator that refuses the topic causes no refresh
 	t.mu.Lock()
@@ -150,11 +155,11 @@ func (t *writerTx) watch() {
 	t.watcher.Reset(watchEvery)
 }
 
-// findMissing notes the topics that the metadata lacks. t.mu is held.
+// findMissing notes the targets that the metadata shows to be unavailable. t.mu is held.
 func (t *writerTx) findMissing() {
-	for topic := range t.topics {
-		if t.w.checks.isGone(topic) {
-			t.missing[topic] = true
+	for to := range t.targets {
+		if t.w.checks.isGone(to.Topic) || t.w.checks.lacksLeader(to) {
+			t.missing[to] = true
 		}
 	}
 }
@@ -186,6 +191,7 @@ func (t *writerTx) committed(tx *Tx) {
 			c.acks = acks
 		}
 		w.byteLimit.committed(t.bytes, took, w.cfg.writeTime())
+		w.wrote = took
 		w.m.Committed()
 	})
 }

@@ -43,6 +43,7 @@
 //	transactions_*_test.go TransactionsCommand and DumpLogSegments, brokers that finish each other's transactions, and pipelines of
 //	                       seven makes whose processes are killed; transactions_workers_test.go has those in Go
 //	                       transactions_transform_test.go kills and freezes processes that run Session.Transform
+//	                       transactions_writer_test.go kills a service with a txn.Writer, and its broker
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
 //	                       groups_last_release_test.go deploys this tree into a group of the last release, and rolls it back
 //	                       groups_bad_records_test.go has workers that keep up beside bad records

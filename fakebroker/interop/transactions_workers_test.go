@@ -38,8 +38,8 @@ const workerEnv = "OTTLA_INTEROP_WORKER"
 // goWorkers are those that live in this binary, as processes of their own. They end with a word on stderr when something
 // goes wrong that a restart is for.
 var goWorkers = map[string]func(context.Context, job) error{"ottla": copyWithOurs, "franz-go": copyWithFranz, "sarama": copyWithSarama, "journal": takeOrders,
-	"trapped": takeOrdersUntilTrapped,
-	"shop":    runShop, "growth": runGrowth, "stream-bench": runStreamBench, "transform": copyWithTransform, "container": runContainer}
+	"trapped": takeOrdersUntilTrapped, "checkout": checkOut,
+	"shop": runShop, "growth": runGrowth, "stream-bench": runStreamBench, "transform": copyWithTransform, "container": runContainer}
 
 // goWorker is the command that runs a job in this binary.
 func goWorker(j job) *exec.Cmd {

@@ -2,15 +2,21 @@ package writing
 
 // Call is one call of Send. The driver sets the exported fields before Join.
 type Call struct {
-	Bytes  int64
-	Topics []string
-	Owner  any
+	Bytes   int64
+	Targets []Target
+	Owner   any
 
 	place    place
 	patience patience
 	group    int // only calls of one group share a transaction; zero until the first abort
 	aborts   int // of its transactions, for the records of other calls
 	timeouts int // of transactions that it had for itself
+}
+
+// Target is where a record goes. Partition is negative if any partition will do.
+type Target struct {
+	Topic     string
+	Partition int32
 }
 
 // place says where a call is.
@@ -39,7 +45,7 @@ const (
 	Committed  Outcome = iota + 1
 	NotWritten         // no record is committed, or ever will be
 	Unknown            // its transaction may commit
-	Returned           // it is not written, and may join again when its topics exist
+	Returned           // it is not written, and may join again when its targets are available
 )
 
 // Result ends a call.

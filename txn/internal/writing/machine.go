@@ -22,8 +22,9 @@ type Machine struct {
 	interrupted bool // the last transaction was aborted for a caller that has left
 	stopped     error
 
-	trouble trouble
-	refused map[string]*trouble // topics that have refused all records, until a commit includes them
+	trouble     trouble
+	refused     troubles[string] // topics that have refused all records, until a commit includes them
+	unavailable troubles[Target] // partitions for which calls wait outside the machine, likewise
 
 	eff Effects
 }
@@ -125,7 +126,8 @@ func (m *Machine) Session() int { return m.last }
 
 // Cancel reports that a caller wants to give up. A call whose records may still commit gets no result yet, because its
 // transaction usually ends within moments. If that takes too long, the caller reports Leave.
-func (m *Machine) Cancel(c *Call) {
+func (m *Machine) Cancel(now time.Time, c *Call) {
+	m.trouble.persist(now)
 	c.patience = max(c.patience, canceled)
 	switch {
 	case c.place == queued:
@@ -141,8 +143,8 @@ func (m *Machine) Cancel(c *Call) {
 //
 // Only an abort gives the caller a certain result, and the other calls are then written again. But on a slow cluster,
 // each transaction may have such a caller. So one that makes progress is not aborted right after another.
-func (m *Machine) Leave(c *Call, stalled bool) {
-	m.Cancel(c)
+func (m *Machine) Leave(now time.Time, c *Call, stalled bool) {
+	m.Cancel(now, c)
 	if c.place != inTransaction {
 		return
 	}

@@ -36,9 +36,9 @@ func started(t *testing.T, names string) *script {
 
 func (s *script) join(names string) {
 	for _, name := range names {
-		c := &Call{Bytes: 10, Topics: []string{"plain"}, Owner: string(name)}
+		c := &Call{Bytes: 10, Targets: []Target{{Topic: "plain"}}, Owner: string(name)}
 		if name < 'a' {
-			c.Topics = append(c.Topics, "special")
+			c.Targets = append(c.Targets, Target{Topic: "special"})
 		}
 		s.named[name] = c
 		s.Join(c)
@@ -140,36 +140,36 @@ func TestCallsForADeletedTopicAreReturned(t *testing.T) {
 	s := started(t, "aB")
 	s.take(100, "aB")
 	s.join("C")
-	s.abort(Failure{Cause: Records, Missing: map[string]bool{"special": true}}, "B returned, C returned, prepare 1, begin 0")
+	s.abort(Failure{Cause: Records, Missing: map[Target]bool{{Topic: "special"}: true}}, "B returned, C returned, prepare 1, begin 0")
 	s.take(100, "a")
 }
 
 func TestNoTwoTransactionsInARowAreAbortedForCallersThatLeave(t *testing.T) {
 	s := started(t, "abcd")
 	s.take(100, "abcd")
-	s.Cancel(s.named['a'])
+	s.Cancel(epoch, s.named['a'])
 	s.expect("")
-	s.Leave(s.named['a'], false)
+	s.Leave(epoch, s.named['a'], false)
 	s.expect("interrupt")
 	s.abort(Failure{Cause: Interrupted}, "a not written, prepare 1, begin 0")
 
 	s.take(100, "bcd")
-	s.Leave(s.named['b'], false)
+	s.Leave(epoch, s.named['b'], false)
 	s.expect("b unknown")
-	s.Leave(s.named['c'], true) // unless it makes no progress anyway
+	s.Leave(epoch, s.named['c'], true) // unless it makes no progress anyway
 	s.expect("interrupt")
 	s.abort(Failure{Cause: Interrupted}, "c not written, prepare 0, begin 1")
 
 	s.take(100, "d")
-	s.Leave(s.named['d'], false) // or no call needs it
+	s.Leave(epoch, s.named['d'], false) // or no call needs it
 	s.expect("interrupt")
 }
 
 func TestOnlyCallersThatLeaveACommitInDoubtGetNoOutcome(t *testing.T) {
 	s := started(t, "abc")
 	s.take(100, "abc")
-	s.Leave(s.named['a'], false)
-	s.Cancel(s.named['b'])
+	s.Leave(epoch, s.named['a'], false)
+	s.Cancel(epoch, s.named['b'])
 	s.InDoubt()
 	s.expect("a unknown, interrupt")
 	s.Committed()
@@ -191,7 +191,7 @@ func TestCallsFailOnlyIfAllSessionsAreRefused(t *testing.T) {
 	s.PrepareFailed(epoch, 0, errBroker, true)
 	s.PrepareFailed(epoch, 1, errBroker, false)
 	s.expect("prepare 0, prepare 1")
-	require.Equal(t, []Wait{{Since: epoch, Err: errBroker}}, s.Waits(epoch))
+	require.Equal(t, []Wait{{Target: Target{Partition: -1}, Since: epoch, Err: errBroker}}, s.Waits(epoch))
 	s.PrepareFailed(epoch, 1, errBroker, true)
 	s.expect("a not written")
 	require.Empty(t, s.Waits(epoch))

@@ -33,9 +33,9 @@ type kind struct {
 }
 
 func (m *Machine) kindOf(c *Call) kind {
-	for _, topic := range c.Topics {
-		if m.refused[topic] != nil {
-			return kind{c.group, topic}
+	for _, to := range c.Targets {
+		if m.refused[to.Topic] != nil {
+			return kind{c.group, to.Topic}
 		}
 	}
 	return kind{group: c.group}
@@ -94,8 +94,9 @@ func (m *Machine) Committed() {
 	m.failures, m.interrupted = 0, false
 	m.trouble = trouble{}
 	for _, c := range tx.calls {
-		for _, topic := range c.Topics {
-			delete(m.refused, topic)
+		for _, to := range c.Targets {
+			delete(m.refused, to.Topic)
+			delete(m.unavailable, to)
 		}
 		if c.place == inTransaction {
 			m.finish(c, Committed, nil)
@@ -110,7 +111,7 @@ type Failure struct {
 
 	Rejected map[*Call]error  // calls with a record that was rejected
 	Refused  map[string]error // topics that refuse all records, as without an ACL
-	Missing  map[string]bool  // topics that were deleted
+	Missing  map[Target]bool  // their topic was deleted, or their partition has no leader
 }
 
 // Cause is the kind of a failure.
@@ -149,7 +150,7 @@ func (m *Machine) Failed(now time.Time, f Failure) {
 	m.requeue(again, &f)
 
 	m.queue = slices.DeleteFunc(m.queue, func(c *Call) bool {
-		if f.lacksTopicOf(c) { // it would stall another transaction
+		if f.lacksTargetOf(c) { // it would stall another transaction
 			m.finish(c, Returned, nil)
 		}
 		return c.place == outside
@@ -166,11 +167,7 @@ func (m *Machine) noteFailure(now time.Time, f *Failure) {
 		m.trouble.note(now, f.Err)
 	}
 	for topic, err := range f.Refused {
-		if m.refused == nil {
-			m.refused = map[string]*trouble{}
-		}
-		m.refused[topic] = cmp.Or(m.refused[topic], new(trouble))
-		m.refused[topic].note(now, err)
+		m.refused.note(topic, now, err)
 	}
 }
 
@@ -229,14 +226,14 @@ func (m *Machine) requeue(calls []*Call, f *Failure) {
 // errorOf returns why a call's own records have failed, or nil.
 func (f *Failure) errorOf(c *Call) error {
 	err := f.Rejected[c]
-	for _, topic := range c.Topics {
-		err = cmp.Or(err, f.Refused[topic])
+	for _, to := range c.Targets {
+		err = cmp.Or(err, f.Refused[to.Topic])
 	}
 	return err
 }
 
-func (f *Failure) lacksTopicOf(c *Call) bool {
-	return slices.ContainsFunc(c.Topics, func(topic string) bool { return f.Missing[topic] })
+func (f *Failure) lacksTargetOf(c *Call) bool {
+	return slices.ContainsFunc(c.Targets, func(to Target) bool { return f.Missing[to] })
 }
 
 // namesNoRecords reports whether records are the cause, but it is not known which.

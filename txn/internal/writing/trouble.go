@@ -22,27 +22,54 @@ func (t *trouble) note(now time.Time, err error) {
 	t.last, t.err = now, err
 }
 
+// persist notes that a caller has given up. A failed start takes a minute, so its failures alone would be no run.
+func (t *trouble) persist(now time.Time) {
+	if t.isRecent(now) {
+		t.last = now
+	}
+}
+
 func (t *trouble) isRecent(now time.Time) bool {
 	return t.err != nil && now.Sub(t.last) <= troubleLasts
 }
 
 func (t *trouble) isRepeated() bool { return t.last.Sub(t.since) >= repeatedAfter }
 
+type troubles[K comparable] map[K]*trouble
+
+func (all *troubles[K]) note(key K, now time.Time, err error) {
+	if *all == nil {
+		*all = troubles[K]{}
+	}
+	if (*all)[key] == nil {
+		(*all)[key] = new(trouble)
+	}
+	(*all)[key].note(now, err)
+}
+
+// Unavailable reports that a call cannot join, because a partition has no leader.
+func (m *Machine) Unavailable(now time.Time, to Target, err error) { m.unavailable.note(to, now, err) }
+
 // Wait is a lack of progress that no single session sees, because it spans transactions or sessions.
 type Wait struct {
-	Topic string // empty if it concerns all
-	Since time.Time
-	Err   error
+	Target // without a topic if it concerns all
+	Since  time.Time
+	Err    error
 }
 
 // Waits returns the writer's own waits.
 func (m *Machine) Waits(now time.Time) (list []Wait) {
 	if t := &m.trouble; t.isRecent(now) && (t.isRepeated() || m.calls > 0) {
-		list = append(list, Wait{Since: t.since, Err: t.err})
+		list = append(list, Wait{Target: Target{Partition: -1}, Since: t.since, Err: t.err})
 	}
 	for topic, t := range m.refused {
 		if t.isRecent(now) && t.isRepeated() {
-			list = append(list, Wait{Topic: topic, Since: t.since, Err: t.err})
+			list = append(list, Wait{Target: Target{topic, -1}, Since: t.since, Err: t.err})
+		}
+	}
+	for to, t := range m.unavailable {
+		if t.isRecent(now) && t.isRepeated() {
+			list = append(list, Wait{Target: to, Since: t.since, Err: t.err})
 		}
 	}
 	return list
