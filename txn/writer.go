@@ -49,6 +49,10 @@ type Writer struct {
 // consumers wait for this time, and for the coordinator's next check of its timeouts.
 const writerTimeout = 10 * time.Second
 
+// firstWriterLimit bounds the bytes of a writer's first transaction. It takes the default timeout on a link of 26 kB/s.
+// With less, a burst would need several transactions in a row, and miss its deadlines if the brokers are slow.
+const firstWriterLimit = 256 << 10
+
 // NewWriter creates a writer. It does not connect until the first call of Send, so it also succeeds while Kafka is down.
 // The error lists everything that is wrong with the configuration.
 //
@@ -67,7 +71,7 @@ func NewWriter(cl *client.Client, prefix string, opts ...Option) (*Writer, error
 	}
 	cfg.ID += "-" + strings.ToLower(rand.Text()[:16]) // 80 bits, so that no two instances fence each other
 	err := cfg.Validate()
-	w := &Writer{cl: cl, cfg: cfg, prefix: prefix}
+	w := &Writer{cl: cl, cfg: cfg, prefix: prefix, byteLimit: sizeLimit{most: firstWriterLimit}}
 	if err == nil {
 		w.checks, err = newWriterChecks(cl, &w.cfg)
 	}

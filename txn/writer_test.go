@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
@@ -115,6 +116,35 @@ func TestAWriterRenewsExpiredSessionsWithTheSameIDs(t *testing.T) {
 		require.Empty(t, g.log.String())
 	}, fakebroker.Config("transactional.id.expiration.ms", "60000"),
 		fakebroker.Config("transaction.remove.expired.transaction.cleanup.interval.ms", "10000"))
+}
+
+// The producer that chooses a writer's partitions never gets a record, so it takes each topic for idle.
+func TestAWriterFollowsNewPartitionsAfterMinutes(t *testing.T) {
+	wiretest.LongTest(t)
+	for _, pause := range []time.Duration{time.Minute, 12 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGateway(t, writerCluster(t, 2))
+			sendFor := func(d time.Duration) {
+				for range d / pause {
+					require.NoError(t, g.Send(t.Context(), keyed("audit", "old")))
+					time.Sleep(pause)
+				}
+			}
+			sendFor(12 * time.Minute)
+			_, err := admin.New(connect(t, g.k)).CreatePartitions(t.Context(), admin.MorePartitions{Topic: "audit", Total: 4})
+			require.NoError(t, err)
+			sendFor(6 * time.Minute)
+
+			for i := range 20 {
+				require.NoError(t, g.Send(t.Context(), keyed("audit", fmt.Sprint(i))))
+			}
+			used := map[int32]bool{}
+			for _, r := range readCommitted(t, g.k, "audit") {
+				used[r.Partition] = true
+			}
+			require.Len(t, used, 4)
+		})
+	}
 }
 
 func TestAWriterStartsWhileKafkaIsDown(t *testing.T) {

@@ -84,7 +84,7 @@ func (t *writerTx) write() (tx *Tx, err error) {
 
 func (t *writerTx) take() (calls []*writing.Call) {
 	w := t.w
-	w.step(func() { calls = w.m.Take(w.byteLimit.next(false)) }) // the timeout is short, so it begins cautiously
+	w.step(func() { calls = w.m.Take(w.byteLimit.most) })
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -149,7 +149,8 @@ func (t *writerTx) watch() {
 	if t.ctx.Err() != nil {
 		return
 	}
-	if t.findMissing(); len(t.missing) > 0 {
+	t.findMissing()
+	if len(t.missing) > 0 {
 		t.cancel()
 	}
 	t.watcher.Reset(watchEvery)
