@@ -32,7 +32,7 @@ func startWriter(l *life) []subject {
 	cl, own := l.client()
 	w, err := txn.NewWriter(cl, "crowd", txn.Producer(l.producerOptions()...))
 	l.must(err)
-	l.closesInAnyOrder(w.Close)
+	l.atEnd(w.Close)
 	return []subject{own, writerCalls.on(w)}
 }
 
