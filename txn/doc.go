@@ -8,7 +8,9 @@
 //		return err
 //	}
 //	defer w.Close()
-//	err = w.Send(ctx, payment, ledger, audit) // all or none
+//	err = w.Send(ctx, // all or none
+//		producer.Record{Topic: "payments", Value: payment},
+//		producer.Record{Topic: "audit", Value: entry})
 //
 // [New] creates a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction. The
 // function gets a [Tx], and adds records with [Tx.Submit]:
