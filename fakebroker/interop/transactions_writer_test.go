@@ -128,7 +128,9 @@ func writerSurvives(t *testing.T, broker *process) {
 		require.NoError(t, err)
 		t.Cleanup(service.kill)
 		awaitCommits()
-		if life%2 == 1 {
+		// The broker goes first, while no dead service has an open transaction. Apache Kafka 4.4.0 skips the marker of a
+		// partition without a leader (KAFKA-20734), and no later marker of that producer would end the transaction.
+		if life == 0 {
 			broker = crashAndRestart(t, broker)
 			awaitCommits()
 		}
