@@ -61,7 +61,7 @@ func TestOldBrokers(t *testing.T) {
 			if version == "3.9.1" { // the newest here without transaction.version 2
 				t.Run("transform", func(t *testing.T) { transformSurvives(t, broker.addr, "classic") })
 				t.Run("aside", func(t *testing.T) { asideSurvives(t, broker.addr, "classic") })
-				t.Run("writer", func(t *testing.T) { writerSurvives(t, startOldKafka(t, version, libs)) }) // it kills its broker
+				t.Run("writer", func(t *testing.T) { writerSurvives(t, startOldKafka(t, version, libs), true) })
 				t.Run("rejected", func(t *testing.T) { rejectedOutputMakesOneLetter(t, broker.addr) })
 			}
 			if version == "2.6.3" { // the oldest here with what package stream needs

@@ -23,12 +23,15 @@ import (
 // The last of these topics is compacted, so it rejects a record without a key.
 var writerTopics = []string{"writer-payments", "writer-ledger", "writer-audit"}
 
-// TestWriterSurvivesKills sends SIGKILL to a service with a txn.Writer, and to its broker. franz-go then finds each call
-// whole or not at all, once, and as its result says. TestOldBrokers does the same before transaction.version 2.
+// TestWriterSurvivesKills sends SIGKILL to a service with a txn.Writer. franz-go then finds each call whole or not at
+// all, once, and as its result says.
+//
+// TestOldBrokers also kills the broker. With a single node of Apache Kafka 4.4.0, that has left a transaction open, and
+// has made aborted records visible. Both fit KAFKA-20734: it skips the markers of partitions without a leader.
 func TestWriterSurvivesKills(t *testing.T) {
 	long(t)
 	t.Parallel()
-	writerSurvives(t, startSmallKafka(t, nil, nil))
+	writerSurvives(t, startSmallKafka(t, nil, nil), false)
 }
 
 // crashAndRestart kills a broker, and starts it again on its data.
@@ -91,7 +94,7 @@ func checkOut(ctx context.Context, j job) error {
 	select {}
 }
 
-func writerSurvives(t *testing.T, broker *process) {
+func writerSurvives(t *testing.T, broker *process, killsBroker bool) {
 	adm := admin.New(newClient(t, broker.addr))
 	for i, name := range writerTopics {
 		topic := admin.NewTopic{Name: name, Partitions: 3, Replicas: 1}
@@ -128,9 +131,7 @@ func writerSurvives(t *testing.T, broker *process) {
 		require.NoError(t, err)
 		t.Cleanup(service.kill)
 		awaitCommits()
-		// The broker goes first, while no dead service has an open transaction. Apache Kafka 4.4.0 skips the marker of a
-		// partition without a leader (KAFKA-20734), and no later marker of that producer would end the transaction.
-		if life == 0 {
+		if killsBroker && life%2 == 1 {
 			broker = crashAndRestart(t, broker)
 			awaitCommits()
 		}
