@@ -101,13 +101,11 @@ func (w *worker) yield() {
 	e := w.e
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.yielded == maxYielded {
-		return
-	}
-	w.yielded = true
-	e.yielded++
-	if e.slots != nil {
-		e.slots.release(w.slot)
+	if w.yielded = e.yielded < maxYielded; w.yielded {
+		e.yielded++
+		if e.slots != nil {
+			e.slots.release(w.slot)
+		}
 	}
 
 	w.endStreaks()

@@ -11,7 +11,7 @@ func TestQuicknessFollowsTheHandlers(t *testing.T) {
 	var c quickness
 	note := func(times, calls int, each time.Duration, partitions int) {
 		for range times {
-			c.note(calls, time.Duration(calls)*each, partitions)
+			c.note(time.Duration(calls)*each, allowedFor(calls, partitions))
 		}
 	}
 	note(100, 1, 0, 1)
