@@ -38,7 +38,8 @@ func limiting[T any](c *Consumer, first func(T) recordID) func(call[T]) call[T] 
 			err := next(ctx, records)
 
 			_, ofRecords := err.(BatchErrors)
-			if err == nil || ofRecords || context.Cause(ctx) != limit.cause || errors.Is(err, limit.cause) {
+			lacksCause := err != nil && context.Cause(ctx) == limit.cause && !errors.Is(err, limit.cause)
+			if ofRecords || !lacksCause {
 				return err
 			}
 			return fmt.Errorf("after the HandlerTimeout of %s: %w", limit.after, err)

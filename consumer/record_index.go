@@ -85,10 +85,12 @@ func (x *recordIndex) Fill(dst []Record, from int) {
 	for i := range dst {
 		r, e := &dst[i], &x.entries[from+i]
 		b := &x.batches[e.batch]
-		r.Topic, r.Partition, r.LeaderEpoch, r.Offset = x.Topic, x.Partition, b.leaderEpoch, e.offset
+		r.Topic, r.Partition = x.Topic, x.Partition
+		r.LeaderEpoch, r.Offset = b.leaderEpoch, e.offset
 		r.Timestamp, r.TimestampType = timestamp(e.timestamp, b.timestampType), b.timestampType
 		r.Key, r.Value = e.key.Of(b.data), e.value.Of(b.data)
-		r.Headers, r.claim, r.raw = nil, x.claim, nil
+		r.claim, r.raw = x.claim, nil
+		r.Headers = nil
 		if from+i < len(x.headers) {
 			r.Headers = x.headers[from+i]
 		}
@@ -103,7 +105,8 @@ func (x *recordIndex) Describe(i int) (key []byte, size int, next position) {
 
 func (x *recordIndex) Clone() recordSource {
 	own := *x
-	own.batches, own.entries, own.headers = slices.Clone(x.batches), slices.Clone(x.entries), slices.Clone(x.headers)
+	own.batches, own.entries = slices.Clone(x.batches), slices.Clone(x.entries)
+	own.headers = slices.Clone(x.headers)
 	return &own
 }
 

@@ -46,7 +46,8 @@ func (end *ending) check(now time.Time) {
 	}
 	first, some := t.work.First()
 	earlier := some && first.Seq < end.seq && t.Startable() && now.Before(end.until)
-	if !earlier || !(t.part.Calling() || t.e.queue.MayFinish(&t.part, end.until)) {
+	continues := earlier && (t.part.Calling() || t.e.queue.MayFinish(&t.part, end.until))
+	if !continues {
 		t.e.fail(t.e.failure)
 	}
 }

@@ -101,7 +101,8 @@ func (w *worker) yield() {
 	e := w.e
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if w.yielded = e.yielded < maxYielded; w.yielded {
+	w.yielded = e.yielded < maxYielded
+	if w.yielded {
 		e.yielded++
 		if e.slots != nil {
 			e.slots.release(w.slot)

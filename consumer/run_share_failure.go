@@ -28,7 +28,8 @@ const (
 
 // giveBack handles a call that has returned err.
 func giveBack(ctx context.Context, w *worker, err error) {
-	e, j, o := w.e, &w.call[0], &w.outcome
+	e, o := w.e, &w.outcome
+	j := &w.call[0]
 	l, r := acquisitionOf(j), &j.Record
 	failure := retry.Classify(err)
 	_, failure.Undecodable = failure.Err.(*DecodeError)

@@ -98,7 +98,8 @@ func (t *transform) invoke(ctx context.Context, w *worker) (left []Record, err e
 	}
 	for i := range call {
 		j := &call[i]
-		if j.Result = outputs[0]; j.Streak != nil {
+		j.Result = outputs[0]
+		if j.Streak != nil {
 			j.Result = outputs[:j.Len()]
 		}
 		outputs = outputs[j.Len():]
@@ -109,7 +110,8 @@ func (t *transform) invoke(ctx context.Context, w *worker) (left []Record, err e
 // runStreak is worker.runStreak. The output of each record but the last goes straight to the claim.
 func (t *transform) runStreak(ctx context.Context, w *worker, j *job) error {
 	defer w.leaveStreak(j)
-	records, tracker, next := j.Streak, trackerOf(j), j.Streak.Next
+	records, tracker := j.Streak, trackerOf(j)
+	next := records.Next
 	spare := &output.Output{}
 	for {
 		r := records.Item()

@@ -131,15 +131,18 @@ func (in *input) attempt(ctx context.Context, batch []consumer.Record, handle ba
 	err := in.j.do(ctx, func(_ context.Context, tx *Tx) (err error) {
 		unguard = in.j.guard(tx.abort) // no deadline of a caller ends this transaction
 		in.tx = tx
-		if to, batch, err = in.advance(batch); isLockTimeout(err) {
+		to, batch, err = in.advance(batch)
+		if isLockTimeout(err) {
 			return contended{err}
-		} else if err != nil {
+		}
+		if err != nil {
 			return explain(tx.life, err)
 		}
 
 		err = explain(tx.life, handle(tx.life, batch))
 		err = cmp.Or(err, tx.refused)
-		if handled = err == nil; handled || in.lostConnection(err) {
+		handled = err == nil
+		if handled || in.lostConnection(err) {
 			return err
 		}
 		return ofRecords{err}
@@ -157,12 +160,15 @@ func (in *input) attempt(ctx context.Context, batch []consumer.Record, handle ba
 
 // advance moves the position in in.tx. It returns the new position, and the records that the former one lacked.
 func (in *input) advance(batch []consumer.Record) (to position, fresh []consumer.Record, err error) {
-	ctx, t, name := in.tx.life, in.tx.t, in.j.name
+	ctx, t := in.tx.life, in.tx.t
+	name := in.j.name
 	last := &batch[len(batch)-1]
 	id := last.TopicID() // not from metadata, which may already have a newer topic of this name
 	expected := in.seen.expected(id, batch[0].Offset)
 
-	if from := in.at; from.whole && from.isOf(id) && from.next >= expected && from.lacks(batch[0]) {
+	from := in.at
+	continues := from.whole && from.isOf(id) && from.next >= expected && from.lacks(batch[0])
+	if continues {
 		to = from.after(last)
 		moved, err := t.move(ctx, name, from, to)
 		if err == nil && !moved {

@@ -20,7 +20,8 @@ func (in *input) Resume(ctx context.Context) bool {
 	in.handle = in.wrap(in)
 	in.scope = noteScope(in.j.mark(), in.j.name, in.group, in.TopicPartition)
 	noted, hasNote := parseNote(in.claim.Note(), in.scope)
-	if in.seen = noted; !hasNote { // an operator may have reset the offset, so only the next record can show a loss
+	in.seen = noted
+	if !hasNote { // an operator may have reset the offset, so only the next record can show a loss
 		in.seen = in.j.positions.load(in.groupPartition)
 	}
 
@@ -53,7 +54,8 @@ func (in *input) start(ctx context.Context, stored position, hasNote bool) error
 	}
 	topic := in.c.Client().Topology().Topic(in.Topic)
 	at, free := in.claim.Start()
-	if topic == nil || stored.incarnation != topic.ID.String() || !free || at.Offset > stored.next {
+	isOfTopic := topic != nil && stored.incarnation == topic.ID.String()
+	if !isOfTopic || !free || at.Offset > stored.next {
 		return nil
 	}
 

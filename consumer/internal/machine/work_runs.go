@@ -226,7 +226,8 @@ func (w *Work[T]) fitting(room Amount) (n int) {
 		}
 		for k := r.From; ; k++ {
 			_, size, _ := r.Source.Describe(k)
-			if room.Bytes -= size; room.Bytes < 0 {
+			room.Bytes -= size
+			if room.Bytes < 0 {
 				return min(n, room.Records)
 			}
 			n++

@@ -26,7 +26,7 @@ func (w *Work[T]) passedInStreak() int {
 	if w.streak == nil || w.tasks.len() > 0 {
 		return 0
 	}
-	return int(w.streak.at.Load())
+	return w.streak.cursor.Finished()
 }
 
 // FrontierWith returns what Frontier would be if the tasks for which done returns true were finished too.
@@ -128,7 +128,7 @@ func (w *Work[T]) Backlog() (b Backlog) {
 // unstarted counts the stateless records that are not finished, and not in a batch.
 func (w *Work[T]) unstarted() int {
 	if s := w.streak; s != nil && !s.Batch {
-		return w.untouched.Records + s.Records - int(s.at.Load())
+		return w.untouched.Records + s.Records - s.cursor.Finished()
 	}
 	return w.untouched.Records
 }

@@ -2,8 +2,9 @@ package machine
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // A Streak is the runs that one worker has taken. It calls the handler for their records in a row, without a lock, a map
@@ -21,23 +22,17 @@ type Streak[T any] struct {
 	work *Work[T]
 	runs []Run[T]
 
-	// at is the index of the first unfinished record, or isCut. The worker and the cut race for it, so they agree on the
-	// last record of the streak.
-	at   atomic.Int32
-	seen int32 // at as of the last Work.Check; -1 before the first
+	cursor streak.Cursor
+	seen   int    // its count as of the last Work.Check; -1 before the first
+	seq    uint64 // once it is cut: the task of the first unfinished record
 
-	own   int32 // the worker's copy of at, which the cut leaves alone
+	own   int32 // the index of the worker's record
 	run   int   // the index of its run
 	index int   // in the source of that run
 	item  [1]T
-
-	last int32  // once it is cut: the value that at had
-	seq  uint64 // once it is cut: the task of that record
 }
 
 const (
-	isCut = -1
-
 	// LongestStreak limits a streak of single calls, so that other partitions and retries soon get its worker.
 	LongestStreak = 1024
 	// CheckEvery is the interval of Work.Check. A call that blocks holds up other keys for at most two intervals.
@@ -85,7 +80,7 @@ func (s *Streak[T]) Item() *T { return &s.item[0] }
 // Next marks the worker's record as finished, and moves to the next one. It does neither, and returns false, at the last
 // record or if the streak was cut.
 func (s *Streak[T]) Next() bool {
-	if int(s.own)+1 == s.Records || !s.at.CompareAndSwap(s.own, s.own+1) {
+	if int(s.own)+1 == s.Records || !s.cursor.Advance(s.own, s.own+1) {
 		return false
 	}
 	s.own++
@@ -111,16 +106,10 @@ func (s *Streak[T]) AppendTo(list []T) []T {
 }
 
 // FinishAllButLast follows a batch that has succeeded. It does nothing if the streak was cut.
-func (s *Streak[T]) FinishAllButLast() { s.at.CompareAndSwap(0, int32(s.Records-1)) }
+func (s *Streak[T]) FinishAllButLast() { s.cursor.Advance(0, int32(s.Records-1)) }
 
 // Offset returns the offset of the first unfinished record.
-func (s *Streak[T]) Offset() int64 {
-	at := s.at.Load()
-	if at == isCut {
-		at = s.last
-	}
-	return s.after(int(at)).Offset - 1
-}
+func (s *Streak[T]) Offset() int64 { return s.after(s.cursor.Finished()).Offset - 1 }
 
 // find returns the source of a record, and its index there.
 func (s *Streak[T]) find(i int) (Source[T], int) {
@@ -143,7 +132,7 @@ func (s *Streak[T]) End() (finished int, seq uint64) {
 	if s.work.streak == s {
 		s.work.Cut()
 	}
-	return int(s.last), s.seq
+	return s.cursor.Finished(), s.seq
 }
 
 // Each decodes the records from an index on.
@@ -163,19 +152,21 @@ func (w *Work[T]) Cut() {
 	if s == nil {
 		return
 	}
-	s.last, w.streak = s.at.Swap(isCut), nil
+	s.cursor.Cut()
+	w.streak = nil
 	for _, r := range slices.Backward(s.runs) {
 		w.runs.pushFront(r)
 	}
 	w.untouched.add(s.Records, s.Bytes)
 
-	if s.last > 0 {
-		w.finishUntouched(int(s.last), s.after(int(s.last)-1))
+	finished := s.cursor.Finished()
+	if finished > 0 {
+		w.finishUntouched(finished, s.after(finished-1))
 	}
 	s.seq = w.end()
 	started := 1
 	if s.Batch {
-		started = s.Records - int(s.last)
+		started = s.Records - finished
 	}
 	for range started {
 		w.startUntouched()
@@ -259,7 +250,7 @@ func (w *Work[T]) Exposed() bool {
 func (w *Work[T]) Check() {
 	late := false
 	if s := w.streak; s != nil {
-		at := s.at.Load()
+		at := s.cursor.Finished()
 		late, s.seen = s.seen >= 0 && at-s.seen < minProgress, at
 	} else {
 		late, w.suspect = w.suspect && w.Exposed(), w.Exposed()
