@@ -32,7 +32,7 @@ func limiting[T any](c *Consumer, first func(T) recordID) func(call[T]) call[T] 
 	limit.cause = fmt.Errorf("the call has taken longer than its HandlerTimeout of %s: %w", limit.after, context.DeadlineExceeded)
 	return func(next call[T]) call[T] {
 		return func(parent context.Context, records T) error {
-			ctx := &limitedCall{parent: parent, limit: limit, recordID: first(records), began: time.Now()}
+			ctx := &limitedCall{parent: parent, limit: limit, record: first(records), began: time.Now()}
 			c.limitedCalls.add(ctx)
 			defer c.limitedCalls.remove(ctx)
 			err := next(ctx, records)
@@ -57,8 +57,8 @@ type callLimit struct {
 type limitedCall struct {
 	parent context.Context
 	limit  *callLimit
-	recordID
-	began time.Time
+	record recordID
+	began  time.Time
 
 	timed        atomic.Pointer[timedContext] // nil until it is needed; afterReturn if it was not needed in time
 	older, newer *limitedCall                 // limitedCalls.mu protects these
@@ -92,6 +92,7 @@ func (c *limitedCall) context() context.Context {
 
 func (c *limitedCall) Done() <-chan struct{} { return c.context().Done() }
 func (c *limitedCall) Err() error            { return c.context().Err() }
+func (c *limitedCall) String() string        { return fmt.Sprint(c.context()) }
 
 func (c *limitedCall) Deadline() (time.Time, bool) {
 	own := c.began.Add(c.limit.after)

@@ -108,7 +108,7 @@ func (c *Consumer) hangs() error {
 	limit := c.cfg.handlerTimeout
 	if call := c.limitedCalls.longest(); call != nil && time.Since(call.began) >= limit+overdueAfter {
 		return fmt.Errorf("%s hangs: the call for %s offset %d has run for %s, and ignores its HandlerTimeout of %s",
-			name, call.TopicPartition, call.offset, time.Since(call.began).Round(time.Second), limit)
+			name, call.record.TopicPartition, call.record.offset, time.Since(call.began).Round(time.Second), limit)
 	}
 
 	for _, p := range c.driver.Partitions() {

@@ -1,10 +1,15 @@
 package consumer
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"time"
+)
 
 // Without a dead-letter topic, a bad record ends Run. An operator then often moves the group past that record, which
 // would lose the earlier ones of other keys that are still unfinished. So Run first finishes those, and starts no others.
-// If one of them is bad too, the error names that one. e.mu is held in this file.
+// If one of them is bad too, the error names that one. If some cannot be finished in time, the error says so.
+// e.mu is held, unless a comment says otherwise.
 
 // longestEnding limits that time, because all other partitions stand still meanwhile.
 const longestEnding = 20 * time.Second
@@ -15,6 +20,8 @@ type ending struct {
 	seq   uint64
 	until time.Time
 	timer *time.Timer
+
+	unfinished error // names the first earlier record that is not done, as of the last check; nil if there is none
 }
 
 // begin takes the outcome of a call that ends Run. check must follow.
@@ -45,9 +52,25 @@ func (end *ending) check(now time.Time) {
 		return
 	}
 	first, some := t.work.First()
-	earlier := some && first.Seq < end.seq && t.Startable() && now.Before(end.until)
-	continues := earlier && (t.part.Calling() || t.e.queue.MayFinish(&t.part, end.until))
+	end.unfinished = nil
+	if some && first.Seq < end.seq {
+		end.unfinished = fmt.Errorf("consumer: %s offset %d comes before that record, and is unfinished too: do not move the "+
+			"group past the failed record, which would skip good ones; set DeadLetter, or correct the handler",
+			t.TopicPartition, first.Item.Offset)
+	}
+	mayStart := end.unfinished != nil && t.Startable() && now.Before(end.until)
+	continues := mayStart && (t.part.Calling() || t.e.queue.MayFinish(&t.part, end.until))
 	if !continues {
 		t.e.fail(t.e.failure)
 	}
+}
+
+// explain adds to the error of a Run that has ended. No lock is held.
+func (end *ending) explain(e *engine, err error) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if end.unfinished == nil {
+		return err
+	}
+	return errors.Join(err, end.unfinished)
 }

@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -55,6 +56,7 @@ func TestTheRecordThatEndsRunIsTheFirstUnfinishedOne(t *testing.T) {
 				}
 				failed, ok := errors.AsType[*consumer.RecordError](err)
 				require.True(t, ok, err)
+				require.NotContains(t, err.Error(), "unfinished too")
 				require.Equal(t, []int64{of.want, of.want}, []int64{failed.Record.Offset, fl.offset()}, name)
 			})
 		}
@@ -86,6 +88,7 @@ func TestEarlierRecordsDelayTheEndOfRunOnlyFor20Seconds(t *testing.T) {
 			})
 			require.ErrorIs(t, err, errWrite, name)
 			require.Less(t, time.Since(failedAt), of.within, name)
+			require.ErrorContains(t, err, fmt.Sprintf("orders-0 offset %d comes before that record, and is unfinished too", fl.offset()))
 		})
 	}
 }

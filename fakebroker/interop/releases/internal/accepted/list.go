@@ -19,4 +19,10 @@ var Prices = []Price{{
 	Areas:  []string{"consumer", "typed"}, Measures: []string{"seconds to stop"},
 	Needs:     []string{"program=share", "poison=*", "slow=*"},
 	MostAdded: 10,
+}, {
+	Name:   "a stop beside a failed record commits its list",
+	Reason: "The release has no new offset to commit then, and its next owner repeats the finished records.",
+	Areas:  []string{"consumer", "typed"}, Measures: []string{"seconds to stop"},
+	Needs:     []string{"poison=*", "slow=*"},
+	MostAdded: 15,
 }}
