@@ -14,7 +14,8 @@ type Stored struct {
 	// TopicID is [Record.TopicID] of that record.
 	TopicID string
 	// LeaderEpoch is [Record.LeaderEpoch] of that record, or nil if it is not known. With it, the consumer notices if Kafka
-	// has truncated the partition, and has other records at the stored offsets.
+	// has truncated the partition, and has other records at the stored offsets. Return nil if anything has changed Next
+	// without the epoch, such as a former release of your program. An epoch that is too old looks like a truncation.
 	LeaderEpoch *int32
 }
 

@@ -247,7 +247,7 @@ func TestStoredOffsetImpliesPerPartition(t *testing.T) {
 
 // An unclean election loses the offsets 50 to 99, and 100 new records follow.
 func TestAStoredOffsetSkipsNothingAfterATruncation(t *testing.T) {
-	for _, known := range []string{"to the table", "to the group", "to the table of a running sink"} {
+	for _, known := range []string{"to the table", "to the group", "to a group that is ahead", "to the table of a running sink"} {
 		t.Run("the epoch is known "+known, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				ctx, d := t.Context(), newRowTable()
@@ -275,6 +275,9 @@ func TestAStoredOffsetSkipsNothingAfterATruncation(t *testing.T) {
 				case "to the group":
 					require.NoError(t, load(consumer.UntilEnd()))
 					d.positions[0] = consumer.Stored{Next: 100, TopicID: d.positions[0].TopicID}
+				case "to a group that is ahead": // as after a transaction marker or a dead letter
+					require.NoError(t, load(consumer.UntilEnd()))
+					d.positions[0] = consumer.Stored{Next: 99, TopicID: d.positions[0].TopicID}
 				default:
 					go func() { running <- load() }()
 					time.Sleep(time.Minute)
@@ -289,7 +292,7 @@ func TestAStoredOffsetSkipsNothingAfterATruncation(t *testing.T) {
 				var truncated *consumer.TruncatedError
 				for range 2 {
 					require.ErrorAs(t, load(consumer.UntilEnd()), &truncated)
-					require.ErrorContains(t, truncated, "set the stored offset to 50 and its leader epoch to 0")
+					require.ErrorContains(t, truncated, "store the offset 50 with the leader epoch 0")
 				}
 				require.Equal(t, 100, d.count())
 				d.positions[0] = consumer.Stored{Next: truncated.To.Offset, TopicID: d.positions[0].TopicID, LeaderEpoch: &truncated.To.Epoch}
@@ -298,6 +301,21 @@ func TestAStoredOffsetSkipsNothingAfterATruncation(t *testing.T) {
 			}, fakebroker.Brokers(3))
 		})
 	}
+}
+
+// The group's epoch is then that of a later leader than the one of the stored offset.
+func TestAStoredOffsetWithoutAnEpochOutlastsACleanElection(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		d := newRowTable()
+		write(t, fl.cl, "orders", 0, 50)
+		require.NoError(t, fl.k.MoveLeader(t.Context(), "orders", 0, fl.k.Leader("orders", 0)%3+1))
+		write(t, fl.cl, "orders", 50, 50)
+		require.NoError(t, d.load(fl))
+
+		d.positions[0], d.rows = consumer.Stored{Next: 20, TopicID: fl.topicID()}, nil
+		require.NoError(t, d.load(fl))
+		require.Equal(t, 80, d.count())
+	}, fakebroker.Brokers(3))
 }
 
 func TestRowsThatTheDatabaseHasLostAreWrittenAgain(t *testing.T) {

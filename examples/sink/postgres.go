@@ -16,7 +16,7 @@ const schema = `
 SELECT pg_advisory_xact_lock(1);
 CREATE TABLE IF NOT EXISTS events (key text, item text, cents integer CHECK (cents >= 0));
 CREATE TABLE IF NOT EXISTS positions (
-	topic text, partition int, topic_id text NOT NULL, next bigint NOT NULL, epoch int,
+	topic text, partition int, topic_id text NOT NULL, next bigint NOT NULL, epoch int, epoch_at bigint,
 	PRIMARY KEY (topic, partition))`
 
 // DB stores the rows of a batch and the position of its partition in one transaction.
@@ -44,7 +44,8 @@ func Open(ctx context.Context, url string) (DB, error) {
 
 // Position returns where a partition starts.
 func (db DB) Position(ctx context.Context, tp consumer.TopicPartition) (s consumer.Stored, err error) {
-	err = db.pool.QueryRow(ctx, `SELECT next, topic_id, epoch FROM positions WHERE topic = $1 AND partition = $2`,
+	err = db.pool.QueryRow(ctx, `SELECT next, topic_id, CASE WHEN epoch_at = next THEN epoch END
+		FROM positions WHERE topic = $1 AND partition = $2`,
 		tp.Topic, tp.Partition).Scan(&s.Next, &s.TopicID, &s.LeaderEpoch)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return s, nil
@@ -74,7 +75,7 @@ func (db DB) Write(ctx context.Context, batch []Row) error {
 		if err != nil {
 			return err
 		}
-		_, err = tx.Exec(ctx, `UPDATE positions SET next = $3, epoch = $4 WHERE topic = $1 AND partition = $2`,
+		_, err = tx.Exec(ctx, `UPDATE positions SET next = $3, epoch = $4, epoch_at = $3 WHERE topic = $1 AND partition = $2`,
 			last.Topic, last.Partition, last.Offset+1, last.LeaderEpoch)
 		return err
 	})

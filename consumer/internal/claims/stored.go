@@ -101,10 +101,10 @@ func (cl *Claim) startStored(committed Offset) (found bool, err error) {
 	}
 	if found {
 		g.starter.lastRead[cl.TopicPartition], cl.StoredAtStart = lastTopic{id: id}, s.Next
-		// The epoch lets the broker say whether the log was truncated. The application may have none, or one that a former
-		// release of it has left behind when it moved the offset.
-		if committed.At == s.Next {
-			s.Epoch = max(s.Epoch, committed.Epoch())
+		// The epoch lets the broker say whether the log was truncated. If the application has none, that of a later offset
+		// does too: the group is often ahead, by a transaction marker or a dead letter.
+		if s.Epoch < 0 && committed.At >= s.Next {
+			s.Epoch = committed.Epoch()
 		}
 		cl.startReading(start{from: machine.AtPosition(position{Offset: s.Next, Epoch: s.Epoch}), committed: nowhere})
 	}

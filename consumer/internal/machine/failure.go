@@ -41,7 +41,7 @@ type TruncatedError struct {
 func (e *TruncatedError) Error() string {
 	if e.Stored && e.To.Offset >= 0 {
 		return fmt.Sprintf("%s: %v: the stored offset is %d, but the log has other records from %d on, or none; "+
-			"to get those, set the stored offset to %[4]d and its leader epoch to %d, and restart",
+			"to get those, store the offset %[4]d with the leader epoch %d, reset the group to that offset, and restart",
 			e.TopicPartition, ErrTruncated, e.From.Offset, e.To.Offset, e.To.Epoch)
 	}
 	if e.To.Offset < 0 {
