@@ -53,3 +53,17 @@ func TestADownloadWithSchemaIDsNamesItsCluster(t *testing.T) {
 		require.Equal(s, 1, strings.Count(s.get("/topics/orders/download"), `"cluster":"prod"`))
 	}, fakebroker.ClusterID("prod"))
 }
+
+func TestTheConsoleAsksBeforeItGuessesAPartition(t *testing.T) {
+	bubble(t, func(s *site) {
+		var rows []producer.Record
+		for i := range 600 {
+			key := fmt.Append(nil, "key-", i)
+			rows = append(rows, producer.Record{Topic: "orders", Key: key, Value: key}.To(int32(i%3)))
+		}
+		s.write(rows...)
+		form := []string{"key-format", "text", "key", "key-300", "value-format", "null"}
+		require.Contains(s, s.post(409, "/topics/orders/send", form...), "no single partitioner")
+		s.post(303, "/topics/orders/send", append(form, "partition", "0")...)
+	})
+}

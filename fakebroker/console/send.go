@@ -126,6 +126,8 @@ func (v *view) check(r producer.Record, t *watch.Topic, from records.Origin) (ou
 	switch err := fit.Check(v.ctx(), &r, from); {
 	case errors.Is(err, records.ErrMisplaced):
 		out.misfit = []string{capital(err.Error()), "To send it there, cancel and type that partition"}
+	case errors.Is(err, records.ErrUnplaced):
+		out.misfit = []string{capital(err.Error()), "Cancel and type its partition, or it may end up in two"}
 	case err != nil:
 		out.misfit = []string{capital(err.Error()), "The readers of " + r.Topic + " may stop at this record, or misread it"}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
@@ -13,6 +14,7 @@ import (
 // The errors of Fit.Check match one of these. The caller adds how to write the record on purpose.
 var (
 	ErrMisplaced = errors.New("the key would be in two partitions")
+	ErrUnplaced  = errors.New("the key's partition is unknown")
 	ErrSchema    = errors.New("the record does not fit the topic's schemas")
 )
 
@@ -26,6 +28,7 @@ type Fit struct {
 
 	source     Source
 	shape      partition.Topic
+	placeable  map[string]sighting // if not nil, only these keys have a known partition
 	key, value subjectCheck
 	warn       func(format string, args ...any)
 }
@@ -46,23 +49,34 @@ func (s Source) Fit(topic string, partitions int, warn func(format string, args 
 		value: subjectCheck{side: schemajson.Value, subject: schemajson.Value.Subject(topic)}}
 }
 
-// FindPartitioner sets Partitioner from the topic's last keys. It returns the partitioner's name, or "" if the keys do
-// not show it.
+// FindPartitioner sets Partitioner from the topic's first and last keys. It returns the partitioner's name, or "" unless
+// the keys show exactly one.
 func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 	if f.shape.Partitions < 2 {
 		return ""
 	}
-	keys, err := f.source.samplePlacement(ctx, f.shape)
-	name = keys.Name()
-	if err != nil && name == "" && ctx.Err() == nil {
+	keys, rows, err := f.source.samplePlacement(ctx, f.shape)
+	f.Partitioner, f.IsKnown = keys.partitioner(rows), keys.Name() != ""
+	switch {
+	case keys.showsOne():
+		return keys.Name()
+	case keys.isDoubtful():
+		f.placeable = map[string]sighting{}
+		maps.Copy(f.placeable, rows.seen)
+	case err != nil && ctx.Err() == nil:
 		f.warn("cannot read where topic %s has its keys, so new ones get Java's partitioner: %v", f.shape.Name, err)
 	}
-	f.Partitioner, f.IsKnown = keys.partitioner(), name != ""
-	return name
+	return ""
 }
 
 // Check returns an error if the topic's readers would misread a record. Other errors are those of the registry.
 func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error {
+	if _, named := r.Partition(); !named && f.placeable != nil && len(r.Key) > 0 {
+		if _, seen := f.placeable[string(r.Key)]; !seen {
+			return fmt.Errorf("%w: the first and last keys of topic %s do not include it, and show no single partitioner",
+				ErrUnplaced, f.shape.Name)
+		}
+	}
 	if from.Partition {
 		if err := f.Misplaced(r); err != nil {
 			return err

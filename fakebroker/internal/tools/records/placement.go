@@ -41,7 +41,7 @@ func IsUsualPartition(topic *partition.Topic, key []byte, p int32) bool {
 const (
 	maxSampledKeys       = 1000
 	maxSampledPartitions = 8
-	sampledOffsets       = 50 // at the end of each partition
+	sampledOffsets       = 50 // at each end of a partition
 	sampleTimeout        = 5 * time.Second
 	// maxChance is how likely it may be that keys fit a partitioner by chance.
 	maxChance = 1e-4
@@ -51,25 +51,41 @@ const (
 type Placement struct {
 	Partitions int32
 
-	seen map[string]bool
+	seen map[string]sighting
 	hits [len(partitioners)]int // how many of those keys each one sends to their partitions
+
+	isPartial bool // the topic has records that were not read
+	pastEnds  bool // Add now gets records from the beginnings of partitions
+}
+
+// sighting says where a key was seen.
+type sighting struct {
+	partitions []int32 // in the order of reading
+	isRecent   bool    // the first is from the end of its partition
 }
 
 // Add takes a record of the topic.
 func (k *Placement) Add(r *consumer.Record) {
-	isNew := len(r.Key) > 0 && !k.seen[string(r.Key)]
-	if !isNew || k.Partitions < 2 || len(k.seen) == maxSampledKeys {
+	at, isOld := k.seen[string(r.Key)]
+	isFull := !isOld && len(k.seen) == maxSampledKeys
+	showsNothing := len(r.Key) == 0 || k.Partitions < 2 || slices.Contains(at.partitions, r.Partition)
+	if showsNothing || isFull {
 		return
 	}
 	if k.seen == nil {
-		k.seen = map[string]bool{}
+		k.seen = map[string]sighting{}
 	}
-	k.seen[string(r.Key)] = true
-	for i, by := range partitioners {
-		if by.Partition(&partition.Topic{Partitions: k.Partitions}, r.Key, nil) == r.Partition {
+	k.seen[string(r.Key)] = sighting{append(at.partitions, r.Partition), at.isRecent || !k.pastEnds}
+	for i := range partitioners {
+		if !isOld && k.partitionBy(i, r.Key) == r.Partition {
 			k.hits[i]++
 		}
 	}
+}
+
+// partitionBy returns the partition to which the partitioner with an index sends a key.
+func (k *Placement) partitionBy(i int, key []byte) int32 {
+	return partitioners[i].Partition(&partition.Topic{Partitions: k.Partitions}, key, nil)
 }
 
 // best returns the index of the partitioner that fits the most keys.
@@ -94,26 +110,73 @@ func (k *Placement) Name() string {
 	return partitioners[k.best()].name
 }
 
-// partitioner returns the one that Name names. With too few keys for that, those that were seen stay in their
-// partitions if one client explains them all, and other keys get Java's.
-func (k *Placement) partitioner() partition.Partitioner {
-	best := k.best()
-	switch {
-	case k.Name() != "":
-		return partitioners[best].Partitioner
-	case best == 0 || k.hits[best] < len(k.seen):
-		return partition.Default
+// isMixed reports whether the keys that do not fit the best partitioner show a second one.
+func (k *Placement) isMixed() bool {
+	rest := Placement{Partitions: k.Partitions}
+	for key, at := range k.seen {
+		if k.partitionBy(k.best(), []byte(key)) != at.partitions[0] {
+			rest.Add(&consumer.Record{Key: []byte(key), Partition: at.partitions[0]})
+		}
+	}
+	return rest.Name() != ""
+}
+
+// showsOne reports whether the keys show a partitioner, and no second one.
+func (k *Placement) showsOne() bool { return k.Name() != "" && !k.isMixed() }
+
+// isDoubtful reports whether a key that was not seen may be in the topic, and nothing says in which partition.
+func (k *Placement) isDoubtful() bool {
+	return k.isPartial && !k.showsOne() && !k.mayBeJavas()
+}
+
+// mayBeJavas reports whether Java's partitioner explains all keys, if the topic may once have had fewer partitions.
+func (k *Placement) mayBeJavas() bool {
+	fitsAll := func(earlier *partition.Topic) bool {
+		for key, at := range k.seen {
+			p := at.partitions[0]
+			if p != k.partitionBy(0, []byte(key)) && p != partition.Default.Partition(earlier, []byte(key), nil) {
+				return false
+			}
+		}
+		return true
+	}
+	for n := range k.Partitions {
+		if fitsAll(&partition.Topic{Partitions: n + 1}) {
+			return true
+		}
+	}
+	return false
+}
+
+// partitioner keeps the keys of rows where they were seen. Others get the partitioner that Name names, or else Java's.
+func (k *Placement) partitioner(rows *Placement) partition.Partitioner {
+	usual, showsOne := 0, k.showsOne()
+	if k.Name() != "" {
+		usual = k.best()
+	}
+	kept := map[string]int32{}
+	for key, at := range rows.seen {
+		p := at.partitions[0]
+		// The topic's only writer has left this place if it is from before the topic grew, or was chosen by hand.
+		isLeft := showsOne && (!at.isRecent || !IsUsualPartition(&partition.Topic{Partitions: k.Partitions}, []byte(key), p))
+		if !isLeft && !slices.Contains(at.partitions, k.partitionBy(usual, []byte(key))) {
+			kept[key] = p
+		}
+	}
+	if len(kept) == 0 {
+		return partitioners[usual].Partitioner
 	}
 	return partition.Func(func(t *partition.Topic, key, value []byte) int32 {
-		if k.seen[string(key)] {
-			return partitioners[best].Partition(t, key, value)
+		if p, ok := kept[string(key)]; ok {
+			return p
 		}
-		return partition.Default.Partition(t, key, value)
+		return partitioners[usual].Partition(t, key, value)
 	})
 }
 
-// samplePlacement reads the last records of some partitions. After an error, the result has the keys that it has read.
-func (s Source) samplePlacement(ctx context.Context, topic partition.Topic) (*Placement, error) {
+// samplePlacement reads the last and the first records of some partitions. keys has those that show the partitioner,
+// and rows those with a value. After an error, they have what was read.
+func (s Source) samplePlacement(ctx context.Context, topic partition.Topic) (keys, rows *Placement, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	var list []admin.TopicPartition
@@ -121,24 +184,41 @@ func (s Source) samplePlacement(ctx context.Context, topic partition.Topic) (*Pl
 		list = append(list, admin.TopicPartition{Topic: topic.Name, Partition: p})
 	}
 	logs, _ := facts.Ranges(ctx, admin.New(s.Client).SkipOffline(), admin.Latest, list) // the others will do
-	spans := map[int32]*span{}
+	ends, beginnings := map[int32]*span{}, map[int32]*span{}
+	isPartial := len(logs) < len(list)
 	for _, log := range logs {
-		if log.Size() > 0 && len(spans) < maxSampledPartitions {
-			spans[log.Partition] = &span{max(log.Start, log.End-sampledOffsets), log.End}
+		if log.Size() == 0 {
+			continue
+		}
+		isPartial = isPartial || log.Size() > 2*sampledOffsets || len(ends) == maxSampledPartitions
+		if len(ends) == maxSampledPartitions {
+			break
+		}
+		last := max(log.Start, log.End-sampledOffsets)
+		ends[log.Partition] = &span{last, log.End}
+		if log.Start < last {
+			beginnings[log.Partition] = &span{log.Start, min(last, log.Start+sampledOffsets)}
 		}
 	}
 
-	values, all := &Placement{Partitions: topic.Partitions}, &Placement{Partitions: topic.Partitions}
-	err := s.scan(ctx, topic.Name, spans, func(_ consumer.Batch, r consumer.Record) bool {
+	rows, all := &Placement{Partitions: topic.Partitions}, &Placement{Partitions: topic.Partitions}
+	add := func(_ consumer.Batch, r consumer.Record) bool {
 		all.Add(&r)
 		if r.Value != nil {
-			values.Add(&r)
+			rows.Add(&r)
 		}
 		return true
-	}, consumer.MaxPartitionBytes(64<<10))
-	// Tombstones often come from a tool with another partitioner, so they count only if the values show nothing.
-	if values.Name() == "" && all.Name() != "" {
-		return all, err
 	}
-	return values, err
+	err := s.scan(ctx, topic.Name, ends, add, consumer.MaxPartitionBytes(64<<10))
+	if err == nil {
+		rows.pastEnds = true
+		err = s.scan(ctx, topic.Name, beginnings, add, consumer.MaxPartitionBytes(64<<10))
+	}
+	rows.isPartial = isPartial || err != nil
+	all.isPartial = rows.isPartial
+	// Tombstones often come from a tool with another partitioner, so they count only if the values show nothing.
+	if rows.Name() == "" && all.Name() != "" {
+		return all, rows, err
+	}
+	return rows, rows, err
 }

@@ -28,7 +28,7 @@ type CopyCmd struct {
 	After          string `placeholder:"MARK" help:"Continue the run that has printed this flag, with its -o flags."`
 	Create         bool   `help:"Create the target like the source, if it does not exist."`
 	DryRun         bool   `help:"Change nothing. Only show the plan."`
-	Repartition    bool   `help:"Let the keys choose the partitions, as the target's last keys have, or as Java's producer does."`
+	Repartition    bool   `help:"Let the keys choose the partitions, as the target's keys have, or as Java's producer does."`
 	Partitioner    string `placeholder:"NAME" help:"Like --repartition, with the default partitioner of java, librdkafka or sarama."`
 	KeepPartitions bool   `help:"Keep each record's partition, even if writers of the target would send its key to another."`
 	Append         bool   `help:"Copy even if the target already has records."`

@@ -54,7 +54,7 @@ func parsePartitioner(name string) (partition.Partitioner, error) {
 }
 
 // choosePartitioner gives the check and the session's producer the same partitioner: that of the flag, of the
-// properties, or else of the topic's last keys.
+// properties, or else of the topic's keys.
 func choosePartitioner(ctx context.Context, s *cli.Session, fit *browse.Fit, ofFlag partition.Partitioner) {
 	switch {
 	case ofFlag != nil:
@@ -76,6 +76,8 @@ func explainMisfit(err error, cure string) error {
 		return err
 	case errors.Is(err, browse.ErrMisplaced):
 		return fmt.Errorf("%w: add --repartition to let the keys decide, or --keep-partitions", err)
+	case errors.Is(err, browse.ErrUnplaced):
+		return fmt.Errorf("%w\nottla: name that of the key's writer: add --partitioner java, librdkafka or sarama", err)
 	case errors.Is(err, browse.ErrSchema):
 		return fmt.Errorf("%w\nottla: %s. To write it as it is, add --no-schema-check", err, cure)
 	}
