@@ -117,7 +117,7 @@ func TestSkippingBadValuesDropsNoBinaryKey(t *testing.T) {
 	line(t, `"string"`, "registry register - -s sales-value --type avro")
 	line(t, "", "topics create sales")
 	line(t, `{"key":"a","value":"\u0000\u0000\u0000\u0000\u0001d"}
-		{"key":"\u0000\u0000\u0000\u0000\u0009abc","value":"\u0000\u0000\u0000\u0000\u0001\u0002a"}`, "produce sales --input jsonl")
+		{"key":"\u0000\u0000\u0000\u0000\u0009abcd","value":"\u0000\u0000\u0000\u0000\u0001\u0002a"}`, "produce sales --input jsonl")
 
 	refusal := fails(t, cli.ExitFailed, strings.Fields("copy sales sales --create --register --bad-records skip "+to)...)
 	require.Contains(t, refusal, "add --raw=key")

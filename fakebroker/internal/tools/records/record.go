@@ -160,8 +160,7 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 			d.Frame = frame
 			return d
 		}
-		mayBePlain = err != nil && !schemajson.IsRegistryFailure(err) && r.Headers.Get(side.Header()) == nil &&
-			s.Registry.LacksSubject(ctx, side.Subject(topic))
+		mayBePlain = err != nil && !schemajson.IsRegistryFailure(err) && side.LacksSchemas(ctx, s.Registry, topic, r.Headers)
 	}
 
 	d := plain(b)

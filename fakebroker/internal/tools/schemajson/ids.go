@@ -22,6 +22,16 @@ func (s Side) SeemsNamed(data []byte, headers producer.Headers) bool {
 	return BeginsWithID(data) || (len(headers) > 0 && headers.Get(s.Header()) != nil)
 }
 
+// LacksSchemas reports whether nothing but its first bytes can suggest a schema for this side of a record: it has no
+// header with an id, and the registry says that the topic has no subject for it. Such a key is plain, since numbers and
+// UUIDs can begin like a schema id. Without a registry, that is not known.
+func (s Side) LacksSchemas(ctx context.Context, c *seam.Client, topic string, headers producer.Headers) bool {
+	return c != nil && headers.Get(s.Header()) == nil && c.LacksSubject(ctx, s.Subject(topic))
+}
+
+// HasNumberSize reports whether data is as long as Java's Long, or as a UUID.
+func HasNumberSize(data []byte) bool { return len(data) == 8 || len(data) == 16 }
+
 // NameIn returns the bytes that would name the schema of a key or a value: the magic byte, and an id or a GUID. header
 // is nil unless the record has one for the side's schema.
 func NameIn(data, header []byte) []byte {

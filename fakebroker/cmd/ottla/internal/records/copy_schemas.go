@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -157,7 +158,7 @@ func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
 		return ""
 	}
 	unproven := side.frame == nil && (!*side.decoded || side.Side == schemajson.Key)
-	if unproven && !j.hasSubject(ctx, side.Side) {
+	if unproven && side.LacksSchemas(ctx, j.schemas.From, j.Topic, nil) {
 		advice = fmt.Sprintf("if no %s of the topic names a schema, add --raw=%[1]s. Otherwise ", side.Side)
 	}
 
@@ -168,12 +169,6 @@ func (j *copyJob) stopsAt(ctx context.Context, side copySide) (advice string) {
 		return advice + "continue after this record"
 	}
 	return ""
-}
-
-// hasSubject reports whether the source's registry has, or may have, a subject for a side of the topic.
-func (j *copyJob) hasSubject(ctx context.Context, side schemajson.Side) bool {
-	_, err := j.schemas.From.Version(ctx, side.Subject(j.Topic), "latest")
-	return !schemajson.IsNotFound(err)
 }
 
 // decodeSides returns an error only if the registry fails.
@@ -212,6 +207,8 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 		return context.Cause(ctx)
 	case schemajson.IsRegistryFailure(err):
 		return err
+	case j.isPlainKey(ctx, r, side, frame):
+		side.read = read
 	case err != nil:
 		side.bad = err
 		named := schemajson.Named(ctx, j.schemas.From, r.Topic, side.Side, data, r.Headers)
@@ -227,6 +224,18 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 		*side.decoded = true
 	}
 	return nil
+}
+
+// isPlainKey reports whether a side is a number that only begins like a schema id. fits is the schema that it fits, or
+// nil. A topic without a subject for its keys still has schemas in them if earlier keys had, or if the subject is named
+// after a record.
+func (j *copyJob) isPlainKey(ctx context.Context, r *consumer.Record, side *copySide, fits *seam.Frame) bool {
+	hasSchema := fits != nil && (*side.decoded || schemajson.TopicOf(fits.Subject) == "")
+	if side.Side != schemajson.Key || hasSchema || !schemajson.HasNumberSize(*side.data) {
+		return false
+	}
+	topic := cmp.Or(string(r.Headers.Get(consumer.HeaderDeadTopic)), r.Topic) // a dead letter has its source's schemas
+	return side.LacksSchemas(ctx, j.schemas.From, topic, r.Headers)
 }
 
 // translate gives a side the id that its schema has in the target's registry.
