@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,4 +17,19 @@ func TestACopyLeavesLongKeysAsTheyAre(t *testing.T) {
 	line(t, "", "copy longs longs --create --register %s", to)
 	require.Equal(t, rows, printed(t, "consume longs -e -K | --key-type int64 %s", at))
 	require.NotContains(t, printed(t, "registry subjects %s", at), "longs-key")
+}
+
+func TestADumpsKeysAreNotPlainForLackOfARegistry(t *testing.T) {
+	to, at := twoClusters(t)
+	line(t, `"long"`, "registry register - -s named-key --type avro")
+	line(t, "", "topics create named longs")
+	line(t, "", "topics create named longs %s", at)
+	line(t, "100000|a", "produce named -k | --key-schema latest") // it has 8 bytes, like a Long
+	line(t, "7|a\n1799460943608|b", "produce longs -k | --key-type int64")
+
+	brokers := "-b " + strings.Fields(to)[1]
+	dump := printed(t, "consume named -e -o jsonl")
+	require.Regexp(t, `(?s)the key .*another cluster.*-r URL.*--no-schema-check`,
+		refused(t, dump, "produce named --input jsonl %s", brokers))
+	line(t, printed(t, "consume longs -e -o jsonl"), "produce longs --input jsonl %s", brokers)
 }

@@ -130,12 +130,12 @@ func (f *Fit) checkSide(ctx context.Context, c *subjectCheck, data []byte, heade
 		return nil
 	}
 
-	header := headers.Get(c.side.Header())
-	// Numbers and UUIDs can begin like a schema id, and they are common as keys.
-	mayBePlain := c.side == schemajson.Key && !c.exists && header == nil
-	if isForeign && !mayBePlain && c.side.SeemsNamed(data, headers) {
-		return fmt.Errorf("%w: the %s has a schema id of another cluster, which may mean another schema here", ErrSchema, c.side)
+	if isForeign && c.side.SeemsNamed(data, headers) {
+		if err := f.checkForeign(ctx, c.side, data, headers); err != nil {
+			return err
+		}
 	}
+	header := headers.Get(c.side.Header())
 	name := schemajson.NameIn(data, header)
 	if !c.exists || c.fitting[string(name)] {
 		return nil
@@ -152,6 +152,21 @@ func (f *Fit) checkSide(ctx context.Context, c *subjectCheck, data []byte, heade
 	}
 	c.fitting[string(name)] = true
 	return nil
+}
+
+// checkForeign refuses bytes of another cluster that seem to name a schema, unless they are a plain key.
+func (f *Fit) checkForeign(ctx context.Context, side schemajson.Side, data []byte, headers producer.Headers) error {
+	const foreignID = "a schema id of another cluster, which may mean another schema here"
+	isBareKey := side == schemajson.Key && headers.Get(side.Header()) == nil
+	switch {
+	case isBareKey && side.LacksSchemas(ctx, f.source.Registry, f.shape.Name, headers):
+		return nil
+	case !isBareKey || f.key.exists:
+		return fmt.Errorf("%w: the %s has %s", ErrSchema, side, foreignID)
+	case schemajson.HasNumberSize(data) && data[2] != 0: // a time in milliseconds, say; few registries have 65,536 ids
+		return nil
+	}
+	return fmt.Errorf("%w: the key seems to have %s. If the keys are plain, -r URL lets the registry confirm that", ErrSchema, foreignID)
 }
 
 // lookUp finds out whether the subject exists.
