@@ -69,7 +69,7 @@ func countWorkers() (n int) {
 	stacks := strings.Split(string(dump[:runtime.Stack(dump, true)]), "\n\n")
 	bubble := regexp.MustCompile(`synctest bubble \d+\]`).FindString(stacks[0])
 	for _, stack := range stacks {
-		if strings.Contains(stack, bubble) && strings.Contains(stack, "(*engine).work(") {
+		if strings.Contains(stack, bubble) && strings.Contains(stack, "consumer.work(") {
 			n++
 		}
 	}

@@ -89,6 +89,14 @@ var closable = map[string]func(t *testing.T, ctx context.Context, k *fakebroker.
 		}
 		return s
 	},
+	"txn.Writer": func(t *testing.T, ctx context.Context, k *fakebroker.Cluster, cl *client.Client, busy bool) closer {
+		w, err := txn.NewWriter(cl, "checkout")
+		require.NoError(t, err)
+		if busy {
+			require.NoError(t, w.Send(ctx, producer.Record{Topic: "orders", Value: []byte("book")}))
+		}
+		return w
+	},
 	"admin.Admin": func(t *testing.T, ctx context.Context, k *fakebroker.Cluster, cl *client.Client, busy bool) closer {
 		adm := admin.New(cl)
 		if busy {

@@ -18,7 +18,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/avroserde"
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
