@@ -37,7 +37,7 @@
 //	log_dirs_test.go       three log dirs, a log that moves, a disk that breaks
 //	identity_test.go       Kerberos, an identity provider and delegation tokens at both brokers; client_certificates_test.go has those
 //	login_ways_test.go     every mechanism, with and without TLS, by our client, Java's and kcat, at both brokers
-//	files_test.go          the quickstart, DumpLogSegments on every file, kill -9
+//	files_test.go          the example roundtrip, DumpLogSegments on every file, kill -9
 //	compaction_test.go     both brokers compact copies of one directory: what is left
 //	shared_dir_*_test.go   both brokers take turns on one data directory, and each goes on with what the other wrote
 //	transactions_*_test.go TransactionsCommand and DumpLogSegments, brokers that finish each other's transactions, and pipelines of

@@ -27,8 +27,8 @@ func writeFile(t testing.TB, dir, name, text string) {
 func TestQuickstartOnBothBrokers(t *testing.T) {
 	long(t)
 	t.Parallel()
-	bin := filepath.Join(t.TempDir(), "quickstart")
-	require.NoError(t, build(bin, "./examples/quickstart"))
+	bin := filepath.Join(t.TempDir(), "roundtrip")
+	require.NoError(t, build(bin, "./examples/roundtrip"))
 	ottla := startOttla(t, "--data", t.TempDir())
 	for broker, args := range map[string][]string{"embedded": nil, "ottla": {"-bootstrap", ottla.addr}, "kafka": {"-bootstrap", kafkaAddr}} {
 		t.Run(broker, func(t *testing.T) {

@@ -266,9 +266,9 @@ func TestFailedLoginsAreOneLineEach(t *testing.T) {
 // TestSecuredExample runs a user's first program for a secured cluster.
 func TestSecuredExample(t *testing.T) {
 	t.Parallel()
-	topic, file := "login-by-example", filepath.Join(t.TempDir(), "secured")
+	topic, file := "login-by-example", filepath.Join(t.TempDir(), "tlslogin")
 	createTopic(t, newClient(t, kafkaAddr), admin.NewTopic{Name: topic, Partitions: 1, Replicas: 1})
-	require.NoError(t, build(file, "./examples/secured"))
+	require.NoError(t, build(file, "./examples/tlslogin"))
 	example := func(password string) result {
 		cmd := exec.Command(file)
 		cmd.Env = append(os.Environ(), "SSL_CERT_FILE="+filepath.Join(certDir, "ca.pem"),

@@ -44,7 +44,7 @@ func TestOldBrokers(t *testing.T) {
 				name string
 				test func(*testing.T, *client.Client, string)
 			}{
-				{"quickstart", oldExample("2.1", "quickstart")}, {"eos", oldExample("2.5", "eos", "-n", "3000")}, {"records", oldRecords},
+				{"roundtrip", oldExample("2.1", "roundtrip")}, {"eos", oldExample("2.5", "eos", "-n", "3000")}, {"records", oldRecords},
 				{"group", oldGroup}, {"transactions", oldTransactions}, {"pipe", oldPipe}, {"admin", oldAdmin},
 				{"profile", oldProfile}, {"defaults", defaultsLoseNothing},
 			} {

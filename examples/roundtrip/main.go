@@ -1,10 +1,10 @@
-// Command quickstart sends the lines of files through Kafka and proves that they came back whole: every line is a
+// Command roundtrip sends the lines of files through Kafka and proves that they came back whole: every line is a
 // record keyed by its file, compressed with zstd and spread over six partitions; the files are rebuilt from what the
 // consumer read and their SHA-256 sums compared.
 //
-//	go run ./examples/quickstart                            the repository's own files, through an embedded broker
-//	go run ./examples/quickstart FILE...                    your own files and directories
-//	go run ./examples/quickstart -bootstrap localhost:9092  through a real cluster
+//	go run ./examples/roundtrip                            the repository's own files, through an embedded broker
+//	go run ./examples/roundtrip FILE...                    your own files and directories
+//	go run ./examples/roundtrip -bootstrap localhost:9092  through a real cluster
 package main
 
 import (
@@ -26,7 +26,7 @@ import (
 func main() {
 	bootstrap := flag.String("bootstrap", "", "HOST:PORT,... of a Kafka cluster; without it a broker is started in this process")
 	flag.Usage = func() {
-		fmt.Fprintf(flag.CommandLine.Output(), "usage: quickstart [flags] [FILE...]\n\n"+
+		fmt.Fprintf(flag.CommandLine.Output(), "usage: roundtrip [flags] [FILE...]\n\n"+
 			"Files, and those in directories, go through Kafka line by line and are compared with what comes out; "+
 			"without names, the repository's own.\n\n")
 		flag.PrintDefaults()
@@ -35,7 +35,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	if err := run(ctx, os.Stdout, *bootstrap, flag.Args()); err != nil {
-		fmt.Fprintln(os.Stderr, "quickstart:", err)
+		fmt.Fprintln(os.Stderr, "roundtrip:", err)
 		os.Exit(1)
 	}
 }
@@ -51,7 +51,7 @@ func run(ctx context.Context, w io.Writer, bootstrap string, names []string) err
 		return err
 	}
 	defer stop()
-	cl, err := client.New(brokers, client.ClientID("quickstart"))
+	cl, err := client.New(brokers, client.ClientID("roundtrip"))
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func run(ctx context.Context, w io.Writer, bootstrap string, names []string) err
 		}
 	}
 
-	topic := fmt.Sprintf("quickstart-%d", time.Now().UnixNano())
+	topic := fmt.Sprintf("roundtrip-%d", time.Now().UnixNano())
 	adm := admin.New(cl)
 	if err := create(ctx, adm, cl, admin.NewTopic{Name: topic, Partitions: 6}); err != nil {
 		return err

@@ -1,6 +1,6 @@
-// Package secure shows how to test an application against a broker with TLS, SASL and ACLs, and how to find the ACLs
+// Package acltest shows how to test an application against a broker with TLS, SASL and ACLs, and how to find the ACLs
 // that it needs.
-package secure
+package acltest
 
 import (
 	"context"

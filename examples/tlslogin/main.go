@@ -1,6 +1,6 @@
-// Command secured lists the topics of a cluster that wants TLS and a password:
+// Command tlslogin lists the topics of a cluster that wants TLS and a password:
 //
-//	KAFKA_SEEDS=broker.example.com:9093 KAFKA_USER=billing KAFKA_PASSWORD=... go run ./examples/secured
+//	KAFKA_SEEDS=broker.example.com:9093 KAFKA_USER=billing KAFKA_PASSWORD=... go run ./examples/tlslogin
 package main
 
 import (

@@ -144,7 +144,7 @@ type rebuilt struct {
 }
 
 func newOutput(bytes int64) (*output, error) {
-	dir, err := os.MkdirTemp("", "quickstart-")
+	dir, err := os.MkdirTemp("", "roundtrip-")
 	return &output{dir: dir, paths: map[string]string{}, open: map[int32]*rebuilt{}, bar: newProgress("reading", bytes)}, err
 }
 

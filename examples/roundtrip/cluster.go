@@ -26,7 +26,7 @@ func cluster(bootstrap string, bytes int64) (brokers client.Option, stop func(),
 	var opts []fakebroker.Option
 	dir := ""
 	if bytes > inMemory {
-		dir, err = os.MkdirTemp("", "quickstart-broker-")
+		dir, err = os.MkdirTemp("", "roundtrip-broker-")
 		if err != nil {
 			return nil, nil, err
 		}
