@@ -4,7 +4,8 @@
 //	if err != nil {
 //		return err
 //	}
-//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
+//	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+//		consumer.HandlerTimeout(10*time.Second))
 //	if err != nil {
 //		return errors.Join(err, cl.Close())
 //	}
@@ -16,8 +17,8 @@
 // [New] creates a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
 // [Record], and retries the record if the handler returns an error. A record that keeps failing goes to the [DeadLetter]
 // topic (DLQ). With [SetAside], one key can wait for hours while the other keys continue. When ctx is canceled, running
-// handlers get the [GracePeriod] to finish; Run then commits and leaves the group. The defaults protect your records.
-// To keep a service available when a handler hangs or panics, add [HandlerTimeout] and [RecoverPanics].
+// handlers get the [GracePeriod] to finish; Run then commits and leaves the group. [HandlerTimeout] gives each call a
+// deadline. To keep the service running when a handler panics, add [RecoverPanics].
 //
 // # Ways to read
 //

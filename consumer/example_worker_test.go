@@ -38,7 +38,8 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+		consumer.HandlerTimeout(10*time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}

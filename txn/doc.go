@@ -43,8 +43,8 @@
 //
 // # What to know
 //
-//   - "billing-1" is the transactional id of the session. Each running instance needs its own, and must use the same one
-//     after a restart. A Writer draws its own.
+//   - "billing-1" is the transactional id of the session. Each running instance needs its own; [New] says when it
+//     must stay the same across restarts. A Writer generates its own.
 //   - Readers of the output need isolation.level=read_committed, which is the default of package consumer. Other
 //     readers also see records of aborted transactions.
 //   - A transaction covers only Kafka. A handler can get the same record again, for example after a crash, so its calls

@@ -276,7 +276,7 @@ func ExampleConfig_Validate() {
 	cfg.ID, cfg.Timeout = "billing-1", time.Hour
 	fmt.Println(cfg.Validate(), cfg.Lint())
 	// Output:
-	// transactional.id: is empty; give each instance an id of its own, which it keeps across restarts
+	// transactional.id: is empty; give each running instance an id of its own, such as the service's name and the host's
 	// acks=1: idempotence needs acks=all; set it, or enable.idempotence=false
 	// <nil> [transaction.timeout.ms is 1h0m0s: brokers refuse more than 15m0s unless transaction.max.timeout.ms says otherwise]
 }

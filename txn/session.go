@@ -57,8 +57,12 @@ type Session struct {
 	detach      func()                  // unregisters the session from the client; protected by mu
 }
 
-// New creates a session. id is the transactional.id. Give each running instance an id of its own, and the same id again
-// after a restart. New fences the previous session with that id, and ends any transaction that it has left open.
+// New creates a session. id is the transactional.id. New fences the previous session with that id, and ends any
+// transaction that it has left open.
+//
+// Each running instance needs its own id. If the session commits the offsets of a consumer group, the id may change at a
+// restart; keeping it only shortens the wait after a crash. If the consumer uses [consumer.Assign] instead, the instance
+// must get the same id again, because nothing else fences its predecessor.
 //
 // New waits for the broker for as long as ctx and max.block.ms (60 s) allow. The error lists everything that is wrong
 // with the configuration, or says which broker rejected the request or did not respond.

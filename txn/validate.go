@@ -19,7 +19,7 @@ func (c *Config) Validate() error {
 		errs = append(errs, &client.FieldError{Key: key, Value: value, Reason: reason})
 	}
 	if c.ID == "" {
-		bad("transactional.id", "", "is empty; give each instance an id of its own, which it keeps across restarts")
+		bad("transactional.id", "", "is empty; give each running instance an id of its own, such as the service's name and the host's")
 	}
 	if c.Timeout < time.Millisecond || c.Timeout > math.MaxInt32*time.Millisecond {
 		bad("transaction.timeout.ms", c.Timeout.String(),

@@ -27,7 +27,8 @@ func main() {
 		log.Fatal(err)
 	}
 
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+		consumer.HandlerTimeout(10*time.Second)) // the deadline of each call
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -35,7 +35,11 @@ func capitals(ctx context.Context, cl *client.Client) error {
 		return err
 	}
 	defer c.Close()
-	s, err := txn.New(ctx, cl, "capitals-1") // one id per instance, stable across restarts
+	host, err := os.Hostname()
+	if err != nil {
+		return err
+	}
+	s, err := txn.New(ctx, cl, "capitals-"+host) // each running instance needs its own id
 	if err != nil {
 		return err
 	}

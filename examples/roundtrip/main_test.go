@@ -78,14 +78,14 @@ func TestDifferencesAreFound(t *testing.T) {
 
 // The program exits with 1 when something is wrong, and with 0 when all is well.
 func TestExitCodeTells(t *testing.T) {
-	if os.Getenv("QUICKSTART_MAIN") != "" {
-		os.Args = append(os.Args[:1], os.Getenv("QUICKSTART_MAIN"))
+	if os.Getenv("ROUNDTRIP_MAIN") != "" {
+		os.Args = append(os.Args[:1], os.Getenv("ROUNDTRIP_MAIN"))
 		main()
 		return
 	}
 	for file, want := range map[string]int{"main.go": 0, "no-such-file": 1} {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestExitCodeTells$")
-		cmd.Env = append(os.Environ(), "QUICKSTART_MAIN="+file)
+		cmd.Env = append(os.Environ(), "ROUNDTRIP_MAIN="+file)
 		cmd.Run()
 		require.Equal(t, want, cmd.ProcessState.ExitCode(), file)
 	}

@@ -23,8 +23,8 @@ func writeFile(t testing.TB, dir, name, text string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 }
 
-// TestQuickstartOnBothBrokers runs the README's first command against ottla serve and against Apache Kafka.
-func TestQuickstartOnBothBrokers(t *testing.T) {
+// TestRoundTripOnBothBrokers runs the example roundtrip against ottla serve and against Apache Kafka.
+func TestRoundTripOnBothBrokers(t *testing.T) {
 	long(t)
 	t.Parallel()
 	bin := filepath.Join(t.TempDir(), "roundtrip")

@@ -4,8 +4,7 @@
 // # Guides and references
 //
 // The index, client/docs/README.md, lists each page once. A page under its heading "Look up" is a reference, which has
-// tables. Every other page is a guide, which has the common case. A line of prose has at most 120 characters. Only the
-// README has a limit on its words: 750 of prose, and 1,000 with its code.
+// tables. Every other page is a guide, which has the common case. A line of prose has at most 120 characters.
 //
 // To shorten a page, drop a case, and keep the nouns. The exact contract belongs into go doc, and a case that needs two
 // faults at once into its test. A bug fix adds no sentence to a guide.

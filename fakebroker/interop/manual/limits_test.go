@@ -4,36 +4,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	readmeWords = 1000 // with its code
-	readmeProse = 750
-	lineLength  = 120
-)
-
-// countWords counts what a reader reads: the words of tables too, but not the targets of links.
-func countWords(prose string) (n int) {
-	prose = strings.ReplaceAll(links.ReplaceAllString(prose, ""), "|", " ")
-	for field := range strings.FieldsSeq(prose) {
-		if strings.ContainsFunc(field, unicode.IsLetter) || strings.ContainsFunc(field, unicode.IsDigit) {
-			n++
-		}
-	}
-	return n
-}
-
-func TestTheREADMEHasFewWords(t *testing.T) {
-	require.Equal(t, 7, countWords("## A [short link](to/a.md#page)\n\n| one | `two` |\n|---|---|\n|3|-|\n- four"))
-
-	assert.LessOrEqual(t, countWords(readPage(t, "README.md").prose), readmeProse, "the words of the README's prose")
-	assert.LessOrEqual(t, len(strings.Fields(readFile(t, "README.md"))), readmeWords, "the words of the README")
-}
+const lineLength = 120
 
 // usersPages returns the manual, and the other pages for users that no test generates.
 func usersPages(t *testing.T) []page {

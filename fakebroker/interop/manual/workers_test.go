@@ -24,14 +24,12 @@ import (
 
 // usualOptions are the options of the one worker that all pages show.
 var usualOptions = []string{
-	`consumer.Group("billing")`, `consumer.Topics("orders")`,
+	`consumer.Group("billing")`, `consumer.Topics("orders")`, "consumer.HandlerTimeout(10*time.Second)",
 	`consumer.DeadLetter("orders-dead")`, "consumer.GracePeriod(20*time.Second)",
 }
 
 // forAvailability are the options that the production checklist adds.
-var forAvailability = []string{
-	"client.CloseTimeout(4*time.Second)", "consumer.HandlerTimeout(10*time.Second)", "consumer.RecoverPanics()",
-}
+var forAvailability = []string{"client.CloseTimeout(4*time.Second)", "consumer.RecoverPanics()"}
 
 // workers are the places from which a reader copies a worker. In a page, it is the first block that has the text.
 var workers = []struct {
