@@ -124,3 +124,42 @@ func TestACopyContinuesOnlyWhatItsFlagsDescribe(t *testing.T) {
 		})
 	}
 }
+
+func TestTheFlagsOfARefusedCopyDoNotGetAroundTheCheckOfItsKeys(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must("", "topics create java:6 other:6")
+		v.must(numberedRows("user", 60), "produce java -k :")
+		v.must(numberedRows("user", 60), "produce other -k : --partitioner librdkafka")
+		first := v.within(time.Hour, "", "copy java other --append")
+		require.Contains(t, first.errs, "--keep-partitions")
+		v.refuses("", "copy java other --append"+first.flags(), "--keep-partitions")
+		require.Len(t, v.places("other"), 60)
+	})
+}
+
+func TestAMisplacedTombstoneDoesNotHideTheRightOneFromAFilteredCopy(t *testing.T) {
+	for _, copiesBetween := range []bool{false, true} {
+		inBubble(t, func(t *testing.T, v virtual) {
+			v.must("", "topics create users:3 -c cleanup.policy=compact")
+			flags := ""
+			for i, step := range []struct{ changes, partition string }{{"ann=a", "2"}, {"ann", "0"}, {"ann", "2"}} {
+				v.must(tenantRows(step.changes), "produce users --input jsonl -p "+step.partition)
+				if i != 1 || copiesBetween {
+					flags = v.must("", "copy users of-a --create --filter tenant=a"+flags).flags()
+				}
+			}
+			require.Equal(t, "14,-1,", v.must("", `consume of-a -e -p 2 -f %S,`).out)
+		})
+	}
+}
+
+func TestAFilteredCopyThatStartsAgainSaysThatOldRowsStay(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must("", "topics create users -c cleanup.policy=compact")
+		v.must(tenantRows("ann=a"), "produce users --input jsonl")
+		first := v.must("", "copy users of-a --create --filter tenant=a")
+		require.NotContains(t, first.errs, "warning")
+		require.NotContains(t, v.must("", "copy users of-a --filter tenant=a"+first.flags()).errs, "warning")
+		require.Contains(t, v.must("", "copy users of-a --append --filter tenant=a").errs, "deletes none of the rows")
+	})
+}

@@ -67,3 +67,38 @@ func TestKeysFollowJavaIntoNewPartitions(t *testing.T) {
 		require.Subset(t, v.places("grown"), v.places("wide"))
 	})
 }
+
+func TestKeysFollowJavaRightAfterATopicHasGrown(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must("", "topics create grown:6 wide:7")
+		v.must(numberedRows("user", 60), "produce wide -k :")
+		v.must(numberedRows("user", 60), "produce grown -k :")
+		v.must("", "topics alter grown -p 7 -y")
+		v.must(numberedRows("user", 60), "produce grown -k :")
+		require.Subset(t, v.places("grown"), v.places("wide"))
+	})
+}
+
+func TestNewKeysFollowAFewThatAllFitOnePartitioner(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must(numberedRows("user", 5), "produce users -k : --partitioner librdkafka")
+		v.must(numberedRows("new", 30), "produce users -k :")
+		v.must(numberedRows("new", 30), "produce users -k : --partitioner librdkafka")
+		require.Len(t, v.places("users"), 35)
+	}, fakebroker.Topic("users", 3))
+}
+
+func TestAGuessOfThePartitionerIsReported(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must("", "topics create few:6 wide:6 narrow:4")
+		v.must("user1:v\n", "produce few -k : --partitioner sarama")
+		v.must("user2:v\n", "produce few -k : --partitioner librdkafka")
+		require.NotContains(t, v.must("user1:w\n", "produce few -k :").errs, "warning")
+		require.Contains(t, v.must("new:v\n", "produce few -k :").errs, "new keys get Java's")
+
+		v.must(numberedRows("user", 40), "produce wide -k : --partitioner librdkafka")
+		dump := v.must("", "consume wide -e -p 5 -o jsonl").out
+		v.refuses(dump, "produce narrow --input jsonl", "--partitioner librdkafka")
+		require.Contains(t, v.must(dump, "produce narrow --input jsonl --repartition").errs, "--partitioner librdkafka")
+	})
+}

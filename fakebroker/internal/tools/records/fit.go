@@ -29,6 +29,7 @@ type Fit struct {
 	source     Source
 	shape      partition.Topic
 	placeable  map[string]sighting // if not nil, only these keys have a known partition
+	hasUnread  bool                // the topic may have other keys too
 	key, value subjectCheck
 	warn       func(format string, args ...any)
 }
@@ -60,8 +61,8 @@ func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 	switch {
 	case keys.showsOne():
 		return keys.Name()
-	case keys.isDoubtful():
-		f.placeable = map[string]sighting{}
+	case !keys.mayBeJavas():
+		f.placeable, f.hasUnread = map[string]sighting{}, keys.isPartial
 		maps.Copy(f.placeable, rows.seen)
 	case err != nil && ctx.Err() == nil:
 		f.warn("cannot read where topic %s has its keys, so new ones get Java's partitioner: %v", f.shape.Name, err)
@@ -71,11 +72,8 @@ func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 
 // Check returns an error if the topic's readers would misread a record. Other errors are those of the registry.
 func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error {
-	if _, named := r.Partition(); !named && f.placeable != nil && len(r.Key) > 0 {
-		if _, seen := f.placeable[string(r.Key)]; !seen {
-			return fmt.Errorf("%w: the first and last keys of topic %s do not include it, and show no single partitioner",
-				ErrUnplaced, f.shape.Name)
-		}
+	if err := f.checkPlaceable(r); err != nil {
+		return err
 	}
 	if from.Partition {
 		if err := f.Misplaced(r); err != nil {
@@ -86,6 +84,23 @@ func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error 
 		return err
 	}
 	return f.checkSide(ctx, &f.value, r.Value, r.Headers, from.ForeignValue)
+}
+
+// checkPlaceable refuses a key that the topic may have in an unknown partition. A key that is certainly new only
+// causes a warning.
+func (f *Fit) checkPlaceable(r *producer.Record) error {
+	_, named := r.Partition()
+	_, seen := f.placeable[string(r.Key)]
+	switch {
+	case named || seen || f.placeable == nil || len(r.Key) == 0:
+	case f.hasUnread:
+		return fmt.Errorf("%w: the first and last keys of topic %s do not include it, and show no single partitioner",
+			ErrUnplaced, f.shape.Name)
+	case !f.IsKnown:
+		f.placeable = nil
+		f.warn("the keys of topic %s do not show their partitioner, so new keys get Java's", f.shape.Name)
+	}
+	return nil
 }
 
 // Misplaced returns an error if a record names a partition to which the topic's writers would not send its key.

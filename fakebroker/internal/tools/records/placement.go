@@ -45,6 +45,10 @@ const (
 	sampleTimeout        = 5 * time.Second
 	// maxChance is how likely it may be that keys fit a partitioner by chance.
 	maxChance = 1e-4
+	// maxChanceOfAll applies instead if all keys of a topic fit: no other partitioner is a better guess then.
+	maxChanceOfAll = 1e-2
+	// minKeysOfGrown is how many keys must fit a topic that has grown. Each does by chance in at most three cases of four.
+	minKeysOfGrown = 32
 )
 
 // Placement finds the partitioner that has placed a topic's keys. Its zero value has seen no key.
@@ -94,6 +98,14 @@ func (k *Placement) best() int { return slices.Index(k.hits[:], slices.Max(k.hit
 // Name returns the name of the partitioner, or "" if the keys do not show it. Not all keys have to fit: some were
 // placed by hand, or before the topic got more partitions.
 func (k *Placement) Name() string {
+	if !k.isPartial && k.hits[k.best()] == len(k.seen) {
+		return k.nameWithin(maxChanceOfAll)
+	}
+	return k.nameWithin(maxChance)
+}
+
+// nameWithin returns the name of the best partitioner, or "" if its hits have at least that chance of being luck.
+func (k *Placement) nameWithin(chance float64) string {
 	hits, keys := float64(k.hits[k.best()]), float64(len(k.seen))
 	expected := keys / float64(k.Partitions)
 	if keys == 0 || hits <= expected {
@@ -104,7 +116,7 @@ func (k *Placement) Name() string {
 	if misses := keys - hits; misses > 0 {
 		exponent += misses * math.Log(misses/(keys-expected))
 	}
-	if math.Exp(-exponent) >= maxChance {
+	if math.Exp(-exponent) >= chance {
 		return ""
 	}
 	return partitioners[k.best()].name
@@ -118,16 +130,11 @@ func (k *Placement) isMixed() bool {
 			rest.Add(&consumer.Record{Key: []byte(key), Partition: at.partitions[0]})
 		}
 	}
-	return rest.Name() != ""
+	return rest.nameWithin(maxChance) != ""
 }
 
 // showsOne reports whether the keys show a partitioner, and no second one.
 func (k *Placement) showsOne() bool { return k.Name() != "" && !k.isMixed() }
-
-// isDoubtful reports whether a key that was not seen may be in the topic, and nothing says in which partition.
-func (k *Placement) isDoubtful() bool {
-	return k.isPartial && !k.showsOne() && !k.mayBeJavas()
-}
 
 // mayBeJavas reports whether Java's partitioner explains all keys, if the topic may once have had fewer partitions.
 func (k *Placement) mayBeJavas() bool {
@@ -150,6 +157,9 @@ func (k *Placement) mayBeJavas() bool {
 
 // partitioner keeps the keys of rows where they were seen. Others get the partitioner that Name names, or else Java's.
 func (k *Placement) partitioner(rows *Placement) partition.Partitioner {
+	if len(k.seen) >= minKeysOfGrown && k.mayBeJavas() { // if the topic has grown, its writers have left the old places
+		return partition.Default
+	}
 	usual, showsOne := 0, k.showsOne()
 	if k.Name() != "" {
 		usual = k.best()

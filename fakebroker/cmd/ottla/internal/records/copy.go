@@ -158,6 +158,7 @@ func (j *copyJob) run(ctx context.Context) error {
 		return j.report(ctx, at, err)
 	}
 
+	j.warnOfOldRows()
 	at, failed := j.write(ctx, topic)
 	refusesCodec := errors.Is(failed, errcode.UnsupportedCompressionType) || errors.Is(failed, errcode.UnsupportedForMessageFormat)
 	if refusesCodec && j.plan.inheritsCodec && len(at.tally.parts) == 0 { // as Azure Event Hubs does
@@ -195,8 +196,8 @@ func (j *copyJob) write(ctx context.Context, topic *target) (*copyProgress, erro
 		order = newKeyOrder(len(j.plan.source.Partitions))
 	}
 
-	// The keys that a continued run finds in the target are the source's, so they say nothing of its writers.
-	origin := browse.Origin{Partition: j.fit.IsKnown && !j.continues()}
+	// Without --append, a continued run finds only the source's keys in the target, which say nothing of its writers.
+	origin := browse.Origin{Partition: j.fit.IsKnown && (j.Append || !j.continues())}
 	var names []string // of the partitions; formatting one for each record would be a large part of the work
 	for _, tp := range facts.Partitions(j.plan.source) {
 		names = append(names, tp.String())

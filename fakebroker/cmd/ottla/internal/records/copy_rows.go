@@ -19,16 +19,34 @@ import (
 // The set grows with the rows, so it holds only a hash of each key, as the target has that key.
 type copiedRows struct {
 	seed   maphash.Seed
-	hashes map[uint64]struct{}
-	keyIDs map[int]int // the target's id for each schema of the source's keys; 0 if it has none
+	hashes map[uint64]int32 // the partition of the key's row, or severalPartitions
+	keyIDs map[int]int      // the target's id for each schema of the source's keys; 0 if it has none
 }
 
-// note takes a record that the target has or gets.
-func (c *copiedRows) note(key []byte, isRow bool) {
-	if hash := maphash.Bytes(c.seed, key); isRow {
-		c.hashes[hash] = struct{}{}
-	} else {
-		delete(c.hashes, hash)
+const severalPartitions = -1
+
+// noteRow takes a record of the copy that the target has or gets. A tombstone deletes only the row in its own partition.
+// So a key that is in two, as after a topic has grown, still gets its later tombstones.
+func (j *copyJob) noteRow(key, value []byte, p int32) {
+	if j.Repartition { // each key has one partition in the target
+		p = 0
+	}
+	hash := maphash.Bytes(j.rows.seed, key)
+	switch at, hasRow := j.rows.hashes[hash]; {
+	case value != nil && hasRow && at != p:
+		j.rows.hashes[hash] = severalPartitions
+	case value != nil:
+		j.rows.hashes[hash] = p
+	case at == p:
+		delete(j.rows.hashes, hash)
+	}
+}
+
+// warnOfOldRows is for a filtered copy that starts beside rows whose writer it cannot know.
+func (j *copyJob) warnOfOldRows() {
+	if j.filtersTable() && !j.continues() && j.plan.targetOffsets > 0 {
+		j.from.Notef("warning: this run deletes none of the rows that %s already has, unless it copies their keys again. "+
+			"If an earlier copy wrote them, continue with the flags of that run, or copy into an empty topic", j.To)
 	}
 }
 
@@ -37,7 +55,7 @@ func (j *copyJob) filtersTable() bool { return j.where.filter != nil && j.plan.i
 
 // readRows finds the rows of the runs that this one continues.
 func (j *copyJob) readRows(ctx context.Context) error {
-	j.rows = copiedRows{maphash.MakeSeed(), map[uint64]struct{}{}, map[int]int{}}
+	j.rows = copiedRows{maphash.MakeSeed(), map[uint64]int32{}, map[int]int{}}
 	if !j.filtersTable() || !j.continues() || len(j.after.written) == 0 {
 		return nil
 	}
@@ -55,7 +73,11 @@ func (j *copyJob) readRows(ctx context.Context) error {
 	}
 	if err == nil {
 		err = target.readRanges(ctx, ranges, func(r *consumer.Record) error {
-			j.rows.note(r.Key, r.Value != nil && j.after.hasWritten(r)) // another writer's record takes the row over
+			if j.after.hasWritten(r) {
+				j.noteRow(r.Key, r.Value, r.Partition)
+			} else { // another writer takes the row over
+				delete(j.rows.hashes, maphash.Bytes(j.rows.seed, r.Key))
+			}
 			return nil
 		})
 	}

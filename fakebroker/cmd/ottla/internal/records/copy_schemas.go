@@ -94,7 +94,7 @@ func (j *copyJob) rewrite(ctx context.Context, r *consumer.Record, out producer.
 		}
 	}
 	if isRow {
-		j.rows.note(out.Key, out.Value != nil)
+		j.noteRow(out.Key, out.Value, r.Partition)
 	}
 	return out, true, nil
 }

@@ -69,6 +69,9 @@ func choosePartitioner(ctx context.Context, s *cli.Session, fit *browse.Fit, ofF
 	s.Producer.Partitioner = fit.Partitioner
 }
 
+// otherPartitioners goes with each advice that may lead to Java's partitioner.
+const otherPartitioners = "if the topic's writers do not use Java's partitioner, also add --partitioner librdkafka or --partitioner sarama"
+
 // explainMisfit adds the flags that allow a record to an error of Fit.Check. cure says how it gets the right schema.
 func explainMisfit(err error, cure string) error {
 	switch {

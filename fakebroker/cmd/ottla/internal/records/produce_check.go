@@ -71,7 +71,7 @@ func (t *target) check(ctx context.Context, rec producer.Record, from browse.Ori
 func (t *target) checkFit(ctx context.Context, rec *producer.Record, from browse.Origin, at position) error {
 	p, named := rec.Partition()
 	if named && (p < 0 || p >= t.topic.Partitions) {
-		advice := "add --repartition to let the keys decide"
+		advice := "add --repartition to let the keys decide; " + otherPartitioners
 		if t.placedByFlag {
 			advice = "change -p"
 		}
