@@ -15,7 +15,8 @@ import (
 // This file compares the stored position with what the database has confirmed, and goes back after a restore. It needs no
 // record, so a quiet partition recovers too.
 
-// Resume implements seam.Input.
+// Resume implements seam.Input. It also waits while a former owner has the position locked. A transaction would wait for
+// that lock with a worker and a connection, so the partitions of one frozen process could stop all others.
 func (in *input) Resume(ctx context.Context) bool {
 	in.handle = in.wrap(in)
 	in.scope = noteScope(in.j.mark(), in.j.name, in.group, in.TopicPartition)
@@ -39,11 +40,19 @@ func (in *input) Resume(ctx context.Context) bool {
 		case errors.Is(err, ErrClosed), ctx.Err() != nil:
 			return false
 		}
-		work.Waiting(fmt.Errorf("the database fails, so the partition's position is not known: %w", err))
+		work.Waiting(whyNoPosition(err))
 		if wait.Sleep(ctx, in.j.backoff(attempt)) != nil {
 			return false
 		}
 	}
+}
+
+func whyNoPosition(err error) error {
+	if isLockTimeout(err) {
+		return fmt.Errorf("an open transaction has locked the partition's position, probably that of a frozen process; "+
+			"end its session, or let the database end idle transactions: %w", err)
+	}
+	return fmt.Errorf("the database fails, so the partition's position is not known: %w", err)
 }
 
 // start moves the consumer to the stored position, unless the group's offset is ahead of it for another reason than a loss.

@@ -114,6 +114,8 @@ func (p *postgres) start(ctx context.Context, db driver.Pool) (driver.Tx, error)
 
 const postgresNow = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`
 
+func (*postgres) unlessLocked() string { return ` FOR SHARE NOWAIT` }
+
 func (*postgres) hasTable(name string) string { return `to_regclass('` + name + `') IS NOT NULL` }
 
 // postgresComplete also asks for the trigger, which a restore makes last.
