@@ -14,15 +14,17 @@
 //	}, consumer.DeadLetter("orders-dead"), consumer.GracePeriod(20*time.Second))
 //	return errors.Join(err, cl.Close())
 //
-// [New] creates a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
-// [Record], and retries the record if the handler returns an error. A record that keeps failing goes to the [DeadLetter]
-// topic (DLQ). With [SetAside], one key can wait for hours while the other keys continue. When ctx is canceled, running
-// handlers get the [GracePeriod] to finish; Run then commits and leaves the group. [HandlerTimeout] gives each call a
-// deadline. To keep the service running when a handler panics, add [RecoverPanics].
+// [New] creates a [Consumer] that reads [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
+// [Record], and retries the record if the handler returns an error. A record that keeps failing goes to the
+// [DeadLetter] topic (DLQ). [HandlerTimeout] gives each handler call a deadline. When ctx is canceled, running handlers
+// get the [GracePeriod] to finish, and Run then commits and leaves the group.
+//
+// To keep the service running when a handler panics, add [RecoverPanics]. To retry one key for hours while the other
+// keys continue, add [SetAside].
 //
 // # Ways to read
 //
-//   - [Consumer.Run] calls the handler concurrently, and keeps each key in order. Start with this one.
+//   - [Consumer.Run] calls the handler concurrently, and keeps each key in order. Start with Run.
 //   - [Consumer.RunBatches] is like Run, but passes many records to each call, for example to write them to a database.
 //   - [Consumer.Serve] runs one goroutine for each partition.
 //   - [Consumer.Deliveries] yields records that you acknowledge later, from any goroutine. Use it for a worker pool.
@@ -36,11 +38,12 @@
 //
 // # What to know
 //
-//   - A new group starts at the oldest record. A consumer with neither a group nor UntilEnd starts at the end; see [From].
-//   - The consumer skips the records of aborted transactions, and waits for open ones; see [Isolation].
+//   - A new group starts at the oldest record. A consumer with neither a group nor UntilEnd starts at the end; see
+//     [From].
+//   - The consumer skips the records of aborted transactions, and waits until open transactions end; see [Isolation].
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when
 //     the record has moved to a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the
-//     next record. With Deliveries, it is done when you accept or reject it.
+//     next record. With Deliveries, a record is done when you accept or reject it.
 //   - Each call of Poll marks the records of the previous call as done. So do not collect records over several calls:
 //     they could be committed before you have processed them. Use RunBatches instead.
 //   - When you break out of a loop, call [Consumer.Commit] if you have finished the last record.

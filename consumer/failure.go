@@ -36,7 +36,8 @@ var errWritingLetter = errors.New("writing it")
 func (e *RecordError) Unwrap() error { return e.Err }
 
 // Permanent marks a handler's error as one that no retry can fix, for example because the record is invalid (a poison
-// pill). The record goes to the dead-letter topic (DLQ) at once.
+// pill). [Consumer.Run] writes the record to the [DeadLetter] topic without a retry. If there is no dead-letter topic,
+// Run returns a [*RecordError], or drops the record in a share group.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -51,12 +52,12 @@ func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
 // record is not at fault, so the call does not count as an attempt, and never sends the record to the dead-letter
 // topic.
 //
-// [Consumer.Run] then stops starting handler calls. To find out when the other system is back, it keeps retrying one
-// failed record, with a backoff from 100 ms to 10 s. These retries are called probes. When a probe no longer returns
-// Unavailable, Run continues. The client logs a warning when the outage has lasted for 15 s, and then once a minute.
+// [Consumer.Run] then stops starting handler calls. To find out when the other system is back, Run keeps retrying a
+// single failed record, with a backoff from 100 ms to 10 s. When such a retry no longer returns Unavailable, Run
+// resumes all processing. The client logs a warning when the outage has lasted for 15 s, and then once a minute.
 //
-// Do not use Unavailable for an error that a single record or key can cause: that record would stop all others, perhaps
-// forever. For a rate limit, use [Busy].
+// Do not use Unavailable for an error that a single record or key can cause: that record would block all other records,
+// perhaps forever. For a rate limit, use [Busy].
 func Unavailable(err error) error {
 	if err == nil {
 		return nil
@@ -69,21 +70,14 @@ func Unavailable(err error) error {
 // worker that made the call, and its other workers continue. Run thus slows down to the rate that the other system
 // accepts, and [Concurrency] is only an upper limit.
 //
-// A worker pauses for the delay given with [RetryAfter], and for at least 100 ms. Paused workers resume one at a time.
-// While calls keep returning Busy, Run waits longer before it resumes the next worker, up to a second. The rejected
-// record is retried when a worker resumes, or as soon as a later call has succeeded. Neither a shutdown nor a rebalance
-// waits for a pause to end.
+// A worker pauses for the delay given with [RetryAfter], or for at least 100 ms. Run may end a pause early to find out
+// whether the other system accepts calls again. Neither a shutdown nor a rebalance waits for a pause to end.
 //
-// Run cuts a long pause short in two cases. If a later call succeeds, the pause ends after at most 10 s, because the
-// other system may have raised its limit. If all workers are paused, one of them tries a different record after a
-// minute, because the requested delay may apply only to some records.
-//
-// Use Busy for a limit that all records share. For a limit on one tenant, use RetryAfter without Busy. If one record
-// keeps returning Busy while later records succeed, Run stops pausing workers for it, and retries it with a backoff
-// instead. Even so, a large number of such records slows down the other records.
+// Use Busy for a limit that all records share. For a limit on one tenant, use RetryAfter without Busy, because many
+// records that keep returning Busy slow down all other records.
 //
 // Busy works with Run, [Consumer.RunBatches] and txn.Session.Transform. Pipes (such as txn.Session.Pipe) and stream
-// applications have no workers, and treat it as [Unavailable]. [IsUnavailable] reports true for an error marked with
+// applications have no workers, and treat Busy as [Unavailable]. [IsUnavailable] reports true for an error marked with
 // Busy.
 func Busy(err error) error {
 	if err == nil {

@@ -12,12 +12,12 @@ import (
 // HandlerTimeout gives the ctx of each handler call a deadline. The default, zero, means no limit.
 //
 // An error that the handler returns after the deadline is treated like any other error. Unless the handler has marked
-// the error, for example with [Permanent], [Consumer.Run] retries the record.
-// A pipe (such as txn.Session.Pipe) that has no dead-letter topic stops with the error. If the call returns nil despite
-// the deadline, its record counts as processed.
+// the error, for example with [Permanent], [Consumer.Run] retries the record. A pipe (such as txn.Session.Pipe) that
+// has no dead-letter topic stops with the error. If the call returns nil despite the deadline, its record counts as
+// processed.
 //
 // The timeout applies to Run, [Consumer.RunBatches], txn.Session.Transform, the pipes of packages txn and journal, and
-// the handler that [Consumer.Wrap] returns. For a batch, it covers the whole batch.
+// the handler that [Consumer.Wrap] returns. For a batch, the timeout covers the whole batch.
 //
 // Go cannot stop a call that ignores its ctx, so the record of such a call stays unfinished. If the call is still
 // running a minute after its deadline, [client.Client.Live] fails.

@@ -18,36 +18,37 @@ import (
 //		return insert(ctx, batch)
 //	}, consumer.DeadLetter("orders-dead"))
 //
-// handle is called when a batch reaches [BatchRecords] or [BatchBytes], or when a record has waited for [BatchWait]. It
-// is also called with a smaller batch when [UntilEnd] reaches the end of the log, or when [client.MemoryBudget] has no
-// room for more records.
+// RunBatches calls handle when a batch reaches [BatchRecords] or [BatchBytes], or when a record has waited for
+// [BatchWait]. A batch can also be smaller when [UntilEnd] reaches the end of the log, or when [client.MemoryBudget]
+// has no room for more records.
 //
 // Before a partition is given up, and at [Consumer.Close], RunBatches processes the waiting records if they fit into
-// one batch. If they do not fit, it leaves them to the partition's next owner. If ctx is canceled and there is no
-// [GracePeriod], records that are still waiting for a batch are not committed, so they are delivered again.
+// one batch. If they do not fit, RunBatches leaves them to the partition's next owner. If ctx is canceled and there is
+// no [GracePeriod], records that are still waiting for a batch are not committed, so they are delivered again.
 //
 // A batch may mix records from several partitions, unless you use [PerPartition]. The records of each partition are in
 // order. handle may keep or sort the slice.
 //
 // By default, one batch is processed at a time, and each partition stays in order. While a batch waits for a retry, the
 // later records of its partitions wait too. With a [Concurrency] above 1, [SetAside] or [RetryTopic], a later batch can
-// overtake one that has failed. Records with the same key and partition are never in two running batches at once. To
-// write each record exactly once, use PerPartition, and for a database also [StoredOffset].
+// overtake a batch that has failed. Records with the same key and partition are never in two running batches at once.
+// To write each record exactly once, use PerPartition, and for a database also [StoredOffset].
 //
 // The records are done when handle returns nil. Otherwise, what happens depends on the error that it returns:
 //
-//   - With [BatchErrors], only the records that it names have failed. When one of them is retried, later records with
-//     the same key are delivered again too, to keep their order. If a later record of its partition has not failed,
-//     only the key waits for the retry. From then on, that also applies to a failed record at the end of a batch of
-//     that topic. To keep the partition in order, always mark those later records with [ErrNotTried].
+//   - With [BatchErrors], only the listed records have failed. When such a record is retried, the batch's later records
+//     with the same key are delivered again too, to keep their order. To keep a whole partition in order, stop at the
+//     first failed record, and report all later records as [ErrNotTried]. Once handle has processed a record that
+//     follows a failed record of the same partition, RunBatches keeps only the order of each key for all further
+//     BatchErrors of that topic.
 //   - With an ordinary error, the same batch is tried up to [Attempts] times. After that, or immediately if the error
 //     is [Permanent], RunBatches splits the batch in half, tries each half, and keeps splitting the halves that fail.
 //     Only a record that fails alone goes to a retry topic or the dead-letter topic.
 //   - [Unavailable], [Busy] and [RetryAfter] apply to all records of the batch.
 //
 // Because batches are retried, handle should either write each batch atomically, or tolerate getting some records
-// twice. Its ctx is canceled when one of the batch's partitions is lost. [Config.BatchMiddleware] wraps handle, but
-// middleware added with [Use] does not. RunBatches needs [Group]; it does not work with [ShareGroup].
+// twice. The ctx of handle is canceled when one of the batch's partitions is lost. [Config.BatchMiddleware] wraps
+// handle, but middleware added with [Use] does not. RunBatches needs [Group]; it does not work with [ShareGroup].
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
 	o := DefaultRunOptions()
 	if err := c.applyBatchOptions(ctx, &o, opts); err != nil {

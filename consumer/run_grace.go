@@ -14,11 +14,12 @@ import (
 // finish, and are then canceled too. Run then commits the finished records and closes the consumer. It returns nil
 // unless something has failed.
 //
-// A record whose call was canceled is delivered again. The later records of its partition may be too, unless you use
-// [SetAside]. With [UntilEnd], stopping before the end of the log returns an error that wraps the cause of ctx.
+// A record whose call was canceled is delivered again. Later records of its partition may also be delivered again,
+// unless you use [SetAside]. With [UntilEnd], stopping before the end of the log returns an error that wraps the cause
+// of ctx.
 //
 // Run returns at most 5 s after the grace period, even if Kafka is down or a handler ignores its ctx. In those cases,
-// its error says what was not committed. If [DrainTimeout] is shorter than d, the handlers get only DrainTimeout to
+// Run's error says what was not committed. If [DrainTimeout] is shorter than d, the handlers get only DrainTimeout to
 // finish. A member with an [InstanceID] stays in its group, unless you call [Consumer.Leave] afterwards.
 //
 // A program with GracePeriod(20*time.Second) and client.CloseTimeout(4*time.Second) exits within the 30 s that

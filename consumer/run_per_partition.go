@@ -6,18 +6,21 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
 )
 
-// PerPartition makes each batch of [Consumer.RunBatches] the next records of one partition. A batch is committed before
-// the next one of its partition starts. So a crash repeats at most one batch of each partition, from the same offset,
-// although the repeated batch can be shorter or longer. Each partition fills its own batch, up to [BatchRecords],
-// [BatchBytes] and [BatchWait]. [Concurrency] is how many partitions are written at the same time.
+// PerPartition makes [Consumer.RunBatches] fill each batch with consecutive records of a single partition. RunBatches
+// commits each batch before it starts the next batch of that partition. A crash therefore repeats at most one batch of
+// each partition. The repeated batch starts at the same offset, but it can be shorter or longer. [BatchRecords],
+// [BatchBytes] and [BatchWait] apply to each partition separately, and [Concurrency] is the number of partitions that
+// are written at the same time.
 //
-// Each half of a split batch, and each dead letter, is committed before the next call too. A handler that returns
-// [BatchErrors] must have written exactly the records before the first failure. The others are delivered again. A
-// failed commit is retried without another call of the handler.
+// If a failed batch is split, RunBatches commits each half before the next handler call. It also commits after each
+// dead letter. A handler that returns [BatchErrors] must have written exactly the records before the first failed
+// record, because the remaining records are delivered again. If a commit fails, RunBatches retries the commit without
+// calling the handler again.
 //
-// Batches start before they are full once the records in memory exceed 64 MiB, or Concurrency times BatchBytes if that
-// is more. A record counts with its key, its value and 512 bytes. Under a [client.MemoryBudget], the limit is at most a
-// quarter of the budget. The consumer holds at most twice the limit, apart from what it has fetched ahead.
+// With many partitions, RunBatches may call the handler before a batch is full, to limit its memory. The records that
+// wait for their batches take at most about 128 MiB, or twice Concurrency times BatchBytes if that is more. Under a
+// [client.MemoryBudget], they take at most about half of the budget. Records that the consumer has fetched ahead take
+// additional memory.
 //
 // If a topic is recreated, RunBatches returns [ErrTopicReplaced]. PerPartition cannot be combined with [SetAside],
 // [RetryTopic], [ManualCommit], [ReplacedAdopt] or transactions.
@@ -26,7 +29,9 @@ func PerPartition() RunOption { return func(o *RunOptions) { o.perPartition = tr
 // leastRoom is how many bytes may wait for their batches, however small those are.
 const leastRoom = 64 << 20
 
-// room returns dispatch.Batch.Room.
+// room returns dispatch.Batch.Room. Once the records in memory exceed that many bytes, batches start before they are
+// full. A record counts with its key, its value and the 512 bytes that memory.Cost adds. The consumer holds at most
+// twice the room, apart from what it has fetched ahead.
 func (o *RunOptions) room(budget int64) int64 {
 	room := max(leastRoom, int64(min(float64(o.Concurrency)*float64(o.BatchBytes), 1<<60)))
 	if budget > 0 {

@@ -19,20 +19,25 @@ type Stored struct {
 	LeaderEpoch *int32
 }
 
-// StoredOffset makes a partition start where your own database says, instead of at the group's offset. The consumer
-// calls f each time that it gets a partition, for up to eight partitions at the same time. If f returns the zero
-// [Stored], the partition starts at [From]. While f returns an error, the partition waits, f is called again, and the log
-// and [client.Client.Ready] say why. The group still gets commits, so that tools show the lag.
+// StoredOffset makes each partition start at an offset that you store in your own database, instead of at the group's
+// committed offset. The consumer calls f whenever it is assigned a partition, for up to eight partitions at the same
+// time. If f returns the zero [Stored], the partition starts at [From]. If f returns an error, the partition waits
+// while the consumer retries f, and both the log and [client.Client.Ready] report the error. The consumer still commits
+// offsets to the group, but only so that tools can show the lag.
 //
-// The handler must store the partition's position in one transaction with its rows, and skip the records before the
-// stored position. StoredOffset implies [PerPartition], and f is also called before each batch, and once a minute without
-// one. If the position has moved back, as after a failover, the partition continues there.
+// The handler must store the partition's offset in the same transaction as its rows, and must skip the records before
+// the stored offset. StoredOffset implies [PerPartition]. The consumer also calls f before each batch, and once a
+// minute for an idle partition. If the stored offset has moved back, for example after a database failover, the
+// consumer reads the partition again from that offset.
 //
-// The partition halts with [ErrTruncated] if Kafka has lost records below the stored offset, with [ErrOutOfRange] if that
-// offset is beyond its end, and with [ErrTopicReplaced] if the topic has another id.
+// The consumer stops reading a partition with one of these errors:
 //
-// StoredOffset needs [Group] and [Consumer.RunBatches]. The other ways to read return an error. From must not be [Latest]
-// or [ByDuration], which would move at each restart.
+//   - [ErrTruncated], if Kafka has lost records below the stored offset.
+//   - [ErrOutOfRange], if the stored offset is beyond the end of the partition.
+//   - [ErrTopicReplaced], if the topic's id differs from the stored id.
+//
+// StoredOffset needs [Group] and [Consumer.RunBatches]. The other ways to read return an error. From must not be
+// [Latest] or [ByDuration], because those start positions would move at each restart.
 func StoredOffset(f func(ctx context.Context, tp TopicPartition) (Stored, error)) Option {
 	return func(c *Config) { c.Group.StoredOffset = f }
 }

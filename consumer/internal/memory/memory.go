@@ -94,6 +94,8 @@ func (u Use) Full() bool { return u.reserve() <= 0 }
 //
 // The last eighth of the budget is only for lags of a few records. Hundreds of short backlogs would otherwise keep the
 // limit below the size of one large record.
+//
+// In practice, a lag of at most 64 records and 3 % of the budget is small, unless the consumer has exceeded the budget.
 func (u Use) IsSmall(lag, recordBytes int64, partitions int) bool {
 	reserve := u.reserve()
 	if lag <= fewRecords {

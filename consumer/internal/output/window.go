@@ -12,6 +12,9 @@ import (
 // quicker, and would only lower the rate.
 //
 // It has room for two transactions: the open one, and the next. The zero value is that of a new group.
+//
+// With the defaults, no handler call starts while the ready output would take about 6 s to write, or exceeds
+// leastWindow if that is more. If even a small transaction takes seconds, the window holds output for longer.
 type Window struct {
 	bytes        int64
 	last         Timing

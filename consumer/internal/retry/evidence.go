@@ -20,6 +20,17 @@ import (
 //
 // A batch that fails as a whole has a bad record, but may have only one. So its records may use only the last few
 // successes from before they fail alone. Those are usually the good parts of the batch.
+//
+// The rule has these consequences:
+//
+//   - If at most one record in twelve is bad, there is evidence against every bad record. If more records are bad, or
+//     hardly any other records arrive, the bad records without evidence wait and block their keys.
+//   - A record has no evidence at its first failure. With Attempts(1), it therefore gets a second attempt once
+//     Limit.Records is used up.
+//   - A record that returns from a retry topic may use the successes since its first failure, as far as this process
+//     has seen them.
+//   - In a pipe or a stream task, later records wait for the failed record. No evidence can arise there, so only
+//     Limit.Records applies.
 
 const (
 	// successesPerRecord is the evidence for giving up one record. One would not do, because a handler also succeeds in
