@@ -16,6 +16,8 @@ import (
 // Each step is recorded, so that work that a restart interrupted can be finished later:
 //
 //	(none) ─heartbeat, alter─► initializing ─ShareDone─► initialized ─delete─► deleting ─ShareDone─► (none)
+//
+// A request that changes nothing writes no record. Apache Kafka may write the unchanged list again.
 type shareStateMetadata struct {
 	initializing, initialized assignor.Partitions
 	deleting                  map[wire.UUID]bool

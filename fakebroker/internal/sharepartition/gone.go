@@ -3,6 +3,7 @@ package sharepartition
 import "slices"
 
 // MoveStart advances the start offset to the log start offset. Later acknowledgements of deleted records are ignored.
+// Their locks expire without a Write; Apache Kafka writes empty updates for them.
 func (p *Partition) MoveStart(logStart int64) {
 	if logStart <= p.start {
 		return

@@ -19,7 +19,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
-// idleTimeout is how long polling continues after the last call of Look or Fresh.
+// idleTimeout is how long polling continues after the last call of Look or Fresh. After a pause, the watcher
+// measures waits and growth again from the start, but remembers how often each group commits.
 const idleTimeout = 10 * time.Minute
 
 // Watcher polls a cluster and holds its State. It is safe for concurrent use.

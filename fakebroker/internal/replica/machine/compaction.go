@@ -73,6 +73,9 @@ func (c *fetchState) truncatesCompacted(offset int64) bool {
 
 // checkGaps makes a log that lacks the reason for its gaps ask a new leader for its log end, before the first fetch. A
 // fetch could make the replica join the ISR, and then it must keep its log, because it could be elected.
+//
+// One case is missed. A follower that was still copying at an unclean election keeps its gaps if it has nothing to
+// truncate, and the new leader has already written as far as the old one.
 func (c *fetchState) checkGaps() {
 	if c.phase == fetching && c.end < c.Log.Compaction().Reached {
 		c.phase, c.leaderEnd = outOfRange, -1

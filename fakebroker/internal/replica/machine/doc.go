@@ -58,6 +58,10 @@
 // In two cases Apache Kafka's high watermark can pass an in-sync replica. Here a proposed ISR stays pending when the
 // metadata repeats a known state. And a leader that has missed another leader's epoch forgets its followers' offsets.
 //
+// A follower that has caught up joins the ISR only after it has adopted the leader's log start offset, which takes one
+// more fetch. A follower that left the ISR and was unfenced holds back the high watermark only after it has fetched
+// again. Apache Kafka waits for neither fetch.
+//
 // A follower starts a new fetch session after it has discarded a response, and after a truncation. Apache Kafka's
 // follower keeps the session, and learns the high watermark only after the next write.
 //

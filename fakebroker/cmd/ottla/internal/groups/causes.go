@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// causeTimeout is the most time that the causes add to a command.
+	// causeTimeout is the most time that the causes add to a command. It is enough for round trips of about 80 ms.
 	causeTimeout = 950 * time.Millisecond
 	// maxExplained keeps the causes of many groups from pushing the table off the screen.
 	maxExplained = 10
