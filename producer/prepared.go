@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -139,6 +140,9 @@ func (t *transactional) EnqueueLarge(ctx context.Context, txn uint64, r *Record,
 func (t *transactional) CountFailed(topic string, n int, err error) {
 	t.countFailed(topic, n, failedWarning, err)
 }
+
+// Waits returns what the producer's records wait for, without the delay of the client's list.
+func (t *transactional) Waits() []client.Wait { return t.waits() }
 
 // TakeThrottle returns the longest throttle time of the responses since its last call.
 func (t *transactional) TakeThrottle() time.Duration { return time.Duration(t.throttle.Swap(0)) }

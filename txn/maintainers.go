@@ -6,7 +6,7 @@ package txn
 // The records go through a transactional producer (producer/seam). It holds them back until their partition is part of
 // the transaction.
 //
-// A Writer has a second machine, in package writing, above two sessions. It starts a goroutine for each transaction.
+// A Writer has a second machine, in package writing, above its sessions. It starts a goroutine for each transaction.
 //
 // The class of each error code, by request:
 //

@@ -56,8 +56,8 @@ const firstWriterLimit = 256 << 10
 // NewWriter creates a writer. It does not connect until the first call of Send, so it also succeeds while Kafka is down.
 // The error lists everything that is wrong with the configuration.
 //
-// The writer draws two transactional ids, which begin with prefix and a hyphen. So all instances of a service can use
-// the same prefix. If the cluster has ACLs, the principal needs Write on the transactional ids with that prefix.
+// The writer generates up to four transactional ids, which begin with prefix and a hyphen. So all instances of a
+// service can use the same prefix. If the cluster has ACLs, the principal needs Write on the ids with that prefix.
 //
 // The options are those of a session, but the default of [TransactionTimeout] is 10 s.
 func NewWriter(cl *client.Client, prefix string, opts ...Option) (*Writer, error) {

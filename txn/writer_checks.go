@@ -104,7 +104,7 @@ func (k *writerChecks) check(ctx context.Context, c *writerCall, r *producer.Rec
 
 // place chooses the partitions of c's records, so that it is known in advance whether they have leaders.
 func (k *writerChecks) place(ctx context.Context, c *writerCall) error {
-	c.Targets = make([]writing.Target, 0, len(c.records))
+	c.Targets, c.Sizes = make([]writing.Target, len(c.records)), make([]int64, len(c.records))
 	for i := range c.records {
 		r := &c.records[i]
 		at, err := k.p.Place(ctx, r)
@@ -114,9 +114,8 @@ func (k *writerChecks) place(ctx context.Context, c *writerCall) error {
 		if at != partition.Sticky {
 			*r = r.To(at)
 		}
-		c.Targets = append(c.Targets, writing.Target{Topic: r.Topic, Partition: at})
+		c.Targets[i], c.Sizes[i] = writing.Target{Topic: r.Topic, Partition: at}, int64(sizeOf(r))
 	}
-	c.Targets = slices.Compact(c.Targets)
 	return nil
 }
 
@@ -168,15 +167,17 @@ func (k *writerChecks) isGone(topic string) bool {
 	return t != nil && (t.Err == errcode.UnknownTopicOrPartition || t.Err == errcode.TopicAuthorizationFailed)
 }
 
-// lacksLeader reports whether the metadata has the target's partition without a leader. If any partition will do, the
-// producer avoids such a one by itself.
+// lacksLeader reports whether the metadata has the target's partition without a leader, or lacks it, as after its topic
+// was created again with fewer. If any partition will do, the producer avoids such a one by itself.
 func (k *writerChecks) lacksLeader(to writing.Target) bool {
 	t := k.cl.Topology().Topic(to.Topic)
 	if t == nil || to.Partition < 0 {
 		return false
 	}
-	p := t.Partition(to.Partition)
-	return p != nil && p.Leader < 0
+	if p := t.Partition(to.Partition); p != nil {
+		return p.Leader < 0
+	}
+	return t.Err == errcode.None
 }
 
 // block calls wait with a ctx that also ends after max.block.ms, and with Close.

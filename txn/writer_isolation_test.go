@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -193,6 +194,69 @@ func TestAPartitionWithoutALeaderHoldsUpOnlyItsCalls(t *testing.T) {
 		require.NoError(t, g.k.Restart(t.Context(), leader))
 		require.NoError(t, <-patient)
 	}, fakebroker.Brokers(3))
+}
+
+func TestManyRecordsThatAreTooLargeForTheirTopicFailNoGoodCall(t *testing.T) {
+	small := fakebroker.TopicWith(fakebroker.TopicSpec{Name: "small", Partitions: 1, Configs: map[string]string{"max.message.bytes": "1000"}})
+	withGateway(t, func(t *testing.T, g *gateway) {
+		g.warmUp()
+		large := text("small", strings.Repeat("x", 15_000))
+		longest := g.serveWithBadCalls(500, everyNth(5, large, errcode.MessageTooLarge))
+		require.Less(t, longest, 100*time.Millisecond)
+		require.NoError(t, g.pay(t.Context(), "fits", text("small", "x")))
+
+		raise := admin.ConfigChange{Resource: admin.TopicConfigs("small"), Name: "max.message.bytes", Value: "20000"}
+		_, err := admin.New(g.cl).AlterConfigs(t.Context(), raise)
+		require.NoError(t, err)
+		time.Sleep(2 * time.Second)
+		require.NoError(t, g.pay(t.Context(), "raised", large))
+	}, small)
+}
+
+func TestATopicWithTooFewReplicasHoldsUpOnlyItsCalls(t *testing.T) {
+	strict := fakebroker.TopicSpec{Name: "strict", Partitions: 2, Replicas: 3, Configs: map[string]string{"min.insync.replicas": "3"}}
+	withGateway(t, func(t *testing.T, g *gateway) {
+		g.warmUp()
+		var callers sync.WaitGroup
+		var waited atomic.Int32
+		for i := range 300 {
+			callers.Go(func() {
+				time.Sleep(time.Duration(i) * 50 * time.Millisecond)
+				if i%3 > 0 {
+					assert.NoError(t, g.payWithin(3*time.Second, fmt.Sprint(i)))
+				} else if err := g.payWithin(time.Second, "impatient", keyed("strict", fmt.Sprint(i))); err != nil {
+					waited.Add(1)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		require.NoError(t, g.k.Stop(t.Context(), 3))
+		patient := g.begin(t.Context(), "patient", keyed("strict", "k"))
+		callers.Wait()
+		require.Greater(t, waited.Load(), int32(80))
+		assertOutcome(t, g.payWithin(time.Second, "late", keyed("strict", "k")), producer.ErrNotWritten, errcode.NotEnoughReplicas)
+
+		time.Sleep(70 * time.Second) // a start takes at most 60 s
+		require.NoError(t, g.payWithin(time.Second, "later"))
+		require.NoError(t, g.k.Restart(t.Context(), 3))
+		require.NoError(t, <-patient)
+		require.Subset(t, g.paid(), []string{"299", "later", "patient"})
+	}, fakebroker.Brokers(3), fakebroker.Config("default.replication.factor", "3"), fakebroker.TopicWith(strict))
+}
+
+func TestAPartitionThatIsGoneHoldsUpOnlyItsCalls(t *testing.T) {
+	withGateway(t, func(t *testing.T, g *gateway) {
+		g.warmUp()
+		require.NoError(t, g.pay(t.Context(), "warm", keyed("shrinks", "k").To(2)))
+		time.Sleep(time.Second) // for its markers
+		_, err := admin.New(connect(t, g.k)).DeleteTopics(t.Context(), "shrinks")
+		require.NoError(t, err)
+		require.NoError(t, g.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "shrinks", Partitions: 1}))
+
+		patient := g.begin(t.Context(), "patient", keyed("shrinks", "k").To(2))
+		g.serveWithBadCalls(20, func(int) (producer.Record, error) { return producer.Record{}, nil })
+		assertOutcome(t, <-patient, producer.ErrNotWritten)
+	}, fakebroker.Topic("shrinks", 3))
 }
 
 func TestARefusedPrefixNamesTheACL(t *testing.T) {

@@ -167,7 +167,7 @@ func (x *seededWriter) disturb() {
 	ctx, r := x.t.Context(), x.rand
 	rule := fault.On(pick(r, wire.KeyProduce, wire.KeyProduce, wire.KeyEndTxn, wire.KeyEndTxn, wire.KeyAddPartitionsToTxn,
 		wire.KeyInitProducerId)).Times(1 + r.IntN(2))
-	switch r.IntN(9) {
+	switch r.IntN(10) {
 	case 0, 1:
 		x.k.Inject(rule.LoseResponse())
 	case 2:
@@ -182,6 +182,10 @@ func (x *seededWriter) disturb() {
 		if all, err := x.k.Transactions(ctx); err == nil && len(all) > 0 {
 			_ = x.k.ExpireTransaction(ctx, pick(r, all...).ID) // it fails if none is open
 		}
+	case 7: // for long enough that the writer gives sessions up
+		refusal := x.k.Inject(fault.Produce().Error(pick(r, errcode.NotEnoughReplicas, errcode.ConcurrentTransactions)))
+		time.Sleep(pick(r, 700*time.Millisecond, 3*time.Second))
+		refusal.Remove()
 	default:
 		broker := int32(1 + r.IntN(x.brokers))
 		require.NoError(x.t, x.k.Kill(ctx, broker))

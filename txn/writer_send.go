@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -53,8 +54,8 @@ func (w *Writer) send(ctx context.Context, c *writerCall, records []producer.Rec
 
 	ctx, cancel := context.WithTimeoutCause(ctx, w.cfg.Producer.DeliveryTimeout, producer.ErrDeliveryTimeout)
 	defer cancel()
-	for {
-		if err := w.awaitLeaders(ctx, c.Targets); err != nil {
+	for whyNot := w.whyNoLeader; ; whyNot = w.whyUnavailable { // the first round needs no lock
+		if err := w.awaitTargets(ctx, c.Targets, whyNot); err != nil {
 			return writing.NotWritten, err
 		}
 		if !w.join(c) {
@@ -69,11 +70,24 @@ func (w *Writer) send(ctx context.Context, c *writerCall, records []producer.Rec
 	}
 }
 
-// awaitLeaders waits until the partitions have leaders. Inside a transaction, that wait would hold up all other calls.
-func (w *Writer) awaitLeaders(ctx context.Context, targets []writing.Target) error {
+func (w *Writer) whyNoLeader(to writing.Target) error {
+	if !w.checks.lacksLeader(to) {
+		return nil
+	}
+	return &client.OpError{Op: "Produce", Topic: to.Topic, Partition: to.Partition, Err: errcode.LeaderNotAvailable}
+}
+
+func (w *Writer) whyUnavailable(to writing.Target) error {
+	w.mu.Lock()
+	stall := w.m.Stall(to.Topic)
+	w.mu.Unlock()
+	return cmp.Or(stall, w.whyNoLeader(to))
+}
+
+// awaitTargets waits until the partitions can take records. Inside a transaction, that wait would hold up all other calls.
+func (w *Writer) awaitTargets(ctx context.Context, targets []writing.Target, whyNot func(writing.Target) error) error {
 	for _, to := range targets {
-		for w.checks.lacksLeader(to) {
-			why := &client.OpError{Op: "Produce", Topic: to.Topic, Partition: to.Partition, Err: errcode.LeaderNotAvailable}
+		for why := whyNot(to); why != nil; why = whyNot(to) {
 			w.step(func() { w.m.Unavailable(time.Now(), to, why) })
 			w.cl.RefreshMetadata()
 			select {
@@ -92,7 +106,7 @@ func (w *Writer) join(c *writerCall) (joined bool) {
 	w.step(func() {
 		joined = !w.closing
 		if joined {
-			w.m.Join(&c.Call)
+			w.m.Join(time.Now(), &c.Call)
 		}
 	})
 	return joined

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/txn/internal/writing"
@@ -20,6 +21,8 @@ type writerTx struct {
 	s      *Session
 	ctx    context.Context // once it has ended, the transaction commits only if its EndTxn may have been sent
 	cancel context.CancelFunc
+	turn   context.Context // of its abort; ends when the session is found to be blocked
+	leave  context.CancelFunc
 
 	fillsBatches bool // the brokers are slow, so each request counts
 
@@ -31,18 +34,27 @@ type writerTx struct {
 	targets  map[writing.Target]bool
 	missing  map[writing.Target]bool
 	rejected map[*writing.Call]error
+	stalled  map[string]error // see writing.Failure
+	blocked  bool
 	watcher  *time.Timer
 }
 
 func newWriterTx(w *Writer, s *Session) *writerTx {
 	t := &writerTx{w: w, s: s, began: time.Now(), acks: map[*writerCall][]producer.Ack{},
-		targets: map[writing.Target]bool{}, missing: map[writing.Target]bool{}, rejected: map[*writing.Call]error{}}
-	t.ctx, t.cancel = context.WithCancel(w.life)
+		targets: map[writing.Target]bool{}, missing: map[writing.Target]bool{}, rejected: map[*writing.Call]error{},
+		stalled: map[string]error{}}
+	t.turn, t.leave = context.WithCancel(w.life)
+	t.ctx, t.cancel = context.WithCancel(t.turn)
 	return t
 }
 
 func (t *writerTx) run() {
 	w := t.w
+	t.mu.Lock()
+	t.watcher = time.AfterFunc(watchEvery, t.watch)
+	t.mu.Unlock()
+	defer t.stopWatching()
+
 	tx, err := t.write()
 	if Class(err) == OutcomeUnknown {
 		w.step(w.m.InDoubt)
@@ -60,11 +72,7 @@ func (t *writerTx) run() {
 
 // write begins, fills and commits the transaction. tx is nil if it has not begun.
 func (t *writerTx) write() (tx *Tx, err error) {
-	t.mu.Lock()
-	t.watcher = time.AfterFunc(watchEvery, t.watch)
-	t.mu.Unlock()
-	defer t.stopWatching()
-
+	defer t.cancel()
 	tx, err = t.s.Begin(t.ctx)
 	if err != nil {
 		return nil, err
@@ -137,41 +145,6 @@ func (t *writerTx) reject(c *writerCall, err error) {
 	t.rejected[&c.Call] = cmp.Or(t.rejected[&c.Call], err)
 }
 
-// watchEvery is how often a slow transaction checks its targets, and a call outside it its leaders.
-const watchEvery = 500 * time.Millisecond
-
-// watch interrupts a transaction with records for a deleted topic, or for a partition without a leader. Those
-// could wait until delivery.timeout.ms, and all other calls with them.
-func (t *writerTx) watch() {
-	t.w.cl.RefreshMetadata() // a coordinator that refuses the topic causes no refresh
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.ctx.Err() != nil {
-		return
-	}
-	t.findMissing()
-	if len(t.missing) > 0 {
-		t.cancel()
-	}
-	t.watcher.Reset(watchEvery)
-}
-
-// findMissing notes the targets that the metadata shows to be unavailable. t.mu is held.
-func (t *writerTx) findMissing() {
-	for to := range t.targets {
-		if t.w.checks.isGone(to.Topic) || t.w.checks.lacksLeader(to) {
-			t.missing[to] = true
-		}
-	}
-}
-
-func (t *writerTx) stopWatching() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.cancel()
-	t.watcher.Stop()
-}
-
 // awaitOutcome is for a commit without a response, which the session repeats by itself. It returns nil if that succeeds.
 func (t *writerTx) awaitOutcome(tx *Tx) error {
 	committed, err := tx.Committed(t.w.life)
@@ -201,13 +174,19 @@ func (t *writerTx) committed(tx *Tx) {
 func (t *writerTx) abort(tx *Tx, err error) {
 	w := t.w
 	age := time.Since(t.began)
+	if errors.Is(err, context.Canceled) { // its callers may have left before the first watch
+		t.noteRefusals(false)
+	}
 	w.step(w.m.Aborting)
 	if tx != nil {
 		err = cmp.Or(tx.doomedBy(), err) // the first cause, and not that of a record which came after it
-		_ = tx.Abort(w.life)             // it fails only if the session or the writer ends, which aborts too
+		_ = tx.Abort(t.turn)             // it fails only if the session or the writer ends, which aborts too
 	}
 
 	f := t.failure(err)
+	if f.Blocked {
+		t.s.Abandon() // the start of its successor aborts the transaction, and tells when the markers are written
+	}
 	w.step(func() {
 		w.byteLimit.aborted(t.bytes, age, w.cfg.Timeout, err)
 		w.m.Failed(time.Now(), f)
@@ -221,10 +200,13 @@ func (t *writerTx) failure(err error) writing.Failure {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.findMissing()
-	f := writing.Failure{Cause: causeOf(err), Err: err, Rejected: maps.Clone(t.rejected), Missing: t.missing}
+	f := writing.Failure{Cause: causeOf(err), Err: err, Rejected: maps.Clone(t.rejected), Missing: maps.Clone(t.missing),
+		Blocked: t.blocked, Stalled: maps.Clone(t.stalled), Oversize: t.oversize()}
 	switch {
-	case len(f.Rejected)+len(f.Missing) > 0:
+	case len(f.Rejected)+len(f.Missing)+len(f.Stalled) > 0:
 		f.Cause = writing.Records
+	case f.Blocked:
+		f.Cause = writing.Passing
 	case errors.Is(err, context.Canceled): // it also has the last error of a wait, which is not the cause
 		f.Cause = writing.Interrupted
 	}
@@ -232,4 +214,26 @@ func (t *writerTx) failure(err error) writing.Failure {
 		f.Refused = map[string]error{topic: err}
 	}
 	return f
+}
+
+// oversize returns the records that were rejected for their size. With compression, a larger one might still fit.
+// t.mu is held.
+func (t *writerTx) oversize() (list []writing.Oversize) {
+	if cmp.Or(t.w.cfg.Producer.Compression, producer.None) != producer.None {
+		return nil
+	}
+	for c, err := range t.rejected {
+		op, _ := errors.AsType[*client.OpError](err)
+		if op == nil || !errors.Is(err, errcode.MessageTooLarge) {
+			continue
+		}
+		o := writing.Oversize{Topic: op.Topic, Err: op}
+		for i, to := range c.Targets {
+			if to.Topic == op.Topic {
+				o.Bytes = max(o.Bytes, c.Sizes[i])
+			}
+		}
+		list = append(list, o)
+	}
+	return list
 }

@@ -3,7 +3,8 @@ package writing
 // Call is one call of Send. The driver sets the exported fields before Join.
 type Call struct {
 	Bytes   int64
-	Targets []Target
+	Targets []Target // one for each record
+	Sizes   []int64  // likewise
 	Owner   any
 
 	place    place

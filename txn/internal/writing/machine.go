@@ -5,9 +5,14 @@ import (
 	"time"
 )
 
-// Sessions is the number of sessions that take turns. A coordinator refuses a session's next transaction until it has
-// written the markers of the last one, and the other session's transaction fills that time.
-const Sessions = 2
+const (
+	// usualSessions take turns. A coordinator refuses a session's next transaction until it has written the markers of
+	// the last one, and the other session's transaction fills that time.
+	usualSessions = 2
+	// Sessions includes the spare ones. A partition that stops taking writes can block the markers of both usual sessions,
+	// and the transaction of a third.
+	Sessions = 4
+)
 
 // Machine decides for one Writer. The zero value is ready. It belongs to one goroutine at a time.
 type Machine struct {
@@ -15,6 +20,7 @@ type Machine struct {
 	calls    int     // those without a result
 	groups   int     // the number of the newest group
 	sessions [Sessions]session
+	spares   int          // in use
 	last     int          // the session of the newest transaction
 	tx       *transaction // nil between two
 
@@ -25,6 +31,7 @@ type Machine struct {
 	trouble     trouble
 	refused     troubles[string] // topics that have refused all records, until a commit includes them
 	unavailable troubles[Target] // partitions for which calls wait outside the machine, likewise
+	tooLarge    map[string]sizeLimit
 
 	eff Effects
 }
@@ -32,7 +39,13 @@ type Machine struct {
 type session struct {
 	state   sessionState
 	refusal error // why its last start has failed, if a retry cannot help
+
+	// A blocked session waits for a marker. Until it is prepared, calls for the topics that have caused that stay outside.
+	isBlocked bool
+	stalled   map[string]error
 }
+
+func (m *Machine) inUse() []session { return m.sessions[:usualSessions+m.spares] }
 
 type sessionState uint8
 
@@ -71,8 +84,8 @@ func (m *Machine) schedule() {
 	if len(m.queue) == 0 {
 		return
 	}
-	for n := range m.sessions {
-		if m.sessions[n].state == down {
+	for n, s := range m.inUse() {
+		if s.state == down {
 			m.prepare(n)
 		}
 	}
@@ -96,23 +109,30 @@ func (m *Machine) Prepared(n int) { m.sessions[n] = session{state: ready} }
 // PrepareFailed reports that a session has not started. final says that a retry cannot help, as with a missing ACL.
 // If that is so for all sessions, the waiting calls fail. The next call tries again, since the cause may be mended.
 func (m *Machine) PrepareFailed(now time.Time, n int, err error, final bool) {
+	s := &m.sessions[n]
+	if s.isBlocked && !final && m.stopped == nil { // calls outside the queue may wait for it
+		m.prepare(n)
+		return
+	}
 	m.failures++
 	m.trouble.note(now, err)
-	m.sessions[n] = session{state: down}
+	*s = session{state: down}
 	if final {
-		m.sessions[n].refusal = err
+		s.refusal = err
 	}
 	mayWork := func(s session) bool { return s.refusal == nil }
-	if !slices.ContainsFunc(m.sessions[:], mayWork) {
+	if !slices.ContainsFunc(m.inUse(), mayWork) {
 		m.failQueued(err)
 	}
 }
 
 // Join adds a call to the queue.
-func (m *Machine) Join(c *Call) {
+func (m *Machine) Join(now time.Time, c *Call) {
 	m.calls++
 	c.place, c.group = queued, 0
-	m.queue = append(m.queue, c)
+	if !m.turnsAway(now, c) {
+		m.queue = append(m.queue, c)
+	}
 	if m.stopped != nil {
 		m.failQueued(m.stopped)
 	}

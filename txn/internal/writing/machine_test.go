@@ -41,7 +41,8 @@ func (s *script) join(names string) {
 			c.Targets = append(c.Targets, Target{Topic: "special"})
 		}
 		s.named[name] = c
-		s.Join(c)
+		c.Sizes = []int64{1, int64(name)}
+		s.Join(epoch, c)
 	}
 }
 
@@ -203,4 +204,34 @@ func TestNothingIsWrittenAgainAfterStop(t *testing.T) {
 	s.Stop(errBroker)
 	s.expect("b not written")
 	s.abort(Failure{Cause: Interrupted}, "a not written")
+}
+
+func TestRecordsOfARejectedSizeFailWithoutAnAttemptForAWhile(t *testing.T) {
+	s := started(t, "ABCd")
+	s.take(100, "ABCd")
+	s.abort(Failure{Cause: Records, Rejected: map[*Call]error{s.named['B']: errBroker}, Oversize: []Oversize{{"special", 'B', errBroker}}},
+		"B not written, C not written, prepare 1, begin 0")
+	s.take(100, "Ad")
+	s.join("E")
+	s.expect("E not written")
+	s.Join(epoch.Add(sizeLasts), s.named['E'])
+	s.expect("")
+}
+
+func TestASpareSessionReplacesABlockedOne(t *testing.T) {
+	s := started(t, "aB")
+	s.take(100, "aB")
+	s.Aborting()
+	s.Failed(epoch, Failure{Cause: Records, Blocked: true, Stalled: map[string]error{"special": errBroker}})
+	s.expect("B returned, prepare 1, prepare 2, begin 0")
+	s.take(100, "a")
+	s.Committed()
+	s.join("C")
+	s.PrepareFailed(epoch, 1, errBroker, false)
+	s.expect("a committed, C returned, prepare 1")
+	require.ErrorIs(t, s.Stall("special"), errBroker)
+
+	s.Prepared(1)
+	s.join("D")
+	s.expect("begin 1")
 }

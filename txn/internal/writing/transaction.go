@@ -112,6 +112,12 @@ type Failure struct {
 	Rejected map[*Call]error  // calls with a record that was rejected
 	Refused  map[string]error // topics that refuse all records, as without an ACL
 	Missing  map[Target]bool  // their topic was deleted, or their partition has no leader
+	Oversize []Oversize       // of the rejected records, if their size alone decides
+
+	// Blocked says that the session can begin no transaction until a partition takes its marker, which may take hours. It
+	// is prepared only after that. Stalled has the topics whose partitions have refused the records, if any.
+	Blocked bool
+	Stalled map[string]error
 }
 
 // Cause is the kind of a failure.
@@ -153,7 +159,7 @@ func (m *Machine) Failed(now time.Time, f Failure) {
 		if f.lacksTargetOf(c) { // it would stall another transaction
 			m.finish(c, Returned, nil)
 		}
-		return c.place == outside
+		return c.place == outside || m.turnsAway(now, c)
 	})
 }
 
@@ -168,6 +174,12 @@ func (m *Machine) noteFailure(now time.Time, f *Failure) {
 	}
 	for topic, err := range f.Refused {
 		m.refused.note(topic, now, err)
+	}
+	for _, o := range f.Oversize {
+		m.noteOversize(now, o)
+	}
+	if f.Blocked {
+		m.block(f.Stalled)
 	}
 }
 
@@ -238,5 +250,5 @@ func (f *Failure) lacksTargetOf(c *Call) bool {
 
 // namesNoRecords reports whether records are the cause, but it is not known which.
 func (f *Failure) namesNoRecords() bool {
-	return f.Cause == Records && len(f.Rejected)+len(f.Refused)+len(f.Missing) == 0
+	return f.Cause == Records && len(f.Rejected)+len(f.Refused)+len(f.Missing)+len(f.Stalled) == 0
 }

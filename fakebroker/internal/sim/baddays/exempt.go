@@ -41,7 +41,7 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"contained", "journal", "too_few_replicas+,no_leader+,no_leader_at_start+,full_disk+",
 		"a partition that takes no writes keeps the sender's transaction open"},
 	{"contained", "writer", "too_few_replicas+,full_disk+",
-		"a coordinator begins no transaction of a session until each partition of the last one has taken its marker"},
+		"calls for the other partitions of that topic wait too, because each partition that fails would block a session"},
 	{"contained", "job+", "no_leader+,no_leader_at_start+,missing_topic+,lost_right+,open_transaction+",
 		"UntilEnd needs the end of each partition"},
 	{"contained", "table", "no_leader_and_deploy,no_leader_at_start+,open_transaction_and_deploy",

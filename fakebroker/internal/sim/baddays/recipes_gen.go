@@ -43,7 +43,8 @@ func (proc *process) submit(ctx context.Context, p submitter, r producer.Record,
 
 // From client/docs/consuming.md.
 func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer.Handler) error {
-	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"))
+	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
+		consumer.HandlerTimeout(10*time.Second))
 	if err != nil {
 		return errors.Join(err, cl.Close())
 	}
