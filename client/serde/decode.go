@@ -54,7 +54,7 @@ func note(flag *atomic.Bool) {
 // An id that is unknown, or whose schema cannot be used, counts as such an outage at first. See GiveUpAfter for its
 // end. A record of a type that does not fit T, or the program's schema, is Unavailable too, but a consumer holds back
 // only its partition. It is at fault only if it is foreign: it has another name, and the topic also has the program's
-// type. The registry's subjects show that; see client/docs/schemas-operating.md.
+// type. The registry's subjects or the topic's other records show that; see client/docs/schemas-operating.md.
 func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
 	if data == nil {
 		return v, nil

@@ -14,7 +14,10 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde/internal/machine"
 )
 
-// This file finds out whether a record that does not fit is foreign.
+// This file finds out whether a record that does not fit is foreign, which needs proof that the topic also has the
+// program's type. The proof is a subject TOPIC-RECORD, an Avro version of TOPIC-value, or the subjects that the
+// program's strategy gives to both types. The subjects prove nothing if the Serde registers its own type. Without
+// them, a record of the program's type must decode first, and a typed consumer searches the topic for one.
 
 const (
 	// keepSubjects is how long the subjects of a topic are cached. The program's type may be registered at any time.

@@ -18,6 +18,9 @@ import (
 //
 // If that is still too long, digests replace the longest outlines. No part of a type is ever left out, because a change
 // of that part would pass the check.
+//
+// A commit has room for about 300 different field names, and for fewer if there are many stores or inputs. The names
+// of 250 stores fill it alone. Run then warns that it cannot check the types.
 const packedNote = "outlines/1/"
 
 // outlineForms are the texts of the outline notes, from the plain one to the shortest.

@@ -36,7 +36,8 @@ type front struct {
 }
 
 const (
-	// defaultBudget is the default of Options.HeldBudget.
+	// defaultBudget is the default of Options.HeldBudget. A task looks half as far ahead for an earlier record. With
+	// the records that it keeps for a rollback, a sorted partition holds up to three times the budget.
 	defaultBudget = 8 << 20
 	// entryOverhead is about the size of a record and its entry.
 	entryOverhead = 300

@@ -42,6 +42,9 @@ func (i *instance) findGrowth(ctx context.Context) error {
 
 // checkPlacement looks for growth at once if a fetched key seems to have moved. Added partitions also move keys among the
 // old ones. By the next round of watchPartitions, such a key would have a second row in the wrong task.
+//
+// The check works only if all recent keys fit the partitioner of Java, librdkafka or sarama, and if a broker confirms
+// the new count within doubtLimit. It does not keep the records of producers that share keys in order.
 func (w *worker) checkPlacement(records []consumer.Record) error {
 	inDoubt, now := false, clock()
 	for _, f := range w.layout.Plan.Inputs {
