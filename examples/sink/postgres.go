@@ -90,7 +90,7 @@ func (db DB) Write(ctx context.Context, batch []Row) error {
 	if class == "22" || class == "23" { // a bad value, or a violated constraint
 		return consumer.Permanent(err)
 	}
-	// No record is to blame if the server lacks resources, or if it cannot even write nothing.
+	// Class 53 means that the server lacks resources. If an empty write fails too, the database is down.
 	_, down := db.pool.Exec(ctx, `INSERT INTO events (key, item, cents) SELECT NULL, NULL, NULL WHERE false;
 		UPDATE positions SET next = 0 WHERE false`)
 	if class == "53" || down != nil {

@@ -301,7 +301,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			if refused := b.refusedCalls(); refused > 0 {
 				require.EqualValues(t, len(calls)-1, refused)
 				require.Less(t, len(calls), 50, "the rests get longer")
-				cell = "rests"
+				cell = "one worker waits"
 				return
 			}
 			require.Less(t, len(calls), 15, "the probes back off")
@@ -311,7 +311,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 		if b.shares && s.cl.Metrics().DeadLetters == 0 {
 			require.WithinDuration(t, time.Now(), calls[len(calls)-1], 15*time.Second, "the retries continue")
 			b.checkReports(reports{retries: int64(len(calls))})
-			cell = "stays"
+			cell = "never ends"
 			return
 		}
 		for i := range calls {
@@ -393,7 +393,7 @@ func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
 			}
 			want := "| " + form.row + " |" + row("")
 			if form.row != rowTable {
-				want += "| the same with `DeadLetter` |" + row("dead")
+				want += "| … with `DeadLetter` |" + row("dead")
 			}
 			require.True(t, strings.Contains(strings.ReplaceAll(string(page), "\r", ""), want), "handler-errors.md lacks:\n%s", want)
 		})

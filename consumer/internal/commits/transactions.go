@@ -10,6 +10,10 @@ import (
 // The coordinator keeps the commit that it receives last. So a request that has had no response can arrive after its
 // retry, and undo later commits. For the offset of a transaction that means duplicates, and a quiet partition has no
 // next transaction to put it right. A Partition therefore remembers both offsets; see Restore.
+//
+// An idle partition gets a plain commit if no transaction can refresh its offset: with Tx.SendOffsets, or while a
+// transaction of Session.Consume stays open for 30 s. A member that leaves its group fences its own late commits. One
+// with Assign or InstanceID does not, so its commit can still arrive after a clean stop.
 
 const (
 	// lateFor is how long after a commit a broker may still apply an earlier one, whose request had timed out.
