@@ -13,7 +13,7 @@ import (
 
 // A call learns that Kafka has its records from the sender, if that is in the same process. Otherwise it sees its rows
 // go. That proves nothing if the database may have gone back, or if an operator may have deleted a held row. Only a
-// receipt does then.
+// receipt does then. MySQL cannot tell that it has gone back, so there the sender leaves a proof for a while.
 
 // arrivals are the calls that wait for Kafka.
 type arrivals struct {
@@ -97,16 +97,19 @@ func (s *arrivals) saw(calls []*arrival, left map[sending.ID]string, era string)
 	defer s.mu.Unlock()
 	for _, a := range calls {
 		at := slices.IndexFunc(a.ids, func(id sending.ID) bool { _, has := left[id]; return has })
+		isSent := slices.ContainsFunc(a.ids, func(id sending.ID) bool { return left[id] == sentProof })
 		switch {
+		case isSent:
+			s.finish(a, nil)
 		case at >= 0:
 			a.era, a.held = era, left[a.ids[at]]
-		case a.era == era && a.held == "":
+		case a.era == era && era != noEra && a.held == "":
 			s.finish(a, nil)
 		default:
 			a.inDoubt = true
 			poke(s.doubtsDue)
 		}
-		anyGone = anyGone || at < 0
+		anyGone = anyGone || isSent || at < 0
 	}
 	return anyGone
 }

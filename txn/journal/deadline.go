@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/backoff"
@@ -21,6 +22,42 @@ var (
 	errSilent = errors.New("the database has not responded in time, or the pool has no free connection")
 	errGone   = errors.New("journal: the connection to the database is lost, and its transaction has ended")
 )
+
+// patience runs transactions in a database whose connections can go silent.
+type patience struct {
+	idle atomic.Int64 // the time.Duration that check was given
+}
+
+// limit is the time for the first attempt of a statement.
+func (p *patience) limit() time.Duration { return max(time.Duration(p.idle.Load()), time.Second) }
+
+// transact calls f in a transaction, and rolls back unless f has committed.
+func (p *patience) transact(ctx context.Context, db driver.Pool, f func(context.Context, driver.Tx) error) error {
+	late, err := within(ctx, p.limit(), func(ctx context.Context) error {
+		tx, err := db.Begin(ctx)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		return f(ctx, tx)
+	})
+	if !late {
+		return err
+	}
+	return persist(ctx, db, p.limit(), f)
+}
+
+// start leaves a silent connection for another one, unless the caller has a deadline of its own.
+func (p *patience) start(ctx context.Context, db driver.Pool) (driver.Tx, error) {
+	if _, limited := ctx.Deadline(); limited {
+		return db.Begin(ctx)
+	}
+	for limit := p.limit(); ; limit += p.limit() / 4 { // a busy pool may need longer
+		if b := beginWithin(ctx, db, limit); !errors.Is(b.err, errSilent) {
+			return b.Tx, b.err
+		}
+	}
+}
 
 // within calls f with a deadline, and reports whether that has ended it. A deadline of the caller replaces it: a
 // second attempt might not fit in.

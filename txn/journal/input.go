@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -71,7 +70,7 @@ func (in *input) Write(ctx context.Context, batch []consumer.Record) error {
 		return consumer.Unavailable(err)
 	case isConflict(err), errors.As(err, new(contended)):
 		return consumer.Busy(err)
-	case !isOfRecords, strings.HasPrefix(stateOf(err), "53"): // the server lacks disk, memory or connections
+	case !isOfRecords, takesNoWork(err):
 		return consumer.Unavailable(fmt.Errorf("the database fails: %w", err))
 	case len(batch) > 1 && isBadData(err):
 		return consumer.Permanent(failed.error) // so the batch is split at once; the lone record still gets its attempts

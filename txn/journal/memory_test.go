@@ -110,7 +110,9 @@ type view struct {
 	p *process
 }
 
-func (v view) database() Database { return Database{store: backend{v, v, v, v}, dialect: &postgres{}} }
+func (v view) database() Database {
+	return Database{store: backend{v, v, v, v}, dialect: postgresWith(nil).dialect}
+}
 
 // locked is a statement.
 func (v view) locked(ctx context.Context, f func()) error {
@@ -290,6 +292,8 @@ func (v view) settle(ctx context.Context, _ string, stamp int64, c change) error
 	}
 	return v.write(ctx, oneIn, apply)
 }
+
+func (view) tidy(context.Context, string) error { return nil }
 
 func (v view) numbering(ctx context.Context) (open []string, err error) {
 	err = v.locked(ctx, func() {

@@ -3,7 +3,6 @@ package journal
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -25,14 +24,11 @@ func postgresWith(db driver.Pool) Database {
 }
 
 type postgres struct {
-	idle    atomic.Int64 // the time.Duration that prepare was given
+	patience
 	strict  atomic.Bool  // the default level is above READ COMMITTED
 	version atomic.Int64 // server_version_num
 	schema  atomic.Value // the name of the one with the pool's outbox, as a string; inspect sets it
 }
-
-// limit is the time for the first attempt of a statement.
-func (p *postgres) limit() time.Duration { return max(time.Duration(p.idle.Load()), time.Second) }
 
 func (p *postgres) prepare(ctx context.Context, db driver.Pool, idle time.Duration) error {
 	p.idle.Store(int64(idle))
@@ -64,22 +60,6 @@ func (p *postgres) atomically(ctx context.Context, db driver.Pool, f statement) 
 	return p.transact(ctx, db, p.committing(f))
 }
 
-// transact calls f in a transaction, and rolls back unless f has committed.
-func (p *postgres) transact(ctx context.Context, db driver.Pool, f func(context.Context, driver.Tx) error) error {
-	late, err := within(ctx, p.limit(), func(ctx context.Context) error {
-		tx, err := db.Begin(ctx)
-		if err != nil {
-			return err
-		}
-		defer tx.Rollback()
-		return f(ctx, tx)
-	})
-	if !late {
-		return err
-	}
-	return persist(ctx, db, p.limit(), f)
-}
-
 // committing runs f at READ COMMITTED, and commits. The timeout frees the locks of a process that is suspended before
 // its commit. Compiling takes up to seconds, and a table that has had a backlog makes any statement look worth it.
 func (p *postgres) committing(f statement) func(context.Context, driver.Tx) error {
@@ -98,18 +78,6 @@ func (p *postgres) committing(f statement) func(context.Context, driver.Tx) erro
 
 func (p *postgres) scan(ctx context.Context, db driver.Pool, f statement) error {
 	return p.atomically(ctx, db, f)
-}
-
-// start leaves a silent connection for another one, unless the caller has a deadline of its own.
-func (p *postgres) start(ctx context.Context, db driver.Pool) (driver.Tx, error) {
-	if _, limited := ctx.Deadline(); limited {
-		return db.Begin(ctx)
-	}
-	for limit := p.limit(); ; limit += p.limit() / 4 { // a busy pool may need longer
-		if b := beginWithin(ctx, db, limit); !errors.Is(b.err, errSilent) {
-			return b.Tx, b.err
-		}
-	}
 }
 
 const postgresNow = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`

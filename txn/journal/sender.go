@@ -36,7 +36,12 @@ func (j *Journal) send(ctx context.Context) error {
 
 	m := sending.New()
 	err = j.db.heldKeys(ctx, j.name, s.at.stamp, m.Held)
+	var tidied time.Time
 	for looked := time.Now(); err == nil; {
+		if time.Since(tidied) >= time.Second {
+			j.failed("tidy the tables", j.db.tidy(ctx, j.name)) // no row has to wait for that
+			tidied = time.Now()
+		}
 		err = s.perform(ctx, m, m.Next(time.Now(), l.absent()))
 		if err == nil && time.Since(looked) >= j.cfg.step() {
 			looked, err = time.Now(), s.lookAround(ctx, m)

@@ -1,8 +1,11 @@
 package journal
 
 import (
+	"cmp"
 	"database/sql"
 	"errors"
+	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -16,16 +19,54 @@ func stateOf(err error) string {
 	return ""
 }
 
-// isConflict reports whether the database has rolled back because of another transaction, so that a retry may succeed.
+// mysqlErrorOf returns the number and the SQLSTATE of an error of go-sql-driver/mysql, or 0. That type has fields in place
+// of methods, and this module must not import the driver.
+func mysqlErrorOf(err error) (number uint64, state string) {
+	if v := reflect.Indirect(reflect.ValueOf(err)); v.Kind() == reflect.Struct && v.Type().Name() == "MySQLError" {
+		if n := v.FieldByName("Number"); n.CanUint() {
+			if field := v.FieldByName("SQLState"); field.IsValid() {
+				state = fmt.Sprintf("%s", field)
+			}
+			return n.Uint(), state
+		}
+	}
+	switch err := err.(type) {
+	case interface{ Unwrap() error }:
+		return mysqlErrorOf(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, part := range err.Unwrap() {
+			if number, state := mysqlErrorOf(part); number != 0 {
+				return number, state
+			}
+		}
+	}
+	return 0, ""
+}
+
+func isMySQLError(err error, numbers ...uint64) bool {
+	number, _ := mysqlErrorOf(err)
+	return slices.Contains(numbers, number)
+}
+
+// isConflict reports whether a statement has failed because of another transaction, so that a retry may succeed.
 func isConflict(err error) bool {
 	state := stateOf(err)
-	return state == "40001" || state == "40P01" // serialization failure, deadlock
+	return state == "40001" || state == "40P01" || // serialization failure, deadlock
+		isMySQLError(err, 1213, 1020, 1205) // deadlock, innodb_snapshot_isolation, a lock timeout that is on by default
 }
 
 // isBadData reports whether a statement has a bad value, or violates a constraint. SQLite has no SQLSTATE.
 func isBadData(err error) bool {
-	state := stateOf(err)
-	return strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23") || strings.Contains(err.Error(), "constraint failed")
+	_, state := mysqlErrorOf(err)
+	state = cmp.Or(stateOf(err), state)
+	return strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23") || strings.Contains(err.Error(), "constraint failed") ||
+		isMySQLError(err, 1265, 1364, 1366, 3819) // other states: truncated, no default, wrong type, CHECK
+}
+
+// takesNoWork reports whether the server lacks disk, memory or connections, or has stopped taking writes for a switchover.
+func takesNoWork(err error) bool {
+	isReadOnly := isMySQLError(err, 1836) || (isMySQLError(err, 1290) && strings.Contains(err.Error(), "read-only"))
+	return strings.HasPrefix(stateOf(err), "53") || isReadOnly || isMySQLError(err, 1021, 1037, 1040, 1041, 1114, 1203)
 }
 
 // isLockTimeout reports whether a statement has waited for longer than lock_timeout or statement_timeout.
@@ -37,15 +78,24 @@ func isLockTimeout(err error) bool {
 // isShutdown reports whether the server has ended the connection because it stops, or was told to.
 func isShutdown(err error) bool {
 	state := stateOf(err)
-	return state == "57P01" || state == "57P02"
+	return state == "57P01" || state == "57P02" || isMySQLError(err, 1053, 1927)
 }
 
 // isMissingTable reports whether a statement names a table that the database does not have.
 func isMissingTable(err error) bool {
-	return stateOf(err) == "42P01" || strings.Contains(err.Error(), "no such table") // PostgreSQL, SQLite
+	return stateOf(err) == "42P01" || strings.Contains(err.Error(), "no such table") || // PostgreSQL, SQLite
+		isMySQLError(err, 1146, 1049)
 }
 
-// refusesCommit reports whether an error of COMMIT proves a rollback.
+// uncommitted is an error of MySQLConnector after which a transaction does not commit.
+type uncommitted struct{ error }
+
+func (e uncommitted) Unwrap() error { return e.error }
+
+// provesRollback reports whether an error of Commit proves a rollback.
+func provesRollback(err error) bool { return errors.As(err, new(uncommitted)) || refusesCommit(err) }
+
+// refusesCommit reports whether the database has refused a COMMIT, because of what its transaction has done.
 func refusesCommit(err error) bool {
 	if errors.Is(err, sql.ErrTxDone) || isConflict(err) {
 		return true

@@ -131,21 +131,41 @@ func (s sqlStore) settle(ctx context.Context, name string, stamp int64, c change
 
 func (s sqlStore) numbering(ctx context.Context) ([]string, error) { return s.openNumbers(ctx, s.db) }
 
+// tidy has nothing to do: settle leaves nothing behind.
+func (sqlStore) tidy(context.Context, string) error { return nil }
+
 func (s sqlStore) ids(ctx context.Context, name string, most int) (map[sending.ID]bool, error) {
-	all := map[sending.ID]bool{}
-	err := s.scan(ctx, s.db, queryOf(func(found driver.Row) error {
-		var id []byte
-		err := found.Scan(&id)
-		all[idOf(id)] = true
-		return err
-	}, `SELECT id FROM ottla_outbox WHERE name = $1 LIMIT $2`, name, most+1))
-	if len(all) > most {
-		return nil, err
+	all := idSet{}
+	err := s.scan(ctx, s.db, queryOf(all.scan, `SELECT id FROM ottla_outbox WHERE name = $1 LIMIT $2`, name, most+1))
+	return all.upTo(most), err
+}
+
+type idSet map[sending.ID]bool
+
+func (s idSet) scan(found driver.Row) error {
+	var id []byte
+	err := found.Scan(&id)
+	s[idOf(id)] = true
+	return err
+}
+
+// upTo returns nil if the set is larger.
+func (s idSet) upTo(most int) idSet {
+	if len(s) > most {
+		return nil
 	}
-	return all, err
+	return s
 }
 
 func (s sqlStore) backlog(ctx context.Context, name string) (h Health, err error) {
+	err = s.scan(ctx, s.db, backlogOf(&h, name,
+		fmt.Sprintf(`SELECT held, count(*), %s - min(created) FROM ottla_outbox WHERE name = $1 GROUP BY held ORDER BY min(n)`, s.now),
+		`SELECT may_repeat FROM ottla_outbox_position WHERE name = $1`))
+	return h, err
+}
+
+// backlogOf fills in h. The query groups has a reason, a number of rows, and their age in milliseconds.
+func backlogOf(h *Health, name, groups, mayRepeat string) statement {
 	add := func(found driver.Row) error {
 		var held sql.NullString
 		var rows int
@@ -157,14 +177,11 @@ func (s sqlStore) backlog(ctx context.Context, name string) (h Health, err error
 		}
 		return err
 	}
-	err = s.scan(ctx, s.db, func(ctx context.Context, q driver.Querier) error {
-		h = Health{}
-		err := q.Query(ctx, add,
-			fmt.Sprintf(`SELECT held, count(*), %s - min(created) FROM ottla_outbox WHERE name = $1 GROUP BY held ORDER BY min(n)`, s.now), name)
-		if err != nil {
+	return func(ctx context.Context, q driver.Querier) error {
+		*h = Health{}
+		if err := q.Query(ctx, add, groups, name); err != nil {
 			return err
 		}
-		return q.Query(ctx, scanInto(&h.MayRepeat), `SELECT may_repeat FROM ottla_outbox_position WHERE name = $1`, name)
-	})
-	return h, err
+		return q.Query(ctx, scanInto(&h.MayRepeat), mayRepeat, name)
+	}
 }

@@ -1,0 +1,245 @@
+package journal
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// MySQLConnector wraps the connector of github.com/go-sql-driver/mysql for [MySQL]. Give the pool to the journal, and to
+// GORM, sqlx or ent too. Put other wrappers, such as otelsql, around the result.
+//
+//	connector, err := mysql.NewConnector(cfg)
+//	db := sql.OpenDB(journal.MySQLConnector(connector))
+//
+// MySQL runs no trigger at COMMIT, so the connection numbers a transaction's records just before it commits. It also
+// changes two things for all transactions of the pool:
+//
+//   - After a deadlock, MySQL rolls back, and would commit each later statement on its own. Those statements and Commit
+//     now fail, with an error that wraps the deadlock.
+//   - Commit and Rollback give up a silent connection a second after the context of BeginTx has ended.
+func MySQLConnector(c driver.Connector) driver.Connector {
+	if wrapped, ok := c.(*sealConnector); ok {
+		return wrapped
+	}
+	return &sealConnector{c}
+}
+
+type sealConnector struct{ driver.Connector }
+
+func (c *sealConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	if c.Connector == nil {
+		return nil, errors.New("journal: the connector of MySQLConnector is nil: pass the result of mysql.NewConnector")
+	}
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	full, err := narrow[mysqlConn](conn)
+	if err != nil {
+		return nil, err
+	}
+	return &sealConn{mysqlConn: full, connector: c}, nil
+}
+
+// narrow closes a part of another driver, whose methods the wrapper could not pass on.
+func narrow[T any](part io.Closer) (T, error) {
+	full, ok := part.(T)
+	if !ok {
+		return full, errors.Join(fmt.Errorf("journal: MySQLConnector cannot wrap a %T: give it the connector of go-sql-driver/mysql, "+
+			"and put other wrappers around its result", part), part.Close())
+	}
+	return full, nil
+}
+
+// connCall is the argument of connCallStatement, by which the journal reaches the connection through any library. A
+// sealConn runs it in place of the statement. Any other connection calls Value.
+type connCall func(context.Context, *sealConn) error
+
+const connCallStatement = `DO ? /* ottla_outbox */`
+
+var errUnwrapped = errors.New("the pool's connections cannot number their transactions: " +
+	"open it with sql.OpenDB(journal.MySQLConnector(connector))")
+
+func (connCall) Value() (driver.Value, error) { return nil, errUnwrapped }
+
+// These are the methods of go-sql-driver/mysql that database/sql uses.
+type (
+	mysqlConn interface {
+		driver.Conn
+		driver.ConnBeginTx
+		driver.ConnPrepareContext
+		driver.ExecerContext
+		driver.QueryerContext
+		driver.NamedValueChecker
+		driver.Pinger
+		driver.SessionResetter
+		driver.Validator
+	}
+	mysqlStmt interface {
+		driver.Stmt
+		driver.StmtExecContext
+		driver.StmtQueryContext
+	}
+	mysqlRows interface {
+		driver.RowsNextResultSet
+		driver.RowsColumnTypeScanType
+		driver.RowsColumnTypeDatabaseTypeName
+		driver.RowsColumnTypeNullable
+		driver.RowsColumnTypePrecisionScale
+	}
+)
+
+// sealConn shows the statements of a transaction to its sealTx. database/sql makes one call at a time to a connection,
+// its statements and its rows.
+type sealConn struct {
+	mysqlConn
+	connector *sealConnector
+	tx        *sealTx // nil outside a transaction
+	server    string  // see mysqlServer; empty until it is needed
+}
+
+func (c *sealConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, error) {
+	if _, err := c.mysqlConn.BeginTx(ctx, opts); err != nil { // the driver's Tx has no state, and takes no context
+		return nil, err
+	}
+	c.tx = &sealTx{conn: c, ctx: ctx}
+	return c.tx, nil
+}
+
+func (c *sealConn) CheckNamedValue(v *driver.NamedValue) error {
+	if _, ok := v.Value.(connCall); ok {
+		return nil
+	}
+	return c.mysqlConn.CheckNamedValue(v)
+}
+
+func (c *sealConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	return c.exec(ctx, args, func() (result driver.Result, err error) {
+		if query != MySQLSchema {
+			return c.mysqlConn.ExecContext(ctx, query, args)
+		}
+		for statement := range strings.SplitSeq(strings.TrimSuffix(query, ";\n"), ";") {
+			if result, err = c.mysqlConn.ExecContext(ctx, statement, args); err != nil {
+				break
+			}
+		}
+		return result, err
+	})
+}
+
+func (c *sealConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	return c.query(ctx, func() (driver.Rows, error) { return c.mysqlConn.QueryContext(ctx, query, args) })
+}
+
+func (c *sealConn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
+	if query == connCallStatement { // the connection may be busy with the rows of a query
+		return sealStmt{unprepared{}, c}, nil
+	}
+	stmt, err := c.mysqlConn.PrepareContext(ctx, query)
+	if err != nil {
+		return nil, c.tx.note(err)
+	}
+	full, err := narrow[mysqlStmt](stmt)
+	if err != nil {
+		return nil, err
+	}
+	return sealStmt{full, c}, nil
+}
+
+func (c *sealConn) exec(ctx context.Context, args []driver.NamedValue, run func() (driver.Result, error)) (driver.Result, error) {
+	if len(args) == 1 {
+		if call, ok := args[0].Value.(connCall); ok {
+			return driver.RowsAffected(0), call(ctx, c)
+		}
+	}
+	if err := c.tx.admit(ctx); err != nil {
+		return nil, err
+	}
+	result, err := run()
+	return result, c.tx.note(err)
+}
+
+func (c *sealConn) query(ctx context.Context, run func() (driver.Rows, error)) (driver.Rows, error) {
+	if err := c.tx.admit(ctx); err != nil {
+		return nil, err
+	}
+	rows, err := run()
+	if err != nil || c.tx == nil {
+		return rows, c.tx.note(err)
+	}
+	full, err := narrow[mysqlRows](rows)
+	if err != nil {
+		return nil, err
+	}
+	c.tx.openRows++
+	return sealRows{full, c.tx}, nil
+}
+
+// run runs a statement of the journal, as database/sql would.
+func (c *sealConn) run(ctx context.Context, statement string, values ...driver.Value) (driver.Result, error) {
+	args := make([]driver.NamedValue, len(values))
+	for i, v := range values {
+		args[i] = driver.NamedValue{Ordinal: i + 1, Value: v}
+	}
+	result, err := c.mysqlConn.ExecContext(ctx, statement, args)
+	if err != driver.ErrSkip {
+		return result, err
+	}
+	stmt, err := c.PrepareContext(ctx, statement)
+	if err != nil {
+		return nil, err
+	}
+	defer stmt.Close()
+	return stmt.(sealStmt).mysqlStmt.ExecContext(ctx, args)
+}
+
+// text runs a query of the journal that has one row, with one text.
+func (c *sealConn) text(ctx context.Context, query string) (string, error) {
+	rows, err := c.mysqlConn.QueryContext(ctx, query, nil)
+	if err != nil {
+		return "", err
+	}
+	row := make([]driver.Value, 1)
+	err = rows.Next(row)
+	text := fmt.Sprintf("%s", row[0]) // Close reuses its bytes
+	return text, errors.Join(err, rows.Close())
+}
+
+type sealStmt struct {
+	mysqlStmt
+	conn *sealConn
+}
+
+func (s sealStmt) CheckNamedValue(v *driver.NamedValue) error { return s.conn.CheckNamedValue(v) }
+
+func (s sealStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	return s.conn.exec(ctx, args, func() (driver.Result, error) { return s.mysqlStmt.ExecContext(ctx, args) })
+}
+
+func (s sealStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	return s.conn.query(ctx, func() (driver.Rows, error) { return s.mysqlStmt.QueryContext(ctx, args) })
+}
+
+// unprepared is connCallStatement, which never reaches the server.
+type unprepared struct{ mysqlStmt }
+
+func (unprepared) NumInput() int { return 1 }
+func (unprepared) Close() error  { return nil }
+
+// sealRows are rows in a transaction. A deadlock can come with any of them.
+type sealRows struct {
+	mysqlRows
+	tx *sealTx
+}
+
+func (r sealRows) Next(dest []driver.Value) error { return r.tx.note(r.mysqlRows.Next(dest)) }
+func (r sealRows) NextResultSet() error           { return r.tx.note(r.mysqlRows.NextResultSet()) }
+
+func (r sealRows) Close() error {
+	r.tx.openRows--
+	return r.tx.note(r.mysqlRows.Close())
+}
