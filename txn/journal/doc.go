@@ -1,7 +1,7 @@
 // Package journal commits a transaction of your database and its Kafka records together: both (nil or [ErrPending]), or
 // neither.
 //
-//	db.Exec(journal.PostgresSchema) // once; or journal.SQLiteSchema
+//	db.Exec(journal.PostgresSchema) // once; or journal.MySQLSchema, or journal.SQLiteSchema
 //	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
 //	if err != nil {
 //		return err
@@ -14,8 +14,8 @@
 //		return tx.Submit(producer.Record{Topic: "orders", Key: id, Value: order})
 //	})
 //
-// [Open] returns a [Journal] for a [Postgres] or [SQLite] database. [Journal.Do] runs your function in a [Tx], to which
-// [Tx.Submit] adds records.
+// [Open] returns a [Journal] for a [Postgres], [MySQL] or [SQLite] database. [Journal.Do] runs your function in a [Tx],
+// to which [Tx.Submit] adds records.
 //
 // Do returns nil when both are committed. ErrPending means that the database has committed and that Kafka follows: do
 // not repeat the call. After any other error neither is committed, except for [ErrOutcomeUnknown].
@@ -35,7 +35,7 @@
 //     process replaces it within [Lease] (10 s). If it was the only one, the next Open does.
 //   - If one transaction has committed before another begins its COMMIT, its records come first for each key. That
 //     covers any two that lock a common row, wherever they call Submit.
-//   - Every isolation level of the database works; see Postgres.
+//   - Every isolation level works, except for MySQL's READ UNCOMMITTED; see Postgres and MySQL.
 //   - Readers need isolation.level=read_committed, which is the default of package consumer.
 //   - With [NoWait], Do returns when the database has committed. It then works while Kafka is down, as Open does.
 //   - A transaction with a record that Kafka rejects is held, and so are later ones with its keys. They follow once the
@@ -49,9 +49,9 @@
 // A database can go back: a lagging replica is promoted, or a backup is restored. Sent rows that return are deleted,
 // and what the database commits afterwards arrives once.
 //
-// In PostgreSQL, the journal repeats a statement of its own on another connection after half of Lease. A slow one gets
-// twice the time in each round. That needs a driver that returns when its context ends, as pgx does. Your statements in
-// Do, and the COMMIT of a transaction that you have begun, end only with your context: give it a deadline.
+// In PostgreSQL and MySQL, the journal repeats a statement of its own on another connection after half of Lease. A slow
+// one gets twice the time in each round. That needs a driver that returns when its context ends, as pgx does. Your
+// statements in Do, and the COMMIT of a transaction that you have begun, end only with your context: give it a deadline.
 //
 // # Limits
 //
@@ -64,14 +64,15 @@
 //
 // # Cost
 //
-// Each Submit or Add is one round trip to the database. The sender polls the table every 4 to 50 ms, and a commit in its
-// own process wakes it. It reads up to 4 MiB at a time, and concurrent calls share one Kafka transaction.
+// Each Submit or Add is one round trip to the database. In MySQL, the commit takes one more. The sender polls the table
+// every 4 to 50 ms, and a commit in its own process wakes it. It reads up to 4 MiB at a time, and concurrent calls share
+// one Kafka transaction.
 package journal
 
 // For maintainers.
 //
 // The writers (tx.go, add.go, do.go) only insert. The sender drives the machine of internal/sending. The SQL of each
-// database is behind the interfaces of database.go.
+// database is behind the interfaces of database.go. For MySQL, begin with mysql.go and mysql_schema.go.
 //
 // A process that reaches Kafka takes the free lease. Then it does this, and any doubt leads back to 1:
 //

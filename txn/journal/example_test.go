@@ -3,6 +3,7 @@ package journal_test
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"log"
 
@@ -67,4 +68,22 @@ func ExampleJournal_Add() {
 	if err != nil {
 		log.Print(err)
 	}
+}
+
+// The pool of MySQL needs the wrapper, which numbers each transaction just before its commit.
+func ExampleMySQL() {
+	var cl *client.Client
+	var connector driver.Connector // from mysql.NewConnector of github.com/go-sql-driver/mysql
+	ctx := context.Background()
+
+	db := sql.OpenDB(journal.MySQLConnector(connector))
+	defer db.Close()
+	if _, err := db.ExecContext(ctx, journal.MySQLSchema); err != nil {
+		log.Fatal(err)
+	}
+	j, err := journal.Open(ctx, cl, journal.MySQL(db), "orders")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer j.Close()
 }

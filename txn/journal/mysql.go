@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
@@ -46,6 +47,9 @@ func (m *mysqlStore) t() *mysqlTables { return m.tables.Load() }
 // mysqlNow is the time in milliseconds since 1970, in any time zone of the session.
 const mysqlNow = `(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000)`
 
+// mysqlBytes returns a literal. Frequent statements have those, because one with arguments takes a second round trip.
+func mysqlBytes[T string | []byte](value T) string { return fmt.Sprintf("x'%x'", value) }
+
 // exec runs a statement, and returns how many rows it has changed. It may repeat one that had no response.
 func (m *mysqlStore) exec(ctx context.Context, statement string, args ...any) (n int64, err error) {
 	late, err := within(ctx, m.limit(), func(ctx context.Context) (err error) {
@@ -56,9 +60,10 @@ func (m *mysqlStore) exec(ctx context.Context, statement string, args ...any) (n
 		return n, err
 	}
 	err = persist(ctx, m.db, m.limit(), func(ctx context.Context, tx driver.Tx) (err error) {
-		if _, err = tx.Exec(ctx, `COMMIT`); err == nil { // the transaction has only found a connection that responds
-			n, err = tx.Exec(ctx, statement, args...)
+		if _, err := tx.Exec(ctx, `COMMIT`); err != nil { // the transaction has only found a connection that responds
+			return err
 		}
+		n, err = tx.Exec(ctx, statement, args...)
 		return err
 	})
 	return n, err

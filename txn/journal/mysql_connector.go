@@ -123,7 +123,8 @@ func (c *sealConn) ExecContext(ctx context.Context, query string, args []driver.
 			return c.mysqlConn.ExecContext(ctx, query, args)
 		}
 		for statement := range strings.SplitSeq(strings.TrimSuffix(query, ";\n"), ";") {
-			if result, err = c.mysqlConn.ExecContext(ctx, statement, args); err != nil {
+			result, err = c.mysqlConn.ExecContext(ctx, statement, args)
+			if err != nil {
 				break
 			}
 		}

@@ -27,9 +27,9 @@ const probeAge = 2 * maxDraw
 // maxTidied bounds the time for which new rows wait for step 4.
 const maxTidied = 2 * sending.MaxRows
 
-// floor is an expression for the floor's number, or 0. Its argument is the journal's name.
-func (t *mysqlTables) floor() string {
-	return `COALESCE((SELECT MAX(n) FROM ` + t.seals + ` FORCE INDEX (by_state) WHERE name = ? AND state = 'floor'), 0)`
+// floor is an expression for the floor's number, or 0.
+func (t *mysqlTables) floor(name string) string {
+	return `COALESCE((SELECT MAX(n) FROM ` + t.seals + ` FORCE INDEX (by_state) WHERE name = ` + mysqlBytes(name) + ` AND state = 'floor'), 0)`
 }
 
 // numbering lists nothing, because a Page has the floor as its last number.

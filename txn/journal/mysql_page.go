@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"fmt"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
@@ -47,8 +48,8 @@ func (p *sealPage) read(ctx context.Context, q driver.Querier, t *mysqlTables, n
 	if p.room.Held {
 		state = "held"
 	}
-	err := q.Query(ctx, p.scanSeal, `SELECT n, unit, row_total, byte_total FROM `+t.seals+` FORCE INDEX (by_state)
-		WHERE name = ? AND state = '`+state+`' AND n > ? ORDER BY n LIMIT ?`, name, p.room.After, p.room.Rows+1)
+	err := q.Query(ctx, p.scanSeal, fmt.Sprintf(`SELECT n, unit, row_total, byte_total FROM %s FORCE INDEX (by_state)
+		WHERE name = %s AND state = '%s' AND n > %d ORDER BY n LIMIT %d`, t.seals, mysqlBytes(name), state, max(p.room.After, 0), p.room.Rows+1))
 	if err != nil || len(p.seals) == 0 {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
@@ -11,8 +12,6 @@ import (
 
 // seal is the row that numbers the rows of one journal in a transaction. It is written after all statements of the
 // program, and so after all its locks. The order therefore holds for the reason that doc.go gives.
-//
-// These statements have literals, because the driver needs a second round trip for a statement with arguments.
 type seal struct {
 	in   *mysqlTables
 	name string
@@ -36,12 +35,12 @@ func (r sealedRow) insert(ctx context.Context, c *sealConn) (ok bool, err error)
 	s := r.seal
 	blobs, args := `?, ?`, []driver.Value{r.keys, r.records}
 	if len(r.records) <= maxLiteral {
-		blobs, args = fmt.Sprintf(`x'%x', x'%x'`, r.keys, r.records), nil
+		blobs, args = mysqlBytes(r.keys)+`, `+mysqlBytes(r.records), nil
 	}
-	values := fmt.Sprintf(`x'%x', x'%x', x'%x', %s, %s`, r.id[:], r.name, s.unit[:], mysqlNow, blobs)
+	values := strings.Join([]string{mysqlBytes(r.id[:]), mysqlBytes(r.name), mysqlBytes(s.unit[:]), mysqlNow, blobs}, `, `)
 	source := `VALUES (` + values + `)`
 	if c.connector != s.in.connector {
-		source = fmt.Sprintf(`SELECT %s FROM %s WHERE name = x'%x'`, values, s.in.names, r.name)
+		source = `SELECT ` + values + ` FROM ` + s.in.names + ` WHERE name = ` + mysqlBytes(r.name)
 	}
 	n, err := changed(c.run(ctx, `INSERT INTO `+s.in.rows+` (id, name, unit, created, key_hashes, records) `+source, args...))
 	if n != 1 || err != nil {
@@ -66,8 +65,8 @@ func (s *seal) write(ctx context.Context, c *sealConn) (err error) {
 	}
 
 	if t.awaited && !s.hasRows { // afterwards, nothing tells such a seal from one whose rows are lost
-		found, err := c.text(ctx, fmt.Sprintf(`SELECT IF(EXISTS (SELECT 1 FROM %s FORCE INDEX (by_unit) WHERE unit = x'%x'), 'yes', 'no')`,
-			s.in.rows, s.unit[:]))
+		found, err := c.text(ctx, `SELECT IF(EXISTS (SELECT 1 FROM `+s.in.rows+` FORCE INDEX (by_unit)
+			WHERE unit = `+mysqlBytes(s.unit[:])+`), 'yes', 'no')`)
 		t.isEmpty = found == "no"
 		if t.isEmpty || err != nil {
 			return err
@@ -96,15 +95,15 @@ const (
 func (s *seal) draw(ctx context.Context, c *sealConn) (n int64, _ error) {
 	for range maxDraws {
 		began := time.Now()
-		result, err := c.run(ctx, fmt.Sprintf(`INSERT INTO %s (unit, name, row_total, byte_total) VALUES (x'%x', x'%x', %d, %d)`,
-			s.in.seals, s.unit[:], s.name, s.rows, s.bytes))
+		result, err := c.run(ctx, fmt.Sprintf(`INSERT INTO %s (unit, name, row_total, byte_total) VALUES (%s, %s, %d, %d)`,
+			s.in.seals, mysqlBytes(s.unit[:]), mysqlBytes(s.name), s.rows, s.bytes))
 		if err != nil {
 			return 0, err
 		}
 		if time.Since(began) < maxDraw {
 			return result.LastInsertId()
 		}
-		if _, err := c.run(ctx, fmt.Sprintf(`DELETE FROM %s WHERE unit = x'%x'`, s.in.seals, s.unit[:])); err != nil {
+		if _, err := c.run(ctx, `DELETE FROM `+s.in.seals+` WHERE unit = `+mysqlBytes(s.unit[:])); err != nil {
 			return 0, err
 		}
 	}

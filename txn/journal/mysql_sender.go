@@ -13,7 +13,7 @@ import (
 
 func (m *mysqlStore) lease(ctx context.Context, name string) (l lease, err error) {
 	err = m.query(ctx, scanInto(&l.holder, &l.yields, &l.trouble),
-		`SELECT holder, yields, trouble FROM `+m.t().leases+` WHERE name = ? AND expires >= `+mysqlNow, name)
+		`SELECT holder, yields, trouble FROM `+m.t().leases+` WHERE name = `+mysqlBytes(name)+` AND expires >= `+mysqlNow)
 	return l, err
 }
 
@@ -50,7 +50,8 @@ func (m *mysqlStore) viewAt(ctx context.Context, name string, stamp int64, f fun
 	t := m.t()
 	return m.view(ctx, sql.LevelRepeatableRead, func(ctx context.Context, q driver.Querier) error {
 		var found, floor int64
-		if err := q.Query(ctx, scanInto(&found, &floor), `SELECT stamp, `+t.floor()+` FROM `+t.bookmarks+` WHERE name = ?`, name, name); err != nil {
+		err := q.Query(ctx, scanInto(&found, &floor), `SELECT stamp, `+t.floor(name)+` FROM `+t.bookmarks+` WHERE name = `+mysqlBytes(name))
+		if err != nil {
 			return err
 		}
 		if found != stamp {

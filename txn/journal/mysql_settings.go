@@ -32,18 +32,18 @@ func (m *mysqlStore) checkSettings(ctx context.Context) error {
 }
 
 func (s mysqlSettings) checkServer() error {
-	const needs = "the journal needs MySQL 8.0.4 or MariaDB 10.6, or newer"
+	const needs = "the journal needs MySQL 8.0 or MariaDB 10.6, or newer"
 	version := s["version"]
 	for _, other := range []string{"TiDB", "Vitess", "PlanetScale"} {
 		if strings.Contains(strings.ToLower(version+s["version_comment"]), strings.ToLower(other)) {
 			return fmt.Errorf("the server is %s (%s), whose AUTO_INCREMENT need not follow the order of commits; %s", other, version, needs)
 		}
 	}
-	has, least := make([]int, 3), []int{8, 0, 4} // JSON_TABLE came with these
+	has, least := make([]int, 2), []int{8, 0} // JSON_TABLE came with these
 	if strings.Contains(version, "MariaDB") {
-		version, least = strings.TrimPrefix(version, "5.5.5-"), []int{10, 6, 0}
+		version, least = strings.TrimPrefix(version, "5.5.5-"), []int{10, 6}
 	}
-	_, _ = fmt.Sscanf(version, "%d.%d.%d", &has[0], &has[1], &has[2]) // a part that is missing counts as 0
+	_, _ = fmt.Sscanf(version, "%d.%d", &has[0], &has[1]) // a part that is missing counts as 0
 	if slices.Compare(has, least) < 0 {
 		return fmt.Errorf("the server has version %q, and %s: upgrade it", version, needs)
 	}

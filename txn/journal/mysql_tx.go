@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
@@ -24,7 +25,8 @@ type sealTx struct {
 
 // note takes the result of a statement, and returns it. t may be nil.
 func (t *sealTx) note(err error) error {
-	if t != nil && err != nil && err != driver.ErrSkip && err != io.EOF {
+	hasFailed := err != nil && err != driver.ErrSkip && err != io.EOF
+	if t != nil && hasFailed {
 		t.suspect = err
 	}
 	return err
@@ -51,8 +53,11 @@ func (t *sealTx) catchUp(ctx context.Context) error {
 		t.probe(ctx)
 	}
 	for _, r := range t.postponed {
-		if t.broken == nil && !t.insert(ctx, r) && t.broken == nil {
-			t.spoil(errOtherDatabase(r.name))
+		if t.broken != nil {
+			break
+		}
+		if ok, err := r.insert(ctx, t.conn); !ok {
+			t.spoil(cmp.Or(err, errOtherDatabase(r.name)))
 		}
 	}
 	t.postponed = nil
@@ -91,7 +96,10 @@ func (t *sealTx) add(ctx context.Context, in *mysqlTables, r row, into *trace) (
 		t.postponed = append(t.postponed, sealedRow{r, s})
 		return true, nil
 	}
-	ok = t.insert(ctx, sealedRow{r, s})
+	ok, err = sealedRow{r, s}.insert(ctx, t.conn)
+	if err != nil {
+		t.spoil(err)
+	}
 	return ok, t.broken
 }
 
@@ -103,14 +111,6 @@ func (t *sealTx) sealOf(in *mysqlTables, r row) *seal {
 	}
 	t.seals = append(t.seals, &seal{in: in, name: r.name, unit: r.id})
 	return t.seals[len(t.seals)-1]
-}
-
-func (t *sealTx) insert(ctx context.Context, r sealedRow) bool {
-	ok, err := r.insert(ctx, t.conn)
-	if err != nil {
-		t.spoil(err)
-	}
-	return ok
 }
 
 func (t *sealTx) Commit() error {

@@ -62,6 +62,9 @@ func (t mysqlTransaction) insert(ctx context.Context, r row, into *trace) (bool,
 // fate looks for the seal. Its absence proves a rollback only on the server that ran the transaction, and only above the
 // floor, because seals below it are deleted.
 func (m *mysqlStore) fate(ctx context.Context, name string, t trace, _ error) (fate, error) {
+	if t.xid == 0 && !t.isEmpty { // no COMMIT is sent without a seal
+		return fateRolledBack, nil
+	}
 	has := `EXISTS (SELECT 1 FROM ` + m.t().seals + ` WHERE unit = ?)`
 	var isWritten, isCommitted bool
 	var writtenOn, floorOn string
@@ -69,7 +72,7 @@ func (m *mysqlStore) fate(ctx context.Context, name string, t trace, _ error) (f
 	if err := m.peek(ctx, scanInto(&isWritten, &writtenOn), `SELECT `+has+`, `+mysqlServer, t.seal[:]); err != nil {
 		return fateUnknown, err
 	}
-	err := m.query(ctx, scanInto(&isCommitted, &floor, &floorOn), `SELECT `+has+`, `+m.t().floor()+`, `+mysqlServer, t.seal[:], name)
+	err := m.query(ctx, scanInto(&isCommitted, &floor, &floorOn), `SELECT `+has+`, `+m.t().floor(name)+`, `+mysqlServer, t.seal[:])
 	switch {
 	case err != nil:
 		return fateUnknown, err
