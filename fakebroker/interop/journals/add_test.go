@@ -44,7 +44,13 @@ func (s *shop) gorm(prepare bool) *gorm.DB {
 }
 
 func (s *shop) requireGORMIsJoined(prepare bool) {
-	j, orm, soldOut := s.open(s.way), s.gorm(prepare), errors.New("sold out")
+	s.requireGORMNests(s.open(s.way), s.gorm(prepare))
+	s.requireOrders("1 2")
+}
+
+// requireGORMNests commits the orders 1 and 2.
+func (s *shop) requireGORMNests(j *journal.Journal, orm *gorm.DB) {
+	soldOut := errors.New("sold out")
 	place := func(tx *gorm.DB, id string) {
 		require.NoError(s.t, tx.Create(&Order{ID: id, Item: "ink"}).Error)
 		require.NoError(s.t, j.Add(s.t.Context(), tx.Statement.ConnPool, update("a", id)))
@@ -56,7 +62,6 @@ func (s *shop) requireGORMIsJoined(prepare bool) {
 	}))
 	require.Equal(s.t, soldOut, orm.Transaction(func(tx *gorm.DB) error { place(tx, "lost"); return soldOut }))
 	require.ErrorContains(s.t, j.Add(s.t.Context(), orm.Statement.ConnPool, oneRecord...), "has got the pool")
-	s.requireOrders("1 2")
 	require.Equal(s.t, 2, s.count(`SELECT count(*) FROM orders`))
 }
 

@@ -3,6 +3,7 @@
 package journals
 
 import (
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -38,7 +39,7 @@ func TestFailover(t *testing.T) {
 		"reset": (*failover).reset, "silence": (*failover).silence,
 	} {
 		for _, traits := range []string{"pgx", "sql", "pgx,noKafka,newPods", "sql,noKafka"} {
-			t.Run(name+"/"+traits, func(t *testing.T) { (&failover{t: t, traits: traits}).run(event) })
+			t.Run(name+"/"+traits, func(t *testing.T) { (&failover{fleet: fleet{t: t}, traits: traits}).run(event) })
 		}
 	}
 }
@@ -46,7 +47,7 @@ func TestFailover(t *testing.T) {
 // Kafka is down at every third promotion, and every fourth replaces the pods.
 func TestTenPromotions(t *testing.T) {
 	onlyWithFullEffort(t)
-	(&failover{t: t, traits: "pgx"}).run(func(f *failover) {
+	(&failover{fleet: fleet{t: t}, traits: "pgx"}).run(func(f *failover) {
 		for i := 1; i < 10; i++ {
 			f.traits = []string{"pgx", "sql"}[i%2]
 			if i%3 == 0 {
@@ -63,14 +64,19 @@ func TestTenPromotions(t *testing.T) {
 }
 
 type failover struct {
+	fleet
+	traits string
+	db     *server
+	k      *fakebroker.Cluster
+}
+
+// fleet is three pods, and the address of their database.
+type fleet struct {
 	t             *testing.T
-	traits        string
-	db            *server
 	address       *endpoint
-	k             *fakebroker.Cluster
 	cl            *client.Client
-	kafka         string
-	isReset       bool // new rows may then overtake those that wait
+	kafka, name   string // its address; that of the journal and the topic
+	isReset       bool   // new rows may then overtake those that wait
 	kills         []func()
 	log, accepted wiretest.Log
 }
@@ -84,7 +90,7 @@ func (f *failover) run(event func(*failover)) {
 		`CREATE TABLE placed (id TEXT PRIMARY KEY, key TEXT, version INT); GRANT ALL ON accounts, placed TO shop`)
 	f.address = newEndpoint(t, f.db)
 	f.k, f.cl = startCluster(t, fakebroker.Topic("orders", 3), fakebroker.Listen("127.0.0.1:0"))
-	f.kafka = f.k.Addrs()[0]
+	f.kafka, f.name = f.k.Addrs()[0], "orders"
 	f.startPods()
 	f.awaitOrders(time.Now(), 30)
 
@@ -163,30 +169,36 @@ func (f *failover) silence() {
 
 func (f *failover) startPods() {
 	for i := range 3 {
-		text, err := json.Marshal(pod{i, f.kafka, f.address.dsn("shop"), f.has("pgx")})
-		require.NoError(f.t, err)
-		cmd := exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), podEnv+"="+string(text))
-		cmd.Stdout, cmd.Stderr = &f.accepted, &f.log
-		_, err = cmd.StdinPipe()
-		require.NoError(f.t, err)
-		require.NoError(f.t, cmd.Start())
-		kill := sync.OnceFunc(func() {
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
-		})
-		f.t.Cleanup(kill)
-		f.kills = append(f.kills, kill)
+		f.startPod(pod{Number: i, DSN: f.address.dsn("shop"), Pgx: f.has("pgx")})
 	}
 }
 
-func (f *failover) acceptedSince(since time.Time, pod string) []string {
+func (f *fleet) startPod(p pod) (pid int, kill func()) {
+	p.Kafka, p.Name = f.kafka, f.name
+	text, err := json.Marshal(p)
+	require.NoError(f.t, err)
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), podEnv+"="+string(text))
+	cmd.Stdout, cmd.Stderr = &f.accepted, &f.log
+	_, err = cmd.StdinPipe()
+	require.NoError(f.t, err)
+	require.NoError(f.t, cmd.Start())
+	kill = sync.OnceFunc(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	f.t.Cleanup(kill)
+	f.kills = append(f.kills, kill)
+	return cmd.Process.Pid, kill
+}
+
+func (f *fleet) acceptedSince(since time.Time, pod string) []string {
 	first := fmt.Sprint(since.UnixNano())
 	return slices.DeleteFunc(f.accepted.Lines(pod), func(id string) bool { return id < first })
 }
 
 // awaitOrders waits until each pod has accepted n orders that began after since.
-func (f *failover) awaitOrders(since time.Time, n int) {
+func (f *fleet) awaitOrders(since time.Time, n int) {
 	for _, pod := range []string{"pod0", "pod1", "pod2"} {
 		enough := func() bool { return len(f.acceptedSince(since, pod)) >= n }
 		require.Eventually(f.t, enough, time.Minute, 100*time.Millisecond, "%s takes no orders: %s", pod, &f.log)
@@ -195,15 +207,20 @@ func (f *failover) awaitOrders(since time.Time, n int) {
 
 // compare ends the orders, and lets the same pods send the rest.
 func (f *failover) compare(back time.Time) string {
-	t := f.t
 	f.db.exec(`ALTER TABLE placed ADD CHECK (false) NOT VALID`)
-	s := &shop{t: t, db: openDatabase(t, "pgx", f.db.dsn())}
+	return f.judge(openDatabase(f.t, "pgx", f.db.dsn()), `SELECT json_object_agg(id, version) FROM placed`, back)
+}
+
+// judge compares the topic with the orders of a database that takes no more. It may have lost those before back.
+func (f *fleet) judge(db *sql.DB, versionsByID string, back time.Time) string {
+	t := f.t
+	s := &shop{t: t, db: db}
 	empty := func() bool { return s.count(allRows) == 0 }
 	assert.Eventually(t, empty, time.Minute, 100*time.Millisecond, "rows are left: %s", &f.log)
 
 	var text []byte
 	var versions map[string]int
-	require.NoError(t, s.db.QueryRow(`SELECT json_object_agg(id, version) FROM placed`).Scan(&text))
+	require.NoError(t, db.QueryRow(versionsByID).Scan(&text))
 	require.NoError(t, json.Unmarshal(text, &versions))
 	later := f.acceptedSince(back, "pod")
 	for _, id := range later {
@@ -234,13 +251,14 @@ func (f *failover) compare(back time.Time) string {
 		len(versions), len(later), lost, repeated, disordered)
 }
 
-func (f *failover) records() (all []consumer.Record) {
+func (f *fleet) records() (all []consumer.Record) {
 	require.Eventually(f.t, func() bool { // the commit markers follow the acknowledgement
 		committing := admin.TransactionFilter{States: []admin.TransactionState{"PrepareCommit"}}
 		found, err := admin.New(f.cl).ListTransactions(f.t.Context(), committing)
-		return err == nil && len(found) == 0
+		isOurs := func(tx admin.ListedTransaction) bool { return tx.ID == "journal-"+f.name+"-sender" }
+		return err == nil && !slices.ContainsFunc(found, isOurs)
 	}, time.Minute, 100*time.Millisecond)
-	c, err := consumer.New(f.cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd(),
+	c, err := consumer.New(f.cl, consumer.Topics(f.name), consumer.From(consumer.Earliest), consumer.UntilEnd(),
 		consumer.Isolation(consumer.ReadCommitted))
 	require.NoError(f.t, err)
 	defer c.Close()

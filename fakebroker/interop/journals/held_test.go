@@ -55,7 +55,7 @@ var (
 func obstacles() map[string]obstacle {
 	large := make([]byte, 5000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(large) // so that no compression helps
-	const second = ` WHERE n = (SELECT n FROM old_ottla_outbox ORDER BY n LIMIT 1 OFFSET 1)`
+	const second = ` WHERE id = (SELECT id FROM old_ottla_outbox ORDER BY id LIMIT 1 OFFSET 1)`
 	return map[string]obstacle{
 		"missing topic": {"UNKNOWN_TOPIC_OR_PARTITION", refund, func(*shop) {}, func(s *shop) { s.createTopic(heldTopic, nil) }},
 		"missing partition": {"a partition that the topic does not have", refund.To(1),
@@ -154,8 +154,7 @@ func (s *shop) requireHeldRowsFollow(o obstacle, deletes bool) {
 	require.ErrorContains(s.t, h.Trouble, o.reason)
 
 	if deletes {
-		_, err := s.db.Exec(`DELETE FROM ottla_outbox WHERE held = $1`, h.Held[0].Reason)
-		require.NoError(s.t, err)
+		s.exec(`DELETE FROM ottla_outbox WHERE held = '` + strings.ReplaceAll(h.Held[0].Reason, "'", "''") + `'`)
 	} else {
 		o.remove(s)
 	}
@@ -186,7 +185,7 @@ func (s *shop) requireOnlySharedKeysWait() {
 			mustWait++
 		}
 		require.NoError(s.t, s.transact(j, s.way, func(w work) {
-			w.exec(strings.ReplaceAll(nextVersion, "$1", "'"+key+"'"))
+			w.exec(s.raise(key))
 			require.NoError(s.t, w.put(records...))
 		}))
 	}

@@ -53,7 +53,7 @@ func TestInboxAfterARestore(t *testing.T) {
 		"offset without note": (*ledger).requireOffsetWithoutNoteOpens,
 		"small limit":         (*ledger).requireCommitsUnderASmallLimit,
 	} {
-		for _, driver := range []string{"sqlite", "sql", "pgx"} {
+		for _, driver := range allKinds {
 			if driver != "sqlite" && !slices.Contains([]string{"new records", "quiet partition", "no position is left"}, name) {
 				continue // the others do not depend on the database
 			}
@@ -91,6 +91,13 @@ func (l *ledger) newCluster(opts ...fakebroker.Option) {
 }
 
 func (l *ledger) newTables(pg *server) {
+	if slices.Contains(mysqlKinds, l.Driver) {
+		server := sharedMySQL(l.t, l.Driver)
+		name := server.newDatabase(l.t)
+		l.DSN, l.db = server.dsn(name), server.open(l.t, name, nil)
+		l.exec(journal.MySQLSchema + `CREATE TABLE changes (n INT NOT NULL)`)
+		return
+	}
 	if l.Driver == "sqlite" {
 		l.DSN = "file:" + filepath.ToSlash(filepath.Join(l.t.TempDir(), "shop.db")) +
 			"?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=synchronous(off)"
@@ -229,9 +236,12 @@ func (p inboxPod) connect(ctx context.Context) (journal.Database, func(), error)
 	case "sql":
 		db, err := sql.Open("pgx", p.DSN)
 		return journal.Postgres(db), func() { db.Close() }, err
+	case "sqlite":
+		db, err := sql.Open("sqlite", p.DSN)
+		return journal.SQLite(db), func() { db.Close() }, err
 	}
-	db, err := sql.Open("sqlite", p.DSN)
-	return journal.SQLite(db), func() { db.Close() }, err
+	db, err := openMySQL(p.DSN, nil)
+	return journal.MySQL(db), func() { db.Close() }, err
 }
 
 func (p inboxPod) statement(r consumer.Record) string {

@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 	}
 	m.Run()
 	stopSharedServer()
+	stopSharedMySQLs()
 }
 
 // pod is a child process that takes 33 orders a second. It prints the id of each accepted one, which has its start.
@@ -43,26 +44,27 @@ type pod struct {
 	Number     int
 	Kafka, DSN string
 	Pgx        bool
+	Name       string // of the journal and its topic
+	Library    string // "gorm" or "sqlx" for MySQL; empty for PostgreSQL
 }
 
 const placeOrder = `WITH account AS (` + nextVersion + `)
 	INSERT INTO placed (id, key, version) SELECT $2, $1, version FROM account`
 
+// placer commits an order.
+type placer func(ctx context.Context, key, id string) error
+
 // serve ends when its standard input does.
 func (p pod) serve() error {
-	cl, errClient := client.New(client.Seeds(p.Kafka), client.Logger(slog.Default()))
-	db, errDB := sql.Open("pgx", p.DSN)
-	pool, errPool := pgxpool.New(context.Background(), p.DSN+" pool_max_conns=10")
-	if err := errors.Join(errClient, errDB, errPool); err != nil {
+	cl, err := client.New(client.Seeds(p.Kafka), client.Logger(slog.Default()))
+	if err != nil {
 		return err
 	}
-	db.SetMaxOpenConns(10)
-	db.SetMaxIdleConns(10)
-	tables := journal.Postgres(db)
-	if p.Pgx {
-		tables = pgxjournal.Postgres(pool)
+	open := p.openPostgres
+	if p.Library != "" {
+		open = p.openMySQL
 	}
-	j, err := journal.Open(context.Background(), cl, tables, "orders")
+	place, err := open(cl)
 	if err != nil {
 		return err
 	}
@@ -73,7 +75,11 @@ func (p pod) serve() error {
 			key, id := fmt.Sprint(random.IntN(20)), fmt.Sprintf("%d-pod%d", now.UnixNano(), p.Number)
 			handlers <- struct{}{}
 			go func() {
-				p.order(j, key, id)
+				ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+				defer cancel()
+				if place(ctx, key, id) == nil {
+					fmt.Println(id)
+				}
 				<-handlers
 			}()
 		}
@@ -82,23 +88,33 @@ func (p pod) serve() error {
 	return err
 }
 
-func (p pod) order(j *journal.Journal, key, id string) {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-	defer cancel()
-	r := producer.Record{Topic: "orders", Key: []byte(key), Value: []byte(id)}
-	var err error
+func (p pod) record(key, id string) producer.Record {
+	return producer.Record{Topic: p.Name, Key: []byte(key), Value: []byte(id)}
+}
+
+func (p pod) openPostgres(cl *client.Client) (placer, error) {
+	db, errDB := sql.Open("pgx", p.DSN)
+	pool, errPool := pgxpool.New(context.Background(), p.DSN+" pool_max_conns=10")
+	if err := errors.Join(errDB, errPool); err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(10)
+	db.SetMaxIdleConns(10)
+	tables := journal.Postgres(db)
 	if p.Pgx {
-		err = pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
-			_, err := tx.Exec(ctx, placeOrder, key, id)
-			return errors.Join(err, tx.Submit(r))
-		}, journal.NoWait())
-	} else {
-		err = j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+		tables = pgxjournal.Postgres(pool)
+	}
+	j, err := journal.Open(context.Background(), cl, tables, p.Name)
+	return func(ctx context.Context, key, id string) error {
+		if p.Pgx {
+			return pgxjournal.Do(ctx, j, func(ctx context.Context, tx pgxjournal.Tx) error {
+				_, err := tx.Exec(ctx, placeOrder, key, id)
+				return errors.Join(err, tx.Submit(p.record(key, id)))
+			}, journal.NoWait())
+		}
+		return j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
 			_, err := tx.ExecContext(ctx, placeOrder, key, id)
-			return errors.Join(err, tx.Submit(r))
+			return errors.Join(err, tx.Submit(p.record(key, id)))
 		}, journal.NoWait())
-	}
-	if err == nil {
-		fmt.Println(id)
-	}
+	}, err
 }

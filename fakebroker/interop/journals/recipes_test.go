@@ -16,6 +16,7 @@ import (
 	entsql "entgo.io/ent/dialect/sql"
 	"entgo.io/ent/dialect/sql/sqlgraph"
 	"entgo.io/ent/schema/field"
+	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
@@ -43,6 +44,7 @@ func TestRecipesAreThoseOfTheManual(t *testing.T) {
 		require.True(t, found, "copy this block of the manual to recipes_test.go:\n%s", b[1])
 	}
 	require.Contains(t, page, rights)
+	require.Contains(t, page, mysqlRights)
 }
 
 func (s *shop) requireRecipesWork() {
@@ -103,6 +105,21 @@ func (s *shop) requireLoaderPassesABadRecord(c *consumer.Consumer) {
 
 func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
 	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders") // one name for all pods
+	if err != nil {
+		return err
+	}
+	defer j.Close()
+	return serve(j)
+}
+
+func mysqlRecipe(ctx context.Context, cl *client.Client, cfg *mysql.Config, serve func(*journal.Journal) error) error {
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		return err
+	}
+	db := sql.OpenDB(journal.MySQLConnector(connector)) // give db to GORM, sqlx or ent too
+	defer db.Close()
+	j, err := journal.Open(ctx, cl, journal.MySQL(db), "orders")
 	if err != nil {
 		return err
 	}

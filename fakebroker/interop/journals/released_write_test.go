@@ -24,7 +24,7 @@ func TestWriteReleasedJournals(t *testing.T) {
 	}
 	to = filepath.Join(to, "samples")
 	require.NoError(t, os.MkdirAll(to, 0o755))
-	for _, d := range []dialect{sqlite, postgres} {
+	for _, d := range append([]dialect{sqlite, postgres}, mysqlDialects()[:min(len(mysqlKinds), 1)]...) {
 		t.Run(d.name, func(t *testing.T) { d.write(t, filepath.Join(to, d.name)) })
 	}
 }
@@ -33,6 +33,9 @@ func TestWriteReleasedJournals(t *testing.T) {
 func (d dialect) write(t *testing.T, sample string) {
 	ctx, db := t.Context(), d.open(t)
 	s := &shop{t: t, db: db, isSQLite: d.name == sqlite.name}
+	if d.name == mysqlSample {
+		s.mysql = new(mysqlServer) // backUp needs only its SQL
+	}
 	s.exec(d.schema)
 	k, cl := startCluster(t, fakebroker.Topic("orders", 2), fakebroker.Topic("invoices", 1), fakebroker.Topic("input", 2),
 		noNewTopics, fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
@@ -89,8 +92,12 @@ func (d dialect) write(t *testing.T, sample string) {
 
 // dump returns statements that make the tables again.
 func (d dialect) dump(t *testing.T, db *sql.DB) string {
+	tables := outboxTables
+	if d.name == mysqlSample {
+		tables = mysqlOutboxTables
+	}
 	text := strings.TrimLeft(d.schema, "\n")
-	for _, table := range append([]string{"ottla_journal_position", "ottla_outbox_sender"}, outboxTables...) {
+	for _, table := range append([]string{"ottla_journal_position", "ottla_outbox_sender"}, tables...) {
 		rows, err := db.Query(`SELECT * FROM ` + table)
 		require.NoError(t, err)
 		columns, err := rows.Columns()

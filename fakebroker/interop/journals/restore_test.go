@@ -21,6 +21,10 @@ func (s *shop) dump() (restore func()) {
 		file := s.copyFile()
 		return func() { s.restoreFile(file) }
 	}
+	if s.mysql != nil {
+		dump := s.mysql.dump(s.t, s.dsn)
+		return func() { s.mysql.load(s.t, s.dsn, dump) }
+	}
 	var schema string
 	require.NoError(s.t, s.db.QueryRow(`SELECT current_schema()`).Scan(&schema))
 	db := &server{t: s.t, dir: shared.dir}
@@ -31,7 +35,7 @@ func (s *shop) dump() (restore func()) {
 	}
 }
 
-// rewind is dump for a database that is in use: PostgreSQL keeps its tables, and gets their former rows.
+// rewind is dump for a database that is in use: a server keeps its tables, and gets their former rows.
 func (s *shop) rewind() (restore func()) {
 	if s.isSQLite {
 		return s.dump()
@@ -129,9 +133,12 @@ func (s *shop) requireAReceiptEndsTheDoubt() {
 }
 
 func (s shop) withOneConnection() *shop {
-	if s.isSQLite {
+	switch {
+	case s.isSQLite:
 		s.db = openSQLite(s.t, s.dsn)
-	} else {
+	case s.mysql != nil:
+		s.connect(s.dsn)
+	default:
 		s.connect(s.dsn + " pool_max_conns=1")
 	}
 	s.db.SetMaxOpenConns(1)

@@ -98,7 +98,7 @@ func TestSavepoints(t *testing.T) {
 		"open rows":       (*shop).requireSubmitSharesTheFateOfItsQuery,
 	})
 	inEach(t, postgresKinds, map[string]func(*shop){"failed statement": (*shop).requireSavepointTakesAFailureBack})
-	inEach(t, []string{"sql", "sqlite"}, map[string]func(*shop){"unseen rows": (*shop).requireSubmitAmongUnseenRowsIsSafe})
+	inEach(t, append([]string{"sql", "sqlite"}, mysqlKinds...), map[string]func(*shop){"unseen rows": (*shop).requireSubmitAmongUnseenRowsIsSafe})
 	inEach(t, []string{"pgx"}, map[string]func(*shop){"nested": (*shop).requireNestedTransactionsOfPgxWork})
 }
 
@@ -114,10 +114,10 @@ func (s *shop) requireSavepointTakesItsRecordsBack() {
 			w.submit("lost")
 			w.exec(`SAVEPOINT inner_one`)
 			w.submit("lost")
-			w.exec(`RELEASE inner_one`)
+			w.exec(`RELEASE SAVEPOINT inner_one`)
 			w.exec(`ROLLBACK TO outer_one`)
 			w.submit("2")
-			w.exec(`RELEASE outer_one`)
+			w.exec(`RELEASE SAVEPOINT outer_one`)
 			w.submit("3")
 		}))
 	}
@@ -246,7 +246,7 @@ func (s *shop) requireSubmitSharesTheFateOfItsQuery() {
 			w.exec(`ROLLBACK TO before_it`)
 			w.submit("middle")
 			loop(w, "2")
-			w.exec(`RELEASE before_it`)
+			w.exec(`RELEASE SAVEPOINT before_it`)
 
 			w.exec(`SAVEPOINT last_one`)
 			loop(w, "lost")
@@ -259,9 +259,10 @@ func (s *shop) requireSubmitSharesTheFateOfItsQuery() {
 	s.requireOrders(want)
 }
 
-// The journal knows nothing of these rows. SQLite can insert among them, and PostgreSQL cannot.
+// The journal knows nothing of these rows. SQLite and MySQLConnector can insert among them, and PostgreSQL cannot.
 func (s *shop) requireSubmitAmongUnseenRowsIsSafe() {
 	j, ctx := s.open(s.way), s.t.Context()
+	canInsert := s.isSQLite || s.mysql != nil
 	queries := []func(*journal.Tx) (*sql.Rows, error){
 		func(tx *journal.Tx) (*sql.Rows, error) { return tx.Tx.QueryContext(ctx, twoRows) },
 		func(tx *journal.Tx) (*sql.Rows, error) {
@@ -273,22 +274,22 @@ func (s *shop) requireSubmitAmongUnseenRowsIsSafe() {
 	for _, query := range queries {
 		err := s.transact(j, s.way, func(w work) {
 			var version int
-			require.NoError(s.t, w.std.QueryRowContext(ctx, nextVersion, "a").Scan(&version))
+			require.NoError(s.t, s.nextVersion(ctx, w.std.Tx, "a").Scan(&version))
 			rows, err := query(w.std)
 			require.NoError(s.t, err)
 			defer rows.Close()
 			require.True(s.t, rows.Next())
 			err = w.put(update("a", fmt.Sprint(version))) // and the program ignores that
-			require.Equal(s.t, s.isSQLite, err == nil, "%v", err)
+			require.Equal(s.t, canInsert, err == nil, "%v", err)
 		})
-		if s.isSQLite {
+		if canInsert {
 			require.NoError(s.t, err)
 		} else {
 			require.ErrorContains(s.t, err, "if the rows of a query are open, close them first")
 		}
 	}
 	s.orders(j, 1)
-	s.requireAccounts(map[bool]int{true: 1 + len(queries), false: 1}[s.isSQLite])
+	s.requireAccounts(map[bool]int{true: 1 + len(queries), false: 1}[canInsert])
 }
 
 func (s *shop) requireNestedTransactionsOfPgxWork() {

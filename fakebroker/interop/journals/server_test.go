@@ -43,11 +43,13 @@ type lasting struct {
 
 func (l *lasting) Cleanup(f func()) { l.cleanups = append(l.cleanups, f) }
 
-func stopSharedServer() {
-	for _, f := range slices.Backward(shared.owner.cleanups) {
+func (l *lasting) cleanUp() {
+	for _, f := range slices.Backward(l.cleanups) {
 		f()
 	}
 }
+
+func stopSharedServer() { shared.owner.cleanUp() }
 
 // newSchema returns the settings for an empty schema of the shared server.
 func newSchema(t *testing.T) (dsn string) {
@@ -83,6 +85,8 @@ func newServer(t testing.TB) *server {
 
 func (s *server) dsn() string { return "user=ottla dbname=postgres host='" + s.dir + "'" }
 
+func (s *server) socket() string { return filepath.Join(s.dir, ".s.PGSQL.5432") }
+
 func (s *server) start() {
 	s.run("pg_ctl", "-D", "data", "start", "-l", "log", "-o", "-F -N 300 -c max_prepared_transactions=10 -h '' -k '"+s.dir+"'")
 	s.stop = sync.OnceFunc(func() { s.run("pg_ctl", "-D", "data", "stop", "-m", "immediate") })
@@ -112,12 +116,14 @@ type endpoint struct {
 	port int
 
 	mu     sync.Mutex
-	to     *server
+	to     listener
 	route  context.Context // its connections go silent when it ends
 	cancel context.CancelFunc
 }
 
-func newEndpoint(t *testing.T, to *server) *endpoint {
+type listener interface{ socket() string }
+
+func newEndpoint(t *testing.T, to listener) *endpoint {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
@@ -139,7 +145,7 @@ func (e *endpoint) dsn(user string) string {
 	return fmt.Sprintf("user=%s dbname=postgres host=127.0.0.1 port=%d sslmode=disable connect_timeout=5", user, e.port)
 }
 
-func (e *endpoint) lead(to *server) {
+func (e *endpoint) lead(to listener) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.to = to
@@ -158,7 +164,7 @@ func (e *endpoint) serve(conn net.Conn) {
 	e.mu.Lock()
 	to, route := e.to, e.route
 	e.mu.Unlock()
-	if db, err := new(net.Dialer).DialContext(route, "unix", filepath.Join(to.dir, ".s.PGSQL.5432")); err == nil {
+	if db, err := new(net.Dialer).DialContext(route, "unix", to.socket()); err == nil {
 		defer context.AfterFunc(route, func() { db.Close() })()
 		go func() {
 			_, _ = io.Copy(db, conn)

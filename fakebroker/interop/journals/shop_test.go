@@ -40,8 +40,9 @@ type shop struct {
 	k    *fakebroker.Cluster
 	cl   *client.Client
 
-	isSQLite bool // it then has no pool of pgx
-	way      way  // of inEach
+	isSQLite bool         // it then has no pool of pgx
+	mysql    *mysqlServer // nor has it with this; dsn is then the name of its database, and its settings
+	way      way          // of inEach
 
 	wrap func(net.Conn) net.Conn // the connections of the pools that connect makes pass through it; may be nil
 }
@@ -89,9 +90,10 @@ func newShop(t *testing.T, db *server, opts ...fakebroker.Option) *shop {
 	return s
 }
 
-// The kinds of a shop are PostgreSQL through database/sql, the same through pgx, and SQLite.
+// The kinds of a shop are PostgreSQL through database/sql, the same through pgx, SQLite, and each MySQL that is installed.
 var (
-	allKinds      = []string{"sql", "pgx", "sqlite"}
+	allKinds      = append([]string{"sql", "pgx", "sqlite"}, mysqlKinds...)
+	formerKinds   = allKinds[:3] // those of v0.7.0
 	postgresKinds = allKinds[:2]
 )
 
@@ -125,8 +127,12 @@ func inEach(t *testing.T, kinds []string, tests map[string]func(*shop), opts ...
 // shopOf returns a shop whose cluster creates no topic by itself.
 func shopOf(t *testing.T, kind string, opts ...fakebroker.Option) *shop {
 	s := &shop{t: t, isSQLite: kind == "sqlite", way: way{pgx: kind == "pgx"}}
-	s.newDatabase()
-	s.exec(dialectOf(kind).schema + shopTables)
+	if slices.Contains(mysqlKinds, kind) {
+		s.newMySQLDatabase(sharedMySQL(t, kind))
+	} else {
+		s.newDatabase()
+		s.exec(dialectOf(kind).schema + shopTables)
+	}
 	s.k, s.cl = startCluster(t, append(slices.Clip(opts), fakebroker.Topic("orders", 3), fakebroker.Topic("invoices", 1), noNewTopics)...)
 	return s
 }
@@ -150,6 +156,10 @@ func sqliteDSN(file string) string {
 const emptyTables = `DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + journal.PostgresSchema + shopTables
 
 func (s *shop) connect(dsn string) {
+	if s.mysql != nil {
+		s.dsn, s.db = dsn, s.mysql.open(s.t, dsn, s.wrap)
+		return
+	}
 	cfg, err := pgxpool.ParseConfig(dsn)
 	require.NoError(s.t, err)
 	if wrap := s.wrap; wrap != nil {
@@ -216,6 +226,8 @@ func (s *shop) tables(w way) journal.Database {
 	switch {
 	case s.isSQLite:
 		return journal.SQLite(s.db)
+	case s.mysql != nil:
+		return journal.MySQL(s.db)
 	case w.pgx:
 		return pgxjournal.Postgres(s.pool)
 	}
@@ -246,6 +258,9 @@ func (s *shop) pause() (resume func()) {
 
 // backUp copies the rows of tables. restore puts them back in one transaction, which no process notices.
 func (s *shop) backUp(tables ...string) (restore func()) {
+	if s.mysql != nil {
+		return s.backUpMySQL(tables)
+	}
 	var back string
 	for _, table := range tables {
 		s.exec(fmt.Sprintf(`CREATE TABLE old_%s AS SELECT * FROM %[1]s`, table))
@@ -266,12 +281,38 @@ var outboxTables = []string{"ottla_journal_name", "ottla_outbox_position", "ottl
 const nextVersion = `INSERT INTO accounts (key, version) VALUES ($1, 1)
 	ON CONFLICT (key) DO UPDATE SET version = accounts.version + 1 RETURNING version`
 
+// raise is the statement nextVersion for any database, with a key of letters and digits.
+func (s *shop) raise(key string) string {
+	if s.mysql != nil {
+		return fmt.Sprintf(mysqlRaise, key)
+	}
+	return strings.ReplaceAll(nextVersion, "$1", "'"+key+"'")
+}
+
+// nextVersion runs that statement with database/sql.
+func (s *shop) nextVersion(ctx context.Context, tx *sql.Tx, key string) scanner {
+	if s.mysql == nil {
+		return tx.QueryRowContext(ctx, nextVersion, key)
+	}
+	if _, err := tx.ExecContext(ctx, s.raise(key)); err != nil {
+		return failedRow{err}
+	}
+	return tx.QueryRowContext(ctx, mysqlVersion, key)
+}
+
+type (
+	scanner   interface{ Scan(...any) error }
+	failedRow struct{ err error }
+)
+
+func (r failedRow) Scan(...any) error { return r.err }
+
 // order raises the version of an account, and sends it to a topic.
 func (s *shop) order(j *journal.Journal, w way, topic, key string, opts ...journal.DoOption) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 	r := producer.Record{Topic: topic, Key: []byte(key)}
-	read := func(row interface{ Scan(...any) error }) error {
+	read := func(row scanner) error {
 		var version int
 		err := row.Scan(&version)
 		r.Value = fmt.Append(nil, version)
@@ -281,7 +322,7 @@ func (s *shop) order(j *journal.Journal, w way, topic, key string, opts ...journ
 	switch w {
 	case way{}:
 		return j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
-			if err := read(tx.QueryRowContext(ctx, nextVersion, key)); err != nil {
+			if err := read(s.nextVersion(ctx, tx.Tx, key)); err != nil {
 				return err
 			}
 			return tx.Submit(r)
@@ -296,7 +337,7 @@ func (s *shop) order(j *journal.Journal, w way, topic, key string, opts ...journ
 	case way{given: true}, way{given: true, added: true}:
 		tx, err := s.db.BeginTx(context.Background(), nil) // so that only Commit can end it
 		require.NoError(s.t, err)
-		if err := read(tx.QueryRowContext(ctx, nextVersion, key)); err != nil {
+		if err := read(s.nextVersion(ctx, tx, key)); err != nil {
 			return errors.Join(err, tx.Rollback())
 		}
 		if w.added {

@@ -126,7 +126,7 @@ func (u upgraded) crashAt(step int) {
 func TestTakeoverAfterARestore(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(*testing.T){}
-	for _, kind := range allKinds {
+	for _, kind := range formerKinds {
 		for name, sample := range oldSamples(t, kind) {
 			if kind != "pgx" || strings.HasPrefix(name, lastOldRelease) {
 				tests[name] = func(t *testing.T) { upgrade(t, kind, sample).requireRestoredRowsAreNotRepeated() }
@@ -158,7 +158,7 @@ func TestTakeoverBesideOldProcesses(t *testing.T) {
 		"backlog":          upgraded.requireMembersKeepTheirOrder,
 		"another cluster":  upgraded.requireTheRegistrationStays,
 	} {
-		for _, kind := range allKinds {
+		for _, kind := range formerKinds {
 			sample := filepath.Join(releasedDir, lastOldRelease, dialectOf(kind).name)
 			tests[name+"/"+kind] = func(t *testing.T) { test(upgrade(t, kind, sample)) }
 		}

@@ -39,7 +39,7 @@ var others = strings.Fields(`bytes cmp context crypto/tls crypto/x509 database/s
 	log/slog maps math net net/http net/http/httptest os os/signal slices strconv strings sync sync/atomic syscall testing testing/synctest time
 	github.com/IBM/sarama github.com/twmb/franz-go/pkg/kgo github.com/twmb/franz-go/pkg/kfake github.com/segmentio/kafka-go
 	github.com/jackc/pgx/v5 github.com/jackc/pgx/v5/pgconn github.com/jackc/pgx/v5/pgxpool gorm.io/gorm entgo.io/ent/dialect/sql/sqlgraph
-	github.com/prometheus/client_golang/prometheus
+	github.com/go-sql-driver/mysql github.com/prometheus/client_golang/prometheus
 	google.golang.org/protobuf/proto github.com/stretchr/testify/require github.com/stretchr/testify/assert`)
 
 // ours are the public packages of Ottla that the manual is about.
