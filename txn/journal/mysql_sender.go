@@ -84,6 +84,10 @@ func (m *mysqlStore) settle(ctx context.Context, name string, stamp int64, c cha
 	for _, mark := range c.hold {
 		entries = entriesOf(entries, mark.IDs, mark.Reason)
 	}
+	marks := `s.state = 'sent'` // the usual case, which spares the server a copy of each row
+	if len(c.hold) > 0 {
+		marks = `s.state = IF(l.reason IS NULL, 'sent', 'held'), o.held = l.reason`
+	}
 	entries = append(entries, listEntry{}) // matches no row, but the join is never empty
 	for len(entries) > 0 {
 		part := entries[:min(len(entries), maxListed)]
@@ -96,8 +100,7 @@ func (m *mysqlStore) settle(ctx context.Context, name string, stamp int64, c cha
 			LEFT JOIN `+t.rows+` o FORCE INDEX (PRIMARY) ON o.id = UNHEX(l.id)
 			LEFT JOIN `+t.seals+` s FORCE INDEX (PRIMARY) ON s.unit = o.unit
 			SET p.stamp = ?, p.next = IF(?, ?, p.next), p.receipt = IF(?, ?, p.receipt), p.may_repeat = IF(?, ?, p.may_repeat),
-				o.held = l.reason, s.state = IF(l.reason IS NULL, 'sent', 'held')
-			WHERE p.name = ? AND p.stamp = ?`,
+				`+marks+` WHERE p.name = ? AND p.stamp = ?`,
 			listOf(part), next, moves, c.to.next, moves, c.to.receipt, moves, c.to.mayRepeat, name, stamp)
 		if err != nil || n == 0 {
 			return cmp.Or(err, errMoved)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"gorm.io/gorm"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
@@ -39,7 +40,10 @@ func BenchmarkMySQL(b *testing.B) {
 		b.Run(kind, func(b *testing.B) {
 			server := emptyMySQL(b, kind)
 			server.exec(b, `SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1`)
-			for name, measure := range map[string]func(*costs){"orders": (*costs).compareRates, "backlog": (*costs).compareInserts} {
+			for name, measure := range map[string]func(*costs){
+				"sql": func(c *costs) { c.compareRates(c.withSQL) }, "GORM": func(c *costs) { c.compareRates(c.withGORM) },
+				"backlog": (*costs).compareInserts,
+			} {
 				b.Run(name, func(b *testing.B) {
 					c := &costs{b: b, server: server}
 					c.cl, _, c.topic = ownTopic(b)
@@ -57,7 +61,7 @@ func (c *costs) newDatabase() (db *sql.DB, name string) {
 	name = c.server.newDatabase(c.b)
 	db = c.server.open(c.b, name, nil)
 	db.SetMaxIdleConns(2 * writers)
-	_, err := db.Exec(journal.MySQLSchema + `CREATE TABLE orders (id BIGINT PRIMARY KEY, item TEXT NOT NULL);
+	_, err := db.Exec(journal.MySQLSchema + `CREATE TABLE orders (id VARCHAR(20) PRIMARY KEY, item TEXT NOT NULL);
 		CREATE TABLE plain_outbox (n BIGINT AUTO_INCREMENT PRIMARY KEY, topic TEXT, record_key BLOB, value BLOB)`)
 	require.NoError(c.b, err)
 	return db, name
@@ -69,33 +73,52 @@ func (c *costs) open(db *sql.DB) *journal.Journal {
 	return j
 }
 
-type adder func(context.Context, *sql.Tx, producer.Record) error
+type (
+	adder func(context.Context, journal.Execer, ...producer.Record) error
+	// library returns a call that commits one order.
+	library func(*sql.DB, adder) func()
+)
 
-func adderOf(j *journal.Journal) adder {
-	return func(ctx context.Context, tx *sql.Tx, r producer.Record) error { return j.Add(ctx, tx, r) }
+func (c *costs) next() (Order, producer.Record) {
+	id := fmt.Sprintf("%012d", c.orders.Add(1))
+	return Order{ID: id, Item: "book"}, producer.Record{Topic: c.topic, Key: []byte(id), Value: make([]byte, 100)}
 }
 
 // order returns the time from the start of add to the end of the commit.
 func (c *costs) order(db *sql.DB, add adder) time.Duration {
-	ctx, id := c.b.Context(), c.orders.Add(1)
+	ctx := c.b.Context()
 	tx, err := db.BeginTx(ctx, nil)
 	if !assert.NoError(c.b, err) {
 		return 0
 	}
-	_, err = tx.ExecContext(ctx, `INSERT INTO orders VALUES (?, 'book')`, id)
+	o, r := c.next()
+	_, err = tx.ExecContext(ctx, `INSERT INTO orders VALUES (?, ?)`, o.ID, o.Item)
 	began := time.Now()
-	assert.NoError(c.b, errors.Join(err, add(ctx, tx, producer.Record{Topic: c.topic, Key: fmt.Append(nil, id), Value: make([]byte, 100)}), tx.Commit()))
+	assert.NoError(c.b, errors.Join(err, add(ctx, tx, r), tx.Commit()))
 	return time.Since(began)
 }
 
+func (c *costs) withSQL(db *sql.DB, add adder) func() { return func() { c.order(db, add) } }
+
+func (c *costs) withGORM(db *sql.DB, add adder) func() {
+	orm, err := gormOnMySQL(db, false)
+	require.NoError(c.b, err)
+	return func() {
+		o, r := c.next()
+		assert.NoError(c.b, orm.WithContext(c.b.Context()).Transaction(func(tx *gorm.DB) error {
+			return errors.Join(tx.Create(&o).Error, add(c.b.Context(), tx.Statement.ConnPool, r))
+		}))
+	}
+}
+
 // rate includes the time of finish.
-func (c *costs) rate(db *sql.DB, add adder, finish func() error) float64 {
+func (c *costs) rate(order func(), finish func() error) float64 {
 	began, first, round := time.Now(), c.orders.Load(), wiretest.Effort(c.b, time.Second, 5*time.Second)
 	var all sync.WaitGroup
 	for range writers {
 		all.Go(func() {
 			for time.Since(began) < round {
-				c.order(db, add)
+				order()
 			}
 		})
 	}
@@ -105,7 +128,7 @@ func (c *costs) rate(db *sql.DB, add adder, finish func() error) float64 {
 }
 
 // The plain outbox has no relay and no wrapper. An order of the journal counts when Kafka has it.
-func (c *costs) compareRates() {
+func (c *costs) compareRates(with library) {
 	db, name := c.newDatabase()
 	connector, err := mysqlConnector(c.server.dsn(name), nil)
 	require.NoError(c.b, err)
@@ -115,12 +138,12 @@ func (c *costs) compareRates() {
 
 	var plain, ours, ratios []float64
 	for i := range wiretest.Effort(c.b, 5, 9) {
-		plain = append(plain, c.rate(unwrapped, func(ctx context.Context, tx *sql.Tx, r producer.Record) error {
-			_, err := tx.ExecContext(ctx, `INSERT INTO plain_outbox (topic, record_key, value) VALUES (?, ?, ?)`, r.Topic, r.Key, r.Value)
+		plain = append(plain, c.rate(with(unwrapped, func(ctx context.Context, tx journal.Execer, r ...producer.Record) error {
+			_, err := tx.ExecContext(ctx, `INSERT INTO plain_outbox (topic, record_key, value) VALUES (?, ?, ?)`, r[0].Topic, r[0].Key, r[0].Value)
 			return err
-		}, func() error { return nil }))
+		}), func() error { return nil }))
 		j := c.open(db)
-		ours = append(ours, c.rate(db, adderOf(j), j.Close))
+		ours = append(ours, c.rate(with(db, j.Add), j.Close))
 		ratios = append(ratios, ours[i]/plain[i])
 	}
 	c.b.ReportMetric(median(plain), "plain/s")
@@ -162,7 +185,7 @@ func (c *costs) compareInserts() {
 		}
 		var ratios []float64
 		for range 300 {
-			ratios = append(ratios, float64(c.order(used, adderOf(journals[1])))/float64(c.order(fresh, adderOf(journals[0]))))
+			ratios = append(ratios, float64(c.order(used, journals[1].Add))/float64(c.order(fresh, journals[0].Add)))
 		}
 		b.ReportMetric(median(ratios), unit)
 		for _, j := range journals {
