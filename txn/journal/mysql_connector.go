@@ -42,7 +42,7 @@ func (c *sealConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &sealConn{mysqlConn: full, connector: c}, nil
+	return &sealConn{mysqlConn: full, connector: c, prepared: map[string]mysqlStmt{}}, nil
 }
 
 // narrow closes a part of another driver, whose methods the wrapper could not pass on.
@@ -98,8 +98,9 @@ type (
 type sealConn struct {
 	mysqlConn
 	connector *sealConnector
-	tx        *sealTx // nil outside a transaction
-	server    string  // see mysqlServer; empty until it is needed
+	tx        *sealTx              // nil outside a transaction
+	prepared  map[string]mysqlStmt // by run: the inserts of a row and of a seal; they end with the connection
+	server    string               // see mysqlServer; empty until it is needed
 }
 
 func (c *sealConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, error) {
@@ -140,15 +141,19 @@ func (c *sealConn) PrepareContext(ctx context.Context, query string) (driver.Stm
 	if query == connCallStatement { // the connection may be busy with the rows of a query
 		return sealStmt{unprepared{}, c}, nil
 	}
-	stmt, err := c.mysqlConn.PrepareContext(ctx, query)
+	stmt, err := c.prepare(ctx, query)
 	if err != nil {
 		return nil, c.tx.note(err)
 	}
-	full, err := narrow[mysqlStmt](stmt)
+	return sealStmt{stmt, c}, nil
+}
+
+func (c *sealConn) prepare(ctx context.Context, query string) (mysqlStmt, error) {
+	stmt, err := c.mysqlConn.PrepareContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
-	return sealStmt{full, c}, nil
+	return narrow[mysqlStmt](stmt)
 }
 
 func (c *sealConn) exec(ctx context.Context, args []driver.NamedValue, run func() (driver.Result, error)) (driver.Result, error) {
@@ -180,7 +185,8 @@ func (c *sealConn) query(ctx context.Context, run func() (driver.Rows, error)) (
 	return sealRows{full, c.tx}, nil
 }
 
-// run runs a statement of the journal, as database/sql would.
+// run runs a statement of the journal. It keeps one that the driver wants prepared, which saves each order two round trips.
+// With interpolateParams, as for a proxy that prepared statements hinder, the driver wants none.
 func (c *sealConn) run(ctx context.Context, statement string, values ...driver.Value) (driver.Result, error) {
 	args := make([]driver.NamedValue, len(values))
 	for i, v := range values {
@@ -190,12 +196,20 @@ func (c *sealConn) run(ctx context.Context, statement string, values ...driver.V
 	if err != driver.ErrSkip {
 		return result, err
 	}
-	stmt, err := c.PrepareContext(ctx, statement)
-	if err != nil {
-		return nil, err
+	stmt := c.prepared[statement]
+	if stmt == nil {
+		stmt, err = c.prepare(ctx, statement)
+		if err != nil {
+			return nil, err
+		}
+		c.prepared[statement] = stmt
 	}
-	defer stmt.Close()
-	return stmt.(sealStmt).mysqlStmt.ExecContext(ctx, args)
+	result, err = stmt.ExecContext(ctx, args)
+	if err != nil { // the server may have lost the statement, or kept a part of its arguments
+		delete(c.prepared, statement)
+		_ = stmt.Close()
+	}
+	return result, err
 }
 
 // text runs a query of the journal that has one row, with one text.

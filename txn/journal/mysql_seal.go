@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql/driver"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/sending"
@@ -27,22 +26,15 @@ type sealedRow struct {
 	seal *seal
 }
 
-// maxLiteral keeps a large row from doubling, which could exceed max_allowed_packet.
-const maxLiteral = 16 << 10
-
 // insert reads no table in the journal's own pool. At REPEATABLE READ, the check of the name takes a shared lock.
 func (r sealedRow) insert(ctx context.Context, c *sealConn) (ok bool, err error) {
+	const values = `?, ?, ?, ?, ?, ` + mysqlNow
 	s := r.seal
-	blobs, args := `?, ?`, []driver.Value{r.keys, r.records}
-	if len(r.records) <= maxLiteral {
-		blobs, args = mysqlBytes(r.keys)+`, `+mysqlBytes(r.records), nil
-	}
-	values := strings.Join([]string{mysqlBytes(r.id[:]), mysqlBytes(r.name), mysqlBytes(s.unit[:]), mysqlNow, blobs}, `, `)
-	source := `VALUES (` + values + `)`
+	source, args := `VALUES (`+values+`)`, []driver.Value{r.id[:], r.name, s.unit[:], r.keys, r.records}
 	if c.connector != s.in.connector {
-		source = `SELECT ` + values + ` FROM ` + s.in.names + ` WHERE name = ` + mysqlBytes(r.name)
+		source, args = `SELECT `+values+` FROM `+s.in.names+` WHERE name = ?`, append(args, r.name)
 	}
-	n, err := changed(c.run(ctx, `INSERT INTO `+s.in.rows+` (id, name, unit, created, key_hashes, records) `+source, args...))
+	n, err := changed(c.run(ctx, `INSERT INTO `+s.in.rows+` (id, name, unit, key_hashes, records, created) `+source, args...))
 	if n != 1 || err != nil {
 		return false, err
 	}
@@ -95,8 +87,8 @@ const (
 func (s *seal) draw(ctx context.Context, c *sealConn) (n int64, _ error) {
 	for range maxDraws {
 		began := time.Now()
-		result, err := c.run(ctx, fmt.Sprintf(`INSERT INTO %s (unit, name, row_total, byte_total) VALUES (%s, %s, %d, %d)`,
-			s.in.seals, mysqlBytes(s.unit[:]), mysqlBytes(s.name), s.rows, s.bytes))
+		result, err := c.run(ctx, `INSERT INTO `+s.in.seals+` (unit, name, row_total, byte_total) VALUES (?, ?, ?, ?)`,
+			s.unit[:], s.name, int64(s.rows), int64(s.bytes))
 		if err != nil {
 			return 0, err
 		}

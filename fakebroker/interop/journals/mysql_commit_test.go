@@ -208,10 +208,17 @@ func (c *sealHook) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
+// sealsAsText lets sealHook know the statement, of which a prepared one would send only the number.
+const sealsAsText = "interpolateParams=true"
+
+func (s *shop) withSealHook(next *atomic.Pointer[sealTrap]) *shop {
+	return s.through(func(c net.Conn) net.Conn { return &sealHook{Conn: c, next: next} }).with(sealsAsText)
+}
+
 // trapped opens a journal, and returns a call that commits an order of the account "hooked" with a trap.
 func (s *shop) trapped(w way) (order func(sealTrap, ...journal.DoOption) error) {
 	var next atomic.Pointer[sealTrap]
-	s = s.through(func(c net.Conn) net.Conn { return &sealHook{Conn: c, next: &next} })
+	s = s.withSealHook(&next)
 	j := s.open(w, patientLease)
 	return func(trap sealTrap, opts ...journal.DoOption) error {
 		next.Store(&trap)

@@ -101,7 +101,7 @@ func (s *shop) requireAFailedSealCountsNoAttempt() {
 	require.NoError(s.t, s.withOneOrder().Close())
 	var next atomic.Pointer[sealTrap]
 	next.Store(&sealTrap{hook: func(func()) error { return syscall.ECONNRESET }})
-	j, calls := s.through(func(c net.Conn) net.Conn { return &sealHook{Conn: c, next: &next} }).open(way{}), 0
+	j, calls := s.withSealHook(&next).open(way{}), 0
 	require.NoError(s.t, s.inboxOfMySQL(j, func(tx *journal.Tx, _ func(string) error) error {
 		calls++
 		return tx.Submit(producer.Record{Topic: "invoices"})
@@ -170,7 +170,7 @@ func TestMySQLDeadlines(t *testing.T) {
 }
 
 func (s *shop) behind(address *endpoint, wrap func(net.Conn) net.Conn) *sql.DB {
-	db, err := openMySQL(fmt.Sprintf("root@tcp(127.0.0.1:%d)/%s?timeout=2s", address.port, s.dsn), wrap)
+	db, err := openMySQL(fmt.Sprintf("root@tcp(127.0.0.1:%d)/%s?timeout=2s&%s", address.port, s.dsn, sealsAsText), wrap)
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { db.Close() })
 	return db

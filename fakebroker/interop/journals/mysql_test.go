@@ -43,6 +43,7 @@ func TestMySQLPools(t *testing.T) {
 		"other pool":       (*shop).requireAnotherPoolNeedsTheName,
 		"bytes":            (*shop).requireNamesCompareAsBytes,
 		"replicas":         (*shop).requireAllReadsAreInTransactions,
+		"round trips":      (*shop).requireOneMoreRoundTrip,
 		"recipe":           (*shop).requireMySQLRecipeWorks,
 	})
 }
@@ -296,6 +297,25 @@ func (s *shop) requireAllReadsAreInTransactions() {
 	require.NoError(s.t, errors.Join(other.Close(), sender.Close()))
 	require.NotZero(s.t, inside.Load())
 	require.Zero(s.t, outside.Load())
+}
+
+// A process that does not send runs at most one transaction a second in the background.
+func (s *shop) requireOneMoreRoundTrip() {
+	s.pause()
+	for _, setting := range []string{"", "interpolateParams=true"} {
+		var writes atomic.Int64
+		pod := s.through(func(c net.Conn) net.Conn { return countingConn{c, &writes} }).with(setting)
+		j := pod.open(way{}, patientLease)
+		for _, how := range s.doAndAdd() {
+			least := int64(100) // a new connection also prepares the statements
+			for range 10 {
+				before := writes.Load()
+				require.NoError(s.t, pod.transact(j, how, func(w work) { w.submit("1") }))
+				least = min(least, writes.Load()-before)
+			}
+			require.EqualValues(s.t, 4, least, "BEGIN, the row, the seal and COMMIT: %+v %s", how, setting)
+		}
+	}
 }
 
 func (s *shop) requireMySQLRecipeWorks() {
