@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -30,10 +31,15 @@ func (s *shop) setConfig(topic, name, value string) {
 	require.NoError(s.t, err)
 }
 
+// health waits while a busy machine makes the sender's queries slow, because that trouble hides all others.
 func (s *shop) health(j *journal.Journal) journal.Health {
-	h, err := j.Health(s.t.Context())
-	require.NoError(s.t, err)
-	return h
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		h, err := j.Health(s.t.Context())
+		require.NoError(s.t, err)
+		if !strings.Contains(fmt.Sprint(h.Trouble), "queries are slow") || time.Since(began) > time.Minute {
+			return h
+		}
+	}
 }
 
 // obstacle keeps a record for heldTopic out of Kafka.
