@@ -229,6 +229,7 @@ func (f *mysqlFleet) silence() {
 }
 
 func (f *mysqlFleet) promote(replica *mysqlServer, stopReplica func()) {
+	f.awaitOrders(time.Now(), 1) // a replica that has such an order also has the GRANT that ended the latest pause
 	var last string
 	require.NoError(f.t, f.db.root.QueryRow(`SELECT MAX(id) FROM shop.placed`).Scan(&last))
 	require.Eventually(f.t, func() bool {
