@@ -209,7 +209,9 @@ func (f *mysqlFleet) killPods() {
 func (f *mysqlFleet) killConnections() {
 	for range 25 {
 		var ids sql.NullString
-		require.NoError(f.t, f.db.root.QueryRow(`SELECT GROUP_CONCAT(id SEPARATOR ' ') FROM information_schema.processlist WHERE user = 'app'`).Scan(&ids))
+		require.Eventually(f.t, func() bool { // MySQL cannot list a running statement that has binary arguments
+			return f.db.root.QueryRow(`SELECT GROUP_CONCAT(id SEPARATOR ' ') FROM information_schema.processlist WHERE user = 'app'`).Scan(&ids) == nil
+		}, time.Minute, time.Millisecond)
 		for id := range strings.FieldsSeq(ids.String) {
 			_, _ = f.db.root.Exec(`KILL ` + id) // it may have ended
 		}
