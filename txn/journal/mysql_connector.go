@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 )
 
 // MySQLConnector wraps the connector of github.com/go-sql-driver/mysql for [MySQL]. Give the pool to the journal, and to
@@ -16,11 +17,12 @@ import (
 //	db := sql.OpenDB(journal.MySQLConnector(connector))
 //
 // MySQL runs no trigger at COMMIT, so the connection numbers a transaction's records just before it commits. It also
-// changes two things for all transactions of the pool:
+// changes three things for all transactions of the pool:
 //
 //   - After a deadlock, MySQL rolls back, and would commit each later statement on its own. Those statements and Commit
 //     now fail, with an error that wraps the deadlock.
 //   - Commit and Rollback give up a silent connection a second after the context of BeginTx has ended.
+//   - A new connection gets 10 s for its handshake, unless its context has a deadline.
 func MySQLConnector(c driver.Connector) driver.Connector {
 	if wrapped, ok := c.(*sealConnector); ok {
 		return wrapped
@@ -30,9 +32,18 @@ func MySQLConnector(c driver.Connector) driver.Connector {
 
 type sealConnector struct{ driver.Connector }
 
+// maxConnect is the default of the server's connect_timeout. The driver's timeout covers only the dial. database/sql
+// replaces connections in one goroutine, without a deadline, so one silent handshake would starve the pool for good.
+const maxConnect = 10 * time.Second
+
 func (c *sealConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if c.Connector == nil {
 		return nil, errors.New("journal: the connector of MySQLConnector is nil: pass the result of mysql.NewConnector")
+	}
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, maxConnect)
+		defer cancel()
 	}
 	conn, err := c.Connector.Connect(ctx)
 	if err != nil {

@@ -267,3 +267,19 @@ func TestMySQLConnectorExplainsAWrongConnector(t *testing.T) {
 	_, err = MySQLConnector(nil).Connect(t.Context())
 	require.ErrorContains(t, err, "is nil")
 }
+
+type silentConnector struct{ driver.Connector }
+
+func (silentConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestASilentHandshakeEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		_, err := MySQLConnector(silentConnector{}).Connect(t.Context())
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, maxConnect, time.Since(began))
+	})
+}
