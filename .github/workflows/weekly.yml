@@ -16,6 +16,7 @@ jobs:
         with: { go-version: 1.26.x }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: '17' }
+      - uses: mamba-org/setup-micromamba@v2 # for the MySQL servers of the part journal
       - run: bash .ci/run peers
         env: { OTTLA_CHROMIUM: google-chrome } # the runner has it
       - uses: actions/upload-artifact@v7

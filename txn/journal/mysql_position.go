@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"database/sql"
+	"errors"
 
 	"github.com/ottla-kafka/ottla/txn/journal/internal/driver"
 )
@@ -18,13 +19,25 @@ func (m *mysqlStore) owner(ctx context.Context, name, topic, group string) (owne
 	return owner, false, err
 }
 
-func (m *mysqlStore) position(ctx context.Context, name, key string, partition int32) (p position, err error) {
-	err = m.view(ctx, sql.LevelRepeatableRead, func(ctx context.Context, q driver.Querier) (err error) {
-		p, err = m.t().readPosition(ctx, q, name, key, partition, "")
-		return err
-	})
-	return p, err
+// position finds an open transaction by its change. A query with NOWAIT would take a lock, which a frozen process keeps.
+func (m *mysqlStore) position(ctx context.Context, name, key string, partition int32) (position, error) {
+	var found [2]position
+	for i, level := range []sql.IsolationLevel{sql.LevelReadUncommitted, sql.LevelRepeatableRead} {
+		err := m.view(ctx, level, func(ctx context.Context, q driver.Querier) (err error) {
+			found[i], err = m.t().readPosition(ctx, q, name, key, partition, "")
+			return err
+		})
+		if err != nil {
+			return position{}, err
+		}
+	}
+	if found[0] != found[1] {
+		return position{}, errChanging
+	}
+	return found[1], nil
 }
+
+var errChanging = errors.New("the position has an uncommitted change")
 
 // positionPair is the row p of a position, and the row e of its epoch. With "part IN", MySQL may scan a small table, and
 // so lock the positions of other partitions. The arguments are those of pairOf.

@@ -69,10 +69,11 @@ func takesNoWork(err error) bool {
 	return strings.HasPrefix(stateOf(err), "53") || isReadOnly || isMySQLError(err, 1021, 1037, 1040, 1041, 1114, 1203)
 }
 
-// isLockTimeout reports whether a statement has waited for longer than lock_timeout or statement_timeout.
+// isLockTimeout reports whether a statement has waited for longer than lock_timeout or statement_timeout, or would
+// have had to wait.
 func isLockTimeout(err error) bool {
 	state := stateOf(err)
-	return state == "55P03" || state == "57014"
+	return state == "55P03" || state == "57014" || errors.Is(err, errChanging)
 }
 
 // isShutdown reports whether the server has ended the connection because it stops, or was told to.

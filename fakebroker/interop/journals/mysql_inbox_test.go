@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/journal"
@@ -31,6 +32,8 @@ func TestMySQLInbox(t *testing.T) {
 		"partitions":       (*shop).requirePartitionsDoNotWaitForEachOther,
 		"batches":          (*shop).requireABadValueSplitsItsBatch,
 	})
+	inEach(t, mysqlKinds, map[string]func(*shop){"frozen owner": (*shop).requireAFrozenOwnerBlocksOnlyItsPartitions},
+		fakebroker.Topic("input", lockedPartitions))
 }
 
 // inboxOfMySQL makes an invoice of each order. Its handler first calls before, which may be nil.

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	entdialect "entgo.io/ent/dialect"
@@ -25,6 +26,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/journals/internal/shopdb"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
@@ -101,6 +103,39 @@ func (s *shop) requireLoaderPassesABadRecord(c *consumer.Consumer) {
 	if wiretest.Effort(s.t, false, true) {
 		require.Equal(s.t, []string{"bad"}, valuesOf(s.read("orders-dead", 1)))
 	}
+}
+
+func TestTheManualsTestOfAnOutboxPassesTwiceInOneDatabase(t *testing.T) {
+	t.Parallel()
+	s := shopOf(t, "sql")
+	for range 2 {
+		s.exec(`DELETE FROM orders`)
+		testRecipe(t, func(t *testing.T) *sql.DB { return openDatabase(t, "pgx", s.dsn) }, doRecipe)
+	}
+}
+
+func testRecipe(t *testing.T, openPool func(*testing.T) *sql.DB, placeOrder func(context.Context, *journal.Journal) error) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		k := fakebroker.Start(t, fakebroker.ClusterID("shop-tests"), fakebroker.Topic("orders", 1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		db := openPool(t) // your test database, with the journal's tables
+		defer db.Close()
+		j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
+		require.NoError(t, err)
+		defer j.Close()
+
+		require.NoError(t, k.Stop(ctx, 1))
+		require.NoError(t, placeOrder(ctx, j))
+		time.Sleep(2 * time.Minute)
+		require.NoError(t, k.Restart(ctx, 1))
+
+		records, err := k.TopicRecords(ctx, "orders", 1) // waits for a committed record
+		require.NoError(t, err)
+		require.Len(t, records, 1)
+	})
 }
 
 func openRecipe(ctx context.Context, cl *client.Client, db *sql.DB, serve func(*journal.Journal) error) error {
