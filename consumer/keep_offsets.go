@@ -29,6 +29,10 @@ import (
 // The classic protocol is also more reliable if the group has several members, or if you set [InstanceID]. With the
 // consumer protocol, a member can make the extra commit only after it has left, and only while the group is empty.
 // Close waits up to five seconds for the other members to leave.
+//
+// The last member of such a group must call [Consumer.Leave] instead of Close if it has an InstanceID. With either
+// protocol, call Close before any other long work, so that the consumer does not lose its partitions first. If the
+// brokers lack those versions of OffsetCommit, raise their offsets.retention.minutes instead.
 func KeepOffsets(d time.Duration) Option { return func(c *Config) { c.keepOffsets = &d } }
 
 func (c *Config) validateKeepOffsets(v *validator) {

@@ -46,6 +46,9 @@ var (
 	// ErrFenced matches every error of class Fenced. It also matches an error of class OutcomeUnknown if the session
 	// was fenced before the response arrived. In that case, only reading the output topics shows whether the
 	// transaction is committed.
+	//
+	// A transaction timeout ends a session on Apache Kafka 2.x and 4.0.0. On other brokers with a transaction.version
+	// below 2, it ends the session only if the request that begins or ends the transaction has had no response.
 	ErrFenced = errors.New("transactional session is over")
 	// ErrOutcomeUnknown matches every error of class OutcomeUnknown.
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
