@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -91,6 +92,8 @@ func (db DB) Write(ctx context.Context, batch []Row) error {
 		return consumer.Permanent(err)
 	}
 	// Class 53 means that the server lacks resources. If an empty write fails too, the database is down.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the handler's time may be up
+	defer cancel()
 	_, down := db.pool.Exec(ctx, `INSERT INTO events (key, item, cents) SELECT NULL, NULL, NULL WHERE false;
 		UPDATE positions SET next = 0 WHERE false`)
 	if class == "53" || down != nil {

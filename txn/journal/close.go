@@ -12,8 +12,8 @@ import (
 )
 
 // Close waits until the records of this process are in Kafka, and then lets another process send. It works when all
-// contexts of the program have ended, and takes at most client.CloseTimeout (30 s). Closing the client closes its
-// journals first.
+// contexts of the program have ended. It waits for at most client.CloseTimeout (30 s), and then needs up to a few
+// seconds to abort its transaction and give up the sender's role. Closing the client closes its journals first.
 //
 // The error says if records are left. It is then [ErrPending], unless the database fails too. The records are in the
 // database. The other processes send them, or the next Open.

@@ -96,7 +96,7 @@ type fakeStore struct {
 
 func (s fakeStore) Insert(ctx context.Context, o Order) error {
 	if err := harness.CallDatabase(ctx, s.k); err != nil { // takes 20 ms; on some days it fails or hangs
-		return errors.Join(ErrNoConnection, err)
+		return errors.Join(ErrNoConnection, err) // a real store needs a health check to know that after a timeout
 	}
 	if _, known := s.rows.LoadOrStore(o.ID, o); !known {
 		s.done(o.ID)

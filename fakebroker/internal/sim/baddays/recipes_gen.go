@@ -255,7 +255,7 @@ func (proc *process) pipe(ctx context.Context, c *consumer.Consumer, s *txn.Sess
 func (proc *process) checkOut(ctx context.Context, w *txn.Writer, r producer.Record) error {
 	err := w.Send(ctx, r) // all or none
 	if errors.Is(err, producer.ErrOutcomeUnknown) {
-		return fmt.Errorf("look before you pay again: %w", err)
+		return fmt.Errorf("the payment may have been recorded: %w", err)
 	}
 	return err
 }
