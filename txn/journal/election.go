@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -150,20 +151,7 @@ func (j *Journal) serve() error {
 	defer j.sends.Store(false)
 	term, end := context.WithCancelCause(j.life)
 	var renewals sync.WaitGroup
-	renewals.Go(func() { // ends with term
-		// Renewals overlap, so that the waits for a busy pool do not add up and end the lease.
-		running := make(chan struct{}, maxRenewals)
-		for wait.Sleep(term, j.cfg.step()) == nil {
-			select {
-			case running <- struct{}{}:
-				renewals.Go(func() { // ends with term
-					defer func() { <-running }()
-					j.renew(term, end)
-				})
-			default:
-			}
-		}
-	})
+	renewals.Go(func() { j.keepLease(term, end) }) // ends with term
 	end(j.send(term))
 	renewals.Wait()
 	return context.Cause(term)
@@ -171,11 +159,46 @@ func (j *Journal) serve() error {
 
 const maxRenewals = 8
 
-// renew also times a query, because a slow sender reads too seldom to notice that it is.
-func (j *Journal) renew(term context.Context, end context.CancelCauseFunc) {
-	ok, err := j.setLease(term, false)
-	if !j.failed("renew the lease", err) && !ok {
-		end(ErrLeaseLost)
+// keepLease lets renewals overlap, so that the waits for a busy pool do not add up and end the lease. If none returns for
+// a whole Lease, the database blocks writes, as for a backup. One is then enough, and the others would keep
+// connections from the program's reads.
+func (j *Journal) keepLease(term context.Context, end context.CancelCauseFunc) {
+	var renewals sync.WaitGroup
+	defer renewals.Wait()
+	var running atomic.Int32
+	var returned atomic.Pointer[time.Time]
+	returned.Store(new(time.Now()))
+	var cancels []context.CancelFunc // of the last renewals that have begun beside another
+
+	for wait.Sleep(term, j.cfg.step()) == nil {
+		n := running.Load()
+		if n > 0 && time.Since(*returned.Load()) > j.cfg.Lease {
+			for _, cancel := range cancels {
+				cancel()
+			}
+			continue
+		}
+		if n == maxRenewals {
+			continue
+		}
+
+		ctx, cancel := context.WithCancel(term)
+		if n > 0 {
+			cancels = append(cancels[max(len(cancels)-maxRenewals, 0):], cancel)
+		}
+		running.Add(1)
+		renewals.Go(func() { // ends with ctx
+			defer running.Add(-1)
+			defer cancel()
+			ok, err := j.setLease(ctx, false)
+			if ctx.Err() != nil {
+				return
+			}
+			returned.Store(new(time.Now()))
+			if !j.failed("renew the lease", err) && !ok {
+				end(ErrLeaseLost)
+			}
+			_, _ = j.readLease(ctx) // it is timed, and a slow sender reads too seldom to notice that it is
+		})
 	}
-	_, _ = j.readLease(term)
 }

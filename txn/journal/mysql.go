@@ -15,13 +15,16 @@ import (
 // Your transactions keep their isolation level. Repeat a call of Do that fails with a deadlock (error 1213), as you would
 // any transaction.
 //
-// Open refuses autocommit=0, completion_type=CHAIN, READ UNCOMMITTED as the default level, and a binary log of statements.
-// It also refuses Galera, a group with several primaries, TiDB and Vitess. It cannot notice two primaries that replicate
-// each other: write to only one of them.
+// Open refuses autocommit=0, completion_type=CHAIN, sql_select_limit, READ UNCOMMITTED as the default level, and a binary
+// log of statements. It also refuses Galera, a group with several primaries, TiDB and Vitess. It cannot notice two primaries
+// that replicate each other: write to only one of them.
 //
-// Some statements, such as TRUNCATE and CREATE TABLE, commit the transaction so far. Do not run them in a transaction of
-// Pipe, or after Submit or Add. Later transactions can overtake the records. After a rollback or a crash, they also lack
-// their number, and Health reports them as held. This statement sends them:
+// Some statements, such as TRUNCATE and CREATE TABLE, cause an implicit commit. They fail in a transaction of Do or Pipe,
+// and after Add. Add fails after them.
+//
+// If a stored procedure commits or rolls back, the rest of the transaction fails with [ErrOutcomeUnknown]. Pipe stops if
+// that has committed its position. Records that such a procedure has committed are not sent, and Health reports them as
+// held. This statement sends them:
 //
 //	INSERT INTO ottla_outbox_seal (unit, name) SELECT DISTINCT unit, name FROM ottla_outbox
 //	WHERE unit NOT IN (SELECT unit FROM ottla_outbox_seal);

@@ -17,12 +17,14 @@ import (
 //	db := sql.OpenDB(journal.MySQLConnector(connector))
 //
 // MySQL runs no trigger at COMMIT, so the connection numbers a transaction's records just before it commits. It also
-// changes three things for all transactions of the pool:
+// changes these things for the whole pool:
 //
 //   - After a deadlock, MySQL rolls back, and would commit each later statement on its own. Those statements and Commit
 //     now fail, with an error that wraps the deadlock.
 //   - Commit and Rollback give up a silent connection a second after the context of BeginTx has ended.
 //   - A new connection gets 10 s for its handshake, unless its context has a deadline.
+//   - A connection whose server has become read-only is closed after that error, so the pool follows a switchover.
+//   - In a transaction, a statement that might end it, such as CALL, takes two more round trips.
 func MySQLConnector(c driver.Connector) driver.Connector {
 	if wrapped, ok := c.(*sealConnector); ok {
 		return wrapped
@@ -112,6 +114,16 @@ type sealConn struct {
 	tx        *sealTx              // nil outside a transaction
 	prepared  map[string]mysqlStmt // by run: the inserts of a row and of a seal; they end with the connection
 	server    string               // see mysqlServer; empty until it is needed
+	isDemoted bool                 // its server has refused a write
+}
+
+// IsValid lets the pool drop a connection to a former primary, which may stay up for ever.
+func (c *sealConn) IsValid() bool { return !c.isDemoted && c.mysqlConn.IsValid() }
+
+// note takes the result of a statement of the program, and returns it.
+func (c *sealConn) note(err error) error {
+	c.isDemoted = c.isDemoted || isReadOnly(err)
+	return c.tx.note(err)
 }
 
 func (c *sealConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, error) {
@@ -130,7 +142,7 @@ func (c *sealConn) CheckNamedValue(v *driver.NamedValue) error {
 }
 
 func (c *sealConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
-	return c.exec(ctx, args, func() (result driver.Result, err error) {
+	return c.exec(ctx, query, args, func() (result driver.Result, err error) {
 		if query != MySQLSchema {
 			return c.mysqlConn.ExecContext(ctx, query, args)
 		}
@@ -145,18 +157,18 @@ func (c *sealConn) ExecContext(ctx context.Context, query string, args []driver.
 }
 
 func (c *sealConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	return c.query(ctx, func() (driver.Rows, error) { return c.mysqlConn.QueryContext(ctx, query, args) })
+	return c.query(ctx, query, func() (driver.Rows, error) { return c.mysqlConn.QueryContext(ctx, query, args) })
 }
 
 func (c *sealConn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
 	if query == connCallStatement { // the connection may be busy with the rows of a query
-		return sealStmt{unprepared{}, c}, nil
+		return sealStmt{unprepared{}, c, query}, nil
 	}
 	stmt, err := c.prepare(ctx, query)
 	if err != nil {
-		return nil, c.tx.note(err)
+		return nil, c.note(err)
 	}
-	return sealStmt{stmt, c}, nil
+	return sealStmt{stmt, c, query}, nil
 }
 
 func (c *sealConn) prepare(ctx context.Context, query string) (mysqlStmt, error) {
@@ -167,26 +179,27 @@ func (c *sealConn) prepare(ctx context.Context, query string) (mysqlStmt, error)
 	return narrow[mysqlStmt](stmt)
 }
 
-func (c *sealConn) exec(ctx context.Context, args []driver.NamedValue, run func() (driver.Result, error)) (driver.Result, error) {
+func (c *sealConn) exec(ctx context.Context, statement string, args []driver.NamedValue,
+	run func() (driver.Result, error)) (driver.Result, error) {
 	if len(args) == 1 {
 		if call, ok := args[0].Value.(connCall); ok {
 			return driver.RowsAffected(0), call(ctx, c)
 		}
 	}
-	if err := c.tx.admit(ctx); err != nil {
+	if err := c.tx.admit(ctx, statement); err != nil {
 		return nil, err
 	}
 	result, err := run()
-	return result, c.tx.note(err)
+	return result, c.note(err)
 }
 
-func (c *sealConn) query(ctx context.Context, run func() (driver.Rows, error)) (driver.Rows, error) {
-	if err := c.tx.admit(ctx); err != nil {
+func (c *sealConn) query(ctx context.Context, statement string, run func() (driver.Rows, error)) (driver.Rows, error) {
+	if err := c.tx.admit(ctx, statement); err != nil {
 		return nil, err
 	}
 	rows, err := run()
 	if err != nil || c.tx == nil {
-		return rows, c.tx.note(err)
+		return rows, c.note(err)
 	}
 	full, err := narrow[mysqlRows](rows)
 	if err != nil {
@@ -198,12 +211,13 @@ func (c *sealConn) query(ctx context.Context, run func() (driver.Rows, error)) (
 
 // run runs a statement of the journal. It keeps one that the driver wants prepared, which saves each order two round trips.
 // With interpolateParams, as for a proxy that prepared statements hinder, the driver wants none.
-func (c *sealConn) run(ctx context.Context, statement string, values ...driver.Value) (driver.Result, error) {
+func (c *sealConn) run(ctx context.Context, statement string, values ...driver.Value) (result driver.Result, err error) {
+	defer func() { c.isDemoted = c.isDemoted || isReadOnly(err) }()
 	args := make([]driver.NamedValue, len(values))
 	for i, v := range values {
 		args[i] = driver.NamedValue{Ordinal: i + 1, Value: v}
 	}
-	result, err := c.mysqlConn.ExecContext(ctx, statement, args)
+	result, err = c.mysqlConn.ExecContext(ctx, statement, args)
 	if err != driver.ErrSkip {
 		return result, err
 	}
@@ -238,16 +252,17 @@ func (c *sealConn) text(ctx context.Context, query string) (string, error) {
 type sealStmt struct {
 	mysqlStmt
 	conn *sealConn
+	text string
 }
 
 func (s sealStmt) CheckNamedValue(v *driver.NamedValue) error { return s.conn.CheckNamedValue(v) }
 
 func (s sealStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
-	return s.conn.exec(ctx, args, func() (driver.Result, error) { return s.mysqlStmt.ExecContext(ctx, args) })
+	return s.conn.exec(ctx, s.text, args, func() (driver.Result, error) { return s.mysqlStmt.ExecContext(ctx, args) })
 }
 
 func (s sealStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
-	return s.conn.query(ctx, func() (driver.Rows, error) { return s.mysqlStmt.QueryContext(ctx, args) })
+	return s.conn.query(ctx, s.text, func() (driver.Rows, error) { return s.mysqlStmt.QueryContext(ctx, args) })
 }
 
 // unprepared is connCallStatement, which never reaches the server.

@@ -188,6 +188,53 @@ func TestAFailedStatementCostsOneProbe(t *testing.T) {
 	s.requireLog("INSERT SAVEPOINT RELEASE UPDATE row seal COMMIT")
 }
 
+func TestStatementsThatEndATransactionAreKnownByTheirFirstWords(t *testing.T) {
+	for want, statements := range map[effect][]string{
+		keeps: {"select 1;", "-- name: Add :exec\nINSERT INTO t VALUES (?)", "/* a\nb */ (SELECT 1) UNION (SELECT 2)", "# a\nupdate t",
+			"ROLLBACK TO s", "ROLLBACK WORK TO s", "SAVEPOINT s", "WITH a AS (SELECT 1) SELECT * FROM a"},
+		mayEnd: {"CALL p()", "ROLLBACK", "BEGIN NOT ATOMIC DO 1; END", "EXECUTE s", "SET autocommit = 1", "/*!50000 TRUNCATE t */", "",
+			"INSERT INTO t VALUES (1); TRUNCATE t", "CREATE TEMPORARY TABLE t (n INT)", "CREATE OR REPLACE TEMPORARY TABLE t (n INT)"},
+		commits: {"TRUNCATE t", "\n create table if not exists t (n INT)", "/* a */ DROP TABLE t", "LOCK TABLES t WRITE", "COMMIT"},
+	} {
+		for _, statement := range statements {
+			require.Equal(t, want, effectOf(statement), statement)
+		}
+	}
+}
+
+func TestAProcedureCostsOneMark(t *testing.T) {
+	s := beginSealing(t.Context(), t)
+	require.NoError(t, errors.Join(s.run("CALL p()"), s.add("orders", nil), s.tx.Commit()))
+	s.requireLog("SAVEPOINT CALL RELEASE row seal COMMIT")
+}
+
+func TestOnlyATransactionWithoutRecordsMayEndEarly(t *testing.T) {
+	s := beginSealing(t.Context(), t)
+	s.fail("ALTER", &MySQLError{Number: 1060})
+	require.Error(t, s.run("ALTER TABLE t"))
+	require.NoError(t, errors.Join(s.run("UPDATE"), s.tx.Commit()))
+	s.requireLog("ALTER UPDATE COMMIT")
+
+	s = beginSealing(t.Context(), t)
+	require.NoError(t, s.run("TRUNCATE t"))
+	require.ErrorIs(t, s.add("orders", nil), ErrOutcomeUnknown)
+
+	s = beginSealing(t.Context(), t)
+	require.NoError(t, s.add("orders", nil))
+	require.ErrorIs(t, s.run("TRUNCATE t"), errImplicitCommit)
+	require.NoError(t, s.tx.Commit())
+	s.requireLog("row seal COMMIT")
+}
+
+func TestThePoolDropsAConnectionToAReadOnlyServer(t *testing.T) {
+	for word, idle := range map[string]int{"UPDATE": 0, "row": 0, "nothing": 1} {
+		s := beginSealing(t.Context(), t)
+		s.fail(word, &MySQLError{Number: 1290, Message: "running with the --read-only option"})
+		_, _, _ = s.run("UPDATE"), s.add("orders", nil), s.tx.Rollback()
+		require.Equal(t, idle, s.db.Stats().Idle, word)
+	}
+}
+
 func TestAFailedRowOrSealRollsBack(t *testing.T) {
 	for word, want := range map[string]string{"row": "row ROLLBACK", "seal": "row seal ROLLBACK"} {
 		s := beginSealing(t.Context(), t)

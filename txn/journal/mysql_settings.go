@@ -21,7 +21,7 @@ func (m *mysqlStore) checkSettings(ctx context.Context) error {
 		s[name] = value
 		return err
 	}, `SHOW VARIABLES WHERE Variable_name IN ('version', 'version_comment', 'autocommit', 'completion_type', 'transaction_isolation',
-		'tx_isolation', 'log_bin', 'binlog_format', 'wsrep_on', 'group_replication_single_primary_mode')`)
+		'tx_isolation', 'log_bin', 'binlog_format', 'wsrep_on', 'group_replication_single_primary_mode', 'sql_select_limit')`)
 	if err != nil {
 		return err
 	}
@@ -50,6 +50,8 @@ func (s mysqlSettings) checkServer() error {
 	return nil
 }
 
+const noSelectLimit = "18446744073709551615"
+
 func (s mysqlSettings) check() error {
 	const (
 		dirty     = "a transaction can act on changes that are rolled back; use READ-COMMITTED or a higher level"
@@ -70,6 +72,9 @@ func (s mysqlSettings) check() error {
 		if s[bad.name] == bad.value && !isUnused {
 			errs = append(errs, fmt.Errorf("with %s = %s, %s", bad.name, bad.value, bad.why))
 		}
+	}
+	if limit, ok := s["sql_select_limit"]; ok && limit != noSelectLimit {
+		errs = append(errs, fmt.Errorf("with sql_select_limit = %s, the sender would see only a part of its rows; set it to DEFAULT", limit))
 	}
 	return errors.Join(errs...)
 }

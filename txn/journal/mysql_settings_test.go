@@ -27,6 +27,11 @@ func TestSettingsOfSeveralPrimariesAreRefused(t *testing.T) {
 	require.NoError(t, mysqlSettings{"wsrep_on": "OFF", "group_replication_single_primary_mode": "ON"}.check())
 }
 
+func TestALimitOnAllQueriesIsRefused(t *testing.T) {
+	require.NoError(t, mysqlSettings{"sql_select_limit": noSelectLimit}.check())
+	require.ErrorContains(t, mysqlSettings{"sql_select_limit": "1000"}.check(), "set it to DEFAULT")
+}
+
 func TestTheFormatOfALogThatIsOffDoesNotMatter(t *testing.T) {
 	require.NoError(t, mysqlSettings{"log_bin": "OFF", "binlog_format": "STATEMENT"}.check())
 	require.ErrorContains(t, mysqlSettings{"log_bin": "ON", "binlog_format": "STATEMENT"}.check(), "set it to ROW")

@@ -21,6 +21,10 @@ type sealTx struct {
 	postponed []sealedRow // until the next statement, so that they share the fate of that query
 	suspect   error       // of a statement since the last probe; it may have ended the transaction
 	broken    error       // an uncommitted; it fails all but Rollback
+
+	isJournals bool // Do or Pipe has begun it
+	isMarked   bool // a savepoint stands before the last statement, which may have ended the transaction
+	hasEnded   bool // by a statement of the program, and not by an error
 }
 
 // note takes the result of a statement, and returns it. t may be nil.
@@ -32,8 +36,19 @@ func (t *sealTx) note(err error) error {
 	return err
 }
 
+// isGuarded reports whether the journal needs the transaction whole. The pool's other transactions may end early, as a
+// migration's does.
+func (t *sealTx) isGuarded() bool { return t.isJournals || len(t.seals) > 0 }
+
+var (
+	errImplicitCommit = errors.New("journal: MySQL would commit the transaction before this statement, and so break it in two: " +
+		"run the statement outside the transaction, or use DELETE or a TEMPORARY table")
+	errEndedEarly = fmt.Errorf("%w: a statement, such as a stored procedure or TRUNCATE, has ended the transaction early; "+
+		"remove its COMMIT or ROLLBACK, or run it outside the transaction", ErrOutcomeUnknown)
+)
+
 // admit precedes each statement of the program. t may be nil.
-func (t *sealTx) admit(ctx context.Context) error {
+func (t *sealTx) admit(ctx context.Context, statement string) error {
 	if t == nil {
 		return nil
 	}
@@ -44,12 +59,25 @@ func (t *sealTx) admit(ctx context.Context) error {
 	for _, s := range t.seals {
 		s.hasRows = false // the statement may roll back to a savepoint
 	}
+	if err != nil || t.hasEnded {
+		return err
+	}
+	switch effectOf(statement) {
+	case commits:
+		if t.isGuarded() {
+			return errImplicitCommit
+		}
+		t.hasEnded = true
+	case mayEnd:
+		_, err = t.conn.run(ctx, setMark)
+		t.isMarked = t.note(err) == nil
+	}
 	return err
 }
 
 // catchUp makes sure that the transaction is still open, and inserts the postponed rows.
 func (t *sealTx) catchUp(ctx context.Context) error {
-	if t.broken == nil && t.suspect != nil {
+	if t.broken == nil && !t.hasEnded && (t.suspect != nil || t.isMarked) {
 		t.probe(ctx)
 	}
 	for _, r := range t.postponed {
@@ -64,16 +92,35 @@ func (t *sealTx) catchUp(ctx context.Context) error {
 	return t.broken
 }
 
-// probe uses a savepoint, which lasts only inside a transaction. The error alone does not tell: a lock timeout or a full
-// disk ends the transaction on some servers, and only the statement on others.
+const (
+	setMark     = `SAVEPOINT ottla_probe`
+	releaseMark = `RELEASE SAVEPOINT ottla_probe`
+)
+
+// probe uses a savepoint, which lasts only inside its transaction. An error alone does not tell: a lock timeout or a full
+// disk ends the transaction on some servers, and only the statement on others. A procedure may even have begun another
+// transaction, which only a savepoint from before it shows.
 func (t *sealTx) probe(ctx context.Context) {
-	for _, statement := range []string{`SAVEPOINT ottla_probe`, `RELEASE SAVEPOINT ottla_probe`} {
-		if _, err := t.conn.run(ctx, statement); err != nil {
-			t.broken = uncommitted{fmt.Errorf("journal: the transaction has ended after an earlier error, so roll back and begin again: %w", t.suspect)}
-			return
-		}
+	var err error
+	if !t.isMarked {
+		_, err = t.conn.run(ctx, setMark)
 	}
-	t.suspect = nil
+	if err == nil {
+		_, err = t.conn.run(ctx, releaseMark)
+	}
+	const noSuchSavepoint = 1305
+	byStatement := t.isMarked && isMySQLError(err, noSuchSavepoint) && !isConflict(t.suspect)
+	switch {
+	case err == nil:
+	case byStatement && t.isGuarded():
+		t.broken = uncommitted{errors.Join(errEndedEarly, t.suspect)}
+	case byStatement:
+		t.hasEnded = true
+	default:
+		t.broken = uncommitted{fmt.Errorf("journal: the transaction has ended after an earlier error, so roll back and begin again: %w",
+			cmp.Or(t.suspect, err))}
+	}
+	t.suspect, t.isMarked = nil, false
 }
 
 func (t *sealTx) spoil(err error) {
@@ -84,6 +131,9 @@ func (t *sealTx) spoil(err error) {
 func (t *sealTx) add(ctx context.Context, in *mysqlTables, r row, into *trace) (ok bool, err error) {
 	if t.openRows == 0 {
 		_ = t.catchUp(ctx)
+	}
+	if t.hasEnded && t.broken == nil {
+		t.broken = uncommitted{errEndedEarly}
 	}
 	if t.broken != nil {
 		return false, t.broken

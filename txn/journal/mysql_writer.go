@@ -14,7 +14,18 @@ import (
 
 func (m *mysqlStore) begin(ctx context.Context) (transaction, error) {
 	tx, err := m.start(ctx, m.db)
-	return m.joinCommit(tx), err
+	if err != nil {
+		return nil, err
+	}
+	_, err = tx.Exec(ctx, connCallStatement, connCall(func(_ context.Context, c *sealConn) error {
+		c.tx.isJournals = true
+		return nil
+	}))
+	if err != nil {
+		_ = tx.Rollback()
+		return nil, err
+	}
+	return m.joinCommit(tx), nil
 }
 
 func (m *mysqlStore) joinAdd(exec driver.Exec) inserter   { return mysqlInserter{exec, m.t()} }

@@ -63,10 +63,14 @@ func isBadData(err error) bool {
 		isMySQLError(err, 1265, 1364, 1366, 3819) // other states: truncated, no default, wrong type, CHECK
 }
 
+// isReadOnly reports whether a server of MySQL takes no writes at all.
+func isReadOnly(err error) bool {
+	return err != nil && (isMySQLError(err, 1836) || (isMySQLError(err, 1290) && strings.Contains(err.Error(), "read-only")))
+}
+
 // takesNoWork reports whether the server lacks disk, memory or connections, or has stopped taking writes for a switchover.
 func takesNoWork(err error) bool {
-	isReadOnly := isMySQLError(err, 1836) || (isMySQLError(err, 1290) && strings.Contains(err.Error(), "read-only"))
-	return strings.HasPrefix(stateOf(err), "53") || isReadOnly || isMySQLError(err, 1021, 1037, 1040, 1041, 1114, 1203)
+	return strings.HasPrefix(stateOf(err), "53") || isReadOnly(err) || isMySQLError(err, 1021, 1037, 1040, 1041, 1114, 1203)
 }
 
 // isLockTimeout reports whether a statement has waited for longer than lock_timeout or statement_timeout, or would

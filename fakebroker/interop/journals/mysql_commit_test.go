@@ -36,6 +36,7 @@ func TestMySQLCommits(t *testing.T) {
 		"canceled":          (*shop).requireACanceledCallIsRolledBack,
 		"two journals":      (*shop).requireTwoJournalsShareATransaction,
 		"implicit commit":   (*shop).requireUnsealedRowsAreReported,
+		"procedure":         (*shop).requireARollbackInAProcedureCommitsNothing,
 		"many rows":         (*shop).requireALongChangeIsSettled,
 	})
 }
@@ -288,21 +289,45 @@ const sealStrays = `INSERT INTO ottla_outbox_seal (unit, name) SELECT DISTINCT u
 
 func (s *shop) requireUnsealedRowsAreReported() {
 	require.Contains(s.t, strings.ReplaceAll(readFile(s.t, "../../../txn/journal/mysql.go"), "//", ""), sealStrays)
-	j, soldOut := s.open(way{}), errors.New("sold out")
-	for value, result := range map[string]error{"committed": nil, "stray": soldOut} {
-		require.Equal(s.t, result, j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
-			require.NoError(s.t, tx.Submit(update("a", value)))
-			_, err := tx.ExecContext(ctx, `TRUNCATE invoices`)
-			require.NoError(s.t, err)
-			return result
-		}))
-	}
+	s.exec(`CREATE PROCEDURE own_transaction() BEGIN START TRANSACTION; COMMIT; START TRANSACTION; END`)
+	j := s.open(way{})
+	require.ErrorIs(s.t, j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
+		require.NoError(s.t, tx.Submit(update("a", "stray")))
+		_, err := tx.ExecContext(ctx, `TRUNCATE invoices`)
+		require.ErrorContains(s.t, err, "run the statement outside the transaction")
+		_, err = tx.ExecContext(ctx, `CALL own_transaction()`)
+		return err
+	}), journal.ErrOutcomeUnknown)
 	s.await(allRows, 1)
 	h := s.health(j)
 	require.Len(s.t, h.Held, 1)
 	require.ErrorContains(s.t, h.Trouble, "committed the row without a number")
 	s.exec(sealStrays)
-	s.requireOrders("committed stray")
+	s.requireOrders("stray")
+}
+
+// The procedure swallows its error, so only the connection can notice the rollback.
+func (s *shop) requireARollbackInAProcedureCommitsNothing() {
+	s.exec(`CREATE PROCEDURE gives_up() ROLLBACK`)
+	j := s.open(way{})
+	for _, steps := range [][]string{{"insert", "call", "submit"}, {"submit", "call", "insert"}, {"insert", "submit", "call"}} {
+		require.ErrorIs(s.t, j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
+			for _, step := range steps {
+				switch step {
+				case "insert":
+					_, _ = tx.ExecContext(ctx, `INSERT INTO invoices VALUES ('lost')`)
+				case "call":
+					_, _ = tx.ExecContext(ctx, `CALL gives_up()`)
+				default:
+					_ = tx.Submit(update("a", "phantom"))
+				}
+			}
+			return nil
+		}), journal.ErrOutcomeUnknown, steps)
+	}
+	require.Zero(s.t, s.count(`SELECT count(*) FROM invoices`))
+	s.orders(j, 1)
+	s.requireAccounts(1)
 }
 
 // The sender's list has more rows than one statement takes, when it holds them and when it deletes them.

@@ -5,6 +5,7 @@ package journals
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -30,6 +31,7 @@ func TestMySQLInbox(t *testing.T) {
 		"lost connection":  (*shop).requirePipeOutlivesAKill,
 		"failed seal":      (*shop).requireAFailedSealCountsNoAttempt,
 		"partitions":       (*shop).requirePartitionsDoNotWaitForEachOther,
+		"early end":        (*shop).requireAnEarlyEndSkipsNothingInSilence,
 		"batches":          (*shop).requireABadValueSplitsItsBatch,
 	})
 	inEach(t, mysqlKinds, map[string]func(*shop){"frozen owner": (*shop).requireAFrozenOwnerBlocksOnlyItsPartitions},
@@ -131,6 +133,25 @@ func (s *shop) requirePartitionsDoNotWaitForEachOther() {
 		return nil
 	}))
 	require.Equal(s.t, 6, s.count(`SELECT count(*) FROM invoices`))
+}
+
+func (s *shop) requireAnEarlyEndSkipsNothingInSilence() {
+	s.exec(`CREATE PROCEDURE gives_up() ROLLBACK`)
+	s.exec(`CREATE PROCEDURE commits() COMMIT`)
+	j := s.withOneOrder()
+	pipe := func(statement string, opts ...consumer.RunOption) error {
+		c := s.consumer()
+		defer c.Close()
+		return j.PipeBatches(s.t.Context(), c, func(ctx context.Context, tx *journal.Tx, _ []consumer.Record) error {
+			_, first := tx.ExecContext(ctx, statement)
+			_, second := tx.ExecContext(ctx, `INSERT INTO invoices VALUES ('half')`)
+			return errors.Join(first, second)
+		}, opts...)
+	}
+	require.ErrorContains(s.t, pipe(`TRUNCATE orders`), "run the statement outside the transaction")
+	require.ErrorContains(s.t, pipe(`CALL gives_up()`, consumer.Attempts(2)), "has ended the transaction early")
+	require.ErrorContains(s.t, pipe(`CALL commits()`, consumer.DeadLetter("invoices")), "from offset 0 to 0 count as done")
+	require.Zero(s.t, s.count(`SELECT count(*) FROM invoices`))
 }
 
 func (s *shop) requireABadValueSplitsItsBatch() {

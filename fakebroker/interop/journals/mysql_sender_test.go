@@ -17,6 +17,7 @@ func TestMySQLSender(t *testing.T) {
 	needsMySQL(t)
 	t.Parallel()
 	inEach(t, mysqlKinds, map[string]func(*shop){
+		"blocked writes":  (*shop).requireBlockedWritesLeaveThePoolToReads,
 		"open writers":    (*shop).requireTheSenderWaitsForNoWriter,
 		"floor":           (*shop).requireTheFloorWaitsForAnOpenSeal,
 		"lost delete":     (*shop).requireSentRowsAreNotSentAgain,
@@ -146,4 +147,23 @@ func (s *shop) requireOtherSentRowsProveNothing() {
 	require.ErrorIs(s.t, <-result, journal.ErrOutcomeUnknown)
 	s.requireAccounts(3)
 	s.await(allSeals+` WHERE state = 'waiting'`, 0)
+}
+
+// The sender keeps one connection for its lease, and may have one in a write of its own.
+func (s *shop) requireBlockedWritesLeaveThePoolToReads() {
+	j := s.open(way{}, shortLease)
+	s.orders(j, 1)
+	s.requireAccounts(1)
+	backup, err := s.db.Conn(s.t.Context())
+	require.NoError(s.t, err)
+	defer backup.Close()
+	_, err = backup.ExecContext(s.t.Context(), `LOCK TABLES ottla_outbox_sender READ`)
+	require.NoError(s.t, err)
+
+	time.Sleep(4 * time.Second) // twelve renewals are due
+	require.Eventually(s.t, func() bool { return s.db.Stats().InUse <= 3 }, time.Minute, 10*time.Millisecond)
+	_, err = backup.ExecContext(s.t.Context(), `UNLOCK TABLES`)
+	require.NoError(s.t, err)
+	s.orders(j, 1)
+	s.requireAccounts(2)
 }
