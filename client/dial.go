@@ -38,7 +38,7 @@ func (e *dialError) Unwrap() error { return e.err }
 // SoftwareVersion is the version of this module, so its value changes with each release.
 const (
 	SoftwareName    = "ottla-go"
-	SoftwareVersion = "0.8.0"
+	SoftwareVersion = "0.9.0"
 )
 
 // addrOf returns the current address of a broker. A negative id is a bootstrap server.

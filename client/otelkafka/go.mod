@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/ottla-kafka/ottla => ../..
 
 require (
-	github.com/ottla-kafka/ottla v0.8.0
+	github.com/ottla-kafka/ottla v0.9.0
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0

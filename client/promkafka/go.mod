@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/ottla-kafka/ottla => ../..
 
 require (
-	github.com/ottla-kafka/ottla v0.8.0
+	github.com/ottla-kafka/ottla v0.9.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/common v0.72.0
 	github.com/stretchr/testify v1.12.1

@@ -6,7 +6,7 @@ replace github.com/ottla-kafka/ottla => ../../..
 
 require (
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/ottla-kafka/ottla v0.8.0
+	github.com/ottla-kafka/ottla v0.9.0
 )
 
 require (

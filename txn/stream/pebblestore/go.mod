@@ -6,7 +6,7 @@ replace github.com/ottla-kafka/ottla => ../../..
 
 require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
-	github.com/ottla-kafka/ottla v0.8.0
+	github.com/ottla-kafka/ottla v0.9.0
 	github.com/stretchr/testify v1.12.1
 )
 
