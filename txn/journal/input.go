@@ -36,9 +36,6 @@ type input struct {
 	seen   progress
 	tx     *Tx // of the current call of handle
 	broken int // transactions since the last success that could not be rolled back
-	// cut is the position of the last transaction, if a statement of the handler has ended that early. If the database has
-	// it, the statement was a commit.
-	cut *position
 }
 
 // txFor returns the transaction for a call of the application's handler. A middleware may have added a span to ctx.
@@ -97,9 +94,6 @@ func (in *input) transact(ctx context.Context, batch []consumer.Record, handle b
 		err := in.attempt(ctx, batch, handle)
 		lost, wentBack := errors.AsType[forgotten](err)
 		switch {
-		case errors.Is(err, errCommittedEarly):
-			in.end(err)
-			return err
 		case err == nil, errors.Is(err, errDone):
 			in.broken, in.seen.next = 0, batch[len(batch)-1].Offset+1
 			in.confirm()
@@ -121,9 +115,8 @@ func (in *input) transact(ctx context.Context, batch []consumer.Record, handle b
 }
 
 var (
-	errDone           = errors.New("journal: an earlier transaction has handled the records")
-	errCommittedEarly = errors.New("journal: a statement of the handler, such as a stored procedure, has committed the position early")
-	errElsewhere      = errors.New("journal: the position is not where this process has left it")
+	errDone      = errors.New("journal: an earlier transaction has handled the records")
+	errElsewhere = errors.New("journal: the position is not where this process has left it")
 )
 
 // attempt is one transaction of transact.
@@ -145,7 +138,6 @@ func (in *input) attempt(ctx context.Context, batch []consumer.Record, handle ba
 			return explain(tx.life, err)
 		}
 
-		in.cut = nil
 		err = explain(tx.life, handle(tx.life, batch))
 		err = cmp.Or(err, tx.refused)
 		handled = err == nil
@@ -155,14 +147,11 @@ func (in *input) attempt(ctx context.Context, batch []consumer.Record, handle ba
 		return ofRecords{err}
 	}, NoWait())
 
-	if errors.Is(err, errEndedEarly) {
-		in.cut = &to
-	}
 	switch {
 	case err == nil:
 		in.at, in.seen.first = to, min(in.seen.first, batch[0].Offset)
 	case !handled, errors.Is(err, sql.ErrTxDone):
-	case refusesCommit(err), stateOf(err) == "25P02", errors.Is(err, errEndedEarly): // also if the handler has ignored an error
+	case refusesCommit(err), stateOf(err) == "25P02": // a deferred constraint, or the handler has ignored a failed statement
 		return ofRecords{err}
 	}
 	return err
@@ -194,9 +183,6 @@ func (in *input) advance(batch []consumer.Record) (to position, fresh []consumer
 	stored = stored.of(id).orEpochOf(in.at)
 	first := slices.IndexFunc(batch, stored.lacks)
 	switch {
-	case in.cut != nil && stored.next == in.cut.next:
-		return to, nil, fmt.Errorf("%w, so the records of %s from offset %d to %d count as done, although the handler has not "+
-			"finished them: remove that COMMIT, and repair their changes", errCommittedEarly, in.TopicPartition, batch[0].Offset, stored.next-1)
 	case stored.supersedes(in.at, last):
 		return to, nil, errDone
 	case stored.next < expected, expected > 0 && stored.precedes(in.at):

@@ -15,16 +15,17 @@ import (
 // Your transactions keep their isolation level. Repeat a call of Do that fails with a deadlock (error 1213), as you would
 // any transaction.
 //
-// Open refuses autocommit=0, completion_type=CHAIN, sql_select_limit, READ UNCOMMITTED as the default level, and a binary
+// Open refuses autocommit=0, completion_type, sql_select_limit, READ UNCOMMITTED as the default level, and a binary
 // log of statements. It also refuses Galera, a group with several primaries, TiDB and Vitess. It cannot notice two primaries
 // that replicate each other: write to only one of them.
 //
-// Some statements, such as TRUNCATE and CREATE TABLE, cause an implicit commit. They fail in a transaction of Do or Pipe,
-// and after Add. Add fails after them.
+// DDL, such as TRUNCATE, causes an implicit commit, and a stored procedure can commit or roll back. So Do and Pipe refuse
+// those statements, and so does any transaction after Add. To call a procedure, begin the transaction yourself, and call
+// it before Add or Commit. They fail if it has ended the transaction. Stored functions, triggers and TEMPORARY tables work
+// everywhere.
 //
-// If a stored procedure commits or rolls back, the rest of the transaction fails with [ErrOutcomeUnknown]. Pipe stops if
-// that has committed its position. Records that such a procedure has committed are not sent, and Health reports them as
-// held. This statement sends them:
+// If rows of ottla_outbox lack their row in ottla_outbox_seal, as after a restore of only one table, Health reports them
+// as held. This statement sends them, after any later records with the same key:
 //
 //	INSERT INTO ottla_outbox_seal (unit, name) SELECT DISTINCT unit, name FROM ottla_outbox
 //	WHERE unit NOT IN (SELECT unit FROM ottla_outbox_seal);

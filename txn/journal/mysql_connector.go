@@ -24,7 +24,7 @@ import (
 //   - Commit and Rollback give up a silent connection a second after the context of BeginTx has ended.
 //   - A new connection gets 10 s for its handshake, unless its context has a deadline.
 //   - A connection whose server has become read-only is closed after that error, so the pool follows a switchover.
-//   - In a transaction, a statement that might end it, such as CALL, takes two more round trips.
+//   - A transaction sets a savepoint before its first statement that might end it, such as CALL or DDL.
 func MySQLConnector(c driver.Connector) driver.Connector {
 	if wrapped, ok := c.(*sealConnector); ok {
 		return wrapped

@@ -188,13 +188,16 @@ func TestAFailedStatementCostsOneProbe(t *testing.T) {
 	s.requireLog("INSERT SAVEPOINT RELEASE UPDATE row seal COMMIT")
 }
 
-func TestStatementsThatEndATransactionAreKnownByTheirFirstWords(t *testing.T) {
+func TestStatementsThatMayEndATransactionAreKnownByTheirFirstWords(t *testing.T) {
 	for want, statements := range map[effect][]string{
 		keeps: {"select 1;", "-- name: Add :exec\nINSERT INTO t VALUES (?)", "/* a\nb */ (SELECT 1) UNION (SELECT 2)", "# a\nupdate t",
-			"ROLLBACK TO s", "ROLLBACK WORK TO s", "SAVEPOINT s", "WITH a AS (SELECT 1) SELECT * FROM a"},
-		mayEnd: {"CALL p()", "ROLLBACK", "BEGIN NOT ATOMIC DO 1; END", "EXECUTE s", "SET autocommit = 1", "/*!50000 TRUNCATE t */", "",
-			"INSERT INTO t VALUES (1); TRUNCATE t", "CREATE TEMPORARY TABLE t (n INT)", "CREATE OR REPLACE TEMPORARY TABLE t (n INT)"},
-		commits: {"TRUNCATE t", "\n create table if not exists t (n INT)", "/* a */ DROP TABLE t", "LOCK TABLES t WRITE", "COMMIT"},
+			"WITH a AS (SELECT 1) SELECT * FROM a", "SHOW WARNINGS", "SET @n = ROW_COUNT()", "LOAD DATA LOCAL INFILE 'a' INTO TABLE t",
+			`UPDATE t SET a = 'it\'s; drop', b = "c;d", c = 'e'';f' -- g; drop`, "SELECT `a;drop` /* b; drop */ FROM t; SELECT 2",
+			"CREATE TEMPORARY TABLE t (n INT)", "CREATE OR REPLACE TEMPORARY TABLE t (n INT)"},
+		savepoints: {"ROLLBACK TO s", "ROLLBACK WORK TO s", "SAVEPOINT s", "RELEASE SAVEPOINT s"},
+		mayEnd: {"CALL p()", "ROLLBACK", "BEGIN", "EXECUTE s", "SET @@AutoCommit = 1", "/*!50000 TRUNCATE t */", "", "ANALYZE TABLE t",
+			"INSERT INTO t VALUES (';'); TRUNCATE t", "\n create table if not exists t (n INT)", "/* a */ DROP TABLE t", "COMMIT",
+			"-- select\n/*! FLUSH TABLES */"},
 	} {
 		for _, statement := range statements {
 			require.Equal(t, want, effectOf(statement), statement)
@@ -202,26 +205,39 @@ func TestStatementsThatEndATransactionAreKnownByTheirFirstWords(t *testing.T) {
 	}
 }
 
-func TestAProcedureCostsOneMark(t *testing.T) {
+func TestAMarkIsCheckedOnlyBeforeARowOrASavepoint(t *testing.T) {
 	s := beginSealing(t.Context(), t)
-	require.NoError(t, errors.Join(s.run("CALL p()"), s.add("orders", nil), s.tx.Commit()))
-	s.requireLog("SAVEPOINT CALL RELEASE row seal COMMIT")
+	require.NoError(t, errors.Join(s.run("CALL p()"), s.run("SELECT"), s.run("CALL q()"), s.add("orders", nil), s.tx.Commit()))
+	s.requireLog("SAVEPOINT CALL SELECT CALL RELEASE row seal COMMIT")
+
+	s = beginSealing(t.Context(), t)
+	require.NoError(t, errors.Join(s.run("CALL p()"), s.run("ROLLBACK TO s"), s.run("CALL q()"), s.tx.Commit()))
+	s.requireLog("SAVEPOINT CALL RELEASE ROLLBACK SAVEPOINT CALL COMMIT")
 }
 
 func TestOnlyATransactionWithoutRecordsMayEndEarly(t *testing.T) {
-	s := beginSealing(t.Context(), t)
-	s.fail("ALTER", &MySQLError{Number: 1060})
+	endedBy := func(word string, err error) *sealing {
+		s := beginSealing(t.Context(), t)
+		s.before[word] = func(context.Context) error { s.inTx = false; return err }
+		return s
+	}
+	s := endedBy("ALTER", &MySQLError{Number: 1060})
 	require.Error(t, s.run("ALTER TABLE t"))
 	require.NoError(t, errors.Join(s.run("UPDATE"), s.tx.Commit()))
-	s.requireLog("ALTER UPDATE COMMIT")
 
-	s = beginSealing(t.Context(), t)
+	s = endedBy("TRUNCATE", nil)
 	require.NoError(t, s.run("TRUNCATE t"))
-	require.ErrorIs(t, s.add("orders", nil), ErrOutcomeUnknown)
+	require.ErrorIs(t, s.add("orders", nil), errEndedEarly)
+
+	s = endedBy("CALL", nil)
+	rows, err := s.tx.Query("CALL p()")
+	require.NoError(t, errors.Join(err, s.add("orders", nil), rows.Close()))
+	require.ErrorIs(t, s.tx.Commit(), errEndedEarly)
+	s.requireLog("SAVEPOINT CALL RELEASE ROLLBACK")
 
 	s = beginSealing(t.Context(), t)
 	require.NoError(t, s.add("orders", nil))
-	require.ErrorIs(t, s.run("TRUNCATE t"), errImplicitCommit)
+	require.ErrorIs(t, s.run("CALL p()"), errMayEnd)
 	require.NoError(t, s.tx.Commit())
 	s.requireLog("row seal COMMIT")
 }

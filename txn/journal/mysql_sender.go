@@ -117,7 +117,7 @@ func (m *mysqlStore) ids(ctx context.Context, name string, most int) (map[sendin
 }
 
 // unsealed is the reason that Health gives for rows without a seal.
-const unsealed = "a stored procedure or another statement has committed the row without a number; the documentation of journal.MySQL says how to send it"
+const unsealed = "the row has no number in ottla_outbox_seal; the documentation of journal.MySQL says how to send it"
 
 func (m *mysqlStore) backlog(ctx context.Context, name string) (h Health, err error) {
 	t := m.t()

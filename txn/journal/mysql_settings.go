@@ -62,6 +62,7 @@ func (s mysqlSettings) check() error {
 	for _, bad := range []struct{ name, value, why string }{
 		{"autocommit", "OFF", notEnded + "ON, or add autocommit=1 to the DSN"},
 		{"completion_type", "CHAIN", notEnded + "NO_CHAIN"},
+		{"completion_type", "RELEASE", "each commit closes its connection; set it to NO_CHAIN"},
 		{"transaction_isolation", "READ-UNCOMMITTED", dirty},
 		{"tx_isolation", "READ-UNCOMMITTED", dirty},
 		{"binlog_format", "STATEMENT", "a replica can get other rows than its primary has; set it to ROW"},

@@ -23,7 +23,7 @@ type sealTx struct {
 	broken    error       // an uncommitted; it fails all but Rollback
 
 	isJournals bool // Do or Pipe has begun it
-	isMarked   bool // a savepoint stands before the last statement, which may have ended the transaction
+	isMarked   bool // a savepoint stands before a statement that may have ended the transaction
 	hasEnded   bool // by a statement of the program, and not by an error
 }
 
@@ -36,18 +36,17 @@ func (t *sealTx) note(err error) error {
 	return err
 }
 
-// isGuarded reports whether the journal needs the transaction whole. The pool's other transactions may end early, as a
-// migration's does.
-func (t *sealTx) isGuarded() bool { return t.isJournals || len(t.seals) > 0 }
-
 var (
-	errImplicitCommit = errors.New("journal: MySQL would commit the transaction before this statement, and so break it in two: " +
-		"run the statement outside the transaction, or use DELETE or a TEMPORARY table")
-	errEndedEarly = fmt.Errorf("%w: a statement, such as a stored procedure or TRUNCATE, has ended the transaction early; "+
-		"remove its COMMIT or ROLLBACK, or run it outside the transaction", ErrOutcomeUnknown)
+	errMayEnd = errors.New("journal: this statement could make MySQL commit a part of the transaction, as DDL does and a stored " +
+		"procedure can: run it outside the transaction, or in a transaction of your own before Add")
+	errEndedEarly = errors.New("journal: an earlier statement, such as TRUNCATE or a stored procedure, has ended the transaction, " +
+		"so the records would not share its fate: remove that COMMIT or ROLLBACK, or run the statement outside the transaction")
 )
 
 // admit precedes each statement of the program. t may be nil.
+//
+// A transaction of the journal, or one with records, takes no statement that may end it. The pool's other transactions
+// may end early, as a migration's does. They get a mark before the first such statement, in case Add follows.
 func (t *sealTx) admit(ctx context.Context, statement string) error {
 	if t == nil {
 		return nil
@@ -55,30 +54,35 @@ func (t *sealTx) admit(ctx context.Context, statement string) error {
 	if err := ctx.Err(); err != nil { // a probe that is not sent would look like a failed one
 		return err
 	}
-	err := t.catchUp(ctx)
+	effect := effectOf(statement)
+	// A probe resets ROW_COUNT() and the warnings, so the mark stays until a savepoint could interfere with it.
+	if err := t.catchUp(ctx, effect == savepoints); err != nil {
+		return err
+	}
 	for _, s := range t.seals {
 		s.hasRows = false // the statement may roll back to a savepoint
 	}
-	if err != nil || t.hasEnded {
+	switch {
+	case effect != mayEnd || t.hasEnded || t.isMarked:
+	case t.isJournals || len(t.seals) > 0:
+		return errMayEnd
+	default:
+		_, err := t.conn.run(ctx, setMark)
+		t.isMarked = t.note(err) == nil
 		return err
 	}
-	switch effectOf(statement) {
-	case commits:
-		if t.isGuarded() {
-			return errImplicitCommit
-		}
-		t.hasEnded = true
-	case mayEnd:
-		_, err = t.conn.run(ctx, setMark)
-		t.isMarked = t.note(err) == nil
-	}
-	return err
+	return nil
 }
 
 // catchUp makes sure that the transaction is still open, and inserts the postponed rows.
-func (t *sealTx) catchUp(ctx context.Context) error {
-	if t.broken == nil && !t.hasEnded && (t.suspect != nil || t.isMarked) {
+func (t *sealTx) catchUp(ctx context.Context, checksMark bool) error {
+	checksMark = checksMark || len(t.postponed) > 0
+	isDoubtful := t.suspect != nil || (t.isMarked && checksMark)
+	if t.broken == nil && !t.hasEnded && isDoubtful {
 		t.probe(ctx)
+	}
+	if t.broken == nil && t.hasEnded && len(t.postponed) > 0 {
+		t.broken = uncommitted{errEndedEarly}
 	}
 	for _, r := range t.postponed {
 		if t.broken != nil {
@@ -112,8 +116,6 @@ func (t *sealTx) probe(ctx context.Context) {
 	byStatement := t.isMarked && isMySQLError(err, noSuchSavepoint) && !isConflict(t.suspect)
 	switch {
 	case err == nil:
-	case byStatement && t.isGuarded():
-		t.broken = uncommitted{errors.Join(errEndedEarly, t.suspect)}
 	case byStatement:
 		t.hasEnded = true
 	default:
@@ -130,7 +132,7 @@ func (t *sealTx) spoil(err error) {
 // add is inserter.insert.
 func (t *sealTx) add(ctx context.Context, in *mysqlTables, r row, into *trace) (ok bool, err error) {
 	if t.openRows == 0 {
-		_ = t.catchUp(ctx)
+		_ = t.catchUp(ctx, true)
 	}
 	if t.hasEnded && t.broken == nil {
 		t.broken = uncommitted{errEndedEarly}
@@ -179,7 +181,7 @@ func (t *sealTx) Commit() error {
 }
 
 func (t *sealTx) sealAll() error {
-	if err := t.catchUp(t.ctx); err != nil {
+	if err := t.catchUp(t.ctx, false); err != nil {
 		return err
 	}
 	for _, s := range t.seals {

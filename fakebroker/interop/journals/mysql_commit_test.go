@@ -35,8 +35,9 @@ func TestMySQLCommits(t *testing.T) {
 		"lost responses":    (*shop).requireLostResponsesAreResolved,
 		"canceled":          (*shop).requireACanceledCallIsRolledBack,
 		"two journals":      (*shop).requireTwoJournalsShareATransaction,
-		"implicit commit":   (*shop).requireUnsealedRowsAreReported,
-		"procedure":         (*shop).requireARollbackInAProcedureCommitsNothing,
+		"lost seal":         (*shop).requireUnsealedRowsAreReported,
+		"early end":         (*shop).requireNoStatementSplitsATransaction,
+		"diagnostics":       (*shop).requireDiagnosticsAreUnchanged,
 		"many rows":         (*shop).requireALongChangeIsSettled,
 	})
 }
@@ -289,45 +290,56 @@ const sealStrays = `INSERT INTO ottla_outbox_seal (unit, name) SELECT DISTINCT u
 
 func (s *shop) requireUnsealedRowsAreReported() {
 	require.Contains(s.t, strings.ReplaceAll(readFile(s.t, "../../../txn/journal/mysql.go"), "//", ""), sealStrays)
-	s.exec(`CREATE PROCEDURE own_transaction() BEGIN START TRANSACTION; COMMIT; START TRANSACTION; END`)
-	j := s.open(way{})
-	require.ErrorIs(s.t, j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
-		require.NoError(s.t, tx.Submit(update("a", "stray")))
-		_, err := tx.ExecContext(ctx, `TRUNCATE invoices`)
-		require.ErrorContains(s.t, err, "run the statement outside the transaction")
-		_, err = tx.ExecContext(ctx, `CALL own_transaction()`)
-		return err
-	}), journal.ErrOutcomeUnknown)
-	s.await(allRows, 1)
+	resume := s.pause()
+	j := s.open(way{}, shortLease)
+	require.NoError(s.t, j.Do(s.t.Context(), func(_ context.Context, tx *journal.Tx) error {
+		return tx.Submit(update("a", "stray"))
+	}, journal.NoWait()))
+	s.exec(`DELETE FROM ottla_outbox_seal`)
+	resume()
 	h := s.health(j)
 	require.Len(s.t, h.Held, 1)
-	require.ErrorContains(s.t, h.Trouble, "committed the row without a number")
+	require.ErrorContains(s.t, h.Trouble, "the row has no number")
 	s.exec(sealStrays)
 	s.requireOrders("stray")
 }
 
-// The procedure swallows its error, so only the connection can notice the rollback.
-func (s *shop) requireARollbackInAProcedureCommitsNothing() {
+func (s *shop) requireNoStatementSplitsATransaction() {
+	s.exec(`CREATE PROCEDURE harmless() UPDATE accounts SET version = version`)
 	s.exec(`CREATE PROCEDURE gives_up() ROLLBACK`)
-	j := s.open(way{})
-	for _, steps := range [][]string{{"insert", "call", "submit"}, {"submit", "call", "insert"}, {"insert", "submit", "call"}} {
-		require.ErrorIs(s.t, j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
-			for _, step := range steps {
-				switch step {
-				case "insert":
-					_, _ = tx.ExecContext(ctx, `INSERT INTO invoices VALUES ('lost')`)
-				case "call":
-					_, _ = tx.ExecContext(ctx, `CALL gives_up()`)
-				default:
-					_ = tx.Submit(update("a", "phantom"))
-				}
-			}
-			return nil
-		}), journal.ErrOutcomeUnknown, steps)
+	s.exec(`CREATE PROCEDURE begins_again() BEGIN START TRANSACTION; COMMIT; START TRANSACTION; END`)
+	ctx, j := s.t.Context(), s.open(way{})
+	for _, statement := range []string{`TRUNCATE orders`, `ANALYZE TABLE orders`, `CALL gives_up()`, `CALL begins_again()`, `CALL harmless()`} {
+		require.ErrorContains(s.t, j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
+			_, first := tx.ExecContext(ctx, `INSERT INTO invoices VALUES ('half')`)
+			_, second := tx.ExecContext(ctx, statement)
+			return errors.Join(first, second)
+		}), "run it outside the transaction")
+
+		tx, err := s.db.BeginTx(ctx, nil)
+		require.NoError(s.t, err)
+		_, err = tx.ExecContext(ctx, statement)
+		require.NoError(s.t, err)
+		if err := j.Commit(ctx, tx, []producer.Record{update("a", statement)}); statement != `CALL harmless()` {
+			require.ErrorContains(s.t, err, "has ended the transaction")
+		}
 	}
 	require.Zero(s.t, s.count(`SELECT count(*) FROM invoices`))
-	s.orders(j, 1)
-	s.requireAccounts(1)
+	require.Equal(s.t, []string{`CALL harmless()`}, valuesOf(s.read("orders", 1)))
+}
+
+func (s *shop) requireDiagnosticsAreUnchanged() {
+	s.exec(`CREATE PROCEDURE adds_two() INSERT INTO invoices VALUES ('a'), ('b')`)
+	tx, err := s.db.BeginTx(s.t.Context(), nil)
+	require.NoError(s.t, err)
+	defer tx.Rollback()
+	for _, statement := range []string{`CALL adds_two()`, `UPDATE invoices SET id = CONCAT(id, ';')`} {
+		_, err = tx.Exec(statement)
+		require.NoError(s.t, err)
+		var changed int
+		require.NoError(s.t, tx.QueryRow(`SELECT ROW_COUNT()`).Scan(&changed))
+		require.Equal(s.t, 2, changed, statement)
+	}
 }
 
 // The sender's list has more rows than one statement takes, when it holds them and when it deletes them.

@@ -5,7 +5,6 @@ package journals
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -31,7 +30,7 @@ func TestMySQLInbox(t *testing.T) {
 		"lost connection":  (*shop).requirePipeOutlivesAKill,
 		"failed seal":      (*shop).requireAFailedSealCountsNoAttempt,
 		"partitions":       (*shop).requirePartitionsDoNotWaitForEachOther,
-		"early end":        (*shop).requireAnEarlyEndSkipsNothingInSilence,
+		"early end":        (*shop).requireNoStatementCommitsThePositionEarly,
 		"batches":          (*shop).requireABadValueSplitsItsBatch,
 	})
 	inEach(t, mysqlKinds, map[string]func(*shop){"frozen owner": (*shop).requireAFrozenOwnerBlocksOnlyItsPartitions},
@@ -135,23 +134,15 @@ func (s *shop) requirePartitionsDoNotWaitForEachOther() {
 	require.Equal(s.t, 6, s.count(`SELECT count(*) FROM invoices`))
 }
 
-func (s *shop) requireAnEarlyEndSkipsNothingInSilence() {
-	s.exec(`CREATE PROCEDURE gives_up() ROLLBACK`)
+func (s *shop) requireNoStatementCommitsThePositionEarly() {
 	s.exec(`CREATE PROCEDURE commits() COMMIT`)
 	j := s.withOneOrder()
-	pipe := func(statement string, opts ...consumer.RunOption) error {
-		c := s.consumer()
-		defer c.Close()
-		return j.PipeBatches(s.t.Context(), c, func(ctx context.Context, tx *journal.Tx, _ []consumer.Record) error {
-			_, first := tx.ExecContext(ctx, statement)
-			_, second := tx.ExecContext(ctx, `INSERT INTO invoices VALUES ('half')`)
-			return errors.Join(first, second)
-		}, opts...)
+	for _, statement := range []string{`TRUNCATE orders`, `CALL commits()`} {
+		require.ErrorContains(s.t, s.inboxOfMySQL(j, func(_ *journal.Tx, run func(string) error) error { return run(statement) }),
+			"run it outside the transaction")
 	}
-	require.ErrorContains(s.t, pipe(`TRUNCATE orders`), "run the statement outside the transaction")
-	require.ErrorContains(s.t, pipe(`CALL gives_up()`, consumer.Attempts(2)), "has ended the transaction early")
-	require.ErrorContains(s.t, pipe(`CALL commits()`, consumer.DeadLetter("invoices")), "from offset 0 to 0 count as done")
-	require.Zero(s.t, s.count(`SELECT count(*) FROM invoices`))
+	require.NoError(s.t, s.inboxOfMySQL(j, nil))
+	require.Equal(s.t, 1, s.count(`SELECT count(*) FROM invoices`))
 }
 
 func (s *shop) requireABadValueSplitsItsBatch() {
