@@ -54,7 +54,7 @@ func TestValidateSaysWhy(t *testing.T) {
 		change func(*txn.Config)
 		says   []string
 	}{
-		"id":          {func(c *txn.Config) { c.ID = "" }, []string{"transactional.id", "across restarts"}},
+		"id":          {func(c *txn.Config) { c.ID = "" }, []string{"transactional.id", "an id of its own"}},
 		"timeout":     {func(c *txn.Config) { c.Timeout = 0 }, []string{"transaction.timeout.ms", "transaction.max.timeout.ms"}},
 		"acks":        {func(c *txn.Config) { c.Producer.Acks = producer.AcksLeader }, []string{"acks", "acks=all"}},
 		"idempotence": {func(c *txn.Config) { c.Producer.Idempotence = false }, []string{"enable.idempotence", "transactions need"}},

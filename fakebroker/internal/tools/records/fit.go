@@ -91,8 +91,9 @@ func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error 
 func (f *Fit) checkPlaceable(r *producer.Record) error {
 	_, named := r.Partition()
 	_, seen := f.placeable[string(r.Key)]
+	isHashed := !named && len(r.Key) > 0
 	switch {
-	case named || seen || f.placeable == nil || len(r.Key) == 0:
+	case !isHashed || seen || f.placeable == nil:
 	case f.hasUnread:
 		return fmt.Errorf("%w: the first and last keys of topic %s do not include it, and show no single partitioner",
 			ErrUnplaced, f.shape.Name)
