@@ -42,7 +42,8 @@ func Billing(ctx context.Context, kafka client.Option, store Store, mux *http.Se
 		return err
 	}
 	defer cl.Close()
-	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"))
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+		consumer.HandlerTimeout(10*time.Second))
 	if err != nil {
 		return err
 	}

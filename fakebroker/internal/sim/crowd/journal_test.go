@@ -66,6 +66,11 @@ func journalCalls(c *consumer.Consumer, db *sql.DB) table[*journal.Journal] {
 				}
 				return tx.Commit()
 			},
+			"PipeBatches": func(l *life, j *journal.Journal) error {
+				return j.PipeBatches(l.ctx(), c, func(_ context.Context, tx *journal.Tx, _ []consumer.Record) error {
+					return tx.Submit(l.record())
+				})
+			},
 			"Pipe": func(l *life, j *journal.Journal) error {
 				return j.Pipe(l.ctx(), c, func(_ context.Context, tx *journal.Tx, _ consumer.Record) error {
 					return tx.Submit(l.record())
