@@ -166,6 +166,8 @@ func (p *dayPod) cutOff() *fault.Injection { return p.d.k.Inject(fault.Any().Cli
 func (p *dayPod) stop() error {
 	p.cancel()
 	<-p.ended
+	// The pod may have got no connection to give its lease back. SQLite's clock is real, so the lease would outlast the day.
+	p.d.exec(`UPDATE ottla_outbox_sender SET expires = 0`)
 	return p.err
 }
 
