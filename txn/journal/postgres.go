@@ -82,6 +82,8 @@ func (p *postgres) scan(ctx context.Context, db driver.Pool, f statement) error 
 
 const postgresNow = `(EXTRACT(EPOCH FROM clock_timestamp()) * 1000)::BIGINT`
 
+func (p *postgres) locksReads() bool { return p.strict.Load() }
+
 func (*postgres) unlessLocked() string { return ` FOR SHARE NOWAIT` }
 
 func (*postgres) hasTable(name string) string { return `to_regclass('` + name + `') IS NOT NULL` }

@@ -298,6 +298,30 @@ func TestInboxSkipsNothingAfterATruncation(t *testing.T) {
 }
 
 // The backup is at offset 100 of the old log, and the database was at offset 70 of the new one.
+// The first record after the truncation comes before the quiet partition's check, and is below the confirmed position.
+func TestATruncationAfterARestoreHidesNoLoss(t *testing.T) {
+	onInboxDay(t, func(t *testing.T, d *inboxDay) {
+		d.start(10)
+		d.send(20)
+		time.Sleep(time.Second)
+		restore := d.backUp()
+		d.send(30)
+		d.beginLoss()
+		d.send(50)
+		time.Sleep(15 * time.Second)
+		require.Len(t, d.changes(), 100)
+
+		d.send(1) // after the follower has left the ISR
+		time.Sleep(time.Second)
+		restore()
+		require.NoError(t, d.k.Kill(t.Context(), d.holder))
+		require.NoError(t, d.k.Restart(t.Context(), slices.DeleteFunc(d.k.Stopped(), func(id int32) bool { return id == d.holder })...))
+		d.send(5)
+		time.Sleep(3 * time.Minute)
+		d.requireExact(true)
+	})
+}
+
 func TestInboxAfterARestoreAcrossATruncation(t *testing.T) {
 	for _, then := range []string{"a record", "nothing", "a restart"} {
 		t.Run(then, func(t *testing.T) {
