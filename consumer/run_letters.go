@@ -16,19 +16,19 @@ import (
 
 // reportLetter reports the dead letter or retry record of j, which goes to a topic. If it is output, that follows its
 // commit.
-func (p *plan) reportLetter(j *job, topic string) {
-	reporter := p.owner.reporter()
-	l := retrier.Letter{Failed: failureOf(j), To: topic, Dead: topic == p.run.DeadLetter}
+func (e *engine) reportLetter(j *job, topic string) {
+	reporter := e.owner.reporter()
+	l := retrier.Letter{Failed: failureOf(j), To: topic, Dead: topic == e.run.DeadLetter}
 	if out := outputOf(j); out != nil {
-		l.TransactionalID = p.transform.ID
+		l.TransactionalID = e.transform.ID
 		out.Observed().Committed = func() { reporter.Written(l) }
 		return
 	}
 	reporter.Written(l)
 }
 
-func (p *plan) deadLetter(j *job, topic string) producer.Record {
-	return letter.Dead(forLetter(&j.Record), topic, p.owner.cfg.groupName(), j.Attempts, j.Err)
+func (e *engine) deadLetter(j *job, topic string) producer.Record {
+	return letter.Dead(forLetter(&j.Record), topic, e.owner.cfg.groupName(), j.Attempts, j.Err)
 }
 
 // retryLetter turns the dead letter of j into a record of a retry topic.
@@ -42,9 +42,9 @@ func retryLetter(j *job, dead producer.Record, stage int, due time.Time) produce
 
 // skipOwnLetters finishes the records that were read from the topics of Run's own letters by accident. If it finds any,
 // it returns true, and the call's other records are rescheduled at once.
-func (p *plan) skipOwnLetters(call []job) (some bool) {
+func (e *engine) skipOwnLetters(call []job) (some bool) {
 	for i := range call {
-		if j := &call[i]; j.Stage == 0 && p.leavesOut(j.Record.Topic) {
+		if j := &call[i]; j.Stage == 0 && e.leavesOut(j.Record.Topic) {
 			j.Done, some = true, true
 		}
 	}
@@ -60,7 +60,7 @@ func (w *worker) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	switch t := w.e.transform; {
 	case len(letters) == 0:
 	case t != nil:
-		errs = t.holdLetters(ctx, jobs, letters)
+		errs = holdLetters(ctx, t, jobs, letters)
 	case w.e.inbox != nil:
 		errs = []error{w.bury(ctx, jobs[0], letters[0])}
 	default:

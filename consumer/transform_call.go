@@ -72,13 +72,13 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
 	}
 }
 
-// invoke is worker.invoke, and leaves the output of each record in its job.
-func (t *transform) invoke(ctx context.Context, w *worker) (left []Record, err error) {
-	call := w.call
+// invokeTransform is invoke, and leaves the output of each record in its job.
+func (w *worker) invokeTransform(ctx context.Context) (left []Record, err error) {
+	t, call := w.e.transform, w.call
 	switch j := &call[0]; {
 	case t.each == nil:
 	case j.Streak != nil:
-		return nil, t.runStreak(ctx, w, j)
+		return nil, w.transformStreak(ctx, j)
 	default:
 		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
 		return nil, err
@@ -107,10 +107,10 @@ func (t *transform) invoke(ctx context.Context, w *worker) (left []Record, err e
 	return batch, withRejected(err, rejected, len(batch))
 }
 
-// runStreak is worker.runStreak. The output of each record but the last goes straight to the claim.
-func (t *transform) runStreak(ctx context.Context, w *worker, j *job) error {
+// transformStreak is runStreak. The output of each record but the last goes straight to the claim.
+func (w *worker) transformStreak(ctx context.Context, j *job) error {
 	defer w.leaveStreak(j)
-	records, tracker := j.Streak, trackerOf(j)
+	t, records, tracker := w.e.transform, j.Streak, trackerOf(j)
 	next := records.Next
 	spare := &output.Output{}
 	for {

@@ -52,7 +52,7 @@ func rejectOutput(ctx context.Context, e *engine, r claims.Rejected) (*output.Ou
 	}
 
 	letters := []producer.Record{e.deadLetter(j, e.run.DeadLetter)}
-	if err := e.transform.holdLetters(ctx, []*job{j}, letters)[0]; err != nil {
+	if err := holdLetters(ctx, e.transform, []*job{j}, letters)[0]; err != nil {
 		return nil, stopAtRejection(e, j, fmt.Errorf("%w; %w to %s: %w", j.Err, errWritingLetter, e.run.DeadLetter, err))
 	}
 	e.reportLetter(j, e.run.DeadLetter)

@@ -36,7 +36,7 @@ func (w *world) countRunCall() {
 
 // sampleFastPath looks at the stack of a handler of Run. If the SDK renames that function, requireReached fails.
 func (w *world) sampleFastPath() {
-	if bytes.Contains(debug.Stack(), []byte("consumer.(*engine).runStreak(")) {
+	if bytes.Contains(debug.Stack(), []byte("consumer.(*worker).runStreak(")) {
 		w.reach(reachedStreak)
 	}
 }
