@@ -110,7 +110,8 @@ func (w *worker) invokeTransform(ctx context.Context) (left []Record, err error)
 // transformStreak is runStreak. The output of each record but the last goes straight to the claim.
 func (w *worker) transformStreak(ctx context.Context, j *job) error {
 	defer w.leaveStreak(j)
-	t, records, tracker := w.e.transform, j.Streak, trackerOf(j)
+	t := w.e.transform
+	records, tracker := j.Streak, trackerOf(j)
 	next := records.Next
 	spare := &output.Output{}
 	for {
