@@ -114,7 +114,7 @@ func (j *Journal) campaign(ctx context.Context) (won bool, err error) {
 	if err := j.kafka.prepare(ctx); err != nil {
 		return false, err
 	}
-	return j.setLease(ctx, isOthers)
+	return j.db.setLease(ctx, j.name, j.ownLease(ctx), j.cfg.valid(), isOthers)
 }
 
 // readLease is timed, because all processes run it.
@@ -127,12 +127,13 @@ func (j *Journal) readLease(ctx context.Context) (lease, error) {
 	return l, err
 }
 
-// setLease yields if this process is slow, or has been stuck for a while. It keeps trying until another one takes over,
-// so a trouble that all processes have interrupts nothing.
-func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
+// ownLease yields if this process is slow, or has been stuck for a while. It keeps trying until another one takes over,
+// so a trouble that all processes have interrupts nothing. ctx must outlast the call, or the next call would send
+// another probe while this one still waits at a slow broker.
+func (j *Journal) ownLease(ctx context.Context) lease {
 	isStalled, hasFailed := j.status.stalled(time.Now(), j.cfg.valid())
-	l, valid := lease{holder: j.holder}, j.cfg.valid()
-	l.yields = isStalled && (hasFailed || j.kafka.cutOff(ctx, valid/3))
+	l := lease{holder: j.holder}
+	l.yields = isStalled && (hasFailed || j.kafka.cutOff(ctx, j.cfg.valid()/3))
 	trouble := j.ownTrouble()
 	if !l.yields && j.status.isSlowerThan(slowQuery) {
 		l.yields, trouble = true, errBusyPool
@@ -141,7 +142,7 @@ func (j *Journal) setLease(ctx context.Context, takes bool) (bool, error) {
 	if trouble != nil {
 		l.trouble = strings.ToValidUTF8(strings.ReplaceAll(trouble.Error(), "\x00", ""), "?") // a text column takes neither
 	}
-	return j.db.setLease(ctx, j.name, l, valid, takes)
+	return l
 }
 
 // serve runs one session, and renews the lease meanwhile.
@@ -190,7 +191,7 @@ func (j *Journal) keepLease(term context.Context, end context.CancelCauseFunc) {
 		renewals.Go(func() { // ends with ctx
 			defer running.Add(-1)
 			defer cancel()
-			ok, err := j.setLease(ctx, false)
+			ok, err := j.db.setLease(ctx, j.name, j.ownLease(term), j.cfg.valid(), false)
 			if ctx.Err() != nil {
 				return
 			}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -176,6 +177,28 @@ func TestSlowBrokersGetAllRows(t *testing.T) {
 		require.Zero(t, s.rows())
 		s.k.Net().Heal()
 		s.requireInOrder(1, s.n)
+	})
+}
+
+// A broker takes the requests of a connection one by one. So if the sender's probes pile up, the client's own wait.
+func TestProbesOfAStalledSenderDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		p := s.startPod(s.k, false)
+		s.serve(3*time.Second, p)
+		const each = 5 * time.Second
+		slow := s.k.Inject(fault.Any().Delay(each))
+		var orders sync.WaitGroup
+		orders.Go(func() { s.serve(3*time.Minute, p) })
+
+		var longest time.Duration
+		for range 8 {
+			time.Sleep(each)
+			longest = max(longest, p.cl.Health(t.Context()).RoundTrip)
+		}
+		orders.Wait()
+		slow.Remove()
+		require.LessOrEqual(t, longest, 3*each, "one probe, one refresh of the metadata, and the request itself")
 	})
 }
 
