@@ -52,7 +52,7 @@ var expectations = []struct {
 	{"new_ca", "send", may(access), ""},       // its records wait for less than 90 s
 	{"lost_right expired_login missing_topic new_ca", "", must(access), ""},
 
-	{"poison_record hung_call hot_key", "set_aside", must(key, lags), ""}, // a record is lag until it is set aside
+	{"poison_record bad_thousandth hung_call hot_key", "set_aside", must(key, lags), ""}, // a record is lag until it is set aside
 
 	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
 	{"database_down database_slow hung_call exhausted_api", "", must(handler), ""},
@@ -62,7 +62,7 @@ var expectations = []struct {
 	{"limited_api", "set_aside", must(lags, key), ""},            // a key that is far behind is set aside
 	{"limited_api", "", must(lags), ""},
 	{"poison_record", "in_memory", must(dead, handler, lags), ""}, // its attempts hold other records back
-	{"bad_thousandth", "", must(dead, handler), ""},               // a record that is retried for 30 s holds the commits back
+	{"bad_thousandth", "in_memory", must(dead, handler), ""},      // a record that is retried for 30 s holds the commits back
 	{"bad_deploy", "", must(dead), ""},
 	{"retention_passes", "in_memory retries set_aside pipe", must(skips), ""},
 	{"hot_key_and_deploy", "in_memory retries pipe", may(lags), ""}, // the new owner counts from zero
