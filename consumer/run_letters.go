@@ -83,7 +83,7 @@ func (w *worker) produce(ctx context.Context, letters []producer.Record) []error
 	// A batch waits only once for all its letters. With one worker, a program may rely on the order of its letters. And a
 	// share group acquires records only for free workers.
 	if e.batch == nil && e.run.Concurrency > 1 && !e.c.shares() {
-		w.yield()
+		w.yield(letterBytes(&letters[0]))
 	}
 	w.writing.Store(&letters[0].Topic)
 	defer w.writing.Store(nil)
@@ -92,18 +92,25 @@ func (w *worker) produce(ctx context.Context, letters []producer.Record) []error
 	return e.letters.Write(ctx, letters)
 }
 
-// maxYielded limits the workers that yield. Beyond it they keep their place, so a topic that takes no letters stops Run.
-const maxYielded = maxIdleWorkers
+// These limit the workers that yield. Beyond them they keep their place, so a topic that takes no letters stops Run.
+const (
+	maxYielded = maxIdleWorkers
+	// Letters queue behind each other. With a quota or a slow broker, many large ones would outlast their delivery
+	// timeout or fill the producer's buffer, and either ends Run.
+	maxYieldedBytes = 256 << 10
+)
 
 // yield lets another worker take the place of this one, and continue with the other keys of its partition. The wait for the
 // broker takes as long as thousands of quick calls. The record stays unfinished until then, so no commit passes it.
-func (w *worker) yield() {
+func (w *worker) yield(bytes int) {
 	e := w.e
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	w.yielded = e.yielded < maxYielded
+	w.yielded = e.yielded < maxYielded && e.yieldedBytes+bytes <= maxYieldedBytes
 	if w.yielded {
+		w.yieldedBytes = bytes
 		e.yielded++
+		e.yieldedBytes += bytes
 		if e.slots != nil {
 			e.slots.release(w.slot)
 		}
@@ -114,4 +121,12 @@ func (w *worker) yield() {
 	trackerOf(j).work.Hold(j.Seq)
 	trackerOf(j).changed(now)
 	e.spawn(now)
+}
+
+func letterBytes(l *producer.Record) int {
+	n := len(l.Key) + len(l.Value)
+	for _, h := range l.Headers {
+		n += len(h.Key) + len(h.Value)
+	}
+	return n
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 func TestLettersOnTheirWayHoldUpOnlyTheirKeysAndTheCommit(t *testing.T) {
@@ -64,4 +65,26 @@ func TestATopicThatTakesNoLettersStopsTheCalls(t *testing.T) {
 			require.Zero(t, most.Load(), "more calls at once than Concurrency")
 		}, withDeadTopic)
 	}
+}
+
+func TestLargeLettersDoNotQueueUntilTheyTimeOut(t *testing.T) {
+	const records, partitions = 150, 12
+	withFleet(t, partitions, func(t *testing.T, fl *fleet) {
+		p, err := producer.New(fl.cl)
+		require.NoError(t, err)
+		for i := range int32(records) {
+			submit(t, p, producer.Record{Topic: "orders", Value: make([]byte, 250*kB)}.To(i%partitions))
+		}
+		require.NoError(t, p.Close())
+		slow := fl.k.Inject(fault.Produce().Topic("dead").Delay(5 * time.Second))
+
+		stop := running(t, fl.member(), func(context.Context, consumer.Record) error {
+			return consumer.Permanent(errWrite)
+		}, toDeadTopic)
+		time.Sleep(3 * time.Minute) // longer than DeliveryTimeout
+		slow.Remove()
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, stop(), context.Canceled)
+		require.Len(t, fl.all("dead"), records)
+	}, withDeadTopic)
 }
