@@ -128,6 +128,10 @@ func (a *acquiredRun) returned(now time.Time, j *job, o *outcome) {
 	case j.Handled:
 		share.Acknowledge(l, machine.Accept)
 	case !j.Done:
+		detachJob(j) // it may wait for long, and no budget counts its batch
+		if w := a.part.Work; w != nil {
+			w.Buffered(dropBytes)
+		}
 	case o.fate == jobRejected:
 		share.Acknowledge(l, machine.Reject)
 	case o.fate == jobMoved:

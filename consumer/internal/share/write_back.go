@@ -45,9 +45,8 @@ type original struct {
 // last. The caller must then pass it to KeepOriginal.
 func (w *Walk) Redelivered() bool { return w.acquired[0].DeliveryCount > 1 }
 
-// KeepOriginal keeps the record of the last Acquire, in case it must be written back.
+// KeepOriginal keeps the record of the last Acquire, in case it must be written back. r must have memory of its own.
 func (w *Walk) KeepOriginal(r letter.Record, transactional bool) {
-	r.Headers = slices.Clone(r.Headers)
 	w.acquisitions[len(w.acquisitions)-1].Item.original = &original{r, transactional, w.part.s.c.group.Load().readsCommitted()}
 }
 
