@@ -59,13 +59,16 @@ func (k brokers) prepare(ctx context.Context) error {
 	return err
 }
 
-func (k brokers) create(ctx context.Context, a *admin.Admin) error {
-	cluster, err := a.DescribeCluster(ctx)
-	if err != nil {
-		return err
+// create takes fewer than three replicas only if the brokers refuse those. A hosted service may insist on three,
+// however many brokers it lists.
+func (k brokers) create(ctx context.Context, a *admin.Admin) (err error) {
+	for replicas := 3; replicas > 0; replicas-- {
+		_, err = a.CreateTopics(ctx, admin.NewTopic{Name: k.topic, Partitions: 1, Replicas: replicas,
+			Configs: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "1073741824"}})
+		if !errors.Is(err, errcode.InvalidReplicationFactor) {
+			break
+		}
 	}
-	_, err = a.CreateTopics(ctx, admin.NewTopic{Name: k.topic, Partitions: 1, Replicas: min(3, len(cluster.Brokers)),
-		Configs: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "1073741824"}})
 	if errors.Is(err, errcode.TopicAlreadyExists) { // another process was faster
 		return nil
 	}

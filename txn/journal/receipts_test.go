@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -97,4 +99,33 @@ func TestAnInterceptorSeesTheRecordsButNoReceipt(t *testing.T) {
 		defer x.mu.Unlock()
 		require.Equal(t, []string{fmt.Sprintf("orders %s", r.Headers)}, x.ended)
 	})
+}
+
+func TestTheTopicOfReceiptsHasThreeReplicasIfItCan(t *testing.T) {
+	for name, c := range map[string]struct {
+		cluster  fakebroker.Option
+		stopped  []int32
+		replicas int
+	}{
+		"one broker":                 {cluster: fakebroker.Brokers(1), replicas: 1},
+		"two brokers":                {cluster: fakebroker.Brokers(2), replicas: 2},
+		"one of three is down":       {cluster: fakebroker.Brokers(3), stopped: []int32{3}, replicas: 3},
+		"a service that wants three": {cluster: fakebroker.Profile("confluent-cloud"), replicas: 1}, // on its one broker
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShop(t, c.cluster)
+				for _, id := range c.stopped {
+					require.NoError(t, s.k.Stop(t.Context(), id))
+					time.Sleep(time.Minute)
+				}
+				k := newBrokers(s.cl, "orders", Config{Lease: testLease})
+				require.NoError(t, k.prepare(t.Context()))
+				time.Sleep(time.Second) // for the other brokers to learn of it
+				topics, err := admin.New(s.cl).DescribeTopics(t.Context(), k.topic)
+				require.NoError(t, err)
+				require.Len(t, topics[0].Partitions[0].Replicas, c.replicas)
+			})
+		})
+	}
 }
