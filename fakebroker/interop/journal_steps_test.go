@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -322,7 +323,9 @@ func (s *trappedShop) failOver(next *postgresServer) {
 	former.crash()
 	s.primary = next
 	next.start(former.port, "-F", "-c", "primary_conninfo=")
-	execSQL(s.t, s.db, `SELECT pg_promote() WHERE pg_is_in_recovery()`)
+	if _, err := os.Stat(filepath.Join(next.dir, "data", "standby.signal")); err == nil {
+		next.run("pg_ctl", "-D", "data", "promote") // the replay may cancel a query, also one of pg_promote
+	}
 
 	former.start(s.sparePort, "-F")
 	for _, link := range s.ordersOf(former) {
