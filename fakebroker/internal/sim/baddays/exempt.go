@@ -23,6 +23,7 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"probed.ready", "job+", "slow_broker+", "a consumer that is leaving its group cannot read"},
 
 	{"contained", "loop+,job+,pipe+", "poison_record+,bad_thousandth+,hung_call+,hot_key+", "it processes one record at a time"},
+	{"healed", "job+", "bad_thousandth+", "its first run after the trouble needs a minute for the backlog, and delays the next"},
 	{"explained.log,explained.metric,explained.end", "loop+,job+,pipe+", "hot_key+",
 		"a record that queues behind slow ones is lag, and no wait"},
 	{"contained", "transform+", "poison_record+,bad_thousandth+,hung_call+,hot_key+", heldOutput},
