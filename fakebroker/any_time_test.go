@@ -139,13 +139,16 @@ func (s *scribe) count() int {
 // check looks for the first n acknowledged records. Each is there once.
 func (s *scribe) check(t *testing.T, k *fakebroker.Cluster, n int) {
 	time.Sleep(time.Second) // new leaders learn their high watermarks
-	records, err := k.TopicRecords(within(t, time.Minute), "orders", n)
 	times := map[string]int{}
-	for _, r := range records {
-		times[string(r.Value)]++
+	for partition := range int32(3) {
+		records, err := k.Records("orders", partition, 0) // TopicRecords would stop at a hanging transaction
+		require.NoError(t, err)
+		for _, r := range records {
+			times[string(r.Value)]++
+		}
 	}
 	for _, value := range s.acked[:n] {
-		require.Equal(t, 1, times[value], "record %s: %v\n%v", value, err, k.Events())
+		require.Equal(t, 1, times[value], "record %s\n%v", value, k.Events())
 	}
 }
 
