@@ -173,7 +173,8 @@ func (w *world) watchLag(r *reader, states []consumer.PartitionState) {
 			}
 		}
 		// If the consumer has moved meanwhile, the next look decides.
-		if want := log[old-1].offset + 1 - state.Position; got < want && state.End >= 0 && r.isAt(state) {
+		want := log[old-1].offset + 1 - state.Position - r.finishedAhead(state, log)
+		if got < want && state.End >= 0 && r.isAt(state) {
 			cause := "while it is fetched"
 			if state.Paused || state.BufferedBytes > 0 {
 				cause = "while it is not fetched"
@@ -183,6 +184,20 @@ func (w *world) watchLag(r *reader, states []consumer.PartitionState) {
 				got, want, lagLimit, state)
 		}
 	}
+}
+
+// finishedAhead returns how many records after the position are no lag. The consumer must say so, and a handler must
+// have finished them.
+func (r *reader) finishedAhead(state consumer.PartitionState, log []*input) int64 {
+	var finished int64
+	r.w.locked(func() {
+		for _, in := range log {
+			if in.offset > state.Position && (r.sub.first[in.id] > 0 || in.poison) {
+				finished++
+			}
+		}
+	})
+	return min(finished, state.End-state.Position-state.Lag())
 }
 
 func (r *reader) isAt(state consumer.PartitionState) bool {
