@@ -25,7 +25,7 @@ func TestLettersOnTheirWayHoldUpOnlyTheirKeysAndTheCommit(t *testing.T) {
 				return consumer.Permanent(errWrite)
 			}
 			return nil
-		}, toDeadTopic)
+		}, toDeadTopic, consumer.Buffer(2*records)) // a buffer that was full before the failures would stay paused
 
 		time.Sleep(15 * time.Second)
 		for offset := int64(turn + bad); offset < records; offset++ {
