@@ -110,20 +110,21 @@ func (r *reservation) budgetMoved() bool {
 	return true
 }
 
-// goesSmall reports whether the wait ends, because a topic has run out. The first fetch that a topic needs so is sent
-// here, and its wait stands in for all.
+// goesSmall reports whether the wait ends, because a topic has run out or the fetch has missed its turn. The first fetch
+// that a topic needs so is sent here, and its wait stands in for all.
 func (r *reservation) goesSmall() bool {
 	d := r.d
 	d.mu.Lock()
 	needed := d.topics.served(d.topicState()) > 0
 	standsIn := needed && !d.haveStandIn()
 	r.standsIn = standsIn
+	missed := memory.MissedTurn(d.snapshot(), r.bytes)
 	d.mu.Unlock()
 
 	if standsIn {
 		r.sendSmall()
 	}
-	return needed && !standsIn
+	return (needed || missed) && !standsIn
 }
 
 func (r *reservation) sendSmall() {

@@ -88,6 +88,13 @@ func Decide(s State) (d Decision) {
 	return d
 }
 
+// MissedTurn reports whether a fetch that waits for so many bytes of the budget should go as a small one. It was planned
+// as a turn, but the room has gone meanwhile. Its broker has one fetch at a time, so the small lags there would wait too.
+func MissedTurn(s State, bytes int64) bool {
+	d := Decide(s)
+	return d.TakesTurns && d.Room < d.Turn && bytes >= d.Turn && !s.Full()
+}
+
 // budgetLimitsAhead reports whether the budget, and not fetch.max.bytes, says how far the consumer fetches ahead.
 func (s *State) budgetLimitsAhead() bool { return s.Ahead/2 >= s.Budget/4 }
 

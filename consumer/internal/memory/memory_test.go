@@ -49,3 +49,15 @@ func TestASmallLagDependsOnItsBytesAndOnTheReserve(t *testing.T) {
 	assert.False(t, retrying.IsSmall(1000, 200, 60))
 	assert.True(t, retrying.IsSmall(10, 200, 60), "a quiet partition does not wait for the retries of others")
 }
+
+func TestAFetchThatWaitsBeyondItsTurnGoesSmall(t *testing.T) {
+	s := State{Use: alone(12, 4), MaxBytes: 8 * mib, Ahead: 16 * mib, Fetched: 22 * mib, HasWork: true}
+	assert.True(t, MissedTurn(s, 5*mib))
+	assert.False(t, MissedTurn(s, mib/2), "a fetch between turns is small already")
+
+	withRoom, full, idle := s, s, s
+	withRoom.Fetched, full.Use, idle.HasWork = 12*mib, alone(24, 4), false
+	assert.False(t, MissedTurn(withRoom, 5*mib))
+	assert.False(t, MissedTurn(full, 5*mib))
+	assert.False(t, MissedTurn(idle, 5*mib))
+}
