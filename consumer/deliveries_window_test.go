@@ -29,7 +29,7 @@ func TestOpenDeliveriesShareOneLimitOfBytes(t *testing.T) {
 				open = append(open, d)
 			}
 		}
-		require.LessOrEqual(t, len(open)*size, limit)
+		require.Less(t, len(open)*size, limit+size, "a partition gets its first record while any byte is free")
 		require.Greater(t, len(open)*size, limit*3/4)
 
 		accept(open...)
