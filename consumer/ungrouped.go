@@ -64,6 +64,7 @@ func (s ungrouped) caughtUp(ends *ends) func() bool {
 }
 
 func (s ungrouped) add(list []Assignment) {
+	defer s.c.driver.AddTogether()()
 	for _, a := range list {
 		start := a.Start.where
 		if a.Start.IsZero() {

@@ -63,6 +63,7 @@ type Driver struct {
 	queue   queue
 	current *item // the chunk that the reader has taken from the queue, or nil
 	todo    machine.Effects
+	adding  int // see AddTogether
 	closed  bool
 
 	contacted map[int32]bool // brokers that Connect has seen

@@ -18,6 +18,20 @@ func GatherFor(partitions int) time.Duration {
 	return time.Duration(partitions) * each
 }
 
+// AddTogether puts off all plans until done is called, so the caller must not wait for anything meanwhile. Otherwise
+// the first of several new partitions may reach a long poll, and the others would wait fetch.max.wait.ms behind it.
+func (d *Driver) AddTogether() (done func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.adding++
+	return func() {
+		d.mu.Lock()
+		d.adding--
+		d.mu.Unlock()
+		signal(d.changed)
+	}
+}
+
 // run is the driver's goroutine. It plans after each change and at each deadline, and carries out the effects,
 // including the calls of Options.Notice.
 func (d *Driver) run() {
@@ -35,7 +49,7 @@ func (d *Driver) run() {
 // plan steps the machine and carries out all queued effects. It returns the next deadline and the partition count.
 func (d *Driver) plan() (due time.Time, partitions int) {
 	d.mu.Lock()
-	if d.closed {
+	if d.closed || d.adding > 0 {
 		d.mu.Unlock()
 		return due, 0
 	}

@@ -115,6 +115,7 @@ func (f *Follower) set(names []string, late bool) {
 func (f *Follower) onMetadata(top *client.Topology) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	defer f.o.Driver.AddTogether()()
 	for name, t := range f.topics {
 		now := top.Topic(name)
 		if now == nil {
