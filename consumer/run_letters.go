@@ -118,6 +118,7 @@ func (w *worker) yield(bytes int) {
 
 	w.endStreaks()
 	j, now := &w.call[0], time.Now()
+	e.queue.Yield(now, &w.unit, w.outcome.Refused != nil)
 	trackerOf(j).work.Hold(j.Seq)
 	trackerOf(j).changed(now)
 	e.spawn(now)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -62,6 +63,27 @@ func TestHangingTenantsDelayNoOther(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestATenantThatHasHungDoesNotRetakeTheWorkersWhileItsLettersAreWritten(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		fl.slowJobs("a", 100)
+		fl.k.Inject(fault.Produce().Topic("retry").Delay(time.Second))
+		var orders longestWait
+		running(t, fl.member(only("orders", "a")), func(_ context.Context, r consumer.Record) error {
+			if r.Topic == "orders" {
+				orders.add(r)
+				return nil
+			}
+			time.Sleep(10 * time.Second)
+			return errWrite
+		}, consumer.RetryTopic("retry", time.Hour))
+		time.Sleep(12 * time.Second)
+
+		write(t, fl.cl, "orders", 0, 1)
+		time.Sleep(10 * time.Second)
+		orders.isBelow(t, 100*time.Millisecond, 1)
+	}, fakebroker.Topic("a", 3), fakebroker.Topic("retry", 1))
 }
 
 func TestATenantWhoseCallsPartlyHangDelaysNoOther(t *testing.T) {

@@ -63,9 +63,13 @@ func (q *Queue[T]) retryIsCapped() bool {
 	return len(u.Jobs) > 0 && q.capped(q.TopicOf(u))
 }
 
+// Yield takes the failure of a call that gives up its worker before Requeue. Otherwise its topic could get that worker again.
+func (q *Queue[T]) Yield(now time.Time, u *Unit[T], refused bool) { q.noteFailing(now, u, refused) }
+
 // noteFailing takes the end of a call. A refusal is no slow failure, because it has rested its worker.
 func (q *Queue[T]) noteFailing(now time.Time, u *Unit[T], refused bool) {
-	t, took := q.TopicOf(u), now.Sub(u.began)
+	t, took := q.TopicOf(u), now.Sub(u.accountedUntil)
+	u.accountedUntil = now
 	debt := max(t.debt-took, 0)
 	if !u.Jobs[0].Handled && !refused && took >= slowFailure {
 		debt = min(t.debt+debtFactor*took, max(t.debt, 2*debtFactor*took))
