@@ -72,6 +72,19 @@ func TestARecordWhoseCallsTimeOutIsAWarningAfterHalfAMinute(t *testing.T) {
 	}
 }
 
+// This MaxPollInterval makes Run check its records every 3 s. It finds the wait at 27 s, between two samples.
+func TestARecordThatHoldsAPartitionBackIsLoggedWhenItIsFound(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, _, log := fl.watched(consumer.From(consumer.Earliest), consumer.MaxPollInterval(time.Minute))
+		running(t, c, onFirst(alwaysFails), consumer.RetryBackoff(10*time.Minute))
+		time.Sleep(4 * time.Second)
+		write(t, fl.cl, "orders", 0, 10)
+
+		time.Sleep(25 * time.Second)
+		assert.Len(t, log.Lines(holdsBack, "cause=handler", errWrite.Error()), 1, log.String())
+	})
+}
+
 func TestTheRetryOfALongJobIsNoWarning(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1)

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +26,10 @@ const (
 type monitor struct {
 	*Consumer
 	progress  progress.Samples
-	sampled   atomic.Pointer[[]client.Wait]       // see sample
+	sampled   atomic.Pointer[[]client.Wait]       // see publish
 	unmatched atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
+	chosen    []progress.Obstacle                 // of the last sample; it belongs to watch
+	newCause  chan struct{}                       // see noteNewCause
 }
 
 // watch samples the partitions every progressEvery, until the consumer is closed.
@@ -34,14 +37,33 @@ func (m *monitor) watch() {
 	var counted []TopicPartition
 	defer func() { m.countAssigned(counted, nil) }()
 
-	for wait.Sleep(m.life, progressEvery) == nil {
-		m.sample(m.Partitions(), time.Now())
-		assigned := m.source.partitions()
-		m.countAssigned(counted, assigned)
-		counted = assigned
-		if len(assigned) > 0 {
-			m.unmatched.Store(nil)
+	due := time.NewTimer(progressEvery)
+	defer due.Stop()
+	for {
+		select {
+		case <-m.life.Done():
+			return
+		case <-m.newCause:
+			m.publish(time.Now())
+		case <-due.C:
+			m.sample(m.Partitions(), time.Now())
+			assigned := m.source.partitions()
+			m.countAssigned(counted, assigned)
+			counted = assigned
+			if len(assigned) > 0 {
+				m.unmatched.Store(nil)
+			}
+			due.Reset(progressEvery)
 		}
+	}
+}
+
+// noteNewCause has the waits published before the next sample. Records are checked by another timer, and the delays of
+// both would add up.
+func (m *monitor) noteNewCause() {
+	select {
+	case m.newCause <- struct{}{}:
+	default:
 	}
 }
 
@@ -101,7 +123,13 @@ func (m *monitor) sample(parts []PartitionState, now time.Time) {
 		m.progress.Explain(now)
 	}
 
-	m.sampled.Store(new(m.waitsOf(append(chosen, m.obstacles(now, new(Health))...))))
+	m.chosen = chosen
+	m.publish(now)
+}
+
+// publish updates the consumer's entries in the table of waits.
+func (m *monitor) publish(now time.Time) {
+	m.sampled.Store(new(m.waitsOf(slices.Concat(m.chosen, m.obstacles(now, new(Health))))))
 }
 
 var errChosen = errors.New("the program wants these records to wait")

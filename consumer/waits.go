@@ -23,7 +23,7 @@ import (
 // that a record that holds its partition back is named first.
 const vagueAfter = progress.ReportAfter + progressEvery
 
-// waits returns the consumer's entries in the table of waits. Those of its partitions are from the last sample.
+// waits returns the consumer's entries in the table of waits. Those of its partitions are from the last publish.
 func (m *monitor) waits() []client.Wait {
 	list := m.waitsOf(m.topicObstacles())
 	sampled := m.sampled.Load()
