@@ -54,6 +54,7 @@ type broker struct {
 	node      hidden          // a *node.Node; nil while stopped
 	up        context.Context // ends with the node, its cause matches ErrStopped
 	down      context.CancelCauseFunc
+	ended     error // that cause, which a report from outside a synctest bubble may not read from up
 }
 
 // ending is a node that is closing.
@@ -304,10 +305,7 @@ func serverOf(b *broker) (*server.Broker, error) {
 
 // whyStopped returns ErrStopped, with the reason if the broker has stopped by itself. mu is held.
 func (b *broker) whyStopped() error {
-	if b.up == nil {
-		return ErrStopped
-	}
-	return context.Cause(b.up)
+	return cmp.Or(b.ended, ErrStopped)
 }
 
 // atBroker runs f on the running broker. The context of f ends with ctx, or with ErrStopped when the broker stops.

@@ -344,3 +344,25 @@ func TestATimeoutComesAfterAReport(t *testing.T) {
 		})
 	}
 }
+
+const stopsEnv = "OTTLA_TEST_STOPS_AND_HANGS"
+
+// The report then comes from outside the bubble, where the context of the stopped broker must not be read.
+func TestATimeoutReportsABrokerThatWasStoppedInFrozenTime(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(stopsEnv) != "" {
+		never := make(chan struct{}) // a wait for it stops virtual time
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+			require.NoError(t, k.Stop(t.Context()))
+			<-never
+		})
+	}
+
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout", "4s")
+	cmd.Env = append(os.Environ(), stopsEnv+"=1")
+	out, _ := cmd.CombinedOutput()
+	before, _, timedOut := strings.Cut(string(out), "panic: test timed out")
+	assert.True(t, timedOut, "%s", out)
+	assert.Contains(t, before, "broker 1: the broker is stopped")
+}

@@ -176,6 +176,7 @@ func endNode(b *broker, why error) *node.Node {
 	n := reveal[node.Node](b.node)
 	b.node = nil
 	if n != nil {
+		b.ended = why
 		b.down(why)
 		setMetadata(b, nil)
 		halted, _ := why.(haltError)
