@@ -105,36 +105,45 @@ func (s *shop) requireLoaderPassesABadRecord(c *consumer.Consumer) {
 	}
 }
 
-func TestTheManualsTestOfAnOutboxPassesTwiceInOneDatabase(t *testing.T) {
+func TestTheManualsTestOfAnOutboxPassesTwice(t *testing.T) {
 	t.Parallel()
-	s := shopOf(t, "sql")
+	var dsn string
+	openPool := func(t *testing.T) *sql.DB { return openDatabase(t, "pgx", dsn) }
+	reset := func(t *testing.T) {
+		dsn = newSchema(t)
+		_, err := openPool(t).ExecContext(t.Context(), journal.PostgresSchema+shopTables)
+		require.NoError(t, err)
+	}
 	for range 2 {
-		s.exec(`DELETE FROM orders`)
-		testRecipe(t, func(t *testing.T) *sql.DB { return openDatabase(t, "pgx", s.dsn) }, doRecipe)
+		testRecipe(t, reset, openPool, doRecipe)
 	}
 }
 
-func testRecipe(t *testing.T, openPool func(*testing.T) *sql.DB, placeOrder func(context.Context, *journal.Journal) error) {
+func testRecipe(t *testing.T, resetDatabase func(*testing.T), openPool func(*testing.T) *sql.DB,
+	placeOrder func(context.Context, *journal.Journal) error,
+) {
+	resetDatabase(t) // creates an empty test database with the journal's tables
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		k := fakebroker.Start(t, fakebroker.ClusterID("shop-tests"), fakebroker.Topic("orders", 1))
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		defer cl.Close()
-		db := openPool(t) // your test database, with the journal's tables
+		db := openPool(t)
 		defer db.Close()
 		j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
 		require.NoError(t, err)
 		defer j.Close()
 
 		require.NoError(t, k.Stop(ctx, 1))
-		require.NoError(t, placeOrder(ctx, j))
+		require.NoError(t, placeOrder(ctx, j)) // it must use NoWait or Add, or it waits for the stopped broker
 		time.Sleep(2 * time.Minute)
 		require.NoError(t, k.Restart(ctx, 1))
 
 		records, err := k.TopicRecords(ctx, "orders", 1) // waits for a committed record
 		require.NoError(t, err)
 		require.Len(t, records, 1)
+		require.Equal(t, "42", string(records[0].Key))
 	})
 }
 

@@ -21,7 +21,7 @@ func readDebeziumJSON(ctx context.Context, c *consumer.Consumer, save func(int64
 ) error {
 	type Row struct {
 		ID      int64 `json:"id"`
-		Created int64 `json:"created"` // TIMESTAMP
+		Created int64 `json:"created"` // PostgreSQL's TIMESTAMP, in microseconds
 	}
 	type Envelope struct {
 		Payload struct {
