@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -494,17 +493,13 @@ func TestTheBudgetHoldsWithTwoHundredTopics(t *testing.T) {
 
 			s := fl.service(64 * int64(batch))
 			s.read("Run", s.consumer(names))
-			var resident []int64
+			var most int64
 			for range 600 {
 				time.Sleep(time.Second / 10)
-				resident = append(resident, clientseam.BudgetOf(s.cl).Resident().Load())
+				most = max(most, clientseam.BudgetOf(s.cl).Resident().Load())
 			}
-			most := slices.Max(resident)
 			t.Logf("%v: at most %.2f of the budget is resident", codec, float64(most)/float64(64*batch))
-			// The order of the first responses decides whether small fetches fit into the budget, or come on top of it.
-			limit := (64 + 3) * int64(batch) // each broker sends a whole batch
-			assert.Less(t, most, limit+32*int64(batch), "limits.md allows a batch for each of 32 topics")
-			assert.Less(t, slices.Min(resident[300:]), limit, "that excess does not last")
+			assert.Less(t, most, (64+3)*int64(batch), "each broker sends a whole batch")
 			assert.Greater(t, s.slow.Load(), int64(15*58), "the workers are busy")
 			assert.NotEmpty(t, s.warnings.Lines("topics=", "waits for memory"), "whole topics wait")
 		}, append(topics, threeLeaders)...)
