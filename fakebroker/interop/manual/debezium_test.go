@@ -20,8 +20,8 @@ func readDebeziumJSON(ctx context.Context, c *consumer.Consumer, save func(int64
 	remove func(int64) error,
 ) error {
 	type Row struct {
-		ID      int64 `json:"id"`
-		Created int64 `json:"created"` // PostgreSQL's TIMESTAMP, in microseconds
+		ID      int64     `json:"id"`
+		Created time.Time `json:"created"` // TIMESTAMPTZ
 	}
 	type Envelope struct {
 		Payload struct {
@@ -37,7 +37,7 @@ func readDebeziumJSON(ctx context.Context, c *consumer.Consumer, save func(int64
 		}
 		switch change := r.Value.Payload; change.Op {
 		case "c", "u", "r": // insert, update, snapshot
-			return save(change.After.ID, time.UnixMicro(change.After.Created))
+			return save(change.After.ID, change.After.Created)
 		case "d":
 			return remove(change.Before.ID)
 		default:
@@ -85,7 +85,7 @@ func wrapped(payload string) string {
 	return `{"schema":{"type":"struct","fields":[],"optional":false},"payload":` + payload + `}`
 }
 
-const debeziumRow = `{"id":9007199254740993,"item":"tea","price":"Yw==","created":1769851800123456}`
+const debeziumRow = `{"id":9007199254740993,"item":"tea","price":"Yw==","created":"2026-01-31T09:30:00.123456Z"}`
 
 func debeziumChange(op, before, after string) string {
 	return fmt.Sprintf(`{"before":%s,"after":%s,"source":{"table":"orders"},"op":%q,"ts_ms":1}`, before, after, op)
@@ -106,5 +106,12 @@ func TestRecipeForDebeziumsJSON(t *testing.T) {
 func TestRecipeForDebeziumsJSONFailsWithoutTheWrapper(t *testing.T) {
 	calls, err := runDebeziumJSON(t, debeziumChange("c", "null", debeziumRow))
 	require.ErrorContains(t, err, `unexpected operation ""`)
+	require.Empty(t, calls)
+}
+
+// Its unit depends on the column, so any conversion in the recipe would be silently wrong for some readers.
+func TestRecipeForDebeziumsJSONFailsForATimeThatIsANumber(t *testing.T) {
+	calls, err := runDebeziumJSON(t, wrapped(debeziumChange("c", "null", `{"id":1,"created":1769851800123}`)))
+	require.ErrorContains(t, err, "UnmarshalJSON")
 	require.Empty(t, calls)
 }
