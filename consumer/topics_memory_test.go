@@ -19,7 +19,9 @@ import (
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -477,6 +479,25 @@ func TestStuckRecordsGetNoSmallFetches(t *testing.T) {
 	}, fakebroker.Topic("mails", 1))
 }
 
+// loadFourBatches writes four batches of that size to each topic.
+func (fl *fleet) loadFourBatches(topics []string, batch int, codec producer.Codec) {
+	l := workload{records: 4 * 16, size: batch/16 - 100, batch: batch, codec: codec}
+	p := fl.producerOf(l, producer.Linger(time.Second))
+	for _, l.topic = range topics {
+		l.submitTo(fl.t, p, 0)
+	}
+	require.NoError(fl.t, p.Close())
+}
+
+// mostResident watches the client's memory for that long.
+func (s *service) mostResident(lasts time.Duration) (most int64) {
+	for range lasts / (time.Second / 10) {
+		time.Sleep(time.Second / 10)
+		most = max(most, clientseam.BudgetOf(s.cl).Resident().Load())
+	}
+	return most
+}
+
 // The unit of OTTLA_EFFORT is the KiB of a batch. The budget is 64 batches, and each topic has four.
 func TestTheBudgetHoldsWithTwoHundredTopics(t *testing.T) {
 	wiretest.LongTest(t)
@@ -484,24 +505,32 @@ func TestTheBudgetHoldsWithTwoHundredTopics(t *testing.T) {
 	for _, codec := range wiretest.Effort(t, []producer.Codec{producer.LZ4}, []producer.Codec{producer.None, producer.LZ4}) {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			batch := wiretest.Amount(t, 64) << 10
-			l := workload{records: 4 * 16, size: batch/16 - 100, batch: batch, codec: codec}
-			p := fl.producerOf(l, producer.Linger(time.Second))
-			for _, l.topic = range names {
-				l.submitTo(t, p, 0)
-			}
-			require.NoError(t, p.Close())
+			fl.loadFourBatches(names, batch, codec)
 
 			s := fl.service(64 * int64(batch))
 			s.read("Run", s.consumer(names))
-			var most int64
-			for range 600 {
-				time.Sleep(time.Second / 10)
-				most = max(most, clientseam.BudgetOf(s.cl).Resident().Load())
-			}
+			most := s.mostResident(time.Minute)
 			t.Logf("%v: at most %.2f of the budget is resident", codec, float64(most)/float64(64*batch))
 			assert.Less(t, most, (64+3)*int64(batch), "each broker sends a whole batch")
 			assert.Greater(t, s.slow.Load(), int64(15*58), "the workers are busy")
 			assert.NotEmpty(t, s.warnings.Lines("topics=", "waits for memory"), "whole topics wait")
 		}, append(topics, threeLeaders)...)
 	}
+}
+
+// The first response has sixteen topics, which are few enough to go before the budget if no others follow.
+func TestTheBudgetHoldsWhenOneBrokerRespondsFirst(t *testing.T) {
+	const batch = 64 << 10
+	names, topics := manyTopics(60)
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.loadFourBatches(names, batch, producer.LZ4)
+		s := fl.service(64 * batch)
+		fl.k.Inject(fault.On(wire.KeyFetch).Broker(1).Times(1).Delay(time.Second))
+		fl.k.Inject(fault.On(wire.KeyFetch).Broker(2).Times(1).Delay(3 * time.Second))
+		fl.k.Inject(fault.On(wire.KeyFetch).Broker(3).Times(1).Delay(3 * time.Second))
+		s.read("Run", s.consumer(names))
+
+		assert.Less(t, s.mostResident(5*time.Second), int64(64*batch))
+		assert.Greater(t, s.slow.Load(), int64(15*3), "the workers do not wait for the other brokers")
+	}, append(topics, threeLeaders)...)
 }

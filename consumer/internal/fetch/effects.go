@@ -75,7 +75,6 @@ func (d *Driver) fetch(f *machine.Fetch, small bool) {
 		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.opts.appendFetch(f), Done: func(seam.Reply) {}})
 		return
 	}
-	d.add(inResident, int64(f.Backlog)) // until the response takes its place
 	switch reserve := int64(f.MaxBytes); {
 	case small:
 		d.issue(f, 0)

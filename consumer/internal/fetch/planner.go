@@ -235,7 +235,8 @@ func (d *Driver) mayUnpark() bool {
 	return len(d.parked) > 0 && memory.Decide(d.snapshot()).Planned != memory.Park
 }
 
-// admit returns the fetches that may be sent now, and parks the others.
+// admit returns the fetches that may be sent now, and parks the others. Their backlogs count as resident from here on,
+// until the responses take their place. Otherwise the reader could use up the room that the plan has given to them.
 func (d *Driver) admit(planned []*machine.Fetch) (out []*machine.Fetch) {
 	d.parked = append(d.parked, planned...)
 	if len(d.parked) == 0 {
@@ -260,6 +261,9 @@ func (d *Driver) admit(planned []*machine.Fetch) (out []*machine.Fetch) {
 	}
 	if d.onlySmall {
 		shrink(d.topicState().SmallFetch(d.brokers), out...)
+	}
+	for _, f := range out {
+		d.add(inResident, int64(f.Backlog))
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
 	"github.com/ottla-kafka/ottla/consumer/internal/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
@@ -43,4 +44,16 @@ func TestPartitionsThatAreAddedTogetherWaitForNoLongPoll(t *testing.T) {
 		require.EqualValues(t, 1, rd.Cell.Partition)
 		require.Less(t, time.Since(began), time.Second)
 	})
+}
+
+// Otherwise the reader could decode an earlier response into the room that the plan has given to the fetch.
+func TestABacklogCountsBeforeItsFetchIsSent(t *testing.T) {
+	r := newRig(t, 1)
+	r.limits = memory.State{Use: memory.Use{Budget: 8 << 20}, MaxBytes: 1 << 20, Ahead: 2 << 20}
+	r.Step(machine.Woke{})
+
+	admitted := r.admit(r.todo.Fetches)
+	require.Len(t, admitted, 1)
+	require.Positive(t, admitted[0].Backlog)
+	require.EqualValues(t, admitted[0].Backlog, r.state().Client)
 }

@@ -9,6 +9,20 @@ import (
 
 // This file lets the partitions take turns in being decoded, as package memory decides.
 
+// topicsToDecode is topicState with memory.Topics.Expected. Driver.mu is held.
+func (d *Driver) topicsToDecode() memory.Topics {
+	s := d.topicState()
+	if !s.MayGetCrowded() || !d.machine.TurnInFlight() {
+		return s
+	}
+	for _, t := range d.topics {
+		if !t.keptUp && !s.Holds(t.held()) && t.lags(d.machine) {
+			s.Expected++
+		}
+	}
+	return s
+}
+
 // mayDecode reports whether the reader may continue with an item. Driver.mu is held.
 func (r *Reader) mayDecode(it *item, under memory.Pressure, topics memory.Topics) bool {
 	c := it.cell
@@ -38,7 +52,7 @@ func (r *Reader) firstReadable() *item {
 
 	d.readerWaits.Store(uint32(under))
 	under = min(under, d.pressure())
-	topics := d.topicState()
+	topics := d.topicsToDecode()
 	for ; it != nil; it = it.next {
 		if it == it.cell.items[0] && it.due() && r.mayDecode(it, under, topics) {
 			break
@@ -54,7 +68,7 @@ func (r *Reader) mustWait(under memory.Pressure) bool {
 	}
 	r.d.mu.Lock()
 	defer r.d.mu.Unlock()
-	return !r.mayDecode(r.cur.item, under, r.d.topicState())
+	return !r.mayDecode(r.cur.item, under, r.d.topicsToDecode())
 }
 
 // yields puts the current chunk back if it must wait, and reports whether it did.

@@ -83,6 +83,11 @@ func backlogBytes(parts []*partition, cfg *Config) int {
 	return int(min(sum, int64(cfg.MaxBytes)))
 }
 
+// TurnInFlight reports whether a fetch that may bring backlogs has no response yet.
+func (f *Fetcher) TurnInFlight() bool {
+	return slices.ContainsFunc(f.brokers, func(b *broker) bool { return b.inFlight && b.inTurn })
+}
+
 // noteTurn moves a broker to the end of the line, if the fetch of its round is a turn.
 func (f *Fetcher) noteTurn(b *broker) {
 	b.inTurn = !b.round.betweenTurns

@@ -137,7 +137,7 @@ func (s Topics) MayDecode(under Pressure, p Partition, inBatch bool) bool {
 	switch {
 	case under == None, under == Tight && p.RunsOut(), under == Short && inBatch && p.low():
 		return true
-	case s.several() && s.Serves(p.Topic):
+	case s.several() && s.Serves(p.Topic) && !s.awaitsRivals(p.Topic):
 		return true
 	}
 	return p.RunsOut() && s.hasSmallLag(p)

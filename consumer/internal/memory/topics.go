@@ -28,6 +28,9 @@ type Topics struct {
 	Use              // its Budget is zero if there is none
 	Ahead      int64 // how many bytes the consumer fetches ahead
 	Partitions int
+	// Expected is how many further topics the fetches in flight may make holders. That is costly to find out, and matters
+	// only for MayDecode, while MayGetCrowded is true.
+	Expected int
 
 	count, holders, holdersThatKeptUp int
 }
@@ -94,6 +97,15 @@ func (s Topics) SmallFetch(brokers int) int64 { return max(s.Low(Topic{})/int64(
 // use up the rest.
 func (s Topics) hasRoom() bool {
 	return s.Client < s.sixteenths(13) || (s.Own < s.sixteenths(8) && s.Client < s.Budget)
+}
+
+// MayGetCrowded reports whether further holders could make the budget go before the rule.
+func (s Topics) MayGetCrowded() bool { return s.count > fewHolders && !s.hasRoom() }
+
+// awaitsRivals reports whether a topic may be one of few holders only because its response was the first to arrive. The
+// other responses count as resident already, so a batch of each of those holders would come on top of them.
+func (s Topics) awaitsRivals(t Topic) bool {
+	return !t.KeptUp && s.Expected > 0 && s.holders+s.Expected > fewHolders
 }
 
 // Serves reports whether a topic gets more records although the memory is used up. A topic whose own records hold the

@@ -45,3 +45,18 @@ func TestTheBudgetGoesFirstWithManyBacklogs(t *testing.T) {
 	assert.False(t, s.Serves(Topic{KeptUp: true}))
 	assert.True(t, s.Serves(Topic{KeptUp: true, Holds: true}), "it has one of the places")
 }
+
+func TestFewHoldersAreNotDecodedBeyondTheBudgetWhileManyMoreAreExpected(t *testing.T) {
+	s := beside(alone(12, 15), 16*mib, fewHolders-2)
+	s.Add(Topic{Holds: true})
+	slow := Partition{Unread: 100_000, RecordBytes: 1000, Topic: Topic{Holds: true}}
+	quick := slow
+	quick.Topic.KeptUp = true
+
+	s.Expected = 1
+	assert.True(t, s.MayDecode(Short, slow, false), "they are still few")
+	s.Expected = 2
+	assert.False(t, s.MayDecode(Short, slow, false))
+	assert.True(t, s.MayDecode(Short, quick, false))
+	assert.True(t, s.MayDecode(None, slow, false), "the application has run out of records")
+}
