@@ -91,7 +91,7 @@ func (db DB) Write(ctx context.Context, batch []Row) error {
 	if class == "22" || class == "23" { // a bad value, or a violated constraint
 		return consumer.Permanent(err)
 	}
-	// Class 53 means that the server lacks resources. If an empty write fails too, the database is down.
+	// Class 53 means that the server lacks resources. Any other error is an outage only if an empty write fails too.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the handler's time may be up
 	defer cancel()
 	_, down := db.pool.Exec(ctx, `INSERT INTO events (key, item, cents) SELECT NULL, NULL, NULL WHERE false;
