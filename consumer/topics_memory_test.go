@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,7 +22,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -525,12 +525,40 @@ func TestTheBudgetHoldsWhenOneBrokerRespondsFirst(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		fl.loadFourBatches(names, batch, producer.LZ4)
 		s := fl.service(64 * batch)
-		fl.k.Inject(fault.On(wire.KeyFetch).Broker(1).Times(1).Delay(time.Second))
-		fl.k.Inject(fault.On(wire.KeyFetch).Broker(2).Times(1).Delay(3 * time.Second))
-		fl.k.Inject(fault.On(wire.KeyFetch).Broker(3).Times(1).Delay(3 * time.Second))
+		fl.k.Inject(fault.Fetch().Broker(1).Times(1).Delay(100 * time.Millisecond))
+		fl.k.Inject(fault.Fetch().Broker(2).Times(1).Delay(400 * time.Millisecond))
+		fl.k.Inject(fault.Fetch().Broker(3).Times(1).Delay(400 * time.Millisecond))
 		s.read("Run", s.consumer(names))
 
 		assert.Less(t, s.mostResident(5*time.Second), int64(64*batch))
-		assert.Greater(t, s.slow.Load(), int64(15*3), "the workers do not wait for the other brokers")
+		assert.Greater(t, s.slow.Load(), int64(15*4), "the workers are busy")
+	}, append(topics, threeLeaders)...)
+}
+
+// The topics of the silent brokers are empty, but the consumer cannot know that.
+func TestNoTopicWaitsLongForTheRivalsAtASilentBroker(t *testing.T) {
+	const batch = 64 << 10
+	names, topics := manyTopics(90)
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		loaded := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return fl.k.Leader(name, 0) != 1 })
+		loaded = loaded[:min(len(loaded), 14)]
+		fl.loadFourBatches(loaded, batch, producer.LZ4)
+		s := fl.service(64 * batch)
+		fl.k.Inject(fault.Fetch().Broker(1).Times(1).Delay(100 * time.Millisecond))
+		fl.k.Inject(fault.Fetch().Broker(2).Hang())
+		fl.k.Inject(fault.Fetch().Broker(3).Hang())
+		var mu sync.Mutex
+		started := map[string]bool{}
+		s.readWith("Run", s.consumer(names), func(ctx context.Context, r consumer.Record) error {
+			mu.Lock()
+			started[r.Topic] = true
+			mu.Unlock()
+			return s.handle(ctx, r)
+		})
+
+		time.Sleep(4 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		assert.Len(t, started, len(loaded))
 	}, append(topics, threeLeaders)...)
 }

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/memory"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -12,11 +13,11 @@ import (
 // topicsToDecode is topicState with memory.Topics.Expected. Driver.mu is held.
 func (d *Driver) topicsToDecode() memory.Topics {
 	s := d.topicState()
-	if !s.MayGetCrowded() || !d.machine.TurnInFlight() {
+	if !s.MayGetCrowded() {
 		return s
 	}
-	for _, t := range d.topics {
-		if !t.keptUp && !s.Holds(t.held()) && t.lags(d.machine) {
+	for name := range d.machine.ExpectedTopics(time.Now().Add(-memory.ExpectFor)) {
+		if t := d.topics[name]; !t.keptUp && !s.Holds(t.held()) {
 			s.Expected++
 		}
 	}

@@ -83,9 +83,19 @@ func backlogBytes(parts []*partition, cfg *Config) int {
 	return int(min(sum, int64(cfg.MaxBytes)))
 }
 
-// TurnInFlight reports whether a fetch that may bring backlogs has no response yet.
-func (f *Fetcher) TurnInFlight() bool {
-	return slices.ContainsFunc(f.brokers, func(b *broker) bool { return b.inFlight && b.inTurn })
+// ExpectedTopics returns the topics whose backlogs a fetch may yet bring, if that was planned after since.
+func (f *Fetcher) ExpectedTopics(since time.Time) map[string]bool {
+	expected := func(b *broker) bool { return b != nil && b.inFlight && b.inTurn && b.sentAt.After(since) }
+	if !slices.ContainsFunc(f.brokers, expected) {
+		return nil
+	}
+	topics := map[string]bool{}
+	for _, p := range f.active.sweep() { // a quiet partition has no backlog
+		if p.state == fetching && !p.paused && p.behind() && expected(f.brokerOf(p)) {
+			topics[p.Topic] = true
+		}
+	}
+	return topics
 }
 
 // noteTurn moves a broker to the end of the line, if the fetch of its round is a turn.

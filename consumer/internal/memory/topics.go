@@ -20,6 +20,10 @@ type Topic struct {
 // Quickly is the time of a slow call or two, for which a quick topic may have to wait.
 const Quickly = 2 * time.Second
 
+// ExpectFor is how long a fetch counts for Topics.Expected. A silent broker must not hold up the topics of the others, and
+// a topic that has waited that long must still be able to finish Quickly.
+const ExpectFor = Quickly / 2
+
 // Cost returns what so many decoded records of that size count for in a Topic.
 func Cost(records, recordBytes int64) int64 { return records * (recordBytes + slotBytes) }
 
