@@ -75,3 +75,17 @@ func TestNoRequestThatListsOrDescribesIsForgotten(t *testing.T) {
 	assert.ElementsMatch(t, others,
 		[]wire.Key{wire.KeyApiVersions, wire.KeyMetadata, wire.KeyFindCoordinator, wire.KeyOffsetFetch, wire.KeyInitProducerId})
 }
+
+// A cluster that loses its controller too has a new leader after about eleven seconds.
+func TestLookupsComeAtTheNearestTick(t *testing.T) {
+	var ticks []int
+	var start, last time.Time
+	for tick := 2; tick <= 32; tick++ {
+		lateFor := time.Duration(tick) * liveness.LateAfter
+		now := start.Add(lateFor - time.Duration(tick%2)*time.Millisecond) // a real ticker is not exact
+		if liveness.LookupDue(now, last, lateFor) {
+			ticks, last = append(ticks, tick), now
+		}
+	}
+	assert.Equal(t, []int{2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 16, 18, 20, 22, 24, 27, 30}, ticks)
+}

@@ -85,6 +85,9 @@ func (s Silence) LateFor() time.Duration {
 
 // LookupDue reports whether a link that is late for so long justifies another lookup of leaders and coordinators.
 // The lookups get rarer, because a broker that still leads after a long silence is probably only slow.
+//
+// It is called once in each LateAfter, so it chooses the nearest of those times. Rounding up would double the pause after
+// ten seconds, just before a cluster that has also lost its controller completes the failover.
 func LookupDue(now, lastLookup time.Time, lateFor time.Duration) bool {
-	return now.Sub(lastLookup) >= lateFor/lookupShare
+	return now.Add(LateAfter/2).Sub(lastLookup) >= lateFor/lookupShare
 }
