@@ -58,7 +58,7 @@ func (db DB) Position(ctx context.Context, tp consumer.TopicPartition) (s consum
 func (db DB) Write(ctx context.Context, batch []Row) error {
 	last := batch[len(batch)-1].Raw
 	err := pgx.BeginFunc(ctx, db.pool, func(tx pgx.Tx) error {
-		var next int64 // the statement locks the position, also for the first batch
+		var next int64 // the statement creates the position if it is missing, and locks it
 		err := tx.QueryRow(ctx, `INSERT INTO positions VALUES ($1, $2, $3, 0)
 			ON CONFLICT (topic, partition) DO UPDATE SET next = positions.next RETURNING next`,
 			last.Topic, last.Partition, last.TopicID()).Scan(&next)
@@ -91,7 +91,7 @@ func (db DB) Write(ctx context.Context, batch []Row) error {
 	if class == "22" || class == "23" { // a bad value, or a violated constraint
 		return consumer.Permanent(err)
 	}
-	// Class 53 means that the server lacks resources. Any other error is an outage only if an empty write fails too.
+	// The database is unavailable if it lacks resources (class 53), or if it cannot even run a write of zero rows.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the handler's time may be up
 	defer cancel()
 	_, down := db.pool.Exec(ctx, `INSERT INTO events (key, item, cents) SELECT NULL, NULL, NULL WHERE false;

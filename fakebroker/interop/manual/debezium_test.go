@@ -21,7 +21,7 @@ func readDebeziumJSON(ctx context.Context, c *consumer.Consumer, save func(int64
 ) error {
 	type Row struct {
 		ID      int64     `json:"id"`
-		Created time.Time `json:"created"` // TIMESTAMPTZ
+		Created time.Time `json:"created"` // TIMESTAMPTZ NOT NULL
 	}
 	type Envelope struct {
 		Payload struct {
