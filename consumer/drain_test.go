@@ -248,3 +248,42 @@ func TestEvenlyUsedKeysRepeatNothingInADeploy(t *testing.T) {
 		require.EqualValues(t, l.len(), fl.committed(0)[0])
 	})
 }
+
+// The key has too few of the records to count as hot, but its backlog is far behind the buffer, or only just.
+func TestABacklogThatIsLeftBehindDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
+	for _, records := range []int{1400, 8000} {
+		t.Run(fmt.Sprint(records), func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeKeys(records, func(i int) string {
+					if i%50 == 0 {
+						return "slow"
+					}
+					return fmt.Sprint(i)
+				})
+				calls := make([]atomic.Int32, records)
+				handle := func(_ context.Context, r consumer.Record) error {
+					if string(r.Key) == "slow" {
+						time.Sleep(time.Second)
+					}
+					calls[r.Offset].Add(1)
+					return nil
+				}
+
+				for range 2 {
+					c, log := fl.logged(quiet)
+					running(t, c, handle)
+					time.Sleep(2 * time.Second)
+					began := time.Now()
+					require.NoError(t, c.Close())
+					require.Less(t, time.Since(began), 2*time.Second)
+					require.Empty(t, log.Lines("processed again"))
+				}
+				running(t, fl.member(), handle)
+				time.Sleep(3 * time.Minute)
+				for i := range calls {
+					require.EqualValues(t, 1, calls[i].Load(), "offset %d", i)
+				}
+			})
+		})
+	}
+}

@@ -50,13 +50,17 @@ func (t *runTracker) leavesBehind() bool {
 }
 
 // listsLeftBehind reports whether the default commits a list: only while a record is set aside, or while finished ones
-// have passed a failed one. A transform lists nothing, because its output keeps its order.
+// have passed a failed one, or if a drain relies on the list. A transform lists nothing, because its output keeps its order.
 func (t *runTracker) listsLeftBehind() bool {
 	if t.e.aside != asideIfLeftBehind || t.held != nil {
 		return false
 	}
-	return t.work.Aside() > 0 || (t.ledger.Failing() && t.part.Finished() > 0 && !t.work.Blocked())
+	return t.gapsListed || t.work.Aside() > 0 || (t.ledger.Failing() && t.part.Finished() > 0 && !t.work.Blocked())
 }
+
+// listsBacklog reports whether the default's list has several records of one key that are set aside. The buffer does not
+// limit such a backlog, so a drain that worked through it could stop the partition for minutes.
+func (t *runTracker) listsBacklog() bool { return t.listsLeftBehind() && t.ledger.MostOfOneKey() > 1 }
 
 // passesFailedRecord reports whether the partition moves on although its position stays at a failed record. If the
 // position stays at a call that hangs, that is no progress, because a restart would help.
