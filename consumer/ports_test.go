@@ -55,7 +55,7 @@ func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 	for ctx.Err() == nil {
 		records, err := c.Poll(ctx, 10)
 		if op, ok := errors.AsType[*client.OpError](err); ok && op.Op == "Fetch" && op.Topic != "" {
-			continue // an error with a topic affects only one partition, and is already logged
+			continue // r.Topic is set if the error affects only one partition; it is already logged
 		}
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func fromKafkaGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 	}
 	for d, err := range c.Deliveries(ctx) { // instead of FetchMessage
 		if err != nil && d.Topic != "" {
-			continue // an error with a topic affects only one partition, and is already logged
+			continue // r.Topic is set if the error affects only one partition; it is already logged
 		}
 		if err != nil {
 			return err

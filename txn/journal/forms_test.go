@@ -133,7 +133,7 @@ type typedRecord = consumer.TypedRecord[string, string]
 
 // The rows of the manual's table.
 const (
-	rowRun         = "`Run`, `Session.Transform`, also typed or in batches"
+	rowRun         = "`Run`, `RunBatches`, `Session.Transform`, `Session.TransformBatches`"
 	rowShare       = "`Run` in a share group"
 	rowPipe        = "`Pipe`, `PipeBatches`, `PipeTyped`"
 	rowJournal     = "`Journal.Pipe`, `Journal.PipeBatches`"

@@ -262,7 +262,7 @@ func gaugeRecipe(j *journal.Journal) {
 	oldest := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "outbox_oldest_seconds"}, func() float64 {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		h, err := j.Health(ctx) // counts the rows of all pods, so keep it out of probes
+		h, err := j.Health(ctx) // counts all waiting rows, which can be too slow for a probe
 		if err != nil {
 			return math.Inf(1)
 		}

@@ -157,7 +157,7 @@ func (proc *process) loadFiles(ctx context.Context, c *consumer.Consumer, replac
 func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	for r, err := range c.Records(ctx) {
 		if err != nil && r.Topic != "" {
-			continue // an error with a topic affects only one partition, and is already logged
+			continue // r.Topic is set if the error affects only one partition; it is already logged
 		}
 		if err != nil {
 			return err
