@@ -91,7 +91,8 @@ func (f *Fetcher) ExpectedTopics(since time.Time) map[string]bool {
 	}
 	topics := map[string]bool{}
 	for _, p := range f.active.sweep() { // a quiet partition has no backlog
-		if p.state == fetching && !p.paused && p.behind() && expected(f.brokerOf(p)) {
+		isFetched := p.state == fetching && !p.paused
+		if isFetched && p.behind() && expected(f.brokerOf(p)) {
 			topics[p.Topic] = true
 		}
 	}
