@@ -84,7 +84,7 @@ func (g *Group) CommitDone(ctx context.Context, parts []TopicPartition) (errorOf
 func (g *Group) chooseAutomatic(offsets map[TopicPartition]Offset) {
 	maps.DeleteFunc(offsets, func(tp TopicPartition, _ Offset) bool {
 		cl := g.claims[tp]
-		if cl == nil || !cl.beforeFinal() || g.commitsByHand(tp.Topic) {
+		if cl == nil || !cl.beforeFinal() || cl.commitsByHand() {
 			return true
 		}
 		cl.commits().Queued()
@@ -107,9 +107,9 @@ func (g *Group) commitLast(ctx context.Context) error {
 	g.mu.Lock()
 	offsets, _ := g.confirmedOffsets()
 	for _, cl := range g.claims {
-		if g.Config.AutoCommit && !g.commitsByHand(cl.Topic) && cl.alive() {
+		if g.Config.AutoCommit && !cl.commitsByHand() && cl.alive() {
 			delete(offsets, cl.TopicPartition)
-			cl.addCommit(offsets, (*commits.Partition).Automatic)
+			cl.addCommit(offsets, (*commits.Partition).Final)
 		}
 	}
 	g.mu.Unlock()
