@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -286,4 +287,40 @@ func TestABacklogThatIsLeftBehindDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The next owner skips the finished records, so the backlog fits into its buffer, and its keys look evenly used there.
+func TestAnInheritedBacklogDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
+	const records = 8000
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		calls := make([]atomic.Int32, records+100)
+		handle := func(_ context.Context, r consumer.Record) error {
+			if strings.HasPrefix(string(r.Key), "slow") {
+				time.Sleep(time.Second)
+			}
+			calls[r.Offset].Add(1)
+			return nil
+		}
+
+		for _, n := range []int{records, 100, 0} {
+			fl.writeKeys(n, func(i int) string {
+				if i%25 == 0 {
+					return fmt.Sprint("slow", i/25%8)
+				}
+				return fmt.Sprint(i)
+			})
+			c, log := fl.logged(quiet)
+			running(t, c, handle)
+			time.Sleep(2 * time.Second)
+			began := time.Now()
+			require.NoError(t, c.Close())
+			require.Less(t, time.Since(began), 2*time.Second)
+			require.Empty(t, log.Lines("processed again"))
+		}
+		running(t, fl.member(), handle)
+		time.Sleep(3 * time.Minute)
+		for i := range calls {
+			require.EqualValues(t, 1, calls[i].Load(), "offset %d", i)
+		}
+	})
 }

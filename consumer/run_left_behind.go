@@ -49,18 +49,28 @@ func (t *runTracker) leavesBehind() bool {
 	return inherited || t.part.FinishedTakeRoom(t.ledger.Failing())
 }
 
+// mayListLeftBehind reports whether the default can commit a list. A transform cannot, because its output keeps its order.
+func (t *runTracker) mayListLeftBehind() bool { return t.e.aside == asideIfLeftBehind && t.held == nil }
+
 // listsLeftBehind reports whether the default commits a list: only while a record is set aside, or while finished ones
-// have passed a failed one, or if a drain relies on the list. A transform lists nothing, because its output keeps its order.
+// have passed a failed one, or if a drain relies on the list.
 func (t *runTracker) listsLeftBehind() bool {
-	if t.e.aside != asideIfLeftBehind || t.held != nil {
+	if !t.mayListLeftBehind() {
 		return false
 	}
 	return t.gapsListed || t.work.Aside() > 0 || (t.ledger.Failing() && t.part.Finished() > 0 && !t.work.Blocked())
 }
 
-// listsBacklog reports whether the default's list has several records of one key that are set aside. The buffer does not
-// limit such a backlog, so a drain that worked through it could stop the partition for minutes.
-func (t *runTracker) listsBacklog() bool { return t.listsLeftBehind() && t.ledger.MostOfOneKey() > 1 }
+// listsBacklog reports whether the default's list has records that have fallen more than a buffer behind: several of one
+// key that are set aside, or any that a former owner has listed. A drain that worked through such a backlog could stop the
+// partition for minutes. The group's mutex is held too.
+func (t *runTracker) listsBacklog() bool {
+	if !t.mayListLeftBehind() {
+		return false
+	}
+	first, waits := t.work.First()
+	return t.ledger.MostOfOneKey() > 1 || (waits && first.Item.Offset < t.Inherited().End())
+}
 
 // passesFailedRecord reports whether the partition moves on although its position stays at a failed record. If the
 // position stays at a call that hangs, that is no progress, because a restart would help.
