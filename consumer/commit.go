@@ -16,12 +16,13 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
 // Commit marks all records that [Consumer.Records], [Consumer.Batches] or [Consumer.Poll] has returned so far as
 // processed, including the loop's current record, and commits their offsets. With [Consumer.Run] and [Consumer.Serve]
-// it commits the records that their handlers have finished; [Claim.Commit] includes the current one. If ctx is already
-// done, Commit marks nothing, because the cancellation may have interrupted your work.
+// it commits the records that their handlers have finished, in all partitions. A handler of Serve should call
+// [Claim.Commit] instead, which commits only its own partition and includes its current record. If ctx is already done,
+// Commit marks nothing, because the cancellation may have interrupted your work.
 //
 // A loop that calls Commit may be collecting records. So if the loop continues, the consumer logs a warning, and makes
 // no more automatic commits, not even in Close. Set [ManualCommit] to turn them off from the start, or [AutoCommit] to
-// keep them. A handler of Serve keeps them for its partition as long as it calls Commit at every record.
+// keep them.
 //
 // It retries until ctx is done, for at most default.api.timeout.ms. If the commit fails, the next one
 // (or [Consumer.Close]) includes the same records.

@@ -2,8 +2,7 @@ package consumer_test
 
 import (
 	"context"
-	"slices"
-	"sync"
+	"errors"
 	"testing"
 	"time"
 
@@ -162,91 +161,51 @@ func TestACommitThatIsNotALoopsLeavesAutomaticCommitsOn(t *testing.T) {
 	}
 }
 
-var consumerCommits = map[string]func(context.Context, *consumer.Consumer){
-	"Commit":      commitAndContinue,
-	"CommitAsync": func(_ context.Context, c *consumer.Consumer) { c.CommitAsync(nil) },
-}
-
-// The consumer's Commit leaves out the current record of Serve, so no call of such a handler includes its last one.
-func TestAHandlerOfServeThatCommitsAtEachRecordLeavesNoLag(t *testing.T) {
-	want := map[int32]int64{0: 300, 1: 1}
-	endings := map[string]func(*testing.T, *fleet, func(*consumer.Consumer) error){
-		"while it runs": func(_ *testing.T, fl *fleet, serve func(*consumer.Consumer) error) {
-			go serve(fl.member(quiet))
-			time.Sleep(time.Minute)
-		},
-		"UntilEnd": func(t *testing.T, fl *fleet, serve func(*consumer.Consumer) error) {
-			require.NoError(t, serve(fl.member(quiet, consumer.UntilEnd())))
-		},
-		"Close": func(t *testing.T, fl *fleet, serve func(*consumer.Consumer) error) {
-			c := fl.member(quiet)
-			go serve(c)
-			time.Sleep(4 * time.Second) // before the first automatic commit
-			require.NoError(t, c.Close())
-		},
-	}
-	for commit, ending := range pairs(t, namesOf(consumerCommits), namesOf(endings)) {
-		t.Run(commit+"/"+ending, func(t *testing.T) {
-			withFleet(t, 2, func(t *testing.T, fl *fleet) {
-				fl.writeTo("orders", 0, 300)
-				fl.writeTo("orders", 1, 1)
-				endings[ending](t, fl, func(c *consumer.Consumer) error {
-					return c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) error {
-						eachOf(claim.Records(ctx), func(consumer.Record) { consumerCommits[commit](ctx, c) })
-						return nil
-					})
-				})
-				require.Equal(t, want, fl.committed(0, 1))
-			})
-		})
-	}
-}
-
-// Such a handler may store what it has collected before it adds its current record, so that record must stay uncommitted.
-func TestAHandlerOfServeThatCollectsAndCallsTheConsumersCommitLosesNothing(t *testing.T) {
-	for name, c := range map[string]struct {
-		commitsAt []int64
-		records   int
-		want      int64
-	}{
-		"at the last record":           {[]int64{100}, 101, 100},
-		"at the last records":          {[]int64{100, 101, 102}, 103, 102},
-		"at the first records":         {[]int64{0, 1, 2}, 250, 2},
-		"at all but the last record":   {[]int64{0, 1, 2}, 4, 2},
-		"at all but the first record":  {[]int64{1, 2, 3}, 4, 3},
-		"at all but one in the middle": {[]int64{0, 1, 3, 4}, 5, 4},
+// The handler stores its batch, commits, and only then adds its current record. Slow traffic makes it do so at each one.
+func TestTheConsumersCommitInServeNeverLetsACommitPassTheCurrentRecord(t *testing.T) {
+	for name, commit := range map[string]func(context.Context, *consumer.Consumer){
+		"Commit":      commitAndContinue,
+		"CommitAsync": func(_ context.Context, c *consumer.Consumer) { c.CommitAsync(nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
-				write(t, fl.cl, "orders", 0, c.records)
-				member := fl.member(quiet)
-				servingLoop(func(ctx context.Context, claim *consumer.Claim, _ func(consumer.Record)) {
-					eachOf(claim.Records(ctx), func(r consumer.Record) {
-						if slices.Contains(c.commitsAt, r.Offset) {
-							commitAndContinue(ctx, member)
-						}
-					})
-				})(within(t, time.Minute), member, nil)
-				require.NoError(t, member.Close())
-				require.Equal(t, map[int32]int64{0: c.want}, fl.committed(0))
+				write(t, fl.cl, "orders", 0, 10)
+				c, log := fl.logged()
+				_ = waysToRead["Serve"](within(t, time.Minute), c, func(ctx context.Context, _ consumer.Record) error {
+					commit(ctx, c)
+					return nil
+				})
+				require.NoError(t, c.Close())
+				require.Equal(t, map[int32]int64{0: 9}, fl.committed(0))
+				require.Len(t, log.Lines("automatic commits are off", "Claim.Commit"), 1)
 			})
 		})
 	}
 }
 
-// Handlers that share a batch wait for each other with a record that is not in it yet.
-func TestTheCommitOfAnotherGoroutineSaysNothingAboutAHandlersRecord(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 3)
-		c := fl.member(quiet)
-		servingLoop(func(ctx context.Context, claim *consumer.Claim, _ func(consumer.Record)) {
-			eachOf(claim.Records(ctx), func(consumer.Record) {
-				var other sync.WaitGroup
-				other.Go(func() { commitAndContinue(ctx, c) })
-				other.Wait()
+func TestBothUpgradeStepsCommitTheLastRecordOfServe(t *testing.T) {
+	for name, step := range map[string]struct {
+		option consumer.Option
+		commit func(context.Context, *consumer.Consumer, *consumer.Claim) error
+	}{
+		"Claim.Commit": {consumer.ManualCommit(), func(ctx context.Context, _ *consumer.Consumer, claim *consumer.Claim) error {
+			return claim.Commit(ctx)
+		}},
+		"AutoCommit": {consumer.AutoCommit(5 * time.Second), func(ctx context.Context, c *consumer.Consumer, _ *consumer.Claim) error {
+			return c.Commit(ctx)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 10)
+				c, log := fl.logged(step.option, consumer.UntilEnd())
+				require.NoError(t, c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) (err error) {
+					eachOf(claim.Records(ctx), func(consumer.Record) { err = errors.Join(err, step.commit(ctx, c, claim)) })
+					return err
+				}))
+				require.Equal(t, map[int32]int64{0: 10}, fl.committed(0))
+				require.Empty(t, log.Lines("automatic commits"))
 			})
-		})(within(t, time.Minute), c, nil)
-		require.NoError(t, c.Close())
-		require.Equal(t, map[int32]int64{0: 2}, fl.committed(0))
-	})
+		})
+	}
 }

@@ -93,7 +93,7 @@ func fromKafkaGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 	}
 	for d, err := range c.Deliveries(ctx) { // instead of FetchMessage
 		if err != nil && d.Topic != "" {
-			continue // r.Topic is set if the error affects only one partition; it is already logged
+			continue // d.Topic is set if the error affects only one partition; it is already logged
 		}
 		if err != nil {
 			return err

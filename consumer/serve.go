@@ -45,8 +45,8 @@ func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 }
 
 // Commit marks the last record that was yielded as processed, and commits the processed records of this partition. It
-// treats ctx as [Consumer.Commit] does. It ends the automatic commits of this topic, as Consumer.Commit in a loop ends
-// those of all topics. If the member no longer owns the partition, the error says why.
+// treats ctx as [Consumer.Commit] does, and ends the automatic commits in the same way, but only for this topic. If the
+// member no longer owns the partition, the error says why.
 func (cl *Claim) Commit(ctx context.Context) error {
 	if err := cl.c.checkContext(ctx, "commit"); err != nil {
 		return err

@@ -139,9 +139,7 @@ func (cl *Claim) closeTracker(cause error) {
 }
 
 // freeze makes at the last offset to commit. g.mu is held, and the claim is revoked.
-func (cl *Claim) freeze(at position, cause error) {
-	cl.track(finalTracker{at, cl.pumped(), cl.tracker.Status().CommitsEach}, cause)
-}
+func (cl *Claim) freeze(at position, cause error) { cl.track(finalTracker{at, cl.pumped()}, cause) }
 
 // frozen reports whether freeze was called. g.mu is held.
 func (cl *Claim) frozen() bool {

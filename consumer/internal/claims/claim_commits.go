@@ -31,7 +31,7 @@ func (cl *Claim) read() position {
 
 func (cl *Claim) progress() commits.Progress {
 	done := cl.done()
-	now := commits.Progress{Done: done, DoneOrConfirmed: done, Read: cl.limited(cl.read()), ByHand: cl.commitsByHand()}
+	now := commits.Progress{Done: done, DoneOrConfirmed: done, Read: cl.limited(cl.read()), ByHand: cl.Group.commitsByHand(cl.Topic)}
 	if t, running := cl.tracker.(Unordered); running && cl.limit == nil && cl.commits().Confirmed().Offset >= 0 {
 		now.DoneOrConfirmed = t.Confirmed()
 	}
@@ -82,7 +82,7 @@ func (cl *Claim) RequestedOffset(stopping bool) (Offset, error) {
 		cl.commits().Requested(done)
 	}
 	isLast := stopping || err != nil || !cl.reading()
-	ends := g.mayEndAutomatic() && !isLast && !cl.commitsByHand()
+	ends := g.mayEndAutomatic() && !isLast && !g.commitsByHand(cl.Topic)
 	if ends {
 		g.byHand[cl.Topic] = true
 	}

@@ -84,7 +84,7 @@ func (g *Group) CommitDone(ctx context.Context, parts []TopicPartition) (errorOf
 func (g *Group) chooseAutomatic(offsets map[TopicPartition]Offset) {
 	maps.DeleteFunc(offsets, func(tp TopicPartition, _ Offset) bool {
 		cl := g.claims[tp]
-		if cl == nil || !cl.beforeFinal() || cl.commitsByHand() {
+		if cl == nil || !cl.beforeFinal() || g.commitsByHand(tp.Topic) {
 			return true
 		}
 		cl.commits().Queued()
@@ -107,9 +107,9 @@ func (g *Group) commitLast(ctx context.Context) error {
 	g.mu.Lock()
 	offsets, _ := g.confirmedOffsets()
 	for _, cl := range g.claims {
-		if g.Config.AutoCommit && !cl.commitsByHand() && cl.alive() {
+		if g.Config.AutoCommit && !g.commitsByHand(cl.Topic) && cl.alive() {
 			delete(offsets, cl.TopicPartition)
-			cl.addCommit(offsets, (*commits.Partition).Final)
+			cl.addCommit(offsets, (*commits.Partition).Automatic)
 		}
 	}
 	g.mu.Unlock()

@@ -186,7 +186,7 @@ func (r *revocation) openSeeks() map[TopicPartition]int64 {
 
 	open := map[TopicPartition]int64{}
 	for _, cl := range r.claims {
-		if cl.commitsByHand() {
+		if g.commitsByHand(cl.Topic) {
 			continue
 		}
 		unknown := cl.alive() && cl.committed() > 0 && cl.done().Offset < 0

@@ -59,37 +59,3 @@ func (l *Loop) End() { *l = noLoop }
 
 // ByHand reports whether the automatic commits have ended.
 func (l Loop) ByHand() bool { return l == loopCommits }
-
-// Handler says whether a handler of Serve has called the consumer's Commit at each of its records. That Commit leaves
-// out the current record, so only an automatic commit can include the last one. Such a handler collects nothing, and its
-// partition keeps the automatic commits.
-//
-// One record without a Commit ends that for good. A handler that collects may store and commit its earlier records
-// before it adds the current one, and it does so at each record while they come slowly.
-type Handler uint8
-
-const (
-	atFirstRecord Handler = iota
-	committedCurrent
-	committedFinished // and not yet at its current record, if it has one
-	mayCollect
-)
-
-// Commit takes a Commit that the handler calls while it has a record.
-func (h *Handler) Commit() {
-	if *h != mayCollect {
-		*h = committedCurrent
-	}
-}
-
-// Finish is called before records count as done.
-func (h *Handler) Finish() {
-	if *h == committedCurrent {
-		*h = committedFinished
-	} else {
-		*h = mayCollect
-	}
-}
-
-// CommitsEach reports whether the handler has called Commit, and has finished no record without it.
-func (h Handler) CommitsEach() bool { return h == committedCurrent || h == committedFinished }

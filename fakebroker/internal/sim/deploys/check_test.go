@@ -127,11 +127,34 @@ func (w *world) checkProgress() {
 	if w.shares() || (r.has("ManualCommit") && !byHand) || w.Latest {
 		return
 	}
+	if r.leavesLastRecord() {
+		w.checkAllButLastCommitted(r.Topics)
+		return
+	}
 	ctx, cancel := context.WithTimeout(w.ctx, 2*time.Minute)
 	defer cancel()
 	for _, topic := range r.Topics {
 		if err := w.k.AwaitCommitted(ctx, group, topic); err != nil {
 			w.fail("the lag stays", "%v", err)
+		}
+	}
+}
+
+// checkAllButLastCommitted checks that each partition has a lag of at most one record.
+func (w *world) checkAllButLastCommitted(topics []string) {
+	sleep(w.ctx, 2*time.Minute)
+	g, err := w.k.Group(w.ctx, group)
+	require.NoError(w.t, err)
+	committed := map[consumer.TopicPartition]int64{}
+	for _, o := range g.Offsets {
+		committed[consumer.TopicPartition(o.TopicPartition)] = o.Offset
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, in := range w.records {
+		if at := committed[in.TopicPartition]; in.owed && in.offset > at && slices.Contains(topics, in.Topic) {
+			w.failLocked("the lag stays", "%v has the offset %d, and a record at %d", in.TopicPartition, at, in.offset)
 		}
 	}
 }

@@ -26,7 +26,8 @@
 //   - Each pair works, or is refused with an error that says why.
 //   - A handler gets only records of its consumer's topics. The exception is a retry whose topic no member reads.
 //   - A record has the value that was written, until its handler returns.
-//   - No commit passes an unfinished record. In the end each record is done, and the lag is zero.
+//   - No commit passes an unfinished record. In the end each record is done, and the lag is zero. If a handler of Serve
+//     ends the automatic commits with Consumer.Commit, its last record may stay uncommitted.
 //   - A list of SetAside calls no unfinished record finished, and a key that waits keeps its order.
 //   - After a record is repeated, all later records of its key are repeated too.
 //   - A deploy cancels no Seek, and a job with UntilEnd returns nil only when its records are done.

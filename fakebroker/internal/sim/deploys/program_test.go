@@ -58,6 +58,11 @@ func (r release) has(option string) bool { return slices.Contains(r.Options, opt
 // runs reports whether the SDK calls the handler and retries it.
 func (r release) runs() bool { return strings.Contains(r.Way, "Run") }
 
+// leavesLastRecord reports whether a handler of Serve ends the automatic commits with a call that leaves out its record.
+func (r release) leavesLastRecord() bool {
+	return r.Way == "Serve" && (r.InHandler == "Commit" || r.InHandler == "CommitAsync") && !r.has("AutoCommit")
+}
+
 type dice struct{ *rand.Rand }
 
 func pick[T any](d dice, of ...T) T              { return of[d.IntN(len(of))] }
