@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -353,6 +354,50 @@ func TestInheritedRecordsHoldTheirPartitionIfTheirBatchFailsAsAWhole(t *testing.
 		require.NoError(t, err)
 		require.Equal(t, []int{2, 101}, []int{failures, s.rows})
 	}, withDeadTopic)
+}
+
+// A record that waits behind the inherited backlog of its key would hold its partition for all attempts of each of those.
+func TestAnInheritedKeyThatKeepsFailingHoldsUpNoOtherKey(t *testing.T) {
+	laterResults := map[string]error{"not tried": consumer.ErrNotTried, "failed": errWrite}
+	arrivals := map[string][]string{"none": nil, "that key": {"bad"}, "another, and that key": {"good", "bad"}}
+	for _, later := range namesOf(laterResults) {
+		for _, arrived := range namesOf(arrivals) {
+			t.Run(later+"/"+arrived, func(t *testing.T) {
+				withFleet(t, 1, func(t *testing.T, fl *fleet) {
+					var written atomic.Int64
+					handle := func(_ context.Context, batch []consumer.Record) error {
+						failed := consumer.BatchErrors{}
+						for i, r := range batch {
+							switch {
+							case string(r.Key) != "bad":
+								written.Add(1)
+							case len(failed) == 0:
+								failed[i] = errWrite
+							default:
+								failed[i] = laterResults[later]
+							}
+						}
+						return failed
+					}
+					fl.writeKeys(100, func(i int) string { return []string{"bad", ownKeys(i)}[i%2] })
+					former := fl.member(quiet)
+					batching(t, former, handle, toDeadTopic)
+					time.Sleep(10 * time.Second)
+					require.NoError(t, former.Close())
+					require.EqualValues(t, 50, written.Load())
+
+					keys := arrivals[arrived]
+					fl.writeKeys(len(keys), func(i int) string { return keys[i] })
+					batching(t, fl.member(quiet), handle, toDeadTopic)
+					time.Sleep(10 * time.Second)
+					written.Store(0)
+					fl.writeKeys(10, ownKeys)
+					time.Sleep(5 * time.Second)
+					require.EqualValues(t, 10, written.Load())
+				}, withDeadTopic)
+			})
+		}
+	}
 }
 
 func TestAFailedBatchComesAgainWhateverItsHandlerDidToTheSlice(t *testing.T) {
