@@ -208,7 +208,8 @@ func (p inboxPod) run(ctx context.Context, log *slog.Logger, opts ...consumer.Op
 	if opts == nil {
 		opts = []consumer.Option{consumer.Topics("input")}
 	}
-	c, err := consumer.New(cl, append(opts, consumer.Group(p.Group), consumer.AutoCommit(20*time.Millisecond))...)
+	opts = append([]consumer.Option{consumer.Group(p.Group), consumer.AutoCommit(20 * time.Millisecond)}, opts...)
+	c, err := consumer.New(cl, opts...)
 	if err != nil {
 		return err
 	}
@@ -332,7 +333,8 @@ func (l *ledger) requireReplayFromTheFirstRecord() {
 
 func (l *ledger) requireResetSkipsPoison() {
 	skip := func() {
-		_, err := l.job()
+		// An automatic commit beside that of the rewind may carry the former note, which only makes a next owner rewind again.
+		_, err := l.job(consumer.AutoCommit(time.Hour))
 		require.ErrorAs(l.t, err, new(*txn.HandlerError))
 		require.EqualValues(l.t, 10, l.offset().Offset)
 		require.Equal(l.t, "10", l.confirmed(), "the failed record is not confirmed")
