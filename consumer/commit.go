@@ -16,8 +16,8 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
 // Commit marks all records that [Consumer.Records], [Consumer.Batches] or [Consumer.Poll] has returned so far as
 // processed, including the loop's current record, and commits their offsets. With [Consumer.Run] and [Consumer.Serve]
-// it commits the records that their handlers have finished, in all partitions. A handler of Serve should call
-// [Claim.Commit] instead, which commits only its own partition and includes its current record. If ctx is already done,
+// it commits the records that their handlers have finished, in all partitions. In Serve, those are all but each handler's
+// current record, so a handler that collects records must use [Consumer.CommitRecords] instead. If ctx is already done,
 // Commit marks nothing, because the cancellation may have interrupted your work.
 //
 // A loop that calls Commit may be collecting records. So if the loop continues, the consumer logs a warning, and makes

@@ -2,7 +2,6 @@ package consumer_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -177,33 +176,44 @@ func TestTheConsumersCommitInServeNeverLetsACommitPassTheCurrentRecord(t *testin
 				})
 				require.NoError(t, c.Close())
 				require.Equal(t, map[int32]int64{0: 9}, fl.committed(0))
-				require.Len(t, log.Lines("automatic commits are off", "Claim.Commit"), 1)
+				require.Len(t, log.Lines("automatic commits are off", "CommitRecords"), 1)
 			})
 		})
 	}
 }
 
-func TestBothUpgradeStepsCommitTheLastRecordOfServe(t *testing.T) {
+func TestTheUpgradeStepsForAHandlerOfServe(t *testing.T) {
+	type handler = func(context.Context, *consumer.Consumer, *consumer.Claim)
 	for name, step := range map[string]struct {
 		option consumer.Option
-		commit func(context.Context, *consumer.Consumer, *consumer.Claim) error
+		handle handler
+		want   map[int32]int64
 	}{
-		"Claim.Commit": {consumer.ManualCommit(), func(ctx context.Context, _ *consumer.Consumer, claim *consumer.Claim) error {
-			return claim.Commit(ctx)
-		}},
-		"AutoCommit": {consumer.AutoCommit(5 * time.Second), func(ctx context.Context, c *consumer.Consumer, _ *consumer.Claim) error {
-			return c.Commit(ctx)
-		}},
+		"it processes each record": {consumer.AutoCommit(5 * time.Second), func(ctx context.Context, c *consumer.Consumer, claim *consumer.Claim) {
+			eachOf(claim.Records(ctx), func(consumer.Record) { commitAndContinue(ctx, c) })
+		}, map[int32]int64{0: 10, 1: 7}},
+		"it collects": {consumer.ManualCommit(), func(ctx context.Context, c *consumer.Consumer, claim *consumer.Claim) {
+			var batch []consumer.Record
+			eachOf(claim.Records(ctx), func(r consumer.Record) {
+				if len(batch) == 4 {
+					_ = c.CommitRecords(ctx, batch...)
+					batch = nil
+				}
+				batch = append(batch, r)
+			})
+		}, map[int32]int64{0: 8, 1: 4}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFleet(t, 1, func(t *testing.T, fl *fleet) {
-				write(t, fl.cl, "orders", 0, 10)
+			withFleet(t, 2, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				fl.writeTo("orders", 1, 7)
 				c, log := fl.logged(step.option, consumer.UntilEnd())
-				require.NoError(t, c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) (err error) {
-					eachOf(claim.Records(ctx), func(consumer.Record) { err = errors.Join(err, step.commit(ctx, c, claim)) })
-					return err
+				require.NoError(t, c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) error {
+					step.handle(ctx, c, claim)
+					return nil
 				}))
-				require.Equal(t, map[int32]int64{0: 10}, fl.committed(0))
+				require.NoError(t, c.Close())
+				require.Equal(t, step.want, fl.committed(0, 1))
 				require.Empty(t, log.Lines("automatic commits"))
 			})
 		})

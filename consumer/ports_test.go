@@ -55,7 +55,7 @@ func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 	for ctx.Err() == nil {
 		records, err := c.Poll(ctx, 10)
 		if op, ok := errors.AsType[*client.OpError](err); ok && op.Op == "Fetch" && op.Topic != "" {
-			continue // r.Topic is set if the error affects only one partition; it is already logged
+			continue // op.Topic is set if the error affects only one partition; it is already logged
 		}
 		if err != nil {
 			return err
