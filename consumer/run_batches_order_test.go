@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -356,6 +357,52 @@ func TestInheritedRecordsHoldTheirPartitionIfTheirBatchFailsAsAWhole(t *testing.
 	}, withDeadTopic)
 }
 
+// The batch fails as a whole, but that says as little about other keys as the failure of a single record.
+func TestABurstOfOneFailingKeyHoldsItsPartitionOnlyIfTheHandlerMayNeedThat(t *testing.T) {
+	for name, of := range map[string]struct {
+		first []string
+		want  int64
+	}{
+		"it has passed a record": {[]string{"bad once", "good"}, 10},
+		"it has passed none":     {[]string{"good"}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				var written atomic.Int64
+				fl.writeKeys(len(of.first), func(i int) string { return of.first[i] })
+				batching(t, fl.member(quiet), skippingBadKeys(&written, consumer.ErrNotTried), toDeadTopic)
+				time.Sleep(time.Minute)
+
+				fl.writeKeys(20, func(int) string { return "bad" })
+				time.Sleep(5 * time.Second)
+				written.Store(0)
+				fl.writeKeys(10, ownKeys)
+				time.Sleep(5 * time.Second)
+				require.Equal(t, of.want, written.Load())
+			}, withDeadTopic)
+		})
+	}
+}
+
+// skippingBadKeys counts the good records. A batch's first record whose key begins with "bad" fails, and the others of
+// that kind get the result later.
+func skippingBadKeys(written *atomic.Int64, later error) func(context.Context, []consumer.Record) error {
+	return func(_ context.Context, batch []consumer.Record) error {
+		failed := consumer.BatchErrors{}
+		for i, r := range batch {
+			switch {
+			case !strings.HasPrefix(string(r.Key), "bad"):
+				written.Add(1)
+			case len(failed) == 0:
+				failed[i] = errWrite
+			default:
+				failed[i] = later
+			}
+		}
+		return failed
+	}
+}
+
 // A record that waits behind the inherited backlog of its key would hold its partition for all attempts of each of those.
 func TestAnInheritedKeyThatKeepsFailingHoldsUpNoOtherKey(t *testing.T) {
 	laterResults := map[string]error{"not tried": consumer.ErrNotTried, "failed": errWrite}
@@ -365,20 +412,7 @@ func TestAnInheritedKeyThatKeepsFailingHoldsUpNoOtherKey(t *testing.T) {
 			t.Run(later+"/"+arrived, func(t *testing.T) {
 				withFleet(t, 1, func(t *testing.T, fl *fleet) {
 					var written atomic.Int64
-					handle := func(_ context.Context, batch []consumer.Record) error {
-						failed := consumer.BatchErrors{}
-						for i, r := range batch {
-							switch {
-							case string(r.Key) != "bad":
-								written.Add(1)
-							case len(failed) == 0:
-								failed[i] = errWrite
-							default:
-								failed[i] = laterResults[later]
-							}
-						}
-						return failed
-					}
+					handle := skippingBadKeys(&written, laterResults[later])
 					fl.writeKeys(100, func(i int) string { return []string{"bad", ownKeys(i)}[i%2] })
 					former := fl.member(quiet)
 					batching(t, former, handle, toDeadTopic)
