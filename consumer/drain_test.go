@@ -250,27 +250,35 @@ func TestEvenlyUsedKeysRepeatNothingInADeploy(t *testing.T) {
 	})
 }
 
-// The key has too few of the records to count as hot, but its backlog is far behind the buffer, or only just.
+// The slow keys have too few of the records to count as hot. A next owner skips the finished records, so the backlog fits
+// into its buffer, and the keys look evenly used there.
 func TestABacklogThatIsLeftBehindDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
-	for _, records := range []int{1400, 8000} {
-		t.Run(fmt.Sprint(records), func(t *testing.T) {
+	for name, of := range map[string]struct {
+		slowEvery, slowKeys int
+		arrivals            []int // before each owner starts
+	}{
+		"just behind the buffer": {50, 1, []int{1400, 0}},
+		"far behind":             {50, 1, []int{8000, 0}},
+		"inherited":              {25, 8, []int{8000, 100, 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
-				fl.writeKeys(records, func(i int) string {
-					if i%50 == 0 {
-						return "slow"
-					}
-					return fmt.Sprint(i)
-				})
-				calls := make([]atomic.Int32, records)
+				calls := make([]atomic.Int32, of.arrivals[0]+of.arrivals[1])
 				handle := func(_ context.Context, r consumer.Record) error {
-					if string(r.Key) == "slow" {
+					if strings.HasPrefix(string(r.Key), "slow") {
 						time.Sleep(time.Second)
 					}
 					calls[r.Offset].Add(1)
 					return nil
 				}
 
-				for range 2 {
+				for _, n := range of.arrivals {
+					fl.writeKeys(n, func(i int) string {
+						if i%of.slowEvery == 0 {
+							return fmt.Sprint("slow", i/of.slowEvery%of.slowKeys)
+						}
+						return fmt.Sprint(i)
+					})
 					c, log := fl.logged(quiet)
 					running(t, c, handle)
 					time.Sleep(2 * time.Second)
@@ -287,40 +295,4 @@ func TestABacklogThatIsLeftBehindDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
 			})
 		})
 	}
-}
-
-// The next owner skips the finished records, so the backlog fits into its buffer, and its keys look evenly used there.
-func TestAnInheritedBacklogDoesNotHoldUpTheEndOfAClaim(t *testing.T) {
-	const records = 8000
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		calls := make([]atomic.Int32, records+100)
-		handle := func(_ context.Context, r consumer.Record) error {
-			if strings.HasPrefix(string(r.Key), "slow") {
-				time.Sleep(time.Second)
-			}
-			calls[r.Offset].Add(1)
-			return nil
-		}
-
-		for _, n := range []int{records, 100, 0} {
-			fl.writeKeys(n, func(i int) string {
-				if i%25 == 0 {
-					return fmt.Sprint("slow", i/25%8)
-				}
-				return fmt.Sprint(i)
-			})
-			c, log := fl.logged(quiet)
-			running(t, c, handle)
-			time.Sleep(2 * time.Second)
-			began := time.Now()
-			require.NoError(t, c.Close())
-			require.Less(t, time.Since(began), 2*time.Second)
-			require.Empty(t, log.Lines("processed again"))
-		}
-		running(t, fl.member(), handle)
-		time.Sleep(3 * time.Minute)
-		for i := range calls {
-			require.EqualValues(t, 1, calls[i].Load(), "offset %d", i)
-		}
-	})
 }

@@ -1,38 +1,68 @@
 package retry
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // KeysOnly has the topics for which a handler of batches has shown that it needs only the order of keys. A handler that
 // stores the offset of its last record never shows that: it would skip the failed record. The zero value is empty.
 type KeysOnly struct{ topics map[string]bool }
 
-// Learn takes the result of Split, which may be nil. A topic is added if the handler reports a record as done after one of
-// its partition that it wants to get again. partition returns where the record at an index is from.
-func (k *KeysOnly) Learn(each []Failure, partition func(i int) (topic string, index int32)) {
+// Queued is a record of a failed batch, as KeysOnly sees it.
+type Queued struct {
+	Topic     string
+	Partition int32
+	Key       any  // as in Record
+	Inherited bool // the handler of a former owner has let later records pass it
+	OnlyKey   bool // only its key has to wait for it; before Mark, as of its last call
+}
+
+// Mark sets OnlyKey in the records of a batch. each is the result of Split, which may be nil.
+func (k *KeysOnly) Mark(batch []Queued, each []Failure) {
+	k.learn(batch, each)
+	someDone := slices.ContainsFunc(each, func(f Failure) bool { return f.Err == nil })
+	oneKey := !slices.ContainsFunc(batch[1:], func(r Queued) bool { return r.Key == nil || r.Key != batch[0].Key })
+	waiting := map[any]bool{}
+	for i := range batch {
+		r := &batch[i]
+		// If all keys of a new batch are named, it has failed as a whole, and so would the later batches.
+		singledOut := someDone || oneKey || r.OnlyKey
+		switch {
+		case waiting[r.Key]: // it would hold its partition until the whole backlog of its key has used up its attempts
+			r.OnlyKey = true
+		case each == nil || !isOwnRetry(each[i]):
+			r.OnlyKey = false
+		default:
+			r.OnlyKey = r.Inherited || (singledOut && k.topics[r.Topic])
+			waiting[r.Key] = r.OnlyKey && r.Key != nil
+		}
+	}
+}
+
+// learn adds a topic if the handler reports a record as done after one of its partition that it wants to get again.
+func (k *KeysOnly) learn(batch []Queued, each []Failure) {
 	type place struct {
 		topic string
 		index int32
 	}
 	retried := map[place]bool{}
 	for i, f := range each {
-		topic, index := partition(i)
+		at := place{batch[i].Topic, batch[i].Partition}
 		switch {
-		case IsOwnRetry(f):
-			retried[place{topic, index}] = true
-		case f.Err == nil && retried[place{topic, index}]:
+		case isOwnRetry(f):
+			retried[at] = true
+		case f.Err == nil && retried[at]:
 			if k.topics == nil {
 				k.topics = map[string]bool{}
 			}
-			k.topics[topic] = true
+			k.topics[at.topic] = true
 		}
 	}
 }
 
-// Covers reports whether only its key has to wait for a record of that topic for which IsOwnRetry is true.
-func (k *KeysOnly) Covers(topic string) bool { return k.topics[topic] }
-
-// IsOwnRetry reports whether the handler itself has tried a record, and asks for another attempt. Decoders and rejected
+// isOwnRetry reports whether the handler itself has tried a record, and asks for another attempt. Decoders and rejected
 // output name records too, but as permanent failures or misfits.
-func IsOwnRetry(f Failure) bool {
+func isOwnRetry(f Failure) bool {
 	return f.Err != nil && !f.Permanent && !f.Misfit && !f.Unsure && !errors.Is(f.Err, ErrNotTried)
 }
