@@ -16,9 +16,11 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
 // Commit marks all records that [Consumer.Records], [Consumer.Batches] or [Consumer.Poll] has returned so far as
 // processed, including the loop's current record, and commits their offsets. With [Consumer.Run] and [Consumer.Serve]
-// it commits the records that their handlers have finished, in all partitions. In Serve, those are all but each handler's
-// current record, so a handler that collects records must use [Consumer.CommitRecords] instead. If ctx is already done,
-// Commit marks nothing, because the cancellation may have interrupted your work.
+// it commits the records that their handlers have finished. If ctx is already done, Commit marks nothing, because the
+// cancellation may have interrupted your work.
+//
+// A handler of Serve has finished all records before its current one. If it calls Commit on its own goroutine, only its
+// partition is committed, unless you have set [ManualCommit] or [AutoCommit].
 //
 // A loop that calls Commit may be collecting records. So if the loop continues, the consumer logs a warning, and makes
 // no more automatic commits, not even in Close. Set [ManualCommit] to turn them off from the start, or [AutoCommit] to

@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -177,6 +178,43 @@ func TestTheConsumersCommitInServeNeverLetsACommitPassTheCurrentRecord(t *testin
 				require.NoError(t, c.Close())
 				require.Equal(t, map[int32]int64{0: 9}, fl.committed(0))
 				require.Len(t, log.Lines("automatic commits are off", "CommitRecords"), 1)
+			})
+		})
+	}
+}
+
+// The handler of partition 1 has only collected its records when the other one commits.
+func TestWhoseRecordsTheConsumersCommitIncludesInServe(t *testing.T) {
+	fromAnotherGoroutine := func(ctx context.Context, c *consumer.Consumer) {
+		var other sync.WaitGroup
+		other.Go(func() { commitAndContinue(ctx, c) })
+		other.Wait()
+	}
+	for name, of := range map[string]struct {
+		commit func(context.Context, *consumer.Consumer)
+		option consumer.Option
+		want   int64
+	}{
+		"Commit":            {commitAndContinue, quiet, 0},
+		"CommitAsync":       {func(_ context.Context, c *consumer.Consumer) { c.CommitAsync(nil) }, quiet, 0},
+		"another goroutine": {fromAnotherGoroutine, quiet, 7},
+		"ManualCommit":      {commitAndContinue, consumer.ManualCommit(), 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 2, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				fl.writeTo("orders", 1, 7)
+				c := fl.member(of.option)
+				_ = waysToRead["Serve"](within(t, time.Minute), c, func(ctx context.Context, r consumer.Record) error {
+					if r.Offset == 9 {
+						time.Sleep(time.Second)
+						of.commit(ctx, c)
+					}
+					return nil
+				})
+				require.NoError(t, c.Close())
+				committed := fl.committed(0, 1)
+				require.Equal(t, []int64{9, of.want}, []int64{committed[0], committed[1]})
 			})
 		})
 	}

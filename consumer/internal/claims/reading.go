@@ -174,6 +174,8 @@ type Pump interface {
 	Attach(cl *Claim, done position) Tracker
 	// Check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
 	Check(w *StallWatch, now time.Time) (*Stall, string)
+	// CallersClaim returns the claim whose handler of Serve runs on the calling goroutine, or nil.
+	CallersClaim() *Claim
 }
 
 // Install lets f deliver the records. The caller has the reader. A pump of deliveries stays installed between the
