@@ -357,31 +357,20 @@ func TestInheritedRecordsHoldTheirPartitionIfTheirBatchFailsAsAWhole(t *testing.
 	}, withDeadTopic)
 }
 
-// The batch fails as a whole, but that says as little about other keys as the failure of a single record.
-func TestABurstOfOneFailingKeyHoldsItsPartitionOnlyIfTheHandlerMayNeedThat(t *testing.T) {
-	for name, of := range map[string]struct {
-		first []string
-		want  int64
-	}{
-		"it has passed a record": {[]string{"bad once", "good"}, 10},
-		"it has passed none":     {[]string{"good"}, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withFleet(t, 1, func(t *testing.T, fl *fleet) {
-				var written atomic.Int64
-				fl.writeKeys(len(of.first), func(i int) string { return of.first[i] })
-				batching(t, fl.member(quiet), skippingBadKeys(&written, consumer.ErrNotTried), toDeadTopic)
-				time.Sleep(time.Minute)
+// It may be an outage. If keys come in bursts, each further batch would then use up its attempts too.
+func TestAFailedBatchOfOneKeyHoldsItsPartition(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		var written atomic.Int64
+		fl.writeKeys(2, func(i int) string { return []string{"bad once", "good"}[i] })
+		batching(t, fl.member(quiet), skippingBadKeys(&written, consumer.ErrNotTried), toDeadTopic)
+		time.Sleep(time.Minute)
 
-				fl.writeKeys(20, func(int) string { return "bad" })
-				time.Sleep(5 * time.Second)
-				written.Store(0)
-				fl.writeKeys(10, ownKeys)
-				time.Sleep(5 * time.Second)
-				require.Equal(t, of.want, written.Load())
-			}, withDeadTopic)
-		})
-	}
+		fl.writeKeys(20, func(int) string { return "bad" })
+		time.Sleep(5 * time.Second)
+		fl.writeKeys(10, ownKeys)
+		time.Sleep(5 * time.Second)
+		require.EqualValues(t, 1, written.Load())
+	}, withDeadTopic)
 }
 
 // skippingBadKeys counts the good records. A batch's first record whose key begins with "bad" fails, and the others of

@@ -22,12 +22,11 @@ type Queued struct {
 func (k *KeysOnly) Mark(batch []Queued, each []Failure) {
 	k.learn(batch, each)
 	someDone := slices.ContainsFunc(each, func(f Failure) bool { return f.Err == nil })
-	oneKey := !slices.ContainsFunc(batch[1:], func(r Queued) bool { return r.Key == nil || r.Key != batch[0].Key })
 	waiting := map[any]bool{}
 	for i := range batch {
 		r := &batch[i]
-		// If all keys of a new batch are named, it has failed as a whole, and so would the later batches.
-		singledOut := someDone || oneKey || r.OnlyKey
+		// If all records of a new batch are named, it has failed as a whole, and so would the later batches.
+		singledOut := someDone || len(batch) == 1 || r.OnlyKey
 		switch {
 		case waiting[r.Key]: // it would hold its partition until the whole backlog of its key has used up its attempts
 			r.OnlyKey = true
