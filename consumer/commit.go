@@ -20,7 +20,8 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 // cancellation may have interrupted your work.
 //
 // A handler of Serve has finished all records before its current one. If it calls Commit on its own goroutine, only its
-// partition is committed, unless you have set [ManualCommit] or [AutoCommit].
+// partition is committed, unless you have set [ManualCommit], [AutoCommit] or their properties. A handler that collects
+// records should set ManualCommit, and commit only with [Consumer.CommitRecords].
 //
 // A loop that calls Commit may be collecting records. So if the loop continues, the consumer logs a warning, and makes
 // no more automatic commits, not even in Close. Set [ManualCommit] to turn them off from the start, or [AutoCommit] to
