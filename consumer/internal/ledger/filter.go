@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"slices"
+
 	"github.com/ottla-kafka/ottla/client/seam/aside"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -43,6 +45,21 @@ func (f *Filter) End() int64 {
 		return 0
 	}
 	return f.list.End
+}
+
+// Failed returns the offsets of the records that have failed for a former owner, in order. A long list has no room for
+// attempts. So without any, it returns the offsets of all entries.
+func (f *Filter) Failed() (offsets []int64) {
+	if f == nil {
+		return nil
+	}
+	counts := slices.ContainsFunc(f.list.Entries, hasAttempts)
+	for _, e := range f.list.Entries {
+		if hasAttempts(e) || !counts {
+			offsets = append(offsets, e.Offset)
+		}
+	}
+	return offsets
 }
 
 // MostlyFinished reports whether the list has more finished records than unfinished ones.

@@ -29,6 +29,7 @@ import (
 //     Limit.Records is used up.
 //   - A record that returns from a retry topic may use the successes since its first failure, as far as this process
 //     has seen them.
+//   - A record in the list of a partition's former owner may use the finished records after it; see Handover.
 //   - In a pipe or a stream task, later records wait for the failed record. No evidence can arise there, so only
 //     Limit.Records applies.
 
@@ -65,6 +66,8 @@ type Doubt struct {
 	from     int64
 	in       *Evidence // nil before Open
 	together bool      // it has failed only with its whole batch so far
+	batched  bool      // it has ever failed with its whole batch
+	listed   bool      // see Handover.Blame
 }
 
 // Evidence says which successes of one topic have served to give a record up. The zero value is ready to use.
@@ -115,7 +118,7 @@ func (e *Evidence) Open(now time.Time, d *Doubt, count int64) *Doubt {
 func (e *Evidence) OpenTogether(now time.Time, d *Doubt, count int64) *Doubt {
 	neverAlone := d == nil || d.together
 	d = e.Open(now, d, count)
-	d.together = neverAlone
+	d.together, d.batched = neverAlone, true
 	return d
 }
 
@@ -148,6 +151,9 @@ func (e *Evidence) thin(count int64) {
 func (d *Doubt) prove() bool {
 	if d == nil || d.in == nil {
 		return false
+	}
+	if d.provenByList() {
+		return true
 	}
 	e, taken := d.in, span{d.from, d.from + successesPerRecord}
 	first := sort.Search(len(e.used), func(i int) bool { return e.used[i].to >= d.from })

@@ -133,6 +133,11 @@ var mended = []bound{{
 	Only:    "partitions=2,topics=3,fromLatest=true,records=150,history=5,slow=7.5s,slow.requests=records,past=committed",
 	Measure: "live records that Latest skips", AtMost: 0,
 }, {
+	Cause: "a new owner skips the finished records, and lacks the evidence against the bad ones",
+	Area:  "consumer", Seed: 210061,
+	Only:    "records=550,keys=60,poison=0.07,deploy=true,deploy.at=0.87",
+	Measure: "seconds of the longest delay", AtMost: 100,
+}, {
 	Cause: "a share group drops more jobs in a short outage of the handler's database",
 	Area:  "consumer", Seed: 58,
 	Only:    "program=share,fault2=true,fault2.kind=database,fault2.error=plain,history=250",
